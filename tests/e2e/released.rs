@@ -38,6 +38,8 @@ const LINES_MAX: usize = 200;
 const LINE_BYTES_MAX: usize = 400;
 /// A text that takes more than a page of SQLite.
 const LONG_TEXT: (&str, usize) = ("long, ", 1_000);
+/// The events that are a part of the answer to `history` and `find`.
+const ABOUT_MESSAGES: [&str; 5] = ["replied", "mentioned", "file", "edited", "reacted"];
 
 /// A cluster whose files are kept. Later releases may add another one. What is here stays as it is: it says how to open the files.
 struct Kept {
@@ -153,7 +155,8 @@ impl Kept {
         let hosts = Host::loopback(self.replicas).into_iter().zip(1..);
         let hosts: Vec<Host> = hosts.map(|(host, id)| Host { address: [127, 77, 0, id].into(), ..host }).collect();
         let options = ClusterOptions { replicas: self.replicas, extra: self.config.to_owned() };
-        let mut cluster = Cluster::start_on(program, &options, &hosts, |_| Ok(())).expect("a fresh cluster");
+        let cluster = Cluster::start_on(program, &options, &hosts, |cluster| cluster.add_ports("web_port"));
+        let mut cluster = cluster.expect("a fresh cluster");
         if self.name == QUORUM.name {
             // Since a disk was replaced, the log has an entry with the members and their addresses.
             cluster.kill(2).and_then(|()| cluster.empty(2)).and_then(|()| cluster.restart(2)).expect("it starts blank");
@@ -320,7 +323,8 @@ impl<'c> Player<'c> {
             _ => line,
         });
         let key = reply.key.map(|key| format!("@{key}|")).unwrap_or_default();
-        data.chain([key + &last]).collect()
+        let is_about_message = |event: &String| ABOUT_MESSAGES.contains(&event.split('|').nth(3).unwrap_or_default());
+        client.events_so_far().into_iter().filter(is_about_message).chain(data).chain([key + &last]).collect()
     }
 
     fn runs(&self, words: &str) -> Vec<String> {

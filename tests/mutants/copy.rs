@@ -21,7 +21,7 @@ const LIBRARIES: [&str; 3] = ["src/lib.rs", "chat/src/lib.rs", "chat/client/src/
 const LEFT_OUT: [&str; 4] = ["cli", "logging", "panics", "server"];
 const UNIT_ALONE: [&str; 6] = ["actors", "config", "descriptors", "memory", "storage", "web"];
 const MAIN: &str = "src/main.rs";
-const VERSION: (&str, &str) = ("\nversion = \"0.2.0\"", "\nversion = \"0.2.0-mutants\"");
+const VERSION: (&str, &str) = ("\nversion = \"0.3.0\"", "\nversion = \"0.3.0-mutants\"");
 const PROGRAM: [&str; 6] = [
     ", \"scripts/drill\"",
     ", \"scripts/lab\"",
@@ -163,7 +163,7 @@ pub fn mutated(name: &str, text: &str, mutants: &[Mutant], all: bool) -> Result<
 
 fn manifest(name: &str, text: &str) -> Result<String, String> {
     // The copy has another version.
-    let text = text.replace(", version = \"0.2.0\"", "");
+    let text = text.replace(", version = \"0.3.0\"", "");
     if name != "Cargo.toml" {
         return Ok(text);
     }

@@ -191,7 +191,7 @@ impl LineClient {
                     self.keep_pushes(&messages)?;
                     return Ok(Reply { key: key.map(str::to_owned), data, last: rest.to_owned() });
                 }
-                "user" | "past" | "replica" | "help" | "room" | "member" | "chat" | "door" | "detail" => {
+                "user" | "past" | "replica" | "help" | "room" | "member" | "chat" | "door" | "detail" | "notify" => {
                     data.push(line)
                 }
                 "msg" if data.is_empty() => messages.push(line),
@@ -241,6 +241,11 @@ impl LineClient {
     /// Pushes that were read together with replies, and not taken yet.
     pub fn pushes_so_far(&mut self) -> Vec<Msg> {
         self.pushes.drain(..).collect()
+    }
+
+    /// The events that came before the last reply, and were not taken yet.
+    pub fn events_so_far(&mut self) -> Vec<String> {
+        self.events.drain(..).collect()
     }
 
     /// Reads to the end of the stream; the lines on the way, a last `bye` among them.
