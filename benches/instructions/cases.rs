@@ -1,6 +1,7 @@
 //! The parts that are counted. Each warms up first: what is counted is the steady state, not first allocations.
 
 use std::hint::black_box;
+use std::time::Duration;
 
 use bytes::BytesMut;
 use chat::requests;
@@ -9,6 +10,7 @@ use plainsong::consensus::{Batch, Body, Boot, Entry, Index, Member, ReplicaId, T
 use plainsong::machine::{Origin, apply, payload};
 use plainsong::storage::{self, Opened};
 
+use super::cluster::{COMMIT_INTERVAL, Cluster, REPLICAS};
 use super::cores::Cores;
 use super::meter::Meter;
 
@@ -29,7 +31,13 @@ const TEXT: &str =
     "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx";
 const ACCOUNTS: u64 = 100;
 
+/// One message at a time, and many: clients, their messages in a round, and the time of a round.
+const SINGLE: Load = Load { clients: 3, senders: 1, each: 1, round: Duration::from_millis(1) };
+const MANY_AT_ONCE: Load = Load { clients: 60, senders: 60, each: 4, round: Duration::from_millis(25) };
+
 pub const CASES: &[Case] = &[
+    Case { name: "replica_single", units: SINGLE.units(), unit: "message", run: |meter| SINGLE.run(meter) },
+    Case { name: "replica_many", units: MANY_AT_ONCE.units(), unit: "message", run: |meter| MANY_AT_ONCE.run(meter) },
     Case { name: "parse_line", units: MANY, unit: "line", run: parse_line },
     Case { name: "leader_proposes", units: BATCH, unit: "entry", run: |meter| lead(meter, BATCH) },
     Case { name: "leader_proposes_one", units: 1, unit: "entry", run: |meter| lead(meter, 1) },
@@ -41,6 +49,50 @@ pub const CASES: &[Case] = &[
     Case { name: "render_reply", units: MANY, unit: "line", run: render_reply },
     Case { name: "render_msg", units: MANY, unit: "line", run: render_msg },
 ];
+
+/// Messages of 18 words, each to an account at another replica.
+struct Load {
+    clients: usize,
+    /// The clients that send in one round, and how many messages each.
+    senders: usize,
+    each: usize,
+    round: Duration,
+}
+
+impl Load {
+    /// From one commit of the state to the next.
+    const fn rounds(&self) -> usize {
+        (COMMIT_INTERVAL.as_millis() / self.round.as_millis()) as usize
+    }
+
+    const fn messages(&self) -> u64 {
+        (self.rounds() * self.senders * self.each) as u64
+    }
+
+    /// Each replica has its part in each message.
+    const fn units(&self) -> u64 {
+        self.messages() * REPLICAS as u64
+    }
+
+    fn run(&self, meter: &Meter) {
+        let (mut cluster, mut random) = (Cluster::with_clients(self.clients), fastrand::Rng::with_seed(1));
+        // Few words are frequent, and most are rare.
+        let mut word = || format!("w{:x}", (1_u32 << random.u32(1..16)) + random.u32(..64));
+        for is_counted in [false, true] {
+            let before = cluster.oks();
+            for round in 0..self.rounds() {
+                for client in (round..round + self.senders).map(|client| client % self.clients) {
+                    for _ in 0..self.each {
+                        let text = [(); 18].map(|()| word()).join(" ");
+                        cluster.types(client, &format!("send|user{}|{text}\n", (client + 1) % self.clients));
+                    }
+                }
+                if is_counted { meter.measure(|| cluster.pass(self.round)) } else { cluster.pass(self.round) }
+            }
+            assert_eq!(cluster.oks() - before, self.messages(), "all are stored");
+        }
+    }
+}
 
 fn parse_line(meter: &Meter) {
     let lines = |count: u64| -> BytesMut {

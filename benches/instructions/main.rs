@@ -1,4 +1,5 @@
-//! How many instructions the write path takes, part by part, counted by callgrind and so the same on a busy machine.
+//! How many instructions a message takes: in a whole replica ([`cluster`]), and part by part. Callgrind counts them, so they are the
+//! same on a busy machine.
 //!
 //! ```text
 //! cargo bench --bench instructions              the release build
@@ -6,7 +7,7 @@
 //! cargo bench --bench instructions -- --renew   takes what is counted as the new baseline of that build
 //! ```
 //!
-//! A part that takes more than 15 % above `baseline.txt` is an error. Counts depend on the compiler and the profile: the
+//! A count of more than 5 % above `baseline.txt` is an error. Counts depend on the compiler and the profile: the
 //! file names both, and with another compiler, or without valgrind, nothing is compared, and a line says so. What no
 //! count shows: system calls, cache misses, waiting. `scripts/lab/src/measure` is for these.
 //!
@@ -15,6 +16,7 @@
 
 mod baseline;
 mod cases;
+mod cluster;
 mod cores;
 #[path = "../../tests/sim/disk.rs"]
 #[allow(dead_code)] // only how a replica starts
@@ -30,7 +32,7 @@ use cases::CASES;
 const COUNTED: &str = "--counted";
 const RENEW: &str = "--renew";
 /// More than so much above the baseline is an error.
-const SHARE_ABOVE_MAX: f64 = 0.15;
+const SHARE_ABOVE_MAX: f64 = 0.05;
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();

@@ -1,0 +1,300 @@
+//! Three whole replicas on one thread: sessions, the [`Replica`], the lines of its links, the log, the state and the index for `find`.
+//!
+//! The threads of a replica run one after the other, and the time is simulated. So each run makes the same batches. Only what moves
+//! bytes between them is left out: actix, tokio and the sockets.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bytes::BytesMut;
+use plainsong::consensus::mode::Core;
+use plainsong::consensus::{Batch, ClusterId, Entry, Member, Mode, ReplicaId, Run, Settings};
+use plainsong::machine::{self, Applied, Formats, MachineStorage as _};
+use plainsong::replica::events::{Action, Event, FileNews, LogJob, Own, StateJob, StateNews, ToHeartbeat};
+use plainsong::replica::fair_use::user::{ClientAddress, User};
+use plainsong::replica::upkeep::expiry::Pace;
+use plainsong::replica::upkeep::log_retention::Keep;
+use plainsong::replica::{Now, Replica, ReplicaSettings};
+use plainsong::session::SessionConfig;
+use plainsong::session::core::Core as Session;
+use plainsong::session::delivery::backlog::Backlog;
+use plainsong::session::messages::SessionId;
+use plainsong::storage::{self, Opened, WalCopier, WordIndex};
+use plainsong::wire::admin::Addresses;
+use plainsong::wire::{self, Decoder, PeerLine};
+
+pub const REPLICAS: usize = 3;
+/// Between two rounds of heartbeats, and between two commits of the state.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(50);
+pub const COMMIT_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The first replica leads.
+pub struct Cluster {
+    hosts: Vec<Host>,
+    now: Now,
+    passed: Duration,
+}
+
+struct Host {
+    replica: Replica,
+    disk: Opened,
+    index: WordIndex,
+    copier: WalCopier,
+    mailbox: Vec<Event>,
+    /// What each other replica has sent.
+    links: BTreeMap<Member, (BytesMut, Decoder)>,
+    clients: Vec<Client>,
+    _dir: tempfile::TempDir,
+}
+
+struct Client {
+    session: Session,
+    backlog: Backlog,
+    /// Typed, and not read by the session yet.
+    unread: VecDeque<u8>,
+    /// The bytes that it has got, and the answers `ok` among them.
+    got: u64,
+    oks: u64,
+}
+
+impl Cluster {
+    /// Founded, with so many clients. Client `n` is at replica `n % REPLICAS`, and logged in as `user<n>`.
+    pub fn with_clients(clients: usize) -> Self {
+        let now = Now { at: Instant::now(), wall: 1_800_000_000_000 };
+        let hosts: Vec<Host> = (1..=REPLICAS as u16).map(|id| Host::new(ReplicaId(id), now)).collect();
+        let met: Vec<_> = hosts.iter().map(|host| host.replica.introduction()).collect();
+        let mut cluster = Self { hosts, now, passed: Duration::ZERO };
+        for host in &mut cluster.hosts {
+            for peer in met.iter().filter(|peer| peer.member != host.disk.recovered.me) {
+                host.links.insert(peer.member, (BytesMut::new(), Decoder::new(wire::limits::LINE_BYTES_MAX)));
+                host.mailbox.push(Event::LinkUp(peer.clone()));
+            }
+            host.mailbox.push(Event::Living(met.iter().map(|peer| peer.member.id).collect()));
+        }
+        cluster.settle();
+        cluster.hosts.iter_mut().for_each(|host| host.mailbox.push(Event::LeaderLost));
+        cluster.hosts[0].mailbox.push(Event::Campaign);
+        cluster.settle();
+        for n in 0..clients {
+            cluster.hosts[n % REPLICAS].connect(now);
+            cluster.types(n, &format!("create|user{n}\n"));
+        }
+        cluster.pass(COMMIT_INTERVAL);
+        assert_eq!(cluster.oks(), clients as u64, "all are logged in");
+        cluster
+    }
+
+    pub fn types(&mut self, client: usize, lines: &str) {
+        self.hosts[client % REPLICAS].clients[client / REPLICAS].unread.extend(lines.as_bytes());
+    }
+
+    /// The requests of all clients that were answered `ok`.
+    pub fn oks(&self) -> u64 {
+        self.hosts.iter().flat_map(|host| &host.clients).map(|client| client.oks).sum()
+    }
+
+    /// Does all that is to do. Then the time passes, and what has become due is done.
+    pub fn pass(&mut self, time: Duration) {
+        self.settle();
+        let before = self.passed;
+        self.passed += time;
+        self.now = Now { at: self.now.at + time, wall: self.now.wall + time.as_millis() as u64 };
+        let is_due =
+            |every: Duration| self.passed.as_millis() / every.as_millis() > before.as_millis() / every.as_millis();
+        let (beats, commits) = (is_due(HEARTBEAT_INTERVAL), is_due(COMMIT_INTERVAL));
+        for host in &mut self.hosts {
+            host.mailbox.extend(beats.then_some(Event::RoundDue));
+            if commits {
+                host.commit();
+            }
+        }
+        self.settle();
+    }
+
+    fn settle(&mut self) {
+        while let Some(at) = self.hosts.iter().position(|host| host.has_work(self.now)) {
+            for at in at..REPLICAS {
+                let from = self.hosts[at].disk.recovered.me;
+                for (to, lines) in self.hosts[at].work(self.now) {
+                    let (bytes, _) = self.hosts[usize::from(to.0) - 1].links.get_mut(&from).expect("all are linked");
+                    lines.iter().for_each(|line| wire::encode(line, bytes));
+                }
+            }
+        }
+    }
+}
+
+impl Host {
+    fn new(id: ReplicaId, now: Now) -> Self {
+        let dir = tempfile::tempdir().expect("a place for files");
+        let mut disk = storage::open(dir.path(), id, "bench").expect("a blank directory");
+        let (me, boot, formats) = (disk.recovered.me, disk.recovered.boot, Formats::RELEASED);
+        let settings = Settings {
+            run: Run { boot, nonce: 0 },
+            ids: (1..=REPLICAS as u16).map(ReplicaId).collect(),
+            addresses: Vec::new(),
+            book: 0,
+            joins: false,
+            fresh_cluster: ClusterId(1),
+            reads: formats.newest(),
+        };
+        let node = Core::new(Mode::Quorum, &disk.recovered, settings);
+        let settings = ReplicaSettings {
+            me,
+            boot,
+            request_timeout: Duration::from_secs(3),
+            election_timeout_max: Duration::from_millis(500),
+            quota: chat::Quota::NONE,
+            expiry_pace: Pace::USUAL,
+            keep: Keep::default(),
+            given: Addresses::default(),
+            joins: false,
+            away: None,
+            formats,
+            allowed: disk.state.format(),
+        };
+        let (index, copier) = (disk.state.index().expect("it has a file"), disk.state.wal_copier().expect("it opens"));
+        disk.state.begin().expect("no transaction is open");
+        let (replica, mailbox) = (Replica::new(settings, node, now), vec![Event::File(FileNews::Here(Vec::new()))]);
+        Self { replica, disk, index, copier, mailbox, links: BTreeMap::new(), clients: Vec::new(), _dir: dir }
+    }
+
+    fn connect(&mut self, now: Now) {
+        let config = SessionConfig {
+            replica: self.disk.recovered.me.id.0,
+            cluster: "bench".to_owned(),
+            cluster_id: Arc::default(),
+            line_bytes: chat::limits::LINE_BYTES_DEFAULT,
+            list: chat::limits::LIST_NAMES_DEFAULT,
+            require_password: false,
+            hides_names: false,
+            requests_per_second: None,
+            quota: chat::Quota::NONE,
+            idle: None,
+            only_sends: false,
+        };
+        let (id, backlog) = (SessionId(self.clients.len() as u64), Backlog::default());
+        let address = User::Address(ClientAddress::LOCAL);
+        self.mailbox.push(Event::Opened { session: id, address, backlog: backlog.clone() });
+        let session = Session::new(Arc::new(config), now.at);
+        self.clients.push(Client { session, backlog, unread: VecDeque::new(), got: 0, oks: 0 });
+    }
+
+    fn has_work(&self, now: Now) -> bool {
+        !self.mailbox.is_empty()
+            || self.replica.has_news()
+            || self.replica.wakes_at() <= now.at
+            || self.links.values().any(|(bytes, _)| !bytes.is_empty())
+            || self.clients.iter().any(Client::can_read)
+    }
+
+    /// Each thread once. Returns the lines for other replicas.
+    fn work(&mut self, now: Now) -> Vec<(ReplicaId, Vec<PeerLine>)> {
+        for (id, client) in (0..).map(SessionId).zip(&mut self.clients).filter(|(_, client)| client.can_read()) {
+            let bytes: Vec<u8> = client.unread.drain(..client.session.readable().min(client.unread.len())).collect();
+            client.turn(id, now, &mut self.mailbox, |session| session.heard(&bytes));
+        }
+        for (from, (bytes, decoder)) in self.links.iter_mut().filter(|(_, (bytes, _))| !bytes.is_empty()) {
+            let lines = std::iter::from_fn(|| decoder.next(bytes).expect("a replica wrote it")).collect();
+            self.mailbox.push(Event::Lines(*from, lines));
+        }
+        self.mailbox.drain(..).for_each(|event| self.replica.handle(now, event));
+        let (mut sent, mut batches) = (Vec::new(), Vec::new());
+        for action in self.replica.turn(now) {
+            self.carry_out(action, now, &mut sent, &mut batches);
+        }
+        if let Some(last) = batches.last() {
+            self.disk.log.write(&batches).expect("room");
+            self.mailbox.push(Event::Stored(last.ticket));
+        }
+        sent
+    }
+
+    fn carry_out(
+        &mut self,
+        action: Action,
+        now: Now,
+        sent: &mut Vec<(ReplicaId, Vec<PeerLine>)>,
+        log: &mut Vec<Batch>,
+    ) {
+        match action {
+            Action::Log(LogJob::Persist(batch)) => log.push(batch),
+            Action::Log(LogJob::Load(reader, from, to)) => {
+                self.mailbox
+                    .push(Event::Loaded(reader, self.disk.log.read(from, to, usize::MAX).expect("they are there")));
+            }
+            Action::ApplyAtOnce(entries) => {
+                for entry in &entries {
+                    machine::reach(&self.disk.state, entry).expect("it reads");
+                }
+                self.apply(&entries);
+            }
+            Action::State(StateJob::Apply(entries)) => self.apply(&entries),
+            Action::State(StateJob::Query(query)) => {
+                let answer = chat::answer(&self.disk.state, &query).expect("it reads");
+                self.mailbox.push(Event::State(vec![StateNews::Answer(answer, self.disk.state.applied())]));
+            }
+            Action::Prefetch(number, _) => self.mailbox.push(Event::Prefetched(number, false)),
+            Action::Send(to, lines) => sent.push((to, lines)),
+            Action::Heartbeat(ToHeartbeat::Heartbeats { lines, .. }) => sent.extend(lines),
+            Action::Tell(all) => {
+                for (id, news) in all {
+                    let client = &mut self.clients[id.0 as usize];
+                    client.backlog.handled(news.len());
+                    let mut news = news.into_iter();
+                    while news.len() > 0 {
+                        client.turn(id, now, &mut self.mailbox, |session| session.next_news(&mut news));
+                    }
+                }
+            }
+            Action::Heartbeat(_) | Action::Election(_) | Action::Publish(_) | Action::Founded(_) => {}
+            // Work that messages cause belongs above, whichever thread does it.
+            other => panic!("this is not counted: {other:?}"),
+        }
+    }
+
+    fn apply(&mut self, entries: &[Entry]) {
+        let (mut own, mut effects) = (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
+        for entry in entries {
+            match machine::apply(&mut self.disk.state, entry, &mut effects).expect("room") {
+                Applied::Done { origin, outcome } if origin.member == self.disk.recovered.me => {
+                    own.push(Own { n: origin.n, index: entry.index, outcome: Ok(outcome) });
+                }
+                _ => {}
+            }
+        }
+        let (until, checkpoints) = (self.disk.state.applied(), Vec::new());
+        self.mailbox.push(Event::State(vec![StateNews::Applied { until, own, effects, checkpoints }]));
+        self.disk.state.work_ahead().expect("room");
+    }
+
+    /// The state's thread commits, and wakes those that follow its file.
+    fn commit(&mut self) {
+        self.disk.state.commit().and_then(|()| self.copier.copy()).expect("room");
+        while self.index.go_on() {}
+        self.disk.state.begin().expect("no transaction is open");
+    }
+}
+
+impl Client {
+    fn can_read(&self) -> bool {
+        !self.unread.is_empty() && self.session.readable() > 0
+    }
+
+    /// The client takes all output at once.
+    fn turn(&mut self, id: SessionId, now: Now, mailbox: &mut Vec<Event>, input: impl FnOnce(&mut Session)) {
+        self.session.at(now.at);
+        input(&mut self.session);
+        loop {
+            let turn = self.session.take_turn();
+            mailbox.extend((!turn.asks.is_empty()).then_some(Event::Submit(id, turn.asks)));
+            if turn.output.is_empty() {
+                return;
+            }
+            self.got += turn.output.len() as u64;
+            self.oks += memchr::memmem::find_iter(&turn.output, b"ok|").count() as u64;
+            self.session.progress(self.got, self.got);
+        }
+    }
+}
