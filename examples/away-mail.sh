@@ -8,7 +8,8 @@
 
 name=$1 number=$2
 shift 2
-address=$(awk -v name="$name" '$1 == name { print $2 }' "${MAILS:-/etc/plainsong/mails}")
+# As texts: awk would take the names 1e1 and, behind -v, bo\142 for 10 and bob.
+address=$(NAME=$name awk '$1 "" == ENVIRON["NAME"] "" { print $2; exit }' "${MAILS:-/etc/plainsong/mails}")
 [ -n "$address" ] || exit 0
 "${SENDMAIL:-/usr/sbin/sendmail}" "$address" <<END
 To: $address

@@ -8,7 +8,8 @@
 
 name=$1 number=$2
 shift 2
-topic=$(awk -v name="$name" '$1 == name { print $2 }' "${TOPICS:-/etc/plainsong/topics}")
+# As texts: awk would take the names 1e1 and, behind -v, bo\142 for 10 and bob.
+topic=$(NAME=$name awk '$1 "" == ENVIRON["NAME"] "" { print $2; exit }' "${TOPICS:-/etc/plainsong/topics}")
 [ -n "$topic" ] || exit 0
 printf '%s unread, from %s' "$number" "$*" |
     curl --fail --silent --show-error --retry 3 --max-time 25 --output /dev/null \

@@ -55,3 +55,20 @@ fn a_mail_goes_to_those_who_have_an_address() {
     fs::write(&mails, "ann ann@chat.example\n").expect("written");
     assert!(example("away-mail.sh").env("MAILS", &mails).env("SENDMAIL", &sent).status().expect("it runs").success());
 }
+
+/// Anybody can create these accounts.
+#[test]
+fn a_name_is_not_taken_for_another_one_that_awk_finds_equal() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let list = folder.path().join("list");
+    fs::write(&list, "bob to-bob\n10 to-10\n").expect("written");
+    for example in ["away-mail.sh", "away-ntfy.sh"] {
+        for (name, is_called) in [("10", true), ("bob", true), ("1e1", false), ("010", false), (r"bo\142", false)] {
+            let mut command = Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("examples").join(example));
+            // Both fail if they call.
+            command.env("SENDMAIL", "false").env("NTFY", "nothing://").env("MAILS", &list).env("TOPICS", &list);
+            let output = command.args([name, "1", "ann"]).output().expect("it runs");
+            assert_eq!(!output.status.success(), is_called, "{example} {name}");
+        }
+    }
+}

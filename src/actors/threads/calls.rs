@@ -18,6 +18,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::AsyncReadExt as _;
 use tokio::process::{ChildStderr, Command};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tokio::sync::watch;
 use tokio::task::{LocalSet, spawn_local};
 use tokio::time::timeout;
 
@@ -28,6 +29,8 @@ use crate::replica::people::away::CallEnd;
 const PROGRAM_MAX: Duration = Duration::from_secs(30);
 /// The end of its errors that the log shows.
 const SAID_BYTES_MAX: usize = 200;
+/// The errors are in the pipe when the program has ended.
+const LAST_WORDS_WITHIN: Duration = Duration::from_millis(300);
 const NOT_STARTED: &str = "cannot be started";
 /// The same failure is told again after this time.
 const TOLD_FOR: Duration = Duration::from_secs(3600);
@@ -104,14 +107,10 @@ async fn run(program: &Path, Waiting { name, messages, from, .. }: &Waiting, wit
         _ => format!("{NOT_STARTED}: {why}"),
     })?;
     let group = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
-    let mut said = Vec::new();
-    let ended = timeout(within, async {
-        if let Some(errors) = child.stderr.take() {
-            last_words(errors, &mut said).await;
-        }
-        child.wait().await
-    });
-    let ended = ended.await;
+    let (says, mut said) = watch::channel(Vec::new());
+    // A process that the program leaves behind can keep the pipe open, and must not end because it writes there.
+    tokio::spawn(timeout(within, last_words(child.stderr.take().expect("it is a pipe"), says)));
+    let ended = timeout(within, child.wait()).await;
     if ended.is_err()
         && let Some(group) = group
     {
@@ -122,17 +121,21 @@ async fn run(program: &Path, Waiting { name, messages, from, .. }: &Waiting, wit
         Err(_) => Err(format!("took longer than {within:?}, and was ended")),
         Ok(Err(why)) => Err(format!("cannot be waited for: {why}")),
         Ok(Ok(status)) if status.success() => Ok(()),
-        Ok(Ok(status)) => Err(format!("failed ({status}): {}", String::from_utf8_lossy(&said).trim().escape_debug())),
+        Ok(Ok(status)) => {
+            let _ = timeout(LAST_WORDS_WITHIN, async { while said.changed().await.is_ok() {} }).await;
+            Err(format!("failed ({status}): {}", String::from_utf8_lossy(&said.borrow()).trim().escape_debug()))
+        }
     }
 }
 
 /// Reads to the end, and keeps little.
-async fn last_words(mut errors: ChildStderr, said: &mut Vec<u8>) {
+async fn last_words(mut errors: ChildStderr, says: watch::Sender<Vec<u8>>) {
     let mut chunk = [0; 4096];
     while let Ok(count @ 1..) = errors.read(&mut chunk).await {
-        said.extend_from_slice(&chunk[..count]);
-        let surplus = said.len().saturating_sub(SAID_BYTES_MAX);
-        said.drain(..surplus);
+        says.send_modify(|said| {
+            said.extend_from_slice(&chunk[..count]);
+            said.drain(..said.len().saturating_sub(SAID_BYTES_MAX));
+        });
     }
 }
 
@@ -195,6 +198,14 @@ mod tests {
         let why = run(&from_windows, &waiting, PROGRAM_MAX).await.expect_err("there is no such shell");
         assert!(why.ends_with("or ends as on Windows"), "{why}");
         let pid = folder.path().join("pid");
+        // It counted as failed after half a minute, so the person was called three times.
+        for (code, answer) in [(0, Ok(())), (4, Err("failed (exit status: 4): no".to_owned()))] {
+            let text = format!("sleep 600 & echo $! > {}; echo no >&2; exit {code}", pid.display());
+            let ended = run(&program(folder.path(), &text), &waiting, PROGRAM_MAX).await;
+            let left = fs::read_to_string(&pid).expect("it ran").trim().parse().ok().and_then(Pid::from_raw);
+            rustix::process::kill_process(left.expect("a number"), Signal::KILL).expect("it still runs");
+            assert_eq!(ended, answer);
+        }
         let hangs = program(folder.path(), &format!("sleep 600 & echo $! > {}; wait", pid.display()));
         let why = run(&hangs, &waiting, Duration::from_millis(500)).await.expect_err("it hangs");
         assert_eq!(why, "took longer than 500ms, and was ended");
