@@ -13,7 +13,7 @@ use percent_encoding::percent_decode_str;
 use super::access::Servers;
 use super::access::web::{Tried, Web, at_any_replica};
 use super::upload::reason;
-use super::{Failure, client::harmless};
+use super::{Failure, client::harmless, client::is_harmful};
 
 /// Files of one name in a folder: `a.png`, `a (2).png`, and so on.
 const SAME_NAME_MAX: u32 = 1_000;
@@ -73,7 +73,13 @@ fn name_in(headers: &HeaderMap) -> Option<String> {
     let (_, encoded) = headers.get(CONTENT_DISPOSITION)?.to_str().ok()?.split_once("filename*=UTF-8''")?;
     let name = percent_decode_str(encoded).decode_utf8().ok()?;
     // It names no other folder.
-    FileName::new(&name).ok().map(|name| name.as_str().to_owned())
+    FileName::new(&name).ok().map(|name| visible(name.as_str()))
+}
+
+/// The sender chooses the name. A shell would run `.profile`, and `rm *` would take `-rf` for an option.
+fn visible(name: &str) -> String {
+    let name = name.replace(is_harmful, "_");
+    if name.starts_with(['.', '-']) { format!("_{name}") } else { name }
 }
 
 /// Makes a file of this name, or of a similar one if there is one already.
@@ -90,4 +96,23 @@ fn create(name: &str) -> io::Result<(PathBuf, File)> {
         }
     }
     Err(ErrorKind::AlreadyExists.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_saved_file_is_neither_hidden_nor_an_option() {
+        for (sent, saved) in [
+            ("the%20load.gif", Some("the load.gif")),
+            (".zshenv", Some("_.zshenv")),
+            ("-rf", Some("_-rf")),
+            ("a%E2%80%AEgpj.sh", Some("a_gpj.sh")),
+            ("..%2Fa", None),
+        ] {
+            let value = format!("attachment; filename*=UTF-8''{sent}").parse().expect("ASCII");
+            assert_eq!(name_in(&HeaderMap::from_iter([(CONTENT_DISPOSITION, value)])).as_deref(), saved);
+        }
+    }
 }

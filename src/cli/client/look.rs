@@ -8,7 +8,7 @@ use plainsong_client::{Event, Reply};
 
 /// Whether the character could command a terminal, or hide or reorder text: control characters (Unicode Cc) except tab, line and paragraph
 /// separators, bidirectional and other format overrides. Joiners are harmless: scripts and emoji need them.
-pub(super) fn is_harmful(char: char) -> bool {
+pub(in crate::cli) fn is_harmful(char: char) -> bool {
     (char.is_control() && char != '\t')
         || matches!(char,
             '\u{61c}' | '\u{180e}' | '\u{200b}' | '\u{200e}'..='\u{200f}' | '\u{2028}'..='\u{202e}'

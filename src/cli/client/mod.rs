@@ -37,7 +37,7 @@ use plainsong_client::{Client, Fetch, Remember};
 
 use super::Failure;
 use super::access::{PasswordArg, Servers, variable};
-pub(super) use look::harmless;
+pub(super) use look::{harmless, is_harmful};
 use terminal::Login;
 
 /// At a terminal, a person waits. So the client checks a silent replica sooner,

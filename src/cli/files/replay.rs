@@ -155,7 +155,9 @@ fn print_mailbox(state: &StateStore, name: &Name, out: &mut impl Write) -> Resul
         after = *last;
         for id in ids {
             if let Some(message) = state.in_view(owner, id)?.filter(|message| message.to == *name) {
-                out.write_all(&message.line())?;
+                let line = message.line();
+                out.write_all(&output::stored(line.strip_suffix(b"\n").unwrap_or(&line)))?;
+                out.write_all(b"\n")?;
                 count += 1;
             }
         }

@@ -138,7 +138,7 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             Command::Ack { .. } => EntryKind::Ack,
             Command::Change { change: Change::Room(_), .. } => EntryKind::Room,
             Command::Change { change: Change::Message(_), .. } => EntryKind::Message,
-            Command::Change { change: Change::Choice(_), .. } => EntryKind::Choice,
+            Command::Change { change: Change::Choice(_) | Change::Tidying(_), .. } => EntryKind::Choice,
             Command::Mark { .. } => EntryKind::Mark,
             Command::Notice { .. } => EntryKind::Notice,
             Command::Expire(_) => EntryKind::Expire,

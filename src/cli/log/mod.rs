@@ -175,7 +175,7 @@ impl Printer {
 
 fn print_entry(entry: &Entry, out: &mut impl Write) -> io::Result<()> {
     write!(out, "{}|{}|{}|", entry.index, entry.term, Millis(entry.time))?;
-    out.write_all(&shown::line(&entry.body))?;
+    out.write_all(&output::stored(&shown::line(&entry.body)))?;
     out.write_all(b"\n")
 }
 

@@ -77,5 +77,18 @@ fn row(room: &RoomListed) -> String {
     let RoomListed { name, members, open, maker, newest, topic } = room;
     let access = if *open { "open" } else { "closed" };
     let newest = newest.map_or_else(|| "-".to_owned(), |time| time.to_string());
-    format!("{name}\t{members}\t{access}\t{}\t{newest}\t{topic}\n", maker.as_deref().unwrap_or("-"))
+    let [name, maker, topic] = [name, maker.as_deref().unwrap_or("-"), topic].map(output::column);
+    format!("{name}\t{members}\t{access}\t{maker}\t{newest}\t{topic}\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_topic_is_one_column_and_does_not_command_the_terminal() {
+        let (name, topic) = ("#ops".to_owned(), "a\tb\u{2028}#fake\u{202e}".to_owned());
+        let room = RoomListed { name, members: 1, open: true, maker: None, newest: None, topic };
+        assert_eq!(row(&room), "#ops\t1\topen\t-\t-\ta\\u{9}b\\u{2028}#fake\\u{202e}\n");
+    }
 }

@@ -1,10 +1,12 @@
 //! Standard output, and lines for a person on standard error. A reader that went away (`… | head`) has what it wanted: that is
 //! no failure. (`println!` would panic there, and a panic aborts this program.)
 
+use std::borrow::Cow;
 use std::io::{self, BufRead as _, IsTerminal as _, Write};
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock};
 
 use super::follow_up;
+use crate::cli::client::harmless;
 
 /// What was not told so far.
 static REMARK: OnceLock<&str> = OnceLock::new();
@@ -16,6 +18,17 @@ pub(crate) fn print(text: &str) -> io::Result<()> {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         other => other,
     }
+}
+
+/// What users wrote, as one column of a row: it neither begins another column or row, nor commands a terminal.
+pub(crate) fn column(text: &str) -> String {
+    harmless(text).replace('\t', r"\u{9}")
+}
+
+/// A stored line without its LF, for standard output. A terminal gets it as a [`column()`], a program as it is.
+pub(crate) fn stored(line: &[u8]) -> Cow<'_, [u8]> {
+    static IS_READ_BY_PERSON: LazyLock<bool> = LazyLock::new(|| !cfg!(test) && io::stdout().is_terminal());
+    if *IS_READ_BY_PERSON { column(&String::from_utf8_lossy(line)).into_bytes().into() } else { line.into() }
 }
 
 /// Prints a text that names commands to type next.

@@ -5,6 +5,7 @@ use chat::AccountListed;
 use crate::cli::Failure;
 use crate::cli::operate::members::OperatorArgs;
 use crate::cli::operate::print_all;
+use crate::cli::terminal::output;
 use crate::config::Config;
 use crate::wire::admin::Question;
 
@@ -22,5 +23,6 @@ fn row(account: &AccountListed) -> String {
     let login = login.map_or_else(|| "-".to_owned(), |time| time.to_string());
     let state = if *suspended { "suspended" } else { "active" };
     let rooms = if rooms.is_empty() { "-".to_owned() } else { rooms.join(" ") };
+    let [name, rooms] = [name, &rooms].map(|text| output::column(text));
     format!("{name}\t{login}\t{state}\t{rooms}\n")
 }

@@ -33,11 +33,14 @@ impl Place {
         host.trim_matches(['[', ']'])
     }
 
-    /// Whether a shell and `ssh` take the host as one word that is no option. It comes from the network.
+    /// Whether a shell and `ssh` take the host and the address as one word each that is no option. They come from the network.
     pub(super) fn is_plain(&self) -> bool {
         let host = self.host();
         let is_plain = |char: char| char.is_alphanumeric() || ".-_:%".contains(char);
-        !host.is_empty() && !host.starts_with('-') && host.chars().all(is_plain)
+        let is_port = |port: &str| port.parse::<u16>().is_ok();
+        let has_port = |before: String| self.address.strip_prefix(&before).is_some_and(is_port);
+        let is_address = has_port(format!("{host}:")) || has_port(format!("[{host}]:"));
+        is_address && !host.is_empty() && !host.starts_with('-') && host.chars().all(is_plain)
     }
 
     /// The command for this replica.
@@ -141,6 +144,8 @@ mod tests {
             ("-oProxyCommand=x:5001", "-oProxyCommand=x", false),
             ("a;b:5001", "a;b", false),
             ("[fe80::1%$(x)]:5001", "fe80::1%$(x)", false),
+            ("127.0.0.1:$(touch x)", "127.0.0.1", false),
+            ("[[a]:5001", "a", false),
             ("", "", false),
         ] {
             let place = Place { id: 1, address: address.to_owned() };
