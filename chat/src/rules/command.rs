@@ -31,7 +31,7 @@ use crate::requests::about::{ABOUT, seen};
 use crate::requests::numbers::{ACK, CREATE, DELETE, ERASE, PASSWD, REPLY, SEND, TICKET};
 use crate::rules::OrRefused;
 use crate::rules::notices::Sign;
-use crate::words::mention::ALL;
+use crate::words::name::ALL;
 use crate::{
     AccountChange, AccountId, Change, Date, ErrCode, File, IdRange, Key, Mentions, MessageId, MessageIds, Millis, Name,
     Note, PasswordHash, PasswordMark, ReadMark, Storage, Text, TicketHash, split_field,
@@ -305,6 +305,12 @@ impl Command {
             | Command::Notice { .. }
             | Command::Expire(_) => None,
         }
+    }
+
+    /// The request that it comes from, for the operator.
+    pub fn name(&self) -> &'static str {
+        let line = self.to_string();
+        op_of(&line).and_then(|(_, op, _)| crate::requests::name_of(op)).unwrap_or("upkeep")
     }
 
     /// The idempotency key, where the command carries one.

@@ -7,8 +7,14 @@ use std::fmt;
 use crate::Name;
 use crate::limits::{MENTION_NAMES_MAX, MENTIONS_MAX, NAME_BYTES_MAX};
 
-/// `@all` mentions the members of the room.
-pub(crate) const ALL: &str = "all";
+/// The work for one text, in units of some 50 instructions. It is enough for [`MENTIONS_MAX`] names in any script. A text that needs
+/// more mentions only those that were found until then. `benches/instructions` looks for the worst text.
+const EFFORT_MAX: usize = 48_000;
+/// To look at a character; for one beyond ASCII, tables are searched.
+const LOOK: [usize; 2] = [1, 8];
+/// To fold a name, and for each of its characters if one is beyond ASCII.
+const FOLD: usize = 12;
+const FOLD_CHAR: usize = 48;
 
 /// For each `@` of a text, the names that fit, the longest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -21,10 +27,14 @@ const BETWEEN_MENTIONS: char = ' ';
 impl Mentions {
     /// Those of a text.
     pub fn of(text: &str) -> Self {
-        let mut found: Vec<Vec<Name>> = Vec::new();
+        let (mut found, mut effort) = (Vec::<Vec<Name>>::new(), Effort(EFFORT_MAX));
         for at in memchr::memchr_iter(b'@', text.as_bytes()) {
-            let is_inside = text[..at].chars().next_back().is_some_and(is_letter);
-            let names = if is_inside { Vec::new() } else { names(&text[at + 1..]) };
+            let (before, behind) = (text[..at].chars().next_back().unwrap_or(' '), &text[at + 1..]);
+            if !effort.looks_at('@') || !effort.looks_at(before) {
+                break;
+            }
+            let is_inside = is_letter(before) || behind.starts_with('@');
+            let names = if is_inside { Vec::new() } else { names(behind, &mut effort) };
             if !names.is_empty() && !found.contains(&names) {
                 found.push(names);
             }
@@ -38,6 +48,11 @@ impl Mentions {
     /// Whether the text mentions nobody.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// The names that are looked up for them.
+    pub fn names(&self) -> usize {
+        self.0.iter().map(Vec::len).sum()
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &[Name]> {
@@ -66,16 +81,40 @@ impl fmt::Display for Mentions {
     }
 }
 
+/// What is left of [`EFFORT_MAX`]. Each method returns whether the work may be done.
+struct Effort(usize);
+
+impl Effort {
+    fn looks_at(&mut self, char: char) -> bool {
+        self.spends(LOOK[usize::from(!char.is_ascii())])
+    }
+
+    fn folds(&mut self, typed: &str) -> bool {
+        self.spends(if typed.is_ascii() { FOLD } else { FOLD + FOLD_CHAR * typed.chars().count() })
+    }
+
+    fn spends(&mut self, units: usize) -> bool {
+        self.0 = self.0.saturating_sub(units);
+        self.0 > 0
+    }
+}
+
 /// The names that a text can begin with.
-fn names(text: &str) -> Vec<Name> {
+fn names(text: &str, effort: &mut Effort) -> Vec<Name> {
     // A name can be shorter than what was typed: full-width letters are folded.
     let longest = 3 * NAME_BYTES_MAX;
-    let ends = text.char_indices().map(|(at, _)| at).chain([text.len()]).skip(1);
-    let in_word =
-        |end: &usize| *end <= longest && !text[..*end].ends_with(|char: char| char.is_whitespace() || char == '|');
-    let fitting = ends.take_while(in_word).filter(|end| is_end(&text[*end..]));
-    let mut names: Vec<Name> =
-        fitting.filter_map(|end| Name::fold(&text[..end]).ok()).take(MENTION_NAMES_MAX).collect();
+    let (mut names, mut tried) = (Vec::new(), 0);
+    for (at, char) in text.char_indices() {
+        let (typed, rest) = text.split_at(at + char.len_utf8());
+        let is_in_word = typed.len() <= longest && !char.is_whitespace() && char != '|';
+        if !is_in_word || tried == MENTION_NAMES_MAX || !effort.looks_at(char) {
+            break;
+        }
+        if is_end(rest) && effort.folds(typed) {
+            tried += 1;
+            names.extend(Name::fold(typed));
+        }
+    }
     names.reverse();
     names
 }
@@ -132,5 +171,22 @@ mod tests {
         assert!(printed(&text).len() < text.len());
         let text: String = (0..2_000).map(|n| format!("@{n} ")).collect();
         assert_eq!(Mentions::of(&text).iter().count(), MENTIONS_MAX);
+    }
+
+    #[test]
+    fn the_effort_is_enough_for_all_mentions_of_an_ordinary_text() {
+        for name in ["anna.k", "Ольга", "שרה", "田中", "Zoë"] {
+            let text: String = (0..MENTIONS_MAX).map(|n| format!("@{name}{n}, ")).collect();
+            let mails = "ann@chat.example ".repeat(400);
+            assert_eq!(Mentions::of(&format!("{mails}{text}")).iter().count(), MENTIONS_MAX, "{name}");
+        }
+        assert_eq!(printed(&format!("{} @bob", "@".repeat(8_000))), "bob");
+        assert_eq!(printed(&format!("{}@bob", "@anna ".repeat(1_300))), "anna bob");
+    }
+
+    /// It took the thread that serves all clients two seconds, and the leader was deposed.
+    #[test]
+    fn a_text_that_takes_too_much_effort_keeps_its_first_mentions() {
+        assert_eq!(printed(&format!("@anna {} @bob", "@aא!".repeat(1_600))), "anna");
     }
 }

@@ -44,6 +44,9 @@ pub enum BadName {
     /// Refused for new accounts only: its messages would look like the reader's own.
     #[error("no account can be called '{READER}', because clients show your own messages under this name")]
     Reader,
+    /// Refused for new accounts only: it could not be mentioned.
+    #[error("no account can be called '{ALL}', because @{ALL} mentions all members of a room")]
+    All,
     /// It would break a line.
     #[error("a name is without '|', '>', space and control characters")]
     Forbidden,
@@ -72,6 +75,9 @@ const NOT_IN_NEW_NAMES: [char; 6] = [',', '*', '?', '!', '@', ':'];
 
 /// What the page and `plainsong client` call the account of the reader.
 const READER: &str = "you";
+
+/// `@all` mentions the members of the room.
+pub(crate) const ALL: &str = "all";
 
 /// Many letters of these scripts look like one of another: `аlice` with a Cyrillic `а`.
 const ALIKE: [Script; 7] =
@@ -112,8 +118,10 @@ impl Name {
     /// scripts depend on the Unicode version of the build.
     pub fn may_be_chosen(&self) -> Result<(), BadName> {
         self.may_be_new()?;
-        if &*self.0 == READER {
-            return Err(BadName::Reader);
+        match &*self.0 {
+            READER => return Err(BadName::Reader),
+            ALL => return Err(BadName::All),
+            _ => {}
         }
         let has = |script: &Script| self.0.chars().any(|char| char.script() == *script);
         if self.0.is_ascii() || ALIKE.iter().filter(|script| has(script)).count() < 2 {
@@ -356,6 +364,13 @@ mod tests {
     fn no_new_account_is_called_what_clients_call_the_reader() {
         assert_eq!(Name::fold("You").expect("a name").may_be_chosen(), Err(BadName::Reader));
         assert_eq!(Name::fold_room("#you").expect("a name").may_be_chosen(), Ok(()));
+    }
+
+    #[test]
+    fn no_new_account_is_called_what_mentions_a_whole_room() {
+        let all = Name::fold("All").expect("it can be looked up");
+        assert_eq!((all.may_be_new(), all.may_be_chosen()), (Ok(()), Err(BadName::All)));
+        assert_eq!(Name::fold_room("#all").expect("a name").may_be_chosen(), Ok(()));
     }
 
     #[test]
