@@ -1,12 +1,15 @@
 //! Reads frames, line by line, with bounded memory.
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf as _, Bytes, BytesMut};
 
 use super::fields::{Fields, decimal};
 use super::limits;
 use super::lines::{FileLine, PeerLine};
 use crate::consensus::{Body, Entry, Frame, Index, Snapshot, Term};
 use crate::machine::body::{self, Kind};
+
+/// Entries are copied into blocks of this size, or of their own.
+const BLOCK_BYTES: usize = 64 << 10;
 
 /// The link ends. The text is logged. So it quotes no line, because lines contain messages and the hashes of passwords.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -29,12 +32,15 @@ pub struct Decoder {
     open: Option<(PeerLine, u64)>,
     /// The last one is a chunk of so many bytes, with this checksum.
     counted: Option<(usize, u32)>,
+    /// A replica keeps entries for long, and each keeps its block. So a block has nothing but entries: in the buffer of the link, parts
+    /// of files lie between them. It has many of them, so that none costs an allocation.
+    block: BytesMut,
 }
 
 impl Decoder {
     /// `line_bytes_max` includes the LF.
     pub fn new(line_bytes_max: usize) -> Self {
-        Self { line_bytes_max, searched: 0, open: None, counted: None }
+        Self { line_bytes_max, searched: 0, open: None, counted: None, block: BytesMut::new() }
     }
 
     /// Takes the next frame from the buffer. `None`: it is not complete.
@@ -56,14 +62,14 @@ impl Decoder {
         if let Some((len, crc)) = self.counted {
             return self.chunk(len, crc, buffer);
         }
-        match buffer[self.searched..].iter().position(|b| *b == b'\n') {
+        match memchr::memchr(b'\n', &buffer[self.searched..]) {
             // Also if the end came in the same read, or else it would depend on how the bytes arrive.
             Some(at) if self.searched + at >= self.line_bytes_max => Err(BadLine::TooLong(self.line_bytes_max)),
             Some(at) => {
                 let end = self.searched + at;
                 self.searched = 0;
-                let mut line = buffer.split_to(end + 1);
-                line.truncate(end);
+                let line = if self.open.is_some() { self.copy(&buffer[..end]) } else { buffer.split_to(end) };
+                buffer.advance(if self.open.is_some() { end + 1 } else { 1 });
                 Ok(Some(line.freeze()))
             }
             None if buffer.len() >= self.line_bytes_max => Err(BadLine::TooLong(self.line_bytes_max)),
@@ -72,6 +78,14 @@ impl Decoder {
                 Ok(None)
             }
         }
+    }
+
+    fn copy(&mut self, line: &[u8]) -> BytesMut {
+        if self.block.capacity() < line.len() {
+            self.block = BytesMut::with_capacity(line.len().max(BLOCK_BYTES));
+        }
+        self.block.extend_from_slice(line);
+        self.block.split()
     }
 
     /// The counted bytes of a chunk, once they are all there. They may contain LF.

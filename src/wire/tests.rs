@@ -348,3 +348,16 @@ fn nobody_ends_a_process_without_the_secret() {
     assert_eq!(hears(&why.print(&mut theirs.clone())), Ok(Some(why.to_string())));
     assert_eq!(hears("nonce|1"), Ok(None));
 }
+
+/// A follower kept up to 128 KB for each file that it had fetched.
+#[test]
+fn an_entry_keeps_nothing_of_the_buffer_that_it_was_read_into() {
+    let body = Body::Command(Bytes::from_static(b"+1.a0.7.41;a9|ann#1|5|bob|hi"));
+    let entries = vec![Entry { index: Index(2), term: Term(1), time: 1, body }];
+    let append = Frame::Append { term: Term(1), prev: Index(1), prev_term: Term(1), commit: Index(1), entries };
+    let (mut buffer, mut decoder) = (BytesMut::with_capacity(4096), Decoder::new(4096));
+    encode(&PeerLine::Frame(append.clone()), &mut buffer);
+    let read = decoder.next(&mut buffer);
+    assert!(buffer.try_reclaim(4096), "the buffer is shared");
+    assert_eq!(read, Ok(Some(PeerLine::Frame(append))));
+}

@@ -176,8 +176,7 @@ where
     }
 }
 
-/// Fills a block before it takes another. A block lives as long as any entry in it, and entries are kept for followers that are behind.
-/// With a block for each read, a single entry of 250 bytes would hold a page, and 8 MiB of them 130 MiB.
+/// Fills a block before it takes another. The same block is used again if no part of a file or of a snapshot is still in it.
 fn make_room(buffer: &mut BytesMut, line_bytes_max: usize) {
     if buffer.capacity() - buffer.len() < READ_BYTES_MIN {
         buffer.reserve(buffer.len().clamp(BLOCK_BYTES_MIN, BLOCK_BYTES_MAX).min(line_bytes_max));
