@@ -51,6 +51,7 @@ pub use requests::find::{FOUND_MAX, Phrase, Scope, Wanted};
 pub use requests::names::Listing;
 pub use requests::rooms::MemberShown;
 pub use requests::rooms::changes::RoomRequest;
+pub use requests::tidying::Tidying;
 pub use requests::{Parsed, Request};
 pub use rules::command::{Command, Context, Speaker, recipient};
 pub use rules::notices::Sign;

@@ -24,6 +24,7 @@
 //! | 3 | a founding record with the format that all founders read: a new cluster has no release to go back to |
 //! | 4 | files that go with messages |
 //! | 5 | an operator suspends an account; logins, and which accounts are away |
+//! | 6 | a choice that first removes blocks of deleted accounts |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of
 //! it. A released step never changes either.
@@ -57,7 +58,7 @@ pub const FILES: Format = Format(4);
 /// What replicas notice about accounts.
 pub const NOTICES: Format = Format(5);
 
-const STEPS: [Step; 5] = [
+const STEPS: [Step; 6] = [
     Step {
     tables: "
         CREATE TABLE departures (
@@ -89,12 +90,14 @@ const STEPS: [Step; 5] = [
         CREATE INDEX away ON notices (account) WHERE kind = 3;
     ",
     },
+    Step { tables: "" },
 ];
 
 fn needs(command: &Command) -> Format {
     match command {
         Command::Send { context, .. } if context.file.is_some() => FILES,
         Command::Send { context, .. } if *context != Context::default() => Format(2),
+        Command::Change { change: Change::Tidying(_), .. } => Format(6),
         Command::Change { change: Change::Message(_) | Change::Choice(_), .. } => Format(2),
         Command::Change { change: Change::Room(RoomRequest { change: RoomChange::Notify(_), .. }), .. } => Format(2),
         Command::Operator { change: AccountChange::EndRoom, .. } => Format(1),

@@ -21,9 +21,10 @@ use crate::load::Crew;
 use crate::person::Person;
 
 const NEWS: Step = Step { tables: "CREATE TABLE news (id INTEGER PRIMARY KEY, text TEXT NOT NULL) STRICT;" };
-const STEPS: [Step; 6] = {
-    let [first, second, third, fourth, fifth] = *Formats::RELEASED.steps else { panic!("add the new step here") };
-    [first, second, third, fourth, fifth, NEWS]
+const STEPS: [Step; Formats::RELEASED.steps.len() + 1] = {
+    let mut steps = [NEWS; _];
+    steps.split_at_mut(Formats::RELEASED.steps.len()).0.copy_from_slice(Formats::RELEASED.steps);
+    steps
 };
 const LATER: Formats = Formats { steps: &STEPS, needs, wants: needs };
 

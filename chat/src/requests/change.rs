@@ -6,6 +6,7 @@ use std::fmt::{self, Write};
 use super::about::MessageRequest;
 use super::choices::ChoiceRequest;
 use super::rooms::changes::RoomRequest;
+use super::tidying::Tidying;
 use crate::rules::Entry;
 use crate::{ErrCode, Name, Outcome, Quota, Refusal, Speaker, Storage};
 
@@ -116,4 +117,6 @@ changes! {
     Message(MessageRequest),
     /// Of what alerts an account, and who can write to it.
     Choice(ChoiceRequest),
+    /// The same, after blocks of deleted accounts were removed.
+    Tidying(Tidying),
 }

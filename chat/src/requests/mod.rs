@@ -37,6 +37,7 @@ pub(crate) mod messages;
 pub(crate) mod names;
 pub(crate) mod rooms;
 pub(crate) mod tickets;
+pub(crate) mod tidying;
 
 /// One line from a client.
 #[derive(Clone, Debug, PartialEq, Eq)]

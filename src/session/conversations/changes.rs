@@ -13,8 +13,16 @@ use super::talk::{End, Ending, Me};
 use crate::session::messages::What;
 
 pub async fn make_change(me: Me, speaker: Speaker, key: Option<Key>, change: Change) -> Ending {
-    let command = Command::Change { speaker, key, change: change.clone() };
-    let outcome = match me.foresee(command.clone()).await? {
+    let asking = |change| Command::Change { speaker: speaker.clone(), key: key.clone(), change };
+    let mut command = asking(change.clone());
+    let mut foreseen = me.foresee(command.clone()).await?;
+    if let Some(Outcome::Refused(refusal)) = &foreseen
+        && let Some(other) = change.despite(refusal.code)
+    {
+        command = asking(other);
+        foreseen = me.foresee(command.clone()).await?;
+    }
+    let outcome = match foreseen {
         Some(outcome) => outcome,
         None => {
             refuse_misnamed(&me, &command).await?;

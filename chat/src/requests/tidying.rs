@@ -1,0 +1,100 @@
+//! A choice of an account that has blocked accounts which were deleted since. Such blocks have no effect, and no answer shows them. But
+//! they count for [`CHOICES_MAX`](crate::limits::CHOICES_MAX), and `unblock` does not find their accounts.
+//!
+//! So a session asks again for a [`ChoiceRequest`] that would be refused, in this form. From the sixth step of the state on.
+
+use std::fmt::{self, Write};
+
+use super::change::{Change, Rule};
+use super::choices::{ChoiceRequest, Choosing};
+use crate::rules::Entry;
+use crate::{AccountId, Choice, ErrCode, Name, Outcome, Quota, Refusal, Speaker, Storage, split_field};
+
+/// Stands before the request in the log.
+const TIDY: &str = "tidy";
+
+/// See the module's header.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Tidying(ChoiceRequest);
+
+impl Change {
+    /// The same change in a form that may not be refused with this code.
+    pub fn despite(&self, code: ErrCode) -> Option<Self> {
+        let Self::Choice(request) = self else { return None };
+        let cause = if request.choosing == Choosing::Block(false) { ErrCode::NoSuchUser } else { ErrCode::TooMany };
+        (code == cause).then(|| Self::Tidying(Tidying(request.clone())))
+    }
+}
+
+impl Tidying {
+    /// The deleted accounts whose blocks go: for `unblock` those with its name, otherwise all.
+    fn deleted<S: Storage>(&self, storage: &S, me: &Speaker) -> Result<Vec<AccountId>, S::Error> {
+        let mut deleted = Vec::new();
+        for (about, choice) in storage.choices(me.id)? {
+            if choice == Choice::Blocked
+                && let Some(name) = storage.name_of(about)?
+                && (self.0.choosing != Choosing::Block(false) || name == self.0.about)
+                && storage.account_id(&name)? != Some(about)
+            {
+                deleted.push(about);
+            }
+        }
+        Ok(deleted)
+    }
+}
+
+impl Rule for Tidying {
+    const TAKES_KEY: bool = false;
+
+    fn read(op: &str, args: &str) -> Option<Self> {
+        let (op, args) = split_field(args).filter(|_| op == TIDY)?;
+        ChoiceRequest::read(op, args).map(Self)
+    }
+
+    fn write(&self, out: &mut impl Write) -> fmt::Result {
+        write!(out, "{TIDY}|")?;
+        self.0.write(out)
+    }
+
+    fn refused<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> Result<Option<ErrCode>, S::Error> {
+        let is_cured = |code: &ErrCode| Change::Choice(self.0.clone()).despite(*code).is_some();
+        let has_deleted = !self.deleted(storage, me)?.is_empty();
+        Ok(self.0.refused(storage, quota, me)?.filter(|code| !(has_deleted && is_cured(code))))
+    }
+
+    fn apply<S: Storage>(
+        &self,
+        storage: &mut S,
+        quota: &Quota,
+        me: &Speaker,
+        entry: &mut Entry<'_>,
+    ) -> Result<Outcome, S::Error> {
+        if let Some(why) = self.refused(storage, quota, me)? {
+            return Ok(Outcome::refused(why));
+        }
+        for about in self.deleted(storage, me)? {
+            storage.set_choice(me.id, about, Choice::Blocked, false)?;
+        }
+        match self.0.apply(storage, quota, me, entry)? {
+            // The name has no account.
+            Outcome::Refused(_) if self.0.choosing == Choosing::Block(false) => Ok(Outcome::Noted),
+            outcome => Ok(outcome),
+        }
+    }
+
+    fn refusal(&self, code: ErrCode) -> Refusal {
+        self.0.refusal(code)
+    }
+
+    fn answer(&self, outcome: &Outcome) -> Option<String> {
+        self.0.answer(outcome)
+    }
+
+    fn concerns(&self, name: &Name) -> bool {
+        self.0.concerns(name)
+    }
+
+    fn rows(&self) -> u32 {
+        4 * self.0.rows()
+    }
+}
