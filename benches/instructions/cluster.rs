@@ -4,18 +4,19 @@
 //! bytes between them is left out: actix, tokio and the sockets.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::hint::black_box;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
 use plainsong::consensus::mode::Core;
 use plainsong::consensus::{Batch, ClusterId, Entry, Member, Mode, ReplicaId, Run, Settings};
-use plainsong::machine::{self, Applied, Formats, MachineStorage as _};
-use plainsong::replica::events::{Action, Event, FileNews, LogJob, Own, StateJob, StateNews, ToHeartbeat};
+use plainsong::machine::{self, Formats, MachineStorage as _};
+use plainsong::replica::events::{Action, Asked, Event, FileNews, LogJob, StateJob, StateNews, ToHeartbeat};
 use plainsong::replica::fair_use::user::{ClientAddress, User};
 use plainsong::replica::upkeep::expiry::Pace;
 use plainsong::replica::upkeep::log_retention::Keep;
-use plainsong::replica::{Now, Replica, ReplicaSettings};
+use plainsong::replica::{Now, Replica, ReplicaSettings, applying};
 use plainsong::session::SessionConfig;
 use plainsong::session::core::Core as Session;
 use plainsong::session::delivery::backlog::Backlog;
@@ -231,9 +232,9 @@ impl Host {
                 self.apply(&entries);
             }
             Action::State(StateJob::Apply(entries)) => self.apply(&entries),
-            Action::State(StateJob::Query(query)) => {
+            Action::State(StateJob::Query(Asked { number, query, .. })) => {
                 let answer = chat::answer(&self.disk.state, &query).expect("it reads");
-                self.mailbox.push(Event::State(vec![StateNews::Answer(answer, self.disk.state.applied())]));
+                self.mailbox.push(Event::State(vec![StateNews::Answer(number, answer, self.disk.state.applied())]));
             }
             Action::Prefetch(number, _) => self.mailbox.push(Event::Prefetched(number, false)),
             Action::Send(to, lines) => sent.push((to, lines)),
@@ -255,17 +256,13 @@ impl Host {
     }
 
     fn apply(&mut self, entries: &[Entry]) {
-        let (mut own, mut effects) = (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
-        for entry in entries {
-            match machine::apply(&mut self.disk.state, entry, &mut effects).expect("room") {
-                Applied::Done { origin, outcome } if origin.member == self.disk.recovered.me => {
-                    own.push(Own { n: origin.n, index: entry.index, outcome: Ok(outcome) });
-                }
-                _ => {}
-            }
-        }
-        let (until, checkpoints) = (self.disk.state.applied(), Vec::new());
-        self.mailbox.push(Event::State(vec![StateNews::Applied { until, own, effects, checkpoints }]));
+        let me = (self.disk.recovered.me, self.disk.recovered.boot);
+        // The clock is read as in a replica, but its time would change the batches.
+        let news = applying::apply(&mut self.disk.state, me, entries, |_, _, _| {
+            black_box(Instant::now());
+            Duration::from_micros(4)
+        });
+        self.mailbox.push(Event::State(vec![news.expect("room")]));
         self.disk.state.work_ahead().expect("room");
     }
 

@@ -21,6 +21,7 @@ mod cores;
 #[path = "../../tests/sim/disk.rs"]
 #[allow(dead_code)] // only how a replica starts
 mod disk;
+mod mentions;
 mod meter;
 
 use std::process::ExitCode;
@@ -39,8 +40,8 @@ fn main() -> ExitCode {
     if let [mode, name] = arguments.as_slice()
         && mode == COUNTED
     {
-        let case = CASES.iter().find(|case| case.name == name).expect("only this program asks, and knows the names");
-        (case.run)(&meter::Meter);
+        let run = CASES.iter().find(|case| case.name == name).map_or(mentions::run as fn(&_), |case| case.run);
+        run(&meter::Meter);
         return ExitCode::SUCCESS;
     }
     // As `cargo test` does for all its targets: a word that is no option chooses by name.
@@ -49,10 +50,10 @@ fn main() -> ExitCode {
         words.peek().is_none() || words.any(|word| name.contains(word.as_str()))
     };
     let chosen: Vec<_> = CASES.iter().filter(|case| wanted(case.name)).collect();
-    if chosen.is_empty() || arguments.iter().any(|word| word == "--list") {
+    if chosen.is_empty() && !wanted(mentions::NAME) || arguments.iter().any(|word| word == "--list") {
         return ExitCode::SUCCESS;
     }
-    match run(&chosen, arguments.iter().any(|word| word == RENEW)) {
+    match run(&chosen, wanted(mentions::NAME), arguments.iter().any(|word| word == RENEW)) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(error) => {
@@ -63,7 +64,7 @@ fn main() -> ExitCode {
 }
 
 /// Whether all is within bounds.
-fn run(chosen: &[&cases::Case], renew: bool) -> anyhow::Result<bool> {
+fn run(chosen: &[&cases::Case], with_mentions: bool, renew: bool) -> anyhow::Result<bool> {
     let Some(valgrind) = meter::valgrind() else {
         println!("instructions: skipped: no valgrind here (Debian: `apt-get install valgrind`)");
         return Ok(true);
@@ -84,6 +85,11 @@ fn run(chosen: &[&cases::Case], renew: bool) -> anyhow::Result<bool> {
         println!("{:<24} {each:>9.0} a {:<8} {verdict}{too_much}", case.name, case.unit);
         within &= is_within;
         baseline.set(case.name, each);
+    }
+    if with_mentions {
+        let (worst, most) = (meter::count_worst(mentions::NAME)?, mentions::INSTRUCTIONS_MAX);
+        println!("{:<24} {worst:>9} a text     of at most {most}", mentions::NAME);
+        anyhow::ensure!(worst <= most, "a text takes too long: correct the units in chat/src/words/mention.rs");
     }
     if renew {
         baseline.write()?;

@@ -1,5 +1,7 @@
 //! Counting: this program under callgrind, which counts only inside one function.
 
+use std::fs;
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
@@ -28,10 +30,30 @@ pub fn valgrind() -> Option<String> {
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 
+/// The most instructions that one measured piece of a part takes.
+pub fn count_worst(name: &str) -> anyhow::Result<u64> {
+    let folder = tempfile::tempdir()?;
+    // A file for each piece.
+    callgrind(name, &folder.path().join("counts"), &["--dump-after=instructions::meter::counted_by_callgrind"])?;
+    let mut counts = Vec::new();
+    for file in fs::read_dir(folder.path())? {
+        let text = fs::read_to_string(file?.path())?;
+        counts.extend(text.lines().find_map(|line| line.strip_prefix("summary: ")?.parse::<u64>().ok()));
+    }
+    ensure!(counts.len() > 2, "{name}: its pieces were not counted one by one");
+    Ok(counts.into_iter().max().unwrap_or_default())
+}
+
 /// The instructions that a part takes.
 pub fn count(name: &str) -> anyhow::Result<u64> {
+    callgrind(name, Path::new("/dev/null"), &[])
+}
+
+fn callgrind(name: &str, counts: &Path, options: &[&str]) -> anyhow::Result<u64> {
     let output = Command::new("valgrind")
-        .args(["--tool=callgrind", "--callgrind-out-file=/dev/null", "--toggle-collect=*counted_by_callgrind*"])
+        .args(["--tool=callgrind", "--toggle-collect=instructions::meter::counted_by_callgrind"])
+        .arg(format!("--callgrind-out-file={}", counts.display()))
+        .args(options)
         .arg(std::env::current_exe()?)
         .args([super::COUNTED, name])
         .output()

@@ -118,6 +118,9 @@ pub const QUOTE_BYTES_MAX: usize = 80;
 /// Messages that a query reads from storage at a time. So a limit in bytes also limits what is read.
 pub const QUERY_PAGE_MESSAGES: usize = 64;
 
+/// Facts about messages after which it stops: reactions, most of all.
+pub const QUERY_NOTES_MAX: usize = 2_000;
+
 /// Messages that it reads first, before it knows their lengths.
 pub const QUERY_FIRST_MESSAGES: usize = 4;
 

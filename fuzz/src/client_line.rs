@@ -42,7 +42,7 @@ fn items(pieces: &[&[u8]], line_bytes_max: usize) -> Vec<LineItem> {
 }
 
 fn asked(line: &str) {
-    let Parsed { key, request } = requests::parse(line, true);
+    let Parsed { key, request, .. } = requests::parse(line, true);
     assert_eq!(key, requests::key(line));
     let stranger = requests::parse(line, false).request;
     let is_refused = stranger.as_ref().is_err_and(|refusal| refusal.code == ErrCode::NotLoggedIn);

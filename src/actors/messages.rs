@@ -1,13 +1,20 @@
 //! Messages between actors. [`crate::replica::events`] and [`crate::session::messages`] define their content, and [`crate::actors`] has the
 //! table of all edges with their bounds.
 
+use std::sync::mpsc::Sender;
+
 use actix::{Message, Recipient};
 use tokio::sync::oneshot;
 
 use crate::actors::links::peer_stream::PeerStream;
+use crate::actors::threads::calls::Calls;
+use crate::actors::threads::files::FileThreads;
+use crate::actors::threads::prefetching::Prefetching;
+use crate::actors::threads::store::StateAccess;
 use crate::replica::cluster::health::Condition;
-use crate::replica::events::{Event, ToElection, ToHeartbeat};
+use crate::replica::events::{Ending, Event, LogJob, ToElection, ToHeartbeat, TransferJob};
 use crate::replica::fair_use::user::User;
+use crate::replica::upkeep::log_retention::Surplus;
 use crate::session::delivery::backlog::Backlog;
 use crate::session::jobs::JobDone;
 use crate::session::messages::{News, SessionId, Slot};
@@ -24,6 +31,25 @@ impl Message for ToHeartbeat {
 
 impl Message for ToElection {
     type Result = ();
+}
+
+/// Start-up code → Replicator: where the actions go. All threads end once these are dropped.
+#[derive(Message)]
+#[rtype(result = "()")]
+pub struct Outlets {
+    pub log: Sender<LogJob>,
+    pub state: StateAccess,
+    pub prefetching: Prefetching,
+    pub transfer: Sender<TransferJob>,
+    pub files: FileThreads,
+    /// If `away.command` is set.
+    pub calls: Option<Calls>,
+    /// If the log has a limit.
+    pub archivist: Option<Sender<Surplus>>,
+    pub heartbeat: Recipient<ToHeartbeat>,
+    pub election: Recipient<ToElection>,
+    /// Notified once, when serving ends.
+    pub ending: oneshot::Sender<Ending>,
 }
 
 /// Listener or dialer → Replicator or Heartbeat: a connection whose two ends have proved themselves.

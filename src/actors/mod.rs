@@ -17,6 +17,7 @@
 //! | [`transfer`](threads::transfer) | snapshots that are made or fetched | its own thread |
 //! | [`archivist`](threads::archivist) | the archive, and the base state | its own thread |
 //! | [`hasher`](threads::hasher) | the queue of passwords; Argon2id | serving; its own threads |
+//! | [`bodies`](threads::bodies) | long bodies of `POST`, until they are texts | its own thread |
 //! | [`matcher`](threads::matcher) | the search for names: `list` and `who` | its own thread |
 //!
 //! Every queue has a bound, and a rule for when it is full:
@@ -26,10 +27,11 @@
 //! | Session → Replicator | requests, as [`Event`](crate::replica::events::Event)s | the session's window of unanswered requests | the session stops reading its socket |
 //! | Replicator → Session | [`messages::SessionNews`] | one a turn; answers: the window; pushes: one batch applied | the session falls behind and reads its mailbox |
 //! | web port → Replicator | [`messages::Examine`] | one a connection | the client waits |
+//! | web port → bodies | a long body | [`BYTES_MAX`](crate::web::bodies::BYTES_MAX) | a body of the user with most is cut off |
 //! | Session → Hasher | [`threads::hasher::HashJob`] | one a connection, [`JOBS_MAX`](crate::replica::fair_use::hash_queue::JOBS_MAX) in all | a job of the share with most is refused |
 //! | Session → Matcher, and back | a search for names; [`messages::JobEnded`] | 256 jobs | `retry\|BUSY` for the newest job of the user with most |
 //! | Replicator → Store (log) | [`LogJob`](crate::replica::events::LogJob) | batches: the in-flight windows of followers and the origins' windows | proposals are held, then refused |
-//! | Replicator → Store (state) | [`StateJob`](crate::replica::events::StateJob) | `APPLYING_BYTES_MAX`; queries: the sessions' windows | the core hands over no more |
+//! | Replicator → Store (state) | [`StateJob`](crate::replica::events::StateJob) | `APPLYING_BYTES_MAX`; queries: `QUERIES_IN_FLIGHT_MAX` | the core hands over no more |
 //! | Replicator → state, no message | [`threads::store::StateAccess::apply`] | 16 entries that touch 64 messages, if all earlier jobs are answered | they are sent as a job |
 //! | Replicator → prefetching threads | a query, before the state gets it | `PREFETCHES_MAX` | users share the threads |
 //! | Replicator → Transfer | [`TransferJob`](crate::replica::events::TransferJob) | chunks that were asked for: `PIECES_ASKED` a follower | its fetcher asks for no more |
@@ -60,6 +62,7 @@ pub mod replicator;
 #[cfg(test)]
 mod replicator_tests;
 pub mod session;
+mod stopwatch;
 #[cfg(test)]
 mod testkit;
 pub mod threads;

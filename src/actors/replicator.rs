@@ -6,52 +6,28 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc::Sender;
 
 use actix::{Actor, AsyncContext, Context, Handler, Message, MessageResult, Recipient};
 use foldhash::HashMap;
 use tokio::sync::oneshot;
 
 use super::directory::Shared;
-use super::messages::{Examine, SessionNews, SessionOpened};
+use super::messages::{Examine, Outlets, SessionNews, SessionOpened};
+use super::stopwatch::Stopwatch;
 use super::timer::{Timer, now};
 use crate::actors::links::admin::Asked;
 use crate::actors::links::open_link::OpenLink;
-use crate::actors::threads::calls::Calls;
-use crate::actors::threads::files::FileThreads;
-use crate::actors::threads::prefetching::Prefetching;
-use crate::actors::threads::store::StateAccess;
 use crate::consensus::ReplicaId;
 use crate::consensus::mode::Core;
 use crate::replica::cluster::admin::Answer;
 use crate::replica::cluster::twins::Twins;
-use crate::replica::events::{Action, Ending, Event, LogJob, ToElection, ToHeartbeat, TransferJob};
-use crate::replica::upkeep::log_retention::Surplus;
+use crate::replica::events::{Action, Ending, Event};
 use crate::replica::{Replica, ReplicaSettings};
 use crate::session::messages::SessionId;
 
 /// A turn comes at the latest after so many messages.
 const TURN_INPUTS_MAX: usize = 256;
 const LIVES: &str = "a thread lives as long as its queue";
-
-/// Start-up code → Replicator: where the actions go. All threads end once these are dropped.
-#[derive(Message)]
-#[rtype(result = "()")]
-pub struct Outlets {
-    pub log: Sender<LogJob>,
-    pub state: StateAccess,
-    pub prefetching: Prefetching,
-    pub transfer: Sender<TransferJob>,
-    pub files: FileThreads,
-    /// If `away.command` is set.
-    pub calls: Option<Calls>,
-    /// If the log has a limit.
-    pub archivist: Option<Sender<Surplus>>,
-    pub heartbeat: Recipient<ToHeartbeat>,
-    pub election: Recipient<ToElection>,
-    /// Notified once, when serving ends.
-    pub ending: oneshot::Sender<Ending>,
-}
 
 pub struct Replicator {
     replica: Replica,
@@ -91,7 +67,11 @@ impl Replicator {
     }
 
     pub(super) fn happens(&mut self, event: Event, ctx: &mut Context<Self>) {
-        self.replica.handle(now(), event);
+        let begun = now();
+        // The pushes of applied entries. A session pays for its other events itself.
+        let stopwatch = matches!(event, Event::State(_)).then(|| Stopwatch::start(begun.at));
+        self.replica.handle(begun, event);
+        stopwatch.map(|mut stopwatch| stopwatch.lap(|| "a batch of pushes".to_owned()));
         self.inputs += 1;
         let round_is_due = self.shared.round_is_due.swap(false, Ordering::AcqRel);
         if round_is_due {
@@ -111,14 +91,18 @@ impl Replicator {
             return;
         }
         self.inputs = 0;
+        let mut time = now();
+        let mut stopwatch = Stopwatch::start(time.at);
         loop {
-            let actions = self.replica.turn(now());
+            let actions = self.replica.turn(time);
             let events: Vec<_> = actions.into_iter().filter_map(|action| self.carry_out(action)).collect();
             events.into_iter().for_each(|event| self.replica.handle(now(), event));
             if !self.replica.has_news() {
                 break;
             }
+            time = now();
         }
+        stopwatch.lap(|| "a turn of the replica".to_owned());
         self.shared.show(&self.replica);
         self.timer.set(self.replica.wakes_at(), ctx, Self::rings);
     }

@@ -11,7 +11,8 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::directory::Shared;
-use super::replicator::{Outlets, Replicator};
+use super::messages::Outlets;
+use super::replicator::Replicator;
 use super::testkit::listener;
 use crate::actors::threads::disk_space::DiskSpace;
 use crate::actors::threads::files::FileThreads;

@@ -34,4 +34,4 @@ pub use apply::{Applied, ErrorOf, MachineStorage, apply};
 pub use formats::Formats;
 pub use map::MapMachine;
 pub use payload::Origin;
-pub use reach::reach;
+pub use reach::{reach, request_of};

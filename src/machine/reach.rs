@@ -40,6 +40,13 @@ pub fn reach<S: MachineStorage>(storage: &S, entry: &Entry) -> Result<u64, Error
     })
 }
 
+/// The request that an entry comes from, for the operator.
+pub fn request_of(entry: &Entry) -> &'static str {
+    let Body::Command(payload) = &entry.body else { return "upkeep" };
+    let command = payload::decode(payload).ok().and_then(|proposal| Command::parse(proposal.command));
+    command.map_or("unknown", |command| command.name())
+}
+
 /// No more than there are undelivered, nor than there are ids.
 fn marked<S: Storage>(storage: &S, account: AccountId, ranges: &[IdRange]) -> Result<u64, S::Error> {
     let ids = ranges.iter().map(|range| range.to.0.saturating_sub(range.from.0).saturating_add(1));

@@ -1,6 +1,7 @@
 //! The inputs of a [`Replica`](super::Replica), and the actions that it requests.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use bytes::Bytes;
 use chat::{AccountId, Answer, ByeCode, Effect, FileHash, Query, Waiting};
@@ -48,7 +49,7 @@ pub enum Event {
     Loaded(Reader, Vec<Entry>),
     /// The disk is full (`true`), or has space again. What was begun can still be stored.
     DiskFull(bool),
-    /// The state: the result of each job, in order.
+    /// The state: the results of its jobs, in the order in which it did them.
     State(Vec<StateNews>),
     /// The prefetch with this number has ended, and needed the disk (`true`) or found all in memory.
     Prefetched(u64, bool),
@@ -179,8 +180,19 @@ pub enum StateJob {
     Apply(Vec<Entry>),
     /// Make sure that everything applied so far survives a crash of the machine.
     Sync,
-    /// Answer a query from the present state. The answers come in the order of the queries.
-    Query(Query),
+    /// Answer a query from the present state, or from a later one. Users share the time for queries, so answers come in any order.
+    Query(Asked),
+}
+
+/// A query for the state.
+#[derive(Debug)]
+pub struct Asked {
+    /// The answer has the same number.
+    pub number: u64,
+    /// Pays for the time that it takes.
+    pub user: User,
+    /// What is asked.
+    pub query: Query,
 }
 
 /// The result of one job of the state.
@@ -197,8 +209,8 @@ pub enum StateNews {
         /// The digests at the checkpoints among them.
         checkpoints: Vec<Checkpoint>,
     },
-    /// The answer to a query, and the index that the state had applied then.
-    Answer(Answer, Index),
+    /// The number of a query, its answer, and the index that the state had applied then.
+    Answer(u64, Answer, Index),
     /// No crash takes the state back before this index.
     Synced(Index),
     /// The state is damaged, and will send no more news. Answers no job.
@@ -214,6 +226,10 @@ pub struct Own {
     pub index: Index,
     /// Its outcome; or, if it had no effect, the number that was expected.
     pub outcome: Result<chat::Outcome, u64>,
+    /// How long it took to apply.
+    pub took: Duration,
+    /// The members of the rooms that are told of it.
+    pub readers: u64,
 }
 
 /// An order to the thread that makes, sends and fetches snapshots.

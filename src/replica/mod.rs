@@ -24,6 +24,7 @@
 //!
 //! In each, some files are a part of the [`Replica`], and import it from here. The others know nothing of it.
 
+pub mod applying;
 pub mod cluster;
 pub(crate) mod delivery;
 pub mod events;

@@ -62,7 +62,7 @@ impl Replica {
                     self.step(Input::StateDurable(index));
                 }
                 StateNews::Damaged => self.act(Action::End(Ending::StateDamaged)),
-                StateNews::Answer(answer, applied) => self.answered(answer, applied),
+                StateNews::Answer(number, answer, applied) => self.answered(number, answer, applied),
             }
         }
     }

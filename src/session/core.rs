@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
+use chat::requests::Ops;
 use chat::{AccountId, ByeCode, NoteCode, Password, PasswordMark, ServerLine, Speaker};
 
 use super::SessionConfig;
@@ -105,13 +106,14 @@ pub struct Core {
     pub(super) paced_until: Option<Instant>,
     /// The next line waits until `replies` is empty.
     pub(super) front_waits: bool,
-    /// Requests that were begun since [`Core::take_begun`].
-    pub(super) begun: u32,
+    /// The requests that were worked on since [`Core::take_ops`].
+    pub(super) ops: Ops,
     pub(super) replies: Replies,
     pub(super) credit: Credit,
 
     // The request that is begun alone.
     pub(super) barrier: Option<Box<Barrier>>,
+    pub(super) barrier_op: Ops,
     /// Room for the page that the barrier has asked for.
     pub(super) expected: usize,
 
@@ -151,10 +153,11 @@ impl Core {
             pace,
             paced_until: None,
             front_waits: false,
-            begun: 0,
+            ops: Ops::default(),
             replies: Replies::default(),
             credit: Credit::default(),
             barrier: None,
+            barrier_op: Ops::default(),
             expected: 0,
             speaker: None,
             under: None,
@@ -182,9 +185,10 @@ impl Core {
         std::mem::take(&mut self.turn)
     }
 
-    /// The number of requests that were begun since the last call.
-    pub fn take_begun(&mut self) -> u32 {
-        std::mem::take(&mut self.begun)
+    /// The requests that were begun since the last call, or went on.
+    pub fn take_ops(&mut self) -> Ops {
+        let goes_on = if self.barrier.is_some() { self.barrier_op } else { Ops::default() };
+        std::mem::replace(&mut self.ops, goes_on)
     }
 
     /// How many bytes may be read from the peer.

@@ -51,7 +51,6 @@ impl Core {
             }
             let Some((came_at, item)) = self.input.next(self.now) else { return };
             self.active = self.now;
-            self.begun += 1;
             let verdict = match &mut self.pace {
                 Some(pace) if has_room => pace.verdict(self.now, came_at),
                 _ => pace::Verdict::Begin,
@@ -132,7 +131,8 @@ impl Core {
             return self.begin_file(item, key, asked);
         }
         // No barrier is under way, so the login is that of all earlier requests.
-        let Parsed { key, request } = requests::parse(line, self.speaker.is_some());
+        let Parsed { key, op, request } = requests::parse(line, self.speaker.is_some());
+        self.ops.add(op);
         match request.and_then(|request| self.allows(&request).map(|()| request)) {
             Err(refusal) => self.refuse(item, &refusal.into()),
             Ok(request) if is_begun_beside(&request) => self.begin_beside(key, line.len(), request),
@@ -142,6 +142,7 @@ impl Core {
                 if self.front_waits || prints_pages && !self.has_room_for_page() {
                     return false;
                 }
+                self.barrier_op = op;
                 self.begin_barrier(key, line.len(), request);
                 true
             }

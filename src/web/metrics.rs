@@ -25,6 +25,8 @@ type ByReplica = Family<[(&'static str, String); 1], Gauge>;
 pub struct Host {
     /// Client connections, at all ports.
     pub connections: usize,
+    /// Turns and requests that took more than 100 ms.
+    pub slow_turns: u64,
     /// Bytes of its data.
     pub data: u64,
     /// Bytes that are free on their disk.
@@ -89,6 +91,8 @@ fn text(condition: &Condition, host: &Host) -> String {
     registry.register("messages_stored", help, ConstCounter::new(meter.stored.iter().sum::<u64>()));
     let help = "Messages and other changes of this replica's clients that were refused";
     registry.register("messages_refused", help, ConstCounter::new(meter.refused));
+    let help = "Turns and requests that took more than 100 ms of processor time; the log names them";
+    registry.register("slow_turns", help, ConstCounter::new(host.slow_turns));
     let releases = Family::<[(&'static str, String); 2], Gauge>::default();
     for detail in status.details.iter().filter(|detail| detail.what == "release") {
         let labels = [("replica", detail.id.to_string()), ("release", detail.value.to_string())];
@@ -149,11 +153,11 @@ mod tests {
                 start: Start::default(),
                 committed: 42,
                 status,
-                files: FilesHere { count: 2, bytes: 9, lacking: 1 },
+                files: FilesHere { count: 2, bytes: 9, lacking: 1, lacking_bytes: 5 },
                 meter,
                 clock_off: Some(-1_500),
             },
-            &Host { connections: 5, data: 7_000, free: 8_000, certificate_days: Some(13.5) },
+            &Host { connections: 5, slow_turns: 4, data: 7_000, free: 8_000, certificate_days: Some(13.5) },
         );
         for line in [
             "plainsong_serves 1",
@@ -165,6 +169,7 @@ mod tests {
             "plainsong_files_bytes 9",
             "plainsong_files_lacking 1",
             "plainsong_connections 5",
+            "plainsong_slow_turns_total 4",
             "plainsong_data_bytes 7000",
             "plainsong_disk_free_bytes 8000",
             "plainsong_certificate_days_left 13.5",

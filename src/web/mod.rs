@@ -23,6 +23,7 @@
 //! | [`page`] | the files of the page, and what a browser may do with them |
 //! | [`metrics`] | the text for Prometheus |
 
+pub mod bodies;
 pub mod frames;
 pub mod ledger;
 pub mod metrics;

@@ -322,3 +322,49 @@ fn a_file_is_sent_from_a_shell() {
     bob.expect("7|#ops", "ok|history|1");
     assert_eq!(send(&["#none"]).status.code(), Some(1));
 }
+
+/// Each was compared with the files that were there before any of them.
+#[test]
+fn uploads_that_come_at_once_do_not_exceed_the_total() {
+    let _turn = together();
+    let cluster = team();
+    let head = format!("HTTP/1.1\r\nHost: x\r\nConnection: close\r\n{}", basic("ann:secret-of-ann"));
+    let begin = |n: u8| {
+        let mut stream = TcpStream::connect(web(&cluster, 1)).expect("it listens");
+        write!(stream, "POST /rooms/ops?file=f {head}Content-Length: 1000000\r\n\r\n").expect("it reads");
+        stream.write_all(&[n; 1_000]).expect("it reads");
+        (n, stream)
+    };
+    let begun: Vec<_> = (0..12).map(begin).collect();
+    wait_until("all have begun", PATIENCE, || (files_in(&cluster, 1).len() == 12).then_some(())).expect("they fit");
+    let end = |(n, mut stream): (u8, TcpStream)| {
+        let mut answer = String::new();
+        stream.write_all(&vec![n; 999_000]).and_then(|()| stream.read_to_string(&mut answer)).expect("it answers");
+        answer[..12].to_owned()
+    };
+    let answers: Vec<String> = thread::scope(|scope| {
+        let ending: Vec<_> = begun.into_iter().map(|one| scope.spawn(move || end(one))).collect();
+        ending.into_iter().map(|one| one.join().expect("it ends")).collect()
+    });
+    let count = |status: &str| answers.iter().filter(|answer| answer.ends_with(status)).count();
+    assert_eq!((count("200"), count("507")), (4, 8), "{answers:?}");
+}
+
+#[test]
+fn slow_uploads_of_one_account_refuse_no_alert_and_no_file_of_another() {
+    let _turn = together();
+    let cluster = team();
+    Person::at(&cluster, 1).expect("1|slow", "ok|create|slow");
+    let begin = |_| {
+        let mut stream = TcpStream::connect(web(&cluster, 1)).expect("it listens");
+        let head = format!("Host: x\r\n{}Content-Length: 9000\r\n", basic("slow:"));
+        write!(stream, "POST /users/slow?file=f HTTP/1.1\r\n{head}\r\nx").expect("it reads");
+        stream
+    };
+    let _slow: Vec<_> = (0..64).map(begin).collect();
+    wait_until("all have begun", PATIENCE, || (files_in(&cluster, 1).len() == 64).then_some(())).expect("they fit");
+    for (request, body) in [("POST /rooms/ops", vec![b'x'; 900_000]), ("POST /rooms/ops?file=a", vec![7; 9])] {
+        let (status, _, line) = ask(web(&cluster, 1), request, "", &body).expect("it serves");
+        assert_eq!(status, 200, "{}", String::from_utf8_lossy(&line));
+    }
+}

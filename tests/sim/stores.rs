@@ -1,11 +1,13 @@
 //! The two store threads: the log's, with group commit and one fsync a group, and the state's, which applies and answers.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
-use plainsong::consensus::{Checkpoint, Entry, Index};
-use plainsong::machine::audit::{self};
-use plainsong::machine::{self, Applied, MachineStorage, MapMachine};
-use plainsong::replica::events::{Event as Told, LogJob, Own, StateJob, StateNews};
+use plainsong::consensus::Entry;
+use plainsong::machine::{MachineStorage, MapMachine};
+use plainsong::replica::applying;
+use plainsong::replica::events::{Event as Told, LogJob, StateJob, StateNews};
+use plainsong::replica::fair_use::fair_queue::{FairQueue, micros};
 
 use super::hosts::Host;
 use super::upgrades::are_readable;
@@ -183,7 +185,7 @@ impl World {
         let jobs: Vec<StateJob> = self.hosts[host].stores.state_jobs.drain(..count).collect();
         let is_large = self.style.large_state;
         let is_full = is_large && self.hosts[host].full_disk_until > self.now;
-        let mut news = Vec::with_capacity(jobs.len());
+        let (mut news, mut queries) = (Vec::with_capacity(jobs.len()), FairQueue::default());
         for job in jobs {
             if let StateJob::Sync = job {
                 let there = &mut self.hosts[host];
@@ -201,16 +203,18 @@ impl World {
             if let StateJob::Apply(entries) = &job {
                 are_readable(formats, stores.state.format(), entries);
             }
-            news.push(match job {
-                StateJob::Apply(entries) => apply(&mut self.judge, &mut stores.state, host, me, &entries),
-                StateJob::Query(query) => {
-                    let Ok(answer) = chat::answer(stores.state.chat(), &query);
-                    StateNews::Answer(answer, stores.state.applied())
-                }
+            match job {
+                StateJob::Apply(entries) => news.push(apply(&mut self.judge, &mut stores.state, host, me, &entries)),
+                StateJob::Query(asked) => queries.push(asked.user, 1, asked),
                 StateJob::Sync => unreachable!("done above"),
-            });
+            }
         }
         let stores = &mut self.hosts[host].stores;
+        while let Some((user, asked)) = queries.pop() {
+            let Ok(answer) = chat::answer(stores.state.chat(), &asked.query);
+            queries.charge(user, micros(time_of(asked.number)));
+            news.push(StateNews::Answer(asked.number, answer, stores.state.applied()));
+        }
         stores.state_busy = !stores.state_jobs.is_empty();
         if stores.state_busy {
             let is_put_off = stores.state_jobs.iter().all(|job| matches!(job, StateJob::Sync));
@@ -229,26 +233,17 @@ fn apply(
     judge: &mut super::checkers::Judge,
     state: &mut MapMachine,
     host: usize,
-    (me, boot): super::hosts::MemberBoot,
+    me: super::hosts::MemberBoot,
     entries: &[Entry],
 ) -> StateNews {
-    let (mut own, mut effects, mut checkpoints) = (Vec::new(), Vec::new(), Vec::new());
-    for entry in entries {
-        let Ok(applied) = machine::apply(state, entry, &mut effects);
-        judge.applied(host, entry.index, &applied, state.digest());
-        match applied {
-            Applied::Done { origin, outcome } if (origin.member, origin.boot) == (me, boot) => {
-                own.push(Own { n: origin.n, index: entry.index, outcome: Ok(outcome) });
-            }
-            Applied::Skipped { origin, expected } if (origin.member, origin.boot) == (me, boot) => {
-                own.push(Own { n: origin.n, index: entry.index, outcome: Err(expected) });
-            }
-            Applied::Nothing | Applied::Done { .. } | Applied::Skipped { .. } => {}
-        }
-        if entry.index.0.is_multiple_of(audit::EVERY) {
-            checkpoints.push(Checkpoint { index: entry.index, digest: state.digest() });
-        }
-    }
-    let until = entries.last().map_or(Index(0), |entry| entry.index);
-    StateNews::Applied { until, own, effects, checkpoints }
+    let Ok(news) = applying::apply(state, me, entries, |state, entry, applied| {
+        judge.applied(host, entry.index, applied, state.digest());
+        time_of(entry.index.0)
+    });
+    news
+}
+
+/// How long the entry or the query with this number takes: now and then very long.
+fn time_of(number: u64) -> Duration {
+    Duration::from_micros(if number.is_multiple_of(97) { 30_000 } else { number % 13 })
 }

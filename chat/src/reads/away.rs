@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::limits::UNREAD_MAX;
-use crate::requests::choices::{level_in, mentioned_in, own_mentions};
+use crate::requests::choices::{MENTIONS_OF_ROOMS_MAX, level_in, mentioned_in, own_mentions};
 use crate::{AccountId, Entry, Level, Message, MessageId, Millis, Name, Note, Notice, Storage};
 
 /// What waits for an account.
@@ -63,13 +63,13 @@ pub(super) fn waiting<S: Storage>(storage: &S, account: AccountId) -> Result<Opt
             senders.insert(sender);
         }
     }
-    let own = own_mentions(storage, account, called)?;
+    let (own, mut left) = (own_mentions(storage, account, called)?, MENTIONS_OF_ROOMS_MAX);
     for (room, member) in storage.rooms_of(account, usize::MAX)? {
         let Some(name) = storage.name_of(room)? else { continue };
         if level_in(storage, account, &name, room)? == Level::Nothing {
             continue;
         }
-        let ids = mentioned_in(storage, account, &own, room, &member, called)?;
+        let ids = mentioned_in(storage, account, &own, room, &member, called, &mut left)?;
         let Some(first) = ids.first() else { continue };
         let said = last_said(storage, room, mine, *first)?;
         for id in ids.into_iter().filter(|id| *id > said) {

@@ -1,9 +1,10 @@
-//! The messages of one answer, limited in number and in bytes.
+//! The messages of one answer, limited in number, in bytes, and in the facts that are read about them.
 
 use bytes::{Bytes, BytesMut};
 
 use super::{Rendered, before};
-use crate::limits::{QUERY_FIRST_MESSAGES, QUERY_PAGE_MESSAGES};
+use crate::limits::{QUERY_FIRST_MESSAGES, QUERY_NOTES_MAX, QUERY_PAGE_MESSAGES};
+use crate::requests::about::Known;
 use crate::{IdRange, Message, MessageId};
 
 /// The line of a message, behind what is known about it.
@@ -20,14 +21,15 @@ pub(crate) struct Batch {
     pub(crate) messages: Vec<Rendered>,
     pub(crate) messages_left: usize,
     bytes_taken: usize,
-    /// 0 when the lines have reached the size limit.
+    notes_read: usize,
+    /// 0 when the lines have reached the size limit, or enough was read for them.
     pub(crate) bytes_left: usize,
 }
 
 impl Batch {
     /// At least one message fits, so that the client makes progress.
     pub(crate) fn new(limit: usize, bytes_max: usize) -> Self {
-        Self { messages: Vec::new(), messages_left: limit, bytes_taken: 0, bytes_left: bytes_max.max(1) }
+        Self { messages: Vec::new(), messages_left: limit, bytes_taken: 0, notes_read: 0, bytes_left: bytes_max.max(1) }
     }
 
     pub(crate) fn is_open(&self) -> bool {
@@ -40,7 +42,7 @@ impl Batch {
         &mut self,
         range: IdRange,
         mut read: impl FnMut(MessageId, usize) -> Result<Vec<Message>, E>,
-        about: impl Fn(&Message) -> Result<BytesMut, E>,
+        about: impl Fn(&Message) -> Result<Known, E>,
     ) -> Result<(), E> {
         let mut after = before(range.from);
         while self.is_open() {
@@ -71,11 +73,13 @@ impl Batch {
     }
 
     /// `about`: the lines before that of the message.
-    pub(crate) fn take(&mut self, message: &Message, received: bool, about: BytesMut) {
-        let line = before_line(about, message);
+    pub(crate) fn take(&mut self, message: &Message, received: bool, about: Known) {
+        let line = before_line(about.lines, message);
         self.messages_left -= 1;
         self.bytes_taken += line.len();
-        self.bytes_left = self.bytes_left.saturating_sub(line.len());
+        self.notes_read += about.notes;
+        self.bytes_left =
+            if self.notes_read < QUERY_NOTES_MAX { self.bytes_left.saturating_sub(line.len()) } else { 0 };
         self.messages.push(Rendered { id: message.id, line, received });
     }
 }

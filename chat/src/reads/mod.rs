@@ -1,4 +1,7 @@
 //! Queries: reads of the applied state. They change nothing, and run where the state is, once it is current enough.
+//!
+//! All clients of a replica wait for a query. So one that can have much to read stops after a few milliseconds of work, and its answer
+//! says where to go on.
 
 use bytes::Bytes;
 use regex_lite::Regex;
@@ -93,12 +96,12 @@ pub enum Query {
     Files { after: Option<FileHash>, limit: usize },
     /// Op 27, first: where to look.
     Scope(Speaker, Wanted),
-    /// Op 27: which of these messages are wanted, and seen by the account.
+    /// Op 27: the newest messages after one id and before another, some at a time.
+    Newest { mailboxes: Vec<AccountId>, after: MessageId, before: MessageId },
+    /// Op 27: messages whose text was replaced after so many changes, at most `limit`.
+    Changed { after: u64, limit: usize },
+    /// Op 27: which of these messages are wanted, and seen by the account. Some at a time.
     Among { speaker: Speaker, wanted: Wanted, ids: Vec<MessageId> },
-    /// Op 27: the same for the newest ones after one id and before another, some at a time.
-    Newest { speaker: Speaker, wanted: Wanted, mailboxes: Vec<AccountId>, after: MessageId, before: MessageId },
-    /// Op 27: the same for messages whose text was replaced after so many changes, at most `limit`.
-    Changed { speaker: Speaker, wanted: Wanted, after: u64, limit: usize },
     /// Op 28 without arguments.
     Levels(Speaker),
     /// Op 29 without a name.
@@ -111,6 +114,31 @@ pub enum Query {
     /// The messages that a session missed because it fell behind: the account's direct messages, including sent ones, and
     /// the messages of its rooms since it joined, in one order.
     Feed { account: AccountId, after: MessageId, limit: usize, bytes_max: usize },
+}
+
+impl Query {
+    /// The request that asks this, for the operator.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Query::Barrier | Query::Account(_) | Query::Ticket(..) | Query::Login(..) => "login",
+            Query::Names | Query::List { .. } => "list",
+            Query::Foresee(asked) => asked.0.name(),
+            Query::Undelivered { .. } | Query::Feed { .. } => "deliver",
+            Query::History { .. } | Query::HistoryRest { .. } => "history",
+            Query::Rooms { .. } | Query::AllRooms { .. } => "rooms",
+            Query::AllAccounts { .. } => "accounts",
+            Query::Waiting(_) | Query::Recent(_) | Query::Noticed(_) => "away",
+            Query::Members { .. } => "members",
+            Query::Chats { .. } => "chats",
+            Query::Partner { .. } => "reply",
+            Query::File { .. } | Query::Files { .. } => "file",
+            Query::Scope(..) | Query::Newest { .. } | Query::Changed { .. } | Query::Among { .. } => "find",
+            Query::Levels(_) => "notify",
+            Query::Blocked(_) => "block",
+            Query::Read { .. } => "read",
+            Query::AckStep { .. } => "ack",
+        }
+    }
 }
 
 /// What a login rests on. Checking a password takes time, and it can be replaced meanwhile.
@@ -166,9 +194,10 @@ pub enum Answer {
     Files(Vec<(FileHash, u64)>),
     /// To [`Query::Scope`].
     Scope(Scope),
-    /// To [`Query::Among`] and [`Query::Newest`], in the order of the question or the newest first; and before which id to go on. To
-    /// [`Query::Changed`]: there may be more, if there is one.
-    Found(Vec<MessageId>, Option<MessageId>),
+    /// To [`Query::Newest`]: the newest first, and before which id there may be `more`. To [`Query::Changed`]: in any order.
+    Candidates { ids: Vec<MessageId>, more: Option<MessageId> },
+    /// To [`Query::Among`], in the order of the question. The `rest` was not looked at.
+    Found { found: Vec<MessageId>, rest: Vec<MessageId> },
     /// To [`Query::Levels`], by name.
     Levels(Vec<LevelShown>),
     /// To [`Query::Blocked`], by name.
@@ -308,17 +337,11 @@ pub fn answer<S: Storage>(storage: &S, query: &Query) -> Result<Answer, S::Error
         Query::Scope(speaker, wanted) => {
             Ok(find::scope(storage, speaker, wanted)?.map_or_else(Answer::Refused, Answer::Scope))
         }
-        Query::Among { speaker, wanted, ids } => Ok(Answer::Found(find::among(storage, speaker, wanted, ids)?, None)),
-        Query::Newest { speaker, wanted, mailboxes, after, before } => {
-            let (found, more) = find::newest(storage, speaker, wanted, mailboxes, (*after, *before))?;
-            Ok(Answer::Found(found, more))
+        Query::Newest { mailboxes, after, before } => find::newest(storage, mailboxes, (*after, *before)),
+        Query::Changed { after, limit } => {
+            Ok(Answer::Candidates { ids: storage.changed_after(*after, *limit)?, more: None })
         }
-        Query::Changed { speaker, wanted, after, limit } => {
-            let changed = storage.changed_after(*after, *limit)?;
-            let is_full = changed.len() >= *limit;
-            let found = find::among(storage, speaker, wanted, &changed)?;
-            Ok(Answer::Found(found, is_full.then_some(MessageId(0))))
-        }
+        Query::Among { speaker, wanted, ids } => find::among(storage, speaker, wanted, ids),
         Query::Levels(speaker) => Ok(Answer::Levels(choices::levels(storage, speaker)?)),
         Query::Blocked(account) => Ok(Answer::Blocked(choices::blocked(storage, *account)?)),
         Query::Rooms { account, after, limit } => {

@@ -147,7 +147,7 @@ fn a_byte_limit_bounds_what_is_read_for_it() {
             asked.push(count);
             state.undelivered(BOB, after, count)
         };
-        let Ok(()) = room.fill(IdRange::new(MessageId(1), MAX), read, |_| Ok(bytes::BytesMut::new()));
+        let Ok(()) = room.fill(IdRange::new(MessageId(1), MAX), read, |_| Ok(Default::default()));
         assert_eq!((asked, room.messages.len()), (pages, taken), "{bytes_max}");
     }
 }

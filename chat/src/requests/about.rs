@@ -106,6 +106,34 @@ impl Seen {
     }
 }
 
+impl MessageRequest {
+    /// The message, and the accounts that have reacted in this way. Or why the request is refused.
+    fn examine<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> OrRefused<(Seen, Vec<AccountId>), S> {
+        let seen = match seen(storage, me.id, self.id)? {
+            Ok(seen) => seen,
+            Err(why) => return Ok(Err(why)),
+        };
+        Ok(match &self.change {
+            MessageChange::Edit(_) if seen.from != me.id => Err(ErrCode::Forbidden),
+            MessageChange::Edit(text) => {
+                let is_waiting = storage.undelivered_in(seen.to, IdRange::new(self.id, self.id))? > 0;
+                let [old, new] = [&seen.message.text, text].map(|text| text.as_str().len() as u64);
+                let bytes = (storage.undelivered_bytes(seen.to)? + new).saturating_sub(old);
+                let is_full = is_waiting && new > old && quota.mailbox_bytes.is_some_and(|max| bytes > max);
+                if is_full { Err(ErrCode::MailboxFull) } else { Ok((seen, Vec::new())) }
+            }
+            MessageChange::React(how) | MessageChange::Unreact(how) => {
+                let kinds = reactions(&storage.notes(self.id)?);
+                let is_full = kinds.len() >= REACTIONS_MAX && matches!(self.change, MessageChange::React(_));
+                match kinds.into_iter().find(|(known, _)| known == how) {
+                    None if is_full => Err(ErrCode::TooMany),
+                    known => Ok((seen, known.map_or_else(Vec::new, |(_, by)| by))),
+                }
+            }
+        })
+    }
+}
+
 impl Rule for MessageRequest {
     fn read(op: &str, args: &str) -> Option<Self> {
         let (id, value) = split_field(args)?;
@@ -128,26 +156,7 @@ impl Rule for MessageRequest {
     }
 
     fn refused<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> Result<Option<ErrCode>, S::Error> {
-        let seen = match seen(storage, me.id, self.id)? {
-            Ok(seen) => seen,
-            Err(why) => return Ok(Some(why)),
-        };
-        Ok(match &self.change {
-            MessageChange::Edit(_) if seen.from != me.id => Some(ErrCode::Forbidden),
-            MessageChange::Edit(text) => {
-                let is_waiting = storage.undelivered_in(seen.to, IdRange::new(self.id, self.id))? > 0;
-                let [old, new] = [&seen.message.text, text].map(|text| text.as_str().len() as u64);
-                let bytes = (storage.undelivered_bytes(seen.to)? + new).saturating_sub(old);
-                let is_full = is_waiting && new > old && quota.mailbox_bytes.is_some_and(|max| bytes > max);
-                is_full.then_some(ErrCode::MailboxFull)
-            }
-            MessageChange::React(how) => {
-                let kinds = reactions(&storage.notes(self.id)?);
-                let is_new = kinds.iter().all(|(known, _)| known != how);
-                (is_new && kinds.len() >= REACTIONS_MAX).then_some(ErrCode::TooMany)
-            }
-            MessageChange::Unreact(_) => None,
-        })
+        Ok(self.examine(storage, quota, me)?.err())
     }
 
     fn apply<S: Storage>(
@@ -157,11 +166,9 @@ impl Rule for MessageRequest {
         me: &Speaker,
         entry: &mut Entry<'_>,
     ) -> Result<Outcome, S::Error> {
-        if let Some(why) = self.refused(storage, quota, me)? {
-            return Ok(Outcome::refused(why));
-        }
-        let (Ok(seen), id) = (seen(storage, me.id, self.id)?, self.id) else {
-            unreachable!("it was seen a moment ago")
+        let ((seen, by), id) = match self.examine(storage, quota, me)? {
+            Ok(found) => (found, self.id),
+            Err(why) => return Ok(Outcome::refused(why)),
         };
         let (what, value) = match &self.change {
             MessageChange::Edit(text) if seen.message.text == *text => return Ok(Outcome::Noted),
@@ -172,8 +179,6 @@ impl Rule for MessageRequest {
             }
             MessageChange::React(how) | MessageChange::Unreact(how) => {
                 let reacts = matches!(self.change, MessageChange::React(_));
-                let kinds = reactions(&storage.notes(id)?);
-                let by = kinds.into_iter().find(|(known, _)| known == how).map_or_else(Vec::new, |(_, by)| by);
                 if by.contains(&me.id) == reacts {
                     return Ok(Outcome::Noted);
                 }
@@ -271,12 +276,19 @@ pub(crate) fn is_blocked<S: Storage>(storage: &S, me: AccountId, asked: &Message
 }
 
 /// The lines before that of a message, for one account: what is known about it now.
-pub(crate) fn lines<S: Storage>(storage: &S, reader: AccountId, message: &Message) -> Result<BytesMut, S::Error> {
+#[derive(Default)]
+pub(crate) struct Known {
+    pub(crate) lines: BytesMut,
+    /// The facts that were read for them. Thousands of reactions make only a few lines.
+    pub(crate) notes: usize,
+}
+
+pub(crate) fn lines<S: Storage>(storage: &S, reader: AccountId, message: &Message) -> Result<Known, S::Error> {
     if storage.steps() < ABOUT {
-        return Ok(BytesMut::new());
+        return Ok(Known::default());
     }
     let notes = storage.notes(message.id)?;
-    if notes.is_empty() { Ok(BytesMut::new()) } else { shown(storage, reader, message, &notes) }
+    if notes.is_empty() { Ok(Known::default()) } else { shown(storage, reader, message, &notes) }
 }
 
 /// A message in this mailbox, or in any that the account sees.
@@ -298,15 +310,15 @@ pub(crate) fn lines_in<S: Storage>(
     reader: AccountId,
     mailbox: Option<AccountId>,
     id: MessageId,
-) -> Result<Option<BytesMut>, S::Error> {
+) -> Result<Option<Known>, S::Error> {
     let notes = storage.notes(id)?;
     if notes.is_empty() {
-        return Ok(Some(BytesMut::new()));
+        return Ok(Some(Known::default()));
     }
     in_mailbox(storage, reader, mailbox, id)?.map(|message| shown(storage, reader, &message, &notes)).transpose()
 }
 
-fn shown<S: Storage>(storage: &S, reader: AccountId, message: &Message, notes: &[Note]) -> Result<BytesMut, S::Error> {
+fn shown<S: Storage>(storage: &S, reader: AccountId, message: &Message, notes: &[Note]) -> Result<Known, S::Error> {
     let mut lines = BytesMut::new();
     let me = storage.name_of(reader)?;
     let is_mine = me.as_ref() == Some(&message.from);
@@ -336,7 +348,7 @@ fn shown<S: Storage>(storage: &S, reader: AccountId, message: &Message, notes: &
         ServerLine::Event { chat: chat.as_str(), time: message.time, what, by: &names, value: &value }
             .write(&mut lines);
     }
-    Ok(lines)
+    Ok(Known { lines, notes: notes.len() })
 }
 
 impl Message {

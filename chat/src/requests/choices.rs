@@ -247,7 +247,10 @@ impl fmt::Display for LevelShown {
 }
 
 /// The most mentions that are counted for an account, and for each of its rooms.
-pub(crate) const MENTIONS_COUNTED_MAX: usize = 1_000;
+const MENTIONS_COUNTED_MAX: usize = 1_000;
+/// The same for all its rooms together. Beyond that, few are counted for each further room.
+pub(crate) const MENTIONS_OF_ROOMS_MAX: usize = 2_000;
+const MENTIONS_COUNTED_MIN: usize = 2;
 
 /// The chats of an account with unread mentions, or with a level that is not that of most chats. By name.
 pub(crate) fn levels<S: Storage>(storage: &S, me: &Speaker) -> Result<Vec<LevelShown>, S::Error> {
@@ -262,9 +265,10 @@ pub(crate) fn levels<S: Storage>(storage: &S, me: &Speaker) -> Result<Vec<LevelS
         }
         Ok(())
     };
+    let mut left = MENTIONS_OF_ROOMS_MAX;
     for (id, member) in storage.rooms_of(me.id, usize::MAX)? {
         let Some(name) = storage.name_of(id)? else { continue };
-        count(name, id, mentioned_in(storage, me.id, &own, id, &member, MessageId(0))?)?;
+        count(name, id, mentioned_in(storage, me.id, &own, id, &member, MessageId(0), &mut left)?)?;
     }
     let mut people: Vec<(AccountId, Vec<MessageId>)> = Vec::new();
     for (about, choice) in storage.choices(me.id)? {
@@ -307,6 +311,7 @@ pub(crate) fn own_mentions<S: Storage>(
 }
 
 /// The unread messages of a room that mention the account, only those after this one. `own`: see [`own_mentions`].
+/// `left`: of [`MENTIONS_OF_ROOMS_MAX`].
 pub(crate) fn mentioned_in<S: Storage>(
     storage: &S,
     me: AccountId,
@@ -314,9 +319,11 @@ pub(crate) fn mentioned_in<S: Storage>(
     room: AccountId,
     member: &Member,
     after: MessageId,
+    left: &mut usize,
 ) -> Result<Vec<MessageId>, S::Error> {
-    let read = member.read.max(after);
-    let mut ids = storage.mentions(room, read.max(MessageId(member.joined)), MENTIONS_COUNTED_MAX)?;
+    let (read, limit) = (member.read.max(after), (*left).clamp(MENTIONS_COUNTED_MIN, MENTIONS_COUNTED_MAX));
+    let mut ids = storage.mentions(room, read.max(MessageId(member.joined)), limit)?;
+    *left = left.saturating_sub(ids.len());
     ids.extend(own.get(&room).into_iter().flatten().filter(|message| **message > read));
     ids.sort_unstable();
     ids.dedup();

@@ -9,7 +9,7 @@ use super::rooms::my_room;
 use super::{Op, Request};
 use crate::rules::OrRefused;
 use crate::words::terms::terms;
-use crate::{AccountId, HistoryPage, Message, MessageId, Name, Note, Refusal, Speaker, Storage};
+use crate::{AccountId, Answer, HistoryPage, Message, MessageId, Name, Note, Refusal, Speaker, Storage};
 
 pub(super) const FIND: Op = Op {
     name: "find",
@@ -24,8 +24,13 @@ pub const FOUND_MAX: usize = 50;
 const WORDS_MAX: usize = 32;
 /// So many words begin with less than this that an index would take seconds for them.
 const BEGINNING_BYTES_MIN: usize = 3;
-/// Messages that are looked at in one step.
+/// Messages that one step names.
 const STEP_MESSAGES: usize = 1_000;
+/// Ids that it reads for that, in all mailboxes together.
+const STEP_IDS: usize = 16_000;
+/// Bytes of the texts that one step reads. Each message counts for some more, whether the account sees it or not.
+const STEP_BYTES: usize = 32 << 10;
+const MESSAGE_BYTES: usize = 64;
 
 /// What a message must have to be found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -164,44 +169,46 @@ pub(crate) fn scope<S: Storage>(storage: &S, me: &Speaker, wanted: &Wanted) -> O
     Ok(Ok(Scope { mailboxes, from, with, is_followed: storage.steps() >= ABOUT }))
 }
 
-/// Of these messages, those that the account sees, and that are wanted.
+/// Of the first of these messages, those that the account sees, and that are wanted. Returns the others, too.
 pub(crate) fn among<S: Storage>(
     storage: &S,
     me: &Speaker,
     wanted: &Wanted,
     ids: &[MessageId],
-) -> Result<Vec<MessageId>, S::Error> {
-    let mut found = Vec::new();
-    for id in ids {
-        if let Ok(seen) = seen(storage, me.id, *id)?
-            && wanted.is_met_by(&seen.message, &me.name, || storage.notes(*id))?
-        {
-            found.push(*id);
+) -> Result<Answer, S::Error> {
+    let (mut found, mut bytes, mut ids) = (Vec::new(), 0, ids.iter().copied());
+    while bytes < STEP_BYTES
+        && let Some(id) = ids.next()
+    {
+        bytes += MESSAGE_BYTES;
+        let Ok(seen) = seen(storage, me.id, id)? else { continue };
+        bytes += seen.message.text.as_str().len();
+        let notes = || storage.notes(id).inspect(|notes| bytes += MESSAGE_BYTES * notes.len());
+        if wanted.is_met_by(&seen.message, &me.name, notes)? {
+            found.push(id);
         }
     }
-    Ok(found)
+    Ok(Answer::Found { found, rest: ids.collect() })
 }
 
-/// Looks at the newest messages after one and before another. Returns those that are wanted, the newest first; and before which id to go
-/// on, if there can be more.
+/// The newest messages after one and before another, the newest first; and before which id to go on, if there can be more.
 pub(crate) fn newest<S: Storage>(
     storage: &S,
-    me: &Speaker,
-    wanted: &Wanted,
     mailboxes: &[AccountId],
     (after, before): (MessageId, MessageId),
-) -> Result<(Vec<MessageId>, Option<MessageId>), S::Error> {
+) -> Result<Answer, S::Error> {
     let (mut ids, mut known) = (Vec::new(), after);
+    let each = (STEP_IDS / mailboxes.len().max(1)).clamp(2, STEP_MESSAGES);
     for mailbox in mailboxes {
         // Most often there are few after the index ends, and an account can have many rooms.
-        let mut page = storage.history(*mailbox, None, HistoryPage::After(after), STEP_MESSAGES)?;
-        if page.len() < STEP_MESSAGES {
+        let mut page = storage.history(*mailbox, None, HistoryPage::After(after), each)?;
+        if page.len() < each {
             ids.extend(page.into_iter().filter(|id| *id < before));
             continue;
         }
-        page = storage.history(*mailbox, None, HistoryPage::Before(before), STEP_MESSAGES)?;
+        page = storage.history(*mailbox, None, HistoryPage::Before(before), each)?;
         // Down to `known`, no mailbox has others.
-        if page.len() == STEP_MESSAGES {
+        if page.len() == each {
             known = known.max(page[0]);
         }
         ids.extend(page.into_iter().filter(|id| *id > after));
@@ -210,5 +217,5 @@ pub(crate) fn newest<S: Storage>(
     ids.retain(|id| *id >= known);
     let more = ids.get(STEP_MESSAGES - 1).copied().or((known > after).then_some(known));
     ids.truncate(STEP_MESSAGES);
-    Ok((among(storage, me, wanted, &ids)?, more))
+    Ok(Answer::Candidates { ids, more })
 }

@@ -6,12 +6,12 @@ use std::ops::Range;
 use bytes::BytesMut;
 
 use super::about;
-use super::about::ABOUT;
+use super::about::{ABOUT, Known};
 use super::arguments::{count, given, point};
 use super::rooms::my_room;
 use super::{Op, Request};
 use crate::grammar::server_line::past_line;
-use crate::limits::{HISTORY_MESSAGES_DEFAULT, HISTORY_MESSAGES_MAX};
+use crate::limits::{HISTORY_MESSAGES_DEFAULT, HISTORY_MESSAGES_MAX, QUERY_NOTES_MAX};
 use crate::reads::batch::Batch;
 use crate::reads::{MAX, before, next, successors};
 use crate::{
@@ -79,12 +79,13 @@ pub(crate) fn render<S: Storage>(
 ) -> Result<Answer, S::Error> {
     let mut about = BytesMut::new();
     successors.iter().for_each(|event| about.extend_from_slice(&event.line()));
-    while noted < ids.len() && about.len() < bytes_max {
-        let Some(lines) = about::lines_in(storage, reader, mailbox, ids[noted])? else {
+    let mut notes_read = 0;
+    while noted < ids.len() && about.len() < bytes_max && notes_read < QUERY_NOTES_MAX {
+        let Some(Known { lines, notes }) = about::lines_in(storage, reader, mailbox, ids[noted])? else {
             return Ok(Answer::HistoryChanged);
         };
         about.extend_from_slice(&lines);
-        noted += 1;
+        (noted, notes_read) = (noted + 1, notes_read + notes);
     }
     let (mut messages, mut bytes) = (Vec::new(), about.len());
     for (at, id) in ids.iter().enumerate() {

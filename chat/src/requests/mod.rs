@@ -13,6 +13,7 @@
 //!
 //! The rules and the queries check the state. A change of the state that needs nothing but its key is a [`change::Rule`].
 
+use std::fmt;
 use std::num::NonZeroU32;
 
 use crate::grammar::control::Quoted;
@@ -44,8 +45,30 @@ pub(crate) mod tidying;
 pub struct Parsed {
     /// The key that the final line returns. `None` if the line has none, or a malformed one.
     pub key: Option<Key>,
+    /// Its op, if it names one.
+    pub op: Ops,
     /// The request, or why it is refused.
     pub request: Result<Request, Refusal>,
+}
+
+/// Some ops. They are printed by their names, for an operator: nothing of it is a client's text.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Ops(u64);
+
+const _: () = assert!(OPS.len() <= u64::BITS as usize);
+
+impl Ops {
+    /// Adds others.
+    pub fn add(&mut self, others: Self) {
+        self.0 |= others.0;
+    }
+}
+
+impl fmt::Display for Ops {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names = OPS.iter().enumerate().filter(|(at, _)| self.0 >> at & 1 == 1).map(|(_, (_, op))| op.name);
+        f.write_str(&names.collect::<Vec<_>>().join(", "))
+    }
 }
 
 /// A request with valid fields.
@@ -193,8 +216,13 @@ pub const NO_LINE: &str = "one message is one line";
 /// Reads one line, without its end. Never fails: a line that is not a request is answered, too.
 pub fn parse(line: &str, is_logged_in: bool) -> Parsed {
     match split_key(line) {
-        Ok((key, line)) => Parsed { key, request: parse_request(line, is_logged_in) },
-        Err(refusal) => Parsed { key: None, request: Err(refusal) },
+        Ok((key, line)) => {
+            let (word, args) = split_field(line).unwrap_or((line, ""));
+            let at = OPS.iter().position(|row| is_called(row, word.as_bytes()));
+            let request = parse_request(word, at.map(|at| &OPS[at].1), args, is_logged_in);
+            Parsed { key, op: Ops(at.map_or(0, |at| 1 << at)), request }
+        }
+        Err(refusal) => Parsed { key: None, op: Ops::default(), request: Err(refusal) },
     }
 }
 
@@ -210,14 +238,13 @@ fn split_key(line: &str) -> Result<(Option<Key>, &str), Refusal> {
     Ok((Some(Key::new(key)?), line))
 }
 
-fn parse_request(line: &str, is_logged_in: bool) -> Result<Request, Refusal> {
-    let (word, args) = split_field(line).unwrap_or((line, ""));
+fn parse_request(word: &str, op: Option<&Op>, args: &str, is_logged_in: bool) -> Result<Request, Refusal> {
     if word == NO_LINE || args == NO_LINE && op_enters(word.as_bytes()) {
         return Err(Refusal::bad_request(
             "a message must be text without a line feed; send each line as a message of its own",
         ));
     }
-    let op = op(word).ok_or_else(|| no_such_op(word))?;
+    let op = op.ok_or_else(|| no_such_op(word))?;
     match (op.read)(args) {
         Err(refusal) if refusal == WRONG => Err(Refusal::bad_request(format!("wrong arguments; {}", op.help))),
         Err(refusal) if refusal.code == ErrCode::BadRequest => Err(refusal),

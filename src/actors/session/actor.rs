@@ -6,15 +6,17 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use actix::{Actor, ActorContext, Addr, AsyncContext, Context, Handler};
+use chat::requests::Ops;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use super::Links;
 use super::io::Io;
 use super::writer::{Outgoing, Writer};
+use super::{Links, turns};
 use crate::actors::clients::kernel::Kernel;
 use crate::actors::clients::places::Permit;
 use crate::actors::links::random_bits;
 use crate::actors::messages::{JobEnded, SessionNews, SessionOpened};
+use crate::actors::stopwatch::Stopwatch;
 use crate::actors::threads::hasher::{HashJob, Work};
 use crate::replica::events::Event;
 use crate::replica::fair_use::hash_queue::{Hashed, Purpose, Request};
@@ -69,12 +71,27 @@ impl Session {
         })
     }
 
-    /// Gives the core the time, the progress and one input, and carries out the turn.
+    /// Gives the core the time, the progress and one input, and carries out the turn. The user pays for the time that its requests take,
+    /// but not for pushes.
     pub(super) fn turn(&mut self, ctx: &mut Context<Self>, input: impl FnOnce(&mut Core)) {
-        self.core.at(Instant::now());
+        self.paid_turn(ctx, false, input);
+    }
+
+    /// The peer has sent this. It costs time even if it is no request.
+    pub(super) fn hear(&mut self, ctx: &mut Context<Self>, bytes: &[u8]) {
+        self.paid_turn(ctx, true, |core| core.heard(bytes));
+    }
+
+    fn paid_turn(&mut self, ctx: &mut Context<Self>, has_heard: bool, input: impl FnOnce(&mut Core)) {
+        let mut stopwatch = Stopwatch::start(Instant::now());
+        self.core.at(stopwatch.now());
         self.core.progress(self.outgoing.written(), self.outgoing.acknowledged());
         input(&mut self.core);
         self.carry_out(ctx);
+        let ops = self.core.take_ops();
+        if has_heard || ops != Ops::default() {
+            turns::worked(self.user(), stopwatch.lap(|| format!("a turn of a connection ({ops})")));
+        }
     }
 
     fn carry_out(&mut self, ctx: &mut Context<Self>) {

@@ -22,6 +22,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 use super::Session;
 use super::bench::{Bench, run};
 use super::turns;
+use crate::actors::stopwatch::tests::works;
 use crate::actors::web::channel::Channel;
 use crate::actors::web::transport;
 use crate::replica::fair_use::user::User;
@@ -208,12 +209,14 @@ fn a_flood_of_http_requests_holds_up_nobody_else() {
     run(async {
         let [eve, ann] = [1, 2].map(|host| User::from(IpAddr::from([10, 0, 0, host])));
         let served = Rc::<Cell<u32>>::default();
-        let ask = |served: Rc<Cell<u32>>| async move {
-            turns::take_share(eve).await;
-            served.set(served.get() + 1);
+        let ask = |served: Rc<Cell<u32>>| {
+            turns::in_passes(move || eve, "a page", async move {
+                works(Duration::from_micros(200));
+                served.set(served.get() + 1);
+            })
         };
         let flood: Vec<_> = (0..FLOOD).map(|_| tokio::task::spawn_local(ask(Rc::clone(&served)))).collect();
-        tokio::task::spawn_local(turns::take_share(ann)).await.expect("it is served");
+        tokio::task::spawn_local(turns::in_passes(move || ann, "a page", async {})).await.expect("it is served");
         assert!(served.get() < 10, "{} before her", served.get());
         for asked in flood {
             asked.await.expect("it is served");

@@ -26,7 +26,7 @@ use tokio::task::coop::unconstrained;
 use tokio::time::{Sleep, sleep_until};
 
 use super::actor::Session;
-use super::turns::{self, Place};
+use super::turns::Place;
 use super::writer::Writer;
 use crate::actors::clients::kernel::Kernel;
 use crate::session::core::{Core, Watch};
@@ -159,8 +159,7 @@ where
         if self.has_heard_all {
             session.turn(ctx, Core::eof);
         } else {
-            session.turn(ctx, |core| core.heard(heard.filled()));
-            turns::worked(session.user(), session.core.take_begun());
+            session.hear(ctx, heard.filled());
         }
         Ok(true)
     }

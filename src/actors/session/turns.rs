@@ -2,10 +2,13 @@
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
+use std::pin::pin;
 use std::rc::Rc;
 use std::task::{Poll, Waker};
+use std::time::{Duration, Instant};
 
-use crate::replica::fair_use::passes::{PASS_REQUESTS_MAX, Passes};
+use crate::actors::stopwatch::Stopwatch;
+use crate::replica::fair_use::passes::Passes;
 use crate::replica::fair_use::user::User;
 
 /// A connection that waits for a later pass. `false`: it was woken.
@@ -41,16 +44,24 @@ impl Place {
     }
 }
 
-/// The connection has begun so many requests.
-pub(in crate::actors) fn worked(user: User, requests: u32) {
-    PASSES.with_borrow_mut(|passes| passes.worked(user, requests));
+/// A connection has taken so much of this thread's time.
+pub(in crate::actors) fn worked(user: User, time: Duration) {
+    PASSES.with_borrow_mut(|passes| passes.worked(user, time));
 }
 
-/// For work that costs as much as many requests: waits for a pass in which this user may go on, and takes its whole share.
-pub(in crate::actors) async fn take_share(user: User) {
-    let mut place = Place::default();
-    poll_fn(|task| if place.may_work(user, task.waker()) { Poll::Ready(()) } else { Poll::Pending }).await;
-    worked(user, PASS_REQUESTS_MAX);
+/// Does the work of a connection that is no session. Each step waits for a pass in which its user may go on, and that user pays for it.
+pub(in crate::actors) async fn in_passes<T>(user: impl Fn() -> User, what: &str, work: impl Future<Output = T>) -> T {
+    let (mut work, mut place) = (pin!(work), Place::default());
+    poll_fn(|task| {
+        if !place.may_work(user(), task.waker()) {
+            return Poll::Pending;
+        }
+        let mut stopwatch = Stopwatch::start(Instant::now());
+        let polled = work.as_mut().poll(task);
+        worked(user(), stopwatch.lap(|| what.to_owned()));
+        polled
+    })
+    .await
 }
 
 /// Begins passes until no connection waits.

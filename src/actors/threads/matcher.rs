@@ -21,12 +21,12 @@ use std::time::{Duration, Instant};
 
 use actix::Recipient;
 use chat::{ErrCode, Refusal};
-use rustix::time::{ClockId, clock_gettime};
 
 use super::hasher::NICENESS;
 use crate::actors::messages::JobEnded;
+use crate::actors::stopwatch::cpu_time;
 use crate::replica::events::{Event, StateNews};
-use crate::replica::fair_use::fair_queue::FairQueue;
+use crate::replica::fair_use::fair_queue::{FairQueue, micros};
 use crate::replica::fair_use::recent::Recent;
 use crate::replica::fair_use::user::User;
 use crate::session::jobs::JobDone;
@@ -221,12 +221,6 @@ fn perform(names: &NamesReader, index: &mut WordIndex, job: &Job, desk: &mut Des
     }
 }
 
-/// The processor time of the calling thread.
-fn cpu_time() -> Duration {
-    let time = clock_gettime(ClockId::ThreadCPUTime);
-    Duration::new(time.tv_sec.unsigned_abs(), u32::try_from(time.tv_nsec).unwrap_or_default())
-}
-
 /// What the thread does next.
 enum Next {
     Job(Job),
@@ -310,13 +304,13 @@ impl Desk {
         if time > LONG {
             self.long.add(user, now);
         }
-        self.jobs.charge(user, u32::try_from(time.as_micros()).unwrap_or(u32::MAX));
+        self.jobs.charge(user, micros(time));
     }
 
     /// Whether a long search of the user is interrupted now.
     fn gives_way(&self, user: User, now: Instant) -> bool {
         let had_long = |user| self.long.count(user, now).is_some_and(|count| count >= LATELY);
-        had_long(user) && self.jobs.has_job_of(|other| !had_long(other))
+        had_long(user) && self.jobs.users().any(|other| !had_long(other))
     }
 }
 

@@ -1,6 +1,7 @@
 //! Threads beside the actors: for disks, passwords and searches.
 
 pub mod archivist;
+pub mod bodies;
 mod buffers;
 pub mod calls;
 pub mod copier;

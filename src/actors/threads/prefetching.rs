@@ -14,6 +14,9 @@ use super::disk_reads::DiskReads;
 use crate::replica::events::Event;
 use crate::storage::Prefetcher;
 
+/// If the pages are in memory, the threads only compute, and clients come first.
+const NICENESS: i32 = 10;
+
 /// The threads. They end when this is dropped.
 pub struct Prefetching {
     idle: Arc<Mutex<Vec<Sender<Job>>>>,
@@ -49,6 +52,7 @@ impl Prefetching {
         let (idle, to) = (Arc::downgrade(&self.idle), self.to.clone());
         let mut prefetcher = self.prefetcher.another();
         let thread = Builder::new().name(format!("prefetch-{}", self.started)).spawn(move || {
+            let _ = rustix::process::setpriority_process(None, NICENESS);
             let mut disk_reads = DiskReads::default();
             for Job { number, query, thread } in queue {
                 if let Err(error) = prefetcher.prefetch(&query) {

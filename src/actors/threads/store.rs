@@ -2,13 +2,13 @@
 //!
 //! The log's thread does the group commit: it takes one job, drains the queue, makes one transaction with one fsync, and answers
 //! them all. The state's thread applies committed entries. It puts many groups of jobs into one transaction, without an fsync. It
-//! reports outcomes at once, because they follow from the log, which is durable already.
+//! reports outcomes at once, because they follow from the log, which is durable already. Between two groups it answers
+//! queries, first those of the user that has taken least of its time.
 //!
 //! *At once*: while the state's thread has nothing to do, a few entries are applied by the thread that would send them
 //! ([`StateAccess::apply`]). This saves a client that waits for one message two wake-ups of a thread. The state's thread keeps
 //! what may take long: queries, large groups, commits, a full disk.
 
-use std::collections::VecDeque;
 use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::sync::{Arc, Mutex};
@@ -22,16 +22,19 @@ use super::disk_reads::DiskReads;
 use super::disk_space::DiskSpace;
 use super::matcher::Matcher;
 use super::worker::Worker;
-use crate::consensus::{Batch, Boot, Checkpoint, Entry, Index, Member};
-use crate::machine::{self, Applied, MachineStorage, audit};
+use crate::actors::stopwatch::Stopwatch;
+use crate::consensus::{Batch, Boot, Entry, Member};
+use crate::machine::{self, MachineStorage};
 use crate::memory;
-use crate::replica::events::{Event, LogJob, Own, StateJob, StateNews};
+use crate::replica::applying;
+use crate::replica::events::{Asked, Event, LogJob, StateJob, StateNews};
+use crate::replica::fair_use::fair_queue::{FairQueue, micros};
 use crate::storage::{LogStore, StateStore, StorageError};
 
 /// Jobs taken together at most: one transaction.
 const GROUP_MAX: usize = 1024;
-/// Queries that are answered before the next entries are applied: clients of all replicas wait for these.
-const QUERIES_AT_ONCE: usize = 4;
+/// After so much time for queries, the next entries are applied, and new queries get their places.
+const QUERIES_TIME_MAX: Duration = Duration::from_micros(500);
 /// The pause before a write that found the disk full is tried again.
 const DISK_FULL_PAUSE: Duration = Duration::from_millis(250);
 /// The pause between two steps that remove compacted entries from the log's file, while there is nothing else to do.
@@ -235,7 +238,7 @@ impl LogThread {
 
 fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
     let lock = || applier.lock().expect("no thread panics while it holds this: a panic aborts");
-    let (mut queries, mut disk_reads) = (VecDeque::new(), DiskReads::default());
+    let (mut queries, mut disk_reads) = (FairQueue::default(), DiskReads::default());
     let mut is_resting = false;
     loop {
         let commit_at = lock().commit_at;
@@ -249,11 +252,16 @@ fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
         is_resting = matches!(first, Err(RecvTimeoutError::Timeout)) && commit_at.is_none();
         let goes_on = match first {
             Ok(first) => {
-                let jobs = std::iter::once(first).chain(queue.try_iter().take(GROUP_MAX)).flatten();
-                let (asked, mut jobs): (Vec<_>, Vec<_>) = jobs.partition(|job| matches!(job, StateJob::Query(_)));
-                queries.extend(asked);
-                jobs.extend(queries.drain(..queries.len().min(QUERIES_AT_ONCE)));
-                (jobs.is_empty() || applier.group(jobs)) && (!applier.is_commit_due() || applier.commit())
+                let mut jobs = Vec::new();
+                for job in std::iter::once(first).chain(queue.try_iter().take(GROUP_MAX)).flatten() {
+                    match job {
+                        StateJob::Query(asked) => queries.push(asked.user, 1, asked),
+                        job => jobs.push(job),
+                    }
+                }
+                (jobs.is_empty() || applier.group(jobs))
+                    && (queries.is_empty() || applier.answer(&mut queries))
+                    && (!applier.is_commit_due() || applier.commit())
             }
             Err(RecvTimeoutError::Timeout) if is_resting => applier.rest(),
             Err(RecvTimeoutError::Timeout) => applier.commit(),
@@ -473,48 +481,42 @@ impl Applier {
     }
 
     fn work(&mut self, jobs: &[StateJob]) -> Result<Vec<StateNews>, StorageError> {
-        let writes = jobs.iter().any(|job| matches!(job, StateJob::Apply(_)));
-        if writes || !self.uncommitted.is_empty() {
-            self.open_transaction()?;
-        }
         let mut news = Vec::with_capacity(jobs.len());
         for job in jobs {
-            match job {
-                StateJob::Apply(entries) => news.push(self.apply(entries)?),
-                StateJob::Query(query) => {
-                    news.push(StateNews::Answer(chat::answer(&self.store, query)?, self.store.applied()));
-                }
-                // Behind the transaction.
-                StateJob::Sync => {}
+            if let StateJob::Apply(entries) = job {
+                self.open_transaction()?;
+                news.push(self.apply(entries)?);
             }
         }
         Ok(news)
     }
 
     fn apply(&mut self, entries: &[Entry]) -> Result<StateNews, StorageError> {
-        let count = entries.len();
-        let (mut own, mut effects, mut checkpoints) =
-            (Vec::with_capacity(count), Vec::with_capacity(count), Vec::new());
-        for entry in entries {
-            match machine::apply(&mut self.store, entry, &mut effects)? {
-                Applied::Done { origin, outcome } if self.is_own(&origin) => {
-                    own.push(Own { n: origin.n, index: entry.index, outcome: Ok(outcome) });
-                }
-                Applied::Skipped { origin, expected } if self.is_own(&origin) => {
-                    own.push(Own { n: origin.n, index: entry.index, outcome: Err(expected) });
-                }
-                Applied::Nothing | Applied::Done { .. } | Applied::Skipped { .. } => {}
-            }
-            if entry.index.0.is_multiple_of(audit::EVERY) {
-                checkpoints.push(Checkpoint { index: entry.index, digest: self.store.digest() });
-            }
-        }
-        let until = entries.last().map_or(Index(0), |entry| entry.index);
-        Ok(StateNews::Applied { until, own, effects, checkpoints })
+        let mut stopwatch = Stopwatch::start(Instant::now());
+        applying::apply(&mut self.store, (self.me, self.boot), entries, |_, entry, _| {
+            stopwatch.lap(|| format!("entry {} of the log ({})", entry.index, machine::request_of(entry)))
+        })
     }
 
-    fn is_own(&self, origin: &machine::Origin) -> bool {
-        origin.member == self.me && origin.boot == self.boot
+    /// Answers some queries, and their users pay for them. Returns whether to go on.
+    fn answer(&mut self, queries: &mut FairQueue<Asked>) -> bool {
+        let (mut news, mut stopwatch) = (Vec::new(), Stopwatch::start(Instant::now()));
+        let end = stopwatch.now() + QUERIES_TIME_MAX;
+        while stopwatch.now() < end
+            && let Some((user, Asked { number, query, .. })) = queries.pop()
+        {
+            let answer = self.until_there_is_room(|applier| {
+                if !applier.uncommitted.is_empty() {
+                    applier.open_transaction()?;
+                }
+                chat::answer(&applier.store, &query)
+            });
+            let Some(answer) = answer else { return false };
+            queries.charge(user, micros(stopwatch.lap(|| format!("a query of the state ({})", query.name()))));
+            news.push(StateNews::Answer(number, answer, self.store.applied()));
+        }
+        self.to.do_send(Event::State(news));
+        true
     }
 }
 

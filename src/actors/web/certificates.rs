@@ -80,10 +80,10 @@ impl Certificates {
             Ok(Ok(_)) | Err(_) => return Greeting::NotTls(stream),
         }
         let socket = Socket::from(stream);
-        // The signature alone takes up to a millisecond.
-        turns::take_share(socket.user()).await;
+        let user = socket.user();
         let acceptor = TlsAcceptor::from(Arc::clone(&self.0.borrow().config));
-        match timeout(HANDSHAKE_MAX, acceptor.accept(socket)).await {
+        // The signature alone takes up to a millisecond.
+        match timeout(HANDSHAKE_MAX, turns::in_passes(|| user, "a TLS handshake", acceptor.accept(socket))).await {
             Ok(Ok(stream)) => Greeting::Secure(Channel::Tls(Box::new(stream))),
             Ok(Err(error)) => {
                 log::debug!("a client's TLS handshake failed: {error}");

@@ -1,12 +1,13 @@
 //! A client's connection below the protocol: plain, or with TLS. It counts the bytes that the kernel has taken.
 //!
-//! Input costs its sender a share of the thread's time, whatever it is. Most of it becomes requests, and those are counted
+//! Input costs its sender a share of the thread's time, whatever it is. Most of it becomes requests, and those are timed
 //! later. But pings, empty frames, empty TLS records and what follows a refused request never do.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -17,8 +18,8 @@ use crate::actors::clients::kernel;
 use crate::actors::session::turns::{self, Place};
 use crate::replica::fair_use::user::User;
 
-/// So many bytes of one read cost as much as a request. Fewer are free, so an ordinary line is counted once: as a request.
-const BYTES_PER_REQUEST: usize = 256;
+/// What a byte costs at least. It is charged when it is read, so that the loops above the socket come to an end.
+const BYTE: Duration = Duration::from_nanos(4);
 
 /// The socket itself.
 #[derive(Debug)]
@@ -86,7 +87,7 @@ impl Channel {
     }
 
     /// For HTTP: a peer that takes nothing of an answer for so long is cut. `None`: for a session, which may be read slowly.
-    pub fn cut_slow_readers(&self, after: Option<std::time::Duration>) -> io::Result<()> {
+    pub fn cut_slow_readers(&self, after: Option<Duration>) -> io::Result<()> {
         SockRef::from(&self.socket().stream).set_tcp_user_timeout(after)
     }
 }
@@ -99,7 +100,7 @@ impl AsyncRead for Socket {
         }
         let before = bytes.filled().len();
         ready!(Pin::new(stream).poll_read(cx, bytes))?;
-        turns::worked(*user, ((bytes.filled().len() - before) / BYTES_PER_REQUEST) as u32);
+        turns::worked(*user, BYTE * (bytes.filled().len() - before) as u32);
         Poll::Ready(Ok(()))
     }
 }

@@ -19,12 +19,13 @@ use hyper::{Request, Response, StatusCode};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::{sleep, timeout};
 
+use super::memory::Memory;
 use super::post::{Conversation, Posting, Refused, addressed, random_key};
 use super::{Body, EXAMINE_MAX, WebDoor, whole};
 use crate::actors::messages::Examine;
 use crate::actors::threads::files::FileThreads;
 use crate::session::messages::FileRequest;
-use crate::storage::StorageError;
+use crate::storage::{FilePart, StorageError};
 use crate::text::{one_line, size};
 use crate::web::posts::query::Query;
 use crate::web::posts::status;
@@ -99,7 +100,13 @@ async fn take(
     let is_known = answer.ends_with("|known");
     may_take(door, body.size_hint().lower(), is_known).await?;
     posting.pace().await?;
-    let (hash, bytes, kind) = store(door, body).await?;
+    let part = Memory::lend(&door.bodies, posting.user(), async |memory| store(door, body, memory).await).await?;
+    let (hash, bytes, kind) = {
+        // Others have arrived meanwhile, and the length may not have been known.
+        let _alone = door.counting.lock().await;
+        may_take(door, part.bytes(), is_known).await?;
+        door.files.finish(part).await.map_err(refused_by_disk)?
+    };
     let key = own_key.clone().unwrap_or_else(random_key);
     let send = format!("@{key}|{}", FileRequest::Send { file: File { hash, bytes, kind, name }, to, text });
     for tries in 1.. {
@@ -139,8 +146,9 @@ async fn may_take(door: &WebDoor, bytes: u64, is_known: bool) -> Result<(), Refu
         let examined = timeout(EXAMINE_MAX, door.replicator.send(Examine)).await;
         let busy = || Reply::retry(RetryCode::Busy, "this replica is too busy; nothing was done").to_string();
         let here = examined.ok().and_then(Result::ok).ok_or_else(busy)?.files;
-        // Small files take space, too.
-        let taken = here.bytes.saturating_add(here.count.saturating_mul(BLOCK_BYTES));
+        // Those that other replicas have taken count already. Small files take space, too.
+        let taken =
+            here.bytes.saturating_add(here.lacking_bytes).saturating_add((here.count + here.lacking) * BLOCK_BYTES);
         if taken.saturating_add(bytes.max(1)) > total {
             let why = format!("all files together take at most {}; erase some, or ask the operator", size(total));
             let line = Reply::from(Refusal::new(ErrCode::TooMany, why)).to_string();
@@ -158,28 +166,9 @@ fn too_long(most: u64) -> Refused {
     Refusal::new(ErrCode::TooLong, why).into()
 }
 
-/// The memory of an upload, as long as it takes.
-struct Memory<'d>(&'d WebDoor);
-
-impl<'d> Memory<'d> {
-    fn take(door: &'d WebDoor) -> Result<Self, Refused> {
-        if !door.takes_body(UPLOAD_BYTES) {
-            let text = "too many files arrive at this replica; nothing was done";
-            return Err(Reply::retry(RetryCode::Busy, text).to_string().into());
-        }
-        Ok(Self(door))
-    }
-}
-
-impl Drop for Memory<'_> {
-    fn drop(&mut self) {
-        self.0.bodies.set(self.0.bodies.get() - UPLOAD_BYTES);
-    }
-}
-
 /// Writes the body to the disk.
-async fn store(door: &WebDoor, body: &mut Incoming) -> Result<(chat::FileHash, u64, FileKind), Refused> {
-    let _memory = Memory::take(door)?;
+async fn store(door: &WebDoor, body: &mut Incoming, memory: &Memory<'_>) -> Result<FilePart, Refused> {
+    memory.take(UPLOAD_BYTES)?;
     let most = door.settings.file_bytes;
     let (mut part, mut arrived) = (door.files.receive().await.map_err(refused_by_disk)?, 0_u64);
     let mut step = Vec::with_capacity(STEP_BYTES);
@@ -212,7 +201,7 @@ async fn store(door: &WebDoor, body: &mut Incoming) -> Result<(chat::FileHash, u
     if arrived == 0 {
         return Err(Refusal::new(ErrCode::BadRequest, "the file is empty").into());
     }
-    door.files.finish(part).await.map_err(refused_by_disk)
+    Ok(part)
 }
 
 fn refused_by_disk(error: StorageError) -> Refused {

@@ -9,10 +9,11 @@
 pub mod certificates;
 pub(super) mod channel;
 mod files;
+mod memory;
 mod post;
 pub mod transport;
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io;
@@ -35,7 +36,7 @@ use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpStream;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 use tokio::time::timeout;
 
 use self::certificates::{Certificates, Greeting};
@@ -44,6 +45,8 @@ use super::messages::Examine;
 use super::session::{Peer, Session, turns};
 use crate::actors::clients::client_listener::{Reception, TURNED_AWAY_LINGER, turn_away};
 use crate::actors::clients::places::TurnedAway;
+use crate::actors::stopwatch::slow_laps;
+use crate::actors::threads::bodies::BodyThread;
 use crate::actors::threads::files::FileThreads;
 use crate::consensus::ReplicaId;
 use crate::replica::cluster::members::Book;
@@ -106,8 +109,11 @@ pub struct WebDoor {
     files: FileThreads,
     paces: RefCell<Paces>,
     reminders: RefCell<Reminders>,
-    /// Bytes of the bodies that are arriving.
-    bodies: Cell<usize>,
+    bodies: memory::Shared,
+    /// Started for the first long body.
+    body_thread: OnceCell<BodyThread>,
+    /// Held by the upload that is counted for `limits.files_total` and stored now.
+    counting: Mutex<()>,
     /// The proxies that the log has named.
     told_of: RefCell<BTreeSet<IpAddr>>,
 }
@@ -118,6 +124,8 @@ struct Visit {
     /// Taken by the session when this becomes a WebSocket.
     peer: RefCell<Option<Peer>>,
     address: IpAddr,
+    /// The client of the last request, which pays for the connection's time. Behind a proxy, that is not `address`.
+    client: Cell<IpAddr>,
     /// There was no place for it. It gets one answer: `/health`, or this.
     refused: Option<TurnedAway>,
     /// The address of this end.
@@ -135,8 +143,21 @@ impl WebDoor {
         certificates: Option<Certificates>,
         files: FileThreads,
     ) -> Self {
-        let (paces, reminders, bodies, told_of) = Default::default();
-        Self { settings, reception, replicator, book, certificates, files, paces, reminders, bodies, told_of }
+        let (paces, reminders, bodies, body_thread, counting, told_of) = Default::default();
+        Self {
+            settings,
+            reception,
+            replicator,
+            book,
+            certificates,
+            files,
+            paces,
+            reminders,
+            bodies,
+            body_thread,
+            counting,
+            told_of,
+        }
     }
 
     /// Whether it speaks TLS.
@@ -147,15 +168,6 @@ impl WebDoor {
     /// Whether this address is that of a proxy in `web.proxies`.
     pub fn is_proxy(&self, address: IpAddr) -> bool {
         is_listed(&self.settings.proxies, address)
-    }
-
-    /// Whether a body may take so much more memory. It has it then, and gives it back.
-    fn takes_body(&self, bytes: usize) -> bool {
-        let held = self.bodies.get() + bytes;
-        if held <= post::BODIES_BYTES_MAX {
-            self.bodies.set(held);
-        }
-        held <= post::BODIES_BYTES_MAX
     }
 
     fn allowed(&self) -> Origins {
@@ -190,7 +202,8 @@ pub async fn serve(stream: TcpStream, address: IpAddr, peer: Result<Peer, Turned
         return;
     }
     let (refused, becomes_web_socket) = (peer.as_ref().err().copied(), Cell::new(false));
-    let visit = Rc::new(Visit { door, address, refused, here, peer: RefCell::new(peer.ok()), becomes_web_socket });
+    let (client, peer) = (Cell::new(address), RefCell::new(peer.ok()));
+    let visit = Rc::new(Visit { door, address, client, refused, here, peer, becomes_web_socket });
     let service = {
         let visit = Rc::clone(&visit);
         service_fn(move |request| {
@@ -205,7 +218,7 @@ pub async fn serve(stream: TcpStream, address: IpAddr, peer: Result<Peer, Turned
         .half_close(true)
         .keep_alive(refused.is_none())
         .serve_connection(TokioIo::new(channel), service);
-    match connection.without_shutdown().await {
+    match turns::in_passes(|| visit.client.get().into(), "an HTTP request", connection.without_shutdown()).await {
         Ok(parts) => visit.end(parts.io.into_inner(), &parts.read_buf).await,
         Err(error) => log::debug!("a web connection from {address} ends: {error}"),
     }
@@ -231,7 +244,7 @@ impl Visit {
 
     async fn answer(&self, request: Request<Incoming>) -> Response<Body> {
         let client = self.client(request.headers());
-        turns::take_share(client.into()).await;
+        self.client.set(client);
         let route = route(request.method(), request.uri().path());
         // A page of another replica may read the answer.
         let is_shared = matches!(route, Ok(Route::Send(_) | Route::FileOf(_) | Route::FileLimit | Route::Preflight));
@@ -318,6 +331,7 @@ impl Visit {
         let space = looking.await.ok().and_then(Result::ok).unwrap_or_default();
         metrics::Host {
             connections: self.door.reception.connections(),
+            slow_turns: slow_laps(),
             data: space.taken,
             free: space.free,
             certificate_days: self.door.certificates.as_ref().and_then(Certificates::days_left),

@@ -11,18 +11,22 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use bytes::Bytes;
-use chat::{BadName, ErrCode, Key, Millis, Name, Refusal, Reply, RetryCode, ServerLine};
+use chat::{AccountId, BadName, ErrCode, Key, Millis, Name, Refusal, Reply, RetryCode, ServerLine};
 use http_body_util::BodyExt;
 use hyper::body::{Body, Incoming};
 use hyper::header::{AUTHORIZATION, HeaderMap, HeaderName};
 use hyper::{Request, Response, StatusCode};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, DuplexStream, ReadHalf, WriteHalf};
 use tokio::time::{sleep_until, timeout};
+use xxhash_rust::xxh3::xxh3_64;
 
+use super::memory::Memory;
 use super::{EXAMINE_MAX, WebDoor};
 use crate::actors::clients::kernel::Kernel;
 use crate::actors::messages::Examine;
 use crate::actors::session::{Peer, Session};
+use crate::actors::threads::bodies::BodyThread;
+use crate::replica::fair_use::user::User;
 use crate::session::SessionConfig;
 use crate::session::limits::pace::Verdict;
 use crate::text::{key_of, parts};
@@ -34,8 +38,8 @@ use crate::web::text;
 
 /// The longest body: some 600 alerts.
 const BODY_BYTES_MAX: usize = 1 << 20;
-/// All bodies that are arriving may take this much memory.
-pub(super) const BODIES_BYTES_MAX: usize = 32 << 20;
+/// A longer one is read by another thread.
+const SHORT_BYTES_MAX: usize = 16 << 10;
 /// How long the body may take to arrive.
 const BODY_MAX: Duration = Duration::from_secs(20);
 /// How long to try to find out whether a message was stored.
@@ -89,23 +93,22 @@ pub(super) async fn send(
         let mut posting = Posting { door, client, config: &config, sender, is_begun: false };
         // Only an account may fill memory with a body.
         let mut session = posting.enter().await?;
-        let body = Arriving { door, bytes: Vec::new() }.read(body).await?;
-        let Said { text, is_notification: is_one } =
-            posts::said(&body.bytes, query.form, config.line_bytes.saturating_sub(ENVELOPE_BYTES_MAX))?;
+        let (form, text_bytes) = (query.form, config.line_bytes.saturating_sub(ENVELOPE_BYTES_MAX));
+        let (from, chat, has_key) = (posting.sender.name.clone(), to.clone(), own_key.is_some());
+        let read = move |body: &[u8]| {
+            let said = posts::said(body, form, text_bytes)?;
+            // Accounts have keys of their own, and so chains of their own.
+            let first = || key_of(&[&from.as_str(), &chat.as_str(), &said.text.as_str(), &body]);
+            let first = (said.is_notification && !has_key).then(first);
+            Ok((said, first))
+        };
+        let (Said { text, is_notification: is_one }, first) = posting.read(body, read).await?;
         is_notification.set(is_one);
         let lines = |key: &Key| parts(text.as_str(), &to, key, config.line_bytes);
-        let last = match own_key {
-            Some(key) => posting.send(&mut session, &lines(&key), false).await,
-            None if is_one => {
-                // Accounts have keys of their own, and so chains of their own.
-                let first = key_of(&[&posting.sender.name.as_str(), &to.as_str(), &text.as_str(), &body.bytes]);
-                drop(body);
-                posting.remind(&mut session, &first, lines).await?
-            }
-            None => {
-                drop(body);
-                posting.send(&mut session, &lines(&random_key()), true).await
-            }
+        let last = match (own_key, first) {
+            (Some(key), _) => posting.send(&mut session, &lines(&key), false).await,
+            (None, Some(first)) => posting.remind(&mut session, &first, lines).await?,
+            (None, None) => posting.send(&mut session, &lines(&random_key()), true).await,
         };
         Ok::<_, Refused>(last)
     };
@@ -129,49 +132,32 @@ pub(super) fn addressed(headers: &HeaderMap, query: &Query<'_>) -> Result<(Sende
     Ok((sender, header(IDEMPOTENCY_KEY).map(Key::new).transpose()?))
 }
 
-/// A body, and the memory that it takes.
-struct Arriving<'d> {
-    door: &'d WebDoor,
-    bytes: Vec<u8>,
-}
-
-impl Arriving<'_> {
-    /// Waits for the whole body. One whose head says that it is too long is not read.
-    async fn read(mut self, mut body: Incoming) -> Result<Self, Refused> {
-        let too_long = || {
-            let text = format!("a body has at most {BODY_BYTES_MAX} bytes; send less, or several");
-            Refused::from(Refusal::new(ErrCode::TooLong, text))
-        };
-        if body.size_hint().lower() > BODY_BYTES_MAX as u64 {
-            return Err(too_long());
-        }
-        let arriving = async {
-            while let Some(frame) = body.frame().await {
-                let broken = |_| Refusal::new(ErrCode::BadRequest, "the body ended too early; send it again");
-                let Ok(data) = frame.map_err(broken)?.into_data() else { continue };
-                if self.bytes.len() + data.len() > BODY_BYTES_MAX {
-                    return Err(too_long());
-                }
-                if !self.door.takes_body(data.len()) {
-                    let text = "too many long bodies arrive at this replica; nothing was done";
-                    return Err(Reply::retry(RetryCode::Busy, text).to_string().into());
-                }
-                self.bytes.extend_from_slice(&data);
+/// Waits for the whole body. One whose head says that it is too long is not read.
+async fn arrive(mut body: Incoming, memory: &Memory<'_>) -> Result<Vec<u8>, Refused> {
+    let too_long = || {
+        let text = format!("a body has at most {BODY_BYTES_MAX} bytes; send less, or several");
+        Refused::from(Refusal::new(ErrCode::TooLong, text))
+    };
+    if body.size_hint().lower() > BODY_BYTES_MAX as u64 {
+        return Err(too_long());
+    }
+    let arriving = async {
+        let mut bytes = Vec::new();
+        while let Some(frame) = body.frame().await {
+            let broken = |_| Refusal::new(ErrCode::BadRequest, "the body ended too early; send it again");
+            let Ok(data) = frame.map_err(broken)?.into_data() else { continue };
+            if bytes.len() + data.len() > BODY_BYTES_MAX {
+                return Err(too_long());
             }
-            Ok(())
-        };
-        timeout(BODY_MAX, arriving).await.unwrap_or_else(|_| {
-            let line = Reply::from(Refusal::new(ErrCode::BadRequest, "the body did not arrive in time; send it again"));
-            Err(Refused { line: line.to_string(), status: Some(StatusCode::REQUEST_TIMEOUT) })
-        })?;
-        Ok(self)
-    }
-}
-
-impl Drop for Arriving<'_> {
-    fn drop(&mut self) {
-        self.door.bodies.set(self.door.bodies.get() - self.bytes.len());
-    }
+            memory.take(data.len())?;
+            bytes.extend_from_slice(&data);
+        }
+        Ok(bytes)
+    };
+    timeout(BODY_MAX, arriving).await.unwrap_or_else(|_| {
+        let line = Reply::from(Refusal::new(ErrCode::BadRequest, "the body did not arrive in time; send it again"));
+        Err(Refused { line: line.to_string(), status: Some(StatusCode::REQUEST_TIMEOUT) })
+    })
 }
 
 /// A message on its way.
@@ -193,6 +179,34 @@ impl Posting<'_> {
             if matches!(Reply::parse(&entered), Some(Reply::Ok(_))) { Ok(session) } else { Err(entered) }
         };
         timeout(OUTCOME_MAX, entering).await.unwrap_or_else(|_| Err(self.late()))
+    }
+
+    /// The user whose share its body takes. The web port knows an account only by its name.
+    pub(super) fn user(&self) -> User {
+        User::from(self.client).logged_in(AccountId(xxh3_64(self.sender.name.as_str().as_bytes())))
+    }
+
+    /// Waits for a body, and reads it.
+    async fn read<T: Send + 'static>(
+        &self,
+        body: Incoming,
+        read: impl FnOnce(&[u8]) -> Result<T, Refusal> + Send + 'static,
+    ) -> Result<T, Refused> {
+        let WebDoor { bodies, body_thread, .. } = self.door;
+        Memory::lend(bodies, self.user(), async |memory| {
+            let body = arrive(body, memory).await?;
+            if body.len() <= SHORT_BYTES_MAX {
+                return Ok(read(&body)?);
+            }
+            let thread = match body_thread.get() {
+                Some(thread) => thread,
+                None => {
+                    BodyThread::start().map(|thread| body_thread.get_or_init(|| thread)).map_err(|_| self.late())?
+                }
+            };
+            Ok(timeout(OUTCOME_MAX, thread.read(self.user(), body, read)).await.map_err(|_| self.late())??)
+        })
+        .await
     }
 
     /// Sends a notification: as a new message, or as the one that it already is.

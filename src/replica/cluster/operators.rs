@@ -158,7 +158,7 @@ mod tests {
             let (entries, others) = rests(&mut replica, now);
             assert_eq!((entries.len(), said(others)), (1, None), "step {n}");
             let until = entries[0].index;
-            let own = vec![Own { n, index: until, outcome: Ok(outcome) }];
+            let own = vec![Own { n, index: until, outcome: Ok(outcome), took: Default::default(), readers: 0 }];
             let applied = StateNews::Applied { until, own, effects: Vec::new(), checkpoints: Vec::new() };
             replica.handle(now, Event::State(vec![applied]));
         }

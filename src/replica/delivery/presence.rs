@@ -46,6 +46,11 @@ impl Online {
         self.here.get(name).copied().unwrap_or(0)
     }
 
+    /// The accounts that are online, each once for every replica at which it is.
+    pub fn count(&self) -> usize {
+        self.here.len() + self.elsewhere.values().map(BTreeSet::len).sum::<usize>()
+    }
+
     /// The first lines on a new link.
     pub fn all_here(&self) -> [Presence; 2] {
         let online = self.here.keys().cloned().collect();

@@ -1,148 +1,203 @@
-//! A queue that shares a scarce resource among its users: start-time fair queueing (Goyal, Vin, Cheng, 1996).
+//! A queue that shares a scarce resource among its users: start-time fair queueing (Goyal, Vin, Cheng, 1996), on two levels.
 //!
-//! Each job has a cost and belongs to a user, and each user has an address. While jobs wait, all addresses with jobs
-//! get the same share of the resource, however many users each has. So do the users of one address, however many jobs
-//! each has queued. A single user gets everything. The jobs of one user keep their order.
+//! While jobs wait, all addresses with jobs get the same share of the resource, however many users each has. So do the users of one
+//! address, however many jobs each has queued. A single user gets everything. The jobs of one user keep their order.
 //!
-//! The algorithm works in virtual time. A job begins when the previous job of the same user ends, but not before the
-//! present. It lasts as long as its cost, times the number of users of its address that have jobs. The job with the
-//! earliest beginning is next, and its beginning becomes the present. If jobs begin together, those of users that were
-//! idle go first: a client that sends one line now and then does not wait behind a thousand that flood. An idle user
-//! saves up nothing else. If it sends another job at once after an expensive one, it pays for that one first.
+//! Each level works in virtual time. The share that begins first is next, and its beginning becomes the present. What it pays moves its
+//! next beginning on. If shares begin together, those that were idle go first: a client that sends one line now and then does not wait
+//! behind a thousand that flood. An idle user saves up nothing else.
+//!
+//! Debts fade. Otherwise one job of a millisecond, among a thousand users with jobs of a microsecond, would wait for a million of these.
 
-use std::collections::BTreeMap;
-use std::collections::hash_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
+use std::hash::Hash;
+use std::time::Duration;
 
 use foldhash::HashMap;
 
 use super::user::{ClientAddress, User};
 
-/// The table of users is cleaned up at this size.
-const USERS_SWEPT_AT: usize = 64;
-/// The debt of a user without waiting jobs is forgotten after this many jobs of others.
-const DEBT_JOBS_MAX: u64 = 4096;
+/// After so many jobs, or two for each share if that is more, a quarter of each debt is left.
+const FADES_AFTER: usize = 1024;
 
-/// The order of a job: its beginning in virtual time, whether its user had other jobs before it, and its arrival.
-type Rank = (u64, bool, u64);
+/// A time as a cost.
+pub fn micros(time: Duration) -> u32 {
+    u32::try_from(time.as_micros()).unwrap_or(u32::MAX)
+}
 
+/// See the module's header.
 #[derive(Debug)]
 pub struct FairQueue<Job> {
-    jobs: BTreeMap<Rank, (User, Job)>,
-    users: HashMap<User, Account>,
-    /// The number of users of an address that have waiting jobs, if any.
-    busy: HashMap<Option<ClientAddress>, u32>,
-    /// The next size at which the table of users is cleaned up: twice the size after the last time.
-    swept_at: usize,
-    now: u64,
-    arrivals: u64,
+    addresses: Level<Option<ClientAddress>, Users<Job>>,
+    len: usize,
 }
 
-/// The account of a user.
-#[derive(Clone, Copy, Debug, Default)]
-struct Account {
-    /// When its last job ends, in virtual time.
-    end: u64,
-    waiting: usize,
-    /// The arrival of its last job.
-    last: u64,
-}
+/// The jobs of each user, with their costs.
+type Users<Job> = Level<User, VecDeque<(u32, Job)>>;
 
 impl<Job> Default for FairQueue<Job> {
     fn default() -> Self {
-        let (jobs, users, busy) = (BTreeMap::new(), HashMap::default(), HashMap::default());
-        Self { jobs, users, busy, swept_at: USERS_SWEPT_AT, now: 0, arrivals: 0 }
+        Self { addresses: Level::default(), len: 0 }
     }
 }
 
 impl<Job> FairQueue<Job> {
-    /// Adds a job. The unit of `cost` is the caller's; a job costs at least 1.
+    /// Adds a job. Its user pays `cost` when it is served, and at least 1.
     pub fn push(&mut self, user: User, cost: u32, job: Job) {
-        self.sweep();
-        self.arrivals += 1;
-        let account = self.users.entry(user).or_default();
-        let was_busy = account.waiting > 0 || account.end > self.now;
-        let begin = self.now.max(account.end);
-        let busy = self.busy.entry(user.address()).or_insert(0);
-        *busy += u32::from(account.waiting == 0);
-        let takes = u64::from(cost.max(1)) * u64::from(*busy);
-        *account = Account { end: begin + takes, waiting: account.waiting + 1, last: self.arrivals };
-        self.jobs.insert((begin, was_busy, self.arrivals), (user, job));
+        self.addresses.add(user.address()).add(user).push_back((cost.max(1), job));
+        self.len += 1;
     }
 
-    /// Adds to a user's debt: a served job cost this much more than announced. All other jobs of the user wait that
-    /// much longer.
+    /// A job that was served has cost so much more. All other jobs of its user wait that much longer.
     pub fn charge(&mut self, user: User, cost: u32) {
-        let busy = self.busy.get(&user.address()).copied().unwrap_or(1);
-        let takes = u64::from(cost) * u64::from(busy);
-        let account = self.users.entry(user).or_default();
-        account.end = self.now.max(account.end) + takes;
-        let waiting: Vec<_> = self.jobs.extract_if(.., |_, (of, _)| *of == user).collect();
-        let later = |((begin, _, arrival), job)| ((begin + takes, true, arrival), job);
-        self.jobs.extend(waiting.into_iter().map(later));
+        self.settle(user, 0, cost);
     }
 
+    /// Takes the next job.
     pub fn pop(&mut self) -> Option<(User, Job)> {
-        let ((begin, ..), (user, job)) = self.jobs.pop_first()?;
-        self.now = self.now.max(begin);
-        if self.jobs.is_empty() {
+        let (user, jobs) = self.addresses.next()?.1.next()?;
+        let (cost, job) = jobs.pop_front()?;
+        self.settle(user, 1, cost);
+        if self.len == 0 {
             // The resource is free, so earlier jobs make no job wait.
-            self.users.clear();
-            self.busy.clear();
-        } else {
-            self.waits_no_more(user);
+            self.addresses.shares.clear();
         }
         Some((user, job))
     }
 
-    /// Takes the job that would be served last: the newest of a user that has queued most. If the queue is full, it
-    /// drops this one, so there is always space for other users.
+    /// Takes the newest job of the user with most, at the address with most. A queue that is full drops this one, so there is always space
+    /// for other users.
     pub fn pop_last(&mut self) -> Option<(User, Job)> {
-        let (_, (user, job)) = self.jobs.pop_last()?;
-        self.waits_no_more(user);
+        let (user, jobs) = self.addresses.longest()?.1.longest()?;
+        let (_, job) = jobs.pop_back()?;
+        self.settle(user, 1, 0);
         Some((user, job))
     }
 
     /// Takes out the jobs that match. The others keep their places.
     pub fn take_out(&mut self, matches: impl Fn(&Job) -> bool) -> Vec<Job> {
-        let taken: Vec<_> = self.jobs.extract_if(.., |_, (_, job)| matches(job)).map(|(_, taken)| taken).collect();
-        taken.iter().for_each(|(user, _)| self.waits_no_more(*user));
-        taken.into_iter().map(|(_, job)| job).collect()
-    }
-
-    /// Whether a user of this kind has a job that waits.
-    pub fn has_job_of(&self, is_of_kind: impl Fn(User) -> bool) -> bool {
-        self.users.iter().any(|(user, account)| account.waiting > 0 && is_of_kind(*user))
-    }
-
-    pub fn len(&self) -> usize {
-        self.jobs.len()
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.jobs.is_empty()
-    }
-
-    fn waits_no_more(&mut self, user: User) {
-        let Some(account) = self.users.get_mut(&user) else { return };
-        account.waiting -= 1;
-        if account.waiting == 0
-            && let Entry::Occupied(mut busy) = self.busy.entry(user.address())
-        {
-            *busy.get_mut() -= 1;
-            if *busy.get() == 0 {
-                busy.remove();
+        let mut taken = Vec::new();
+        for user in self.users().collect::<Vec<_>>() {
+            let jobs = self.addresses.of(user.address()).of(user);
+            if jobs.iter().any(|(_, job)| matches(job)) {
+                let (out, rest): (VecDeque<_>, _) = jobs.drain(..).partition(|(_, job)| matches(job));
+                *jobs = rest;
+                self.settle(user, out.len(), 0);
+                taken.extend(out.into_iter().map(|(_, job)| job));
             }
         }
+        taken
     }
 
-    /// Forgets users that have paid for all their jobs, or have been idle for long.
-    fn sweep(&mut self) {
-        if self.users.len() >= self.swept_at {
-            let (now, arrivals) = (self.now, self.arrivals);
-            let owes = |account: &Account| account.end > now && arrivals - account.last < DEBT_JOBS_MAX;
-            self.users.retain(|_, account| account.waiting > 0 || owes(account));
-            self.swept_at = USERS_SWEPT_AT.max(2 * self.users.len());
+    /// The users with a job that waits.
+    pub fn users(&self) -> impl Iterator<Item = User> {
+        let Level { order, shares, .. } = &self.addresses;
+        order.values().flat_map(|address| shares[address].inner.order.values().copied())
+    }
+
+    /// The jobs that wait.
+    pub fn len(&self) -> usize {
+        self.len
+    }
+
+    /// Whether none does.
+    pub fn is_empty(&self) -> bool {
+        self.len == 0
+    }
+
+    fn settle(&mut self, user: User, gone: usize, cost: u32) {
+        self.addresses.of(user.address()).settle(user, gone, cost);
+        self.addresses.settle(user.address(), gone, cost);
+        self.len -= gone;
+    }
+}
+
+/// The place of a share: its beginning in virtual time, whether it was busy, and a number that ascends.
+type Rank = (u64, bool, u64);
+
+/// Equal shares. Each has its jobs in an `Inner`.
+#[derive(Debug)]
+struct Level<Key, Inner> {
+    /// The shares with jobs.
+    order: BTreeMap<Rank, Key>,
+    /// These, and idle ones with debts.
+    shares: HashMap<Key, Share<Inner>>,
+    now: u64,
+    ranked: u64,
+    fades_in: usize,
+}
+
+#[derive(Debug, Default)]
+struct Share<Inner> {
+    rank: Rank,
+    jobs: usize,
+    inner: Inner,
+}
+
+impl<Key, Inner> Default for Level<Key, Inner> {
+    fn default() -> Self {
+        Self { order: BTreeMap::new(), shares: HashMap::default(), now: 0, ranked: 0, fades_in: FADES_AFTER }
+    }
+}
+
+impl<Key: Copy + Eq + Hash, Inner: Default> Level<Key, Inner> {
+    fn of(&mut self, key: Key) -> &mut Inner {
+        &mut self.shares.entry(key).or_default().inner
+    }
+
+    /// The share gets one more job.
+    fn add(&mut self, key: Key) -> &mut Inner {
+        let share = self.shares.entry(key).or_default();
+        if share.jobs == 0 {
+            self.ranked += 1;
+            share.rank = (share.rank.0.max(self.now), share.rank.0 > self.now, self.ranked);
+            self.order.insert(share.rank, key);
         }
+        share.jobs += 1;
+        &mut share.inner
+    }
+
+    /// So many jobs of the share are gone, and it pays.
+    fn settle(&mut self, key: Key, gone: usize, cost: u32) {
+        let share = self.shares.entry(key).or_default();
+        if share.jobs > 0 {
+            self.order.remove(&share.rank);
+        }
+        share.jobs -= gone;
+        if cost > 0 {
+            self.ranked += 1;
+            share.rank = (share.rank.0.max(self.now) + u64::from(cost), true, self.ranked);
+        }
+        if share.jobs > 0 {
+            self.order.insert(share.rank, key);
+        } else if share.rank.0 <= self.now {
+            self.shares.remove(&key);
+        }
+    }
+
+    /// The share whose turn it is.
+    fn next(&mut self) -> Option<(Key, &mut Inner)> {
+        let (&(begin, ..), &key) = self.order.first_key_value()?;
+        self.now = begin;
+        self.fades_in -= 1;
+        if self.fades_in == 0 {
+            self.fade();
+        }
+        Some((key, self.of(key)))
+    }
+
+    fn fade(&mut self) {
+        self.shares.retain(|_, share| {
+            share.rank.0 = self.now + share.rank.0.saturating_sub(self.now) / 4;
+            share.jobs > 0 || share.rank.0 > self.now
+        });
+        self.order = self.order.values().map(|key| (self.shares[key].rank, *key)).collect();
+        self.fades_in = FADES_AFTER.max(2 * self.order.len());
+    }
+
+    fn longest(&mut self) -> Option<(Key, &mut Inner)> {
+        let waiting = self.shares.iter_mut().filter(|(_, share)| share.jobs > 0);
+        waiting.max_by_key(|(_, share)| (share.jobs, share.rank)).map(|(key, share)| (*key, &mut share.inner))
     }
 }
 
@@ -234,9 +289,6 @@ mod tests {
         for _ in 0..2_000 {
             (0..500).chain([1_000, 2_000, 2_001]).for_each(|n| queue.push(account(n), 4, n));
         }
-        for _ in 0..503 {
-            queue.pop().expect("the first job of each was that of an idle user");
-        }
         let mut served = HashMap::default();
         for _ in 0..3_000 {
             let (_, n) = queue.pop().expect("many wait");
@@ -266,7 +318,8 @@ mod tests {
             queue.push(account(n), 1, ());
             queue.pop();
         }
-        assert!(queue.users.len() <= 2 * DEBT_JOBS_MAX as usize, "{} users", queue.users.len());
+        let users: usize = queue.addresses.shares.values().map(|address| address.inner.shares.len()).sum();
+        assert!(users <= 2 * FADES_AFTER, "{users} users");
     }
 
     #[test]
@@ -280,5 +333,15 @@ mod tests {
         }
         queue.push(account(5_000), 4, 0);
         assert_eq!(queue.pop(), Some((account(5_000), 0)));
+    }
+
+    #[test]
+    fn one_expensive_job_among_a_thousand_users_is_forgotten_after_a_few_rounds() {
+        let mut queue = FairQueue::default();
+        (0..1_000).for_each(|n| queue.push(account(n), 4, n));
+        queue.charge(account(0), 4_000);
+        let others = std::iter::from_fn(|| queue.pop().inspect(|(user, n)| queue.push(*user, 4, *n)));
+        let others = others.take_while(|(_, n)| *n != 0).count();
+        assert!((2_000..15_000).contains(&others), "{others}, and a million if debts did not fade");
     }
 }

@@ -1,7 +1,9 @@
 //! How a replica shares its time among its users. Other threads use the same rules.
+//!
+//! A user pays afterwards, for the time that its work took. Thin code measures that time, and tells it.
 
 pub(super) mod cost;
-pub(crate) mod fair_queue;
+pub mod fair_queue;
 pub(super) mod guesses;
 pub(crate) mod hash_queue;
 #[cfg(test)]

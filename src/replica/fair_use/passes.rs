@@ -1,20 +1,21 @@
 //! Shares the thread that serves all connections among its users.
 //!
 //! A connection works when its socket has data. One run over all connections with work is a *pass*. In a pass, the
-//! work of each user on all its connections is limited, and so is the work of all users together. Connections beyond
+//! time of each user on all its connections is limited, and so is that of all users together. Connections beyond
 //! that wait for the next pass, in which a few of them continue. A [`FairQueue`] orders them, and a user pays there
-//! for its work. So a client that sends one line at a time is among the first, however much others send, and over
+//! for its time. So a client that sends one line at a time is among the first, however much others send, and over
 //! however many accounts.
 
-use foldhash::{HashMap, HashSet};
+use std::time::Duration;
 
-use super::fair_queue::FairQueue;
+use foldhash::HashMap;
+
+use super::fair_queue::{FairQueue, micros};
 use super::user::User;
 
-/// Requests that a user may begin in one pass: about 50 µs of work.
-pub const PASS_REQUESTS_MAX: u32 = 128;
-/// Requests that all users may begin in one pass. The last connection may exceed it by the requests of one read.
-const PASS_REQUESTS_ALL_MAX: u32 = 1024;
+/// The time of one user in a pass, and of all together. The last connection exceeds it by one turn.
+const USER_MAX: Duration = Duration::from_micros(150);
+const ALL_MAX: Duration = Duration::from_millis(1);
 /// Waiting connections that continue in one pass.
 const RESUMED_MAX: usize = 4;
 /// The table of users is emptied at this size, also when no connection waits.
@@ -23,57 +24,51 @@ const USERS_MAX: usize = 1024;
 /// `Connection` is what wakes one.
 #[derive(Debug)]
 pub struct Passes<Connection> {
-    begun: HashMap<User, u32>,
-    /// The users with no requests left in this pass. Mostly none: then a look-up reads no other memory.
-    exhausted: HashSet<User>,
-    begun_by_all: u32,
+    worked: HashMap<User, Duration>,
+    /// The users with no time left in this pass. Mostly none.
+    exhausted: Vec<User>,
+    worked_by_all: Duration,
     waiting: FairQueue<Connection>,
 }
 
 impl<Connection> Default for Passes<Connection> {
     fn default() -> Self {
-        Self {
-            begun: HashMap::default(),
-            exhausted: HashSet::default(),
-            begun_by_all: 0,
-            waiting: FairQueue::default(),
-        }
+        let (worked, exhausted, worked_by_all, waiting) = Default::default();
+        Self { worked, exhausted, worked_by_all, waiting }
     }
 }
 
 impl<Connection> Passes<Connection> {
     /// Whether connections of this user may continue in this pass.
     pub fn may_work(&self, user: User) -> bool {
-        self.begun_by_all < PASS_REQUESTS_ALL_MAX && !self.exhausted.contains(&user)
+        self.worked_by_all < ALL_MAX && !self.exhausted.contains(&user)
     }
 
-    /// A connection has begun this many requests.
-    pub fn worked(&mut self, user: User, requests: u32) {
-        if self.begun.len() >= USERS_MAX {
-            self.begun.clear();
-            self.exhausted.clear();
+    /// A connection has taken this time.
+    pub fn worked(&mut self, user: User, time: Duration) {
+        if self.worked.len() >= USERS_MAX {
+            self.worked.clear();
         }
-        let begun = self.begun.entry(user).or_insert(0);
-        *begun += requests;
-        if *begun >= PASS_REQUESTS_MAX {
-            self.exhausted.insert(user);
+        let worked = self.worked.entry(user).or_default();
+        *worked += time;
+        if *worked >= USER_MAX && self.may_work(user) {
+            self.exhausted.push(user);
         }
-        self.begun_by_all += requests;
+        self.worked_by_all += time;
     }
 
     /// A connection waits for a later pass. Returns whether it is the first: then call [`Passes::next_pass`] when all
     /// connections with work have worked.
     pub fn wait(&mut self, user: User, connection: Connection) -> bool {
-        let begun = self.begun.get(&user).copied().unwrap_or(0);
-        self.waiting.push(user, begun, connection);
+        self.waiting.push(user, 1, connection);
         self.waiting.len() == 1
     }
 
     /// The pass is over. Returns the connections that continue, and whether others still wait.
     pub fn next_pass(&mut self) -> (Vec<Connection>, bool) {
-        self.begun.clear();
+        self.worked.drain().for_each(|(user, time)| self.waiting.charge(user, micros(time)));
         self.exhausted.clear();
-        self.begun_by_all = 0;
+        self.worked_by_all = Duration::ZERO;
         let resumed = (0..RESUMED_MAX).map_while(|_| self.waiting.pop()).map(|(_, connection)| connection).collect();
         (resumed, !self.waiting.is_empty())
     }
@@ -96,13 +91,13 @@ mod tests {
         for connection in 0..300 {
             assert_eq!(passes.may_work(user(1)), connection < 2);
             if connection < 2 {
-                passes.worked(user(1), PASS_REQUESTS_MAX / 2);
+                passes.worked(user(1), USER_MAX / 2);
             } else {
                 assert_eq!(passes.wait(user(1), connection), connection == 2, "the first calls for the next pass");
             }
         }
         assert!(passes.may_work(user(2)), "others are not held up");
-        passes.worked(user(2), PASS_REQUESTS_MAX);
+        passes.worked(user(2), USER_MAX);
         passes.wait(user(2), 1_000);
         let (resumed, more) = passes.next_pass();
         assert!(resumed.len() == RESUMED_MAX && resumed.contains(&1_000) && more, "a few, and users take turns");
@@ -118,7 +113,7 @@ mod tests {
         for pass in 0..2_000 {
             for account in resumed.drain(..).filter(|account| *account > 0) {
                 if passes.may_work(user(account)) {
-                    passes.worked(user(account), 80);
+                    passes.worked(user(account), USER_MAX / 2);
                 }
                 passes.wait(user(account), account);
             }
@@ -134,7 +129,7 @@ mod tests {
     #[test]
     fn the_table_of_users_is_bounded() {
         let mut passes = Passes::<()>::default();
-        (0..100_000).for_each(|account| passes.worked(user(account), 1));
-        assert!(passes.begun.len() <= USERS_MAX);
+        (0..100_000).for_each(|account| passes.worked(user(account), Duration::from_nanos(1)));
+        assert!(passes.worked.len() <= USERS_MAX);
     }
 }

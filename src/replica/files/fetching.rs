@@ -42,17 +42,20 @@ struct Lacking {
 #[derive(Debug, Default)]
 pub struct Fetching {
     lacking: BTreeMap<FileHash, Lacking>,
+    /// Of all of them.
+    bytes: u64,
     /// The disk was full. Nothing is fetched before.
     paused_until: Option<Instant>,
 }
 
 impl Fetching {
     pub fn add(&mut self, hash: FileHash, bytes: u64) {
-        self.lacking.entry(hash).or_default().bytes = bytes;
+        let before = std::mem::replace(&mut self.lacking.entry(hash).or_default().bytes, bytes);
+        self.bytes = self.bytes.wrapping_sub(before).wrapping_add(bytes);
     }
 
     pub fn remove(&mut self, hash: FileHash) {
-        self.lacking.remove(&hash);
+        self.bytes = self.bytes.wrapping_sub(self.lacking.remove(&hash).map_or(0, |lacking| lacking.bytes));
     }
 
     pub fn has(&self, hash: FileHash) -> bool {
@@ -70,6 +73,10 @@ impl Fetching {
 
     pub fn count(&self) -> usize {
         self.lacking.len()
+    }
+
+    pub fn bytes(&self) -> u64 {
+        self.bytes
     }
 
     /// Nothing is lacking that any replica has.

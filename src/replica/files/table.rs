@@ -36,6 +36,8 @@ pub struct FilesHere {
     pub bytes: u64,
     /// Files that messages have, and this replica is still fetching.
     pub lacking: u64,
+    /// Their bytes.
+    pub lacking_bytes: u64,
 }
 
 /// To be removed.
@@ -389,7 +391,7 @@ impl Files {
 
     pub fn figures(&self) -> FilesHere {
         let [count, lacking] = [self.held.len(), self.fetching.count()].map(|count| count as u64);
-        FilesHere { count, bytes: self.bytes, lacking }
+        FilesHere { count, bytes: self.bytes, lacking, lacking_bytes: self.fetching.bytes() }
     }
 }
 
@@ -513,7 +515,7 @@ mod tests {
         files.here(vec![(hash(1), 4)], now);
         files.sweep(Index(5), now);
         files.listed(&[(hash(1), 9)], now);
-        assert_eq!(files.figures(), FilesHere { count: 0, bytes: 0, lacking: 1 });
+        assert_eq!(files.figures(), FilesHere { count: 0, bytes: 0, lacking: 1, lacking_bytes: 9 });
         files.fetches(&[ReplicaId(2)], false, now);
         assert_eq!(files.arrived(ReplicaId(2), hash(1), 0, 9, now), Some(9));
     }
@@ -567,7 +569,7 @@ mod tests {
         let mut files = Files::default();
         files.here(vec![(hash(1), 4)], now);
         files.stored(hash(1), 9, now);
-        assert_eq!(files.figures(), FilesHere { count: 1, bytes: 9, lacking: 0 });
+        assert_eq!(files.figures(), FilesHere { count: 1, bytes: 9, lacking: 0, lacking_bytes: 0 });
     }
 
     /// It is asked with each look at the clock.

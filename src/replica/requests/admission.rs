@@ -60,7 +60,14 @@ impl<Job> Admission<Job> {
         self.in_flight = self.in_flight.checked_sub(cost.into()).expect("what is done was admitted");
     }
 
-    /// Gives up the job that would be admitted last: one of the user that has queued most.
+    /// A job of this user has cost so much more than was said. That counts while jobs wait.
+    pub fn charge(&mut self, user: User, cost: u32) {
+        if cost > 0 && !self.shared.is_empty() {
+            self.shared.charge(user, cost);
+        }
+    }
+
+    /// Gives up the newest job of the user that has queued most.
     pub fn give_up(&mut self) -> Option<Job> {
         self.share();
         self.shared.pop_last().map(|(_, (_, job))| job)

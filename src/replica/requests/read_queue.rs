@@ -2,9 +2,10 @@
 //!
 //! A read *waits* for a round of heartbeats that begins after it, and is *asked* for together with all others that waited.
 //! When the round is confirmed, the read waits until the state has been given enough of the log. If the state may have to read
-//! from the disk for it, that is done before ([`Prefetches`]). Then users share the state's time ([`Admission`]).
+//! from the disk for it, that is done before ([`Prefetches`]). Then users share the places at the state ([`Admission`]). The
+//! state answers first the user that has taken least of its time, so each query has a number.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use chat::{AccountId, Name, Query};
@@ -12,10 +13,12 @@ use chat::{AccountId, Name, Query};
 use super::admission::{Admission, take_out};
 use super::prefetches::Prefetches;
 use crate::consensus::Index;
-use crate::replica::fair_use::cost;
-use crate::replica::fair_use::cost::QUERIES_IN_FLIGHT_MAX;
+use crate::replica::events::Asked;
 use crate::replica::fair_use::user::User;
 use crate::session::messages::{SessionId, Slot};
+
+/// Queries that the state has received and not answered yet.
+const QUERIES_IN_FLIGHT_MAX: u32 = 512;
 
 /// The receiver of a read's answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,8 +68,9 @@ pub struct ReadQueue {
     pub prefetches: Prefetches<Read>,
     /// Reads that the state can answer.
     ready: Admission<Read>,
-    /// Queries that the state has and will answer in this order, with their costs.
-    queries: VecDeque<(u32, Asker)>,
+    /// Queries that the state has, by their numbers.
+    queries: BTreeMap<u64, Asker>,
+    last_query: u64,
 }
 
 impl Default for ReadQueue {
@@ -78,7 +82,8 @@ impl Default for ReadQueue {
             confirmed: VecDeque::new(),
             prefetches: Prefetches::default(),
             ready: Admission::new(QUERIES_IN_FLIGHT_MAX),
-            queries: VecDeque::new(),
+            queries: BTreeMap::new(),
+            last_query: 0,
         }
     }
 }
@@ -104,7 +109,7 @@ impl ReadQueue {
     }
 
     fn push_ready(&mut self, read: Read) {
-        self.ready.push(read.user, cost::of_query(&read.query), read);
+        self.ready.push(read.user, 1, read);
     }
 
     /// If reads wait and no question is open: the number under which to ask for all of them.
@@ -145,17 +150,17 @@ impl ReadQueue {
     }
 
     /// The next query for the state.
-    pub fn next_query(&mut self) -> Option<Query> {
-        let (cost, Read { asker, query, .. }) = self.ready.admit()?;
-        self.queries.push_back((cost, asker));
-        Some(query)
+    pub fn next_query(&mut self) -> Option<Asked> {
+        let (_, Read { asker, query, user, .. }) = self.ready.admit()?;
+        self.last_query += 1;
+        self.queries.insert(self.last_query, asker);
+        Some(Asked { number: self.last_query, user, query })
     }
 
-    /// The state has answered its oldest query. Returns the receiver of the answer.
-    pub fn answered(&mut self) -> Asker {
-        let (cost, asker) = self.queries.pop_front().expect("the state answers each query once");
-        self.ready.done(cost);
-        asker
+    /// The state has answered a query. Returns the receiver of the answer.
+    pub fn answered(&mut self, number: u64) -> Asker {
+        self.ready.done(1);
+        self.queries.remove(&number).expect("the state answers each query once")
     }
 
     /// Takes out the reads that have waited for longer than `timeout`, and for what.
@@ -209,6 +214,12 @@ mod tests {
         std::iter::from_fn(|| reads.next_query()).count()
     }
 
+    /// The state answers its oldest query.
+    fn oldest(reads: &mut ReadQueue) -> u64 {
+        let number = *reads.queries.keys().next().expect("it has one");
+        slot(&reads.answered(number))
+    }
+
     #[test]
     fn one_question_serves_all_reads_that_wait_and_is_asked_again_after_a_change_of_leader() {
         let start = Instant::now();
@@ -225,16 +236,15 @@ mod tests {
         reads.confirm(second, Index(7));
         assert_eq!(query(&mut reads, Index(6)), 0, "the state is not that far");
         assert_eq!(query(&mut reads, Index(7)), 3);
-        assert_eq!([(); 3].map(|()| slot(&reads.answered())), [1, 2, 3]);
+        assert_eq!([(); 3].map(|()| oldest(&mut reads)), [1, 2, 3]);
     }
 
     #[test]
     fn a_read_that_waits_for_the_disk_holds_up_no_other() {
         let now = Instant::now();
         let mut reads = ReadQueue::default();
-        let answered = |reads: &mut ReadQueue| -> Vec<u64> {
-            (0..query(reads, Index(0))).map(|_| slot(&reads.answered())).collect()
-        };
+        let answered =
+            |reads: &mut ReadQueue| -> Vec<u64> { (0..query(reads, Index(0))).map(|_| oldest(reads)).collect() };
         let look_up = Query::Account(Name::from_stored("ann"));
         (1..=3).for_each(|slot| reads.push_local(Read { query: look_up.clone(), ..read(slot, now) }));
         assert!(answered(&mut reads).is_empty(), "none before its prefetch");
@@ -257,8 +267,8 @@ mod tests {
         let at_a_time = query(&mut reads, Index(0));
         assert!((100..1_000).contains(&at_a_time), "{at_a_time}");
         reads.push_local(read(20_000, now));
-        reads.answered();
-        reads.answered();
+        oldest(&mut reads);
+        oldest(&mut reads);
         assert_eq!(query(&mut reads, Index(0)), 2);
         assert!(reads.queries.iter().any(|(_, asker)| slot(asker) == 20_000));
         let expired = reads.expire(now + Duration::from_secs(1), Duration::from_secs(1));

@@ -31,14 +31,14 @@ impl Replica {
         while let Some((number, query)) = self.reads.prefetches.next() {
             self.act(Action::Prefetch(number, query));
         }
-        while let Some(query) = self.reads.next_query() {
-            self.ask_state(StateJob::Query(query));
+        while let Some(asked) = self.reads.next_query() {
+            self.ask_state(StateJob::Query(asked));
         }
     }
 
-    /// The state has answered its oldest query, when it had applied this much.
-    pub(crate) fn answered(&mut self, mut answer: Answer, applied: Index) {
-        let (session, slot, enters) = match self.reads.answered() {
+    /// The state has answered a query, when it had applied this much.
+    pub(crate) fn answered(&mut self, number: u64, mut answer: Answer, applied: Index) {
+        let (session, slot, enters) = match self.reads.answered(number) {
             Asker::Session { session, slot, enters } => (session, slot, enters),
             Asker::Operator(number) => return self.listed(number, answer, applied),
             Asker::Files => return self.files_listed(&answer),

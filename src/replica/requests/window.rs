@@ -3,19 +3,28 @@
 //! More work than the cluster finishes soon makes nothing faster, and everybody wait. So the window shrinks until answers take
 //! little longer than with an almost empty window. This is a congestion window that looks for the shortest time now and then, as
 //! TCP's BBR does (Cardwell and others, 2016). A disk or a network that is slow by itself does not shrink it.
+//!
+//! The work is guessed, in microseconds. If it takes much longer, less of it is let in: a hundred writes can be a second of work.
 
 use std::time::{Duration, Instant};
 
 /// The additional time that an answer may take because of other work.
 const QUEUED_MAX: Duration = Duration::from_millis(10);
+/// The most work on its way, in microseconds, however low it was guessed.
+const WORK_MAX: u64 = 4_000;
 /// The time of an answer with an almost empty window is measured this often, for one round trip.
 const MEASURED_EVERY: Duration = Duration::from_secs(5);
 
-/// See the module's header. The unit is the caller's.
+/// See the module's header.
 #[derive(Debug)]
 pub struct Window {
-    /// The amount of work that may be on its way.
-    pub size: u32,
+    /// The amount of work that may be on its way, by the time of answers.
+    size: u32,
+    /// The same by the time that work took. After a fall it doubles with each round trip, so that one cheap round lets no flood in.
+    affordable: u32,
+    /// The work that was done since the last decision: as it was guessed, and as it was.
+    guessed: u64,
+    worked: u64,
     min: u32,
     max: u32,
     /// The size is decided once a round trip, at this time. Work that was sent before says nothing about it.
@@ -28,7 +37,18 @@ pub struct Window {
 
 impl Window {
     pub fn new(min: u32, max: u32) -> Self {
-        Self { size: max, min, max, decided: None, shortest: None, after: None }
+        Self { size: max, affordable: max, guessed: 0, worked: 0, min, max, decided: None, shortest: None, after: None }
+    }
+
+    /// The amount of work that may be on its way.
+    pub fn size(&self) -> u32 {
+        self.size.min(self.affordable)
+    }
+
+    /// Work that is done now was guessed to cost this much, and has cost that much.
+    pub fn worked(&mut self, guess: u32, cost: u32) {
+        self.guessed += u64::from(guess);
+        self.worked += u64::from(cost);
     }
 
     /// Work that was sent at that time is done.
@@ -37,6 +57,9 @@ impl Window {
             return;
         }
         self.decided = Some(now);
+        let fits = (std::mem::take(&mut self.guessed) * WORK_MAX).checked_div(std::mem::take(&mut self.worked));
+        let fits = fits.and_then(|fits| u32::try_from(fits).ok()).unwrap_or(u32::MAX);
+        self.affordable = fits.min(2 * self.affordable).clamp(1, self.max);
         let took = now.saturating_duration_since(sent);
         if let Some(size) = self.after.take() {
             self.size = size;
@@ -107,5 +130,19 @@ mod tests {
         assert!(window.size < MAX / 2 && window.after.is_none_or(|size| size < MAX / 2));
         works(&mut window, &mut now, 1_000, 1);
         assert!(window.size == MAX || window.after == Some(MAX), "{window:?}");
+    }
+
+    #[test]
+    fn work_that_takes_a_thousand_times_its_guess_is_let_in_a_few_at_a_time() {
+        let (mut window, mut now) = (Window::new(MIN, MAX), Instant::now());
+        let mut round = |guess, cost| {
+            now += MS;
+            window.worked(guess, cost);
+            window.done(now - MS, now);
+            window.size()
+        };
+        assert_eq!(round(400, 400_000), 4);
+        assert_eq!(round(4, 4), 8, "one cheap write does not open it");
+        assert!((0..8).map(|_| round(4, 4)).last() >= Some(MIN));
     }
 }

@@ -22,10 +22,15 @@ use super::window::Window;
 use crate::consensus::{Boot, Member};
 use crate::machine::{Origin, payload};
 use crate::replica::delivery::receipts::Marker;
-use crate::replica::fair_use::cost::{WRITES_IN_FLIGHT_MAX, WRITES_IN_FLIGHT_MIN};
 use crate::replica::fair_use::user::User;
 use crate::session::messages::{SessionId, Slot};
 
+/// The cost of own writes that are proposed and not applied yet: 512 sends. With that many from all replicas, a state has about 10
+/// ms of work, which is longer than an entry takes to arrive. So nothing is idle, and a single client waits no longer.
+const WRITES_IN_FLIGHT_MAX: u32 = 2_048;
+/// The same while all replicas together have more to do than they can ([`Window`]): 128 sends. Fewer would make batches small, and so
+/// each message dearer.
+const WRITES_IN_FLIGHT_MIN: u32 = 512;
 /// Bytes of writes that are held at once. Beyond that, the user that has queued most gets `BUSY`.
 pub const HELD_BYTES_MAX: usize = 16 << 20;
 /// The memory for a held write, besides its command.
@@ -56,7 +61,7 @@ pub struct Held {
     pub command: String,
     /// The user to whose share of the log it belongs.
     pub user: User,
-    /// What applying it costs ([`crate::replica::fair_use::cost::of_write`]).
+    /// What it is guessed to cost ([`crate::replica::fair_use::cost`]).
     pub cost: u32,
 }
 
@@ -71,6 +76,7 @@ struct Sent {
     payload: Bytes,
     /// With the time when the request began. `None` after the answer.
     waiter: Option<(Waiter, Instant)>,
+    user: User,
     cost: u32,
     at: Instant,
 }
@@ -134,7 +140,8 @@ impl WriteQueue {
             let origin = Origin { member: self.me, boot: self.boot, n: self.first + self.sent.len() as u64 };
             let payload = payload::encode(origin, &held.command).freeze();
             self.sent_bytes += payload.len();
-            self.sent.push_back(Sent { payload, waiter: Some((held.waiter, held.arrived)), cost, at: now });
+            let waiter = Some((held.waiter, held.arrived));
+            self.sent.push_back(Sent { payload, waiter, user: held.user, cost, at: now });
         }
         let from = usize::try_from(self.unsent - self.first).expect("the queue fits memory");
         let mut bytes = 0;
@@ -162,20 +169,22 @@ impl WriteQueue {
         }
     }
 
-    /// `n` was applied, and so were all smaller numbers. Returns the receiver of the outcome and when its request
+    /// `n` was applied at this cost, and so were all smaller numbers. Returns the receiver of the outcome and when its request
     /// arrived, unless it got `UNKNOWN` before.
-    pub fn resolve(&mut self, n: u64, now: Instant) -> Option<(Waiter, Instant)> {
+    pub fn resolve(&mut self, n: u64, cost: u32, now: Instant) -> Option<(Waiter, Instant)> {
         let mut waiter = None;
         while self.first <= n {
             let sent = self.sent.pop_front().expect("what is applied was sent");
             self.first += 1;
             self.sent_bytes -= sent.payload.len();
             self.held.done(sent.cost);
+            self.held.charge(sent.user, cost.saturating_sub(sent.cost));
+            self.window.worked(sent.cost, cost);
             self.window.done(sent.at, now);
             waiter = sent.waiter;
         }
         self.unsent = self.unsent.max(self.first);
-        self.held.bound(self.window.size);
+        self.held.bound(self.window.size());
         waiter
     }
 
@@ -249,12 +258,12 @@ mod tests {
         let mut queue = queue([(1, now), (2, now), (3, now)]);
         assert_eq!(sent(&mut queue, usize::MAX, now), "1 2 3");
         assert_eq!(sent(&mut queue, usize::MAX, now), "");
-        assert_eq!(queue.resolve(1, now).map(|(waiter, _)| waiter), Some(waiter(1)));
+        assert_eq!(queue.resolve(1, 1, now).map(|(waiter, _)| waiter), Some(waiter(1)));
         queue.send_again();
         assert!(queue.hold(held(4, now)).is_empty());
         assert_eq!(sent(&mut queue, 1, now), "2", "one at least");
         assert_eq!(sent(&mut queue, usize::MAX, now), "3 4");
-        assert_eq!(queue.resolve(4, now).map(|(waiter, _)| waiter), Some(waiter(4)));
+        assert_eq!(queue.resolve(4, 1, now).map(|(waiter, _)| waiter), Some(waiter(4)));
         assert!(queue.is_empty() && queue.sent_bytes == 0);
     }
 
@@ -263,7 +272,7 @@ mod tests {
         let now = Instant::now();
         let mut queue = queue([(1, now), (2, now), (3, now), (4, now)]);
         sent(&mut queue, usize::MAX, now);
-        queue.resolve(1, now);
+        queue.resolve(1, 1, now);
         queue.gap(3, 2);
         queue.gap(4, 2);
         assert_eq!(sent(&mut queue, usize::MAX, now), "2 3 4");
@@ -282,9 +291,9 @@ mod tests {
         queue.send_again();
         let nothing = Command::Mark { marks: Vec::new(), reads: Vec::new() }.to_string();
         assert!(queue.send(1, start)[0].ends_with(nothing.as_bytes()));
-        assert_eq!(queue.resolve(1, start), None, "it was told UNKNOWN before");
+        assert_eq!(queue.resolve(1, 1, start), None, "it was told UNKNOWN before");
         assert_eq!(sent(&mut queue, usize::MAX, start), "2");
-        assert_eq!(queue.resolve(2, start).map(|(waiter, _)| waiter), Some(waiter(2)));
+        assert_eq!(queue.resolve(2, 1, start).map(|(waiter, _)| waiter), Some(waiter(2)));
         assert!(queue.is_idle());
     }
 
@@ -299,5 +308,23 @@ mod tests {
         }
         assert_eq!(queue.hold(held(5, now)), [waiter(4)]);
         assert_eq!(queue.hold(held(6, now)), []);
+    }
+
+    #[test]
+    fn a_user_whose_writes_take_longer_than_guessed_gets_fewer_of_them_in() {
+        let (now, mut queue) = (Instant::now(), queue([]));
+        let [eve, ann] = [1, 2].map(|host| User::from(core::net::IpAddr::from([10, 0, 0, host])));
+        for (user, command) in [(eve, "e"), (ann, "a")].into_iter().cycle().take(4_000) {
+            assert!(queue.hold(Held { user, command: command.to_owned(), cost: 4, ..held(0, now) }).is_empty());
+        }
+        let (mut n, mut order) = (0, String::new());
+        while order.len() < 1_500 {
+            for command in sent(&mut queue, usize::MAX, now).split(' ') {
+                n += 1;
+                queue.resolve(n, if command == "e" { 400 } else { 4 }, now);
+                order += command;
+            }
+        }
+        assert!(order[512..].matches('e').count() < 20, "{order}");
     }
 }

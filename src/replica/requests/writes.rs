@@ -2,7 +2,7 @@
 //! this replica's own state has applied it.
 
 use std::fmt::Write as _;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
 use chat::{Command, Date, MessageId, Name, Outcome, RetryCode};
@@ -15,6 +15,7 @@ use crate::replica::Replica;
 use crate::replica::delivery::receipts::Gathered;
 use crate::replica::events::Own;
 use crate::replica::fair_use::cost;
+use crate::replica::fair_use::fair_queue::micros;
 use crate::replica::fair_use::user::User;
 use crate::session::messages::{AsOf, Done, RetryLater};
 use crate::wire::PeerLine;
@@ -84,7 +85,7 @@ impl Replica {
             true => self.registry.members(name),
             false => self.online.sessions(name),
         };
-        let cost = cost::of_write(command, shown_to);
+        let cost = cost::first_guess(command, line.len(), shown_to);
         for waiter in self.writes.hold(Held { waiter, arrived, command: line, user, cost }) {
             let text = "too many requests are waiting on this replica; nothing was done";
             self.refuse(waiter, retry(RetryCode::Busy, text));
@@ -151,13 +152,15 @@ impl Replica {
     // --- the outcome -------------------------------------------------------------------------------------------
 
     /// The state has applied a proposal of this run.
-    pub(crate) fn own_applied(&mut self, Own { n, index, outcome }: Own) {
+    pub(crate) fn own_applied(&mut self, Own { n, index, outcome, took, readers }: Own) {
         let outcome = match outcome {
             Ok(outcome) => outcome,
             Err(expected) => return self.writes.gap(n, expected),
         };
         let as_of = AsOf(index.0);
-        let Some((waiter, arrived)) = self.writes.resolve(n, self.now.at) else { return };
+        let pushes = if readers > 1 { readers.min(self.online.count() as u64) } else { 0 };
+        let cost = micros(took + Duration::from_micros(pushes * cost::PUSH as u64));
+        let Some((waiter, arrived)) = self.writes.resolve(n, cost, self.now.at) else { return };
         match waiter {
             Waiter::Nobody => {}
             Waiter::Session(session, slot) => {

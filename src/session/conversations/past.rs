@@ -5,6 +5,8 @@
 //!
 //! For `find`, an index proposes messages ([`Search::Messages`]). The state has the newest ones, and decides about all.
 
+use std::cmp::Reverse;
+
 use chat::{
     AccountId, Answer, Change, ChoiceRequest, Choosing, Command, Done as Granted, ErrCode, FOUND_MAX, MessageId, Query,
     Refusal, Reply, RetryCode, Scope, Speaker, Wanted,
@@ -15,12 +17,12 @@ use super::talk::{Ending, Me};
 use crate::session::messages::What;
 use crate::session::search::{Found, Search};
 
-/// Steps through messages that are not in the index, of 1,000 each.
-const STEPS_MAX: usize = 10;
+/// Messages that are looked at because they are not in the index yet, or have changed since.
+const UNINDEXED_MAX: usize = 10_000;
+/// Changed messages that are named at a time.
+const CHANGED_STEP: usize = 1_000;
 /// Proposals for a short beginning, of 200 messages each.
 const VAGUE_STEPS_MAX: usize = 50;
-/// Messages that may have changed since the index was brought up to date.
-const CHANGED_MAX: usize = 10_000;
 
 pub async fn history(me: Me, account: AccountId, query: Query) -> Ending {
     me.needs_login();
@@ -66,20 +68,11 @@ pub async fn find(me: Me, speaker: Speaker, wanted: Wanted) -> Ending {
     let mut proposed = me.search(Search::Messages(scope.clone().into(), wanted.clone(), before)).await?;
     let Found::Messages { searched_to, changes, .. } = proposed else { return Err(wrong(&proposed)) };
     let mut ids = newest(&me, &speaker, &wanted, &scope, (searched_to, before)).await?;
-    let query = Query::Changed { speaker: speaker.clone(), wanted: wanted.clone(), after: changes, limit: CHANGED_MAX };
-    match me.answer(What::ReadLocal(query)).await? {
-        // Those after `searched_to` were found already. Newer ones would be of a later moment.
-        Answer::Found(changed, None) => ids.extend(changed.into_iter().filter(|id| *id <= searched_to)),
-        _ => return Err(behind()),
-    }
+    ids.extend(changed(&me, &speaker, &wanted, changes, searched_to).await?);
     for step in 1.. {
         let Found::Messages { ids: some, has_more, .. } = proposed else { return Err(wrong(&proposed)) };
         let oldest = some.last().copied();
-        let query = Query::Among { speaker: speaker.clone(), wanted: wanted.clone(), ids: some };
-        match me.answer(What::ReadLocal(query)).await? {
-            Answer::Found(found, _) => ids.extend(found),
-            other => return Err(refused(&other)),
-        }
+        ids.extend(among(&me, &speaker, &wanted, some).await?);
         ids.sort_unstable();
         ids.dedup();
         match oldest {
@@ -113,22 +106,69 @@ async fn newest(
     scope: &Scope,
     (after, mut before): (MessageId, MessageId),
 ) -> Result<Vec<MessageId>, Reply<'static>> {
-    let mut ids = Vec::new();
-    for _ in 0..STEPS_MAX {
-        let (speaker, wanted, mailboxes) = (speaker.clone(), wanted.clone(), scope.mailboxes.clone());
-        let query = Query::Newest { speaker, wanted, mailboxes, after, before };
+    let (mut found, mut looked_at) = (Vec::new(), 0);
+    while looked_at < UNINDEXED_MAX {
+        let (ids, more) = candidates(me, Query::Newest { mailboxes: scope.mailboxes.clone(), after, before }).await?;
+        looked_at += ids.len().max(1);
+        found.extend(among(me, speaker, wanted, ids).await?);
+        match more {
+            Some(more) if found.len() < FOUND_MAX => before = more,
+            _ => return Ok(found),
+        }
+    }
+    Err(behind())
+}
+
+/// What the index has with an earlier text. It knows so many `changes`.
+async fn changed(
+    me: &Me,
+    speaker: &Speaker,
+    wanted: &Wanted,
+    changes: u64,
+    searched_to: MessageId,
+) -> Result<Vec<MessageId>, Reply<'static>> {
+    let mut found = Vec::new();
+    for after in (changes..changes + UNINDEXED_MAX as u64).step_by(CHANGED_STEP) {
+        let (mut ids, _) = candidates(me, Query::Changed { after, limit: CHANGED_STEP }).await?;
+        let is_last = ids.len() < CHANGED_STEP;
+        // Those after `searched_to` were found already. Newer ones would be of a later moment.
+        ids.retain(|id| *id <= searched_to);
+        ids.sort_unstable_by_key(|id| Reverse(*id));
+        ids.dedup();
+        found.extend(among(me, speaker, wanted, ids).await?);
+        if is_last {
+            return Ok(found);
+        }
+    }
+    Err(behind())
+}
+
+async fn candidates(me: &Me, query: Query) -> Result<(Vec<MessageId>, Option<MessageId>), Reply<'static>> {
+    match me.answer(What::ReadLocal(query)).await? {
+        Answer::Candidates { ids, more } => Ok((ids, more)),
+        other => Err(refused(&other)),
+    }
+}
+
+/// Those of these messages that are wanted. The newest come first, so it stops when it has enough for an answer.
+async fn among(
+    me: &Me,
+    speaker: &Speaker,
+    wanted: &Wanted,
+    mut ids: Vec<MessageId>,
+) -> Result<Vec<MessageId>, Reply<'static>> {
+    let mut all = Vec::new();
+    while !ids.is_empty() && all.len() < FOUND_MAX {
+        let query = Query::Among { speaker: speaker.clone(), wanted: wanted.clone(), ids };
         match me.answer(What::ReadLocal(query)).await? {
-            Answer::Found(found, more) => {
-                ids.extend(found);
-                match more {
-                    Some(more) if ids.len() < FOUND_MAX => before = more,
-                    _ => return Ok(ids),
-                }
+            Answer::Found { found, rest } => {
+                all.extend(found);
+                ids = rest;
             }
             other => return Err(refused(&other)),
         }
     }
-    Err(behind())
+    Ok(all)
 }
 
 fn behind() -> Reply<'static> {

@@ -302,3 +302,48 @@ fn a_file_goes_with_its_message_and_is_known_to_those_who_see_it() {
     play(&mut world, &[("ann#2|23|7|it", "ok|noted"), ("ann#2|8|7", "ok|erased|1")]);
     assert_eq!(all(&world), Ok(Answer::Files(vec![])));
 }
+
+/// Such an account could block or mute nobody any more.
+#[test]
+fn blocks_of_deleted_accounts_can_be_ended_and_make_room_for_others() {
+    let mut world = world();
+    for n in 0..crate::limits::CHOICES_MAX {
+        let id = 7 + 3 * n;
+        world.say(&format!("|1|spam{n}"));
+        play(&mut world, &[(&format!("ann#2|29|spam{n}"), "ok|noted"), (&format!("spam{n}#{id}|4"), "ok|deleted")]);
+    }
+    play(
+        &mut world,
+        &[
+            ("ann#2|29|bob", "err|TOO_MANY"),
+            ("ann#2|30|spam1", "err|NO_SUCH_USER"),
+            ("ann#2|tidy|30|spam1", "ok|noted"),
+            ("ann#2|tidy|30|spam1", "err|NO_SUCH_USER"),
+            ("ann#2|tidy|30|spam2", "ok|noted"),
+            ("ann#2|29|bob", "ok|noted"),
+            ("ann#2|29|cyd", "ok|noted"),
+            ("ann#2|tidy|28|dan|nothing", "err|NO_SUCH_USER"),
+            ("ann#2|28|#ops|nothing", "err|TOO_MANY"),
+            ("ann#2|tidy|28|#ops|nothing", "ok|level|nothing"),
+            ("bob#3|5|ann|still blocked", "err|FORBIDDEN"),
+        ],
+    );
+    let Ok(choices) = world.state.choices(AccountId(2));
+    assert_eq!(choices.len(), 3);
+}
+
+#[test]
+fn a_page_of_messages_with_many_reactions_ends_early_and_says_where_to_go_on() {
+    let mut world = world();
+    play(&mut world, &[("ann#2|5|#ops|one", "ok|sent|7"), ("ann#2|5|#ops|two", "ok|sent|8")]);
+    let how = crate::Reaction::new("x").expect("a reaction");
+    for by in (100..).take(crate::limits::QUERY_NOTES_MAX).map(AccountId) {
+        let note = crate::Note::Reacted { at: MessageId(by.0), by, how: how.clone() };
+        let Ok(()) = world.state.set_note(MessageId(7), &note, true);
+    }
+    let (account, ids, bytes_max) = (AccountId(3), vec![MessageId(7), MessageId(8)], usize::MAX);
+    let Ok(page) = answer(&world.state, &Query::HistoryRest { account, mailbox: None, ids, noted: 0, bytes_max });
+    assert!(matches!(&page, Answer::History { noted: 1, rest, .. } if rest.len() == 2), "{page:?}");
+    let Ok(fed) = answer(&world.state, &Query::Feed { account, after: MessageId(0), limit: 9, bytes_max });
+    assert!(matches!(&fed, Answer::Received { messages, rest: Some(_) } if messages.len() == 1), "{fed:?}");
+}

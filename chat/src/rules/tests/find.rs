@@ -16,10 +16,33 @@ fn found_by(world: &World, (name, id): (&str, u64), typed: &str) -> Vec<u64> {
         return Vec::new();
     };
     let (mailboxes, after, before) = (scope.mailboxes, MessageId(0), MessageId(u64::MAX));
-    match answer(&world.state, &Query::Newest { speaker, wanted, mailboxes, after, before }) {
-        Ok(Answer::Found(ids, None)) => ids.into_iter().map(|id| id.0).collect(),
-        other => panic!("{other:?}"),
+    let Ok(Answer::Candidates { mut ids, more: None }) =
+        answer(&world.state, &Query::Newest { mailboxes, after, before })
+    else {
+        panic!("there are few messages")
+    };
+    let mut all = Vec::new();
+    while !ids.is_empty() {
+        let query = Query::Among { speaker: speaker.clone(), wanted: wanted.clone(), ids };
+        let Ok(Answer::Found { found, rest }) = answer(&world.state, &query) else { panic!("{query:?}") };
+        assert!(found.len() <= 5 || typed != "long", "{} long texts in one step", found.len());
+        all.extend(found.iter().map(|id| id.0));
+        ids = rest;
     }
+    all
+}
+
+/// One step once read a thousand of them, while all clients of the replica waited.
+#[test]
+fn long_texts_are_searched_a_few_at_a_time() {
+    let mut world = World::default();
+    world.state.take_steps(2);
+    world.say("|expire|0|0");
+    world.say("|1|ann");
+    for _ in 0..40 {
+        world.say(&format!("ann#2|5|ann|{}", "long ".repeat(1_600)));
+    }
+    assert!(found(&world, "long").into_iter().eq((3..43).rev()));
 }
 
 #[test]

@@ -9,7 +9,8 @@ use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::*;
 use crate::actors::testkit;
-use crate::consensus::{Body, ReplicaId, Term};
+use crate::consensus::{Body, Index, ReplicaId, Term};
+use crate::replica::fair_use::user::User;
 use crate::storage::{self, Opened};
 
 fn listener() -> (Recipient<Event>, UnboundedReceiver<Event>) {
@@ -119,20 +120,27 @@ async fn few_entries_are_applied_at_once_and_many_by_the_thread() {
 
 /// An account with many sessions asks for so much that everybody else would wait.
 #[actix_rt::test]
-async fn entries_do_not_wait_behind_all_queries() {
+async fn neither_entries_nor_other_users_wait_behind_all_queries() {
+    const MANY: u64 = 500;
     let (dir, opened) = logged(1);
     let (me, (to, mut heard)) = (opened.recovered.me, listener());
     let (access, _thread) = start(dir.path(), opened.state, me, to).expect("a thread");
     let held = access.applier.lock().expect("no panic");
-    (0..3 * QUERIES_AT_ONCE).for_each(|_| access.send(StateJob::Query(chat::Query::Barrier)));
+    let [eve, ann] = [1, 2].map(|host| User::from(core::net::IpAddr::from([10, 0, 0, host])));
+    let ask = |user, number, query| access.send(StateJob::Query(Asked { number, user, query }));
+    // A hundred look-ups each.
+    (0..MANY).for_each(|number| ask(eve, number, chat::Query::Recent((0..100).map(chat::MessageId).collect())));
+    (MANY..MANY + 10).for_each(|number| ask(ann, number, chat::Query::Barrier));
     access.send(StateJob::Apply(entries(me, 1, 1)));
     drop(held);
-    let mut answers = 0;
-    while answers < 3 * QUERIES_AT_ONCE {
-        let Some(Event::State(news)) = heard.recv().await else { panic!("the thread has ended") };
-        assert!(answers > 0 || matches!(news[0], StateNews::Applied { .. }), "{news:?}");
-        answers += news.iter().filter(|one| matches!(one, StateNews::Answer(..))).count();
+    assert_eq!(until(&news(&mut heard).await), Index(1));
+    let mut order = Vec::new();
+    while !order.contains(&(MANY - 1)) {
+        let Event::State(news) = heard.recv().await.expect("the thread runs") else { continue };
+        order.extend(news.iter().filter_map(|one| if let StateNews::Answer(n, ..) = one { Some(*n) } else { None }));
     }
+    let before_her_last = order.iter().position(|number| *number == MANY + 9).expect("she is answered");
+    assert!(before_her_last < 18, "she waits for less than one of his for each of hers: {:?}", &order[..30]);
 }
 
 /// The serving thread would wait for the disk, and all clients with it.

@@ -67,7 +67,8 @@ impl World {
         let ids: Vec<u64> = proposed.ids.iter().map(|id| id.0).collect();
         let is_vague = wanted.is_vague();
         let answer = chat::answer(&self.state, &Query::Among { speaker, wanted, ids: proposed.ids });
-        let Ok(Answer::Found(confirmed, _)) = answer else { panic!("{answer:?}") };
+        let Ok(Answer::Found { found: confirmed, rest }) = answer else { panic!("{answer:?}") };
+        assert_eq!(rest, [], "they are short");
         let confirmed: Vec<u64> = confirmed.iter().map(|id| id.0).collect();
         assert!(is_vague || confirmed == ids, "{confirmed:?} of {ids:?}");
         confirmed

@@ -1,0 +1,56 @@
+//! The thread that makes texts of long bodies. A megabyte of alerts takes tens of milliseconds, and all clients would wait for that.
+//! Users share the thread by the time that their bodies take.
+
+use std::io;
+use std::sync::mpsc::{Receiver, Sender};
+use std::sync::{Arc, Weak};
+
+use tokio::sync::oneshot;
+
+use super::worker::Worker;
+use crate::actors::stopwatch::cpu_time;
+use crate::replica::fair_use::fair_queue::{FairQueue, micros};
+use crate::replica::fair_use::user::User;
+
+/// Below that of clients, and above that of searches and passwords: an alert must not wait for these.
+const NICENESS: i32 = 10;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+/// The queue of the thread, which ends when this is dropped.
+pub struct BodyThread(Sender<(User, Job)>);
+
+impl BodyThread {
+    pub fn start() -> io::Result<Self> {
+        Worker::start("bodies", |queue| run(&queue)).map(|worker| Self(worker.jobs))
+    }
+
+    /// Reads a body. If the future is dropped, so is the body, and it is not read.
+    pub async fn read<T: Send + 'static>(
+        &self,
+        user: User,
+        body: Vec<u8>,
+        read: impl FnOnce(&[u8]) -> T + Send + 'static,
+    ) -> T {
+        let (body, (answer, answered)) = (Arc::new(body), oneshot::channel());
+        let lent: Weak<Vec<u8>> = Arc::downgrade(&body);
+        let job = move || drop(lent.upgrade().map(|body| answer.send(read(&body))));
+        self.0.send((user, Box::new(job))).expect("the thread lives as long as its queue");
+        answered.await.expect("the body is still here")
+    }
+}
+
+fn run(queue: &Receiver<(User, Job)>) {
+    // On Linux, this is the priority of the calling thread. Without it, the thread only gets more time.
+    let _ = rustix::process::setpriority_process(None, NICENESS);
+    let mut jobs = FairQueue::default();
+    while let Ok((user, job)) = queue.recv() {
+        jobs.push(user, 1, job);
+        while let Some((user, job)) = jobs.pop() {
+            let begun = cpu_time();
+            job();
+            jobs.charge(user, micros(cpu_time() - begun));
+            queue.try_iter().for_each(|(user, job)| jobs.push(user, 1, job));
+        }
+    }
+}

@@ -1,0 +1,51 @@
+//! The memory of a body that is arriving. [`Bodies`] decides which one is cut off when it is used up.
+
+use std::cell::RefCell;
+
+use chat::{Reply, RetryCode};
+use tokio::sync::oneshot;
+
+use super::post::Refused;
+use crate::replica::fair_use::user::User;
+use crate::web::bodies::{Bodies, BodyId};
+
+/// Of all bodies.
+pub(super) type Shared = RefCell<Bodies<oneshot::Sender<()>>>;
+
+/// Of one body. It is given back when this is dropped.
+pub(super) struct Memory<'b> {
+    bodies: &'b Shared,
+    id: BodyId,
+}
+
+impl Memory<'_> {
+    /// Does work that takes memory, until it ends or is cut off.
+    pub(super) async fn lend<T>(
+        bodies: &Shared,
+        user: User,
+        work: impl AsyncFnOnce(&Memory<'_>) -> Result<T, Refused>,
+    ) -> Result<T, Refused> {
+        let (holder, cut_off) = oneshot::channel();
+        let memory = Memory { bodies, id: bodies.borrow_mut().begin(user, holder) };
+        tokio::select! {
+            biased;
+            _ = cut_off => Err(too_many()),
+            done = work(&memory) => done,
+        }
+    }
+
+    pub(super) fn take(&self, bytes: usize) -> Result<(), Refused> {
+        if self.bodies.borrow_mut().take(self.id, bytes) { Ok(()) } else { Err(too_many()) }
+    }
+}
+
+impl Drop for Memory<'_> {
+    fn drop(&mut self) {
+        self.bodies.borrow_mut().end(self.id);
+    }
+}
+
+fn too_many() -> Refused {
+    let text = "too many files and long texts arrive at this replica; nothing was done, send fewer at a time";
+    Reply::retry(RetryCode::Busy, text).to_string().into()
+}

@@ -1,0 +1,85 @@
+//! Applies entries to a state, and collects what its replica must know of them. Whichever thread has the state does this.
+
+use std::time::Duration;
+
+use chat::{Effect, Storage};
+
+use super::events::{Own, StateNews};
+use crate::consensus::{Boot, Checkpoint, Entry, Index, Member};
+use crate::machine::{self, Applied, ErrorOf, MachineStorage, audit};
+
+/// `me` tells the proposals of this run from others. `lap` is called after each entry, and returns how long that one took.
+pub fn apply<S: MachineStorage>(
+    state: &mut S,
+    me: (Member, Boot),
+    entries: &[Entry],
+    mut lap: impl FnMut(&S, &Entry, &Applied) -> Duration,
+) -> Result<StateNews, ErrorOf<S>> {
+    let count = entries.len();
+    let (mut own, mut effects, mut checkpoints) = (Vec::with_capacity(count), Vec::with_capacity(count), Vec::new());
+    for entry in entries {
+        let (index, before) = (entry.index, effects.len());
+        let applied = machine::apply(state, entry, &mut effects)?;
+        let took = lap(state, entry, &applied);
+        if index.0.is_multiple_of(audit::EVERY) {
+            checkpoints.push(Checkpoint { index, digest: state.digest() });
+        }
+        let (origin, outcome) = match applied {
+            Applied::Done { origin, outcome } => (origin, Ok(outcome)),
+            Applied::Skipped { origin, expected } => (origin, Err(expected)),
+            Applied::Nothing => continue,
+        };
+        if (origin.member, origin.boot) == me {
+            let readers = effects[before..].iter().map(|effect| readers(state.chat(), effect)).sum::<Result<_, _>>()?;
+            own.push(Own { n: origin.n, index, outcome, took, readers });
+        }
+    }
+    let until = entries.last().map_or(Index(0), |entry| entry.index);
+    Ok(StateNews::Applied { until, own, effects, checkpoints })
+}
+
+/// The members of the room that is told of an effect, if there is one.
+fn readers<S: Storage>(state: &S, effect: &Effect) -> Result<u64, S::Error> {
+    let room = match effect {
+        Effect::Said { room, .. } => Some(*room),
+        Effect::Event(event)
+        | Effect::Joined { event, .. }
+        | Effect::Left { event, .. }
+        | Effect::TellRoom { event, .. } => state.account_id(&event.chat)?,
+        _ => None,
+    };
+    Ok(room.map(|id| state.room(id)).transpose()?.flatten().map_or(0, |room| room.members))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::consensus::{Body, Format, Term};
+    use crate::machine::{MapMachine, Origin, payload};
+    use crate::replica::testkit::member;
+
+    /// Only `send` paid for its pushes.
+    #[test]
+    fn whatever_a_room_is_told_of_names_its_readers_and_its_time() {
+        let commands = [
+            "|1|ann",
+            "|1|bob",
+            "ann#1|14|#ops",
+            "bob#2|14|#ops",
+            "ann#1|5|#ops|hi",
+            "bob#2|24|5|x",
+            "ann#1|23|5|ho",
+            "ann#1|5|bob|hi",
+        ];
+        let entry = |(n, command)| {
+            let payload = payload::encode(Origin { member: member(1), boot: Boot(1), n }, command).freeze();
+            Entry { index: Index(n), term: Term(1), time: n, body: Body::Command(payload) }
+        };
+        let (mut state, entries) = (MapMachine::default(), (1..).zip(commands).map(entry).collect::<Vec<_>>());
+        let Ok(()) = state.allow(Format(2));
+        let news = apply(&mut state, (member(1), Boot(1)), &entries, |_, entry, _| Duration::from_micros(entry.time));
+        let Ok(StateNews::Applied { own, .. }) = news else { panic!("{news:?}") };
+        assert_eq!(own.iter().map(|own| own.readers).collect::<Vec<_>>(), [0, 0, 1, 2, 2, 2, 2, 0]);
+        assert!(own.iter().all(|own| own.took == Duration::from_micros(own.n)));
+    }
+}

@@ -1,0 +1,100 @@
+//! Shares the memory for bodies that are arriving. When it is used up, a body of the user with most is cut off. So slow uploads hold
+//! memory only as long as no other user needs it.
+
+use std::collections::BTreeMap;
+
+use crate::replica::fair_use::user::User;
+
+/// For all bodies together.
+pub const BYTES_MAX: usize = 32 << 20;
+
+/// Names a body. They ascend.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct BodyId(u64);
+
+/// See the module's header. The `Holder` of a body is dropped when it is cut off.
+#[derive(Debug)]
+pub struct Bodies<Holder> {
+    held: BTreeMap<BodyId, (User, usize, Holder)>,
+    bytes: usize,
+    last: BodyId,
+}
+
+impl<Holder> Default for Bodies<Holder> {
+    fn default() -> Self {
+        Self { held: BTreeMap::new(), bytes: 0, last: BodyId::default() }
+    }
+}
+
+impl<Holder> Bodies<Holder> {
+    /// A body that has no memory yet.
+    pub fn begin(&mut self, user: User, holder: Holder) -> BodyId {
+        self.last.0 += 1;
+        self.held.insert(self.last, (user, 0, holder));
+        self.last
+    }
+
+    /// Gives a body more memory. `false`: it is cut off.
+    pub fn take(&mut self, id: BodyId, bytes: usize) -> bool {
+        let Some((_, held, _)) = self.held.get_mut(&id) else { return false };
+        *held += bytes;
+        self.bytes += bytes;
+        while self.bytes > BYTES_MAX {
+            let address = self.most(|user, _| Some(user.address()));
+            let user = self.most(|user, _| Some(user).filter(|user| user.address() == address));
+            self.end(self.most(|of, id| (of == user).then_some(id)));
+        }
+        self.held.contains_key(&id)
+    }
+
+    /// The body needs its memory no more.
+    pub fn end(&mut self, id: BodyId) {
+        self.bytes -= self.held.remove(&id).map_or(0, |(_, bytes, _)| bytes);
+    }
+
+    /// The group of bodies with most bytes. Of equal ones, that with the newest body.
+    fn most<Group: Ord>(&self, group: impl Fn(User, BodyId) -> Option<Group>) -> Group {
+        let mut groups = BTreeMap::new();
+        for (id, (user, bytes, _)) in &self.held {
+            if let Some(group) = group(*user, *id) {
+                let (sum, newest) = groups.entry(group).or_insert((0, *id));
+                (*sum, *newest) = (*sum + bytes, *id);
+            }
+        }
+        groups.into_iter().max_by_key(|(_, size)| *size).expect("bodies hold the memory").0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chat::AccountId;
+
+    use super::*;
+
+    const UPLOAD: usize = BYTES_MAX / 64;
+
+    fn user(account: u64, host: u8) -> User {
+        User::from(core::net::IpAddr::from([10, 0, 0, host])).logged_in(AccountId(account))
+    }
+
+    fn takes(bodies: &mut Bodies<()>, user: User, bytes: usize) -> bool {
+        let id = bodies.begin(user, ());
+        bodies.take(id, bytes)
+    }
+
+    /// 64 slow uploads of one account refused every alert.
+    #[test]
+    fn uploads_that_hold_all_memory_give_way_to_others_but_not_to_their_equals() {
+        for (accounts, other, bytes) in [(1, user(99, 1), 1 << 20), (64, user(99, 2), 1 << 20), (1, user(0, 1), 2_000)]
+        {
+            let mut bodies = Bodies::default();
+            assert!((0..64).all(|n| takes(&mut bodies, user(n % accounts, 1), UPLOAD)));
+            assert!(!takes(&mut bodies, user(64 % accounts, 1), UPLOAD), "one more of the same");
+            assert_eq!(bodies.held.len(), 64);
+            assert!(takes(&mut bodies, other, bytes), "{accounts} accounts");
+            assert_eq!(bodies.held.len(), 65 - bytes.div_ceil(UPLOAD), "no more are cut off than it needs");
+            (0..=bodies.last.0).for_each(|id| bodies.end(BodyId(id)));
+            assert_eq!(bodies.bytes, 0);
+        }
+    }
+}
