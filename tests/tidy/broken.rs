@@ -3,7 +3,7 @@
 use crate::source::{Source, blanked};
 use crate::{
     FILE_LINES_MAX, SCRIPT_LINES_MAX, SHELL_LINES_MAX, circles, impurities, leftovers, long_lists, manual,
-    numbers_of_requests, promises, shape, sleeps, strangers_to_actix, thick_shells, wrong_imports,
+    numbers_of_requests, promises, shape, sleeps, strangers_to_actix, thick_shells, unbesieged, wrong_imports,
 };
 
 fn failures(rule: fn(&Source) -> Vec<String>, path: &str, text: &str) -> Vec<String> {
@@ -160,4 +160,13 @@ fn dates_names_and_links_are_found_in_prose() {
     {
         assert!(found(manual::dead_links, right).is_empty(), "{right}");
     }
+}
+
+#[test]
+fn a_request_without_an_attack_is_named() {
+    let ops = "\nops! {\n    \"0\" LIST: a,\n    \"5\" SEND: a,\n    \"8\" ERASE: a,\n    \"help\" HELP: a,\n}";
+    let attack = "// \"erase|1\"\nonce(\"0|x\\nhelp\"); pipelined(\"send|erase|8\");";
+    let files = [("chat/src/requests/mod.rs", ops), ("scripts/lab/src/measure/siege/attacks/a.rs", attack)];
+    let found = unbesieged(&files.map(|(path, text)| Source::new(path, text)));
+    assert!(matches!(&found[..], [one] if one.contains("`erase`")), "{found:?}");
 }

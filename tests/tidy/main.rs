@@ -274,6 +274,36 @@ fn requests_have_their_numbers_in_one_place() {
     assert_none(&sources().iter().flat_map(numbers_of_requests).collect::<Vec<_>>());
 }
 
+/// A request that no attack sends may hold up all clients, and nothing shows it.
+fn unbesieged(sources: &[Source]) -> Vec<String> {
+    const ATTACKS: &str = "scripts/lab/src/measure/siege/attacks/";
+    let attacks = sources.iter().filter(|source| source.path.starts_with(ATTACKS));
+    let lines = attacks.flat_map(|source| source.text.lines()).filter(|line| !line.trim_start().starts_with("//"));
+    // What a string begins with, or a line in it, up to the next `|`.
+    let sent: Vec<&str> = lines
+        .flat_map(|line| line.split('"').skip(1).step_by(2))
+        .flat_map(|string| string.split("\\n"))
+        .filter_map(|request| request.split('|').next())
+        .collect();
+    let list = sources.iter().filter(|source| source.path == "chat/src/requests/mod.rs");
+    let rows = list
+        .filter_map(|list| list.text.split_once("\nops! {\n")?.1.split_once('}'))
+        .flat_map(|(rows, _)| rows.lines());
+    let ops: Vec<_> =
+        rows.filter_map(|row| row.trim().strip_prefix('"')?.split_once(':')?.0.split_once("\" ")).collect();
+    if ops.is_empty() {
+        return vec!["chat/src/requests/mod.rs: it has no `ops!`: correct tests/tidy/main.rs".to_owned()];
+    }
+    let is_sent = |(number, name): &(&str, &str)| sent.iter().any(|op| op == number || op.eq_ignore_ascii_case(name));
+    let unsent = ops.into_iter().filter(|op| !is_sent(op));
+    unsent.map(|(_, name)| format!("{ATTACKS}: no attack sends `{}`: add its worst use", name.to_lowercase())).collect()
+}
+
+#[test]
+fn each_request_is_part_of_an_attack() {
+    assert_none(&unbesieged(sources()));
+}
+
 fn thick_shells(source: &Source) -> Vec<String> {
     if !SHELLS.contains(&source.path.as_str()) {
         return Vec::new();

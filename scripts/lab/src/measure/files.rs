@@ -1,8 +1,7 @@
 //! Files of messages: how long a message takes while other accounts upload, and how much memory an upload takes.
 
 use std::fs;
-use std::io::{Read as _, Write as _};
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -11,7 +10,7 @@ use anyhow::Context;
 use drill::{Cluster, ClusterOptions, Host, LineClient};
 
 use super::connections::ANSWER_WAIT;
-use super::{binary, proc, quantile};
+use super::{binary, http, proc, quantile};
 
 #[derive(clap::Args)]
 pub struct Args {
@@ -24,8 +23,8 @@ pub struct Args {
 }
 
 const REPLICAS: u16 = 5;
-/// The accounts that upload, each through a replica of its own, and their logins for HTTP. They have no passwords.
-const SENDERS: [(&str, &str); 4] = [("u1", "dTE6"), ("u2", "dTI6"), ("u3", "dTM6"), ("u4", "dTQ6")];
+/// The accounts that upload, each through a replica of its own.
+const SENDERS: [&str; 4] = ["u1", "u2", "u3", "u4"];
 const PAUSE: Duration = Duration::from_millis(10);
 
 pub fn run(args: &Args) -> anyhow::Result<()> {
@@ -34,7 +33,7 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
         Cluster::start_on(&binary()?, &options, &Host::loopback(REPLICAS), |cluster| cluster.add_ports("web_port"))?;
     cluster.await_leader()?;
     let mut client = LineClient::connect(cluster.address(1), ANSWER_WAIT)?;
-    for (name, _) in SENDERS {
+    for name in SENDERS {
         client.request(&format!("create|{name}"))?;
     }
     client.request("create|ann")?;
@@ -96,19 +95,11 @@ fn send(client: &mut LineClient, args: &Args) -> anyhow::Result<Vec<f64>> {
 }
 
 /// `number` makes it another file than the ones before.
-fn upload(at: SocketAddr, (name, login): (&str, &str), bytes: usize, number: usize) -> anyhow::Result<()> {
+fn upload(at: SocketAddr, name: &str, bytes: usize, number: usize) -> anyhow::Result<()> {
     let mut body = vec![7; bytes];
     let begin = format!("{name} {number}");
     body[..begin.len()].copy_from_slice(begin.as_bytes());
-    let mut stream = TcpStream::connect(at)?;
-    stream.set_read_timeout(Some(ANSWER_WAIT))?;
-    let head = format!("POST /users/ann?file=a HTTP/1.1\r\nHost: {at}\r\nAuthorization: Basic {login}\r\n");
-    write!(stream, "{head}Connection: close\r\nContent-Length: {bytes}\r\n\r\n")?;
-    stream.write_all(&body)?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer)?;
-    anyhow::ensure!(answer.starts_with("HTTP/1.1 200"), "a file is refused: {answer}");
-    Ok(())
+    http::ask(at, "POST /users/ann?file=a", name, &body, ANSWER_WAIT).map(drop)
 }
 
 /// The most memory that a replica has taken since `begin`, beyond what it had then.

@@ -27,6 +27,7 @@ mod fanout;
 mod files;
 mod find;
 mod history;
+mod http;
 mod idle;
 mod load;
 mod pages;

@@ -10,7 +10,7 @@ mod raid;
 mod swarm;
 mod verdict;
 
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{RecvTimeoutError, channel};
@@ -18,14 +18,14 @@ use std::thread;
 use std::time::Duration;
 
 use clap::builder::PossibleValuesParser;
-use drill::{Cluster, ClusterOptions, STATUS_WAIT, Status};
+use drill::{Cluster, ClusterOptions, Host, STATUS_WAIT, Status};
 
 use super::{connections, proc};
 use attacks::{ATTACKS, Attack};
 use honest::Progress;
 use look::{Look, resident_mib};
 use probes::Probe;
-use raid::{CONNECTIONS_MAX, Raid};
+use raid::{CONNECTIONS_MAX, Ports, Raid, SOURCE};
 use verdict::{Figures, SERVICE};
 
 #[derive(clap::Args)]
@@ -36,6 +36,9 @@ pub struct Args {
     /// How long each attack lasts.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(5..=600))]
     seconds: u64,
+    /// The attacker has the address of the honest users, as in one office.
+    #[arg(long)]
+    neighbour: bool,
     /// The program under test, in place of `$PLAINSONG`.
     #[arg(long)]
     program: Option<PathBuf>,
@@ -49,9 +52,10 @@ const PREPARE_WAIT: Duration = Duration::from_secs(180);
 pub fn run(args: &Args) -> anyhow::Result<()> {
     let program = args.program.clone().map_or_else(super::binary, |path| Ok(path.canonicalize()?))?;
     let is_asked = |attack: &&Attack| args.attacks.is_empty() || args.attacks.iter().any(|name| name == attack.name);
+    let source = if args.neighbour { Ipv4Addr::LOCALHOST } else { SOURCE };
     let mut failed = Vec::new();
     for attack in ATTACKS.iter().filter(is_asked) {
-        let verdict = match besiege(attack, &program, args.seconds) {
+        let verdict = match besiege(attack, &program, args.seconds, source) {
             Ok(figures) => {
                 let mut broken = figures.broken(SERVICE);
                 broken.append(&mut figures.broken(attack.bounds));
@@ -76,12 +80,13 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn besiege(attack: &'static Attack, program: &Path, seconds: u64) -> anyhow::Result<Figures> {
+fn besiege(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv4Addr) -> anyhow::Result<Figures> {
     let time = Duration::from_secs(seconds);
     // What the attack before left to the disk is not this one's.
     proc::settle_disk()?;
     let options = ClusterOptions { replicas: REPLICAS, ..ClusterOptions::default() };
-    let mut cluster = Cluster::start(program, &options)?;
+    let mut cluster =
+        Cluster::start_on(program, &options, &Host::loopback(REPLICAS), |cluster| cluster.add_ports("web_port"))?;
     let leader = cluster.await_leader()?;
     let mut ids = cluster.ids();
     ids.sort_by_key(|&id| id != leader);
@@ -96,8 +101,13 @@ fn besiege(attack: &'static Attack, program: &Path, seconds: u64) -> anyhow::Res
     connections::within_limit(CONNECTIONS_MAX)?;
     let at = |address: &dyn Fn(u16) -> SocketAddr| ids.iter().map(|&id| address(id)).collect();
     let ((ready, is_ready), (begin, begins)) = (channel(), channel());
-    let mut raid =
-        Raid::new(at(&|id| cluster.address(id)), at(&|id| cluster.internal_address(id)), time, ready, begins);
+    let ports = Ports {
+        clients: at(&|id| cluster.address(id)),
+        internal: at(&|id| cluster.internal_address(id)),
+        web: ids.iter().filter_map(|id| cluster.port(*id, "web_port")).collect(),
+    };
+    attack.probe.prepare(&cluster)?;
+    let mut raid = Raid::new(ports, source, time, ready, begins);
     let attacker = thread::spawn(move || (attack.raid)(&mut raid).map(|()| raid));
     match is_ready.recv_timeout(PREPARE_WAIT) {
         Ok(()) => {}

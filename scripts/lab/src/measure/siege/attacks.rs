@@ -2,7 +2,9 @@
 
 mod accounts;
 mod crowds;
+mod messages;
 mod strangers;
+mod web;
 
 use super::probes::Probe;
 use super::raid::Raid;
@@ -23,6 +25,11 @@ pub struct Attack {
 /// An attack without additional bounds.
 const fn plain(name: &'static str, raid: fn(&mut Raid) -> anyhow::Result<()>) -> Attack {
     Attack { name, raid, probe: Probe::None, bounds: &[] }
+}
+
+/// An attack during which no alert may be refused.
+const fn beside_alerts(name: &'static str, raid: fn(&mut Raid) -> anyhow::Result<()>) -> Attack {
+    Attack { name, raid, probe: Probe::Alerts, bounds: &[("alerts", AtLeast(1.0)), ("alerts_refused", AtMost(0.0))] }
 }
 
 /// A silent connection may hold 32 KiB of a replica, and costs some KiB by itself.
@@ -73,4 +80,12 @@ pub const ATTACKS: &[Attack] = &[
     plain("status", strangers::status),
     plain("connects", strangers::connects),
     Attack { probe: Probe::Logins, bounds: &[("logins", AtLeast(LOGINS))], ..plain("squatters", crowds::squatters) },
+    beside_alerts("churn", accounts::churn),
+    beside_alerts("mentions", messages::mentions),
+    beside_alerts("reactions", messages::reactions),
+    beside_alerts("find", messages::find),
+    beside_alerts("chats", messages::chats),
+    beside_alerts("slow-uploads", web::slow_uploads),
+    beside_alerts("downloads", web::downloads),
+    beside_alerts("alerts", web::alerts),
 ];

@@ -11,12 +11,15 @@ use socket2::{Domain, Socket, Type};
 
 use super::raid::{Raid, SOURCE};
 use super::verdict::Figures;
-use crate::proc;
+use crate::{http, proc};
 
 /// How many honest users log in during an attack, from their own address and from the attacker's.
 pub const LOGINS: u32 = 79;
 /// A login that takes longer has failed.
 const LOGIN_WAIT: Duration = Duration::from_secs(3);
+/// Alertmanager waits as long for an answer.
+const ALERT_WAIT: Duration = Duration::from_secs(10);
+const ALERT_PAUSE: Duration = Duration::from_millis(100);
 /// The account whose mail comes faster than it is read.
 pub const VICTIM: &str = "victim";
 const BACKLOG_MESSAGES: usize = 300;
@@ -42,6 +45,8 @@ pub enum Probe {
     Held,
     /// How long a follower that was killed and started takes to be linked again.
     Restart,
+    /// Whether the alerts of a program are stored, at each replica.
+    Alerts,
 }
 
 /// Makes the accounts for [`Probe::Logins`], one after the other: each password takes its time.
@@ -56,6 +61,15 @@ pub fn backlog() -> impl Iterator<Item = String> {
 }
 
 impl Probe {
+    /// Makes what it needs, before the attack is prepared.
+    pub fn prepare(self, cluster: &Cluster) -> anyhow::Result<()> {
+        if self == Self::Alerts {
+            let mut client = cluster.connect(cluster.ids()[0], ALERT_WAIT)?;
+            ["create|monitor", "join|#ops"].into_iter().try_for_each(|line| client.request_ok(line).map(drop))?;
+        }
+        Ok(())
+    }
+
     /// Measures for at most `time`. `follower` is the replica that may be restarted.
     pub fn measure(self, cluster: &mut Cluster, leader: u16, follower: u16, time: Duration) -> anyhow::Result<Figures> {
         let mut figures = Figures::default();
@@ -70,6 +84,7 @@ impl Probe {
                 let took = deliver(cluster.address(leader), time)?;
                 figures.add("deliver_s", took.map_or(f64::INFINITY, |took| took.as_secs_f64()));
             }
+            Self::Alerts => figures = alerts(cluster, time),
             Self::Restart => {
                 let is_up = |status: &Status| status.replica(follower).is_some_and(|replica| replica.up);
                 // By then the attacker's connections wait at all ports.
@@ -89,6 +104,28 @@ impl Probe {
         }
         Ok(figures)
     }
+}
+
+/// Posts to the replicas in turn. Every fourth notification is a long one.
+fn alerts(cluster: &Cluster, time: Duration) -> Figures {
+    let doors = cluster.ids().into_iter().filter_map(|id| cluster.port(id, "web_port")).cycle();
+    let (end, mut sent, mut refused, mut worst) = (Instant::now() + time, 0, 0, Duration::ZERO);
+    for (n, at) in doors.enumerate().take_while(|_| Instant::now() < end) {
+        let alert = |host| format!(r#"{{"status":"firing","labels":{{"alertname":"Down{n}","instance":"db{host}"}}}}"#);
+        let alerts: Vec<String> = (0..if n % 4 == 0 { 400 } else { 1 }).map(alert).collect();
+        let (body, since) = (format!(r#"{{"receiver":"ops","alerts":[{}]}}"#, alerts.join(",")), Instant::now());
+        if let Err(error) = http::ask(at, "POST /rooms/ops", "monitor", body.as_bytes(), ALERT_WAIT) {
+            eprintln!("an alert: {error}");
+            refused += 1;
+        }
+        (sent, worst) = (sent + 1, worst.max(since.elapsed()));
+        proc::pass(ALERT_PAUSE);
+    }
+    let mut figures = Figures::default();
+    figures.add("alerts", sent.into());
+    figures.add("alerts_refused", refused.into());
+    figures.add("alert_max_ms", worst.as_secs_f64() * 1000.0);
+    figures
 }
 
 /// How many of [`LOGINS`] succeed, spread over the time: from an address of their own, and from the attacker's.

@@ -29,10 +29,17 @@ const ANSWER_WAIT: Duration = Duration::from_secs(60);
 /// Requests that are sent before their answers are read.
 const AT_ONCE: usize = 200;
 
-/// What an attack works with.
-pub struct Raid {
+/// The addresses of all replicas, the leader's first.
+pub struct Ports {
     pub clients: Vec<SocketAddr>,
     pub internal: Vec<SocketAddr>,
+    pub web: Vec<SocketAddr>,
+}
+
+/// What an attack works with.
+pub struct Raid {
+    pub at: Ports,
+    source: Ipv4Addr,
     /// Counts of what happened, by name.
     pub did: BTreeMap<&'static str, u64>,
     /// Connections that stay open until the measurement ends.
@@ -48,16 +55,9 @@ pub struct Raid {
 }
 
 impl Raid {
-    /// Against the replicas at these addresses for clients and for replicas, the leader's first.
-    pub fn new(
-        clients: Vec<SocketAddr>,
-        internal: Vec<SocketAddr>,
-        time: Duration,
-        ready: Sender<()>,
-        begins: Receiver<()>,
-    ) -> Self {
+    pub fn new(at: Ports, source: Ipv4Addr, time: Duration, ready: Sender<()>, begins: Receiver<()>) -> Self {
         let (did, held, now) = (BTreeMap::new(), Vec::new(), Instant::now());
-        Self { clients, internal, did, held, time, ready, begins, begun: now, looked: now, used_before: Duration::ZERO }
+        Self { at, source, did, held, time, ready, begins, begun: now, looked: now, used_before: Duration::ZERO }
     }
 
     /// Ends the preparations.
@@ -94,7 +94,7 @@ impl Raid {
 
     /// Asks the leader for something before the attack begins, and has to be answered `ok`.
     pub fn prepare(&self, requests: impl IntoIterator<Item = String>) -> anyhow::Result<Vec<Reply>> {
-        let mut client = LineClient::connect(self.clients[0], ANSWER_WAIT)?;
+        let mut client = LineClient::connect(self.at.clients[0], ANSWER_WAIT)?;
         let requests: Vec<String> = requests.into_iter().collect();
         let mut replies = Vec::with_capacity(requests.len());
         for batch in requests.chunks(AT_ONCE) {
@@ -107,24 +107,29 @@ impl Raid {
         }
         Ok(replies)
     }
+
+    /// A connection from the attacker's address that does not wait for the other side. `receive_bytes` is the size of its receive
+    /// buffer, where it matters.
+    pub fn dial(&self, to: SocketAddr, receive_bytes: Option<usize>) -> anyhow::Result<TcpStream> {
+        let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
+        socket.set_nonblocking(true)?;
+        socket.bind(&SocketAddr::from((self.source, 0)).into())?;
+        if let Some(bytes) = receive_bytes {
+            socket.set_recv_buffer_size(bytes)?;
+        }
+        // A connection that this side closes is reset: its port is free again at once.
+        socket.set_linger(Some(Duration::ZERO))?;
+        match socket.connect(&to.into()) {
+            // A port that refuses belongs to a replica that restarts.
+            Err(error) if !matches!(error.raw_os_error(), Some(libc::EINPROGRESS | libc::ECONNREFUSED)) => {
+                Err(anyhow!(error).context("connect"))
+            }
+            _ => Ok(socket.into()),
+        }
+    }
 }
 
-/// A connection from the attacker's address that does not wait for the other side. `receive_bytes` is the size of its receive
-/// buffer, where it matters.
-pub fn dial(to: SocketAddr, receive_bytes: Option<usize>) -> anyhow::Result<TcpStream> {
-    let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
-    socket.set_nonblocking(true)?;
-    socket.bind(&SocketAddr::from((SOURCE, 0)).into())?;
-    if let Some(bytes) = receive_bytes {
-        socket.set_recv_buffer_size(bytes)?;
-    }
-    // A connection that this side closes is reset: its port is free again at once.
-    socket.set_linger(Some(Duration::ZERO))?;
-    match socket.connect(&to.into()) {
-        // A port that refuses belongs to a replica that restarts.
-        Err(error) if !matches!(error.raw_os_error(), Some(libc::EINPROGRESS | libc::ECONNREFUSED)) => {
-            Err(anyhow!(error).context("connect"))
-        }
-        _ => Ok(socket.into()),
-    }
+/// Of a message that was sent.
+pub fn id_of(reply: &Reply) -> Option<&str> {
+    reply.last.split('|').nth(3)
 }

@@ -9,7 +9,7 @@ use rustix::event::Timespec;
 use rustix::event::epoll::{self, EventData, EventFlags};
 use rustix::fd::OwnedFd;
 
-use super::raid::{Raid, dial};
+use super::raid::Raid;
 
 /// What a connection does next.
 pub enum Next {
@@ -60,7 +60,7 @@ pub fn once(line: &str) -> Rc<[u8]> {
 
 /// Connections to all replicas in turn, which read their answers.
 pub fn everywhere(raid: &mut Raid, connections: usize, next: impl FnMut(usize, u64) -> Next) -> anyhow::Result<()> {
-    let at = raid.clients.clone();
+    let at = raid.at.clients.clone();
     Swarm { at: &at, connections, reads: true }.attack(raid, next)
 }
 
@@ -77,7 +77,7 @@ impl Swarm<'_> {
         let epoll = epoll::create(epoll::CreateFlags::CLOEXEC)?;
         let mut connections = Vec::with_capacity(self.connections);
         while connections.len() < self.connections && raid.goes_on()? {
-            connections.push(self.open(&epoll, connections.len())?);
+            connections.push(self.open(raid, &epoll, connections.len())?);
         }
         let mut chunk = vec![0; READ_BYTES];
         let mut events = Vec::with_capacity(EVENTS_AT_ONCE);
@@ -103,7 +103,7 @@ impl Swarm<'_> {
                 }
                 if !lives {
                     raid.count("reopened", 1);
-                    *connection = self.open(&epoll, n)?;
+                    *connection = self.open(raid, &epoll, n)?;
                 }
             }
         }
@@ -116,8 +116,8 @@ impl Swarm<'_> {
         if self.reads { EventFlags::IN | EventFlags::OUT } else { EventFlags::OUT }
     }
 
-    fn open(&self, epoll: &OwnedFd, n: usize) -> anyhow::Result<Connection> {
-        let stream = dial(self.at[n % self.at.len()], (!self.reads).then_some(DEAF_RECEIVE_BYTES))?;
+    fn open(&self, raid: &Raid, epoll: &OwnedFd, n: usize) -> anyhow::Result<Connection> {
+        let stream = raid.dial(self.at[n % self.at.len()], (!self.reads).then_some(DEAF_RECEIVE_BYTES))?;
         epoll::add(epoll, &stream, EventData::new_u64(n as u64), self.interest())?;
         Ok(Connection { stream, round: 0, saying: Rc::default(), said: 0, inside: false })
     }

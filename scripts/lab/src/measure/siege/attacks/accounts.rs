@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use drill::{LineClient, Reply};
+use drill::LineClient;
 
 use super::super::probes;
-use super::super::raid::Raid;
+use super::super::raid::{Raid, id_of};
 use super::super::swarm::{Next, everywhere, once, pipelined, users};
 use crate::proc;
 
@@ -30,7 +30,7 @@ const ANSWER_WAIT: Duration = Duration::from_secs(5);
 pub fn erase(raid: &mut Raid) -> anyhow::Result<()> {
     let own = (0..ERASED_IDS).map(|n| format!("5|eraser|{n}"));
     let sent = raid.prepare(["1|eraser".to_owned()].into_iter().chain(own))?;
-    let mut ids: Vec<&str> = sent.iter().skip(1).filter_map(id).collect();
+    let mut ids: Vec<&str> = sent.iter().skip(1).filter_map(id_of).collect();
     ids.push("999999999");
     let line = pipelined(&format!("8|{}", ids.join(",")));
     raid.begin()?;
@@ -49,7 +49,7 @@ pub fn refused_sends(raid: &mut Raid) -> anyhow::Result<()> {
 pub fn deliver(raid: &mut Raid) -> anyhow::Result<()> {
     raid.prepare(probes::backlog())?;
     let mail = format!("5|{}|{}\n", probes::VICTIM, "x".repeat(probes::TEXT_BYTES)).repeat(MAIL_AT_ONCE);
-    let mut client = LineClient::connect(raid.clients[0], ANSWER_WAIT)?;
+    let mut client = LineClient::connect(raid.at.clients[0], ANSWER_WAIT)?;
     client.request("1|sender")?;
     raid.begin()?;
     let begun = Instant::now();
@@ -122,9 +122,9 @@ pub fn pipeline(raid: &mut Raid) -> anyhow::Result<()> {
     let names = (0..PIPELINED_ACCOUNTS).map(|n| if n % 10 == 9 { "taken".to_owned() } else { format!("u{n}") });
     let lines: String = names.map(|name| format!("1|{name}|pw\n5|boss|I am {name}\n")).collect();
     raid.begin()?;
-    let mut speaker = LineClient::connect(raid.clients[0], ANSWER_WAIT)?;
+    let mut speaker = LineClient::connect(raid.at.clients[0], ANSWER_WAIT)?;
     speaker.send_bytes(lines.as_bytes())?;
-    let mut reader = LineClient::connect(*raid.clients.last().context("a replica")?, ANSWER_WAIT)?;
+    let mut reader = LineClient::connect(*raid.at.clients.last().context("a replica")?, ANSWER_WAIT)?;
     reader.send_bytes("0|^z\n".repeat(PIPELINED_READS).as_bytes())?;
     raid.count("retries", 0);
     for n in 0..PIPELINED_READS {
@@ -137,7 +137,7 @@ pub fn pipeline(raid: &mut Raid) -> anyhow::Result<()> {
             raid.count(if answer.starts_with("retry|") { "retries" } else { "answers" }, 1);
         }
     }
-    let mut boss = LineClient::connect(raid.clients[0], ANSWER_WAIT)?;
+    let mut boss = LineClient::connect(raid.at.clients[0], ANSWER_WAIT)?;
     boss.request("2|boss")?;
     let told = boss.request("6|")?.messages()?;
     let wrong = told.iter().filter(|message| message.text != format!("I am {}", message.from)).count();
@@ -145,7 +145,12 @@ pub fn pipeline(raid: &mut Raid) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Of a message that was sent.
-fn id(reply: &Reply) -> Option<&str> {
-    reply.last.split('|').nth(3)
+/// Accounts that are made, used and deleted without end.
+pub fn churn(raid: &mut Raid) -> anyhow::Result<()> {
+    raid.begin()?;
+    everywhere(raid, 100, |n, round| {
+        let life = |name| format!("create|{name}\nticket\nticket|end\nlogout\nlogin|{name}\nhelp\ndelete\n");
+        let lives: String = (0..20).map(|at| life(format!("u{n}-{round}-{at}"))).collect();
+        Next::Say(once(&format!("{lives}create|p{n}-{}\npasswd|secret\nquit", fastrand::u64(..))))
+    })
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use drill::{DrillError, LineClient, wait_until};
 
 use super::super::probes;
-use super::super::raid::{CONNECTIONS_MAX, Raid, dial};
+use super::super::raid::{CONNECTIONS_MAX, Raid};
 use super::super::swarm::{Next, Swarm, everywhere, once, pipelined};
 use crate::proc;
 
@@ -24,7 +24,7 @@ pub fn deaf(raid: &mut Raid) -> anyhow::Result<()> {
     raid.prepare((0..1_000).map(|n| format!("1|{n:0>60}")))?;
     let (lists, pings) = (pipelined("0|"), pipelined(&format!("12|{}", "x".repeat(8_000))));
     raid.begin()?;
-    let at = raid.clients.clone();
+    let at = raid.at.clients.clone();
     Swarm { at: &at, connections: DEAF, reads: false }
         .attack(raid, |_, round| Next::Say(if round == 0 { lists.clone() } else { pings.clone() }))
 }
@@ -46,7 +46,7 @@ pub fn fanout(raid: &mut Raid) -> anyhow::Result<()> {
     raid.prepare(["1|crowd".to_owned()])?;
     let (login, line) = (once("2|crowd"), pipelined("5|crowd|x"));
     raid.begin()?;
-    let at: Vec<_> = (0..SESSIONS).map(|n| raid.clients[usize::from(n >= 3)]).collect();
+    let at: Vec<_> = (0..SESSIONS).map(|n| raid.at.clients[usize::from(n >= 3)]).collect();
     Swarm { at: &at, connections: SESSIONS, reads: true }.attack(raid, |n, round| match round {
         0 => Next::Say(login.clone()),
         _ if n < 3 => Next::Say(line.clone()),
@@ -57,10 +57,10 @@ pub fn fanout(raid: &mut Raid) -> anyhow::Result<()> {
 /// Takes all places of one replica before the measurement begins, and says nothing.
 pub fn squatters(raid: &mut Raid) -> anyhow::Result<()> {
     probes::invite(raid)?;
-    let leader = raid.clients[0];
+    let leader = raid.at.clients[0];
     // Where the system allows fewer, it also allows the replica fewer, which needs some for itself.
     while raid.held.len() < CONNECTIONS_MAX
-        && let Ok(stream) = dial(leader, None)
+        && let Ok(stream) = raid.dial(leader, None)
     {
         raid.held.push(stream);
     }

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::super::probes;
-use super::super::raid::{Raid, dial};
+use super::super::raid::Raid;
 use super::super::swarm::{Next, Swarm, everywhere, once, pipelined};
 use crate::proc;
 
@@ -42,7 +42,7 @@ pub fn slow_regex(raid: &mut Raid) -> anyhow::Result<()> {
 pub fn pings(raid: &mut Raid) -> anyhow::Result<()> {
     let line = pipelined("12|");
     raid.begin()?;
-    let leader = [raid.clients[0]];
+    let leader = [raid.at.clients[0]];
     Swarm { at: &leader, connections: 300, reads: true }.attack(raid, |_, _| Next::Say(line.clone()))
 }
 
@@ -50,7 +50,7 @@ pub fn pings(raid: &mut Raid) -> anyhow::Result<()> {
 pub fn passwords(raid: &mut Raid) -> anyhow::Result<()> {
     probes::invite(raid)?;
     raid.begin()?;
-    let leader = [raid.clients[0]];
+    let leader = [raid.at.clients[0]];
     Swarm { at: &leader, connections: 200, reads: true }.attack(raid, |n, round| {
         let tries: String = (0..5).map(|guess| format!("2|thief{n}-{round}|guess {guess}\n")).collect();
         Next::Say(format!("1|thief{n}-{round}|secret\n{tries}").into_bytes().into())
@@ -67,13 +67,13 @@ pub fn internal(raid: &mut Raid) -> anyhow::Result<()> {
         if !raid.goes_on()? {
             break;
         }
-        for &port in &raid.internal {
-            raid.held.push(dial(port, None)?);
+        for &port in &raid.at.internal {
+            raid.held.push(raid.dial(port, None)?);
         }
         // By now the replicas have closed these.
         let old = raid.held.len().saturating_sub(SILENT_MAX);
         raid.held.drain(..old);
-        raid.count("connections", raid.internal.len() as u64);
+        raid.count("connections", raid.at.internal.len() as u64);
     }
     Ok(())
 }

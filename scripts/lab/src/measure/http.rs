@@ -1,0 +1,32 @@
+//! Requests to the web port, as bytes. The accounts have no passwords.
+
+use std::io::{Read as _, Write as _};
+use std::net::{SocketAddr, TcpStream};
+use std::time::Duration;
+
+use base64ct::{Base64, Encoding as _};
+
+/// The head of a request, such as `GET /files/7`, whose body has so many bytes. It ends before its last empty line.
+pub fn head(request: &str, account: &str, bytes: usize) -> String {
+    let login = Base64::encode_string(format!("{account}:").as_bytes());
+    format!("{request} HTTP/1.1\r\nHost: siege\r\nAuthorization: Basic {login}\r\nContent-Length: {bytes}\r\n")
+}
+
+/// A whole request, after which the connection stays.
+pub fn request(request: &str, account: &str, body: &[u8]) -> Vec<u8> {
+    [head(request, account, body.len()).as_bytes(), b"\r\n", body].concat()
+}
+
+/// Asks on a connection of its own, as `curl` does. Returns the body of the answer, which has to be 200.
+pub fn ask(at: SocketAddr, request: &str, account: &str, body: &[u8], wait: Duration) -> anyhow::Result<String> {
+    let mut stream = TcpStream::connect_timeout(&at, wait)?;
+    stream.set_read_timeout(Some(wait))?;
+    stream.set_nodelay(true)?;
+    write!(stream, "{}Connection: close\r\n\r\n", head(request, account, body.len()))?;
+    stream.write_all(body)?;
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer)?;
+    let (_, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
+    anyhow::ensure!(answer.starts_with("HTTP/1.1 200"), "{request} is refused: {body}");
+    Ok(body.trim_end().to_owned())
+}

@@ -1,0 +1,91 @@
+//! Attacks with what is known about messages: mentions, corrections, reactions, searches, unread chats.
+
+use anyhow::Context as _;
+
+use super::super::raid::{Raid, id_of};
+use super::super::swarm::{Next, everywhere, once, pipelined};
+
+/// Members of a large room, who are all online.
+const MEMBERS: usize = 1_000;
+/// Kinds of reactions of each to one message.
+const KINDS: usize = 10;
+/// Rooms of one account, and its unread mentions in each.
+const ROOMS: usize = 900;
+const UNREAD: usize = 100;
+/// Long messages that a search has to read.
+const SEARCHED: usize = 2_000;
+
+/// Texts with the most `@` that a line takes, and with the most accounts that a text can mention.
+pub fn mentions(raid: &mut Raid) -> anyhow::Result<()> {
+    let first = room_of(raid, 50)?;
+    let all: String = (0..50).map(|n| format!("@m{n}!?! ")).collect();
+    let (hard, signs) = ("@aא!".repeat(1_600), "@".repeat(8_000));
+    let lines = [
+        format!("send|#big|{hard}"),
+        format!("reply|{first}|{hard}"),
+        format!("send|#big|{signs}"),
+        format!("send|#big|{all}"),
+    ];
+    let lines = lines.map(|line| pipelined(&line));
+    raid.begin()?;
+    everywhere(raid, 40, |n, round| Next::Say(if round == 0 { once("login|eve") } else { lines[n % 4].clone() }))
+}
+
+/// Long corrections that a thousand members are told of, while they all react to that message, and some read it.
+pub fn reactions(raid: &mut Raid) -> anyhow::Result<()> {
+    let id = room_of(raid, MEMBERS)?;
+    let edits = pipelined(&["x", "y"].map(|text| format!("edit|{id}|{}", text.repeat(8_000))).join("\n"));
+    let kinds: String = (0..KINDS).map(|kind| format!("react|{id}|{kind}\n")).collect();
+    let (reacts, reads) = (once(&(kinds + &format!("unreact|{id}|0"))), pipelined("history|#big"));
+    raid.begin()?;
+    everywhere(raid, MEMBERS + 60, |n, round| {
+        Next::Say(match (n.checked_sub(MEMBERS), round) {
+            (None, 0) => once(&format!("login|m{n}")),
+            (None, _) => reacts.clone(),
+            (Some(_), 0) => once("login|eve"),
+            (Some(n), _) => [&edits, &reads][n % 2].clone(),
+        })
+    })
+}
+
+/// Searches that the index cannot answer, in long texts that are hard to split, and that change all the time.
+pub fn find(raid: &mut Raid) -> anyhow::Result<()> {
+    let text = "Ёлка ﷺ ".repeat(600);
+    let sends = (0..SEARCHED).map(|_| format!("send|seeker|{text}"));
+    let sent = raid.prepare(["create|seeker".to_owned()].into_iter().chain(sends))?;
+    let ids: Vec<&str> = sent.iter().skip(1).filter_map(id_of).collect();
+    let searches = ["find|q*", "find|nothing", "find|\"елка елка\"", "find|елка"].map(pipelined);
+    raid.begin()?;
+    everywhere(raid, 100, |n, round| match round {
+        0 => Next::Say(once("login|seeker")),
+        _ if n < 12 => Next::Say(once(&format!("edit|{}|{round} {text}", ids[fastrand::usize(..ids.len())]))),
+        _ => Next::Say(searches[n % searches.len()].clone()),
+    })
+}
+
+/// An account with unread mentions in many rooms asks for all that it has, and changes its rooms and choices.
+pub fn chats(raid: &mut Raid) -> anyhow::Result<()> {
+    let joins = || (0..ROOMS).map(|n| format!("join|#r{n}"));
+    raid.prepare(["create|hoarder".to_owned()].into_iter().chain(joins()))?;
+    let calls = (0..ROOMS * UNREAD).map(|n| format!("send|#r{}|@all", n % ROOMS));
+    raid.prepare(["create|caller".to_owned()].into_iter().chain(joins()).chain(calls))?;
+    let reads = pipelined("chats|1000\nnotify\nrooms\nmembers|#r1\nblock\nread|#r0|1\ndeliver");
+    let changes = |n| {
+        let choices = "notify|#r2|all\nnotify|#r2|default\nblock|caller\nunblock|caller";
+        pipelined(&format!("join|#own{n}\nset|#own{n}|topic|x\nleave|#own{n}\njoin|#own{n}\nend|#own{n}\n{choices}"))
+    };
+    raid.begin()?;
+    everywhere(raid, 90, |n, round| match round {
+        0 => Next::Say(once("login|hoarder")),
+        _ if n % 2 == 0 => Next::Say(reads.clone()),
+        _ => Next::Say(changes(n)),
+    })
+}
+
+/// The room `#big` with eve and so many others: `m0`, `m1` …. Returns the id of a message of eve in it.
+fn room_of(raid: &Raid, members: usize) -> anyhow::Result<String> {
+    let names = (0..members).map(|n| format!("m{n}")).chain(["eve".to_owned()]);
+    let joins = names.flat_map(|name| [format!("create|{name}"), "join|#big".to_owned()]);
+    let replies = raid.prepare(joins.chain(["send|#big|first".to_owned()]))?;
+    Ok(replies.last().and_then(id_of).context("the message has an id")?.to_owned())
+}

@@ -1,0 +1,75 @@
+//! Attacks at the web port: with files, and with long bodies.
+
+use std::io::Write as _;
+use std::rc::Rc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+
+use super::super::raid::Raid;
+use super::super::swarm::{Next, Swarm};
+use crate::{http, proc};
+
+/// For each replica: more than it has memory for.
+const SLOW_UPLOADS: usize = 100;
+const FILE_BYTES: usize = 10_000_000;
+const DOWNLOADS: usize = 1_000;
+/// A body has at most 1 MiB.
+const BODY_BYTES: usize = 1_000_000;
+const ANSWER_WAIT: Duration = Duration::from_secs(60);
+const UPLOAD: &str = "POST /users/eve?file=a";
+
+/// Uploads of one account that send a byte a second.
+pub fn slow_uploads(raid: &mut Raid) -> anyhow::Result<()> {
+    raid.prepare(["create|eve".to_owned()])?;
+    let head = http::head(UPLOAD, "eve", FILE_BYTES) + "\r\n";
+    raid.begin()?;
+    while raid.goes_on()? {
+        // It may have been refused.
+        raid.held.retain_mut(|stream| stream.write(b"x").is_ok());
+        // New ones take what others have given back.
+        for at in raid.at.web.repeat(if raid.held.is_empty() { SLOW_UPLOADS } else { 2 }) {
+            let mut stream = raid.dial(at, None)?;
+            stream.set_nonblocking(false).and_then(|()| stream.write_all(head.as_bytes()))?;
+            raid.held.push(stream);
+            raid.count("connections", 1);
+        }
+        proc::pass(Duration::from_secs(1).min(raid.left()));
+    }
+    Ok(())
+}
+
+/// Asks for a long file, and never reads it.
+pub fn downloads(raid: &mut Raid) -> anyhow::Result<()> {
+    raid.prepare(["create|eve".to_owned()])?;
+    let sent = http::ask(raid.at.web[0], UPLOAD, "eve", &vec![7; FILE_BYTES], ANSWER_WAIT)?;
+    let id = sent.split('|').nth(3).context("the message has an id")?;
+    let request: Rc<[u8]> = http::request(&format!("GET /files/{id}"), "eve", b"").into();
+    raid.begin()?;
+    let at = raid.at.web.clone();
+    Swarm { at: &at, connections: DOWNLOADS, reads: false }
+        .attack(raid, |_, round| if round == 0 { Next::Say(request.clone()) } else { Next::Wait })
+}
+
+/// The longest bodies, with as many alerts, labels, blocks or mentions as fit.
+pub fn alerts(raid: &mut Raid) -> anyhow::Result<()> {
+    raid.prepare(["create|eve".to_owned()])?;
+    let many = |bytes: usize, one: &dyn Fn(usize) -> String| {
+        (0..bytes / (one(99_999).len() + 1)).map(one).collect::<Vec<_>>().join(",")
+    };
+    let alerts = many(BODY_BYTES, &|n| format!(r#"{{"status":"firing","labels":{{"n":"{n}"}}}}"#));
+    let labelled =
+        format!(r#"{{"status":"firing","labels":{{{}}}}}"#, many(BODY_BYTES / 2, &|n| format!(r#""{n}":"""#)));
+    let blocks = many(BODY_BYTES, &|n| format!(r#"{{"text":"{n}."}}"#));
+    let requests = [
+        ("", format!(r#"{{"receiver":"r","alerts":[{alerts}]}}"#)),
+        ("?alertmanager", format!(r#"{{"alerts":[{labelled},{labelled}]}}"#)),
+        ("?slack", format!(r#"{{"blocks":[{blocks}]}}"#)),
+        ("", "@aא!".repeat(BODY_BYTES / 5)),
+    ];
+    let requests: [Rc<[u8]>; 4] =
+        requests.map(|(form, body)| http::request(&format!("POST /users/eve{form}"), "eve", body.as_bytes()).into());
+    raid.begin()?;
+    let at = raid.at.web.clone();
+    Swarm { at: &at, connections: 160, reads: true }.attack(raid, |n, _| Next::Say(requests[n % 4].clone()))
+}
