@@ -11,7 +11,7 @@
 //! - Long words of an alert are cut, never left out.
 //! - Others are listed if they fit into the first message, else counted.
 //!
-//! Grafana sends the same form, with the measured values.
+//! Grafana sends the same form, with the measured values and a link to a panel.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -22,6 +22,7 @@ use serde::{Deserialize, Deserializer};
 use crate::text::REPORT_BYTES_MAX;
 
 const FIRING: &str = "firing";
+const RUNBOOK: &str = "runbook_url";
 
 /// For the last lines: what is counted, shared labels, the link.
 const END_BYTES: usize = 2_000;
@@ -58,6 +59,10 @@ struct Alert {
     /// Grafana's.
     #[serde(default, deserialize_with = "or_null")]
     values: BTreeMap<String, serde_json::Number>,
+    #[serde(default, rename = "panelURL", deserialize_with = "or_null")]
+    panel: String,
+    #[serde(default, rename = "dashboardURL", deserialize_with = "or_null")]
+    dashboard: String,
 }
 
 /// The fields that show what a body is without being asked for.
@@ -108,11 +113,12 @@ fn in_message(text: &str) -> usize {
 
 impl Notification {
     fn text(&self, detail: Detail, message_bytes: usize) -> String {
-        let shared = self.shared_labels();
+        let (shared, shared_runbook) = (self.shared_labels(), self.shared_runbook());
         let (mut text, mut bytes, mut left_out) = (String::new(), END_BYTES, BTreeMap::new());
         let (firing, others): (Vec<_>, Vec<_>) = self.alerts.iter().partition(|alert| alert.status == FIRING);
         for alert in firing.into_iter().chain(others) {
-            let line = alert.line(&shared, detail);
+            let mut line = alert.line(&shared, detail);
+            line.extend(alert.runbook().filter(|_| shared_runbook.is_none()).map(|link| format!(" runbook: {link}")));
             let room = if alert.status == FIRING { REPORT_BYTES_MAX } else { message_bytes };
             if left_out.contains_key(&alert.status) || bytes.saturating_add(line.len() + BREAK_BYTES) > room {
                 *left_out.entry(&alert.status).or_insert(0) += 1;
@@ -132,6 +138,9 @@ impl Notification {
         if !shared.is_empty() {
             end(format!("all: {}", cut(&listed(shared.into_iter()), FULL.labels)));
         }
+        if let Some(link) = shared_runbook {
+            end(format!("runbook: {link}"));
+        }
         if !detail.has_link && is_link(&self.external_url) && self.external_url.len() <= LINK_BYTES_MAX {
             end(self.external_url.clone());
         }
@@ -139,7 +148,7 @@ impl Notification {
         text
     }
 
-    /// Labels that are the same in all of several alerts. The name stays with each alert.
+    /// Labels that are the same in all of several alerts, in their order. The name stays with each alert.
     fn shared_labels(&self) -> Vec<(&str, &str)> {
         let [first, others @ ..] = &self.alerts[..] else { return Vec::new() };
         let labels = first.labels().filter(|(key, value)| {
@@ -147,21 +156,34 @@ impl Notification {
         });
         labels.collect()
     }
+
+    fn shared_runbook(&self) -> Option<&str> {
+        let [first, others @ ..] = &self.alerts[..] else { return None };
+        first.runbook().filter(|link| !others.is_empty() && others.iter().all(|alert| alert.runbook() == Some(link)))
+    }
 }
 
 impl Alert {
+    /// It is never cut or left out. One that is no such link is told like any annotation.
+    fn runbook(&self) -> Option<&str> {
+        self.annotations
+            .get(RUNBOOK)
+            .map(|link| link.trim())
+            .filter(|link| is_link(link) && link.len() <= LINK_BYTES_MAX)
+    }
+
     fn labels(&self) -> impl Iterator<Item = (&str, &str)> {
         self.labels.iter().map(|(key, value)| (key.as_str(), value.as_str())).filter(|(key, _)| *key != "alertname")
     }
 
     fn line(&self, shared: &[(&str, &str)], detail: Detail) -> String {
         let name = self.labels.get("alertname").map_or("alert", String::as_str);
-        let mut line = format!("{} {}", self.status.to_uppercase(), cut(name, SHORT.said));
+        let mut line = format!("{} {}", cut(&self.status, SHORT.said).to_uppercase(), cut(name, SHORT.said));
         let said = self.said();
         if !said.is_empty() {
             line = format!("{line}: {}", cut(&said, detail.said));
         }
-        let own = listed(self.labels().filter(|label| !shared.contains(label)));
+        let own = listed(self.labels().filter(|label| shared.binary_search(label).is_err()));
         if !own.is_empty() {
             line = format!("{line} ({})", cut(&own, detail.labels));
         }
@@ -169,31 +191,42 @@ impl Alert {
             let values: Vec<_> = self.values.iter().map(|(name, value)| format!("{name}={value}")).collect();
             line = format!("{line} [{}]", cut(&values.join(", "), SHORT.labels));
         }
-        if detail.has_link && is_link(&self.source) {
-            line = format!("{line} {}", self.source);
+        let picture = if self.panel.is_empty() { &self.dashboard } else { &self.panel };
+        for link in [&self.source, picture].into_iter().filter(|link| detail.has_link && is_link(link)) {
+            line = format!("{line} {link}");
         }
         line
     }
 
-    /// The summary, and the description where it adds something.
+    /// The summary and the description, unless one has all words of the other. Then the other annotations, with their names.
     fn said(&self) -> String {
-        let annotation = |key: &str| {
-            let words: Vec<_> =
-                self.annotations.get(key).into_iter().flat_map(|text| text.split_whitespace()).collect();
-            words.join(" ")
-        };
-        let summary = annotation("summary");
-        let description =
-            Some(annotation("description")).filter(|text| !text.is_empty()).unwrap_or_else(|| annotation("message"));
-        let core = |text: &str| text.trim_end_matches('.').to_lowercase();
-        if core(&description).contains(&core(&summary)) {
+        let tidy = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let annotation = |key: &str| tidy(self.annotations.get(key).map_or("", String::as_str));
+        let long = if annotation("description").is_empty() { "message" } else { "description" };
+        let (summary, description) = (annotation("summary"), annotation(long));
+        let first = if repeats(&description, &summary) {
             description
-        } else if core(&summary).contains(&core(&description)) {
+        } else if repeats(&summary, &description) {
             summary
         } else {
             format!("{}; {description}", summary.trim_end_matches('.'))
-        }
+        };
+        let has_runbook = self.runbook().is_some();
+        // Grafana's own begin with two underscores.
+        let is_told =
+            |key: &str| ["summary", long].contains(&key) || key.starts_with("__") || has_runbook && key == RUNBOOK;
+        let others = self.annotations.iter().filter(|(key, text)| !is_told(key) && !text.trim().is_empty());
+        let others = others.map(|(key, text)| format!("{key}: {}", tidy(text)));
+        Some(first).filter(|first| !first.is_empty()).into_iter().chain(others).collect::<Vec<_>>().join("; ")
     }
+}
+
+/// Whether a text has the other in it, as whole words: `db10` does not repeat `db1`.
+fn repeats(text: &str, other: &str) -> bool {
+    let words = |text: &str| -> String {
+        text.split_whitespace().flat_map(|word| [" ", word.trim_end_matches(['.', ',', ':', ';', '!']), " "]).collect()
+    };
+    words(text).to_lowercase().contains(&words(other).to_lowercase())
 }
 
 fn listed<'l>(labels: impl Iterator<Item = (&'l str, &'l str)>) -> String {
@@ -202,16 +235,16 @@ fn listed<'l>(labels: impl Iterator<Item = (&'l str, &'l str)>) -> String {
 
 /// Only addresses that a page opens.
 fn is_link(url: &str) -> bool {
-    (url.starts_with("http://") || url.starts_with("https://")) && !url.contains(|letter: char| letter.is_whitespace())
+    let ends_it = |letter: char| letter.is_whitespace() || letter.is_control();
+    (url.starts_with("http://") || url.starts_with("https://")) && !url.contains(ends_it)
 }
 
-/// The text without control characters, with at most this many others.
+/// The text in one line, with at most this many characters.
 fn cut(text: &str, characters: usize) -> String {
-    let mut cut: String =
-        text.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).take(characters).collect();
-    if cut.len() < text.len() {
-        cut.push('…');
-    }
+    let is_break = |letter: char| letter.is_control() || matches!(letter, '\u{2028}' | '\u{2029}');
+    let mut letters = text.chars().map(|letter| if is_break(letter) { ' ' } else { letter });
+    let mut cut: String = letters.by_ref().take(characters).collect();
+    cut.extend(letters.next().map(|_| '…'));
     cut
 }
 
@@ -269,6 +302,12 @@ mod tests {
             (r##"{"summary":"db1 is down.","description":"db1 is down"}"##, "FIRING alert: db1 is down"),
             (r##"{"summary":"Disk full","description":"disk full: 94 %"}"##, "FIRING alert: disk full: 94 %"),
             (r##"{"message":"old"}"##, "FIRING alert: old"),
+            (r##"{"summary":"db1","description":"db10 is fine"}"##, "FIRING alert: db1; db10 is fine"),
+            (r##"{"Error":"connection refused","__orgId__":"1"}"##, "FIRING alert: Error: connection refused"),
+            (
+                r##"{"summary":"down","runbook_url":"http://r.example"}"##,
+                "FIRING alert: down runbook: http://r.example",
+            ),
             ("{}", "FIRING alert"),
         ] {
             assert_eq!(said(annotations), line);
@@ -306,6 +345,19 @@ mod tests {
         for body in ["", "disk 3 is full", "{}", r##"{"alerts":[{}]}"##, "[1]", r##"{"text":"hi"}"##] {
             assert!(!is_notification(body.as_bytes()), "{body}");
             assert!(text(body.as_bytes(), 1_000).is_err_and(|refusal| refusal.code == ErrCode::BadRequest), "{body}");
+        }
+    }
+
+    #[test]
+    fn no_field_of_an_alert_begins_a_line_that_looks_like_another_alert() {
+        for end in ["\\u2028", "\\u2029", "\\u0085", "\\n", "\\r"] {
+            let false_one = format!("a{end}FIRING Other");
+            let alert = format!(
+                r##"{{"status":"{false_one}","labels":{{"alertname":"{false_one}","{false_one}":"{false_one}"}},
+                "annotations":{{"summary":"{false_one}"}},"values":{{"{false_one}":1}},"generatorURL":"http://{false_one}"}}"##
+            );
+            let said = crate::text::one_line(&text(&notification(&alert), 8_000).expect("it is one"));
+            assert!(!said.contains(['\u{2028}', '…']), "{said}");
         }
     }
 }

@@ -85,6 +85,9 @@ fn status_of(code: ErrCode) -> StatusCode {
 }
 
 #[cfg(test)]
+mod sender_tests;
+
+#[cfg(test)]
 mod tests {
     use super::*;
 

@@ -11,8 +11,8 @@ use chat::{Done, Key, Millis, Reply};
 
 use crate::text::key_of;
 
-/// For this long after a notification was stored, the same one is no new message.
-pub const SAME_FOR: Duration = Duration::from_secs(10 * 60);
+/// For this long after a notification was stored, the same one is no new message. A replica that was down gets repeats when it is back.
+pub const SAME_FOR: Duration = Duration::from_secs(60 * 60);
 
 /// At this size, all is forgotten. It only saves the way along the chain.
 const NOTIFICATIONS_MAX: usize = 1024;
@@ -80,8 +80,8 @@ mod tests {
     #[test]
     fn a_repeat_is_one_message_and_a_reminder_a_new_one() {
         let (mut stored, mut one, mut other) = (Stored::default(), Reminders::default(), Reminders::default());
-        assert_eq!([stored.post(&mut one, 100), stored.post(&mut other, 109), stored.post(&mut one, 109)], [0; 3]);
-        assert_eq!([stored.post(&mut one, 110), stored.post(&mut other, 111), stored.post(&mut other, 119)], [1; 3]);
+        assert_eq!([stored.post(&mut one, 100), stored.post(&mut other, 111), stored.post(&mut one, 159)], [0; 3]);
+        assert_eq!([stored.post(&mut one, 160), stored.post(&mut other, 161), stored.post(&mut other, 219)], [1; 3]);
         for hours in 1..100 {
             let minute = 100 + hours * 240;
             let found = stored.post(&mut one, minute);

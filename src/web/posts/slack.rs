@@ -1,142 +1,178 @@
 //! What programs post to an incoming webhook of Slack, as a text for people.
 //!
-//! Many programs know only that form: JSON, or a form with it in the field `payload`. Of what it can say, this reads the words:
-//! `text`, `blocks` and `attachments`, and in them links, mentions and escaped characters. Colours and pictures are left out.
+//! Many programs know only that form: JSON, or a form with it in the field `payload`. This reads all words and addresses in `text`,
+//! `blocks` and `attachments`, each at its place. Colours and icons are left out.
 
 use chat::{ErrCode, Refusal};
-use serde::{Deserialize, Deserializer};
+use serde_json::{Map, Value};
 
-#[derive(Deserialize)]
-struct Payload {
-    #[serde(default, deserialize_with = "or_null")]
-    text: String,
-    #[serde(default, deserialize_with = "or_null")]
-    blocks: Vec<Block>,
-    #[serde(default, deserialize_with = "or_null")]
-    attachments: Vec<Attachment>,
-}
-
-#[derive(Deserialize)]
-struct Attachment {
-    #[serde(default, deserialize_with = "or_null")]
-    fallback: String,
-    #[serde(default, deserialize_with = "or_null")]
-    pretext: String,
-    #[serde(default, deserialize_with = "or_null")]
-    title: String,
-    #[serde(default, deserialize_with = "or_null")]
-    title_link: String,
-    #[serde(default, deserialize_with = "or_null")]
-    text: String,
-    #[serde(default, deserialize_with = "or_null")]
-    fields: Vec<Field>,
-    #[serde(default, deserialize_with = "or_null")]
-    blocks: Vec<Block>,
-}
-
-#[derive(Deserialize)]
-struct Field {
-    #[serde(default, deserialize_with = "or_null")]
-    title: String,
-    /// Some programs send numbers.
-    #[serde(default)]
-    value: serde_json::Value,
-}
-
-/// A block, or a part of one: whatever has words.
-#[derive(Deserialize)]
-#[serde(untagged)]
-enum Block {
-    Words {
-        text: String,
-    },
-    Parts {
-        #[serde(default)]
-        text: Option<Box<Block>>,
-        #[serde(default)]
-        fields: Vec<Block>,
-        #[serde(default)]
-        elements: Vec<Block>,
-    },
-    Other(serde::de::IgnoredAny),
-}
-
-fn or_null<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(value: D) -> Result<T, D::Error> {
-    Option::deserialize(value).map(Option::unwrap_or_default)
-}
+/// The parts of a block that have words, in the order in which Slack shows them.
+const PARTS: [&str; 11] = [
+    "title",
+    "subtitle",
+    "text",
+    "body",
+    "description",
+    "fields",
+    "elements",
+    "child_blocks",
+    "accessory",
+    "options",
+    "actions",
+];
+/// Where a block, or a button, leads.
+const LINKS: [&str; 4] = ["url", "title_url", "video_url", "image_url"];
 
 /// The text of a payload.
 pub fn text(body: &[u8]) -> Result<String, Refusal> {
     let form = form_urlencoded::parse(body).find(|(name, _)| name == "payload");
     let json = form.as_ref().map_or(body, |(_, payload)| payload.as_bytes());
-    let payload: Payload = serde_json::from_slice(json)
+    let payload = serde_json::from_slice::<Map<_, _>>(json)
+        .map(Value::Object)
         .map_err(|error| Refusal::new(ErrCode::BadRequest, format!("this is no message in Slack's form: {error}")))?;
-    let mut lines = Vec::new();
-    add(&mut lines, &payload.text);
-    payload.blocks.iter().for_each(|block| block.add_to(&mut lines));
-    payload.attachments.iter().for_each(|attachment| attachment.add_to(&mut lines));
-    if lines.is_empty() {
+    let mut lines = Lines::default();
+    lines.block(&payload["blocks"]);
+    // Beside blocks, `text` is for notifications, and often a copy of the first.
+    let text = plain(&payload["text"]);
+    if !text.is_empty() && lines.0.first() != Some(&text) {
+        lines.0.insert(0, text);
+    }
+    each(&payload["attachments"]).for_each(|attachment| lines.attachment(attachment));
+    if lines.0.is_empty() {
         return Err(Refusal::new(ErrCode::BadText, "the message has no `text`, `blocks` or `attachments` with words"));
     }
-    Ok(lines.join("\n"))
+    Ok(lines.0.join("\n"))
 }
 
-/// Programs often say the same twice, for clients that show only a part.
-fn add(lines: &mut Vec<String>, said: &str) {
-    let said = plain(said.trim());
-    if !said.is_empty() && !lines.iter().any(|line| line.contains(&said)) {
-        lines.push(said);
+#[derive(Default)]
+struct Lines(Vec<String>);
+
+impl Lines {
+    fn add(&mut self, line: &str) {
+        self.0.extend(Some(line.trim()).filter(|line| !line.is_empty()).map(str::to_owned));
     }
-}
 
-impl Attachment {
-    fn add_to(&self, lines: &mut Vec<String>) {
-        let before = lines.len();
-        add(lines, &self.pretext);
-        let link = if self.title_link.is_empty() { String::new() } else { format!(" <{}>", self.title_link) };
-        add(lines, &format!("{}{link}", self.title));
-        add(lines, &self.text);
-        for Field { title, value } in &self.fields {
-            let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    fn attachment(&mut self, attachment: &Value) {
+        let link = |label: &str, to: &str| linked(&plain(&attachment[label]), &plain(&attachment[to]));
+        self.add(&plain(&attachment["pretext"]));
+        self.add(&link("author_name", "author_link"));
+        let before = self.0.len();
+        self.add(&link("title", "title_link"));
+        self.add(&plain(&attachment["text"]));
+        for field in each(&attachment["fields"]) {
+            let (title, value) = (plain(&field["title"]), plain(&field["value"]));
             let separator = if title.is_empty() { "" } else { ": " };
-            add(lines, &format!("{title}{separator}{value}"));
+            self.add(&format!("{title}{separator}{value}"));
         }
-        self.blocks.iter().for_each(|block| block.add_to(lines));
-        if lines.len() == before {
-            add(lines, &self.fallback);
+        self.block(&attachment["blocks"]);
+        // It is for clients that cannot show the above.
+        if self.0.len() == before {
+            self.add(&plain(&attachment["fallback"]));
         }
+        self.block(&attachment["actions"]);
+        self.add(&literal(&attachment["image_url"]));
+        self.add(&plain(&attachment["footer"]));
     }
-}
 
-impl Block {
-    fn add_to(&self, lines: &mut Vec<String>) {
-        match self {
-            Block::Words { text } => add(lines, text),
-            Block::Parts { text, fields, elements } => {
-                text.iter().map(|text| &**text).chain(fields).chain(elements).for_each(|part| part.add_to(lines));
+    /// A block, a list of them, or a part of one. The depth of JSON is limited by its parser.
+    fn block(&mut self, block: &Value) {
+        match (block, block["type"].as_str().unwrap_or_default()) {
+            (Value::Array(blocks), _) => blocks.iter().for_each(|block| self.block(block)),
+            (_, "plain_text") => self.add(&unescaped(&literal(&block["text"]))),
+            (_, "markdown" | "raw_text") => self.add(&literal(&block["text"])),
+            (_, "rich_text_section" | "rich_text_quote" | "rich_text_preformatted") => {
+                self.add(&each(&block["elements"]).map(inline).collect::<String>());
             }
-            Block::Other(_) => {}
+            (_, "table" | "data_table") => each(&block["rows"]).for_each(|row| {
+                self.add(&each(row).map(words).collect::<Vec<_>>().join(" | "));
+            }),
+            (Value::Object(_), kind) => match LINKS.iter().find_map(|link| block[link].as_str()) {
+                Some(link) => {
+                    let mut labels = ["text", "title", "alt_text"].into_iter().map(|part| words(&block[part]));
+                    self.add(&linked(&labels.find(|label| !label.is_empty()).unwrap_or_default(), link));
+                    self.block(&block["description"]);
+                }
+                None => {
+                    let is_icon = |part: &&Value| matches!(kind, "section" | "context") && part["type"] == "image";
+                    let parts = PARTS.iter().flat_map(|part| each(&block[part]));
+                    parts.filter(|part| !is_icon(part)).for_each(|part| self.block(part));
+                }
+            },
+            _ => self.add(&plain(block)),
         }
     }
 }
 
-/// Slack's `<http://a.example|the page>`, `<!here>` and `&amp;`, as people write them.
-fn plain(said: &str) -> String {
-    let (mut text, mut rest) = (String::with_capacity(said.len()), said);
-    while let Some((before, after)) = rest.split_once('<') {
-        let Some((inside, behind)) = after.split_once('>') else { break };
-        text.push_str(before);
-        let (target, label) = inside.split_once('|').unwrap_or((inside, ""));
-        match (target.chars().next(), label) {
-            (Some('!' | '@' | '#'), "") => text.extend(["@", target.trim_start_matches(['!', '@', '#'])]),
-            (Some('!' | '@' | '#'), label) => text.push_str(label),
-            (_, label) if label.is_empty() || is_address(label, target) => text.push_str(target),
-            (_, label) => text.extend([label, " ", target]),
+/// All words of a block, in one line.
+fn words(block: &Value) -> String {
+    let mut lines = Lines::default();
+    lines.block(block);
+    lines.0.join(" ")
+}
+
+/// A piece of a paragraph of `rich_text`.
+fn inline(piece: &Value) -> String {
+    let field = |name: &str| literal(&piece[name]);
+    match piece["type"].as_str().unwrap_or_default() {
+        "link" => linked(&field("text"), &field("url")),
+        "emoji" => format!(":{}:", field("name")),
+        "user" | "usergroup" | "broadcast" => {
+            format!("@{}{}{}", field("user_id"), field("usergroup_id"), field("range"))
         }
-        rest = behind;
+        "channel" => format!("#{}", field("channel_id")),
+        "date" if piece["fallback"].is_null() => field("timestamp"),
+        _ => field("text") + &field("fallback") + &field("value"),
     }
-    text.push_str(rest);
+}
+
+/// The items of a list. Any other value is a list of one.
+fn each(value: &Value) -> std::slice::Iter<'_, Value> {
+    match value {
+        Value::Null => [].iter(),
+        Value::Array(items) => items.iter(),
+        one => std::slice::from_ref(one).iter(),
+    }
+}
+
+/// Some programs send numbers for texts.
+fn literal(value: &Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    }
+}
+
+/// Slack's `<http://a.example|the page>`, `<!here>` and `&amp;`, as people write them. Other angle brackets stay.
+fn plain(said: &Value) -> String {
+    let mut text = String::new();
+    for piece in literal(said).trim().split_inclusive('>') {
+        let marked = piece.strip_suffix('>').and_then(|piece| piece.rsplit_once('<'));
+        match marked.and_then(|(before, inside)| Some((before, reference(inside)?))) {
+            Some((before, shown)) => text.extend([before, &shown]),
+            None => text.push_str(piece),
+        }
+    }
+    unescaped(&text)
+}
+
+/// What stands between angle brackets, if it is a link, a mention or a date.
+fn reference(inside: &str) -> Option<String> {
+    let (target, label) = inside.split_once('|').unwrap_or((inside, ""));
+    match (target.chars().next()?, label) {
+        ('!' | '@', "") => Some(format!("@{}", &target[1..])),
+        ('#', "") => Some(target.to_owned()),
+        ('!' | '@' | '#', label) => Some(label.to_owned()),
+        _ => (target.contains("://") || target.starts_with("mailto:")).then(|| linked(label, target)),
+    }
+}
+
+fn unescaped(text: &str) -> String {
     text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
+}
+
+fn linked(label: &str, link: &str) -> String {
+    if label.is_empty() || is_address(label, link) { link.to_owned() } else { format!("{label} {link}") }
 }
 
 /// Whether a label only repeats its link, as `a.example` does.
@@ -163,6 +199,17 @@ mod tests {
                 "fields":[{"title":"Tries","value":3,"short":true},{"value":"db1"}]}]}"##,
                 "Down http://a.example\nno answer\nTries: 3\ndb1",
             ),
+            (
+                r##"{"attachments":[{"title":"db10","fields":[{"title":"Failed","value":1}]},
+                {"title":"db1","fields":[{"title":"Failed","value":1}],"actions":[{"text":"Runbook","url":"http://r.example"}]}]}"##,
+                "db10\nFailed: 1\ndb1\nFailed: 1\nRunbook http://r.example",
+            ),
+            (
+                r##"{"blocks":[{"type":"rich_text","elements":[{"type":"rich_text_section","elements":[{"type":"text","text":"see "},
+                {"type":"link","text":"run 7","url":"http://ci.example/7"},{"type":"text","text":" <now>"}]}]}]}"##,
+                "see run 7 http://ci.example/7 <now>",
+            ),
+            (r##"{"text":"free < 5 and load > 3 in Vec<u8>"}"##, "free < 5 and load > 3 in Vec<u8>"),
             (r##"{"attachments":[{"fallback":"only this","color":"danger"}]}"##, "only this"),
             (
                 r##"{"text":"up","blocks":[{"type":"header","text":{"type":"plain_text","text":"up"}},{"type":"divider"},
