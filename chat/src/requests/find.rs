@@ -3,18 +3,21 @@
 //! An index beside the state proposes messages, and says up to where it goes. Each is then read from the state, which decides
 //! whether the account sees it, and whether it still has the words. What the index does not have yet is searched in the state itself.
 
+use std::fmt;
+
 use super::about::{ABOUT, seen};
-use super::arguments::{WRONG, given, id};
+use super::arguments::{WRONG, given, point};
+use super::history::last_until;
 use super::rooms::my_room;
 use super::{Op, Request};
 use crate::rules::OrRefused;
-use crate::words::terms::terms;
-use crate::{AccountId, Answer, HistoryPage, Message, MessageId, Name, Note, Refusal, Speaker, Storage};
+use crate::words::terms::{is_beginning, terms};
+use crate::{AccountId, Answer, HistoryPage, Message, MessageId, Millis, Name, Note, Point, Refusal, Speaker, Storage};
 
 pub(super) const FIND: Op = Op {
     name: "find",
     needs_login: true,
-    help: "find|words: the newest 50 of your messages with all words; \"a phrase\", beg*, from:name, in:name, in:#room and before:id narrow the search",
+    help: "find|words: the newest 50 of your messages with all words; \"a phrase\", beg*, from:name, in:name, in:#room, before: and after: (an id, a date or a time) narrow the search",
     read: |args| Wanted::parse(given(args).ok_or(WRONG)?).map(Request::Find),
 };
 
@@ -32,6 +35,11 @@ const STEP_IDS: usize = 16_000;
 const STEP_BYTES: usize = 32 << 10;
 const MESSAGE_BYTES: usize = 64;
 
+/// Mailboxes in which a time is looked up, so that the messages beyond it need not be read.
+const DATED_MAX: usize = 16;
+/// As keyboards and phones of many languages write them.
+const QUOTES: [char; 8] = ['"', '“', '”', '„', '«', '»', '「', '」'];
+
 /// What a message must have to be found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wanted {
@@ -41,8 +49,10 @@ pub struct Wanted {
     pub from: Option<Name>,
     /// This chat.
     pub chat: Option<Name>,
-    /// A smaller id.
-    pub before: Option<MessageId>,
+    /// A smaller id, or an earlier time.
+    pub before: Option<Point>,
+    /// A greater id, or a later time.
+    pub after: Option<Point>,
 }
 
 /// Words that follow each other.
@@ -58,11 +68,11 @@ impl Wanted {
     fn parse(typed: &str) -> Result<Self, Refusal> {
         let (mut wanted, mut rest) = (Self::default(), typed.trim_start());
         while !rest.is_empty() {
-            let (word, after) = match rest.strip_prefix('"') {
-                Some(quoted) => quoted.split_once('"').unwrap_or((quoted, "")),
+            let (word, after) = match rest.strip_prefix(QUOTES) {
+                Some(quoted) => quoted.split_once(QUOTES).unwrap_or((quoted, "")),
                 None => rest.split_once(char::is_whitespace).unwrap_or((rest, "")),
             };
-            let is_quoted = rest.starts_with('"');
+            let is_quoted = rest.starts_with(QUOTES);
             // `"disk fu"*`
             let is_open = if is_quoted { after.starts_with('*') } else { word.ends_with('*') };
             rest = after.strip_prefix('*').filter(|_| is_quoted).unwrap_or(after).trim_start();
@@ -72,7 +82,8 @@ impl Wanted {
             match narrowing.as_ref().map(|(what, value)| (what.as_str(), *value)) {
                 Some(("from", name)) => wanted.from = Some(Name::fold(name)?),
                 Some(("in", name)) => wanted.chat = Some(Name::fold_either(name)?),
-                Some(("before", before)) => wanted.before = Some(id(before)?),
+                Some(("before", before)) => wanted.before = Some(point(before)?),
+                Some(("after", after)) => wanted.after = Some(point(after)?),
                 _ => {
                     let words = terms(word);
                     wanted.phrases.extend((!words.is_empty()).then_some(Phrase { words, is_open }));
@@ -90,7 +101,7 @@ impl Wanted {
 
     /// Whether an index finds messages without all the words.
     pub fn is_vague(&self) -> bool {
-        self.phrases.iter().any(|phrase| phrase.indexed().0.len() < phrase.words.len())
+        self.phrases.iter().any(|phrase| phrase.indexed().count() < phrase.words.len())
     }
 
     /// `notes` are asked for what is known about the message, if its text does not decide.
@@ -103,7 +114,8 @@ impl Wanted {
         let other = if message.to.is_room() || message.from == *me { &message.to } else { &message.from };
         let is_right = self.from.as_ref().is_none_or(|from| *from == message.from)
             && self.chat.as_ref().is_none_or(|chat| chat == other)
-            && self.before.is_none_or(|before| message.id < before);
+            && self.before.is_none_or(|before| compared(message, before).is_lt())
+            && self.after.is_none_or(|after| compared(message, after).is_gt());
         if !is_right || self.phrases.is_empty() {
             return Ok(is_right);
         }
@@ -119,21 +131,50 @@ impl Wanted {
     }
 }
 
-impl Phrase {
-    /// The words to look up in an index, and whether the last one is only a beginning. The state decides about a short beginning.
-    pub fn indexed(&self) -> (&[String], bool) {
-        match self.words.split_last() {
-            Some((last, before)) if self.is_open && last.len() < BEGINNING_BYTES_MIN => (before, false),
-            _ => (&self.words, self.is_open),
+fn compared(message: &Message, to: Point) -> std::cmp::Ordering {
+    match to {
+        Point::Id(id) => message.id.cmp(&id),
+        Point::Time(time) => message.time.cmp(&time),
+    }
+}
+
+/// As it is understood.
+impl fmt::Display for Wanted {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let phrase =
+            |Phrase { words, is_open }: &Phrase| format!("\"{}{}\"", words.join(" "), if *is_open { "*" } else { "" });
+        let mut parts: Vec<String> = self.phrases.iter().map(phrase).collect();
+        parts.extend(self.from.iter().map(|name| format!("from {name}")));
+        parts.extend(self.chat.iter().map(|name| format!("in {name}")));
+        for (side, point) in [("after", self.after), ("before", self.before)] {
+            parts.extend(point.map(|point| match point {
+                Point::Id(id) => format!("{side} message {id}"),
+                Point::Time(time) => format!("{side} {time}"),
+            }));
         }
+        f.write_str(&parts.join(", "))
+    }
+}
+
+impl Phrase {
+    /// The words, each with whether it is only the beginning of a word.
+    fn parts(&self) -> impl Iterator<Item = (&str, bool)> {
+        let is_open =
+            |(at, word): (usize, &'_ String)| self.is_open && at + 1 == self.words.len() || is_beginning(word);
+        self.words.iter().map(String::as_str).zip(self.words.iter().enumerate().map(is_open))
     }
 
-    fn is_in(&self, text: &[String]) -> bool {
-        let Some((last, before)) = self.words.split_last() else { return true };
-        text.windows(self.words.len()).any(|words| {
-            let end = &words[before.len()];
-            words[..before.len()] == *before && if self.is_open { end.starts_with(last) } else { end == last }
-        })
+    /// Those to look up in an index. The state decides about a short beginning.
+    pub fn indexed(&self) -> impl Iterator<Item = (&str, bool)> {
+        self.parts().filter(|(word, is_open)| !is_open || word.len() >= BEGINNING_BYTES_MIN)
+    }
+
+    pub(crate) fn is_in(&self, text: &[String]) -> bool {
+        let parts: Vec<_> = self.parts().collect();
+        let fits = |(found, (word, is_open)): (&String, &(&str, bool))| {
+            if *is_open { found.starts_with(word) } else { found == word }
+        };
+        parts.is_empty() || text.windows(parts.len()).any(|words| words.iter().zip(&parts).all(fits))
     }
 }
 
@@ -146,6 +187,10 @@ pub struct Scope {
     pub from: Option<AccountId>,
     /// The same for the person in the wanted chat.
     pub with: Option<AccountId>,
+    /// No message up to this one is wanted,
+    pub after: MessageId,
+    /// and none from this one on.
+    pub before: MessageId,
     /// The state records which messages have changed, so an index can follow.
     pub is_followed: bool,
 }
@@ -166,7 +211,19 @@ pub(crate) fn scope<S: Storage>(storage: &S, me: &Speaker, wanted: &Wanted) -> O
     let first = |name: &Name| storage.first_of_name(name).map(|first| first.unwrap_or(nobody));
     let from = wanted.from.as_ref().map(first).transpose()?;
     let with = wanted.chat.as_ref().filter(|chat| !chat.is_room()).map(first).transpose()?;
-    Ok(Ok(Scope { mailboxes, from, with, is_followed: storage.steps() >= ABOUT }))
+    let id_of = |point| if let Some(Point::Id(id)) = point { Some(id) } else { None };
+    let (mut after, mut before) =
+        (id_of(wanted.after).unwrap_or_default(), id_of(wanted.before).unwrap_or(MessageId(u64::MAX)));
+    for mailbox in mailboxes.iter().copied().take(DATED_MAX) {
+        if let Some(Point::Time(time)) = wanted.after {
+            after = after.max(last_until(storage, mailbox, None, time)?);
+        }
+        if let Some(Point::Time(time)) = wanted.before {
+            let earlier = last_until(storage, mailbox, None, Millis(time.0.saturating_sub(1)))?;
+            before = storage.history(mailbox, None, HistoryPage::After(earlier), 1)?.into_iter().fold(before, Ord::min);
+        }
+    }
+    Ok(Ok(Scope { mailboxes, from, with, after, before, is_followed: storage.steps() >= ABOUT }))
 }
 
 /// Of the first of these messages, those that the account sees, and that are wanted. Returns the others, too.

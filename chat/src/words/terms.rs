@@ -1,25 +1,70 @@
-//! The words of a text, as `find` compares them: without case and accents. Signs separate words. Scripts without spaces have a word
-//! for each character, so that a part of a sentence is found as a phrase.
+//! The words of a text, as `find` compares them: without case, accents, optional vowel signs and invisible characters. Signs separate words.
+//! Each emoji is a word. So is each character of a script without spaces, so that a part of a sentence is found as a phrase.
+//!
+//! The rules are properties of Unicode, with the tables of `regex-syntax`.
 
+use std::sync::LazyLock;
+
+use regex_syntax::hir::{Class, HirKind};
 use unicode_normalization::UnicodeNormalization as _;
-use unicode_script::{Script, UnicodeScript as _};
 
-/// Scripts that are written without spaces.
-const UNSPACED: [Script; 8] = [
-    Script::Han,
-    Script::Hiragana,
-    Script::Katakana,
-    Script::Bopomofo,
-    Script::Thai,
-    Script::Lao,
-    Script::Khmer,
-    Script::Myanmar,
-];
+/// What people write or leave out, and what they cannot see: accents, the vowel signs of abjads, soft hyphens, joiners, the Arabic
+/// stretching stroke, skin tones.
+static OPTIONAL: LazyLock<Set> = LazyLock::new(|| {
+    Set::new(
+        r"[[\p{Mark}&&[\u{300}-\u{36f}\p{scx=Cyrillic}\p{scx=Arabic}\p{scx=Hebrew}\p{scx=Syriac}]]\p{Default_Ignorable_Code_Point}\u{640}\p{Emoji_Modifier}]",
+    )
+});
+/// Each of these is a word.
+static SINGLE: LazyLock<Set> = LazyLock::new(|| {
+    Set::new(
+        r"[[[\p{scx=Han}\p{scx=Hiragana}\p{scx=Katakana}\p{sc=Bopomofo}\p{sc=Thai}\p{sc=Lao}\p{sc=Khmer}\p{sc=Myanmar}]&&[\p{Alphabetic}\p{Number}\p{Mark}]]\p{Extended_Pictographic}\p{Regional_Indicator}]",
+    )
+});
+/// Korean writes its particles behind a word, without a space.
+static HANGUL: LazyLock<Set> = LazyLock::new(|| Set::new(r"\p{sc=Hangul}"));
+/// The apostrophes that Unicode counts as letters are typed as `'`, too.
+static IN_WORD: LazyLock<Set> = LazyLock::new(|| Set::new(r"[\p{Alphabetic}\p{Number}\p{Mark}--[ʻʼ]]"));
 
-/// The accents of Latin, Greek and Cyrillic letters, once these are taken apart.
-const ACCENTS: std::ops::RangeInclusive<char> = '\u{300}'..='\u{36f}';
+/// Ranges of characters, in ascending order.
+struct Set(Vec<(char, char)>);
 
-/// Letters with a stroke or without a dot, which are no accents to Unicode.
+impl Set {
+    fn new(class: &str) -> Self {
+        match regex_syntax::parse(class).expect("it is a constant").kind() {
+            HirKind::Class(Class::Unicode(class)) => {
+                Self(class.iter().map(|range| (range.start(), range.end())).collect())
+            }
+            other => unreachable!("{other:?} is no class"),
+        }
+    }
+
+    fn has(&self, char: char) -> bool {
+        self.0.get(self.0.partition_point(|(_, last)| *last < char)).is_some_and(|(first, _)| *first <= char)
+    }
+}
+
+/// What a character is to its neighbours.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Sign,
+    Letter,
+    Hangul,
+    Single,
+}
+
+fn kind(char: char) -> Kind {
+    match char {
+        _ if char.is_ascii_alphanumeric() => Kind::Letter,
+        _ if char.is_ascii() => Kind::Sign,
+        _ if SINGLE.has(char) => Kind::Single,
+        _ if !IN_WORD.has(char) => Kind::Sign,
+        _ if HANGUL.has(char) => Kind::Hangul,
+        _ => Kind::Letter,
+    }
+}
+
+/// Letters with a stroke, which is no accent to Unicode.
 fn without_stroke(char: char) -> char {
     match char {
         'ł' => 'l',
@@ -27,55 +72,48 @@ fn without_stroke(char: char) -> char {
         'đ' => 'd',
         'ħ' => 'h',
         'ŧ' => 't',
-        'ı' => 'i',
         _ => char,
     }
 }
 
 /// The words of a text, in their order. An index that was made by other rules is of no use: `storage/state/finder.rs` has its version.
 pub fn terms(text: &str) -> Vec<String> {
-    let mut terms = vec![String::new()];
-    let mut add = |char: char| {
-        let last = terms.last_mut().expect("it has one");
-        if !char.is_alphanumeric() {
-            // Marks of other scripts belong to the letter before.
-            let is_mark = !char.is_ascii() && !last.is_empty() && unicode_normalization::char::is_combining_mark(char);
-            if is_mark {
-                last.push(char);
-            } else if !last.is_empty() {
-                terms.push(String::new());
-            }
-        } else if !char.is_ascii() && UNSPACED.contains(&char.script()) {
-            match last.is_empty() {
-                true => last.push(char),
-                false => terms.push(char.into()),
-            }
-            terms.push(String::new());
-        } else {
-            last.push(char);
+    let (mut terms, mut before) = (Vec::<String>::new(), Kind::Sign);
+    let add = |char: char| {
+        let kind = kind(char);
+        match (kind, terms.last_mut()) {
+            (Kind::Sign, _) => {}
+            (Kind::Letter | Kind::Hangul, Some(last)) if kind == before => last.push(char),
+            _ => terms.push(char.into()),
         }
+        before = kind;
     };
     if text.is_ascii() {
-        text.chars().map(|char| char.to_ascii_lowercase()).for_each(&mut add);
+        text.chars().map(|char| char.to_ascii_lowercase()).for_each(add);
     } else {
-        // `STRASSE` is `Straße`, too.
-        let text = text.replace(['ß', 'ẞ'], "ss");
-        let bare = text.nfkd().filter(|char| !ACCENTS.contains(char)).flat_map(char::to_lowercase).map(without_stroke);
-        bare.nfc().for_each(&mut add);
+        let bare = text.nfkd().filter(|char| char.is_ascii() || !OPTIONAL.has(*char));
+        // Letters with the same capital are the same: `ς` and `σ`, `ß` and `ss`, `ı` and `i`.
+        let folded = bare.flat_map(char::to_lowercase).flat_map(char::to_uppercase).flat_map(char::to_lowercase);
+        folded.map(without_stroke).nfc().for_each(add);
     }
-    terms.retain(|term| !term.is_empty());
     terms
+}
+
+/// Whether a search for this word finds the longer ones that begin with it, also without a `*`.
+pub(crate) fn is_beginning(word: &str) -> bool {
+    word.chars().next().is_some_and(|first| kind(first) == Kind::Hangul)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Phrase;
 
     #[test]
     fn case_accents_and_signs_do_not_count() {
         for (text, words) in [
             ("Köln, KOLN!", "koln|koln"),
-            ("Straße", "strasse"),
+            ("Straße STRAẞE", "strasse|strasse"),
             ("ŁÓDŹ, Øl", "lodz|ol"),
             ("10.0.0.7", "10|0|0|7"),
             ("disk_full: /var/log", "disk|full|var|log"),
@@ -84,9 +122,43 @@ mod tests {
             ("서울 Ёлка", "서울|елка"),
             ("ＦＵＬＬ ﬁle", "full|file"),
             ("हिन्दी", "हिन्दी"),
-            (" 👀 -- ", ""),
+            (" 👀 -- #1*", "👀|1"),
         ] {
             assert_eq!(terms(text).join("|"), words, "{text}");
+        }
+    }
+
+    #[test]
+    fn each_writing_system_is_found_as_its_people_type() {
+        for (habit, text, found, not_found) in [
+            ("Korean particles", "서버가 죽었습니다", "서버", "버가"),
+            ("Korean behind Latin", "API를 고쳤어요", "api", "ap"),
+            ("Korean phrases", "서버가 죽었습니다", "서버 죽었", "죽었 서버"),
+            ("Arabic vowels", "تم إيقاف الخَادِم", "الخادم", "الخاتم"),
+            ("Arabic hamza and stretching", "تم إيـــقاف", "ايقاف", "قاف"),
+            ("Persian half-spaces", "می\u{200c}خواهم", "میخواهم", "میخورم"),
+            ("Hebrew points", "שָׁלוֹם לכולם", "שלום", "חלום"),
+            ("German soft hyphens", "die Fest\u{ad}platte", "Festplatte", "Platte"),
+            ("zero-width spaces", "data\u{200b}base down", "database", "base"),
+            ("direction marks", "\u{200f}db\u{200e}1\u{202c} down", "db1", "db"),
+            ("Japanese before a digit", "サーバー1が停止", "サーバー", "サーハー"),
+            ("Japanese before a letter", "サーバーAが停止", "a", "b"),
+            ("half-width kana", "ｻｰﾊﾞｰ停止", "サーバー", "停電"),
+            ("Chinese", "数据库连接失败", "连接", "接连"),
+            ("Greek final sigma", "Ο ΔΙΣΚΟΣ γέμισε", "δίσκος", "δίσκο"),
+            ("Turkish i", "İSTANBUL ışık", "istanbul IŞIK", "istanbol"),
+            ("Vietnamese", "Máy chủ đã dừng", "may chu da", "chua"),
+            ("Russian stress", "Се\u{301}рвер упал", "СЕРВЕР", "север"),
+            ("Ukrainian apostrophes", "обʼєкт зник", "об'єкт", "обєкти"),
+            ("Thai tones", "ดิสก์ไม่เต็ม", "ไม่", "ไม้"),
+            ("Hindi vowels", "सर्वर बंद है", "बंद", "बूंद"),
+            ("Tamil", "சேவையகம் இயங்கவில்லை", "சேவையகம்", "சேவை"),
+            ("Georgian capitals", "ᲡᲔᲠᲕᲔᲠᲘ", "სერვერი", "სერვისი"),
+            ("emoji", "deployed🚀 👍🏽 ⚠\u{fe0f}", "🚀 👍 ⚠", "👎"),
+            ("flags", "office 🇩🇪", "🇩🇪", "🇩🇰"),
+        ] {
+            let finds = |typed| Phrase { words: terms(typed), is_open: false }.is_in(&terms(text));
+            assert_eq!((finds(found), finds(not_found)), (true, false), "{habit}: {:?}", terms(text));
         }
     }
 }

@@ -73,6 +73,8 @@ enum What {
     Mark,
     /// Earlier messages, by a `history` or `find`. The reply is printed.
     Messages,
+    /// With what it looks for.
+    Search(String),
     /// The reply is printed.
     Other,
 }
@@ -458,7 +460,8 @@ impl Console {
         if !request.is_empty() {
             let what = match requests::parse(&request, true).request {
                 _ if secretive(&request).is_some() => What::Password,
-                Ok(Request::History { .. } | Request::Find(_)) => What::Messages,
+                Ok(Request::History { .. }) => What::Messages,
+                Ok(Request::Find(wanted)) => What::Search(wanted.to_string()),
                 _ => What::Other,
             };
             self.ask_for(request, what, now);

@@ -64,10 +64,10 @@ pub async fn find(me: Me, speaker: Speaker, wanted: Wanted) -> Ending {
         me.write(Command::Change { speaker: speaker.clone(), key: None, change: Change::Choice(nothing) }).await?;
         scope = self::scope(&me, &speaker, &wanted).await?;
     }
-    let mut before = wanted.before.unwrap_or(MessageId(u64::MAX));
+    let mut before = scope.before;
     let mut proposed = me.search(Search::Messages(scope.clone().into(), wanted.clone(), before)).await?;
     let Found::Messages { searched_to, changes, .. } = proposed else { return Err(wrong(&proposed)) };
-    let mut ids = newest(&me, &speaker, &wanted, &scope, (searched_to, before)).await?;
+    let mut ids = newest(&me, &speaker, &wanted, &scope, (searched_to.max(scope.after), before)).await?;
     ids.extend(changed(&me, &speaker, &wanted, changes, searched_to).await?);
     for step in 1.. {
         let Found::Messages { ids: some, has_more, .. } = proposed else { return Err(wrong(&proposed)) };

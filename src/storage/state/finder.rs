@@ -52,7 +52,7 @@ const TABLES: &str = "
     INSERT OR IGNORE INTO progress VALUES (1, 0, 0, 1, '');";
 
 /// Of the rules of [`chat::terms`]. An index with words by other rules is made again.
-const WORDS: u64 = 1;
+const WORDS: u64 = 2;
 
 /// Another value after each start of the machine.
 const START_ID: &str = "/proc/sys/kernel/random/boot_id";
@@ -352,9 +352,11 @@ impl Finder {
     }
 
     fn propose(&self, scope: &Scope, wanted: &Wanted, before: MessageId) -> Result<Proposed, StorageError> {
-        let sql = "SELECT rowid FROM found WHERE found MATCH ?1 AND rowid < ?2 ORDER BY rowid DESC LIMIT ?3";
+        let sql =
+            "SELECT rowid FROM found WHERE found MATCH ?1 AND rowid < ?2 AND rowid > ?4 ORDER BY rowid DESC LIMIT ?3";
         let mut statement = self.index.prepare_cached(sql)?;
-        let within = params![matching(scope, wanted), Num::bound(before.0), PROPOSED_MAX as u32];
+        let within =
+            params![matching(scope, wanted), Num::bound(before.0), PROPOSED_MAX as u32, Num::bound(scope.after.0)];
         let ids = statement.query_map(within, |row| Ok(MessageId(row.get::<_, Num>(0)?.0)))?;
         Ok(Proposed { ids: ids.collect::<Result<_, _>>()?, messages: MessageId(self.messages), changes: self.changes })
     }
@@ -386,11 +388,9 @@ fn matching(scope: &Scope, wanted: &Wanted) -> String {
     let mut parts = vec![format!("place : ({})", places.join(" OR "))];
     parts.extend(scope.from.map(|from| format!("place : s{from}")));
     for phrase in &wanted.phrases {
-        let (words, is_open) = phrase.indexed();
-        let words: Vec<String> = words.iter().map(|word| in_ascii(word)).collect();
-        if !words.is_empty() {
-            parts.push(format!("text : \"{}\"{}", words.join(" "), if is_open { " *" } else { "" }));
-        }
+        let word = |(word, is_open)| format!("\"{}\"{}", in_ascii(word), if is_open { " *" } else { "" });
+        let words: Vec<String> = phrase.indexed().map(word).collect();
+        parts.extend((!words.is_empty()).then(|| format!("text : {}", words.join(" + "))));
     }
     parts.join(" AND ")
 }

@@ -61,7 +61,7 @@ export function setUpSide(talk, { changed, fail, go }) {
     talk.search(words, (lines, problem) => {
       if (words !== field.value.trim()) return;
       hits = lines.reverse().map((line) => ({ key: `${line.id}`, ...line }));
-      put($('found'), problem || (hits.length ? '' : 'No message has these words.'));
+      put($('found'), problem || (hits.length ? '' : `No message has all of this: ${words}`));
       changed();
     });
   }

@@ -15,7 +15,7 @@ fn found_by(world: &World, (name, id): (&str, u64), typed: &str) -> Vec<u64> {
     let Ok(Answer::Scope(scope)) = answer(&world.state, &Query::Scope(speaker.clone(), wanted.clone())) else {
         return Vec::new();
     };
-    let (mailboxes, after, before) = (scope.mailboxes, MessageId(0), MessageId(u64::MAX));
+    let (mailboxes, after, before) = (scope.mailboxes, scope.after, scope.before);
     let Ok(Answer::Candidates { mut ids, more: None }) =
         answer(&world.state, &Query::Newest { mailboxes, after, before })
     else {
@@ -78,6 +78,13 @@ fn find_knows_words_phrases_beginnings_senders_and_chats() {
         ("in:#ops", &[11, 8]),
         ("in:cyd", &[]),
         ("full before:8", &[7]),
+        ("full after:7", &[8]),
+        ("full after:2026-12-20", &[]),
+        ("full before:2026-12-20T09:30+01:00", &[8, 7]),
+        ("full before:1970-01-01", &[]),
+        ("“disk full”", &[7]),
+        ("“full disk”", &[]),
+        ("👍", &[10]),
         ("from:nobody", &[]),
     ] {
         assert_eq!(found(&world, typed), ids, "{typed}");
@@ -90,7 +97,7 @@ fn find_knows_words_phrases_beginnings_senders_and_chats() {
 
 #[test]
 fn find_wants_something_to_look_for() {
-    for typed in ["27", "27|", "27|  ", "27|👍", "27|before:7", "27|from:", "27|x in:#", "27|x before:soon"] {
+    for typed in ["27", "27|", "27|  ", "27|--", "27|before:7", "27|from:", "27|x in:#", "27|x before:soon"] {
         assert!(parse(typed, true).request.is_err(), "{typed}");
     }
     let words = |count| format!("27|{}", "a ".repeat(count));

@@ -144,7 +144,7 @@ impl Console {
         let id = MessageId(id.parse().unwrap_or(0));
         let (how, count) = value.split_once('|').unwrap_or((value, ""));
         let is_opening = self.opening.as_ref().is_some_and(|opening| opening.chat == chat);
-        let is_answer = matches!(self.asked.front(), Some((What::Messages, _)));
+        let is_answer = matches!(self.asked.front(), Some((What::Messages | What::Search(_), _)));
         let is_change = !matches!(what, "replied" | "mentioned" | "file") && !is_opening && !is_answer;
         let Some(message) = self.recent.find(id).map(quoted).filter(|_| is_change) else {
             let ahead = self.recent.ahead.entry(id).or_default();

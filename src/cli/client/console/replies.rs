@@ -169,10 +169,21 @@ impl Console {
             (What::Members(room), Some(Done::Members { all, .. })) if self.to.as_ref() == Some(&room) => {
                 self.say_aside(&who_is_there(&reply.data, all));
             }
+            (What::Search(wanted), Some(Done::Later("find|0"))) => {
+                self.say_aside(&format!("no message of yours has all of this: {wanted}"))
+            }
             (What::Ticket(wish), _) => self.ticket_came(wish, reply),
             (What::About, None) => self.say_aside(&format!("not done: {}", refusal(last))),
             (What::About | What::Join(_) | What::Members(_) | What::Account(_) | What::Mark, _) => {}
-            (What::Login { .. } | What::Password | What::Change { .. } | What::Messages | What::Other, _) => {
+            (
+                What::Login { .. }
+                | What::Password
+                | What::Change { .. }
+                | What::Messages
+                | What::Search(_)
+                | What::Other,
+                _,
+            ) => {
                 let reply = self.with_notes(reply);
                 self.page.reply(&reply).iter().for_each(|line| self.screen.print(line));
             }

@@ -124,11 +124,20 @@ fn the_index_follows_edits_and_forgets_what_was_erased() {
 }
 
 #[test]
+fn the_index_knows_korean_beginnings_and_emoji() {
+    let world = World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|서버가 죽었습니다 🔥", "ann#2|5|ann|죽었다 서버"]);
+    for (typed, ids) in [("서버", &[4, 3][..]), ("“서버 죽었”", &[3]), ("🔥", &[3]), ("서버 after:3", &[4])]
+    {
+        assert_eq!(world.found(&mut world.index(), ANN, typed), ids, "{typed}");
+    }
+}
+
+#[test]
 fn an_index_that_does_not_fit_is_built_again() {
     let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|5|bob|disk"]);
     let file = world.dir.path().join(FILE);
     type Harm = fn(&Path);
-    let harms: [(&str, Harm); 4] = [
+    let harms: [(&str, Harm); 5] = [
         ("nothing", |_| ()),
         ("it is no database", |file| fs::write(file, "no database").expect("it is written")),
         ("the machine died", |file| {
@@ -137,6 +146,10 @@ fn an_index_that_does_not_fit_is_built_again() {
             index
                 .execute_batch("DELETE FROM found; UPDATE progress SET is_closed = 0, start = 'x'")
                 .expect("it is done");
+        }),
+        ("its words are those of release 0.3.0", |file| {
+            let index = Connection::open(file).expect("it opens");
+            index.execute_batch("DELETE FROM found; PRAGMA user_version = 1").expect("it is done");
         }),
         ("it is of a later state", |file| {
             let index = Connection::open(file).expect("it opens");
