@@ -3,7 +3,7 @@
 //! A message that is not a line costs one refusal and nothing more. A binary message, or one with a line break, becomes
 //! a line that is refused as `BAD_REQUEST`, with the key of the message, if it had one. A message that is too long is
 //! shortened, but so that the session still sees that it is too long. The connection ends only if the peer breaks the
-//! protocol of frames, or sends more than [`MESSAGE_BYTES_MAX`] in a message.
+//! protocol of frames, as with a text message that is not UTF-8, or sends more than [`MESSAGE_BYTES_MAX`] in a message.
 //!
 //! An incomplete message takes no more memory than a line may have. Without input, there is no buffer.
 
@@ -65,6 +65,8 @@ struct Message {
     length: u64,
     /// The part that is kept: at most the length of a line.
     bytes: BytesMut,
+    /// The beginning of a character whose end has not arrived.
+    unfinished: Vec<u8>,
 }
 
 impl Frames {
@@ -91,7 +93,7 @@ impl Frames {
                     frame.left -= here as u64;
                     frame.mask.rotate_left(here % 4);
                     wire = rest;
-                    if frame.left > 0 {
+                    if frame.left > 0 || self.is_over() {
                         self.frame = Some(frame);
                         return;
                     }
@@ -142,7 +144,8 @@ impl Frames {
             (OpCode::Control(_), _) if header.is_final && length <= CONTROL_BYTES_MAX => self.control.clear(),
             (OpCode::Data(Data::Continue), Some(message)) => message.length = message.length.saturating_add(length),
             (OpCode::Data(data @ (Data::Text | Data::Binary)), none @ None) => {
-                *none = Some(Message { is_text: data == Data::Text, length, bytes: BytesMut::new() });
+                let (bytes, unfinished) = Default::default();
+                *none = Some(Message { is_text: data == Data::Text, length, bytes, unfinished });
             }
             _ => return Err(CloseCode::Protocol),
         }
@@ -153,34 +156,31 @@ impl Frames {
     }
 
     fn hear_payload(&mut self, frame: &Frame, masked: &[u8]) {
-        let unmasked = |bytes: &mut [u8]| {
-            bytes.iter_mut().zip(frame.mask.iter().cycle()).for_each(|(byte, mask)| *byte ^= mask);
+        let unmasked = masked.iter().zip(frame.mask.iter().cycle()).map(|(byte, mask)| byte ^ mask);
+        let (OpCode::Data(_), Some(Message { is_text, bytes, unfinished, .. })) = (frame.op, &mut self.message) else {
+            return self.control.extend(unmasked);
         };
-        match (frame.op, &mut self.message) {
-            (OpCode::Data(_), Some(Message { bytes, .. })) => {
-                let (before, room) = (bytes.len(), self.line_bytes - bytes.len());
-                bytes.extend_from_slice(&masked[..masked.len().min(room)]);
-                unmasked(&mut bytes[before..]);
-            }
-            _ => {
-                let before = self.control.len();
-                self.control.extend_from_slice(masked);
-                unmasked(&mut self.control[before..]);
-            }
+        let (mut text, begun) = (unfinished.clone(), unfinished.len());
+        text.extend(unmasked);
+        bytes.extend_from_slice(&text[begun..text.len().min(begun + self.line_bytes - bytes.len())]);
+        match str::from_utf8(&text).err().filter(|_| *is_text) {
+            None => unfinished.clear(),
+            Some(error) if error.error_len().is_none() => *unfinished = text[error.valid_up_to()..].to_vec(),
+            Some(_) => self.end = Some(CloseCode::Invalid),
         }
     }
 
     fn end_of(&mut self, frame: &Frame, lines: &mut BytesMut) {
         match frame.op {
-            OpCode::Data(_) if frame.is_final => {
-                if let Some(message) = self.message.take() {
-                    put_line(&message, lines);
-                }
-            }
+            OpCode::Data(_) if frame.is_final => match self.message.take() {
+                Some(message) if message.unfinished.is_empty() => put_line(&message, lines),
+                _ => self.end = Some(CloseCode::Invalid),
+            },
             OpCode::Control(Control::Ping) => self.pong = Some(std::mem::take(&mut self.control)),
             OpCode::Control(Control::Close) => {
                 self.end = Some(match self.control[..] {
                     [] => CloseCode::Normal,
+                    [_, _, ref reason @ ..] if str::from_utf8(reason).is_err() => CloseCode::Invalid,
                     [high, low, ..] => Some(CloseCode::from(u16::from_be_bytes([high, low])))
                         .filter(|code| code.is_allowed())
                         .unwrap_or(CloseCode::Protocol),
@@ -251,7 +251,7 @@ fn put_frame(opcode: OpCode, is_final: bool, payload: &[u8], wire: &mut BytesMut
 /// The line for a message, with its LF.
 fn put_line(message: &Message, lines: &mut BytesMut) {
     let bytes = &message.bytes[..];
-    if bytes.is_empty() {
+    if bytes.is_empty() && !message.is_text {
         return;
     }
     // CR NUL ends a line of telnet.
@@ -337,7 +337,7 @@ mod tests {
             (text(b"2|bob|x\n4"), "login|one message is one line\n"),
             (text(b"@k|login|bob\n"), "@k|login|one message is one line\n"),
             (frame(0x82, b"12|x"), "one message is one line\n"),
-            (text(b""), ""),
+            (text(b""), "\n"),
             (text(b"\n"), "one message is one line\n"),
         ] {
             assert_eq!(heard(&message).0, line);
@@ -346,7 +346,7 @@ mod tests {
                 it.code == chat::ErrCode::BadRequest
                     && it.text.starts_with("a message must be text without a line feed;")
             };
-            assert!(line.is_empty() || refusal.is_err_and(says_why), "{line}");
+            assert!(line == "\n" || refusal.is_err_and(says_why), "{line}");
         }
     }
 
@@ -359,6 +359,14 @@ mod tests {
         assert_eq!(heard(&text(&vec![b'x'; (1 << 20) + 1])).1.end, Some(CloseCode::Size));
         let parts = [frame(0x01, &vec![b'x'; 1 << 20]), frame(0x80, b"x")];
         assert_eq!(heard(&parts.concat()).1.end, Some(CloseCode::Size));
+    }
+
+    #[test]
+    fn a_text_that_is_not_utf_8_ends_the_connection_also_beyond_the_limit_of_a_line() {
+        for bad in [&b"caf\xe9!"[..], b"caf\xc3", &[&[b'x'; 200][..], b"\xff"].concat()] {
+            let (lines, frames) = heard(&[text(bad), text(b"12")].concat());
+            assert_eq!((&*lines, frames.end), ("", Some(CloseCode::Invalid)));
+        }
     }
 
     #[test]

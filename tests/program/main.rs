@@ -15,3 +15,4 @@ mod panics;
 mod terminal;
 #[path = "../tier/mod.rs"]
 mod tier;
+mod websockets;
