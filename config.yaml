@@ -65,6 +65,7 @@ max_missed_heartbeats: 5
 
 # A follower that hears nothing from the leader for this long starts an election. The time is random between the two values, so that two
 # followers rarely start at once. The minimum must be more than two heartbeats. Raise both on slow networks.
+# A disk counts as slow if a write takes longer than the maximum.
 election_timeout_min_ms: 250
 election_timeout_max_ms: 500
 

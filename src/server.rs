@@ -477,6 +477,7 @@ impl Replica<'_> {
                 data: replicator.clone().recipient(),
                 heartbeat: heartbeat.recipient(),
                 questions: replicator.clone().recipient(),
+                events: replicator.clone().recipient(),
             },
         ));
 

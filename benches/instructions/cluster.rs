@@ -221,6 +221,7 @@ impl Host {
     ) {
         match action {
             Action::Log(LogJob::Persist(batch)) => log.push(batch),
+            Action::Log(LogJob::Probe) => self.mailbox.push(Event::Probed),
             Action::Log(LogJob::Load(reader, from, to)) => {
                 self.mailbox
                     .push(Event::Loaded(reader, self.disk.log.read(from, to, usize::MAX).expect("they are there")));

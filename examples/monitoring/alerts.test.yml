@@ -19,7 +19,7 @@ tests:
       - { series: 'plainsong_replica_up{job="plainsong", instance="host1", replica="2"}', values: 1x3599 }
       - { series: 'plainsong_replica_up{job="plainsong", instance="host1", replica="3"}', values: 1x3419 0x179 }
       # From 3 h: replica 2 lags. From 6 h: replica 3 has a new disk, and catches up. From 9 h: the disk of host1 is full.
-      - { series: 'plainsong_survives_failures{job="plainsong", instance="host1"}', values: 1x179 0x539 1x2699 0x179 }
+      - { series: 'plainsong_survives_failures{job="plainsong", instance="host1"}', values: 1x179 0x539 1x1079 0x179 1x539 0x179 1x719 0x179 }
       - { series: 'plainsong_replica_lag_entries{job="plainsong", instance="host1", replica="1"}', values: 0x3599 }
       - { series: 'plainsong_replica_lag_entries{job="plainsong", instance="host1", replica="2"}', values: 9x179 20000+100x179 0x3239 }
       - { series: 'plainsong_replica_lag_entries{job="plainsong", instance="host1", replica="3"}', values: 9x359 2000000-11000x179 0x2879 0+100x179 }
@@ -46,6 +46,14 @@ tests:
       - { series: 'plainsong_replica_release{job="plainsong", instance="host1", replica="1", release="0.3.0"}', values: _x3240 1x359 }
       - { series: 'plainsong_replica_release{job="plainsong", instance="host1", replica="3", release="0.2.0"}', values: 1x1619 stale }
       - { series: 'plainsong_replica_release{job="plainsong", instance="host1", replica="3", release="0.3.0"}', values: _x1620 1x1799 stale }
+      # From 30 h, for three hours each: the disk of host2 is slow, a file is lost, files near their limit, no backups, a second cluster.
+      - { series: 'plainsong_disk_slow{job="plainsong", instance="host2"}', values: 0x1799 1x179 0x1619 }
+      - { series: 'plainsong_files_lost{job="plainsong", instance="host1"}', values: 0x1979 1x179 0x1439 }
+      - { series: 'plainsong_files_taken_bytes{job="plainsong", instance="host1"}', values: 89x2159 91x179 50x1259 }
+      - { series: 'plainsong_files_limit_bytes{job="plainsong", instance="host1"}', values: 100x3419 0x179 }
+      - { series: 'plainsong_backup_age_seconds{job="plainsong", instance="host1"}', values: 39600+60x2519 0+60x1079 }
+      - { series: 'plainsong_backup_age_seconds{job="plainsong", instance="host2"}', values: 9000000+60x3599 }
+      - { series: 'plainsong_strangers{job="plainsong", instance="host1"}', values: 0x2519 2x179 0x899 }
 
     # All alerts that fire near the end of each phase.
     promql_expr_test:
@@ -58,6 +66,11 @@ tests:
       - { eval_time: 1250m, expr: *firing, exp_samples: [{ labels: '{alertname="PlainsongClockOff", instance="host2"}', value: 1 }] }
       - { eval_time: 1430m, expr: *firing, exp_samples: [{ labels: '{alertname="PlainsongSlow"}', value: 1 }] }
       - { eval_time: 1610m, expr: *firing, exp_samples: [{ labels: '{alertname="PlainsongRefusesMessages"}', value: 1 }] }
+      - { eval_time: 1970m, expr: *firing, exp_samples: [{ labels: '{alertname="PlainsongDiskSlow", instance="host2"}', value: 1 }] }
+      - { eval_time: 2150m, expr: *firing, exp_samples: [{ labels: '{alertname="PlainsongFileLost"}', value: 1 }] }
+      - { eval_time: 2330m, expr: *firing, exp_samples: [{ labels: '{alertname="PlainsongFilesAlmostFull"}', value: 1 }] }
+      - { eval_time: 2510m, expr: *firing, exp_samples: [{ labels: '{alertname="PlainsongBackupOld"}', value: 1 }] }
+      - { eval_time: 2690m, expr: *firing, exp_samples: [{ labels: '{alertname="PlainsongSecondCluster"}', value: 1 }] }
       - { eval_time: 50h, expr: *firing }
       - { eval_time: 52h, expr: *firing, exp_samples: [{ labels: '{alertname="PlainsongReleasesDiffer"}', value: 1 }] }
       - { eval_time: 3410m, expr: *firing, exp_samples: [{ labels: '{alertname="PlainsongNoMetrics", instance="host3"}', value: 1 }] }
@@ -65,7 +78,7 @@ tests:
       # Nothing else has fired at any time.
       - eval_time: 60h
         expr: count(count by (alertname, instance, replica) (count_over_time(ALERTS{alertstate="firing"}[60h])))
-        exp_samples: [{ labels: '{}', value: 11 }]
+        exp_samples: [{ labels: '{}', value: 16 }]
 
     alert_rule_test:
       - eval_time: 1070m

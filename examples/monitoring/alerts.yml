@@ -16,6 +16,7 @@ groups:
         expr: |
           max by (job) (plainsong_survives_failures)
             + on (job) group_right () 0 * (avg by (job, replica) (plainsong_replica_up) < 0.5)
+            unless on (job) plainsong_strangers > 0
         # A restart takes about two seconds. With six, a crash is still in the room within ten. If your `scrape_interval` is longer than a
         # second, add it to this time.
         for: 6s
@@ -34,6 +35,23 @@ groups:
           summary: the cluster {{ $labels.job }} does not serve
           description: start the replicas that are down, or free space on full disks. `plainsong status` shows them.
 
+      # A write takes longer than an election may. One slow write shows for a few seconds.
+      - alert: PlainsongDiskSlow
+        expr: plainsong_disk_slow == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: the disk of {{ $labels.instance }} is slow
+          description: look for what else uses it (`iostat -x 1`), or replace it. Its clients go to the other replicas, if those are faster.
+
+      - alert: PlainsongSecondCluster
+        expr: max by (job) (plainsong_strangers) > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: replicas of {{ $labels.job }} run with the data of two different clusters
+          description: "`plainsong status` names them. Stop those that `recover` was told are lost, and move their data aside."
+
   - name: plainsong
     rules:
       # A full disk, a lag, or files that a new disk still lacks. If a replica is down, PlainsongReplicaDown says this, too. A cluster of
@@ -41,7 +59,7 @@ groups:
       - alert: PlainsongNoSpareReplica
         expr: |
           max by (job) (plainsong_survives_failures) == 0
-            unless on (job) ALERTS{alertname=~"Plainsong(ReplicaDown|DoesNotServe|ReplicaLags|DiskAlmostFull)", alertstate="firing"}
+            unless on (job) ALERTS{alertname=~"Plainsong(ReplicaDown|DoesNotServe|ReplicaLags|DiskAlmostFull|DiskSlow|SecondCluster)", alertstate="firing"}
         # A replica that was away has caught up by then.
         for: 15m
         labels: { severity: warning }
@@ -55,6 +73,7 @@ groups:
           avg by (job, replica) (plainsong_replica_lag_entries) > 10000
             and avg by (job, replica) (predict_linear(plainsong_replica_lag_entries[10m], 6 * 3600)) > 10000
             unless on (job, replica) ALERTS{alertname="PlainsongReplicaDown", alertstate="firing"}
+            unless on (job) ALERTS{alertname="PlainsongDiskSlow", alertstate="firing"}
         # Meanwhile, a replica with a new disk gets a snapshot.
         for: 10m
         labels: { severity: warning }
@@ -82,6 +101,32 @@ groups:
           summary: the disk of {{ $labels.instance }} will be full within three days; {{ $value | humanize1024 }}B are left
           description: free some space, or use a larger disk. `log.keep_entries` and `limits.retention_days` limit what Plainsong takes.
 
+      - alert: PlainsongFileLost
+        expr: max by (job) (plainsong_files_lost) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: no replica has {{ $value }} of the files that messages have
+          description: "`plainsong backup` names them. Copy them from an earlier backup into the folder `files` of any replica."
+
+      - alert: PlainsongFilesAlmostFull
+        expr: max by (job) (plainsong_files_taken_bytes / (plainsong_files_limit_bytes > 0)) >= 0.9
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: files take {{ $value | humanizePercentage }} of `limits.files_total`; at the limit, uploads are refused
+          description: raise the limit, or set `limits.retention_days`.
+
+      # Two nightly backups have failed. Before the first backup, there is no age.
+      - alert: PlainsongBackupOld
+        expr: min by (job) (plainsong_backup_age_seconds) > 50 * 3600
+        # The replica with the newest backup may be restarting.
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: the newest backup was made {{ $value | humanizeDuration }} ago
+          description: run `plainsong backup`, and see what it says.
+
       # Programs that renew certificates do so about 30 days before the end. So this one was not renewed.
       - alert: PlainsongCertificateExpires
         expr: plainsong_certificate_days_left < 14
@@ -102,7 +147,9 @@ groups:
 
       # A message takes some milliseconds. People notice a second.
       - alert: PlainsongSlow
-        expr: histogram_quantile(0.99, sum by (job, le) (rate(plainsong_message_store_seconds_bucket[5m]))) > 1
+        expr: |
+          histogram_quantile(0.99, sum by (job, le) (rate(plainsong_message_store_seconds_bucket[5m]))) > 1
+            unless on (job) ALERTS{alertname="PlainsongDiskSlow", alertstate="firing"}
         # Longer than the 5 minutes of the rate, so that a single slow message is no alert.
         for: 10m
         labels: { severity: warning }
@@ -115,7 +162,7 @@ groups:
         expr: |
           sum by (job) (rate(plainsong_messages_refused_total[5m])) > 0.1
             and sum by (job) (rate(plainsong_messages_refused_total[5m])) > 0.1 * sum by (job) (rate(plainsong_messages_stored_total[5m]))
-            unless on (job) ALERTS{alertname=~"Plainsong(DoesNotServe|DiskAlmostFull)", alertstate="firing"}
+            unless on (job) ALERTS{alertname=~"Plainsong(DoesNotServe|DiskAlmostFull|DiskSlow)", alertstate="firing"}
         # Longer than the 5 minutes of the rate, so that a short outage is no alert.
         for: 10m
         labels: { severity: warning }

@@ -71,7 +71,9 @@ fn sound(line: &PeerLine) {
             }
         }
         PeerLine::Restored(_, run) | PeerLine::Removed(_, run) => assert!(run.boot.0 <= NUMBER_MAX),
-        PeerLine::Clock(number) | PeerLine::Allow(Format(number)) => assert!(*number <= NUMBER_MAX),
+        PeerLine::Clock(number) | PeerLine::Disk(number) | PeerLine::Allow(Format(number)) => {
+            assert!(*number <= NUMBER_MAX)
+        }
         PeerLine::Release(_) => {}
         PeerLine::Fetch(fetch) => assert!(fetch.offset <= NUMBER_MAX),
         PeerLine::File(FileLine::Fetch { offset, .. } | FileLine::Part { offset, .. }) => {

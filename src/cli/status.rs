@@ -3,7 +3,7 @@
 //! It asks all replicas at the same time, and shows the answer of the highest term with a leader, if possible the
 //! leader's own. A replica that is cut off may answer, too, with outdated facts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 use std::time::Duration;
@@ -19,6 +19,7 @@ use crate::cli::access::wire::Conversation;
 use crate::cli::terminal::output;
 use crate::config::Replication;
 use crate::consensus::majority::majority;
+use crate::replica::cluster::strangers::STRANGER;
 use crate::text::size;
 
 /// An election and its first heartbeats take less time. Only after this time is the cluster reported as not serving.
@@ -27,13 +28,16 @@ const ELECTION_WAIT_MAX: Duration = Duration::from_secs(1);
 /// How often the replicas are asked meanwhile.
 const ASK_EVERY: Duration = Duration::from_millis(100);
 
+/// The cluster of a replica that has none yet.
+const BLANK: &str = "-";
+
 /// `plainsong status`
 #[derive(Debug, Args)]
 pub struct StatusArgs {
     /// Ask this replica instead of those of the config; may be repeated
     #[arg(long = "server", value_name = "HOST:PORT")]
     pub servers: Vec<String>,
-    /// Exit with 0 if a replica may fail, 1 if the next failure stops the cluster, 2 if it does not serve
+    /// Exit with 0 if a replica may fail, 1 if the next failure stops the cluster or a second one runs, 2 if it does not serve
     #[arg(long)]
     pub check: bool,
 }
@@ -148,47 +152,68 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
     let servers = Servers::find(&args.servers, file)?;
     let replication = servers.replication;
     let [silent, stopped] = if args.check { [Exit::CRITICAL; 2] } else { [Exit::Unavailable, Exit::Temporary] };
-    let report = block_on(settled_report(&servers))?.map_err(|said| {
+    let (report, second) = block_on(settled_report(&servers))?.map_err(|said| {
         let next = servers.how_to_start(file);
         Failure::new(silent, format!("no replica answers:\n{said}\n{next}"))
     })?;
-    output::print(&report.table(replication))?;
+    output::print(&(report.table(replication) + second.as_deref().unwrap_or_default()))?;
     if report.health(replication).is_err() {
         let next =
             "start the replicas that are down, and free space on full disks; if all is well, ask again in a second";
         return Err(Failure::new(stopped, format!("the cluster does not serve: {next}")));
     }
+    if args.check && second.is_some() {
+        return Err(Failure::new(Exit::WARNING, "a second cluster runs"));
+    }
     if args.check && report.survives == 0 {
-        let why = "the next failure stops the cluster; start the replicas that are down, free space on full disks, or wait \
+        let why = "the next failure stops the cluster; start the replicas that are down, see to full and slow disks, or wait \
                    until all have caught up";
         return Err(Failure::new(Exit::WARNING, why));
     }
     Ok(())
 }
 
-/// The best report, as soon as one says that the cluster serves, or else after [`ELECTION_WAIT_MAX`].
-async fn settled_report(servers: &Servers) -> Result<Report, String> {
+/// The best report, as soon as one says that the cluster serves, or else after [`ELECTION_WAIT_MAX`]. Also what all show of a second cluster.
+async fn settled_report(servers: &Servers) -> Result<(Report, Option<String>), String> {
     let deadline = Instant::now() + ELECTION_WAIT_MAX;
     let mut ticks = interval(ASK_EVERY);
     loop {
         ticks.tick().await;
-        let report = best_report(servers).await?;
-        if report.health(servers.replication).is_ok() || Instant::now() >= deadline {
-            return Ok(report);
+        let reports = reports(servers).await?;
+        let best = reports.iter().max_by_key(|report| report.rank()).expect("one has answered");
+        if best.health(servers.replication).is_ok() || Instant::now() >= deadline {
+            return Ok((best.clone(), second_cluster(&reports)));
         }
     }
 }
 
 /// Fails with the errors of all servers, if none answers.
-async fn best_report(servers: &Servers) -> Result<Report, String> {
+async fn reports(servers: &Servers) -> Result<Vec<Report>, String> {
     let answers = join_all(servers.addresses.iter().map(|server| report_from(servers, server))).await;
-    let failures: Vec<_> = servers
-        .addresses
-        .iter()
-        .zip(&answers)
-        .filter_map(|(server, answer)| Some(format!("  {server}: {}", answer.as_ref().err()?)))
-        .collect();
-    answers.into_iter().flatten().max_by_key(Report::rank).ok_or_else(|| failures.join("\n"))
+    if answers.iter().any(Result::is_ok) {
+        return Ok(answers.into_iter().flatten().collect());
+    }
+    let failures = servers.addresses.iter().zip(answers);
+    let failures = failures.filter_map(|(server, answer)| Some(format!("  {server}: {}", answer.err()?)));
+    Err(failures.collect::<Vec<_>>().join("\n"))
+}
+
+/// Names the clusters, if the replicas that have answered, and those that have dialed them, are not all of one.
+fn second_cluster(reports: &[Report]) -> Option<String> {
+    let mut clusters = BTreeMap::<&str, BTreeSet<u64>>::new();
+    for report in reports.iter().filter(|report| report.cluster != BLANK) {
+        clusters.entry(&report.cluster).or_default().insert(report.answered_by);
+        for line in &report.lines {
+            if let ServerLine::Detail { replica, what: STRANGER, value } = ServerLine::parse(line) {
+                clusters.entry(value).or_default().insert(replica);
+            }
+        }
+    }
+    let each = clusters.iter().map(|(cluster, ids)| {
+        format!("replica {} of cluster {cluster}", ids.iter().map(u64::to_string).collect::<Vec<_>>().join(", "))
+    });
+    let next = "messages do not pass between them. Stop the replicas that `recover` was told are lost, and move their data aside";
+    (clusters.len() > 1).then(|| format!("a second cluster runs: {}\n{next}\n", each.collect::<Vec<_>>().join("; ")))
 }
 
 async fn report_from(servers: &Servers, server: &str) -> io::Result<Report> {
@@ -202,6 +227,7 @@ impl Report {
         rows.extend(self.replicas().map(|ReplicaLine { id, role, address, up, applied, lag }| {
             let state = match up {
                 true if self.is_full(id) => "full",
+                true if self.says(id, "disk", "slow") => "slow",
                 true if self.says(id, "lacks", "files") => "fetches files",
                 true => "up",
                 false => "down",

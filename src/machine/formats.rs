@@ -57,6 +57,8 @@ pub struct Formats {
 pub const FILES: Format = Format(4);
 /// What replicas notice about accounts.
 pub const NOTICES: Format = Format(5);
+/// Choices about deleted accounts are removed. Builds that read it also report the times of their disks.
+pub const TIDYING: Format = Format(6);
 
 const STEPS: [Step; 6] = [
     Step {

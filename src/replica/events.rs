@@ -27,6 +27,8 @@ pub enum Event {
     LinkUp(Introduction),
     /// A data link is gone.
     LinkDown(ReplicaId),
+    /// A replica has dialed this one, and has the name and the secret of this cluster, but the data of another one.
+    Stranger(ReplicaId, ClusterId),
     /// Lines from a data link or a heartbeat link, in order.
     Lines(Member, Vec<PeerLine>),
     /// A round of heartbeats is due. This event overtakes all others.
@@ -45,6 +47,8 @@ pub enum Event {
     QuorumCheckDue,
     /// This batch is durable in the log, and all before it.
     Stored(Ticket),
+    /// The answer to [`LogJob::Probe`].
+    Probed,
     /// Entries that were requested from the log.
     Loaded(Reader, Vec<Entry>),
     /// The disk is full (`true`), or has space again. What was begun can still be stored.
@@ -169,6 +173,8 @@ pub enum ToElection {
 pub enum LogJob {
     /// Make this durable.
     Persist(Batch),
+    /// Make something durable that nothing needs, to find out how long that takes.
+    Probe,
     /// Read entries, from the first index to the second at most.
     Load(Reader, Index, Index),
 }
@@ -301,7 +307,7 @@ pub enum FileNews {
         /// The part.
         bytes: Bytes,
     },
-    /// It was damaged, and moved aside.
+    /// It was damaged, and moved aside. Or it is gone.
     Damaged(FileHash),
 }
 

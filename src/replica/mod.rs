@@ -19,7 +19,7 @@
 //! | [`cluster`] | who the other replicas are, which of them live, what they say, and how they change |
 //! | [`files`] | which replicas have the files that go with messages |
 //! | [`people`] | who has logged in, and for which accounts that are away a program is run |
-//! | [`upkeep`] | what comes round by the clock: timeouts, the retention, a shorter log, snapshots, full disks, stopping |
+//! | [`upkeep`] | what comes round by the clock: timeouts, the retention, a shorter log, snapshots, disks, stopping |
 //! | [`fair_use`] | how users share the time of this replica. Other threads use the same rules |
 //!
 //! In each, some files are a part of the [`Replica`], and import it from here. The others know nothing of it.
@@ -54,8 +54,8 @@ use cluster::condition::Cluster;
 use cluster::formats::Formats;
 use cluster::heartbeats::Heartbeats;
 use cluster::members::Book;
-use cluster::notices::Notices;
 use cluster::releases::Releases;
+use cluster::strangers::Strangers;
 use delivery::presence::Online;
 use delivery::receipts::Receipts;
 use delivery::registry::Registry;
@@ -68,9 +68,10 @@ use requests::postponed::Postponed;
 use requests::read_queue::ReadQueue;
 use requests::write_queue::WriteQueue;
 use upkeep::clocks::Clocks;
+use upkeep::disks::{Disks, Slowness, Write};
 use upkeep::expiry::{Expiry, Pace};
 use upkeep::log_retention::{Keep, LogRetention};
-use upkeep::storing::Storing;
+use upkeep::notices::Notices;
 
 /// What time it is, by both clocks of this machine.
 #[derive(Clone, Copy, Debug)]
@@ -127,8 +128,8 @@ pub struct Replica {
     receipts: Receipts,
     online: Online,
     cluster: Cluster,
-    /// Batches on their way to the disk.
-    storing: Storing,
+    disks: Disks,
+    slowness: Slowness,
     state: StateQueue,
     /// Lines for each peer, in order.
     to_peers: BTreeMap<ReplicaId, Vec<PeerLine>>,
@@ -140,6 +141,7 @@ pub struct Replica {
     expiry: Expiry,
     formats: Formats,
     releases: Releases,
+    strangers: Strangers,
     files: Files,
     logins: Logins,
     away: Option<Away>,
@@ -198,7 +200,8 @@ impl Replica {
             receipts: Receipts::default(),
             online: Online::default(),
             cluster: Cluster::new(me, node.mode(), book.places.clone(), patience, now.at),
-            storing: Storing::default(),
+            disks: Disks::new(now.at),
+            slowness: Slowness::default(),
             state: StateQueue { handed: node.applied(), owed: 0, stuck: None },
             to_peers: BTreeMap::new(),
             heartbeats: Heartbeats::default(),
@@ -208,6 +211,7 @@ impl Replica {
             expiry: Expiry::new(settings.expiry_pace),
             formats: Formats::new(me.id, settings.formats, settings.allowed),
             releases: Releases::new(me.id),
+            strangers: Strangers::default(),
             files: Files::default(),
             logins: Logins::default(),
             away: settings.away.map(Away::new),
@@ -270,6 +274,7 @@ impl Replica {
         match event {
             Event::LinkUp(peer) => self.link_up(peer),
             Event::LinkDown(id) => self.link_down(id),
+            Event::Stranger(id, cluster) => self.strangers.seen(id, cluster, now.at),
             Event::Lines(from, lines) => self.heard_from(from, lines),
             Event::RoundDue => self.begin_round(),
             Event::HeartbeatDue(answers) => {
@@ -278,13 +283,11 @@ impl Replica {
             }
             Event::Living(living) => self.cluster.set_living(living),
             Event::Dead(member, run) => self.step(Input::Dead(member, run)),
-            Event::Campaign => self.step(Input::Campaign),
+            Event::Campaign => self.campaign(),
             Event::LeaderLost => self.step(Input::LeaderLost),
             Event::QuorumCheckDue => self.step(Input::QuorumCheckDue),
-            Event::Stored(ticket) => {
-                self.storing.answer(ticket, now.at);
-                self.step(Input::Stored(ticket));
-            }
+            Event::Stored(ticket) => self.stored(ticket),
+            Event::Probed => self.disks.answer(Write::Probe, now.at),
             Event::Loaded(reader, entries) => self.step(Input::Loaded(reader, entries)),
             Event::DiskFull(is_full) => self.disk_is_full(is_full),
             Event::State(news) => self.state_says(news),

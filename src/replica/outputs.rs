@@ -2,20 +2,22 @@
 
 use super::Replica;
 use super::events::{Action, LogJob, ToElection, ToHeartbeat, TransferJob};
-use crate::consensus::{Membership, NodeStatus, Output};
+use crate::consensus::{Frame, Membership, NodeStatus, Output};
 use crate::wire::PeerLine;
 
 impl Replica {
     pub(super) fn carry_out(&mut self, outputs: Vec<Output>) {
         for output in outputs {
             match output {
-                Output::Persist(batch) => {
-                    self.storing.hand(batch.ticket, self.now.at);
-                    self.act(Action::Log(LogJob::Persist(batch)));
-                }
+                Output::Persist(batch) => self.store(batch),
                 Output::Load(reader, from, to) => self.act(Action::Log(LogJob::Load(reader, from, to))),
                 Output::Apply(entries) => self.apply(entries),
-                Output::Send(to, frame) => self.say(to, PeerLine::Frame(frame)),
+                Output::Send(to, frame) => {
+                    if let Frame::PreVoteReply { term, granted: true } = frame {
+                        self.has_encouraged(term);
+                    }
+                    self.say(to, PeerLine::Frame(frame));
+                }
                 Output::Heartbeat(to, frame) => self.heartbeat(to, frame),
                 Output::MakeSnapshot(at_least) => self.tell_transfer(TransferJob::Make(at_least)),
                 Output::Fetch(from, snapshot) => self.fetch(from, snapshot),

@@ -83,7 +83,8 @@ impl Core {
             News::EventsMissed(account) => self.miss_events(account),
             News::LoggedOut(account) => self.logged_out(account),
             News::Note(code, text) => self.note(code, text),
-            News::Drain(why) => self.drain(why),
+            News::Drain(why) => self.drain(why, farewell(why)),
+            News::DiskIsSlow => self.drain(ByeCode::Draining, "the disk of this replica is slow; others serve you"),
         }
     }
 
@@ -182,17 +183,9 @@ impl Core {
         self.note_logged_out();
     }
 
-    fn drain(&mut self, why: ByeCode) {
+    fn drain(&mut self, why: ByeCode, text: &'static str) {
         self.end_after(DRAIN);
         if self.phase == Phase::Serving {
-            let text = match why {
-                ByeCode::Removed => "this replica has left the cluster; the others serve you",
-                ByeCode::DiskFull => {
-                    "the disk of this replica is full, so new messages do not arrive here; others serve you"
-                }
-                ByeCode::Forbidden => Refusal::SUSPENDED,
-                _ => "this replica stops; another one serves you",
-            };
             (self.phase, self.parting) = (Phase::Draining, Some((why, text)));
         }
     }
@@ -219,5 +212,14 @@ impl Core {
             self.phase = Phase::Closed;
             self.turn.closed = true;
         }
+    }
+}
+
+fn farewell(why: ByeCode) -> &'static str {
+    match why {
+        ByeCode::Removed => "this replica has left the cluster; the others serve you",
+        ByeCode::DiskFull => "the disk of this replica is full, so new messages do not arrive here; others serve you",
+        ByeCode::Forbidden => Refusal::SUSPENDED,
+        _ => "this replica stops; another one serves you",
     }
 }

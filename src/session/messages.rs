@@ -158,6 +158,8 @@ pub enum News {
     Note(NoteCode, &'static str),
     /// The replica stops for this reason: answer open requests, begin no more, and close.
     Drain(ByeCode),
+    /// The same, because other replicas would serve the client much faster.
+    DiskIsSlow,
 }
 
 /// The content of `status`, as this replica knows it.

@@ -10,6 +10,7 @@
 //!
 //! # Promises
 //! - A backup gets its name only when it is complete, checked and on stable storage.
+//! - A file of a message that the replica lacks does not prevent a backup. It is named.
 //! - A replica that is made from a backup does not act as the original one. Log and state get another incarnation when
 //!   they are copied, and again when they are restored. A backup does not know what the replica has promised since. So
 //!   its votes and acknowledgements do not count until the leader has filled it and made it a voter.
@@ -20,8 +21,9 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
 use std::path::Path;
+use std::time::{Duration, Instant};
 
-use chat::{Command, Context, FileHash, Storage as _};
+use chat::{Command, Context, FileHash, FileName, Message, Storage as _};
 use rusqlite::Connection;
 
 use super::dir::{DataDir, remove, rename, sync_dir, sync_file};
@@ -36,6 +38,8 @@ use crate::consensus::{Body, Index, Member, ReplicaId};
 use crate::machine::{MachineStorage as _, payload};
 
 const MANIFEST: &str = "backup.txt";
+/// In the data directory. It is as old as the newest backup.
+const MARK: &str = "backed-up";
 const HEAD: &str = "plainsong-backup|1|";
 /// The order of copying and restoring. The next start refuses a state without a log, and there is no other intermediate
 /// condition.
@@ -44,6 +48,9 @@ const FILES: [&str; 2] = [state::FILE, log::FILE];
 const TRIES_MAX: u32 = 5;
 /// Entries that are read at a time.
 const READ_BYTES: usize = 1 << 20;
+
+/// The pause between two looks for files that the replica is fetching.
+const FETCH_PAUSE: Duration = Duration::from_millis(500);
 
 /// The contents of a backup.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,25 +69,42 @@ pub struct Backup {
     pub files: (u64, u64),
 }
 
+/// A file that is not in a backup, and the messages that have it. A message that is just being sent is not among them.
+pub type Missing = (FileHash, Vec<(Message, FileName)>);
+
 /// Is told how many bytes are copied, and of how many.
 pub type Told<'a> = &'a mut dyn FnMut(u64, u64);
 
-/// Makes a backup of a running or stopped replica, in a new folder.
-pub fn backup(data: &Path, to: &Path, told: Told<'_>) -> Result<Backup, StorageError> {
+/// Makes a backup of a running or stopped replica, in a new folder. Files that the replica lacks are waited for, until none has come for
+/// `patience`.
+pub fn backup(
+    data: &Path,
+    to: &Path,
+    patience: Duration,
+    told: Told<'_>,
+) -> Result<(Backup, Vec<Missing>), StorageError> {
     if to.exists() {
         return Err(StorageError::Occupied(to.to_owned()));
     }
     let parent = to.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     fs::create_dir_all(parent).map_err(StorageError::io("create", parent))?;
     let part = Scratch::new_in(parent)?;
-    let made = fill(data, part.path(), told)?;
+    let made = fill(data, part.path(), patience, told)?;
     sync_dir(part.path())?;
     part.keep_as(to)?;
     sync_dir(parent)?;
+    // The data may be readable only. Then its age stays unknown.
+    let _ = fs::remove_file(data.join(MARK));
+    let _ = File::create_new(data.join(MARK));
     Ok(made)
 }
 
-fn fill(data: &Path, part: &Path, told: Told<'_>) -> Result<Backup, StorageError> {
+/// How long ago the newest backup of this data directory was made, if any was.
+pub fn backup_age(data: &Path) -> Option<Duration> {
+    Some(fs::metadata(data.join(MARK)).and_then(|mark| mark.modified()).ok()?.elapsed().unwrap_or_default())
+}
+
+fn fill(data: &Path, part: &Path, patience: Duration, told: Told<'_>) -> Result<(Backup, Vec<Missing>), StorageError> {
     let (applied, last) = copy_both(data, part)?;
     let owner = LogReader::open(part)?.owner()?;
     make_another(part, owner.member.id)?;
@@ -93,7 +117,7 @@ fn fill(data: &Path, part: &Path, told: Told<'_>) -> Result<Backup, StorageError
         lines += &format!("{name}|{bytes}|{sum:016x}\n");
         total += bytes;
     }
-    let files = copy_files(data, part, (applied, last), told)?;
+    let (files, lacking) = copy_files(data, part, (applied, last), patience, told)?;
     lines += &format!("files|{}|{}\n", files.0, files.1);
     let path = part.join(MANIFEST);
     let write = || {
@@ -102,37 +126,58 @@ fn fill(data: &Path, part: &Path, told: Told<'_>) -> Result<Backup, StorageError
         file.sync_all()
     };
     write().map_err(StorageError::io("write", &path))?;
-    Ok(Backup { cluster: owner.cluster, replica: owner.member.id, last, applied, bytes: total + files.1, files })
+    let view = if lacking.is_empty() { None } else { StateView::open(part)? };
+    let messages = |hash| view.as_ref().map_or(Ok(Vec::new()), |view| view.store().messages_with(hash));
+    let missing = lacking.into_iter().map(|hash| Ok((hash, messages(hash)?))).collect::<Result<_, StorageError>>()?;
+    Ok((
+        Backup { cluster: owner.cluster, replica: owner.member.id, last, applied, bytes: total + files.1, files },
+        missing,
+    ))
 }
 
-/// Copies the files of all messages in the copied state. One that is gone since then was erased with its message.
-fn copy_files(data: &Path, part: &Path, reach: (Index, Index), told: Told<'_>) -> Result<(u64, u64), StorageError> {
+/// Copies the files of all messages in the copied state. Returns their number and bytes, and those that are lacking. One that is gone with
+/// its message is not lacking.
+fn copy_files(
+    data: &Path,
+    part: &Path,
+    reach: (Index, Index),
+    patience: Duration,
+    told: Told<'_>,
+) -> Result<((u64, u64), Vec<FileHash>), StorageError> {
     let (from, to) = (FileStore::of(data), FileStore::of(part));
     // The state may not have applied the newest messages.
     let newest = newest_files(part, reach)?;
     let wanted: BTreeMap<FileHash, u64> = files_of(part)?.into_iter().chain(newest.iter().copied()).collect();
     if wanted.is_empty() {
-        return Ok((0, 0));
+        return Ok(((0, 0), Vec::new()));
     }
     to.open()?;
-    let (all, mut copied, mut lacking) = (wanted.values().sum(), (0, 0), Vec::new());
-    for (hash, bytes) in wanted {
-        match to.copy(&from, hash) {
-            Ok(()) => copied = (copied.0 + 1, copied.1 + bytes),
-            Err(StorageError::BadFile) => lacking.push(hash),
-            Err(error) => return Err(error),
+    let (all, mut copied, mut moved) = (wanted.values().sum(), (0, 0), Instant::now());
+    let mut lacking: Vec<FileHash> = wanted.into_keys().collect();
+    loop {
+        for hash in std::mem::take(&mut lacking) {
+            match to.copy(&from, hash) {
+                Ok(bytes) => (copied, moved) = ((copied.0 + 1, copied.1 + bytes), Instant::now()),
+                Err(StorageError::BadFile) => lacking.push(hash),
+                Err(error) => return Err(error),
+            }
+            told(copied.1, all);
         }
-        told(copied.1, all);
-    }
-    if !lacking.is_empty() {
-        let mut now = files_of(data)?;
-        // What the state has not applied yet may have others.
-        if StateView::open(data)?.is_none_or(|view| view.store().applied() < reach.1) {
-            now.extend(newest);
+        if !lacking.is_empty() {
+            let mut now: BTreeMap<FileHash, u64> = files_of(data)?.into_iter().collect();
+            // What the state has not applied yet may have others.
+            if StateView::open(data)?.is_none_or(|view| view.store().applied() < reach.1) {
+                now.extend(newest.iter().copied());
+            }
+            lacking.retain(|hash| now.contains_key(hash));
         }
-        lacking.retain(|hash| now.iter().any(|(wanted, _)| wanted == hash));
+        if lacking.is_empty() || moved.elapsed() >= patience {
+            return Ok((copied, lacking));
+        }
+        // The replica fetches a damaged file when it is moved aside.
+        lacking.iter().for_each(|hash| drop(from.check(*hash)));
+        std::thread::sleep(FETCH_PAUSE);
     }
-    lacking.first().map_or(Ok(copied), |first| Err(StorageError::FilesLacking(lacking.len(), *first)))
 }
 
 /// The files of messages in the log, behind what the state has applied.
@@ -264,7 +309,7 @@ pub fn restore(
     for (hash, bytes) in wanted {
         match files.copy(&source, hash) {
             Err(StorageError::BadFile) => lost.push(hash),
-            copied => copied?,
+            copied => drop(copied?),
         }
         copied += bytes;
         told(copied, backup.files.1);
@@ -307,10 +352,10 @@ mod tests {
         let (data, to) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
         let opened = filled(data.path());
         let folder = to.path().join("monday");
-        let made = backup(data.path(), &folder, &mut |_, _| {}).expect("made beside its writer");
+        let (made, _) = backup(data.path(), &folder, Duration::ZERO, &mut |_, _| {}).expect("made beside its writer");
         assert_eq!((made.replica, made.last, made.applied), (ME, Index(9), Index(5)));
         assert!(
-            matches!(backup(data.path(), &folder, &mut |_, _| {}), Err(StorageError::Occupied(_))),
+            matches!(backup(data.path(), &folder, Duration::ZERO, &mut |_, _| {}), Err(StorageError::Occupied(_))),
             "never over another"
         );
         assert_eq!(check(&folder).expect("sound"), made);
@@ -341,7 +386,7 @@ mod tests {
         let (data, to) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
         let _opened = filled(data.path());
         let folder = to.path().join("monday");
-        backup(data.path(), &folder, &mut |_, _| {}).expect("made");
+        backup(data.path(), &folder, Duration::ZERO, &mut |_, _| {}).expect("made");
         for name in FILES {
             let bytes = fs::read(folder.join(name)).expect("it reads");
             let mut spoilt = bytes.clone();

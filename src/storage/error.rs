@@ -54,8 +54,8 @@ pub enum StorageError {
     #[error("the fetched snapshot of the state is damaged ({0}): it is fetched again")]
     BadCopy(&'static str),
     #[error(
-        "{0} files of messages are missing or damaged, such as files/{1}. A replica that runs fetches them from the others: try again \
-         when `plainsong status` shows it as up. `restore` leaves them out of a backup"
+        "{0} files of messages are missing or damaged, such as files/{1}. A replica that runs fetches them from the others. \
+         If none has them, copy them from a backup into the folder `files` of any replica"
     )]
     FilesLacking(usize, FileHash),
     #[error("its bytes are not those that its name stands for")]

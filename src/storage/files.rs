@@ -12,6 +12,7 @@
 //! - A full disk refuses files before it refuses messages: [`SPARED_BYTES`] stay free.
 //! - Files are written and synced in steps. So the log, which is synced on the same disk, never waits for a whole file.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
@@ -69,6 +70,16 @@ impl FileStore {
             Some((hash, fs::symlink_metadata(self.dir.join(name)).ok().filter(fs::Metadata::is_file)?.len()))
         };
         Ok(self.names()?.into_iter().filter_map(length).collect())
+    }
+
+    /// The same without lengths, which is much faster.
+    pub fn hashes(&self) -> Result<BTreeSet<FileHash>, StorageError> {
+        Ok(self.names()?.iter().filter_map(|name| FileHash::parse(name)).collect())
+    }
+
+    /// When a file came or went last, if there is a folder.
+    pub fn folder_changed_at(&self) -> Option<(i64, i64)> {
+        fs::metadata(&self.dir).map(|found| (found.ctime(), found.ctime_nsec())).ok()
     }
 
     fn names(&self) -> Result<Vec<String>, StorageError> {
@@ -154,15 +165,15 @@ impl FileStore {
         Ok(is_sound)
     }
 
-    /// Takes a file over from another folder, and checks it. [`StorageError::BadFile`]: it is damaged, or not there.
-    pub fn copy(&self, from: &Self, hash: FileHash) -> Result<(), StorageError> {
+    /// Takes a file over from another folder, checks it, and returns its length. [`StorageError::BadFile`]: it is damaged, or not there.
+    pub fn copy(&self, from: &Self, hash: FileHash) -> Result<u64, StorageError> {
         let (mut part, mut bytes) = (self.begin()?, Vec::new());
         loop {
             bytes.clear();
             // What cannot be read is damaged.
             from.read(hash, part.bytes(), CHECK_BYTES, &mut bytes).map_err(|_| StorageError::BadFile)?;
             if bytes.is_empty() {
-                return part.finish(Some(hash)).map(drop);
+                return part.finish(Some(hash)).map(|(_, bytes, _)| bytes);
             }
             part.add(&bytes)?;
         }

@@ -51,7 +51,7 @@ use crate::consensus::{Index, Recovered, ReplicaId, Snapshot};
 use crate::machine::{Formats, MachineStorage as _};
 
 pub use archive::{FILE_ENTRIES_MAX as ARCHIVE_ENTRIES, History, archive};
-pub use backup::{Backup, backup, files_of, restore};
+pub use backup::{Backup, Missing, backup, backup_age, files_of, restore};
 pub use base_state::{BaseState, IsOver, Origin};
 pub use db::WalCopier;
 pub use dir::{DataDir, close_to_others};

@@ -11,8 +11,9 @@
 
 use std::fs::{self, File, Metadata};
 use std::io::{self, Write as _};
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use rustix::fs::{FallocateFlags, FsWord, fallocate, fstatfs, statvfs, syncfs};
@@ -25,6 +26,7 @@ use super::error::{StorageError, lacks_space};
 
 const FILE: &str = "reserve";
 const PART: &str = "reserve.part";
+const PROBE: &str = "reserve.probe";
 /// Enough to finish what is under way, and for a follower to go on for a while.
 const BYTES_MAX: u64 = 16 << 20;
 /// On a small disk, and under a quota, less is kept.
@@ -44,26 +46,38 @@ pub struct Reserve {
     dir: PathBuf,
     /// In bytes. 0: as much as there is, up to a limit.
     wanted: AtomicU64,
+    /// The most bytes that the write-ahead logs had. They shrink when the disk is full, and take that space again.
+    wals_max: AtomicU64,
+    /// A file without a name.
+    probed: OnceLock<File>,
 }
 
 impl Reserve {
     /// The reserve of a data directory.
     pub fn of(dir: &Path) -> Self {
         let known = fs::metadata(dir.join(FILE)).map_or(0, |found| found.len());
-        Self { dir: dir.to_owned(), wanted: AtomicU64::new(known) }
+        Self {
+            dir: dir.to_owned(),
+            wanted: AtomicU64::new(known),
+            wals_max: AtomicU64::new(0),
+            probed: OnceLock::new(),
+        }
     }
 
     /// Takes the space, unless it is held. Returns whether it is held now. `false`: the disk is full. It has space again
-    /// when there is half as much more, so that a replica does not change its mind with every message.
+    /// when there is half as much more, besides what this replica has freed only for the moment. Otherwise it would change its mind with
+    /// every message.
     pub fn take(&self) -> Result<bool, StorageError> {
-        let path = self.dir.join(FILE);
+        let (path, lent) = (self.dir.join(FILE), self.freed_for_now());
         if fs::metadata(&path).is_ok_and(|found| found.len() > 0 && is_held(&found)) {
             return Ok(true);
         }
         let take = || {
             let wanted = self.wanted.load(Ordering::Relaxed);
             let (mut bytes, least) = if wanted > 0 { (wanted, wanted) } else { (self.most()?, BYTES_MIN) };
-            while !self.allocate(bytes + bytes / 2, |part| part.set_len(bytes).and_then(|()| self.name_part()))? {
+            while !self
+                .allocate(bytes + bytes / 2 + lent, |part| part.set_len(bytes).and_then(|()| self.name_part()))?
+            {
                 bytes /= 2;
                 if bytes < least {
                     return Ok(false);
@@ -73,6 +87,13 @@ impl Reserve {
             Ok(true)
         };
         take().map_err(StorageError::io("reserve space in", &self.dir))
+    }
+
+    fn freed_for_now(&self) -> u64 {
+        let files = fs::read_dir(&self.dir).into_iter().flatten().flatten();
+        let wals = files.filter(|file| file.file_name().as_encoded_bytes().ends_with(b"-wal"));
+        let bytes = wals.filter_map(|file| file.metadata().ok()).map(|found| found.len()).sum();
+        self.wals_max.fetch_max(bytes, Ordering::Relaxed).saturating_sub(bytes).min(BYTES_MAX)
     }
 
     fn most(&self) -> io::Result<u64> {
@@ -117,6 +138,20 @@ impl Reserve {
         let free = if geteuid().is_root() { disk.f_bfree } else { disk.f_bavail };
         // Some file systems do not know how much is free. So it is tried.
         free.saturating_mul(disk.f_frsize) < FREE_MIN && !self.allocate(FREE_MIN, |_| Ok(())).unwrap_or(true)
+    }
+
+    /// Writes a byte and syncs it: this takes as long as the disk takes for an entry of the log.
+    pub fn probe(&self) -> io::Result<()> {
+        let file = match self.probed.get() {
+            Some(file) => file,
+            None => {
+                let file = no_link().write(true).create(true).truncate(true).open(self.dir.join(PROBE))?;
+                fs::remove_file(self.dir.join(PROBE))?;
+                self.probed.get_or_init(|| file)
+            }
+        };
+        file.write_all_at(&[fastrand::u8(..)], 0)?;
+        file.sync_data()
     }
 
     /// Allocates a file, and removes it unless `keep` has given it another name. Returns `false` if there is too little space.
@@ -172,5 +207,15 @@ mod tests {
         assert_eq!((look().len(), look().blocks()), (bytes, 0), "its length says what is wanted");
         assert!(Reserve::of(dir.path()).take().expect("a disk"));
         assert_eq!(look().len(), bytes);
+    }
+
+    #[test]
+    fn space_that_a_write_ahead_log_will_take_again_is_not_free() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let (reserve, wal) = (Reserve::of(dir.path()), dir.path().join("search.db-wal"));
+        for (bytes, freed) in [(4_000, 0), (1_000, 3_000), (4_000, 0)] {
+            fs::write(&wal, vec![0; bytes]).expect("written");
+            assert_eq!(reserve.freed_for_now(), freed);
+        }
     }
 }

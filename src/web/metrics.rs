@@ -1,5 +1,7 @@
 //! The metrics for Prometheus: the condition of this replica and of the cluster, as this replica knows it.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use hyper::Response;
 use hyper::header::{CONTENT_TYPE, HeaderValue};
@@ -12,7 +14,8 @@ use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::Registry;
 
 use crate::replica::cluster::health::Condition;
-use crate::replica::requests::meter::{Meter, SECONDS};
+use crate::replica::cluster::strangers::STRANGER;
+use crate::replica::requests::meter::{SECONDS, Times};
 use crate::session::messages::ReplicaStatus;
 
 const MEDIA_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -33,18 +36,18 @@ pub struct Host {
     pub free: u64,
     /// How long the certificate is valid, if there is one.
     pub certificate_days: Option<f64>,
+    /// Of the newest backup that was made here, if there is one.
+    pub backup_age: Option<Duration>,
+    /// `limits.files_total`; 0: no limit.
+    pub files_total: u64,
 }
-
-/// How long messages took.
-#[derive(Debug)]
-struct Times(Meter);
 
 impl EncodeMetric for Times {
     fn encode(&self, mut encoder: MetricEncoder<'_>) -> std::fmt::Result {
         let ends = SECONDS.into_iter().chain([f64::INFINITY]);
-        let classes: Vec<(f64, u64)> = ends.zip(self.0.stored).collect();
-        let count = self.0.stored.iter().sum();
-        encoder.encode_histogram::<NoLabelSet>(self.0.took.as_secs_f64(), count, &classes, None)
+        let classes: Vec<(f64, u64)> = ends.zip(self.counts).collect();
+        let count = self.counts.iter().sum();
+        encoder.encode_histogram::<NoLabelSet>(self.sum.as_secs_f64(), count, &classes, None)
     }
 
     fn metric_type(&self) -> MetricType {
@@ -60,7 +63,9 @@ pub fn response(condition: &Condition, host: &Host) -> Response<Bytes> {
 }
 
 fn text(condition: &Condition, host: &Host) -> String {
-    let Condition { trouble, committed, status, files, meter, clock_off, .. } = condition;
+    let Condition { trouble, committed, status, files, meter, fsyncs, clock_off, .. } = condition;
+    let details = |what| status.details.iter().filter(move |detail| detail.what == what);
+    let is_slow = details("disk").any(|detail| detail.id == status.this && &*detail.value == "slow");
     let mut registry = Registry::with_prefix("plainsong");
     for (name, help, value) in [
         ("serves", "1 while this replica serves reads and writes", u64::from(trouble.is_none())),
@@ -71,6 +76,15 @@ fn text(condition: &Condition, host: &Host) -> String {
         ("files", "Files of messages on this disk", files.count),
         ("files_bytes", "Their bytes", files.bytes),
         ("files_lacking", "Files of messages that this replica still fetches", files.lacking),
+        ("files_lost", "Those of them that no replica has", files.lost),
+        ("files_taken_bytes", "What all files count for limits.files_total", files.taken()),
+        ("files_limit_bytes", "limits.files_total; 0: no limit", host.files_total),
+        ("disk_slow", "1 while a write of this disk takes longer than election_timeout_max_ms", is_slow.into()),
+        (
+            "strangers",
+            "Replicas of a second cluster with this name that dial this one",
+            details(STRANGER).count() as u64,
+        ),
         ("connections", "Client connections, at all ports", host.connections as u64),
         ("data_bytes", "What this replica's data takes on its disk", host.data),
         ("disk_free_bytes", "What is free there", host.free),
@@ -81,20 +95,25 @@ fn text(condition: &Condition, host: &Host) -> String {
         let help = "Days until the certificate of this replica expires";
         registry.register("certificate_days_left", help, ConstGauge::new(days));
     }
+    if let Some(age) = host.backup_age {
+        let help = "How long ago the newest backup of this replica was made";
+        registry.register("backup_age_seconds", help, gauge(age.as_secs()));
+    }
     if let Some(off) = clock_off {
         let help = "How far the clock of this machine is ahead of most others";
         registry.register("clock_offset_seconds", help, ConstGauge::new(*off as f64 / 1000.0));
     }
     let help = "How long messages of this replica's clients took, from their arrival until they were acknowledged";
-    registry.register("message_store_seconds", help, Times(*meter));
+    registry.register("message_store_seconds", help, meter.stored);
+    registry.register("fsync_seconds", "How long writes of the log took, each with its fsync", *fsyncs);
     let help = "Messages of this replica's clients that were acknowledged";
-    registry.register("messages_stored", help, ConstCounter::new(meter.stored.iter().sum::<u64>()));
+    registry.register("messages_stored", help, ConstCounter::new(meter.stored.counts.iter().sum::<u64>()));
     let help = "Messages and other changes of this replica's clients that were refused";
     registry.register("messages_refused", help, ConstCounter::new(meter.refused));
     let help = "Turns and requests that took more than 100 ms of processor time; the log names them";
     registry.register("slow_turns", help, ConstCounter::new(host.slow_turns));
     let releases = Family::<[(&'static str, String); 2], Gauge>::default();
-    for detail in status.details.iter().filter(|detail| detail.what == "release") {
+    for detail in details("release") {
         let labels = [("replica", detail.id.to_string()), ("release", detail.value.to_string())];
         releases.get_or_create(&labels).set(1);
     }
@@ -126,11 +145,10 @@ fn signed(value: u64) -> i64 {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
     use crate::replica::cluster::health::Start;
     use crate::replica::files::FilesHere;
+    use crate::replica::requests::meter::Meter;
     use crate::session::messages::{ClusterStatus, DetailStatus};
 
     #[test]
@@ -146,18 +164,27 @@ mod tests {
             ..ClusterStatus::default()
         };
         let mut meter = Meter { refused: 3, ..Meter::default() };
-        [1, 4, 60_000].into_iter().for_each(|ms| meter.stored(Duration::from_millis(ms)));
+        [1, 4, 60_000].into_iter().for_each(|ms| meter.stored.add(Duration::from_millis(ms)));
         let text = text(
             &Condition {
                 trouble: None,
                 start: Start::default(),
                 committed: 42,
                 status,
-                files: FilesHere { count: 2, bytes: 9, lacking: 1, lacking_bytes: 5 },
+                files: FilesHere { count: 2, bytes: 9, lacking: 1, lacking_bytes: 5, lost: 1 },
+                fsyncs: meter.stored,
                 meter,
                 clock_off: Some(-1_500),
             },
-            &Host { connections: 5, slow_turns: 4, data: 7_000, free: 8_000, certificate_days: Some(13.5) },
+            &Host {
+                connections: 5,
+                slow_turns: 4,
+                data: 7_000,
+                free: 8_000,
+                certificate_days: Some(13.5),
+                backup_age: Some(Duration::from_secs(60)),
+                files_total: 10,
+            },
         );
         for line in [
             "plainsong_serves 1",
@@ -168,6 +195,12 @@ mod tests {
             "plainsong_files 2",
             "plainsong_files_bytes 9",
             "plainsong_files_lacking 1",
+            "plainsong_files_lost 1",
+            "plainsong_files_limit_bytes 10",
+            "plainsong_disk_slow 0",
+            "plainsong_strangers 0",
+            "plainsong_backup_age_seconds 60",
+            "plainsong_fsync_seconds_count 3",
             "plainsong_connections 5",
             "plainsong_slow_turns_total 4",
             "plainsong_data_bytes 7000",

@@ -28,6 +28,8 @@ pub enum PeerLine {
     Clock(u64),
     /// Which release the sender runs. Only to replicas that read format 5: an earlier release would end the link.
     Release(String),
+    /// How long a write takes on the sender's disk, in milliseconds; 0: no time that matters. Only to replicas that read format 6.
+    Disk(u64),
     /// To the leader: a request needs entries of this format.
     Allow(Format),
     /// Only while files are allowed: an earlier release would end the link.
@@ -100,6 +102,7 @@ variants!(PeerLine {
     "chunk" Chunk(chunk),
     "news" News(news),
     "clock" Clock(millis),
+    "disk" Disk(millis),
     "release" Release(release),
     "allow" Allow(format),
     "file" File(line),

@@ -106,6 +106,7 @@ fn samples() -> Vec<PeerLine> {
             PeerLine::Chunk(Chunk { copy: 1, offset: 0, bytes: Bytes::new() }),
             PeerLine::News(vec![]),
             PeerLine::Clock(1_795_000_000_000),
+            PeerLine::Disk(2_000),
             PeerLine::Release("0.3.0".into()),
             PeerLine::File(FileLine::Keep { hash, bytes: 9, upto: Index(7) }),
             PeerLine::File(FileLine::Kept { hash, upto: Index(7) }),

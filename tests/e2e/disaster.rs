@@ -7,6 +7,7 @@
 use crate::tier::takes_its_time;
 use std::fs;
 use std::net::Ipv4Addr;
+use std::process::Output;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -86,7 +87,7 @@ fn a_mailbox_is_read_as_it_was_and_damage_is_named_and_made_good() {
     assert!(!cluster.data_dir(victim).join("log.db").exists());
 }
 
-/// 1. Two of three disks are taken for lost, and the third is recovered. 2. One of the two comes back after all.
+/// 1. Two of three disks are taken for lost, and the third is recovered. 2. The two come back after all.
 #[test]
 fn a_recovered_replica_serves_alone_refuses_who_is_left_behind_and_fills_who_comes_blank() {
     let _turn = together();
@@ -99,7 +100,11 @@ fn a_recovered_replica_serves_alone_refuses_who_is_left_behind_and_fills_who_com
     let recover = ["recover", "--force", "-i", "1", "--lost", "2,3", "--yes"];
     let said = says(&cluster, 1, &recover[..6]);
     assert!(said.contains("to confirm, use --yes") && said.contains("acknowledged behind that is lost"), "{said}");
-    assert!(says(&cluster, 0, &recover).contains("No longer members: 2."));
+    let said = says(&cluster, 0, &recover);
+    assert!(
+        said.contains("No longer members: 2.") && said.contains("First make sure that replica 2, 3 cannot"),
+        "{said}"
+    );
     cluster.restart(1).expect("it starts");
     Person::back(&cluster, 1, "ann").0.sends("ann", "after");
 
@@ -110,7 +115,20 @@ fn a_recovered_replica_serves_alone_refuses_who_is_left_behind_and_fills_who_com
     });
     refused.expect("by the cluster's id");
     assert!(says(&cluster, 0, &["log", "-i", "2"]).lines().all(|line| !line.ends_with("|after")));
-    cluster.kill(2).expect("it ran");
+    // Together they are a majority of the old cluster.
+    cluster.restart(3).expect("it starts");
+    let first = cluster.address(1).to_string();
+    for words in [&["status", "--check"][..], &["status", "--check", "--server", &first]] {
+        let is_named = |output: &Output| {
+            let said = String::from_utf8_lossy(&output.stdout);
+            !output.status.success()
+                && said.contains("a second cluster runs")
+                && said.contains("replica 2, 3 of cluster")
+        };
+        wait_until("it is named", PATIENCE, || Some(run(&cluster, words)).filter(is_named))
+            .expect("they dial replica 1");
+    }
+    cluster.kill_all(&[2, 3]).expect("they ran");
 
     for id in [2, 3] {
         cluster.empty(id).expect("it had a directory");

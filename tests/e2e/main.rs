@@ -35,6 +35,7 @@ mod robustness;
 mod rolling;
 mod rooms;
 mod secrets;
+mod slow_disks;
 mod slow_readers;
 mod snapshots;
 mod strangers;

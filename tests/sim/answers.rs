@@ -47,7 +47,7 @@ impl World {
                 it.speaker = it.speaker.take().filter(|s| s.id != account);
             }
             News::Note(..) => {}
-            News::Drain(_) => {
+            News::Drain(_) | News::DiskIsSlow => {
                 self.clients[client].is_sent_away = true;
                 self.leave_if_told(client);
             }

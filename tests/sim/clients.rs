@@ -197,12 +197,12 @@ impl World {
     }
 
     /// Every request ends with an answer: `UNKNOWN`, if nothing better is known. Only a process that was paused is
-    /// excused.
+    /// excused, and one that waits longer because of slow disks.
     fn must_have_answered(&self, client: usize, asked: Time) {
         let Some(Conn { host, life, .. }) = self.clients[client].at else { return };
         let there = &self.hosts[host];
         // What was read ahead for a request may have left the memory again.
-        let hangs = self.state_hangs(host) > 0;
+        let hangs = self.state_hangs(host) > 0 || self.slow_write_at > 0 && self.slow_write_at + 15 * SECOND > asked;
         let excused = there.life != life || there.disturbed >= asked || there.paused_until > self.now || hangs;
         let waits = &self.clients[client].pending;
         ensure!(Serves, excused, "host {host} has not answered client {client} since {asked} us: {waits:?}");

@@ -153,7 +153,11 @@ impl World {
             }
             Fault::SlowNet => self.slow_net_until = until,
             Fault::LossyPulses => self.lossy_pulses_until = until,
-            Fault::SlowDisk => self.hosts[host].slow_disk_until = until,
+            Fault::SlowDisk => {
+                let slowest = self.rng.u64(100 * MS..4 * SECOND);
+                let fastest = if self.rng.bool() { slowest } else { 20 * MS };
+                (self.hosts[host].slow_disk_until, self.hosts[host].slow_fsync) = (until, fastest..=slowest);
+            }
             Fault::HungDisk => {
                 let hangs = self.rng.u64(600 * MS..12 * SECOND);
                 self.hosts[leader].hung_disk_until = self.now + hangs;

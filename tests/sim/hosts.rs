@@ -1,5 +1,7 @@
 //! Machines: a disk, and the process on it, if one runs. Start, end, and what a process does by the clock.
 
+use std::ops::RangeInclusive;
+
 use std::time::Duration;
 
 use chat::Quota;
@@ -50,6 +52,8 @@ pub struct Host {
     pub life: u64,
     pub paused_until: Time,
     pub slow_disk_until: Time,
+    /// How long an fsync takes until then.
+    pub slow_fsync: RangeInclusive<Time>,
     pub hung_disk_until: Time,
     pub full_disk_until: Time,
     /// The next fsync of its log fails.
@@ -90,6 +94,7 @@ impl Host {
             life: 0,
             paused_until: 0,
             slow_disk_until: 0,
+            slow_fsync: 0..=0,
             hung_disk_until: 0,
             full_disk_until: 0,
             fsync_fails: false,

@@ -194,6 +194,9 @@ impl World {
             if let Some(waits) = replica.replica.waits() {
                 return Some(format!("{who}: {waits}"));
             }
+            if replica.replica.condition(self.instant()).status.details.iter().any(|it| &*it.value == "slow") {
+                return Some(format!("{who} still knows of a slow disk"));
+            }
             if let Some(lacks) = self.lacks_files() {
                 return Some(lacks);
             }

@@ -53,7 +53,8 @@ impl World {
         }
         there.stores.log_group = there.stores.log.len();
         let latency = if there.slow_disk_until > self.now {
-            self.rng.u64(20 * MS..900 * MS)
+            self.slow_write_at = self.now;
+            self.rng.u64(there.slow_fsync.clone())
         } else {
             self.rng.u64(self.style.fsync.clone())
         };
@@ -67,6 +68,7 @@ impl World {
         }
         let now = self.now;
         if self.hosts[host].hung_disk_until > now {
+            self.slow_write_at = now;
             // Looked at again and again: a disk may be healed before its time.
             return self.after(HUNG_LOOK, Event::LogDone { host, life });
         }
@@ -118,6 +120,9 @@ impl World {
         let jobs: Vec<LogJob> = self.hosts[host].stores.log.drain(..group).collect();
         let mut stored = None;
         for job in &jobs {
+            if let LogJob::Probe = job {
+                self.after(10, Event::Post { host, life, mail: Box::new(Told::Probed) });
+            }
             if let LogJob::Persist(batch) = job {
                 self.hosts[host].disk.write(batch);
                 stored = Some(batch.ticket);

@@ -3,8 +3,9 @@
 //! Holds: The cluster survives the failures in the table above.
 
 use crate::tier::takes_its_time;
-use plainsong::consensus::Mode;
+use plainsong::consensus::{Mode, Role};
 
+use super::hosts::Host;
 use super::style::Style;
 use super::trace::Trace;
 use super::world::{MS, SECOND, Time, World};
@@ -127,4 +128,39 @@ fn one_that_lost_its_disk_is_refilled_in_both_modes() {
         let knows = others.filter(|replica| replica.node().voters().contains(&me)).count();
         assert_eq!(knows, size, "of {size} know that it counts again, {mode:?}");
     }
+}
+
+/// All of the others may be slow, or some. The slowest disk of the fastest majority counts.
+#[test]
+fn a_leader_is_there_after_six_fsyncs_of_the_disks_that_it_needs_and_a_second() {
+    if !takes_its_time() {
+        return;
+    }
+    for seed in 0..60 {
+        let mut rng = fastrand::Rng::with_seed(seed);
+        let size = [3, 5][rng.usize(..2)];
+        let style = Style { hosts: size, ..Style::plain(SECOND) };
+        let mut world = World::new(seed, Some(style), Trace::off());
+        world.run_until(SETTLED);
+        let fsyncs: Vec<Time> = (0..size).map(|_| [0, 0, 200, 800, 2_000, 2_000, 7_000][rng.usize(..7)] * MS).collect();
+        for (there, fsync) in world.hosts.iter_mut().zip(&fsyncs).filter(|(_, fsync)| **fsync > 0) {
+            (there.slow_disk_until, there.slow_fsync) = (Time::MAX, *fsync..=*fsync);
+        }
+        // The leader dies at once, or when the disks are known.
+        world.run_until(world.now + rng.u64(..2) * rng.u64(30 * SECOND..40 * SECOND));
+        let dead = leader(&world).unwrap_or_else(|| panic!("seed {seed}: no leader with {fsyncs:?}"));
+        world.crash(dead);
+        let mut others: Vec<Time> = (0..size).filter(|host| *host != dead).map(|host| fsyncs[host]).collect();
+        others.sort_unstable();
+        let deadline = world.now + 6 * others[size / 2] + SECOND;
+        while leader(&world).is_none() {
+            assert!(world.now < deadline, "seed {seed}: host {dead} died, and the fsyncs take {fsyncs:?}");
+            world.run_until(world.now + 10 * MS);
+        }
+    }
+}
+
+fn leader(world: &World) -> Option<usize> {
+    let leads = |there: &Host| there.replica.as_ref().is_some_and(|it| it.node().status().role == Role::Leader);
+    world.hosts.iter().position(leads)
 }

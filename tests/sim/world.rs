@@ -102,6 +102,8 @@ pub struct World {
     /// Until when nothing passes from one host to another.
     pub blocked: Vec<Vec<Time>>,
     pub slow_net_until: Time,
+    /// When a disk was last slow.
+    pub slow_write_at: Time,
     pub lossy_pulses_until: Time,
     pub clients: Vec<Client>,
     pub people: Vec<Person>,
@@ -154,6 +156,7 @@ impl World {
             net: Net::new(style.hosts),
             blocked: vec![vec![0; style.hosts]; style.hosts],
             slow_net_until: 0,
+            slow_write_at: 0,
             lossy_pulses_until: 0,
             clients: (0..style.clients).map(Client::new).collect(),
             people: people(),

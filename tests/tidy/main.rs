@@ -75,6 +75,7 @@ const MAY_SLEEP: &[(&str, &str)] = &[
     ("src/actors/session/bench.rs", "looks again, within a deadline, at what tells nobody: a mailbox, closed sessions"),
     ("src/actors/session/door_tests.rs", "that no more messages are marked is no event"),
     ("src/actors/threads/store.rs", "a full disk tells nobody when it has room again"),
+    ("src/storage/backup.rs", "a replica does not tell another process when it has fetched a file"),
     ("src/server.rs", "a full disk tells nobody when it has room again"),
     (
         "src/cli/operate/mod.rs",

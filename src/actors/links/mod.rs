@@ -21,7 +21,7 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::directory::Shared;
-use crate::consensus::{ReplicaId, Run};
+use crate::consensus::{ClusterId, ReplicaId, Run};
 use crate::replica::cluster::liveness;
 use crate::replica::cluster::liveness::{Look, ProbeResult};
 use crate::replica::events::Ending;
@@ -86,6 +86,8 @@ pub struct Identity {
 #[derive(Debug)]
 pub enum Caller {
     Replica(Hello),
+    /// A replica of a second cluster with this name. It was told why it is refused.
+    Stranger(ReplicaId, ClusterId, Refused),
     /// A command of an operator, or a replica that joins.
     Admin(Question),
 }
@@ -220,8 +222,17 @@ impl Identity {
         let mine = self.hello(theirs.kind, theirs.who.member.id);
         let member = theirs.who.member;
         let is_gone = self.shared.book.borrow().gone.contains(&member);
-        if !is_gone {
-            theirs.check(&mine, |id| self.knows(id))?;
+        if !is_gone && let Err(why) = theirs.check(&mine, |id| self.knows(id)) {
+            let is_other = |theirs: &ClusterId| mine.who.cluster.is_some_and(|ours| ours != *theirs);
+            let Some(cluster) =
+                theirs.who.cluster.filter(|id| is_other(id) && theirs.cluster_name == mine.cluster_name)
+            else {
+                return Err(why.into());
+            };
+            // This raises an alert, so it must be true.
+            challenge(stream, &mut said, mine.nonce).await?;
+            send_line(stream, &format!("refuse|{why}")).await?;
+            return Ok(Caller::Stranger(member.id, cluster, why));
         }
         challenge(stream, &mut said, mine.nonce).await?;
         let ends = if is_gone {

@@ -24,6 +24,7 @@ use crate::actors::clients::accept::accept;
 use crate::actors::messages::Attach;
 use crate::consensus::{Address, Change, Member, Refusal, Verdict};
 use crate::replica::cluster::handshakes::{Handshakes, Number, PLACES};
+use crate::replica::events::Event;
 use crate::wire::admin::{Addresses, Question};
 use crate::wire::handshake::{Hello, Kind, Refused};
 
@@ -40,6 +41,7 @@ pub struct Owners {
     pub data: Recipient<Attach>,
     pub heartbeat: Recipient<Attach>,
     pub questions: Recipient<Asked>,
+    pub events: Recipient<Event>,
 }
 
 /// What the tasks of the internal port share.
@@ -117,6 +119,10 @@ impl Desk {
                     desk.identity.shared.links.change(id, |contact| contact.shown = Some(run));
                     desk.attach(stream, hello);
                     Ok(())
+                }
+                Ok((_, Caller::Stranger(id, cluster, why))) => {
+                    desk.owners.events.do_send(Event::Stranger(id, cluster));
+                    Err(why.into())
                 }
                 Ok((stream, Caller::Admin(question))) => {
                     log::info!("{from} asks: {}", question.describe());

@@ -70,7 +70,8 @@ async fn a_stranger_that_dials_gets_nothing_that_depends_on_the_secret() {
         (format!("{}\n", named("khazad")), "refuse|this is cluster"),
         (format!("{}\n", hello(5, 1).print()), "refuse|replica id 5"),
         (format!("{}\n", hello(2, 3).print()), "refuse|this is not replica 3"),
-        (format!("{}\n", foreign.print()), "refuse|the data directories"),
+        // So it cannot raise the alert for a second cluster.
+        (format!("{}\nproof|{proof}\n", foreign.print()), "nonce|…\nrefuse|the proof of `secret` is wrong"),
         // In the name of a replica that is linked, of another member, and of one that was removed.
         (format!("{known}\n"), "nonce|…"),
         (format!("{known}\nproof|{proof}\n"), "nonce|…\nrefuse|the proof of `secret` is wrong"),

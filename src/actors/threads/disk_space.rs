@@ -52,6 +52,13 @@ impl DiskSpace {
     pub fn ran_out(&self) -> bool {
         self.space.ran_out()
     }
+
+    /// Makes a byte durable. An error is left to the writes that matter.
+    pub fn probe(&self) {
+        if let Err(error) = self.space.reserve.probe() {
+            log::debug!("the disk cannot be probed: {error}");
+        }
+    }
 }
 
 impl Space {

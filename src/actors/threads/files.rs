@@ -3,8 +3,10 @@
 //! Two threads, so that no read waits for an fsync. One writes what clients and other replicas send. The other one reads for
 //! them, and checks one file after the other while nothing else is to do. Before the first part of a file is read, the whole is checked,
 //! unless it was a moment ago. So damage is never shown, and never passed on.
+//!
+//! The writer also notices files that disappear from the folder, and those that an operator copies into it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::io;
 use std::path::Path;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
@@ -34,6 +36,8 @@ const ROUND_PAUSE: Duration = Duration::from_secs(24 * 3600);
 const REMOVED_AFTER: Duration = Duration::from_secs(30);
 /// A file that was whole so lately, and was not changed since, is shown without another check: a whole room may ask for it at once.
 const SOUND_FOR: Duration = Duration::from_secs(60);
+/// How often the folder is looked at. It is read only if it has changed.
+const LOOK_INTERVAL: Duration = Duration::from_secs(2);
 /// The pause after the folder could not be opened.
 const OPEN_PAUSE: Duration = Duration::from_secs(5);
 
@@ -65,7 +69,8 @@ impl FileThreads {
         let (writer, reader) = (FileStore::of(data), FileStore::of(data));
         let events = to.clone();
         let writes = Worker::start("file-writer", move |queue| {
-            Writer { store: writer, to: events, arriving: HashMap::new(), finished: HashMap::new() }.run(&queue)
+            let (arriving, finished, durable, unknown) = Default::default();
+            Writer { store: writer, to: events, arriving, finished, durable, unknown, seen: None }.run(&queue)
         })?;
         let reads = Worker::start("file-reader", move |queue| {
             let (buffers, unchecked, sound) = Default::default();
@@ -122,22 +127,67 @@ struct Writer {
     arriving: HashMap<FileHash, FilePart>,
     /// When they were stored, lately.
     finished: HashMap<FileHash, Instant>,
+    /// The replica was told of these. Any other file with such a name may not be synced.
+    durable: BTreeSet<FileHash>,
+    /// When such other files were changed, as of the last look. One that has changed since is still being copied.
+    unknown: HashMap<FileHash, Option<(i64, i64)>>,
+    /// When the folder was changed, as of the last look.
+    seen: Option<(i64, i64)>,
 }
 
 impl Writer {
     fn run(mut self, queue: &Receiver<Write>) {
         loop {
             match self.store.open() {
-                Ok(here) => break self.to.do_send(Event::File(FileNews::Here(here))),
+                Ok(here) => {
+                    self.durable = here.iter().map(|(hash, _)| *hash).collect();
+                    break self.to.do_send(Event::File(FileNews::Here(here)));
+                }
                 Err(error) => log::error!("no files can be stored or shown: {error}"),
             }
             if let Err(RecvTimeoutError::Disconnected) = queue.recv_timeout(OPEN_PAUSE) {
                 return;
             }
         }
-        while let Ok(job) = queue.recv() {
-            self.does(job);
+        let mut due = Instant::now() + LOOK_INTERVAL;
+        loop {
+            match queue.recv_timeout(due.saturating_duration_since(Instant::now())) {
+                Ok(job) => self.does(job),
+                Err(RecvTimeoutError::Timeout) => {
+                    self.look().unwrap_or_else(|error| log::debug!("{error}"));
+                    due = Instant::now() + LOOK_INTERVAL;
+                }
+                Err(RecvTimeoutError::Disconnected) => return,
+            }
         }
+    }
+
+    /// Compares the folder with what should be in it.
+    fn look(&mut self) -> Result<(), StorageError> {
+        let changed = self.store.folder_changed_at();
+        if changed.is_none() {
+            self.store.open()?;
+        } else if std::mem::replace(&mut self.seen, changed) == changed && self.unknown.is_empty() {
+            return Ok(());
+        }
+        let found = self.store.hashes()?;
+        for hash in self.durable.extract_if(.., |hash| !found.contains(hash)) {
+            log::warn!("the file {hash} of a message is gone from this disk: it is fetched from another replica");
+            self.to.do_send(Event::File(FileNews::Damaged(hash)));
+        }
+        let before = std::mem::take(&mut self.unknown);
+        for hash in &found - &self.durable {
+            let changed = self.store.changed_at(hash);
+            if before.get(&hash) != Some(&changed) {
+                self.unknown.insert(hash, changed);
+            } else if self.store.check(hash)? == Some(true) {
+                // So it is synced, and belongs to this user.
+                let bytes = self.store.copy(&self.store, hash)?;
+                self.has_finished(hash);
+                self.to.do_send(Event::File(FileNews::Stored(hash, bytes)));
+            }
+        }
+        Ok(())
     }
 
     fn does(&mut self, job: Write) {
@@ -156,6 +206,7 @@ impl Writer {
                 if self.finished.get(&hash).is_some_and(|at| at.elapsed() < REMOVED_AFTER) {
                     return;
                 }
+                self.durable.remove(&hash);
                 if let Err(error) = self.store.remove(hash) {
                     log::error!("{error}");
                 }
@@ -189,7 +240,9 @@ impl Writer {
         let mut part = match known {
             Some(part) => part,
             // A client has sent it since this part was asked for.
-            None if self.store.has(hash, whole) => return Ok(FileNews::Stored(hash, whole)),
+            None if self.durable.contains(&hash) && self.store.has(hash, whole) => {
+                return Ok(FileNews::Stored(hash, whole));
+            }
             None if offset == 0 => self.store.begin()?,
             None => return Ok(FileNews::NotWritten { hash, is_full: false }),
         };
@@ -207,6 +260,7 @@ impl Writer {
     fn has_finished(&mut self, hash: FileHash) {
         self.finished.retain(|_, at| at.elapsed() < REMOVED_AFTER);
         self.finished.insert(hash, Instant::now());
+        self.durable.insert(hash);
     }
 }
 

@@ -29,12 +29,16 @@ use crate::memory;
 use crate::replica::applying;
 use crate::replica::events::{Asked, Event, LogJob, StateJob, StateNews};
 use crate::replica::fair_use::fair_queue::{FairQueue, micros};
+use crate::replica::fair_use::user::User;
 use crate::storage::{LogStore, StateStore, StorageError};
 
 /// Jobs taken together at most: one transaction.
 const GROUP_MAX: usize = 1024;
 /// After so much time for queries, the next entries are applied, and new queries get their places.
 const QUERIES_TIME_MAX: Duration = Duration::from_micros(500);
+/// After a query that took longer, its user pauses for twice as long, up to a limit. Otherwise each entry would wait for such a query.
+const QUERY_LONG: Duration = Duration::from_millis(4);
+const QUERY_PAUSE_MAX: Duration = Duration::from_millis(50);
 /// The pause before a write that found the disk full is tried again.
 const DISK_FULL_PAUSE: Duration = Duration::from_millis(250);
 /// The pause between two steps that remove compacted entries from the log's file, while there is nothing else to do.
@@ -175,6 +179,7 @@ impl LogThread {
             for job in std::iter::once(first).chain(self.queue.try_iter().take(GROUP_MAX)) {
                 match job {
                     LogJob::Persist(batch) => batches.push(batch),
+                    LogJob::Probe => self.probe(),
                     LogJob::Load(reader, from, to) => loads.push((reader, from, to)),
                 }
             }
@@ -201,14 +206,25 @@ impl LogThread {
                 },
             }
         }
-        match self.queue.recv_timeout(REST_AFTER) {
-            Err(RecvTimeoutError::Timeout) => {
-                fatal(self.store.rest(), "shrink the cache of the log");
-                memory::give_back();
-                self.queue.recv().ok()
+        // A probe is no work.
+        let mut rests_at = Some(Instant::now() + REST_AFTER);
+        loop {
+            let wait = rests_at.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
+            match self.queue.recv_timeout(wait) {
+                Ok(LogJob::Probe) => self.probe(),
+                Err(RecvTimeoutError::Timeout) => {
+                    fatal(self.store.rest(), "shrink the cache of the log");
+                    memory::give_back();
+                    rests_at = None;
+                }
+                job => return job.ok(),
             }
-            job => job.ok(),
         }
+    }
+
+    fn probe(&self) {
+        self.space.probe();
+        self.to.do_send(Event::Probed);
     }
 
     /// Writes until it succeeds. While the disk is full, it tries again. Any other error ends the process, because then nobody
@@ -238,15 +254,15 @@ impl LogThread {
 
 fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
     let lock = || applier.lock().expect("no thread panics while it holds this: a panic aborts");
-    let (mut queries, mut disk_reads) = (FairQueue::default(), DiskReads::default());
+    let (mut queries, mut disk_reads) = (Queries::default(), DiskReads::default());
     let mut is_resting = false;
     loop {
         let commit_at = lock().commit_at;
-        let first = match commit_at {
-            _ if !queries.is_empty() => Ok(None),
-            None if is_resting => queue.recv().map_err(RecvTimeoutError::from),
-            None => queue.recv_timeout(REST_AFTER),
-            Some(at) => queue.recv_timeout(at.saturating_duration_since(Instant::now())),
+        let first = match (queries.due_in(), commit_at) {
+            (Some(wait), _) => Ok(queue.recv_timeout(wait).ok().flatten()),
+            (None, None) if is_resting => queue.recv().map_err(RecvTimeoutError::from),
+            (None, None) => queue.recv_timeout(REST_AFTER),
+            (None, Some(at)) => queue.recv_timeout(at.saturating_duration_since(Instant::now())),
         };
         let mut applier = lock();
         is_resting = matches!(first, Err(RecvTimeoutError::Timeout)) && commit_at.is_none();
@@ -255,12 +271,12 @@ fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
                 let mut jobs = Vec::new();
                 for job in std::iter::once(first).chain(queue.try_iter().take(GROUP_MAX)).flatten() {
                     match job {
-                        StateJob::Query(asked) => queries.push(asked.user, 1, asked),
+                        StateJob::Query(asked) => queries.waiting.push(asked.user, 1, asked),
                         job => jobs.push(job),
                     }
                 }
                 (jobs.is_empty() || applier.group(jobs))
-                    && (queries.is_empty() || applier.answer(&mut queries))
+                    && (queries.due_in() != Some(Duration::ZERO) || applier.answer(&mut queries))
                     && (!applier.is_commit_due() || applier.commit())
             }
             Err(RecvTimeoutError::Timeout) if is_resting => applier.rest(),
@@ -279,6 +295,22 @@ fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
     }
     // The Replicator may not know yet that this has given up. Its jobs have no effect.
     while queue.recv().is_ok() {}
+}
+
+#[derive(Default)]
+struct Queries {
+    waiting: FairQueue<Asked>,
+    /// The user of the last long query, and when its pause ends.
+    pause: Option<(User, Instant)>,
+}
+
+impl Queries {
+    /// `None`: no query waits.
+    fn due_in(&self) -> Option<Duration> {
+        let pause = self.pause.filter(|(user, _)| self.waiting.users().all(|other| other == *user));
+        let wait = || pause.map_or(Duration::ZERO, |(_, end)| end.saturating_duration_since(Instant::now()));
+        (!self.waiting.is_empty()).then(wait)
+    }
 }
 
 /// The end of an action on the state.
@@ -499,11 +531,11 @@ impl Applier {
     }
 
     /// Answers some queries, and their users pay for them. Returns whether to go on.
-    fn answer(&mut self, queries: &mut FairQueue<Asked>) -> bool {
+    fn answer(&mut self, queries: &mut Queries) -> bool {
         let (mut news, mut stopwatch) = (Vec::new(), Stopwatch::start(Instant::now()));
         let end = stopwatch.now() + QUERIES_TIME_MAX;
         while stopwatch.now() < end
-            && let Some((user, Asked { number, query, .. })) = queries.pop()
+            && let Some((user, Asked { number, query, .. })) = queries.waiting.pop()
         {
             let answer = self.until_there_is_room(|applier| {
                 if !applier.uncommitted.is_empty() {
@@ -512,7 +544,11 @@ impl Applier {
                 chat::answer(&applier.store, &query)
             });
             let Some(answer) = answer else { return false };
-            queries.charge(user, micros(stopwatch.lap(|| format!("a query of the state ({})", query.name()))));
+            let took = stopwatch.lap(|| format!("a query of the state ({})", query.name()));
+            queries.waiting.charge(user, micros(took));
+            if took > QUERY_LONG {
+                queries.pause = Some((user, stopwatch.now() + (2 * took).min(QUERY_PAUSE_MAX)));
+            }
             news.push(StateNews::Answer(number, answer, self.store.applied()));
         }
         self.to.do_send(Event::State(news));

@@ -50,7 +50,7 @@ use crate::actors::threads::bodies::BodyThread;
 use crate::actors::threads::files::FileThreads;
 use crate::consensus::ReplicaId;
 use crate::replica::cluster::members::Book;
-use crate::storage::Space;
+use crate::storage::{Space, backup_age};
 use crate::web::origins::Origins;
 use crate::web::page::{self, File};
 use crate::web::posts::paces::Paces;
@@ -327,13 +327,15 @@ impl Visit {
     async fn host(&self) -> metrics::Host {
         let data = self.door.settings.data.clone();
         // A disk may hang.
-        let looking = timeout(EXAMINE_MAX, tokio::task::spawn_blocking(move || Space::of(&data)));
-        let space = looking.await.ok().and_then(Result::ok).unwrap_or_default();
+        let looking = timeout(EXAMINE_MAX, tokio::task::spawn_blocking(move || (Space::of(&data), backup_age(&data))));
+        let (space, backup_age) = looking.await.ok().and_then(Result::ok).unwrap_or_default();
         metrics::Host {
             connections: self.door.reception.connections(),
             slow_turns: slow_laps(),
             data: space.taken,
             free: space.free,
+            backup_age,
+            files_total: self.door.settings.files_total,
             certificate_days: self.door.certificates.as_ref().and_then(Certificates::days_left),
         }
     }

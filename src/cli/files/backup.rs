@@ -6,7 +6,9 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use chat::Message;
 use clap::{Args, ValueHint};
 
 use super::Source;
@@ -16,7 +18,12 @@ use crate::cli::terminal::progress::Progress;
 use crate::cli::{DataArg, Failure, block_on, load};
 use crate::config::Config;
 use crate::consensus::ReplicaId;
-use crate::storage::{self, Backup};
+use crate::storage::{self, Backup, Missing};
+
+/// A replica that serves notices and fetches a file that it lacks within this time, if another one has it.
+const FETCHED_WITHIN: Duration = Duration::from_secs(6);
+/// Messages whose files are missing.
+const NAMED_MAX: usize = 1_000;
 
 /// `plainsong backup`
 #[derive(Args, Debug)]
@@ -53,7 +60,12 @@ pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
             "this replica does not serve: the backup has only what is on its disk, and may lack newer acknowledged messages",
         );
     }
-    let Backup { last, applied, bytes, files, .. } = storage::backup(&dir, &args.to, &mut Copying::default().told())?;
+    let patience = if serves { FETCHED_WITHIN } else { Duration::ZERO };
+    let (Backup { last, applied, bytes, files, .. }, missing) =
+        storage::backup(&dir, &args.to, patience, &mut Copying::default().told())?;
+    if !missing.is_empty() {
+        output::tell(&without(&missing));
+    }
     let to = args.to.display();
     let mib = bytes >> 20;
     let files = match files.0 {
@@ -61,6 +73,24 @@ pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
         count => format!(", files: {count}"),
     };
     Ok(output::print(&format!("{to}: entries up to {last}, the state after entry {applied}{files}, {mib} MiB\n"))?)
+}
+
+/// Names the files that are not in a backup.
+fn without(missing: &[Missing]) -> String {
+    let mut lines = Vec::new();
+    for (hash, messages) in missing {
+        lines.extend(messages.is_empty().then(|| format!("  a message that is just being sent: files/{hash}")));
+        lines.extend(messages.iter().map(|(Message { id, from, to, .. }, name)| {
+            format!("  message {id} in {to}, from {from}: {} (files/{hash})", output::column(name.as_str()))
+        }));
+    }
+    let more = lines.drain(NAMED_MAX.min(lines.len())..).count();
+    lines.extend((more > 0).then(|| format!("  and {more} more")));
+    format!(
+        "the backup has all messages, but not these files, which are missing or damaged on this replica:\n{}\n\
+         if an earlier backup has them, copy them into the folder `files` of any replica; or the senders erase the messages",
+        lines.join("\n")
+    )
 }
 
 /// How much of the files of messages is copied.

@@ -45,7 +45,7 @@ pub fn run(args: &RecoverArgs, config: &Path) -> Result<(), Failure> {
     let now = Millis::from_system_time(std::time::SystemTime::now());
     let batch = refound(&opened.recovered, now.0, ClusterId(random)).map_err(|error| impossible(error.to_string()))?;
     let told = ask_others(&opened.recovered, of_cluster(args, config, &owner.cluster)?.as_ref(), &args.lost)?;
-    output::tell(&(told + &warning(&opened.recovered, &owner.cluster)));
+    output::tell(&(first_step(&args.lost) + &told + &warning(&opened.recovered, &owner.cluster)));
     confirm(&owner.cluster, args.yes)?;
     opened.log.write(&[batch])?;
     let me = opened.recovered.me.id;
@@ -78,6 +78,17 @@ fn ask_others(disk: &Recovered, config: Option<&Config>, lost: &[u16]) -> Result
     others::judge(&here, &asked, lost).map_err(|why| impossible(format!("nothing was changed: {why}")))
 }
 
+fn first_step(lost: &[u16]) -> String {
+    if lost.is_empty() {
+        return String::new();
+    }
+    format!(
+        "First make sure that replica {} cannot start again with its disk: disable the service there, and move the data aside.\n\
+         Replicas that return with their old data can serve people as a second cluster, whose messages never arrive in this one.\n",
+        lost.iter().map(u16::to_string).collect::<Vec<_>>().join(", ")
+    )
+}
+
 fn warning(disk: &Recovered, name: &str) -> String {
     let Recovered { me, last, applied, .. } = *disk;
     let term = disk.term_starts.last().map_or(0, |(term, _)| term.0);
@@ -101,10 +112,7 @@ fn warning(disk: &Recovered, name: &str) -> String {
     }
     text += &match others.is_empty() {
         true => "No other replica votes.\n".to_owned(),
-        false => format!(
-            "No longer members: {}. They are refused if they return with their disks, and can join with empty ones.\n",
-            others.join(", ")
-        ),
+        false => format!("No longer members: {}. They can join with empty disks.\n", others.join(", ")),
     };
     text
 }

@@ -33,6 +33,8 @@ pub struct Cluster {
     pub was_in_contact: bool,
     /// This replica's disk is full.
     pub disk_is_full: bool,
+    /// The replicas whose disks are slow, and whether each steps aside.
+    pub slow_disks: BTreeMap<ReplicaId, bool>,
     /// Replicas that lack files of messages.
     lacking_files: BTreeSet<ReplicaId>,
     audit: Audit,
@@ -70,6 +72,7 @@ impl Cluster {
             contact_lost: Some(now),
             was_in_contact: false,
             disk_is_full: false,
+            slow_disks: BTreeMap::new(),
             lacking_files: BTreeSet::new(),
             audit: Audit::new(me.id),
             patience,
@@ -96,8 +99,8 @@ impl Cluster {
         carrying.saturating_sub(needed)
     }
 
-    /// The replicas with which the cluster serves at once if another one fails: they are up, vote, have space and all files, and are
-    /// not far behind.
+    /// The replicas with which the cluster serves at once if another one fails: they are up, vote, have a working disk and all files,
+    /// and are not far behind.
     fn carrying<'a>(&self, spread: &'a [PeerNews]) -> impl Iterator<Item = &'a PeerNews> {
         self.able(spread).filter(|news| !self.lacking_files.contains(&news.id))
     }
@@ -106,7 +109,25 @@ impl Cluster {
     fn able<'a>(&self, spread: &'a [PeerNews]) -> impl Iterator<Item = &'a PeerNews> {
         let front = front(spread);
         let is_near = move |news: &PeerNews| front.0 - news.applied.0 <= LAG_ENTRIES_MAX;
-        spread.iter().filter(move |news| news.up && self.counts(news.id) && !news.full && is_near(news))
+        let has_disk = |news: &PeerNews| !news.full && self.slow_disks.get(&news.id) != Some(&true);
+        spread.iter().filter(move |news| news.up && self.counts(news.id) && has_disk(news) && is_near(news))
+    }
+
+    /// This replica's disk is slow, and the others do without it.
+    pub fn steps_aside(&self) -> bool {
+        self.slow_disks.get(&self.me.id) == Some(&true)
+    }
+
+    /// The voters that answer and have space, and the number of all.
+    pub fn storing_voters(&self, now: Instant) -> (Vec<ReplicaId>, usize) {
+        let voters = self.voting_ids();
+        let is_linked = |id| id == self.me.id || self.links.contains_key(&id);
+        let answers =
+            |id| if self.contact().is_some() { self.is_up(id) && is_linked(id) } else { self.is_in_reach(id, now) };
+        (
+            voters.iter().copied().filter(|id| answers(*id) && self.counts(*id) && !self.is_full(*id)).collect(),
+            voters.len(),
+        )
     }
 
     pub fn set_status(&mut self, status: NodeStatus, now: Instant) {
@@ -335,9 +356,13 @@ impl Cluster {
         replicas.sort_by_key(|r| (Some(r.id) != leader.map(|l| l.0), r.id));
         let carrying = self.carrying(&spread).count();
         let full = spread.iter().filter(|news| news.full).map(|news| (news.id, "disk", "full"));
+        let slow = self.slow_disks.keys().map(|id| (*id, "disk", "slow"));
         let lacking = self.lacking_files.iter().map(|id| (*id, "lacks", "files"));
-        let mut details: Vec<_> =
-            full.chain(lacking).map(|(id, what, value)| DetailStatus { id: id.0, what, value: value.into() }).collect();
+        let mut details: Vec<_> = full
+            .chain(slow)
+            .chain(lacking)
+            .map(|(id, what, value)| DetailStatus { id: id.0, what, value: value.into() })
+            .collect();
         details.sort_by_key(|detail| detail.id);
         ClusterStatus {
             replicas,

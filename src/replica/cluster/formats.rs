@@ -71,8 +71,11 @@ impl Formats {
     /// The voters that have not said that they read this format. With views, also those that are not in the present one:
     /// they come back.
     pub fn missing(&self, format: Format, voters: &[Member]) -> Vec<ReplicaId> {
-        let lacks = |id: &ReplicaId| self.reads.get(id).is_none_or(|reads| *reads < format);
-        voters.iter().map(|voter| voter.id).filter(lacks).collect()
+        voters.iter().map(|voter| voter.id).filter(|id| !self.is_read_by(*id, format)).collect()
+    }
+
+    pub fn is_read_by(&self, id: ReplicaId, format: Format) -> bool {
+        self.reads.get(&id).is_some_and(|reads| *reads >= format)
     }
 
     /// A request needs that format. Returns whether to allow it now: as the leader, once all voters read it.

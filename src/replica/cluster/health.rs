@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::condition::LAG_ENTRIES_MAX;
 use crate::replica::Replica;
 use crate::replica::files::FilesHere;
-use crate::replica::requests::meter::Meter;
+use crate::replica::requests::meter::{Meter, Times};
 use crate::session::messages::{ClusterStatus, ReplicaStatus};
 
 /// An election takes one or two timeouts. A replica without a leader for so many waits for other replicas, or for the operator.
@@ -26,6 +26,8 @@ pub struct Condition {
     pub files: FilesHere,
     /// The messages of this replica's clients.
     pub meter: Meter,
+    /// How long the writes of the log took, each with its fsync.
+    pub fsyncs: Times,
     /// How far this machine's clock is ahead of the others, in milliseconds. `None`: no other is known.
     pub clock_off: Option<i64>,
 }
@@ -52,6 +54,7 @@ impl Replica {
             status,
             files: self.files_here(),
             meter: self.meter,
+            fsyncs: self.disks.times,
             clock_off: self.clocks.offset(self.now.wall, self.now.at),
         }
     }
@@ -64,6 +67,12 @@ impl Replica {
         }
         if let Some(why) = self.cluster.no_room() {
             return Some(why.to_owned());
+        }
+        if self.cluster.steps_aside() {
+            return Some(format!(
+                "the disk of this replica is slow: a write takes {:.1} s",
+                self.disks.own().as_secs_f64()
+            ));
         }
         if let Some(lost) = self.cluster.out_of_contact(now) {
             let is_long = lost >= self.settings.request_timeout || !self.cluster.was_in_contact;

@@ -1,5 +1,7 @@
 //! The links to the other replicas: what they say, and what each is told.
 
+use std::time::Duration;
+
 use crate::consensus::founding::Introduction;
 use crate::consensus::{Frame, Input, Member, ReplicaId, Role, Run};
 use crate::machine::formats::NOTICES;
@@ -7,6 +9,9 @@ use crate::replica::Replica;
 use crate::replica::cluster::releases::RELEASE;
 use crate::replica::events::{Action, Ending, TransferJob};
 use crate::wire::{PeerLine, Presence};
+
+/// A disk that takes longer is no better or worse.
+const DISK_TIME_MAX: Duration = Duration::from_secs(86_400);
 
 impl Replica {
     pub(crate) fn say(&mut self, to: ReplicaId, line: PeerLine) {
@@ -25,11 +30,15 @@ impl Replica {
         let id = peer.member.id;
         self.cluster.link_up(peer.member, self.now.at);
         self.formats.link_up(id, peer.reads);
+        self.strangers.is_member(id);
         // What was meant for an earlier link is void, and a link begins with the accounts that are online here.
         self.to_peers.remove(&id);
         self.say(id, PeerLine::Clock(self.now.wall));
         if peer.reads >= NOTICES {
             self.say(id, PeerLine::Release(RELEASE.to_owned()));
+        }
+        if !self.disks.own().is_zero() {
+            self.report_disk_to(id);
         }
         for news in self.online.all_here() {
             self.say(id, PeerLine::Presence(news));
@@ -48,6 +57,7 @@ impl Replica {
         self.online.lost(id);
         self.files.lost(id);
         self.clocks.lost(id);
+        self.disks.heard(id, Duration::ZERO);
         self.to_peers.remove(&id);
         self.step(Input::LinkDown(id));
     }
@@ -74,6 +84,7 @@ impl Replica {
                     }
                 }
                 PeerLine::Clock(theirs) => self.clocks.heard(from.id, theirs, self.now.at),
+                PeerLine::Disk(millis) => self.disks.heard(from.id, Duration::from_millis(millis).min(DISK_TIME_MAX)),
                 PeerLine::Release(release) => {
                     if release != RELEASE {
                         log::info!("replica {} runs release {release}, and this one {RELEASE}", from.id);
@@ -104,14 +115,7 @@ impl Replica {
 
     // --- heartbeats --------------------------------------------------------------------------------------------
 
-    /// Begins a round of heartbeats. If the disk of the leader has not answered for longer than an election takes, another
-    /// replica should lead.
     pub(crate) fn begin_round(&mut self) {
-        let patience = self.settings.election_timeout_max;
-        if self.node.status().role == Role::Leader && self.storing.hangs(self.now.at, patience) {
-            log::warn!("the disk has not answered for {patience:?}: handing leadership over");
-            self.step(Input::Gray);
-        }
         self.lead_no_more();
         self.step(Input::HeartbeatDue);
     }

@@ -20,6 +20,7 @@ const FULL_PAUSE: Duration = Duration::from_secs(5);
 #[derive(Debug, Default)]
 struct Lacking {
     bytes: u64,
+    since: Option<Instant>,
     /// So much of it is here.
     offset: u64,
     /// Which replica was asked for the next part, and when.
@@ -49,8 +50,10 @@ pub struct Fetching {
 }
 
 impl Fetching {
-    pub fn add(&mut self, hash: FileHash, bytes: u64) {
-        let before = std::mem::replace(&mut self.lacking.entry(hash).or_default().bytes, bytes);
+    pub fn add(&mut self, hash: FileHash, bytes: u64, now: Instant) {
+        let lacking = self.lacking.entry(hash).or_default();
+        lacking.since.get_or_insert(now);
+        let before = std::mem::replace(&mut lacking.bytes, bytes);
         self.bytes = self.bytes.wrapping_sub(before).wrapping_add(bytes);
     }
 
@@ -82,6 +85,16 @@ impl Fetching {
     /// Nothing is lacking that any replica has.
     pub fn is_done(&self) -> bool {
         self.lacking.values().all(|lacking| lacking.is_lost)
+    }
+
+    /// Whether a file that some replica has is lacking for so long.
+    pub fn lacks_for(&self, time: Duration, now: Instant) -> bool {
+        self.lacking.values().any(|lacking| !lacking.is_lost && lacking.since.is_some_and(|since| since + time <= now))
+    }
+
+    /// How many no replica has.
+    pub fn lost(&self) -> usize {
+        self.lacking.values().filter(|lacking| lacking.is_lost).count()
     }
 
     /// This replica has the file.
@@ -204,7 +217,7 @@ impl Lacking {
         let is_new = are_all && !self.is_unclear && !self.is_lost;
         if is_new {
             log::error!(
-                "no replica has the file {hash} of a message: erase the message, or bring a disk back that has it"
+                "no replica has the file {hash} of a message: copy files/{hash} from a backup into the data of any replica"
             );
         }
         self.is_lost |= is_new;

@@ -198,12 +198,22 @@ impl Replica {
     /// What `status` says.
     pub(crate) fn status(&self, now: Instant) -> ClusterStatus {
         let mut status = self.cluster.status(self.node.applied(), now);
-        status.details.extend(self.releases.details());
+        status.details.extend(self.releases.details().chain(self.strangers.details(now)));
         let FilesHere { count, bytes, .. } = self.files.figures();
         if count > 0 {
             let value = format!("{count} {bytes}").into();
             status.details.push(DetailStatus { id: self.settings.me.id.0, what: "files", value });
         }
         status
+    }
+}
+
+/// What a file takes on a disk at least.
+const BLOCK_BYTES: u64 = 4096;
+
+impl FilesHere {
+    /// What counts for `limits.files_total`. Files that other replicas have taken count already, and small ones take space, too.
+    pub fn taken(&self) -> u64 {
+        self.bytes.saturating_add(self.lacking_bytes).saturating_add((self.count + self.lacking) * BLOCK_BYTES)
     }
 }

@@ -17,7 +17,7 @@ pub const PAGE: usize = 1_000;
 /// The pause between two pages, and between two comparisons of all.
 const PAGE_PAUSE: Duration = Duration::from_millis(100);
 const SWEEP_PAUSE: Duration = Duration::from_secs(5);
-/// A replica that lacks files for so long is behind: another disk should not be lost now.
+/// A replica that lacks a file for so long is behind: another disk should not be lost now.
 const BEHIND_AFTER: Duration = Duration::from_secs(3);
 /// What waits until a file is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +38,8 @@ pub struct FilesHere {
     pub lacking: u64,
     /// Their bytes.
     pub lacking_bytes: u64,
+    /// Those of them that no replica has.
+    pub lost: u64,
 }
 
 /// To be removed.
@@ -80,8 +82,6 @@ pub struct Files {
     /// Kept until then, whether a message has them or not.
     claims: BTreeMap<FileHash, Instant>,
     sweep: Sweep,
-    /// Since when some are lacking.
-    lacks_since: Option<Instant>,
     /// Since the start, all files of messages were compared with the disk; and later, all were here.
     has_compared: bool,
     was_whole: bool,
@@ -103,7 +103,6 @@ impl Default for Files {
             waits: Vec::new(),
             claims: BTreeMap::new(),
             sweep: Sweep::default(),
-            lacks_since: None,
             has_compared: false,
             was_whole: false,
             told_behind: None,
@@ -186,7 +185,7 @@ impl Files {
         // One with another length has changed on the disk.
         if self.held.get(&hash) != Some(&bytes) {
             self.forget(hash);
-            self.fetching.add(hash, bytes);
+            self.fetching.add(hash, bytes, now);
         }
     }
 
@@ -297,15 +296,12 @@ impl Files {
 
     /// Whether the other replicas are to be told that this one lacks files, or no longer does.
     pub fn behind_news(&mut self, now: Instant) -> Option<bool> {
-        let is_whole = self.fetching.is_done();
-        self.lacks_since = if is_whole { None } else { self.lacks_since.or(Some(now)) };
-        self.was_whole |= self.has_compared && is_whole;
-        let is_behind = match self.lacks_since {
-            Some(since) if now.duration_since(since) >= BEHIND_AFTER => true,
-            _ if self.was_whole => false,
-            // A disk that was wiped does not know yet what there is.
-            _ => return None,
-        };
+        self.was_whole |= self.has_compared && self.fetching.is_done();
+        let is_behind = self.fetching.lacks_for(BEHIND_AFTER, now);
+        // A disk that was wiped does not know yet what there is.
+        if !is_behind && !self.was_whole {
+            return None;
+        }
         (self.told_behind.replace(is_behind) != Some(is_behind)).then_some(is_behind)
     }
 
@@ -390,8 +386,9 @@ impl Files {
     }
 
     pub fn figures(&self) -> FilesHere {
-        let [count, lacking] = [self.held.len(), self.fetching.count()].map(|count| count as u64);
-        FilesHere { count, bytes: self.bytes, lacking, lacking_bytes: self.fetching.bytes() }
+        let [count, lacking, lost] =
+            [self.held.len(), self.fetching.count(), self.fetching.lost()].map(|count| count as u64);
+        FilesHere { count, bytes: self.bytes, lacking, lacking_bytes: self.fetching.bytes(), lost }
     }
 }
 
@@ -506,6 +503,9 @@ mod tests {
         assert_eq!(files.behind_news(now), Some(false), "no replica has the other one");
         files.needs(hash(3), 9, now);
         assert_eq!((files.behind_news(now), files.behind_news(now + BEHIND_AFTER)), (None, Some(true)));
+        files.needs(hash(4), 9, now + BEHIND_AFTER);
+        files.stored(hash(3), 9, now + BEHIND_AFTER);
+        assert_eq!(files.behind_news(now + BEHIND_AFTER), Some(false), "uploads go on, but each arrives soon");
     }
 
     #[test]
@@ -515,7 +515,7 @@ mod tests {
         files.here(vec![(hash(1), 4)], now);
         files.sweep(Index(5), now);
         files.listed(&[(hash(1), 9)], now);
-        assert_eq!(files.figures(), FilesHere { count: 0, bytes: 0, lacking: 1, lacking_bytes: 9 });
+        assert_eq!(files.figures(), FilesHere { count: 0, bytes: 0, lacking: 1, lacking_bytes: 9, lost: 0 });
         files.fetches(&[ReplicaId(2)], false, now);
         assert_eq!(files.arrived(ReplicaId(2), hash(1), 0, 9, now), Some(9));
     }
@@ -569,7 +569,7 @@ mod tests {
         let mut files = Files::default();
         files.here(vec![(hash(1), 4)], now);
         files.stored(hash(1), 9, now);
-        assert_eq!(files.figures(), FilesHere { count: 1, bytes: 9, lacking: 0, lacking_bytes: 0 });
+        assert_eq!(files.figures(), FilesHere { count: 1, bytes: 9, lacking: 0, lacking_bytes: 0, lost: 0 });
     }
 
     /// It is asked with each look at the clock.

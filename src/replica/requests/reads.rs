@@ -10,7 +10,7 @@ use crate::session::messages::{AsOf, Done, Entered};
 
 impl Replica {
     pub(crate) fn read(&mut self, read: Read) {
-        match self.falls_behind().or_else(|| self.long_out_of_contact()) {
+        match self.falls_behind().or_else(|| self.is_too_slow()).or_else(|| self.long_out_of_contact()) {
             Some(why) => self.refuse_read(read.asker, why),
             None => self.reads.push(read),
         }

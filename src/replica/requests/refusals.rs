@@ -66,16 +66,18 @@ impl Replica {
 
     /// Refuses what has waited for longer than a request may.
     pub(crate) fn refuse_expired(&mut self) {
-        let (now, timeout) = (self.now.at, self.settings.request_timeout);
-        let lost = self.cluster.out_of_contact(now);
+        let (now, timeout) = (self.now.at, self.request_timeout());
+        let (lost, too_slow) = (self.cluster.out_of_contact(now), self.is_too_slow());
+        let cause = if too_slow.is_some() { "the disk of this replica is slow" } else { "the leader was lost" };
         for (waiter, was_sent) in self.writes.expire(now, timeout) {
-            let why = match lost {
+            let why = match (lost, &too_slow) {
                 _ if was_sent => retry(
                     RetryCode::Unknown,
-                    "the leader was lost, so this may have been done; under the same @key it is safe to send again",
+                    format!("{cause}, so this may have been done; under the same @key it is safe to send again"),
                 ),
-                Some(lost) => self.no_leader(lost),
-                None => overloaded(),
+                (_, Some(why)) => why.clone(),
+                (Some(lost), _) => self.no_leader(lost),
+                (None, _) => overloaded(),
             };
             self.refuse(waiter, why);
         }
@@ -88,7 +90,7 @@ impl Replica {
                 }
                 WaitsFor::Time => overloaded(),
             };
-            self.refuse_read(asker, why);
+            self.refuse_read(asker, too_slow.clone().unwrap_or(why));
         }
     }
 }

@@ -75,6 +75,7 @@ impl Replica {
         let refusal = self
             .upgrades_for(command)
             .or_else(|| self.cluster.no_room().map(|why| retry(RetryCode::DiskFull, why)))
+            .or_else(|| self.is_too_slow())
             .or_else(|| self.long_out_of_contact());
         if let Some(why) = refusal {
             return self.refuse(waiter, why);
@@ -165,7 +166,7 @@ impl Replica {
             Waiter::Nobody => {}
             Waiter::Session(session, slot) => {
                 match outcome {
-                    Outcome::Sent { .. } => self.meter.stored(self.now.at.duration_since(arrived)),
+                    Outcome::Sent { .. } => self.meter.stored.add(self.now.at.duration_since(arrived)),
                     Outcome::Refused(_) => self.meter.refused += 1,
                     _ => {}
                 }

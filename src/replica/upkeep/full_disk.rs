@@ -27,9 +27,9 @@ impl Replica {
         self.lead_no_more();
     }
 
-    /// A leader whose disk is full hands over to a replica with space, if there is one.
+    /// A leader whose disk is full, or too slow, hands over to a replica with a working one, if there is one.
     pub(crate) fn lead_no_more(&mut self) {
-        if self.cluster.disk_is_full
+        if (self.cluster.disk_is_full || self.cluster.steps_aside())
             && self.node.status().role == Role::Leader
             && let Some(successor) = self.cluster.successor(self.node.applied())
         {
@@ -46,7 +46,7 @@ impl Replica {
 
     /// How long a read may wait.
     pub(crate) fn read_timeout(&self) -> Duration {
-        let timeout = self.settings.request_timeout;
+        let timeout = self.request_timeout();
         if self.cluster.disk_is_full { timeout.min(PATIENCE) } else { timeout }
     }
 

@@ -1,9 +1,11 @@
-//! What comes round by the clock: timeouts, the retention, a shorter log, snapshots, full disks, and stopping.
+//! What comes round by the clock: timeouts, the retention, a shorter log, snapshots, full and slow disks, and stopping.
 
 pub mod clocks;
+pub(super) mod disks;
 pub mod expiry;
 pub(super) mod full_disk;
 pub mod log_retention;
+pub(super) mod notices;
+pub(super) mod slow_disk;
 pub(super) mod snapshots;
-pub(super) mod storing;
 pub(super) mod ticks;

@@ -50,9 +50,11 @@ impl Replica {
             && self.writes.is_idle()
             && self.postponed.is_empty()
             && self.reads.is_empty()
+            && self.disks.is_idle()
     }
 
     fn upkeep(&mut self) {
+        self.look_after_disks();
         self.refuse_expired();
         self.expire_postponed();
         self.tell_clients_of_quorum();
@@ -131,7 +133,9 @@ impl Replica {
         match &mut self.stopping {
             None => {
                 self.stopping = Some(Stopping::HandingOver(self.now.at));
-                self.step(Input::HandOver);
+                // The core does not know which disks are slow.
+                let quick = self.cluster.successor(self.node.applied()).filter(|_| !self.disks.are_quick());
+                self.step(quick.map_or(Input::HandOver, Input::HandOverTo));
             }
             // A replica that must stop does not restart.
             Some(Stopping::Draining(_, install)) => *install = None,

@@ -2,7 +2,10 @@
 
 use std::borrow::Cow;
 
-use chat::{AccountId, Choice, File, FileHash, Level, MessageId, Millis, Note, Notice, Reaction, Storage as _, Text};
+use chat::{
+    AccountId, Choice, File, FileHash, FileName, Level, Message, MessageId, Millis, Note, Notice, Reaction,
+    Storage as _, Text,
+};
 use rusqlite::{OptionalExtension as _, Params, params};
 
 use super::{StateStore, finder};
@@ -125,6 +128,22 @@ impl StateStore {
         let sql = "DELETE FROM notes WHERE message = ?1 AND kind = ?2 AND account = ?3 AND word = ?4";
         self.conn.prepare_cached(sql)?.execute(params![Num(id.0), Num(kind), Num(account), word])?;
         Ok(())
+    }
+
+    /// The messages that have a file, each with its name for it.
+    pub(in crate::storage) fn messages_with(&self, hash: FileHash) -> Result<Vec<(Message, FileName)>, StorageError> {
+        let which = "INDEXED BY files WHERE kind = 5 AND word > ?1 AND word < ?1 || '!'";
+        let mut found = Vec::new();
+        for (id, note) in
+            NOTES.all(&self.conn, which, [hash.to_string()], |numbers, word| (numbers[0], note(numbers, word)))?
+        {
+            if let (Some(message), Some(Note::File(file))) = (rows::message_by_id(&self.conn, MessageId(id))?, note) {
+                let name = |id| self.accounts.borrow_mut().name(&self.conn, id);
+                let (from, to) = (name(message.from)?, name(message.to)?);
+                found.push((message.named(from, to), file.name));
+            }
+        }
+        Ok(found)
     }
 
     pub(super) fn files_after(

@@ -1,0 +1,52 @@
+//! Replicas of a second cluster with the same name and secret. After `recover --force`, hosts that were named as lost can return with their
+//! disks. They are refused here, but together they can be a majority of the old cluster, and serve. Pure: the time is an argument.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use crate::consensus::{ClusterId, ReplicaId};
+use crate::session::messages::DetailStatus;
+
+/// A replica that runs dials each other one every second.
+const GONE_AFTER: Duration = Duration::from_secs(5);
+/// The name of the detail of `status`. Its value is the id of the other cluster.
+pub const STRANGER: &str = "stranger";
+
+#[derive(Debug, Default)]
+pub struct Strangers(BTreeMap<ReplicaId, (ClusterId, Instant)>);
+
+impl Strangers {
+    pub fn seen(&mut self, id: ReplicaId, cluster: ClusterId, now: Instant) {
+        self.0.retain(|_, (_, at)| now < *at + GONE_AFTER);
+        if self.0.insert(id, (cluster, now)).is_none() {
+            log::error!(
+                "replica {id} runs with the data of a second cluster, {cluster}. If it was named as lost to `recover`, stop it, and \
+                 move its data aside: what clients send there never arrives here"
+            );
+        }
+    }
+
+    /// It has linked with this cluster.
+    pub fn is_member(&mut self, id: ReplicaId) {
+        self.0.remove(&id);
+    }
+
+    pub fn details(&self, now: Instant) -> impl Iterator<Item = DetailStatus> {
+        let present = self.0.iter().filter(move |(_, (_, at))| now < *at + GONE_AFTER);
+        present.map(|(id, (cluster, _))| DetailStatus { id: id.0, what: STRANGER, value: cluster.to_string().into() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stranger_is_named_until_it_is_silent_or_a_member() {
+        let (mut strangers, now) = (Strangers::default(), Instant::now());
+        [2, 3].into_iter().for_each(|id| strangers.seen(ReplicaId(id), ClusterId(7), now));
+        strangers.is_member(ReplicaId(2));
+        assert_eq!(strangers.details(now).map(|detail| detail.id).collect::<Vec<_>>(), [3]);
+        assert_eq!(strangers.details(now + GONE_AFTER).count(), 0);
+    }
+}

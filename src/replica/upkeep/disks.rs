@@ -1,0 +1,210 @@
+//! How long the disks of the replicas take for a write: this one's as it is measured, the others' as they report. Pure: the time is an
+//! argument.
+//!
+//! A write counts while it is outstanding, so a disk that hangs is noticed. Only time that this replica has watched counts: a process that
+//! was suspended has no slow disk. A disk without work gets a probe now and then.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::{Duration, Instant};
+
+use crate::consensus::{ReplicaId, Term, Ticket};
+use crate::replica::requests::meter::Times;
+
+/// Shorter times count as none. No replica is told of them, and no election waits for them.
+const NOTICED: Duration = Duration::from_millis(125);
+/// A look at an outstanding write adds at most so much to its time.
+const WATCHED_MAX: Duration = Duration::from_millis(100);
+/// A quick write replaces the time of a slow one only after so long.
+const REMEMBERED: Duration = Duration::from_secs(3);
+/// The pause before a probe; and the same while this disk or another one is slow.
+const PROBE_PAUSE: Duration = Duration::from_secs(5);
+const PROBE_PAUSE_SLOW: Duration = Duration::from_secs(1);
+
+/// What the log's thread was handed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Write {
+    /// Only while nothing else is outstanding, so it is the first.
+    Probe,
+    Batch(Ticket),
+}
+
+/// See the module's header.
+#[derive(Clone, Debug)]
+pub struct Disks {
+    handed: VecDeque<Write>,
+    /// Since when the disk owes its next answer, or since when it has none to give. A batch that waits behind another one gets its own
+    /// time: otherwise a disk would count as twice as slow under load.
+    since: Instant,
+    /// The last look at the outstanding write, and how long it was watched until then.
+    watched: (Instant, Duration),
+    /// The time of a slow write, and when it ended.
+    remembered: (Duration, Instant),
+    others: BTreeMap<ReplicaId, Duration>,
+    /// Another disk has become slow. Whether this one is faster is not known yet.
+    is_doubted: bool,
+    /// For the metrics.
+    pub times: Times,
+}
+
+impl Disks {
+    pub fn new(now: Instant) -> Self {
+        Self {
+            handed: VecDeque::new(),
+            since: now,
+            watched: (now, Duration::ZERO),
+            remembered: (Duration::ZERO, now),
+            others: BTreeMap::new(),
+            is_doubted: false,
+            times: Times::default(),
+        }
+    }
+
+    pub fn hand(&mut self, write: Write, now: Instant) {
+        if self.is_idle() {
+            (self.since, self.watched) = (now, (now, Duration::ZERO));
+        }
+        self.handed.push_back(write);
+    }
+
+    /// The disk has confirmed this write, and so all earlier ones.
+    pub fn answer(&mut self, write: Write, now: Instant) {
+        self.watch(now);
+        while self.handed.pop_front_if(|handed| *handed <= write).is_some() {}
+        self.times.add(now.duration_since(self.since));
+        let (took, (remembered, at)) = (self.watched.1, self.remembered);
+        if took >= remembered || now >= at + REMEMBERED {
+            self.remembered = (took, now);
+        }
+        (self.since, self.watched, self.is_doubted) = (now, (now, Duration::ZERO), false);
+    }
+
+    /// To be called several times in [`WATCHED_MAX`], unless the disk is idle.
+    pub fn watch(&mut self, now: Instant) {
+        if !self.is_idle() {
+            let (at, time) = self.watched;
+            self.watched = (now, time + now.duration_since(at).min(WATCHED_MAX));
+        }
+    }
+
+    /// The writes wait for space, which says nothing about the speed.
+    pub fn forget(&mut self, now: Instant) {
+        (self.since, self.watched, self.remembered) = (now, (now, Duration::ZERO), (Duration::ZERO, now));
+    }
+
+    pub fn is_idle(&self) -> bool {
+        self.handed.is_empty()
+    }
+
+    /// `in_election`: a probe would delay a vote.
+    pub fn is_probe_due(&self, now: Instant, in_election: bool) -> bool {
+        let pause = match self.are_quick() || in_election {
+            true => PROBE_PAUSE,
+            false if self.is_doubted => Duration::ZERO,
+            false => PROBE_PAUSE_SLOW,
+        };
+        self.is_idle() && now >= self.since + pause
+    }
+
+    /// The time of this replica's disk.
+    pub fn own(&self) -> Duration {
+        Some(self.watched.1.max(self.remembered.0)).filter(|time| *time >= NOTICED).unwrap_or_default()
+    }
+
+    /// How long the outstanding write has taken.
+    pub fn outstanding(&self) -> Duration {
+        self.watched.1
+    }
+
+    /// Another replica reports its time.
+    pub fn heard(&mut self, id: ReplicaId, time: Duration) {
+        if time.is_zero() {
+            self.others.remove(&id);
+        } else {
+            self.is_doubted |= self.others.insert(id, time).is_none();
+        }
+    }
+
+    pub fn of_other(&self, id: ReplicaId) -> Duration {
+        self.others.get(&id).copied().unwrap_or_default()
+    }
+
+    /// No disk is known to take a time that matters.
+    pub fn are_quick(&self) -> bool {
+        self.own().is_zero() && self.others.is_empty()
+    }
+}
+
+/// What a replica has concluded from the times, and what its elections wait for.
+#[derive(Debug, Default)]
+pub struct Slowness {
+    /// The time that the other replicas were told last, and when.
+    pub reported: Option<(Duration, Instant)>,
+    /// The time in which a majority of the disks has stored a write.
+    pub of_majority: Duration,
+    /// The batch with this replica's newest term and vote, until it is stored.
+    pub vote: Option<Ticket>,
+    /// When that was stored, or when this replica last encouraged a candidate.
+    pub voted_at: Option<Instant>,
+    /// The newest term for which it did.
+    pub encouraged: Term,
+    pub is_campaign_put_off: bool,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MS: Duration = Duration::from_millis(1);
+
+    /// Watches for so long, and returns the time then.
+    fn watches(disks: &mut Disks, from: Instant, ms: u32) -> Instant {
+        (1..=ms / 50).for_each(|look| disks.watch(from + look * 50 * MS));
+        from + ms * MS
+    }
+
+    #[test]
+    fn a_write_counts_while_it_is_outstanding_and_for_a_while_afterwards() {
+        let start = Instant::now();
+        let mut disks = Disks::new(start);
+        disks.hand(Write::Batch(Ticket(1)), start);
+        let now = watches(&mut disks, start, 600);
+        assert_eq!(disks.own(), 600 * MS);
+        disks.answer(Write::Batch(Ticket(1)), now);
+        for (after, time) in [(1_000, 600), (2_000, 600), (3_000, 0)] {
+            assert!(disks.is_probe_due(now + after * MS + 10 * MS, false));
+            disks.hand(Write::Probe, now + after * MS);
+            disks.answer(Write::Probe, now + after * MS + MS);
+            assert_eq!(disks.own(), time * MS, "after {after} ms");
+        }
+        assert!(!disks.is_probe_due(now + 7_000 * MS, false) && disks.is_probe_due(now + 9_000 * MS, false));
+    }
+
+    #[test]
+    fn a_batch_that_waited_behind_another_is_given_its_own_time() {
+        let mut now = Instant::now();
+        let mut disks = Disks::new(now);
+        [1, 2].into_iter().for_each(|n| disks.hand(Write::Batch(Ticket(n)), now));
+        for n in [1, 2] {
+            now = watches(&mut disks, now, 300);
+            disks.answer(Write::Batch(Ticket(n)), now);
+        }
+        assert_eq!((disks.own(), disks.is_idle()), (300 * MS, true));
+    }
+
+    #[test]
+    fn a_process_that_was_suspended_has_no_slow_disk() {
+        let start = Instant::now();
+        let mut disks = Disks::new(start);
+        disks.hand(Write::Batch(Ticket(1)), start);
+        disks.answer(Write::Batch(Ticket(1)), start + 60_000 * MS);
+        assert!(disks.are_quick());
+    }
+
+    #[test]
+    fn a_disk_is_tried_at_once_when_another_one_becomes_slow() {
+        let now = Instant::now();
+        let mut disks = Disks::new(now);
+        disks.heard(ReplicaId(2), 200 * MS);
+        assert!(disks.is_probe_due(now, false) && !disks.is_probe_due(now, true));
+    }
+}

@@ -1,0 +1,163 @@
+//! What a replica does while disks are slow. [`super::disks`] has their times.
+//!
+//! - **A disk is slow** if a write takes longer than `election_timeout_max_ms`. `status` and the log say so.
+//! - **A majority is much faster.** Then its replica *steps aside*, as with a full disk: it hands leadership over, sends its clients away,
+//!   refuses requests at once, and is no spare. It still stores and votes.
+//! - **The majority needs it.** Then it serves, and requests may take longer.
+//! - **Elections wait for the disks that they need.** A vote counts when it is on a disk, and a new term would void it. So a replica that
+//!   has taken part in an election does not campaign until the votes can have arrived. Faster replicas campaign first.
+
+use std::time::Duration;
+
+use chat::RetryCode;
+
+use super::disks::{Slowness, Write};
+use crate::consensus::{Batch, Input, Mode, ReplicaId, Role, Term, Ticket, majority};
+use crate::machine::formats::TIDYING;
+use crate::replica::Replica;
+use crate::replica::events::{Action, LogJob};
+use crate::replica::requests::refusals::retry;
+use crate::session::messages::{News, RetryLater};
+use crate::wire::PeerLine;
+
+/// A disk is much slower than another one if it takes so many times as long.
+const MUCH_SLOWER: u32 = 3;
+/// A voter ends the write that it has begun, and then stores its vote. In times of its disk.
+const VOTE_TAKES: f64 = 2.2;
+/// For each voter with a lower id, so that two candidates whose votes were split do not campaign together again.
+const RANK_STEP: Duration = Duration::from_millis(100);
+/// Without a leader there are no heartbeats, and a replica that waits is silent. It reports its time this often, to stay in reach.
+const REPORT_INTERVAL: Duration = Duration::from_millis(250);
+
+impl Replica {
+    pub(crate) fn store(&mut self, batch: Batch) {
+        self.disks.hand(Write::Batch(batch.ticket), self.now.at);
+        self.slowness.vote = batch.hard_state.map(|_| batch.ticket).or(self.slowness.vote);
+        self.act(Action::Log(LogJob::Persist(batch)));
+    }
+
+    pub(crate) fn stored(&mut self, ticket: Ticket) {
+        self.disks.answer(Write::Batch(ticket), self.now.at);
+        if self.slowness.vote.take_if(|vote| *vote <= ticket).is_some() {
+            self.slowness.voted_at = Some(self.now.at);
+        }
+        self.step(Input::Stored(ticket));
+    }
+
+    /// Measures this disk, tells the others, and draws the conclusions from all times.
+    pub(crate) fn look_after_disks(&mut self) {
+        let now = self.now.at;
+        self.disks.watch(now);
+        if self.cluster.disk_is_full {
+            self.disks.forget(now);
+        } else if self.stopping.is_none() && self.disks.is_probe_due(now, self.cluster.contact().is_none()) {
+            self.disks.hand(Write::Probe, now);
+            self.act(Action::Log(LogJob::Probe));
+        }
+        self.report_disk();
+        self.judge_disks();
+        if self.cluster.steps_aside() && self.node.status().role == Role::Leader {
+            // An orderly change of leader would wait for this disk.
+            let hangs = self.disks.outstanding() > self.settings.election_timeout_max;
+            if hangs { self.step(Input::Gray) } else { self.lead_no_more() }
+        }
+        if std::mem::take(&mut self.slowness.is_campaign_put_off) && self.cluster.contact().is_none() {
+            self.campaign();
+        }
+    }
+
+    fn report_disk(&mut self) {
+        let (own, now) = (self.disks.own(), self.now.at);
+        let (before, at) = self.slowness.reported.unwrap_or((Duration::ZERO, now));
+        let waits = self.cluster.contact().is_none() && !self.disks.are_quick();
+        if own != before || waits && self.slowness.reported.is_none_or(|_| now >= at + REPORT_INTERVAL) {
+            self.slowness.reported = Some((own, now));
+            self.cluster.linked().into_iter().for_each(|id| self.report_disk_to(id));
+        }
+    }
+
+    pub(crate) fn report_disk_to(&mut self, id: ReplicaId) {
+        if self.formats.is_read_by(id, TIDYING) {
+            self.say(id, PeerLine::Disk(self.disks.own().as_millis().try_into().unwrap_or(u64::MAX)));
+        }
+    }
+
+    fn time_of(&self, id: ReplicaId) -> Duration {
+        if id == self.settings.me.id { self.disks.own() } else { self.disks.of_other(id) }
+    }
+
+    /// The times of the voters that can store now, the shortest first. Also how many of them a write needs.
+    fn times(&self) -> (Vec<Duration>, usize) {
+        let (storing, voters) = self.cluster.storing_voters(self.now.at);
+        let mut times: Vec<Duration> = storing.into_iter().map(|id| self.time_of(id)).collect();
+        times.sort_unstable();
+        (times, if self.node.mode() == Mode::Quorum { majority::majority(voters) } else { voters })
+    }
+
+    fn judge_disks(&mut self) {
+        let (me, own) = (self.settings.me.id, self.disks.own());
+        let (times, needed) = if self.disks.are_quick() { (Vec::new(), 1) } else { self.times() };
+        let enough = needed.checked_sub(1).and_then(|last| times.get(last)).copied();
+        self.slowness.of_majority = enough.or(times.last().copied()).unwrap_or_default();
+        let can_spare =
+            |time| self.node.mode() == Mode::Quorum && enough.is_some_and(|enough| time > MUCH_SLOWER * enough);
+        let all = self.cluster.linked().into_iter().chain([me]).map(|id| (id, self.time_of(id)));
+        let slow = all.filter(|(_, time)| *time > self.settings.election_timeout_max);
+        let slow = slow.map(|(id, time)| (id, can_spare(time))).collect();
+        let before = std::mem::replace(&mut self.cluster.slow_disks, slow).get(&me).copied();
+        let seconds = own.as_secs_f64();
+        match self.cluster.slow_disks.get(&me).copied() {
+            same if same == before => {}
+            None => log::warn!("the disk is no longer slow"),
+            Some(false) => {
+                log::warn!("the disk is slow: a write takes {seconds:.1} s or more, and the cluster waits for it")
+            }
+            Some(true) => {
+                log::warn!(
+                    "the disk is slow: a write takes {seconds:.1} s or more; clients are sent to the other replicas"
+                );
+                self.registry.tell_all(&News::DiskIsSlow);
+            }
+        }
+    }
+
+    /// Why this replica takes no requests.
+    pub(crate) fn is_too_slow(&self) -> Option<RetryLater> {
+        let text = "the disk of this replica is slow; nothing was done, use another one";
+        self.cluster.steps_aside().then(|| retry(RetryCode::NotReady, text))
+    }
+
+    /// How long a request may wait. A write can wait for two writes of the disks: its own, and the one before.
+    pub(crate) fn request_timeout(&self) -> Duration {
+        let timeout = self.settings.request_timeout;
+        if self.cluster.steps_aside() { Duration::ZERO } else { timeout + timeout.min(2 * self.slowness.of_majority) }
+    }
+
+    /// This replica has granted a pre-vote. Only the first one counts, or a candidate that cannot win would hold it back for ever.
+    pub(crate) fn has_encouraged(&mut self, term: Term) {
+        if std::mem::replace(&mut self.slowness.encouraged, term) != term {
+            self.slowness.voted_at = Some(self.now.at);
+        }
+    }
+
+    /// The election timers say that it is time.
+    pub(crate) fn campaign(&mut self) {
+        self.slowness.is_campaign_put_off = !self.disks.are_quick() && self.waits_for_disks();
+        if !self.slowness.is_campaign_put_off {
+            self.step(Input::Campaign);
+        }
+    }
+
+    fn waits_for_disks(&mut self) -> bool {
+        self.judge_disks();
+        let (now, me, own) = (self.now.at, self.settings.me.id, self.disks.own());
+        let Slowness { of_majority, vote, voted_at, .. } = self.slowness;
+        let rank = self.node.voters().iter().filter(|voter| voter.id < me).count() as u32;
+        let votes_arrive = |at| at + of_majority.mul_f64(VOTE_TAKES) + RANK_STEP * rank;
+        // Not for ever: the faster one may lack entries.
+        let has_just_lost = self.cluster.out_of_contact(now).is_none_or(|lost| lost < self.cluster.patience);
+        vote.is_some() && !own.is_zero()
+            || !of_majority.is_zero() && voted_at.is_some_and(|at| now < votes_arrive(at))
+            || has_just_lost && self.times().0.first().is_some_and(|fastest| own > MUCH_SLOWER * *fastest)
+    }
+}
