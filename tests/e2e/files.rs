@@ -368,3 +368,68 @@ fn slow_uploads_of_one_account_refuse_no_alert_and_no_file_of_another() {
         assert_eq!(status, 200, "{}", String::from_utf8_lossy(&line));
     }
 }
+
+#[test]
+fn a_file_that_disappears_is_fetched_and_one_that_no_replica_has_ends_no_backup() {
+    if !takes_its_time() {
+        return;
+    }
+    let _turn = together();
+    let (cluster, bytes) = (team(), b"the minutes".as_slice());
+    let id = sends(&[web(&cluster, 1)], 1, bytes);
+    let file = |replica| file_of(&cluster, replica, &hash(bytes));
+    let all_have_it = || wait_until("all have it", PATIENCE, || (1..=3).all(|id| file(id).exists()).then_some(()));
+    all_have_it().expect("all fetch it");
+    fs::remove_file(file(2)).expect("it was there");
+    all_have_it().expect("it is fetched again");
+
+    (1..=3).for_each(|replica| fs::remove_file(file(replica)).expect("it was there"));
+    let made = run(&cluster, &["backup", "-i", "3", "--to", &cluster.dir().join("backup").display().to_string()]);
+    let names_it = String::from_utf8_lossy(&made.stderr).contains(&format!("message {id} in #ops, from ann: f1.bin"));
+    assert!(made.status.success() && names_it, "{made:?}");
+    let metrics = || String::from_utf8(ask(web(&cluster, 3), "GET /metrics", "", b"")?.2).ok();
+    let is_lost = || metrics().filter(|text| text.contains("\nplainsong_files_lost 1\n"));
+    assert!(
+        wait_until("it is lost", PATIENCE, is_lost)
+            .expect("all were asked")
+            .contains("\nplainsong_backup_age_seconds ")
+    );
+
+    // From an earlier backup.
+    fs::write(file(1), bytes).expect("written");
+    wait_until("it is back", PATIENCE, || {
+        ask(web(&cluster, 1), &format!("GET /files/{id}"), "", b"").filter(|got| got.2 == bytes)
+    })
+    .expect("the replica finds it");
+}
+
+#[test]
+fn a_refusal_does_not_wait_for_the_body_and_names_its_cause() {
+    let _turn = together();
+    let cluster = team();
+    let at = web(&cluster, 1);
+    for (path, account, status) in
+        [("ops?file=a", "ann:secret-of-ann", "413"), ("ops?file=a", "ann:x", "401"), ("ops", "ann:x", "401")]
+    {
+        let mut stream = TcpStream::connect(at).expect("it listens");
+        stream.set_read_timeout(Some(PATIENCE)).expect("a socket option");
+        let head =
+            format!("POST /rooms/{path} HTTP/1.1\r\nHost: {at}\r\nContent-Length: 9000000\r\n{}\r\nx", basic(account));
+        stream.write_all(head.as_bytes()).expect("it is sent");
+        let mut first = [0; 12];
+        stream.read_exact(&mut first).expect("it answers at once");
+        // On a busy machine, a password may not be checked in time.
+        assert!(first.ends_with(status.as_bytes()) || first.ends_with(b"503"), "{}", String::from_utf8_lossy(&first));
+        stream.write_all(&vec![b'x'; 8_999_999]).expect("the rest is read");
+    }
+    let post = |headers: &str| {
+        wait_until("it is answered", PATIENCE, || ask(at, "POST /rooms/ops", headers, b"hi").filter(|got| got.0 != 503))
+    };
+    let (status, _, line) = post("Content-Type: multipart/form-data; boundary=x\r\n").expect("it serves");
+    assert!(status == 400 && String::from_utf8_lossy(&line).contains("-d TEXT"));
+    let long = |end| {
+        post(&format!("Idempotency-Key: \"{}{end}\"\r\n", "f".repeat(63))).map(|got| (got.0, got.2)).expect("it serves")
+    };
+    let (one, again, other) = (long(1), long(1), long(2));
+    assert!(one.0 == 200 && one == again && other.0 == 200 && one != other, "{one:?}, {again:?}, {other:?}");
+}

@@ -13,14 +13,14 @@ use chat::{BadName, Code, ErrCode, File, FileKind, FileName, MessageId, Name, Re
 use futures_util::stream;
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::{Body as _, Frame, Incoming};
-use hyper::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_SECURITY_POLICY, CONTENT_TYPE, EXPECT, HeaderValue};
+use hyper::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Request, Response, StatusCode};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::{sleep, timeout};
 
 use super::memory::Memory;
-use super::post::{Conversation, Posting, Refused, addressed, random_key};
+use super::post::{Conversation, Posting, Refused, addressed, is_multipart, pass_over, random_key};
 use super::{Body, EXAMINE_MAX, WebDoor, whole};
 use crate::actors::messages::Examine;
 use crate::actors::threads::files::FileThreads;
@@ -35,12 +35,8 @@ use crate::web::text;
 const STEP_BYTES: usize = 64 << 10;
 /// What an upload counts for: its steps, and the parts that other replicas fetch meanwhile.
 const UPLOAD_BYTES: usize = 512 << 10;
-/// What a file takes on a disk at least.
-const BLOCK_BYTES: u64 = 4096;
 /// How long a client may send nothing.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
-/// How long to read on after a refusal: a browser reads no answer before it has sent all.
-const REST_MAX: Duration = Duration::from_secs(60);
 /// How long it may take until enough replicas have the file. If nothing goes on, they say so earlier.
 const KEPT_WITHIN: Duration = Duration::from_secs(120);
 /// How often a request is repeated that enables files in a cluster, and the pause before.
@@ -59,11 +55,7 @@ pub(super) async fn receive(
     let (head, mut body) = request.into_parts();
     let Refused { line, status: known } =
         take(door, client, to, &head, &mut body).await.map_or_else(|refused| refused, Refused::from);
-    // A client that waits for permission has sent nothing, and one that was silent for too long sends nothing more.
-    let sends_on = !head.headers.contains_key(EXPECT) && known != Some(StatusCode::REQUEST_TIMEOUT);
-    if !body.is_end_stream() && sends_on {
-        let _ = timeout(REST_MAX, async { while let Some(Ok(_)) = body.frame().await {} }).await;
-    }
+    pass_over(body, &head.headers, known);
     let reply = Reply::parse(&line).expect("it is the final line of a request");
     text(known.unwrap_or_else(|| status(&reply, false)), line)
 }
@@ -77,7 +69,7 @@ async fn take(
 ) -> Result<String, Refused> {
     let query = Query::parse(head.uri.query());
     let (sender, own_key) = addressed(&head.headers, &query)?;
-    if head.headers.get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"multipart/form-data")) {
+    if is_multipart(&head.headers) {
         let why = "the body is a form, and not the file alone; curl sends a file with --data-binary @FILE";
         return Err(Refusal::new(ErrCode::BadRequest, why).into());
     }
@@ -146,10 +138,7 @@ async fn may_take(door: &WebDoor, bytes: u64, is_known: bool) -> Result<(), Refu
         let examined = timeout(EXAMINE_MAX, door.replicator.send(Examine)).await;
         let busy = || Reply::retry(RetryCode::Busy, "this replica is too busy; nothing was done").to_string();
         let here = examined.ok().and_then(Result::ok).ok_or_else(busy)?.files;
-        // Those that other replicas have taken count already. Small files take space, too.
-        let taken =
-            here.bytes.saturating_add(here.lacking_bytes).saturating_add((here.count + here.lacking) * BLOCK_BYTES);
-        if taken.saturating_add(bytes.max(1)) > total {
+        if here.taken().saturating_add(bytes.max(1)) > total {
             let why = format!("all files together take at most {}; erase some, or ask the operator", size(total));
             let line = Reply::from(Refusal::new(ErrCode::TooMany, why)).to_string();
             return Err(Refused { line, status: Some(StatusCode::INSUFFICIENT_STORAGE) });

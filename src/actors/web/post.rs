@@ -14,7 +14,7 @@ use bytes::Bytes;
 use chat::{AccountId, BadName, ErrCode, Key, Millis, Name, Refusal, Reply, RetryCode, ServerLine};
 use http_body_util::BodyExt;
 use hyper::body::{Body, Incoming};
-use hyper::header::{AUTHORIZATION, HeaderMap, HeaderName};
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, EXPECT, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Request, Response, StatusCode};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, DuplexStream, ReadHalf, WriteHalf};
 use tokio::time::{sleep_until, timeout};
@@ -42,6 +42,8 @@ const BODY_BYTES_MAX: usize = 1 << 20;
 const SHORT_BYTES_MAX: usize = 16 << 10;
 /// How long the body may take to arrive.
 const BODY_MAX: Duration = Duration::from_secs(20);
+/// How long to read on after a refusal.
+const REST_MAX: Duration = Duration::from_secs(60);
 /// How long to try to find out whether a message was stored.
 const OUTCOME_MAX: Duration = Duration::from_secs(10);
 /// The pause between two tries.
@@ -83,13 +85,17 @@ pub(super) async fn send(
     to: Result<Name, BadName>,
     request: Request<Incoming>,
 ) -> Response<Bytes> {
-    let (head, body) = request.into_parts();
+    let (head, mut body) = request.into_parts();
     let query = Query::parse(head.uri.query());
     let config = door.reception.limits().session;
     let is_notification = Cell::new(query.form == Form::Alertmanager);
     let sending = async {
         let (sender, own_key) = addressed(&head.headers, &query)?;
         let to = to.map_err(Refusal::from)?;
+        if is_multipart(&head.headers) {
+            let why = "the body is a form, and not the text alone; curl sends a text with -d TEXT, and not with -F";
+            return Err(Refusal::new(ErrCode::BadRequest, why).into());
+        }
         let mut posting = Posting { door, client, config: &config, sender, is_begun: false };
         // Only an account may fill memory with a body.
         let mut session = posting.enter().await?;
@@ -102,7 +108,7 @@ pub(super) async fn send(
             let first = (said.is_notification && !has_key).then(first);
             Ok((said, first))
         };
-        let (Said { text, is_notification: is_one }, first) = posting.read(body, read).await?;
+        let (Said { text, is_notification: is_one }, first) = posting.read(&mut body, read).await?;
         is_notification.set(is_one);
         let lines = |key: &Key| parts(text.as_str(), &to, key, config.line_bytes);
         let last = match (own_key, first) {
@@ -113,6 +119,7 @@ pub(super) async fn send(
         Ok::<_, Refused>(last)
     };
     let Refused { line, status: known } = sending.await.map_or_else(|refused| refused, Refused::from);
+    pass_over(body, &head.headers, known);
     let by_line = || status(&Reply::parse(&line).expect("it is the final line of a request"), is_notification.get());
     text(known.unwrap_or_else(by_line), line)
 }
@@ -129,11 +136,30 @@ pub(super) fn addressed(headers: &HeaderMap, query: &Query<'_>) -> Result<(Sende
         (None, Some(sender)) => sender?,
         (header, _) => Sender::parse(header)?,
     };
-    Ok((sender, header(IDEMPOTENCY_KEY).map(Key::new).transpose()?))
+    let key = match headers.get(IDEMPOTENCY_KEY) {
+        Some(long) if long.len() > chat::limits::KEY_BYTES_MAX => Some(key_of(&[long])),
+        _ => header(IDEMPOTENCY_KEY).map(Key::new).transpose()?,
+    };
+    Ok((sender, key))
+}
+
+/// What `curl -F` sends.
+pub(super) fn is_multipart(headers: &HeaderMap) -> bool {
+    let kind = headers.get(CONTENT_TYPE).map_or(&[][..], HeaderValue::as_bytes);
+    kind.to_ascii_lowercase().starts_with(b"multipart/form-data")
+}
+
+/// After a refusal, reads the rest of a body while the answer goes out. A browser reads no answer before it has sent all, and a slow
+/// program must not wait for it until then.
+pub(super) fn pass_over(mut body: Incoming, headers: &HeaderMap, status: Option<StatusCode>) {
+    // A client that waits for permission has sent nothing, and one that was silent for too long sends nothing more.
+    if !body.is_end_stream() && !headers.contains_key(EXPECT) && status != Some(StatusCode::REQUEST_TIMEOUT) {
+        actix_rt::spawn(timeout(REST_MAX, async move { while let Some(Ok(_)) = body.frame().await {} }));
+    }
 }
 
 /// Waits for the whole body. One whose head says that it is too long is not read.
-async fn arrive(mut body: Incoming, memory: &Memory<'_>) -> Result<Vec<u8>, Refused> {
+async fn arrive(body: &mut Incoming, memory: &Memory<'_>) -> Result<Vec<u8>, Refused> {
     let too_long = || {
         let text = format!("a body has at most {BODY_BYTES_MAX} bytes; send less, or several");
         Refused::from(Refusal::new(ErrCode::TooLong, text))
@@ -189,7 +215,7 @@ impl Posting<'_> {
     /// Waits for a body, and reads it.
     async fn read<T: Send + 'static>(
         &self,
-        body: Incoming,
+        body: &mut Incoming,
         read: impl FnOnce(&[u8]) -> Result<T, Refusal> + Send + 'static,
     ) -> Result<T, Refused> {
         let WebDoor { bodies, body_thread, .. } = self.door;
