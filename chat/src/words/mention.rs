@@ -7,14 +7,14 @@ use std::fmt;
 use crate::Name;
 use crate::limits::{MENTION_NAMES_MAX, MENTIONS_MAX, NAME_BYTES_MAX};
 
-/// The work for one text, in units of some 50 instructions. It is enough for [`MENTIONS_MAX`] names in any script. A text that needs
+/// The work for one text, in units of up to 100 instructions. It is enough for [`MENTIONS_MAX`] names in any script. A text that needs
 /// more mentions only those that were found until then. `benches/instructions` looks for the worst text.
-const EFFORT_MAX: usize = 48_000;
+const EFFORT_MAX: usize = 25_000;
 /// To look at a character; for one beyond ASCII, tables are searched.
-const LOOK: [usize; 2] = [1, 8];
-/// To fold a name, and for each of its characters if one is beyond ASCII.
+const LOOK: [usize; 2] = [1, 2];
+/// To fold a name. Each of its characters adds one, or more if one is beyond ASCII.
 const FOLD: usize = 12;
-const FOLD_CHAR: usize = 48;
+const FOLD_CHAR: usize = 22;
 
 /// For each `@` of a text, the names that fit, the longest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -90,7 +90,7 @@ impl Effort {
     }
 
     fn folds(&mut self, typed: &str) -> bool {
-        self.spends(if typed.is_ascii() { FOLD } else { FOLD + FOLD_CHAR * typed.chars().count() })
+        self.spends(FOLD + if typed.is_ascii() { typed.len() } else { FOLD_CHAR * typed.chars().count() })
     }
 
     fn spends(&mut self, units: usize) -> bool {
@@ -112,16 +112,16 @@ fn names(text: &str, effort: &mut Effort) -> Vec<Name> {
         }
         if is_end(rest) && effort.folds(typed) {
             tried += 1;
-            names.extend(Name::fold(typed));
+            names.extend(Name::to_look_up(typed));
         }
     }
     names.reverse();
     names
 }
 
-/// Or a digit, or an accent that stands behind its letter, as macOS writes some.
+/// Or a digit, or an accent that stands behind its letter, as macOS writes some. `is_alphanumeric` takes up to 3,000 instructions.
 fn is_letter(char: char) -> bool {
-    char.is_alphanumeric() || !char.is_ascii() && unicode_normalization::char::is_combining_mark(char)
+    unicode_ident::is_xid_continue(char) && !matches!(char, '_' | '·' | '・' | '･')
 }
 
 /// Whether a name can end before this text.
@@ -165,6 +165,15 @@ mod tests {
         }
     }
 
+    proptest::proptest! {
+        #[test]
+        fn a_name_is_looked_up_as_it_is_folded(typed in r"[a-cA-CЖжΣςİıßẞǅＡｶﾞカאÅÅ\u{301}\u{323}\u{307}𐐀0.]{1,6}") {
+            if let Ok(name) = Name::fold(&typed) {
+                proptest::prop_assert_eq!(Name::to_look_up(&typed), Some(name));
+            }
+        }
+    }
+
     #[test]
     fn a_text_of_signs_does_not_make_a_long_entry() {
         let text = "@a.!,;:)('\"*+".repeat(600);
@@ -181,7 +190,7 @@ mod tests {
             assert_eq!(Mentions::of(&format!("{mails}{text}")).iter().count(), MENTIONS_MAX, "{name}");
         }
         assert_eq!(printed(&format!("{} @bob", "@".repeat(8_000))), "bob");
-        assert_eq!(printed(&format!("{}@bob", "@anna ".repeat(1_300))), "anna bob");
+        assert_eq!(printed(&format!("{}@bob", "@anna ".repeat(1_000))), "anna bob");
     }
 
     /// It took the thread that serves all clients two seconds, and the leader was deposed.

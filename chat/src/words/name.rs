@@ -9,7 +9,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use precis_profiles::UsernameCaseMapped;
-use precis_profiles::precis_core::profile::PrecisFastInvocation;
+use precis_profiles::precis_core::profile::{PrecisFastInvocation, Rules as _};
 use unicode_script::{Script, UnicodeScript};
 
 use crate::grammar::control::has_control;
@@ -146,6 +146,17 @@ impl Name {
             typed.into()
         };
         Ok(Self(name))
+    }
+
+    /// What [`Name::fold`] returns if the word is a name. Only to look an account up: it leaves out the checks of PRECIS, which take most of
+    /// the time.
+    pub(crate) fn to_look_up(typed: &str) -> Option<Self> {
+        if typed.is_ascii() {
+            return Self::fold_ascii(typed).ok();
+        }
+        let rules = UsernameCaseMapped::new();
+        let lower = rules.case_mapping_rule(rules.width_mapping_rule(typed).ok()?).ok()?;
+        Self::from_log(&rules.normalization_rule(lower).ok()?).ok()
     }
 
     fn fold_any(typed: &str) -> Result<Self, BadName> {
