@@ -78,6 +78,10 @@ fn without_stroke(char: char) -> char {
 
 /// The words of a text, in their order. An index that was made by other rules is of no use: `storage/state/finder.rs` has its version.
 pub fn terms(text: &str) -> Vec<String> {
+    if text.is_ascii() {
+        let words = text.split(|char: char| !char.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+        return words.map(str::to_ascii_lowercase).collect();
+    }
     let (mut terms, mut before) = (Vec::<String>::new(), Kind::Sign);
     let add = |char: char| {
         let kind = kind(char);
@@ -88,14 +92,10 @@ pub fn terms(text: &str) -> Vec<String> {
         }
         before = kind;
     };
-    if text.is_ascii() {
-        text.chars().map(|char| char.to_ascii_lowercase()).for_each(add);
-    } else {
-        let bare = text.nfkd().filter(|char| char.is_ascii() || !OPTIONAL.has(*char));
-        // Letters with the same capital are the same: `ς` and `σ`, `ß` and `ss`, `ı` and `i`.
-        let folded = bare.flat_map(char::to_lowercase).flat_map(char::to_uppercase).flat_map(char::to_lowercase);
-        folded.map(without_stroke).nfc().for_each(add);
-    }
+    let bare = text.nfkd().filter(|char| char.is_ascii() || !OPTIONAL.has(*char));
+    // Letters with the same capital are the same: `ς` and `σ`, `ß` and `ss`, `ı` and `i`.
+    let folded = bare.flat_map(char::to_lowercase).flat_map(char::to_uppercase).flat_map(char::to_lowercase);
+    folded.map(without_stroke).nfc().for_each(add);
     terms
 }
 

@@ -164,7 +164,10 @@ fn remove(path: &Path) {
 }
 
 /// A word in ASCII, so that the index does not split it.
-fn in_ascii(word: &str) -> String {
+fn in_ascii(word: String) -> String {
+    if word.is_ascii() {
+        return word;
+    }
     let mut plain = String::with_capacity(word.len());
     for char in word.chars() {
         match char.is_ascii() {
@@ -304,7 +307,7 @@ impl Finder {
     fn add(&mut self, message: &rows::Message, file: Option<String>) -> Result<(), StorageError> {
         let name = file.as_deref().and_then(File::parse).map(|file| file.name);
         let texts = [message.text.as_str(), name.as_ref().map_or("", |name| name.as_str())];
-        let words: Vec<String> = texts.into_iter().flat_map(terms).map(|word| in_ascii(&word)).collect();
+        let words: Vec<String> = texts.into_iter().flat_map(terms).map(in_ascii).collect();
         let ((from, to), (sender, _), (other, is_room)) =
             ((message.from.0, message.to.0), self.name(message.from)?, self.name(message.to)?);
         let place = match is_room {
@@ -388,7 +391,7 @@ fn matching(scope: &Scope, wanted: &Wanted) -> String {
     let mut parts = vec![format!("place : ({})", places.join(" OR "))];
     parts.extend(scope.from.map(|from| format!("place : s{from}")));
     for phrase in &wanted.phrases {
-        let word = |(word, is_open)| format!("\"{}\"{}", in_ascii(word), if is_open { " *" } else { "" });
+        let word = |(word, is_open)| format!("\"{}\"{}", in_ascii(String::from(word)), if is_open { " *" } else { "" });
         let words: Vec<String> = phrase.indexed().map(word).collect();
         parts.extend((!words.is_empty()).then(|| format!("text : {}", words.join(" + "))));
     }
