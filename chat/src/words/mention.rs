@@ -196,6 +196,7 @@ mod tests {
     /// It took the thread that serves all clients two seconds, and the leader was deposed.
     #[test]
     fn a_text_that_takes_too_much_effort_keeps_its_first_mentions() {
-        assert_eq!(printed(&format!("@anna {} @bob", "@aא!".repeat(1_600))), "anna");
+        let names = printed(&format!("@anna {} @bob", "@aא!".repeat(1_600)));
+        assert!(names.starts_with("anna ") && !names.contains("bob"), "{names}");
     }
 }

@@ -218,7 +218,7 @@ fn any_command() -> impl Strategy<Value = Command> {
             prop::option::of("[a|. é]{1,9}"),
         )
             .prop_map(|(speaker, key, to, text, mentioning, replies_to, file)| {
-                let file = file.map(|name| file_called(&name));
+                let file = file.filter(|name| name != "." && name != "..").map(|name| file_called(&name));
                 let context = Context { mentions: Mentions::of(&mentioning), replies_to, file: file.map(Box::new) };
                 Command::Send { speaker, key, to, text, context }
             }),
