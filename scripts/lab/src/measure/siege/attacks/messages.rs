@@ -5,7 +5,7 @@ use anyhow::Context as _;
 use super::super::raid::{Raid, id_of};
 use super::super::swarm::{Next, everywhere, once, pipelined};
 
-/// Members of a large room, who are all online.
+/// Members of a large room. All are online.
 const MEMBERS: usize = 1_000;
 /// Kinds of reactions of each to one message.
 const KINDS: usize = 10;
