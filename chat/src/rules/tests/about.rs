@@ -303,7 +303,7 @@ fn a_file_goes_with_its_message_and_is_known_to_those_who_see_it() {
     assert_eq!(all(&world), Ok(Answer::Files(vec![])));
 }
 
-/// Such an account could block or mute nobody any more.
+/// Such an account could not block or mute others.
 #[test]
 fn blocks_of_deleted_accounts_can_be_ended_and_make_room_for_others() {
     let mut world = world();
