@@ -71,13 +71,15 @@ impl Heartbeat {
 }
 
 /// A probe → Heartbeat: its result.
-#[derive(Message)]
-#[rtype(result = "()")]
 struct Probed {
     member: Member,
     run: Run,
     reason: Reason,
     result: ProbeResult,
+}
+
+impl Message for Probed {
+    type Result = ();
 }
 
 impl Actor for Heartbeat {

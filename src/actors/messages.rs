@@ -34,8 +34,6 @@ impl Message for ToElection {
 }
 
 /// Start-up code → Replicator: where the actions go. All threads end once these are dropped.
-#[derive(Message)]
-#[rtype(result = "()")]
 pub struct Outlets {
     pub log: Sender<LogJob>,
     pub state: StateAccess,
@@ -52,9 +50,11 @@ pub struct Outlets {
     pub ending: oneshot::Sender<Ending>,
 }
 
+impl Message for Outlets {
+    type Result = ();
+}
+
 /// Listener or dialer → Replicator or Heartbeat: a connection whose two ends have proved themselves.
-#[derive(Message)]
-#[rtype(result = "()")]
 pub struct Attach {
     /// From the other end.
     pub hello: Hello,
@@ -63,9 +63,11 @@ pub struct Attach {
     pub alive: oneshot::Sender<()>,
 }
 
+impl Message for Attach {
+    type Result = ();
+}
+
 /// Session → Replicator: a new connection. The first message of every session. All others are [`Event`]s.
-#[derive(Message)]
-#[rtype(result = "()")]
 pub struct SessionOpened {
     pub session: SessionId,
     pub to: Recipient<SessionNews>,
@@ -74,20 +76,31 @@ pub struct SessionOpened {
     pub backlog: Backlog,
 }
 
+impl Message for SessionOpened {
+    type Result = ();
+}
+
 /// Web port → Replicator: a request for `/health` or `/metrics`.
-#[derive(Message)]
-#[rtype(result = "Condition")]
 pub struct Examine;
 
+impl Message for Examine {
+    type Result = Condition;
+}
+
 /// Replicator → Session: the news of one turn, in order.
-#[derive(Message)]
-#[rtype(result = "()")]
 pub struct SessionNews(pub Vec<News>);
 
+impl Message for SessionNews {
+    type Result = ();
+}
+
 /// Hasher, Matcher → Session: a job is done, or refused.
-#[derive(Message, Debug)]
-#[rtype(result = "()")]
+#[derive(Debug)]
 pub struct JobEnded {
     pub slot: Slot,
     pub done: JobDone,
+}
+
+impl Message for JobEnded {
+    type Result = ();
 }

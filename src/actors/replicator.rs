@@ -165,9 +165,11 @@ impl Replicator {
 }
 
 /// Replicator → itself: the mailbox is empty.
-#[derive(Message)]
-#[rtype(result = "()")]
 struct Turn;
+
+impl Message for Turn {
+    type Result = ();
+}
 
 impl Actor for Replicator {
     type Context = Context<Self>;

@@ -18,11 +18,13 @@ use crate::wire::handshake::{Refused, Side, Transcript};
 const ASK_TIMEOUT: Duration = Duration::from_secs(13);
 
 /// Listener → Replicator: a question. There are at most [`super::peer_listener::ADMINS_MAX`] at a time.
-#[derive(Message)]
-#[rtype(result = "()")]
 pub struct Asked {
     pub question: Question,
     pub answer: oneshot::Sender<Answer>,
+}
+
+impl Message for Asked {
+    type Result = ();
 }
 
 /// Asks the member at an internal address.

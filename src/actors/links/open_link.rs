@@ -38,14 +38,16 @@ pub struct OpenLink {
 }
 
 /// A link → its owner.
-#[derive(Message)]
-#[rtype(result = "()")]
 pub struct FromLink {
     pub member: Member,
     /// `None`: it has ended.
     pub lines: Option<Vec<PeerLine>>,
     /// Identifies the link among all to that replica.
     outbox: Arc<Outbox>,
+}
+
+impl Message for FromLink {
+    type Result = ();
 }
 
 impl Drop for OpenLink {

@@ -342,7 +342,7 @@ mod tests {
     use super::*;
     use crate::actors::testkit::listener;
 
-    #[actix::test]
+    #[actix_rt::test]
     async fn a_file_is_checked_once_for_many_readers_and_again_when_it_has_changed() {
         let dir = tempfile::tempdir().expect("a folder");
         let (to, _heard) = listener(&Arbiter::current());
@@ -363,7 +363,7 @@ mod tests {
     }
 
     /// Its first part was on its way when the client's file was complete. Nothing more of it would be fetched.
-    #[actix::test]
+    #[actix_rt::test]
     async fn a_file_that_a_client_has_sent_is_not_begun_again_for_another_replica() {
         let dir = tempfile::tempdir().expect("a folder");
         let (to, mut heard) = listener(&Arbiter::current());

@@ -42,8 +42,6 @@ pub enum Work {
 }
 
 /// Session → Hasher.
-#[derive(Message)]
-#[rtype(result = "()")]
 pub struct HashJob {
     pub slot: Slot,
     /// Decides the order.
@@ -52,13 +50,19 @@ pub struct HashJob {
     pub to: Recipient<JobEnded>,
 }
 
+impl Message for HashJob {
+    type Result = ();
+}
+
 /// A thread → Hasher: its job is done.
-#[derive(Message)]
-#[rtype(result = "()")]
 struct Free {
     request: Request,
     to: Recipient<JobEnded>,
     answer: JobEnded,
+}
+
+impl Message for Free {
+    type Result = ();
 }
 
 /// The actor that feeds the threads. They end with it.
