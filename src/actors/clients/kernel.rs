@@ -3,7 +3,7 @@
 //! A message counts as delivered when the *recipient's* kernel has acknowledged its bytes. Two measured facts:
 //!
 //! - After a reset, the number of unacknowledged bytes is 0, although the peer's kernel has discarded them. So the number is read first,
-//!   and then the state of the socket. The number is valid only if the socket is still open.
+//!   and then the state of the socket. The number is valid only if the socket is still open. Most often the state alone says that it is 0.
 //! - `TCP_USER_TIMEOUT` also disconnects a peer that answers but does not read: after 2.6 s with a timeout of 2 s. A slow reader must stay
 //!   connected. So the kernel's number of unanswered attempts is used: a living peer answers each probe of its closed window.
 //!
@@ -28,8 +28,11 @@ impl Kernel for tokio::net::tcp::OwnedWriteHalf {
 }
 
 pub fn unacknowledged(socket: &impl std::os::fd::AsRawFd) -> io::Result<u64> {
-    let bytes = syscalls::send_queue_bytes(socket.as_raw_fd())?;
-    let state = syscalls::state(socket.as_raw_fd())?;
+    let (mut bytes, mut state) = (0, syscalls::state(socket.as_raw_fd())?);
+    if !state.has_sent_all {
+        bytes = syscalls::send_queue_bytes(socket.as_raw_fd())?;
+        state = syscalls::state(socket.as_raw_fd())?;
+    }
     if !state.open {
         return Err(io::ErrorKind::ConnectionReset.into());
     }
@@ -51,6 +54,22 @@ mod syscalls {
     pub(crate) struct State {
         pub(crate) open: bool,
         pub(crate) unanswered: u8,
+        /// The peer has acknowledged everything. `false` also if the kernel does not say.
+        pub(crate) has_sent_all: bool,
+    }
+
+    /// The kernel's `tcp_info`, as far as Linux 4.6 has it.
+    #[repr(C)]
+    struct Info {
+        state: u8,
+        _ca_state: u8,
+        retransmits: u8,
+        probes: u8,
+        _before: [u32; 5],
+        unacked_packets: u32,
+        _between: [u32; 28],
+        segments_in: u32,
+        unsent_bytes: u32,
     }
 
     /// Bytes written and not yet acknowledged, sent or not (`SIOCOUTQ`, which is `TIOCOUTQ`).
@@ -65,10 +84,9 @@ mod syscalls {
         Ok(u64::try_from(bytes).unwrap_or(0))
     }
 
-    /// The part of `TCP_INFO` that has been there since its first version.
     pub(crate) fn state(fd: RawFd) -> io::Result<State> {
-        let mut info = MaybeUninit::<libc::tcp_info>::zeroed();
-        let mut len = libc::socklen_t::try_from(size_of::<libc::tcp_info>()).expect("a small struct");
+        let mut info = MaybeUninit::<Info>::zeroed();
+        let mut len = libc::socklen_t::try_from(size_of::<Info>()).expect("a small struct");
         // SAFETY: the kernel writes at most `len` bytes into memory of that size.
         let result =
             unsafe { libc::getsockopt(fd, libc::IPPROTO_TCP, libc::TCP_INFO, info.as_mut_ptr().cast(), &raw mut len) };
@@ -77,8 +95,11 @@ mod syscalls {
         }
         // SAFETY: zeroed above, and every field is a plain integer.
         let info = unsafe { info.assume_init() };
-        let unanswered = info.tcpi_retransmits.saturating_add(info.tcpi_probes);
-        Ok(State { open: info.tcpi_state != TCP_CLOSE, unanswered })
+        let unanswered = info.retransmits.saturating_add(info.probes);
+        // A sandbox that imitates Linux may leave the counters at 0. No real connection has received no segment.
+        let is_whole = len as usize == size_of::<Info>() && info.segments_in > 0;
+        let has_sent_all = is_whole && info.unacked_packets == 0 && info.unsent_bytes == 0;
+        Ok(State { open: info.state != TCP_CLOSE, unanswered, has_sent_all })
     }
 }
 
