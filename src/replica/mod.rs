@@ -63,6 +63,7 @@ use events::{Action, Event};
 use files::table::Files;
 use people::away::Away;
 use people::logins::Logins;
+use requests::gathering::Gathering;
 use requests::meter::Meter;
 use requests::postponed::Postponed;
 use requests::read_queue::ReadQueue;
@@ -123,6 +124,7 @@ pub struct Replica {
     postponed: Postponed,
     /// The leader to which they were sent last.
     sent_to: Option<(Term, ReplicaId)>,
+    gathering: Gathering,
     reads: ReadQueue,
     registry: Registry,
     receipts: Receipts,
@@ -195,6 +197,7 @@ impl Replica {
             meter: Meter::default(),
             postponed: Postponed::new(now.at),
             sent_to: None,
+            gathering: Gathering::default(),
             reads: ReadQueue::default(),
             registry: Registry::default(),
             receipts: Receipts::default(),
@@ -323,6 +326,7 @@ impl Replica {
         // What the node wants done is not held up by the news, and news of what is applied at once go out with the others.
         while self.has_news && self.actions.is_empty() {
             self.send_writes();
+            self.propose_gathered();
             self.ask_reads();
             self.ask_changes();
             let outputs = if self.node_is_due { self.node.outputs() } else { Vec::new() };
@@ -343,7 +347,7 @@ impl Replica {
 
     /// When a turn is wanted at the latest, though nothing happens.
     pub fn wakes_at(&self) -> Instant {
-        let times = [self.receipts.due, self.registry.flushes_at()];
+        let times = [self.receipts.due, self.registry.flushes_at(), self.gathering.due];
         times.into_iter().flatten().fold(self.upkeep_at, Instant::min)
     }
 

@@ -70,7 +70,7 @@ impl Replica {
                     let status = self.node.status();
                     // Meant for another leader: its sender has sent, or will send, everything to that one.
                     if status.role == Role::Leader && status.term == term {
-                        self.propose(payloads);
+                        self.gathering.add(term, payloads, self.now.at);
                     }
                 }
                 PeerLine::Frame(frame) => self.step(Input::Frame(from, frame)),

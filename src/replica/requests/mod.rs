@@ -1,7 +1,8 @@
 //! The way of a request: what a session asks, until it is answered; and the order of those that wait.
 
 pub(super) mod admission;
-pub mod meter;
+pub(crate) mod gathering;
+pub(crate) mod meter;
 pub(super) mod postponed;
 pub(crate) mod prefetches;
 pub(super) mod read_queue;

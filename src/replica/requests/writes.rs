@@ -126,15 +126,23 @@ impl Replica {
                 return;
             }
             if leader == self.settings.me.id {
-                self.propose(payloads);
+                self.gathering.add(term, payloads, self.now.at);
             } else {
                 self.say(leader, PeerLine::Frame(Frame::Forward { term, payloads }));
             }
         }
     }
 
+    /// Appends the proposals that have gathered at the leader, unless they wait for more.
+    pub(crate) fn propose_gathered(&mut self) {
+        let is_in_round = self.node.commit() < self.node.last();
+        if let Some(payloads) = self.gathering.take(self.node.status().term, is_in_round, self.now.at) {
+            self.propose(payloads);
+        }
+    }
+
     /// Stamps proposals with what only the leader knows, and appends them.
-    pub(crate) fn propose(&mut self, payloads: Vec<Bytes>) {
+    fn propose(&mut self, payloads: Vec<Bytes>) {
         let quota = self.settings.quota;
         let bytes = payloads.iter().map(|payload| payload.len() + quota.text_bytes()).sum();
         // One block for all of them: they are stored, sent, applied and forgotten together.

@@ -33,6 +33,7 @@ impl Replica {
             self.propose_receipts(gathered);
         }
         self.has_news |= self.registry.flushes_at().is_some_and(|at| at <= now);
+        self.has_news |= self.gathering.due.is_some_and(|due| due <= now);
         if self.upkeep_at <= now {
             self.has_news = true;
             self.upkeep_at = now + IDLE_INTERVAL;

@@ -1,0 +1,108 @@
+//! Proposals that wait at the leader for a moment, so that they share a round of fsyncs and packets with those that come next.
+//!
+//! A round costs the replicas as much as six messages in it. So while the log is not committed, proposals gather for the next round.
+//! After a round with many, their senders are answered, and are likely to send more at once: the next round waits for most of them.
+//! One or two clients never wait for that. With distant replicas or slow disks, rounds overlap again after [`IN_ROUND_MAX`].
+
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+
+use crate::consensus::Term;
+
+/// The longest wait for the end of a round, and the longest wait after it.
+const IN_ROUND_MAX: Duration = Duration::from_millis(2);
+const AFTER_ROUND_MAX: Duration = Duration::from_millis(1);
+/// More gain nothing by waiting.
+const BYTES_MAX: usize = 32 << 10;
+
+#[derive(Debug, Default)]
+pub struct Gathering {
+    /// The term for which they were sent.
+    term: Term,
+    payloads: Vec<Bytes>,
+    bytes: usize,
+    /// When they have waited long enough.
+    pub due: Option<Instant>,
+    /// The proposals of the last round.
+    last: usize,
+    /// Once it has ended: how many the next one waits for, and until when.
+    awaited: Option<(usize, Instant)>,
+}
+
+impl Gathering {
+    /// Those of an earlier term are dropped: each replica sends its proposals to a new leader again.
+    pub fn add(&mut self, term: Term, payloads: Vec<Bytes>, now: Instant) {
+        if term != self.term {
+            *self = Self { term, ..Self::default() };
+        }
+        self.bytes += payloads.iter().map(Bytes::len).sum::<usize>();
+        self.payloads.extend(payloads);
+        self.due.get_or_insert(now + IN_ROUND_MAX);
+    }
+
+    /// The proposals for this term, unless they wait. Call it in each turn, so that it notices the end of a round.
+    pub fn take(&mut self, term: Term, is_in_round: bool, now: Instant) -> Option<Vec<Bytes>> {
+        let mut are_few = true;
+        if !is_in_round {
+            let most = (self.last + self.payloads.len()) * 3 / 4;
+            let (count, until) = *self.awaited.get_or_insert((most, now + AFTER_ROUND_MAX));
+            (are_few, self.due) = (self.payloads.len() < count, self.due.and(Some(until)));
+        }
+        if now < self.due? && are_few && self.bytes < BYTES_MAX {
+            return None;
+        }
+        let gathered = std::mem::replace(self, Self { term: self.term, last: self.payloads.len(), ..Self::default() });
+        (gathered.term == term).then_some(gathered.payloads)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn gathered(sizes: &[usize], now: Instant) -> Gathering {
+        let mut gathering = Gathering::default();
+        sizes.iter().for_each(|size| gathering.add(Term(1), vec![vec![0; *size].into()], now));
+        gathering
+    }
+
+    fn sizes(payloads: Option<Vec<Bytes>>) -> Vec<usize> {
+        payloads.iter().flatten().map(Bytes::len).collect()
+    }
+
+    #[test]
+    fn proposals_wait_only_during_a_round_and_not_for_long() {
+        let now = Instant::now();
+        let mut gathering = gathered(&[1, 2], now);
+        assert_eq!(gathering.take(Term(1), true, now), None);
+        assert_eq!(sizes(gathering.take(Term(1), false, now)), [1, 2]);
+        assert_eq!(gathering.due, None);
+        assert_eq!(sizes(gathered(&[1], now).take(Term(1), true, now + IN_ROUND_MAX)), [1]);
+        assert_eq!(sizes(gathered(&[1, BYTES_MAX], now).take(Term(1), true, now)), [1, BYTES_MAX]);
+    }
+
+    #[test]
+    fn only_after_a_round_with_many_the_next_one_waits_for_more() {
+        let now = Instant::now();
+        let after = |last: usize, next: usize, later: Duration| {
+            let mut gathering = gathered(&vec![1; last], now);
+            assert!(gathering.take(Term(1), false, now).is_some());
+            assert_eq!(gathering.take(Term(1), false, now), None, "the round has ended");
+            gathering.add(Term(1), vec![Bytes::from("a"); next], now + later);
+            gathering.take(Term(1), false, now + later).is_some()
+        };
+        assert!(after(1, 1, Duration::ZERO) && after(2, 1, Duration::ZERO));
+        assert!(!after(16, 11, Duration::ZERO) && after(16, 12, Duration::ZERO));
+        assert!(after(16, 1, AFTER_ROUND_MAX));
+    }
+
+    #[test]
+    fn proposals_are_for_their_term_alone() {
+        let now = Instant::now();
+        assert_eq!(gathered(&[1], now).take(Term(2), false, now), None);
+        let mut gathering = gathered(&[1], now);
+        gathering.add(Term(2), vec![Bytes::from("ab")], now);
+        assert_eq!(sizes(gathering.take(Term(2), false, now)), [2]);
+    }
+}
