@@ -264,6 +264,7 @@ impl Host {
             Duration::from_micros(4)
         });
         self.mailbox.push(Event::State(vec![news.expect("room")]));
+        self.disk.state.feed_index();
         self.disk.state.work_ahead().expect("room");
     }
 

@@ -8,9 +8,11 @@ pub(super) mod names;
 
 use std::fmt::Debug;
 
+use std::sync::Arc;
+
 use crate::{
     AccountId, Choice, Departure, FileHash, Key, Member, Message, MessageId, Millis, Name, NameChanges, NamesNow, Note,
-    PasswordHash, Room, Text, TicketHash,
+    Notes, PasswordHash, Room, Text, TicketHash,
 };
 
 /// A range of message ids, both ends included. Empty when `from > to`.
@@ -394,8 +396,8 @@ pub trait Storage {
     /// checked that there is one.
     fn set_text(&mut self, id: MessageId, text: &Text) -> Result<(), Self::Error>;
 
-    /// What is known about a message that is in a mailbox, in the order of [`Note`].
-    fn notes(&self, id: MessageId) -> Result<Vec<Note>, Self::Error>;
+    /// What is known about a message that is in a mailbox. It is shared, because thousands of accounts can react to one message.
+    fn notes(&self, id: MessageId) -> Result<Arc<Notes>, Self::Error>;
 
     /// Stores or removes a fact about a message in a mailbox. Facts go with their message.
     fn set_note(&mut self, id: MessageId, note: &Note, exists: bool) -> Result<(), Self::Error>;

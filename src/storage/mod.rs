@@ -34,6 +34,7 @@ mod db;
 mod dir;
 mod error;
 mod files;
+mod inserts;
 mod log;
 mod number;
 mod replay;

@@ -11,7 +11,7 @@ const PAGES: [(&str, usize); 14] = [
     ("README.md", 7),
     ("ARCHITECTURE.md", 9),
     ("CONTRIBUTING.md", 6),
-    ("NOTEBOOK.md", 40),
+    ("NOTEBOOK.md", 41),
     (CHANGELOG, 9),
     ("SECURITY.md", 1),
     ("docs/PROTOCOL.md", 37),

@@ -1,5 +1,7 @@
 //! The sentences of [`Storage`] about what is known of messages, and about choices.
 
+use std::collections::BTreeMap;
+
 use super::{Check, XorShift, enter, name, ok};
 use crate::{
     AccountId, Choice, File, FileHash, FileKind, FileName, Level, MapStorage, MessageId, Millis, Note, Notice,
@@ -9,6 +11,7 @@ use crate::{
 pub(super) fn checks<S: Storage>() -> Vec<(&'static str, Check<S>)> {
     vec![
         ("what is known about a message goes with its last copy", notes_go_with_their_message),
+        ("many accounts react to one message", many_react_to_one_message),
         ("a text is replaced in both mailboxes, and counted where it waits", a_text_is_replaced),
         ("files are listed once, as long as a message has them", files_go_with_their_messages),
         ("choices go with their account, and with the room", choices_go_with_account_and_room),
@@ -58,20 +61,20 @@ fn notes_go_with_their_message<S: Storage>(storage: &mut S) {
     for note in notes.iter().rev() {
         ok(storage.set_note(MessageId(5), note, true));
     }
-    assert_eq!(ok(storage.notes(MessageId(5))), notes, "in their order");
+    assert_eq!(*ok(storage.notes(MessageId(5))), notes.iter().cloned().collect());
     ok(storage.set_note(MessageId(5), &Note::Edited(Millis(11)), true));
     ok(storage.set_note(MessageId(5), &reacted(99, bob.id, "b"), false));
-    let left = [&notes[..3], &[Note::Edited(Millis(11)), notes[5].clone()]].concat();
-    assert_eq!(ok(storage.notes(MessageId(5))), left, "one edit; and a reaction is found by its account");
-    assert!(ok(storage.notes(MessageId(6))).is_empty());
+    let left = [&notes[..3], &[Note::Edited(Millis(11)), notes[5].clone()]].concat().into_iter().collect();
+    assert_eq!(*ok(storage.notes(MessageId(5))), left, "one edit; and a reaction is found by its account");
+    assert_eq!(ok(storage.notes(MessageId(6))).count(), 0);
     assert_eq!(
         (ok(storage.mentions(bob.id, MessageId(4), 9)), ok(storage.mentions(bob.id, MessageId(5), 9))),
         (vec![MessageId(5)], vec![])
     );
     ok(storage.erase(ann.id, MessageId(5)));
-    assert_eq!(ok(storage.notes(MessageId(5))), left, "the other mailbox has it");
+    assert_eq!(*ok(storage.notes(MessageId(5))), left, "the other mailbox has it");
     ok(storage.erase(bob.id, MessageId(5)));
-    assert!(ok(storage.notes(MessageId(5))).is_empty() && ok(storage.mentions(bob.id, MessageId(0), 9)).is_empty());
+    assert!(ok(storage.notes(MessageId(5))).count() == 0 && ok(storage.mentions(bob.id, MessageId(0), 9)).is_empty());
 }
 
 fn files_go_with_their_messages<S: Storage>(storage: &mut S) {
@@ -83,7 +86,7 @@ fn files_go_with_their_messages<S: Storage>(storage: &mut S) {
     for (id, note) in [(5, file(9, "a|b.png")), (6, file(7, "c")), (7, file(9, "d e")), (8, file(8, "f"))] {
         send(storage, id, ann.id, bob.id, "x");
         ok(storage.set_note(MessageId(id), &note, true));
-        assert_eq!(ok(storage.notes(MessageId(id))), [note]);
+        assert_eq!(*ok(storage.notes(MessageId(id))), [note].into_iter().collect());
     }
     let listed = |storage: &S, after: Option<u8>, limit| {
         let found = ok(storage.files(after.map(|byte| FileHash([byte; 32])), limit));
@@ -216,4 +219,19 @@ fn a_walk_with_notes_agrees_with_the_map<S: Storage>(storage: &mut S) {
         }
         assert_eq!(ok(storage.notes(id)), ok(map.notes(id)), "message {id} at step {index}");
     }
+}
+
+/// A storage may keep the notes of such a message in memory.
+fn many_react_to_one_message<S: Storage>(storage: &mut S) {
+    let (ann, id, mut random) = (enter(storage, 1, "ann"), MessageId(2), XorShift(7));
+    send(storage, id.0, ann.id, ann.id, "x");
+    let mut all = BTreeMap::new();
+    for at in 3..600 {
+        let (by, how, exists) = (AccountId(random.below(30) as u64), ["a", "b", "c"][random.below(3)], at % 4 > 0);
+        ok(storage.set_note(id, &reacted(at, by, how), exists));
+        all.insert((by, how), exists.then(|| reacted(at, by, how)));
+        assert_eq!(*ok(storage.notes(id)), all.values().flatten().cloned().collect(), "at {at}");
+    }
+    ok(storage.erase(ann.id, id));
+    assert_eq!(ok(storage.notes(id)).count(), 0);
 }

@@ -111,7 +111,7 @@ fn unread<S: Storage>(
 fn mentioning<S: Storage>(storage: &S, account: AccountId, ids: Vec<MessageId>) -> Result<Vec<MessageId>, S::Error> {
     let mut found = Vec::new();
     for id in ids {
-        found.extend(storage.notes(id)?.contains(&Note::Mentioned(account)).then_some(id));
+        found.extend(storage.notes(id)?.facts().contains(&Note::Mentioned(account)).then_some(id));
     }
     Ok(found)
 }
@@ -144,8 +144,8 @@ pub(super) fn recent<S: Storage>(storage: &S, ids: &[MessageId]) -> Result<Vec<R
         if !is_room {
             meant.push(to);
         } else {
-            for note in storage.notes(id)? {
-                match note {
+            for note in storage.notes(id)?.facts() {
+                match *note {
                     Note::Mentioned(all) if all == to => {
                         if let std::collections::btree_map::Entry::Vacant(place) = members.entry(to) {
                             let all = storage.members(to, None, usize::MAX)?;

@@ -14,8 +14,8 @@ use crate::limits::{REACTIONS_MAX, REACTORS_NAMED_MAX};
 use crate::reads::batch::before_line;
 use crate::rules::{Entry, OrRefused};
 use crate::{
-    AccountId, Effect, ErrCode, Event, EventKind, File, IdRange, Key, Message, MessageId, Name, Note, Outcome, Quota,
-    Reaction, Refusal, ServerLine, Speaker, Storage, Text, split_field,
+    AccountId, Effect, ErrCode, Event, EventKind, File, IdRange, Key, Message, MessageId, Name, Note, Notes, Outcome,
+    Quota, Reaction, Refusal, ServerLine, Speaker, Storage, Text, split_field,
 };
 
 pub(super) const EDIT: Op = Op {
@@ -107,8 +107,8 @@ impl Seen {
 }
 
 impl MessageRequest {
-    /// The message, and the accounts that have reacted in this way. Or why the request is refused.
-    fn examine<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> OrRefused<(Seen, Vec<AccountId>), S> {
+    /// The message, how many accounts have reacted in this way, and whether this one has. Or why the request is refused.
+    fn examine<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> OrRefused<(Seen, usize, bool), S> {
         let seen = match seen(storage, me.id, self.id)? {
             Ok(seen) => seen,
             Err(why) => return Ok(Err(why)),
@@ -120,14 +120,16 @@ impl MessageRequest {
                 let [old, new] = [&seen.message.text, text].map(|text| text.as_str().len() as u64);
                 let bytes = (storage.undelivered_bytes(seen.to)? + new).saturating_sub(old);
                 let is_full = is_waiting && new > old && quota.mailbox_bytes.is_some_and(|max| bytes > max);
-                if is_full { Err(ErrCode::MailboxFull) } else { Ok((seen, Vec::new())) }
+                if is_full { Err(ErrCode::MailboxFull) } else { Ok((seen, 0, false)) }
             }
             MessageChange::React(how) | MessageChange::Unreact(how) => {
-                let kinds = reactions(&storage.notes(self.id)?);
+                let notes = storage.notes(self.id)?;
+                let mut kinds = notes.reactions();
                 let is_full = kinds.len() >= REACTIONS_MAX && matches!(self.change, MessageChange::React(_));
-                match kinds.into_iter().find(|(known, _)| known == how) {
+                match kinds.find(|(known, _)| *known == how) {
                     None if is_full => Err(ErrCode::TooMany),
-                    known => Ok((seen, known.map_or_else(Vec::new, |(_, by)| by))),
+                    None => Ok((seen, 0, false)),
+                    Some((_, mut by)) => Ok((seen, by.len(), by.any(|by| by == me.id))),
                 }
             }
         })
@@ -166,7 +168,7 @@ impl Rule for MessageRequest {
         me: &Speaker,
         entry: &mut Entry<'_>,
     ) -> Result<Outcome, S::Error> {
-        let ((seen, by), id) = match self.examine(storage, quota, me)? {
+        let ((seen, count, has_reacted), id) = match self.examine(storage, quota, me)? {
             Ok(found) => (found, self.id),
             Err(why) => return Ok(Outcome::refused(why)),
         };
@@ -179,12 +181,12 @@ impl Rule for MessageRequest {
             }
             MessageChange::React(how) | MessageChange::Unreact(how) => {
                 let reacts = matches!(self.change, MessageChange::React(_));
-                if by.contains(&me.id) == reacts {
+                if has_reacted == reacts {
                     return Ok(Outcome::Noted);
                 }
                 let note = Note::Reacted { at: MessageId(entry.index), by: me.id, how: how.clone() };
                 storage.set_note(id, &note, reacts)?;
-                let count = if reacts { by.len() + 1 } else { by.len() - 1 };
+                let count = if reacts { count + 1 } else { count - 1 };
                 (if reacts { EventKind::Reacted } else { EventKind::Unreacted }, format!("{id}|{how}|{count}"))
             }
         };
@@ -221,19 +223,6 @@ impl Rule for MessageRequest {
     fn rows(&self) -> u32 {
         2 * REACTIONS_MAX as u32
     }
-}
-
-/// The accounts behind each reaction, both in the order in which they came.
-fn reactions(notes: &[Note]) -> Vec<(Reaction, Vec<AccountId>)> {
-    let mut kinds: Vec<(Reaction, Vec<AccountId>)> = Vec::new();
-    for note in notes {
-        let Note::Reacted { by, how, .. } = note else { continue };
-        match kinds.iter_mut().find(|(known, _)| known == how) {
-            Some((_, all)) => all.push(*by),
-            None => kinds.push((how.clone(), vec![*by])),
-        }
-    }
-    kinds
 }
 
 impl Entry<'_> {
@@ -288,7 +277,7 @@ pub(crate) fn lines<S: Storage>(storage: &S, reader: AccountId, message: &Messag
         return Ok(Known::default());
     }
     let notes = storage.notes(message.id)?;
-    if notes.is_empty() { Ok(Known::default()) } else { shown(storage, reader, message, &notes) }
+    if notes.count() == 0 { Ok(Known::default()) } else { shown(storage, reader, message, &notes) }
 }
 
 /// A message in this mailbox, or in any that the account sees.
@@ -312,18 +301,18 @@ pub(crate) fn lines_in<S: Storage>(
     id: MessageId,
 ) -> Result<Option<Known>, S::Error> {
     let notes = storage.notes(id)?;
-    if notes.is_empty() {
+    if notes.count() == 0 {
         return Ok(Some(Known::default()));
     }
     in_mailbox(storage, reader, mailbox, id)?.map(|message| shown(storage, reader, &message, &notes)).transpose()
 }
 
-fn shown<S: Storage>(storage: &S, reader: AccountId, message: &Message, notes: &[Note]) -> Result<Known, S::Error> {
+fn shown<S: Storage>(storage: &S, reader: AccountId, message: &Message, notes: &Notes) -> Result<Known, S::Error> {
     let mut lines = BytesMut::new();
     let me = storage.name_of(reader)?;
     let is_mine = me.as_ref() == Some(&message.from);
     let chat = if message.to.is_room() || is_mine { &message.to } else { &message.from };
-    for note in notes {
+    for note in notes.facts() {
         let is_meant = match note {
             Note::Mentioned(one) if *one != reader => {
                 !is_mine && storage.member(*one, reader)?.is_some_and(|member| member.joined < message.id.0)
@@ -334,12 +323,12 @@ fn shown<S: Storage>(storage: &S, reader: AccountId, message: &Message, notes: &
             write_note(message, chat, note, &mut lines);
         }
     }
-    for (how, by) in reactions(notes) {
-        let others = by.iter().filter(|by| **by != reader);
-        let first = by.contains(&reader).then_some(&reader);
+    for (how, by) in notes.reactions() {
+        let others = by.clone().filter(|by| *by != reader);
+        let first = by.clone().find(|by| *by == reader);
         let mut names = String::new();
         for account in first.into_iter().chain(others).take(REACTORS_NAMED_MAX) {
-            let name = storage.name_of(*account)?;
+            let name = storage.name_of(account)?;
             let separator = if names.is_empty() { "" } else { "," };
             name.iter().for_each(|name| names.extend([separator, name.as_str()]));
         }
@@ -348,7 +337,7 @@ fn shown<S: Storage>(storage: &S, reader: AccountId, message: &Message, notes: &
         ServerLine::Event { chat: chat.as_str(), time: message.time, what, by: &names, value: &value }
             .write(&mut lines);
     }
-    Ok(Known { lines, notes: notes.len() })
+    Ok(Known { lines, notes: notes.count() })
 }
 
 impl Message {
@@ -408,9 +397,7 @@ pub(crate) fn file<S: Storage>(storage: &S, me: AccountId, id: MessageId) -> OrR
     if let Err(why) = seen(storage, me, id)? {
         return Ok(Err(why));
     }
-    let file =
-        storage.notes(id)?.into_iter().find_map(|note| if let Note::File(file) = note { Some(file) } else { None });
-    Ok(file.ok_or(ErrCode::NoSuchMessage))
+    Ok(storage.notes(id)?.file().cloned().ok_or(ErrCode::NoSuchMessage))
 }
 
 /// From this step on, more is known about a message than its text.

@@ -4,6 +4,7 @@
 //! whether the account sees it, and whether it still has the words. What the index does not have yet is searched in the state itself.
 
 use std::fmt;
+use std::sync::Arc;
 
 use super::about::{ABOUT, seen};
 use super::arguments::{WRONG, given, point};
@@ -12,7 +13,9 @@ use super::rooms::my_room;
 use super::{Op, Request};
 use crate::rules::OrRefused;
 use crate::words::terms::{is_beginning, terms};
-use crate::{AccountId, Answer, HistoryPage, Message, MessageId, Millis, Name, Note, Point, Refusal, Speaker, Storage};
+use crate::{
+    AccountId, Answer, HistoryPage, Message, MessageId, Millis, Name, Notes, Point, Refusal, Speaker, Storage,
+};
 
 pub(super) const FIND: Op = Op {
     name: "find",
@@ -25,8 +28,6 @@ pub(super) const FIND: Op = Op {
 pub const FOUND_MAX: usize = 50;
 /// Each word of a search costs time, and a frequent one much.
 const WORDS_MAX: usize = 32;
-/// So many words begin with less than this that an index would take seconds for them.
-const BEGINNING_BYTES_MIN: usize = 3;
 /// Messages that one step names.
 const STEP_MESSAGES: usize = 1_000;
 /// Ids that it reads for that, in all mailboxes together.
@@ -99,17 +100,12 @@ impl Wanted {
         Ok(wanted)
     }
 
-    /// Whether an index finds messages without all the words.
-    pub fn is_vague(&self) -> bool {
-        self.phrases.iter().any(|phrase| phrase.indexed().count() < phrase.words.len())
-    }
-
     /// `notes` are asked for what is known about the message, if its text does not decide.
     fn is_met_by<E>(
         &self,
         message: &Message,
         me: &Name,
-        notes: impl FnOnce() -> Result<Vec<Note>, E>,
+        notes: impl FnOnce() -> Result<Arc<Notes>, E>,
     ) -> Result<bool, E> {
         let other = if message.to.is_room() || message.from == *me { &message.to } else { &message.from };
         let is_right = self.from.as_ref().is_none_or(|from| *from == message.from)
@@ -124,9 +120,7 @@ impl Wanted {
         if others.peek().is_none() {
             return Ok(true);
         }
-        let named =
-            notes()?.into_iter().find_map(|note| if let Note::File(file) = note { Some(file.name) } else { None });
-        let named = named.map(|name| terms(name.as_str()));
+        let named = notes()?.file().map(|file| terms(file.name.as_str()));
         Ok(named.is_some_and(|named| others.all(|phrase| phrase.is_in(&named))))
     }
 }
@@ -158,15 +152,10 @@ impl fmt::Display for Wanted {
 
 impl Phrase {
     /// The words, each with whether it is only the beginning of a word.
-    fn parts(&self) -> impl Iterator<Item = (&str, bool)> {
+    pub fn parts(&self) -> impl Iterator<Item = (&str, bool)> {
         let is_open =
             |(at, word): (usize, &'_ String)| self.is_open && at + 1 == self.words.len() || is_beginning(word);
         self.words.iter().map(String::as_str).zip(self.words.iter().enumerate().map(is_open))
-    }
-
-    /// Those to look up in an index. The state decides about a short beginning.
-    pub fn indexed(&self) -> impl Iterator<Item = (&str, bool)> {
-        self.parts().filter(|(word, is_open)| !is_open || word.len() >= BEGINNING_BYTES_MIN)
     }
 
     pub(crate) fn is_in(&self, text: &[String]) -> bool {
@@ -240,7 +229,7 @@ pub(crate) fn among<S: Storage>(
         bytes += MESSAGE_BYTES;
         let Ok(seen) = seen(storage, me.id, id)? else { continue };
         bytes += seen.message.text.as_str().len();
-        let notes = || storage.notes(id).inspect(|notes| bytes += MESSAGE_BYTES * notes.len());
+        let notes = || storage.notes(id).inspect(|notes| bytes += MESSAGE_BYTES * notes.count());
         if wanted.is_met_by(&seen.message, &me.name, notes)? {
             found.push(id);
         }

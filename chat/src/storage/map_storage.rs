@@ -12,7 +12,7 @@ mod mailbox;
 mod notes;
 
 use self::mailbox::{Keys, Mailbox, ids};
-use self::notes::{Choices, Notes, Notices};
+use self::notes::{AllNotes, Choices, Notices};
 use crate::limits::{TIME_FALLS_MAX, VIEW_READ_MAX};
 use crate::{
     Account, AccountId, Choice, Date, Delivery, Departure, Entry, FileHash, HistoryPage, IdRange, Key, KeyMemory,
@@ -46,7 +46,7 @@ pub struct Maps<T> {
     departures: BTreeSet<Departure>,
     /// The sender of each message, and the account or room to which it went.
     ends: BTreeMap<MessageId, (AccountId, AccountId)>,
-    notes: Notes,
+    notes: AllNotes,
     choices: Choices,
     notices: Notices,
     /// Read marks, by account and by the first account of the other name.
@@ -489,7 +489,7 @@ impl<T> Storage for Maps<T> {
         Ok(())
     }
 
-    fn notes(&self, id: MessageId) -> Sure<Vec<Note>> {
+    fn notes(&self, id: MessageId) -> Sure<std::sync::Arc<crate::Notes>> {
         Ok(self.notes.of(id))
     }
 

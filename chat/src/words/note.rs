@@ -29,6 +29,77 @@ pub enum Note {
     },
 }
 
+/// All facts about one message.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Notes {
+    /// All but reactions, in their order.
+    facts: Vec<Note>,
+    /// For each reaction, its entries and their accounts. Both are in the order of the entries.
+    reactions: Vec<(Reaction, Vec<(MessageId, AccountId)>)>,
+}
+
+impl FromIterator<Note> for Notes {
+    fn from_iter<I: IntoIterator<Item = Note>>(notes: I) -> Self {
+        let mut all = Self::default();
+        notes.into_iter().for_each(|note| all.add(note));
+        all.sort();
+        all
+    }
+}
+
+impl Notes {
+    /// How many facts they are.
+    pub fn count(&self) -> usize {
+        self.facts.len() + self.reactions.iter().map(|(_, by)| by.len()).sum::<usize>()
+    }
+
+    /// Stores or removes a fact. It replaces one that says the same: an earlier edit, or this reaction of this account.
+    pub fn set(&mut self, note: &Note, exists: bool) {
+        match note {
+            Note::Reacted { by, how, .. } => {
+                let same = self.reactions.iter_mut().filter(|(known, _)| known == how);
+                same.for_each(|(_, all)| all.retain(|(_, other)| other != by));
+            }
+            Note::Edited(_) => self.facts.retain(|other| !matches!(other, Note::Edited(_))),
+            _ => self.facts.retain(|other| other != note),
+        }
+        if exists {
+            self.add(note.clone());
+        }
+        self.sort();
+    }
+
+    pub(crate) fn facts(&self) -> &[Note] {
+        &self.facts
+    }
+
+    pub(crate) fn file(&self) -> Option<&File> {
+        self.facts.iter().find_map(|note| if let Note::File(file) = note { Some(file) } else { None })
+    }
+
+    /// Each reaction, with the accounts behind it.
+    pub(crate) fn reactions(
+        &self,
+    ) -> impl ExactSizeIterator<Item = (&Reaction, impl ExactSizeIterator<Item = AccountId> + Clone)> {
+        self.reactions.iter().map(|(how, by)| (how, by.iter().map(|(_, by)| *by)))
+    }
+
+    fn add(&mut self, note: Note) {
+        let Note::Reacted { at, by, how } = note else { return self.facts.push(note) };
+        match self.reactions.iter_mut().find(|(known, _)| *known == how) {
+            Some((_, all)) => all.push((at, by)),
+            None => self.reactions.push((how, vec![(at, by)])),
+        }
+    }
+
+    fn sort(&mut self) {
+        self.facts.sort_unstable();
+        self.reactions.retain(|(_, by)| !by.is_empty());
+        self.reactions.iter_mut().for_each(|(_, by)| by.sort_unstable());
+        self.reactions.sort_unstable_by_key(|(_, by)| by[0]);
+    }
+}
+
 /// An emoji, or a short word. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Reaction(Arc<str>);

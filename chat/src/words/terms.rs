@@ -26,6 +26,16 @@ static HANGUL: LazyLock<Set> = LazyLock::new(|| Set::new(r"\p{sc=Hangul}"));
 /// The apostrophes that Unicode counts as letters are typed as `'`, too.
 static IN_WORD: LazyLock<Set> = LazyLock::new(|| Set::new(r"[\p{Alphabetic}\p{Number}\p{Mark}--[ʻʼ]]"));
 
+/// By byte. A table takes no branches.
+const IN_ASCII_WORD: [bool; 256] = {
+    let (mut table, mut byte) = ([false; 256], 0_u8);
+    while byte.is_ascii() {
+        table[byte as usize] = byte.is_ascii_alphanumeric();
+        byte += 1;
+    }
+    table
+};
+
 /// Ranges of characters, in ascending order.
 struct Set(Vec<(char, char)>);
 
@@ -76,27 +86,47 @@ fn without_stroke(char: char) -> char {
     }
 }
 
-/// The words of a text, in their order. An index that was made by other rules is of no use: `storage/state/finder.rs` has its version.
-pub fn terms(text: &str) -> Vec<String> {
+/// The words of a text, in their order. An index that was made by other rules is of no use: `storage/state/finder/file.rs` has its version.
+pub(crate) fn terms(text: &str) -> Vec<String> {
+    let mut terms = Vec::new();
+    each_term(text, &mut String::new(), |term| terms.push(term.to_owned()));
+    terms
+}
+
+/// Visits the words of a text, as `find` compares them. `buffer` is working space, so that a call need not allocate.
+pub fn each_term(text: &str, buffer: &mut String, mut visit: impl FnMut(&str)) {
+    buffer.clear();
     if text.is_ascii() {
-        let words = text.split(|char: char| !char.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-        return words.map(str::to_ascii_lowercase).collect();
+        buffer.extend([text, " "]);
+        buffer.make_ascii_lowercase();
+        let mut first = 0;
+        for (at, byte) in buffer.bytes().enumerate() {
+            if !IN_ASCII_WORD[usize::from(byte)] {
+                if first < at {
+                    visit(&buffer[first..at]);
+                }
+                first = at + 1;
+            }
+        }
+        return;
     }
-    let (mut terms, mut before) = (Vec::<String>::new(), Kind::Sign);
+    let mut before = Kind::Sign;
     let add = |char: char| {
         let kind = kind(char);
-        match (kind, terms.last_mut()) {
-            (Kind::Sign, _) => {}
-            (Kind::Letter | Kind::Hangul, Some(last)) if kind == before => last.push(char),
-            _ => terms.push(char.into()),
+        if !buffer.is_empty() && (kind != before || kind == Kind::Single) {
+            visit(buffer);
+            buffer.clear();
         }
+        buffer.extend((kind != Kind::Sign).then_some(char));
         before = kind;
     };
     let bare = text.nfkd().filter(|char| char.is_ascii() || !OPTIONAL.has(*char));
     // Letters with the same capital are the same: `ς` and `σ`, `ß` and `ss`, `ı` and `i`.
     let folded = bare.flat_map(char::to_lowercase).flat_map(char::to_uppercase).flat_map(char::to_lowercase);
     folded.map(without_stroke).nfc().for_each(add);
-    terms
+    if !buffer.is_empty() {
+        visit(buffer);
+    }
 }
 
 /// Whether a search for this word finds the longer ones that begin with it, also without a `*`.

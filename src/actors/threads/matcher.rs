@@ -1,4 +1,4 @@
-//! Searches names for `list` and `who`, on a separate thread with a low priority.
+//! Searches names for `list` and `who`, and the index for `find`, on a separate thread with a low priority.
 //!
 //! Why: a regex of a few bytes over 5,000 names took the state's thread 5 to 9 s, and compiling one took the serving thread 28 ms.
 //!
@@ -9,8 +9,8 @@
 //! the thread by the time that their searches take, not by their number. The next long search of a user gives way to users that had
 //! none lately.
 //!
-//! While no search waits, the thread brings the index of messages up to date (`storage::WordIndex`). The state's thread says when there are
-//! new ones.
+//! While no search waits, and before each `find`, the thread brings the index of messages up to date (`storage::WordIndex`). The state's
+//! thread says when there are new ones.
 //!
 //! Where every account needs a password, the thread also counts those that have none, while no search waits.
 
@@ -42,8 +42,8 @@ const SEARCH_CPU_MAX: Duration = Duration::from_secs(2);
 /// users with long searches do not interrupt each other, or else neither would get an answer.
 const LONG: Duration = Duration::from_millis(100);
 
-/// A search of messages that takes longer is begun again, and may take so many times as long. In between, it can be interrupted.
-const LONGER: u32 = 4;
+/// Steps of the index before a search of messages: some 100,000 messages. The state is searched for those that it still lacks.
+const CATCH_UP_STEPS: usize = 128;
 
 /// A long search is lately for a minute: until it counts half.
 const LATELY: f32 = 0.5;
@@ -71,7 +71,7 @@ struct Job {
 /// To the thread.
 enum Told {
     Job(Job),
-    /// The file of the state has more messages than before.
+    /// The state has more messages than before.
     Grown,
 }
 
@@ -139,8 +139,11 @@ fn run(
         let job = match desk.next() {
             Next::Job(job) => job,
             Next::Grown => continue,
-            Next::End => return index.close(),
+            Next::End => return,
         };
+        if matches!(job.search, Search::Messages(..)) && !names.is_held_up() {
+            (0..CATCH_UP_STEPS).all(|_| index.catch_up());
+        }
         let begun = cpu_time();
         let found = perform(names, &mut index, &job, desk).unwrap_or_else(|error| {
             if error.is_state_unusable() {
@@ -182,7 +185,7 @@ impl Census {
 
 fn perform(names: &NamesReader, index: &mut WordIndex, job: &Job, desk: &mut Desk) -> Result<Found, StorageError> {
     let (begun, end) = (cpu_time(), Instant::now() + SEARCH_MAX);
-    let mut may_go_on = || {
+    let may_go_on = || {
         desk.take_in();
         let taken = cpu_time().saturating_sub(begun);
         match () {
@@ -194,26 +197,16 @@ fn perform(names: &NamesReader, index: &mut WordIndex, job: &Job, desk: &mut Des
     };
     match &job.search {
         Search::Among(pattern, names) => Ok(search_among(pattern, names, may_go_on)),
-        Search::Messages(scope, wanted, before) => {
-            let mut most = LONG;
-            loop {
-                let end = cpu_time() + most;
-                let proposed = index.propose(scope, wanted, *before, move || cpu_time() < end);
-                if let Some(Proposed { ids, messages, changes }) = proposed {
-                    let has_more = ids.len() == PROPOSED_MAX;
-                    return Ok(Found::Messages { has_more, ids, searched_to: messages, changes });
-                }
-                match may_go_on() {
-                    // It begins again.
-                    Ok(()) => most *= LONGER,
-                    Err(Stop::Busy) => return Ok(Found::Busy),
-                    Err(Stop::Slow) => {
-                        let why = "this search takes too long; use rarer words, or in: and from:";
-                        return Ok(Found::Refused(Refusal::new(ErrCode::BadRequest, why)));
-                    }
-                }
+        Search::Messages(scope, wanted, before) => Ok(match index.propose(scope, wanted, *before, may_go_on) {
+            Ok(Proposed { ids, messages, changes }) => {
+                Found::Messages { has_more: ids.len() == PROPOSED_MAX, ids, searched_to: messages, changes }
             }
-        }
+            Err(Stop::Busy) => Found::Busy,
+            Err(Stop::Slow) => {
+                let why = "this search takes too long; use rarer words, or in: and from:";
+                Found::Refused(Refusal::new(ErrCode::BadRequest, why))
+            }
+        }),
         Search::All { .. } if names.is_held_up() => Ok(Found::Busy),
         Search::All { pattern, after, limit, now } => {
             search_all(&names.view(now)?, pattern.as_ref(), after.as_ref(), *limit, may_go_on)

@@ -387,6 +387,9 @@ impl Applier {
         self.uncommitted_bytes += entries.iter().map(Entry::size).sum::<usize>();
         self.uncommitted.push(entries);
         self.commit_at.get_or_insert_with(|| Instant::now() + STATE_COMMIT_INTERVAL);
+        if self.store.feed_index() {
+            self.matcher.iter().for_each(Matcher::state_has_grown);
+        }
     }
 
     /// Does a part of the work of the commit, while nobody waits for it. Returns whether to go on.

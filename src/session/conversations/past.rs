@@ -8,8 +8,8 @@
 use std::cmp::Reverse;
 
 use chat::{
-    AccountId, Answer, Change, ChoiceRequest, Choosing, Command, Done as Granted, ErrCode, FOUND_MAX, MessageId, Query,
-    Refusal, Reply, RetryCode, Scope, Speaker, Wanted,
+    AccountId, Answer, Change, ChoiceRequest, Choosing, Command, Done as Granted, FOUND_MAX, MessageId, Query, Reply,
+    RetryCode, Scope, Speaker, Wanted,
 };
 
 use super::asking::{refused, wrong};
@@ -21,8 +21,6 @@ use crate::session::search::{Found, Search};
 const UNINDEXED_MAX: usize = 10_000;
 /// Changed messages that are named at a time.
 const CHANGED_STEP: usize = 1_000;
-/// Proposals for a short beginning, of 200 messages each.
-const VAGUE_STEPS_MAX: usize = 50;
 
 pub async fn history(me: Me, account: AccountId, query: Query) -> Ending {
     me.needs_login();
@@ -59,7 +57,7 @@ pub async fn find(me: Me, speaker: Speaker, wanted: Wanted) -> Ending {
     me.needs_login();
     let mut scope = scope(&me, &speaker, &wanted).await?;
     if !scope.is_followed {
-        // As the first of the new requests, it has the state record what an index must know. This one changes nothing else.
+        // The state records changes for the index from format 2 on. This request brings that format, and changes nothing else.
         let nothing = ChoiceRequest { about: speaker.name.clone(), choosing: Choosing::Block(false) };
         me.write(Command::Change { speaker: speaker.clone(), key: None, change: Change::Choice(nothing) }).await?;
         scope = self::scope(&me, &speaker, &wanted).await?;
@@ -69,17 +67,13 @@ pub async fn find(me: Me, speaker: Speaker, wanted: Wanted) -> Ending {
     let Found::Messages { searched_to, changes, .. } = proposed else { return Err(wrong(&proposed)) };
     let mut ids = newest(&me, &speaker, &wanted, &scope, (searched_to.max(scope.after), before)).await?;
     ids.extend(changed(&me, &speaker, &wanted, changes, searched_to).await?);
-    for step in 1.. {
+    loop {
         let Found::Messages { ids: some, has_more, .. } = proposed else { return Err(wrong(&proposed)) };
         let oldest = some.last().copied();
         ids.extend(among(&me, &speaker, &wanted, some).await?);
         ids.sort_unstable();
         ids.dedup();
         match oldest {
-            Some(_) if has_more && ids.len() < FOUND_MAX && step == VAGUE_STEPS_MAX && wanted.is_vague() => {
-                let text = "too many messages to look at; type more letters before the *";
-                return Err(Refusal::new(ErrCode::BadRequest, text).into());
-            }
             Some(oldest) if has_more && ids.len() < FOUND_MAX => before = oldest,
             _ => break,
         }

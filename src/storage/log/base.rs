@@ -101,7 +101,7 @@ fn reset(conn: &Connection, meta: &mut Meta, snapshot: &Snapshot) -> Result<(), 
     conn.execute("INSERT INTO terms (term, first_idx) VALUES (?1, ?2)", params![Num(base.term.0), Num(base.index.0)])?;
     for entry in named {
         conn.execute("DELETE FROM entries WHERE idx = ?1", [Num(entry.index.0)])?;
-        rows::insert(&mut rows::prepare_insert(conn)?, entry)?;
+        rows::insert(conn, std::slice::from_ref(entry))?;
         conn.execute("INSERT INTO memberships (idx) VALUES (?1)", [Num(entry.index.0)])?;
     }
     // The replica that offers a snapshot belongs to an existing cluster.

@@ -29,7 +29,7 @@ mod views;
 
 use std::path::Path;
 
-use rusqlite::{CachedStatement, Connection, TransactionBehavior, params};
+use rusqlite::{Connection, TransactionBehavior, params};
 
 use crate::consensus::{Base, Batch, Body, Entry, Format, Index, Member, Run, Term};
 use crate::machine::body::Kind;
@@ -119,7 +119,6 @@ impl LogStore {
     fn fill(&self, batches: &[Batch]) -> Result<Head, StorageError> {
         let conn = &self.conn;
         let Head { mut meta, mut tail, mut base, mut swept } = self.head.clone();
-        let mut insert = rows::prepare_insert(conn)?;
         for batch in batches {
             meta.hard_state = batch.hard_state.unwrap_or(meta.hard_state);
             meta.founding = batch.founding.unwrap_or(meta.founding);
@@ -131,8 +130,9 @@ impl LogStore {
                 tail = truncate(conn, &base, tail, from)?;
             }
             for entry in &batch.append {
-                tail = append(conn, &mut insert, tail, entry)?;
+                tail = follow(conn, tail, entry)?;
             }
+            rows::insert(conn, &batch.append)?;
             if let Some(mark) = batch.cut {
                 base = base::cut(conn, &mut meta, &base, mark)?;
             }
@@ -208,12 +208,8 @@ fn is_empty(batch: &Batch) -> bool {
     !says_who && truncate_from.is_none() && append.is_empty() && cut.is_none() && peer_runs.is_empty()
 }
 
-fn append(
-    conn: &Connection,
-    insert: &mut CachedStatement<'_>,
-    tail: Tail,
-    entry: &Entry,
-) -> Result<Tail, StorageError> {
+/// Records what the other tables say about the next entry.
+fn follow(conn: &Connection, tail: Tail, entry: &Entry) -> Result<Tail, StorageError> {
     assert!(
         entry.index == tail.last.next() && entry.term >= tail.term,
         "the log ends at entry {} (term {}); entry {} (term {}) does not follow it",
@@ -222,7 +218,6 @@ fn append(
         entry.index,
         entry.term
     );
-    rows::insert(insert, entry)?;
     if tail.last == Index(0) || entry.term > tail.term {
         let sql = "INSERT INTO terms (term, first_idx) VALUES (?1, ?2)";
         conn.prepare_cached(sql)?.execute(params![Num(entry.term.0), Num(entry.index.0)])?;

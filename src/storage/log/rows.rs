@@ -3,17 +3,19 @@
 //! The writer, the readers next to it and the scrubber share this code.
 
 use std::borrow::Cow;
+use std::sync::LazyLock;
 
 use bytes::Bytes;
 use rusqlite::types::ValueRef;
-use rusqlite::{CachedStatement, Connection, Row, params};
+use rusqlite::{Connection, Row, params};
 
 use crate::consensus::{Entry, Index, Term};
 use crate::machine::body::{self, Kind};
 use crate::storage::error::StorageError;
+use crate::storage::inserts::Inserts;
 use crate::storage::number::Num;
 
-const INSERT: &str = "INSERT INTO entries (idx, term, time, kind, line, crc) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
+static INSERTS: LazyLock<Inserts<6>> = LazyLock::new(|| Inserts::into("entries (idx, term, time, kind, line, crc)"));
 const PAGE: &str = "SELECT idx, term, time, kind, line, crc FROM entries WHERE idx BETWEEN ?1 AND ?2 ORDER BY idx";
 
 /// A row without its index, as the columns hold it. Public for the fuzzer alone, which reads rows without a file.
@@ -56,32 +58,28 @@ impl Cells {
 
 /// Over everything that a row says.
 fn crc(index: Index, term: Term, time: u64, kind: u8, line: &[u8]) -> u32 {
+    // In one piece: most of what a piece costs is to begin it.
+    let mut head = [kind; 3 * size_of::<u64>() + 1];
+    head[..3 * size_of::<u64>()].copy_from_slice([index.0, term.0, time].map(u64::to_le_bytes).as_flattened());
     let mut hasher = crc32fast::Hasher::new();
-    for number in [index.0, term.0, time] {
-        hasher.update(&number.to_le_bytes());
-    }
-    hasher.update(&[kind]);
+    hasher.update(&head);
     hasher.update(line);
     hasher.finalize()
 }
 
-/// The statement that [`insert`] executes: prepared once for many.
-pub(super) fn prepare_insert(conn: &Connection) -> Result<CachedStatement<'_>, StorageError> {
-    Ok(conn.prepare_cached(INSERT)?)
-}
-
-/// Adds one entry, in the caller's transaction.
-pub(super) fn insert(statement: &mut CachedStatement<'_>, entry: &Entry) -> Result<(), StorageError> {
-    let Entry { index, term, time, body } = entry;
-    let (kind, line) = (Kind::of(body) as u8, body::line(body));
-    let crc = crc(*index, *term, *time, kind, &line);
-    // Text where it is text, so that it can be read with any tool; what is not stays the bytes it is.
-    let value = match std::str::from_utf8(&line) {
-        Ok(_) => ValueRef::Text(&line),
-        Err(_) => ValueRef::Blob(&line),
-    };
-    statement.execute(params![Num(index.0), Num(term.0), Num(*time), kind, value, crc])?;
-    Ok(())
+/// Adds entries, in the caller's transaction.
+pub(super) fn insert(conn: &Connection, entries: &[Entry]) -> Result<(), StorageError> {
+    INSERTS.run(conn, entries.iter(), |Entry { index, term, time, body }, values| {
+        let (kind, line) = (Kind::of(body) as u8, body::line(body));
+        let crc = crc(*index, *term, *time, kind, &line);
+        // Text where it is text, so that it can be read with any tool; what is not stays the bytes it is.
+        let value = if line.is_ascii() || str::from_utf8(&line).is_ok() {
+            ValueRef::Text(&line)
+        } else {
+            ValueRef::Blob(&line)
+        };
+        values([&Num(index.0), &Num(term.0), &Num(*time), &kind, &value, &crc])
+    })
 }
 
 /// Visits the entries `from..=to` in order, each checked against its crc and against the one before it, until `visit`

@@ -8,6 +8,7 @@ use chat::{
 };
 use rusqlite::params;
 
+use super::finder::Said;
 use super::{Progress, StateStore};
 use crate::storage::error::StorageError;
 use crate::storage::number::Num;
@@ -227,6 +228,13 @@ impl Storage for StateStore {
         let accounts = self.accounts.get_mut();
         let names = (accounts.name_id(&self.conn, from)?, accounts.name_id(&self.conn, to)?);
         self.memtable.write().add(id, (from, names.0), (to, names.1), text.as_str().len() as u64);
+        self.feed.add(|| Said {
+            id,
+            text: text.clone(),
+            file: None,
+            from: (from, names.0.0),
+            to: (to, Some(names.1.0)),
+        });
         Ok(())
     }
 
@@ -282,7 +290,7 @@ impl Storage for StateStore {
         let marked = self.memtable.write().deliver(account, range);
         for id in &marked {
             if !self.buffer.get_mut().stop_waiting(*id) {
-                rows::stop_waiting(&self.conn, *id)?;
+                rows::stop_waiting(&self.conn, *id..=*id, 1)?;
             }
         }
         let memtable = marked.len() as u64;
@@ -459,11 +467,12 @@ impl Storage for StateStore {
         text: &Text,
     ) -> Result<(), StorageError> {
         self.stamped(id, time)?;
-        let (text, erased) = (text.clone(), FROM_SENDER);
-        let message = rows::Message { id, from, to: room, time, text, waiting: false, erased };
+        let message =
+            rows::Message { id, from, to: room, time, text: text.clone(), waiting: false, erased: FROM_SENDER };
         self.buffer.get_mut().add(&self.conn, message)?;
-        let from = self.accounts.get_mut().name_id(&self.conn, from)?;
-        self.memtable.write().add_to_room(id, room, from);
+        let name = self.accounts.get_mut().name_id(&self.conn, from)?;
+        self.memtable.write().add_to_room(id, room, name);
+        self.feed.add(|| Said { id, text: text.clone(), file: None, from: (from, name.0), to: (room, None) });
         Ok(())
     }
 
@@ -485,7 +494,7 @@ impl Storage for StateStore {
         self.replace_text(id, text)
     }
 
-    fn notes(&self, id: MessageId) -> Result<Vec<Note>, StorageError> {
+    fn notes(&self, id: MessageId) -> Result<std::sync::Arc<chat::Notes>, StorageError> {
         self.notes_of(id)
     }
 
@@ -511,9 +520,7 @@ impl Storage for StateStore {
     }
 
     fn choices_about(&self, account: AccountId, about: AccountId) -> Result<Vec<Choice>, StorageError> {
-        let which = "WHERE account = ?1 AND about = ?2 ORDER BY kind";
-        let found = self.choices_where(which, [Num::bound(account.0), Num::bound(about.0)])?;
-        Ok(found.into_iter().map(|(.., choice)| choice).collect())
+        self.choices_of_about(account, about)
     }
 
     fn choosers(&self, room: AccountId) -> Result<Vec<AccountId>, StorageError> {

@@ -45,6 +45,7 @@ use crate::storage::log::LogOwner;
 use crate::storage::number::Num;
 
 use recent::account_cache::AccountCache;
+use recent::crowded::Crowded;
 use recent::memtable::{Memtable, Pace, SharedMemtable};
 use recent::tally::Tallies;
 use recent::write_buffer::WriteBuffer;
@@ -75,7 +76,9 @@ pub struct StateStore {
     accounts: RefCell<AccountCache>,
     buffer: RefCell<WriteBuffer>,
     tallies: RefCell<Tallies>,
+    crowded: RefCell<Crowded>,
     memtable: SharedMemtable,
+    feed: finder::Feed,
     /// Which names were created or deleted since the last commit: readers of the file do not see it.
     names: NameChanges,
     /// Accounts that are gone have left rows to take away.
@@ -145,6 +148,8 @@ impl StateStore {
             accounts: RefCell::default(),
             buffer: RefCell::default(),
             tallies: RefCell::default(),
+            crowded: RefCell::default(),
+            feed: finder::Feed::default(),
             conn,
             owner,
             committed: progress.clone(),
@@ -198,6 +203,7 @@ impl StateStore {
             Ok(()) => {
                 self.committed.clone_from(&self.progress);
                 self.names = NameChanges::default();
+                self.feed.hand_over();
             }
             Err(_) => self.rollback()?,
         }
@@ -217,6 +223,7 @@ impl StateStore {
         if self.conn.is_autocommit() {
             *self.buffer.get_mut() = WriteBuffer::default();
         }
+        self.crowded.take();
         db::shrink_cache(&self.conn, CACHE_KIB)
     }
 
@@ -252,7 +259,7 @@ impl StateStore {
         }
         self.names = NameChanges::default();
         self.progress.clone_from(&self.committed);
-        (self.accounts, self.buffer, self.tallies) = Default::default();
+        (self.accounts, self.buffer, self.tallies, self.crowded) = Default::default();
         let pace = self.memtable.read().pace;
         let memtable = Memtable::load(&self.conn, self.progress.filed, pace)?;
         *self.memtable.write() = memtable;

@@ -1,9 +1,10 @@
 //! What is known about messages besides their text, and what accounts have chosen. From format 2 on: before, there is none.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use chat::{
-    AccountId, Choice, File, FileHash, FileName, Level, Message, MessageId, Millis, Note, Notice, Reaction,
+    AccountId, Choice, File, FileHash, FileName, Level, Message, MessageId, Millis, Note, Notes, Notice, Reaction,
     Storage as _, Text,
 };
 use rusqlite::{OptionalExtension as _, Params, params};
@@ -31,6 +32,8 @@ const FILES_SINCE: u64 = 4;
 /// `choices.kind`, and levels as its value.
 const LEVEL: u64 = 1;
 const BLOCKED: u64 = 2;
+/// An account with so many choices has them only in the file.
+const CHOSEN_KEPT: usize = 16;
 /// The format from which on there are notices.
 const NOTICES_SINCE: u64 = 5;
 
@@ -102,25 +105,33 @@ impl StateStore {
     /// Removes a message that is in no mailbox any more, and what is known about it.
     pub(super) fn delete_message(&self, id: MessageId) -> Result<(), StorageError> {
         if self.steps() >= SINCE {
+            self.crowded.borrow_mut().forget(id);
             self.conn.prepare_cached("DELETE FROM notes WHERE message = ?1")?.execute([Num(id.0)])?;
             finder::changed(&self.conn, id)?;
         }
         rows::delete_message(&self.conn, id)
     }
 
-    pub(super) fn notes_of(&self, id: MessageId) -> Result<Vec<Note>, StorageError> {
+    pub(super) fn notes_of(&self, id: MessageId) -> Result<Arc<Notes>, StorageError> {
         if self.steps() < SINCE {
-            return Ok(Vec::new());
+            return Ok(Arc::default());
+        }
+        if let Some(notes) = self.crowded.borrow().get(id) {
+            return Ok(notes);
         }
         let notes = NOTES.all(&self.conn, "WHERE message = ?1", [Num::bound(id.0)], note)?;
-        let notes: Option<Vec<Note>> = notes.into_iter().collect();
-        let mut notes = notes.ok_or_else(|| damaged(format!("something unknown is noted about message {id}")))?;
-        notes.sort_unstable();
+        let notes: Option<Notes> = notes.into_iter().collect();
+        let notes = Arc::new(notes.ok_or_else(|| damaged(format!("something unknown is noted about message {id}")))?);
+        self.crowded.borrow_mut().offer(id, &notes);
         Ok(notes)
     }
 
-    pub(super) fn put_note(&self, id: MessageId, note: &Note, exists: bool) -> Result<(), StorageError> {
+    pub(super) fn put_note(&mut self, id: MessageId, note: &Note, exists: bool) -> Result<(), StorageError> {
         self.assert_open();
+        self.crowded.get_mut().set(id, note, exists);
+        if let Note::File(file) = note {
+            self.feed.add_file(id, &file.name);
+        }
         let ([kind, account, number], word) = row(note);
         if exists {
             return NOTES.put(&self.conn, [id.0, kind, account, number], [&word]);
@@ -174,7 +185,8 @@ impl StateStore {
     }
 
     pub(super) fn changed_since(&self, n: u64, limit: usize) -> Result<Vec<MessageId>, StorageError> {
-        if self.steps() < SINCE { Ok(Vec::new()) } else { finder::changed_after(&self.conn, n, limit) }
+        let changes = if self.steps() < SINCE { Vec::new() } else { finder::changes(&self.conn, n, limit)? };
+        Ok(changes.into_iter().map(|[_, id]| MessageId(id)).collect())
     }
 
     pub(super) fn mentions_of(
@@ -210,6 +222,22 @@ impl StateStore {
         found.ok_or_else(|| damaged("an account has chosen something unknown"))
     }
 
+    pub(super) fn choices_of_about(&self, account: AccountId, about: AccountId) -> Result<Vec<Choice>, StorageError> {
+        if let Some(living) = self.accounts.borrow_mut().by_id(&self.conn, account)? {
+            if living.chosen_about.is_none() {
+                let which = "WHERE account = ?1 ORDER BY about LIMIT ?2";
+                let first = self.choices_where(which, [Num(account.0), Num(CHOSEN_KEPT as u64)])?;
+                living.chosen_about = Some(first.into_iter().map(|(_, about, _)| about).collect());
+            }
+            if living.chosen_about.as_ref().is_some_and(|all| all.len() < CHOSEN_KEPT && !all.contains(&about)) {
+                return Ok(Vec::new());
+            }
+        }
+        let which = "WHERE account = ?1 AND about = ?2 ORDER BY kind";
+        let found = self.choices_where(which, [Num::bound(account.0), Num::bound(about.0)])?;
+        Ok(found.into_iter().map(|(.., choice)| choice).collect())
+    }
+
     pub(super) fn put_choice(
         &self,
         account: AccountId,
@@ -220,6 +248,9 @@ impl StateStore {
         self.assert_open();
         let [kind, value] = kind_and_value(choice);
         if exists {
+            if let Some(living) = self.accounts.borrow_mut().by_id(&self.conn, account)? {
+                living.chosen_about = None;
+            }
             return CHOICES.put(&self.conn, [account.0, about.0, kind, value], []);
         }
         let sql = "DELETE FROM choices WHERE account = ?1 AND about = ?2 AND kind = ?3";

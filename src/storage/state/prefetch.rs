@@ -81,7 +81,8 @@ impl Prefetcher {
         let known = self.store.take().filter(|(_, at)| *at == changed).map(|(store, _)| store);
         let store = known.map_or_else(|| self.open(), Ok)?;
         chat::answer(&store, query)?;
-        let store = StateStore { accounts: Default::default(), tallies: Default::default(), ..store };
+        let (accounts, tallies, crowded) = Default::default();
+        let store = StateStore { accounts, tallies, crowded, ..store };
         self.store = Some((store, changed));
         Ok(())
     }

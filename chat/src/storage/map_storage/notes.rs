@@ -1,20 +1,21 @@
 //! What is known about messages, and what accounts have chosen.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use crate::{AccountId, Choice, FileHash, MessageId, Note, Notice};
+use crate::{AccountId, Choice, FileHash, MessageId, Note, Notes, Notice};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Notes(BTreeSet<(MessageId, Note)>);
+pub(super) struct AllNotes(BTreeSet<(MessageId, Note)>);
 
 /// By account, and by the account or chat that a choice is about.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Choices(BTreeSet<(AccountId, AccountId, Choice)>);
 
-impl Notes {
-    pub(super) fn of(&self, id: MessageId) -> Vec<Note> {
+impl AllNotes {
+    pub(super) fn of(&self, id: MessageId) -> Arc<Notes> {
         let from = (id, Note::Replied(MessageId(0)));
-        self.0.range(from..).take_while(|(of, _)| *of == id).map(|(_, note)| note.clone()).collect()
+        Arc::new(self.0.range(from..).take_while(|(of, _)| *of == id).map(|(_, note)| note.clone()).collect())
     }
 
     /// Replaces what says the same.

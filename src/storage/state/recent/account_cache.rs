@@ -23,6 +23,8 @@ const TOPIC_BYTES_MAX: usize = 8 << 20;
 pub(crate) struct Living {
     pub row: AccountRow,
     dirty: bool,
+    /// The first accounts and chats about which it has chosen something, or had, once they were read. Each `send` asks.
+    pub chosen_about: Option<Box<[AccountId]>>,
 }
 
 /// The accounts kept.
@@ -110,7 +112,7 @@ impl AccountCache {
     fn keep(&mut self, row: AccountRow) -> &mut Living {
         let id = row.account.id;
         self.by_name.insert(row.account.name.clone(), id);
-        self.by_id.entry(id).insert_entry(Living { row, dirty: false }).into_mut()
+        self.by_id.entry(id).insert_entry(Living { row, dirty: false, chosen_about: None }).into_mut()
     }
 
     /// A new account, already in the file.

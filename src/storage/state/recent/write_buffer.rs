@@ -36,6 +36,8 @@ pub(crate) struct WriteBuffer {
     messages: VecDeque<Message>,
     /// So many of the first are in the table.
     written: usize,
+    /// The places of those among them that wait no more, though the table says so.
+    delivered: Vec<usize>,
     text_bytes: u64,
 }
 
@@ -55,11 +57,12 @@ impl WriteBuffer {
         self.find(id).map(|at| &self.messages[at])
     }
 
-    /// The message waits no more. `false`: the table says that it does.
+    /// The message waits no more. `false`: it is not here.
     pub fn stop_waiting(&mut self, id: MessageId) -> bool {
         let Some(at) = self.find(id) else { return false };
         self.messages[at].waiting = false;
-        at >= self.written
+        self.delivered.extend((at < self.written).then_some(at));
+        true
     }
 
     /// Ids come nearly evenly: the place is guessed from the first and the last one, and looked for around the guess.
@@ -102,6 +105,12 @@ impl WriteBuffer {
     }
 
     fn write_some(&mut self, conn: &Connection, most: usize) -> Result<(), StorageError> {
+        // Most follow each other, and take one statement together.
+        self.delivered.sort_unstable();
+        for run in std::mem::take(&mut self.delivered).chunk_by(|one, next| one + 1 == *next) {
+            let [first, last] = [run[0], run[run.len() - 1]].map(|at| self.messages[at].id);
+            rows::stop_waiting(conn, first..=last, run.len())?;
+        }
         let until = self.messages.len().min(self.written.saturating_add(most));
         if self.written < until {
             rows::insert_messages(conn, self.messages.range(self.written..until))?;

@@ -8,11 +8,15 @@
 //! against the rows to which they lead, so a row that leads nowhere can be missed. Mailboxes have their own module,
 //! [`super::pages`].
 
+use std::ops::RangeInclusive;
+use std::sync::LazyLock;
+
 use chat::{Account, AccountId, MessageId, Millis, Name, PasswordHash, Text};
 use rusqlite::{Connection, Params, Row, params};
 
 use super::schema::FILE;
 use crate::storage::error::StorageError;
+use crate::storage::inserts::Inserts;
 use crate::storage::number::{Bits, Num};
 
 /// A row that is not what was written.
@@ -312,18 +316,12 @@ impl Message {
 /// Adds messages.
 pub(crate) fn insert_messages<'a>(
     conn: &Connection,
-    messages: impl Iterator<Item = &'a Message>,
+    messages: impl ExactSizeIterator<Item = &'a Message>,
 ) -> Result<(), StorageError> {
-    let sql = "INSERT INTO messages (id, waiting, erased, sender, recipient, time, text, crc)
-         VALUES (?1, ?2, ?8, ?3, ?4, ?5, ?6, ?7)";
-    let mut statement = conn.prepare_cached(sql)?;
-    for message in messages {
-        let Message { id, from, to, time, text, waiting, erased } = message;
-        let (text, sealed) = (text.as_str(), message.sealed());
-        let row = params![Num(id.0), waiting, Num(from.0), Num(to.0), Num(time.0), text, sealed, erased];
-        statement.execute(row)?;
-    }
-    Ok(())
+    static INSERTS: LazyLock<Inserts<8>> = LazyLock::new(|| Inserts::into(&format!("messages ({MESSAGE})")));
+    INSERTS.run(conn, messages, |message @ Message { id, from, to, time, text, waiting, erased }, values| {
+        values([&Num(id.0), waiting, erased, &Num(from.0), &Num(to.0), &Num(time.0), &text.as_str(), &message.sealed()])
+    })
 }
 
 /// The message that a row holds.
@@ -357,13 +355,16 @@ pub(crate) fn message_by_id(conn: &Connection, id: MessageId) -> Result<Option<M
     Ok(found.next()?.map(message).transpose()?.filter(|message| message.id == id))
 }
 
-/// A message that waited does so no more.
-pub(crate) fn stop_waiting(conn: &Connection, id: MessageId) -> Result<(), StorageError> {
-    let sql = "UPDATE messages SET waiting = 0, crc = ~crc WHERE id = ?1 AND waiting = 1";
-    match conn.prepare_cached(sql)?.execute([Num(id.0)])? {
-        1 => Ok(()),
-        _ => Err(damaged(format!("message {id} should be there, and wait"))),
-    }
+/// The messages with these ids, which are so many, wait no more.
+pub(crate) fn stop_waiting(
+    conn: &Connection,
+    ids: RangeInclusive<MessageId>,
+    count: usize,
+) -> Result<(), StorageError> {
+    let sql = "UPDATE OR FAIL messages SET waiting = 0, crc = ~crc WHERE id BETWEEN ?1 AND ?2 AND waiting = 1";
+    let (first, last) = ids.into_inner();
+    let is_right = conn.prepare_cached(sql)?.execute([Num(first.0), Num(last.0)])? == count;
+    if is_right { Ok(()) } else { Err(damaged(format!("the messages {first} to {last} should be there, and wait"))) }
 }
 
 /// Writes from which views a message was erased, and whether it waits.

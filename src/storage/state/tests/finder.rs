@@ -1,18 +1,20 @@
 //! The index for `find` proposes what the state has, whatever happens to its file.
 
+use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use chat::{Answer, Request, Wanted};
+use chat::{Answer, Request, Scope, Wanted};
 use rusqlite::Connection;
 
 use super::*;
 use crate::storage::DataDir;
-use crate::storage::state::finder::{FILE, WordIndex};
+use crate::storage::state::finder::{FILE, PROPOSED_MAX, WordIndex};
 
 struct World {
     dir: TempDir,
     state: StateStore,
     next: u64,
+    part_size: Option<u64>,
 }
 
 fn wanted(typed: &str) -> Wanted {
@@ -32,13 +34,19 @@ impl World {
         state.begin().expect("it begins");
         state.allow(Formats::RELEASED.newest()).expect("it knows all steps");
         state.commit().expect("it commits");
-        let mut world = Self { dir, state, next: 1 };
+        let mut world = Self { dir, state, next: 1, part_size: None };
         world.play(lines);
         world
     }
 
     /// Each line is an entry, and all of them are one transaction.
     fn play<T: AsRef<str>>(&mut self, lines: &[T]) {
+        self.apply(lines);
+        self.state.commit().expect("it commits");
+    }
+
+    /// The transaction stays open.
+    fn apply<T: AsRef<str>>(&mut self, lines: &[T]) {
         self.state.begin().expect("it begins");
         for line in lines {
             let command = Command::parse(line.as_ref()).expect("a command");
@@ -46,33 +54,60 @@ impl World {
             let outcome = chat::apply(&mut self.state, self.next, time, true, &Quota::NONE, &command, events);
             let outcome = outcome.expect("the state takes it").to_string();
             assert!(outcome.starts_with("ok|"), "{}: {outcome}", line.as_ref());
+            self.state.advance(Index(self.next), 0);
             self.next += 1;
         }
-        self.state.commit().expect("it commits");
     }
 
     /// The index with everything that is there.
     fn index(&self) -> WordIndex {
         let mut index = self.state.index().expect("it has a path");
+        index.part_size = self.part_size.unwrap_or(index.part_size);
         while index.go_on() {}
         index
     }
 
-    /// As a client gets them: those that the index proposes, and the state confirms.
-    fn found(&self, finder: &mut WordIndex, (name, id): (&str, u64), typed: &str) -> Vec<u64> {
+    /// Each step of the index fills a part.
+    fn in_small_parts(self) -> Self {
+        Self { part_size: Some(1), ..self }
+    }
+
+    fn scope(&self, (name, id): (&str, u64), typed: &str) -> (Speaker, Wanted, Scope) {
         let (speaker, wanted) = (Speaker { id: AccountId(id), name: Name::from_stored(name) }, wanted(typed));
         let query = Query::Scope(speaker.clone(), wanted.clone());
         let Ok(Answer::Scope(scope)) = chat::answer(&self.state, &query) else { panic!("no scope") };
-        let proposed = finder.propose(&scope, &wanted, MessageId(u64::MAX), || true).expect("it may go on");
-        let ids: Vec<u64> = proposed.ids.iter().map(|id| id.0).collect();
-        let is_vague = wanted.is_vague();
-        let answer = chat::answer(&self.state, &Query::Among { speaker, wanted, ids: proposed.ids });
-        let Ok(Answer::Found { found: confirmed, rest }) = answer else { panic!("{answer:?}") };
-        assert_eq!(rest, [], "they are short");
-        let confirmed: Vec<u64> = confirmed.iter().map(|id| id.0).collect();
-        assert!(is_vague || confirmed == ids, "{confirmed:?} of {ids:?}");
+        (speaker, wanted, scope)
+    }
+
+    fn confirmed(&self, speaker: &Speaker, wanted: &Wanted, mut ids: Vec<MessageId>) -> Vec<u64> {
+        let mut confirmed = Vec::new();
+        while !ids.is_empty() {
+            let answer =
+                chat::answer(&self.state, &Query::Among { speaker: speaker.clone(), wanted: wanted.clone(), ids });
+            let Ok(Answer::Found { found, rest }) = answer else { panic!("{answer:?}") };
+            confirmed.extend(found.iter().map(|id| id.0));
+            ids = rest;
+        }
         confirmed
     }
+
+    fn number(&self, sql: &str) -> i64 {
+        let index = Connection::open(self.dir.path().join(FILE)).expect("it opens");
+        index.query_row(sql, [], |row| row.get(0)).expect("it is a number")
+    }
+
+    /// What the index proposes. The state confirms all of it.
+    fn found(&self, finder: &mut WordIndex, account: (&str, u64), typed: &str) -> Vec<u64> {
+        let (speaker, wanted, scope) = self.scope(account, typed);
+        let Ok(proposed) = finder.propose(&scope, &wanted, scope.before, goes_on);
+        let ids: Vec<u64> = proposed.ids.iter().map(|id| id.0).collect();
+        assert_eq!(self.confirmed(&speaker, &wanted, proposed.ids), ids, "{typed}");
+        ids
+    }
+}
+
+fn goes_on() -> Result<(), Infallible> {
+    Ok(())
 }
 
 const ANN: (&str, u64) = ("ann", 2);
@@ -92,7 +127,6 @@ fn the_index_proposes_just_what_is_wanted() {
         ("disk full", &[7][..]),
         ("disk* full", &[8, 7]),
         ("\"full of di\"*", &[8]),
-        // So many words begin so that the state decides alone.
         ("d*", &[8, 7]),
         ("koln", &[10]),
         ("害", &[10]),
@@ -109,18 +143,20 @@ fn the_index_proposes_just_what_is_wanted() {
 
 #[test]
 fn the_index_follows_edits_and_forgets_what_was_erased() {
-    let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|5|bob|secret plan", "ann#2|5|bob|secret"]);
+    let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|5|bob|secret plan", "ann#2|5|bob|secret"])
+        .in_small_parts();
     let mut finder = world.index();
     assert_eq!(world.found(&mut finder, ANN, "secret"), [5, 4]);
+    let file = world.dir.path().join(FILE);
+    let has_secret = || fs::read(&file).expect("it has a file").windows(6).any(|word| word == b"secret");
+    drop(finder);
+    assert!(has_secret());
+    let mut finder = world.index();
     world.play(&["ann#2|23|4|lunch", "ann#2|8|5", "bob#3|8|5"]);
     while finder.go_on() {}
     assert_eq!((world.found(&mut finder, ANN, "secret"), world.found(&mut finder, ANN, "lunch")), (vec![], vec![4]));
-    finder.close();
-    let bytes = fs::read(world.dir.path().join(FILE)).expect("it has a file");
-    assert!(
-        !bytes.windows(6).any(|word| word == b"secret"),
-        "erased words leave the file, too, once they are a tenth of it"
-    );
+    drop(finder);
+    assert!(!has_secret(), "erased words leave the file, too, once they are a tenth of their part");
 }
 
 #[test]
@@ -134,31 +170,24 @@ fn the_index_knows_korean_beginnings_and_emoji() {
 
 #[test]
 fn an_index_that_does_not_fit_is_built_again() {
-    let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|5|bob|disk"]);
+    let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|5|bob|disk"]).in_small_parts();
     let file = world.dir.path().join(FILE);
-    type Harm = fn(&Path);
-    let harms: [(&str, Harm); 5] = [
-        ("nothing", |_| ()),
-        ("it is no database", |file| fs::write(file, "no database").expect("it is written")),
-        ("the machine died", |file| {
-            let index = Connection::open(file).expect("it opens");
-            // As if the last pages never reached the disk.
-            index
-                .execute_batch("DELETE FROM found; UPDATE progress SET is_closed = 0, start = 'x'")
-                .expect("it is done");
-        }),
-        ("its words are those of release 0.3.0", |file| {
-            let index = Connection::open(file).expect("it opens");
-            index.execute_batch("DELETE FROM found; PRAGMA user_version = 1").expect("it is done");
-        }),
-        ("it is of a later state", |file| {
-            let index = Connection::open(file).expect("it opens");
-            index.execute_batch("DELETE FROM found; UPDATE progress SET changes = 77").expect("it is done");
-        }),
+    let harms = [
+        "",
+        "no database",
+        "DELETE FROM blocks; PRAGMA user_version = 2",
+        "DELETE FROM blocks; UPDATE reached SET changes = 77",
+        "DELETE FROM blocks; UPDATE reached SET applied = 77",
+        "UPDATE blocks SET lists = CAST(replace(CAST(lists AS TEXT), 'disk', 'desk') AS BLOB)",
     ];
-    for (n, (what, harm)) in harms.into_iter().enumerate() {
-        world.index().close();
-        harm(&file);
+    for (n, what) in harms.into_iter().enumerate() {
+        world.index();
+        match what {
+            "no database" => fs::write(&file, what).expect("it is written"),
+            sql => Connection::open(&file).and_then(|index| index.execute_batch(sql)).expect("it is done"),
+        }
+        // Only a search reads the blocks.
+        world.found(&mut world.index(), ANN, "disk");
         assert_eq!(world.found(&mut world.index(), ANN, "disk").len(), n + 1, "{what}");
         world.play(&["ann#2|5|bob|disk"]);
     }
@@ -168,7 +197,8 @@ fn an_index_that_does_not_fit_is_built_again() {
 #[test]
 fn a_new_life_of_the_replica_has_a_new_index() {
     let world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|5|bob|disk", "ann#2|5|bob|disk"]);
-    world.index().close();
+    let world = world.in_small_parts();
+    world.index();
     let World { dir, state, .. } = world;
     drop(state);
     DataDir::open(dir.path(), ME.id).expect("it opens").set_aside("test").expect("it is set aside");
@@ -225,18 +255,122 @@ fn while_the_index_cannot_be_written_all_else_goes_on() {
     assert_eq!(world.found(&mut index, ANN, "disk"), [4]);
 }
 
-/// Words that never follow each other, in every message: each is looked through to find that out.
 #[test]
-fn a_search_that_would_take_long_can_be_interrupted() {
-    let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob"]);
-    let text = "a b ".repeat(1_000);
-    world.play(&vec![format!("ann#2|5|bob|{}", text.trim()); 200]);
+fn the_index_does_not_wait_for_a_commit() {
+    let mut world = World::new(&["|expire|0|0", "|1|ann"]);
     let mut finder = world.index();
-    let (speaker, wanted) = (Speaker { id: AccountId(2), name: Name::from_stored("ann") }, wanted("\"a b a a\""));
-    let Ok(Answer::Scope(scope)) = chat::answer(&world.state, &Query::Scope(speaker, wanted.clone())) else {
-        panic!("no scope")
-    };
-    assert_eq!(finder.propose(&scope, &wanted, MessageId(u64::MAX), || false), None);
-    let whole = finder.propose(&scope, &wanted, MessageId(u64::MAX), || true).expect("it may go on");
-    assert_eq!((whole.ids.len(), whole.messages), (0, MessageId(203)), "the index can still be used");
+    world.play(&["ann#2|5|ann|first"]);
+    world.apply(&["ann#2|5|ann|disk"; 100]);
+    assert!(!world.state.feed_index(), "few wait for the next commit");
+    while finder.catch_up() {}
+    assert_eq!(world.found(&mut finder, ANN, "disk").len(), 100);
+}
+
+#[test]
+fn what_the_feed_has_dropped_is_read_from_the_file() {
+    let mut world = World::new(&["|expire|0|0", "|1|ann"]);
+    let mut finder = world.index();
+    world.play(&(0..700).map(|n| format!("ann#2|5|ann|w{} {}", n % 7, "x".repeat(8_000))).collect::<Vec<_>>());
+    while finder.catch_up() {}
+    assert_eq!(world.found(&mut finder, ANN, "w1").len(), 100);
+}
+
+#[test]
+fn a_search_can_be_interrupted() {
+    let world = World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|disk"]);
+    let (mut finder, (_, wanted, scope)) = (world.index(), world.scope(ANN, "disk"));
+    assert_eq!(finder.propose(&scope, &wanted, scope.before, || Err("enough")), Err("enough"));
+    assert_eq!(world.found(&mut finder, ANN, "disk"), [3], "the index can still be used");
+}
+
+#[test]
+fn an_index_that_has_missed_a_change_is_built_again() {
+    let mut world = World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|disk", "ann#2|5|ann|disk"]).in_small_parts();
+    let mut finder = world.index();
+    world.play(&["ann#2|23|3|queue", "ann#2|23|4|cache"]);
+    world.state.conn.execute_batch("DELETE FROM changes WHERE n = 1").expect("it is forgotten");
+    assert!(!finder.go_on());
+    while finder.go_on() {}
+    assert_eq!(world.found(&mut finder, ANN, "queue"), [3]);
+}
+
+#[test]
+fn edits_of_one_message_leave_no_parts_behind() {
+    let mut world = World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|disk"]);
+    world.part_size = Some(4_000);
+    let mut finder = world.index();
+    for n in 0..50 {
+        let words: String = (0..100).map(|word| format!("w{n}x{word} ")).collect();
+        world.play(&[format!("ann#2|23|3|{words}"), "ann#2|5|ann|queue".to_owned()]);
+        while finder.go_on() {}
+    }
+    assert!(world.number("SELECT count(*) FROM parts") <= 4);
+    assert_eq!((world.found(&mut finder, ANN, "w49x7"), world.found(&mut finder, ANN, "queue").len()), (vec![3], 50));
+}
+
+/// Messages, edits, erasures and starts in any order, over many parts, and with more results than one search proposes.
+#[test]
+fn the_index_proposes_all_that_the_state_confirms() {
+    const WORDS: [&str; 8] = ["disk", "disks", "full", "d", "障", "害", "internationalisation", "internationalisiert"];
+    const SEARCHES: [&str; 10] = [
+        "disk",
+        "di*",
+        "\"disk full\"",
+        "障害",
+        "full d from:bob",
+        "internationalisation",
+        "internationalisi*",
+        "in:#ops",
+        "d* in:bob",
+        "disk after:100 before:600",
+    ];
+    for seed in 0..runs(2, 12) as u64 {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "|1|cyd", "ann#2|14|#ops", "bob#3|14|#ops"]);
+        world.part_size = Some(random.u64(500..8_000));
+        let (mut finder, mut own) = (world.index(), Vec::new());
+        for round in 0..60 {
+            let mut lines = Vec::new();
+            for id in world.next..world.next + random.u64(1..40) {
+                let text: Vec<_> = (0..random.usize(1..5)).map(|_| WORDS[random.usize(..WORDS.len())]).collect();
+                let (text, some) = (text.join(" "), random.usize(..own.len().max(1)));
+                lines.push(match random.u8(..10) {
+                    0 | 1 if !own.is_empty() => format!("ann#2|23|{}|{text}", own[some]),
+                    2 if !own.is_empty() => format!("ann#2|8|{}", own.swap_remove(some)),
+                    ..6 => {
+                        own.push(id);
+                        format!("ann#2|5|ann|{text}")
+                    }
+                    to => format!("bob#3|5|{}|{text}", ["ann", "cyd", "#ops", "#ops"][usize::from(to - 6)]),
+                });
+            }
+            if random.u8(..4) == 0 {
+                // The index gets ahead of the file, and the entries are applied again.
+                let next = world.next;
+                world.apply(&lines);
+                world.state.feed_index();
+                while finder.go_on() {}
+                world.state.rollback().expect("it is undone");
+                world.next = next;
+            }
+            world.play(&lines);
+            match random.u8(..8) {
+                0 => finder = (drop(finder), world.index()).1,
+                1..4 => while finder.catch_up() {},
+                _ => while finder.go_on() {},
+            }
+            let (speaker, wanted, scope) = world.scope(ANN, SEARCHES[round % SEARCHES.len()]);
+            let mut proposed: Vec<MessageId> = Vec::new();
+            for _ in 0..world.next {
+                let Ok(page) = finder.propose(&scope, &wanted, *proposed.last().unwrap_or(&scope.before), goes_on);
+                proposed.extend(&page.ids);
+                if page.ids.len() < PROPOSED_MAX {
+                    break;
+                }
+            }
+            let all = world.confirmed(&speaker, &wanted, (1..world.next).rev().map(MessageId).collect());
+            assert_eq!(world.confirmed(&speaker, &wanted, proposed), all, "seed {seed}, round {round}: {wanted}");
+        }
+        assert!(world.number("SELECT count(*) FROM parts") > 1, "seed {seed}");
+    }
 }

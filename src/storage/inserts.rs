@@ -1,0 +1,53 @@
+//! Inserts many rows with one statement. To begin and end a statement costs as much as to add a row at the end of a table.
+
+use rusqlite::{Connection, ToSql};
+
+use super::error::StorageError;
+
+/// Rows of one statement. The rest is inserted one by one.
+const ROWS: usize = 16;
+
+/// The statements for a table with so many columns.
+pub(super) struct Inserts<const COLUMNS: usize> {
+    one: String,
+    many: String,
+}
+
+/// Takes the values of one row.
+pub(super) type Values<'a, const COLUMNS: usize> = &'a mut dyn FnMut([&dyn ToSql; COLUMNS]) -> rusqlite::Result<()>;
+
+impl<const COLUMNS: usize> Inserts<COLUMNS> {
+    /// `table` is its name with its columns.
+    pub fn into(table: &str) -> Self {
+        let row = format!("({})", ["?"; COLUMNS].join(","));
+        // Without `OR FAIL`, SQLite copies each page that it changes, to undo the statement alone. The caller undoes the transaction.
+        let sql = |rows| format!("INSERT OR FAIL INTO {table} VALUES {}", vec![row.as_str(); rows].join(","));
+        Self { one: sql(1), many: sql(ROWS) }
+    }
+
+    pub fn run<T>(
+        &self,
+        conn: &Connection,
+        mut rows: impl ExactSizeIterator<Item = T>,
+        values: impl Fn(T, Values<'_, COLUMNS>) -> rusqlite::Result<()>,
+    ) -> Result<(), StorageError> {
+        for (sql, count) in [(&self.many, ROWS), (&self.one, 1)] {
+            if rows.len() < count {
+                continue;
+            }
+            let mut statement = conn.prepare_cached(sql)?;
+            while rows.len() >= count {
+                let mut places = 1_usize..;
+                let mut bind = |cells: [&dyn ToSql; COLUMNS]| {
+                    cells
+                        .into_iter()
+                        .zip(&mut places)
+                        .try_for_each(|(cell, place)| statement.raw_bind_parameter(place, cell))
+                };
+                rows.by_ref().take(count).try_for_each(|row| values(row, &mut bind))?;
+                statement.raw_execute()?;
+            }
+        }
+        Ok(())
+    }
+}

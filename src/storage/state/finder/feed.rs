@@ -1,0 +1,127 @@
+//! New messages on their way from the state to the index, in memory.
+//!
+//! To read them from the file would cost twice as much as to index them, and they are there only after the next commit. The index may
+//! be ahead of the file, because an applied entry is committed in the log: after a rollback or a crash, it has the same effect again.
+//! The state never waits for the index. What the feed has dropped is read from the file.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use chat::{AccountId, FileName, MessageId, Text};
+
+/// The oldest messages are dropped beyond this [`Said::bytes`].
+const BYTES_MAX: u64 = 4 << 20;
+/// So many are worth waking the index's thread before the next commit.
+const MESSAGES_DUE: usize = 2_048;
+
+/// What the index needs of a message.
+#[derive(Debug)]
+pub(in crate::storage) struct Said {
+    pub id: MessageId,
+    pub text: Text,
+    pub file: Option<FileName>,
+    /// Each with the first account that had its name. A room has none.
+    pub from: (AccountId, u64),
+    pub to: (AccountId, Option<u64>),
+}
+
+impl Said {
+    /// Roughly its memory.
+    pub fn bytes(&self) -> u64 {
+        (self.text.as_str().len() + size_of::<Self>()) as u64
+    }
+}
+
+/// All messages of the state after one id, up to some other.
+#[derive(Debug, Default)]
+pub(super) struct Queue {
+    /// `None`: none has come yet.
+    after: Option<u64>,
+    messages: VecDeque<Said>,
+    bytes: u64,
+}
+
+impl Queue {
+    fn push(&mut self, said: Said) {
+        // Earlier ones may be anywhere below it. Older ones come again after a rollback.
+        let newest = self.messages.back().map_or(*self.after.get_or_insert(said.id.0), |last| last.id.0);
+        if said.id.0 > newest {
+            self.bytes += said.bytes();
+            self.messages.push_back(said);
+        }
+        while self.bytes > BYTES_MAX {
+            self.pop();
+        }
+    }
+
+    fn pop(&mut self) -> Option<Said> {
+        let said = self.messages.pop_front()?;
+        (self.after, self.bytes) = (Some(said.id.0), self.bytes - said.bytes());
+        Some(said)
+    }
+
+    /// Messages up to this one are to be read from the file.
+    pub fn drop_upto(&mut self, id: u64) {
+        while self.messages.front().is_some_and(|first| first.id.0 <= id) {
+            self.pop();
+        }
+        self.after = self.after.map(|after| after.max(id));
+    }
+
+    /// The next messages after one, until they have so many bytes. `None`: it does not have them.
+    pub fn take(&mut self, after: u64, bytes: u64) -> Option<Vec<Said>> {
+        self.drop_upto(after);
+        let left = self.bytes.saturating_sub(bytes);
+        (self.after? == after).then(|| std::iter::from_fn(|| (self.bytes > left).then(|| self.pop())?).collect())
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct SharedQueue(Arc<Mutex<Queue>>);
+
+impl SharedQueue {
+    pub fn lock(&self) -> MutexGuard<'_, Queue> {
+        self.0.lock().expect("no thread panics while it holds this: a panic aborts")
+    }
+}
+
+/// The state's end.
+#[derive(Debug, Default)]
+pub(in crate::storage) struct Feed {
+    queue: SharedQueue,
+    /// Of entries that may not be applied completely.
+    pending: Queue,
+}
+
+impl Feed {
+    pub(super) fn connect(&self) -> SharedQueue {
+        *self.queue.lock() = Queue::default();
+        self.queue.clone()
+    }
+
+    pub fn add(&mut self, said: impl FnOnce() -> Said) {
+        let has_index = Arc::strong_count(&self.queue.0) > 1;
+        if has_index { self.pending.push(said()) } else { self.pending = Queue::default() }
+    }
+
+    /// It comes in the same entry as its message.
+    pub fn add_file(&mut self, id: MessageId, name: &FileName) {
+        if let Some(said) = self.pending.messages.back_mut().filter(|said| said.id == id) {
+            said.file = Some(name.clone());
+        }
+    }
+
+    /// Between two entries. Returns whether many messages wait for the index now, and did not before.
+    pub fn hand_over(&mut self) -> bool {
+        let Ok(mut queue) = self.queue.0.try_lock() else { return false };
+        let before = queue.messages.len();
+        if let Some(after) = self.pending.after {
+            // Unless some were dropped, it is the id of the newest one there.
+            if queue.messages.back().map_or(queue.after, |last| Some(last.id.0)).is_none_or(|newest| newest < after) {
+                *queue = Queue { after: Some(after), ..Queue::default() };
+            }
+            std::iter::from_fn(|| self.pending.pop()).for_each(|said| queue.push(said));
+        }
+        before < MESSAGES_DUE && queue.messages.len() >= MESSAGES_DUE
+    }
+}

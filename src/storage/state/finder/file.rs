@@ -1,0 +1,208 @@
+//! The file of the index: the parts that are full, and the edited messages of all parts.
+
+use std::fs;
+use std::path::Path;
+
+use chat::MessageId;
+use rusqlite::{Connection, Params, params};
+
+use super::lists::{Lists, Word, Words, overlaps, unpack};
+use crate::storage::db;
+use crate::storage::error::StorageError;
+use crate::storage::number::Num;
+
+pub(in crate::storage) const FILE: &str = "search.db";
+
+/// Of the tables, and of the rules of [`chat::each_term`]. A file of another version is made again.
+const VERSION: u32 = 3;
+
+const TABLES: &str = "
+    CREATE TABLE reached (applied INTEGER NOT NULL, changes INTEGER NOT NULL) STRICT;
+    CREATE TABLE parts (
+        number INTEGER PRIMARY KEY, after INTEGER NOT NULL, upto INTEGER NOT NULL, oldest INTEGER NOT NULL, messages INTEGER NOT NULL,
+        size INTEGER NOT NULL, stale INTEGER NOT NULL) STRICT;
+    CREATE TABLE blocks (part INTEGER NOT NULL, last BLOB NOT NULL, first BLOB NOT NULL, crc INTEGER NOT NULL, lists BLOB NOT NULL) STRICT;
+    CREATE INDEX words ON blocks (part, last, first);
+    CREATE TABLE guests (message INTEGER PRIMARY KEY, part INTEGER NOT NULL) STRICT;
+    CREATE INDEX hosts ON guests (part);";
+
+/// Some messages that are indexed together.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Part {
+    pub number: u64,
+    /// It is the home of the messages after this id,
+    pub after: u64,
+    /// up to this one.
+    pub upto: u64,
+    /// The smallest id, guests included.
+    pub oldest: u64,
+    pub messages: u64,
+    /// Its memory, and what it costs to read its texts, in bytes.
+    pub size: u64,
+    /// So many of its messages were edited or erased since they were read.
+    pub stale: u64,
+}
+
+/// What the state had when the file was written last.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reached {
+    /// The index of its last entry.
+    pub applied: u64,
+    /// The parts follow the changes up to this one.
+    pub changes: u64,
+}
+
+#[derive(Debug)]
+pub(super) struct IndexFile(Connection);
+
+impl IndexFile {
+    /// Opens or creates it.
+    pub fn open(path: &Path) -> Result<Self, StorageError> {
+        let conn = db::connect(path, db::create())?;
+        match conn.query_row("PRAGMA user_version", [], |row| row.get(0))? {
+            VERSION => {}
+            0 => conn.execute_batch(&format!(
+                "PRAGMA journal_mode = WAL; BEGIN; {TABLES} PRAGMA user_version = {VERSION}; COMMIT"
+            ))?,
+            _ => return Err(damaged("it is of another release")),
+        }
+        conn.execute_batch("PRAGMA synchronous = NORMAL; PRAGMA secure_delete = ON")?;
+        Ok(Self(conn))
+    }
+
+    pub fn remove(path: &Path) {
+        for end in ["", "-wal", "-shm"] {
+            // Most often there is none.
+            let _ = fs::remove_file(db::beside(path, end));
+        }
+    }
+
+    /// All that is written until [`IndexFile::commit`] lands together.
+    pub fn begin(&self) -> Result<(), StorageError> {
+        self.execute("BEGIN", [])
+    }
+
+    pub fn commit(&self, Reached { applied, changes }: Reached) -> Result<(), StorageError> {
+        self.execute("REPLACE INTO reached (rowid, applied, changes) VALUES (1, ?1, ?2)", [applied, changes].map(Num))?;
+        self.execute("COMMIT", [])
+    }
+
+    /// `None`: the file is new.
+    pub fn reached(&self) -> Result<Option<Reached>, StorageError> {
+        let found = numbers(&self.0, "SELECT applied, changes FROM reached", [])?;
+        Ok(found.first().map(|&[applied, changes]| Reached { applied, changes }))
+    }
+
+    /// The oldest first.
+    pub fn parts(&self) -> Result<Vec<Part>, StorageError> {
+        let part = |[number, after, upto, oldest, messages, size, stale]: [u64; 7]| Part {
+            number,
+            after,
+            upto,
+            oldest,
+            messages,
+            size,
+            stale,
+        };
+        Ok(numbers(&self.0, "SELECT * FROM parts ORDER BY number", [])?.into_iter().map(part).collect())
+    }
+
+    /// Writes a part, in place of those with the numbers from `first` to its own.
+    pub fn put(&self, first: u64, part: &Part, lists: &Lists) -> Result<(), StorageError> {
+        let Part { number, after, upto, oldest, messages, size, stale } = *part;
+        for sql in [
+            "DELETE FROM blocks WHERE part BETWEEN ?1 AND ?2",
+            "DELETE FROM parts WHERE number BETWEEN ?1 AND ?2",
+            "UPDATE guests SET part = ?2 WHERE part >= ?1 AND part < ?2",
+        ] {
+            self.execute(sql, [first, number].map(Num))?;
+        }
+        let row = [number, after, upto, oldest, messages, size, stale].map(Num);
+        self.execute("INSERT INTO parts VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)", row)?;
+        let mut insert = self.0.prepare_cached("INSERT INTO blocks VALUES (?1, ?2, ?3, ?4, ?5)")?;
+        for block in lists.blocks() {
+            let [last, first] = [block.last, block.first].map(|word| word.0.to_be_bytes());
+            insert.execute(params![Num(number), last, first, crc32fast::hash(&block.bytes), block.bytes])?;
+        }
+        Ok(())
+    }
+
+    /// The lists of these words in a part.
+    pub fn lists(&self, part: &Part, wanted: &[Words]) -> Result<Vec<Vec<u8>>, StorageError> {
+        let (mut lists, Some(least), Some(most)) = (Vec::new(), wanted.first(), wanted.last()) else {
+            return Ok(Vec::new());
+        };
+        let sql = "SELECT first, last, rowid FROM blocks WHERE part = ?1 AND last >= ?2 ORDER BY last";
+        let mut heads = self.0.prepare_cached(sql)?;
+        let mut heads = heads.query(params![Num(part.number), least.start().0.to_be_bytes()])?;
+        while let Some(head) = heads.next()? {
+            let word = |column| head.get(column).map(|bytes| Word(u128::from_be_bytes(bytes)));
+            let (first, last) = (word(0_usize)?, word(1)?);
+            if overlaps(wanted, first, last) {
+                let mut block = self.0.prepare_cached("SELECT crc, lists FROM blocks WHERE rowid = ?1")?;
+                let unpacked = block.query_row([head.get::<_, i64>(2)?], |row| {
+                    let (crc, bytes) = (row.get::<_, u32>(0)?, row.get_ref(1)?.as_blob()?);
+                    Ok((crc == crc32fast::hash(bytes)).then(|| unpack(bytes, wanted, &mut lists)).flatten())
+                });
+                unpacked?.ok_or_else(|| damaged("the checksum of a block does not match"))?;
+            }
+            if last >= *most.end() {
+                break;
+            }
+        }
+        Ok(lists)
+    }
+
+    pub fn set_stale(&self, part: &Part) -> Result<(), StorageError> {
+        self.execute("UPDATE parts SET stale = ?2 WHERE number = ?1", [part.number, part.stale].map(Num))
+    }
+
+    /// Ends the stay of a message. Returns the number of the part of which it was a guest.
+    pub fn take_guest(&self, id: MessageId) -> Result<Option<u64>, StorageError> {
+        let hosts = numbers(&self.0, "DELETE FROM guests WHERE message = ?1 RETURNING part", [Num(id.0)])?;
+        Ok(hosts.first().map(|[host]| *host))
+    }
+
+    pub fn put_guest(&self, id: MessageId, part: &Part) -> Result<(), StorageError> {
+        self.execute("INSERT INTO guests VALUES (?1, ?2)", [id.0, part.number].map(Num))
+    }
+
+    /// The guests of the parts with the numbers from `first` to `last`.
+    pub fn guests_of(&self, first: u64, last: u64) -> Result<Vec<MessageId>, StorageError> {
+        self.ids("SELECT message FROM guests WHERE part BETWEEN ?1 AND ?2", [first, last])
+    }
+
+    /// The messages after one id and up to another that are guests of some part, sorted.
+    pub fn guests_from(&self, after: u64, upto: u64) -> Result<Vec<MessageId>, StorageError> {
+        self.ids("SELECT message FROM guests WHERE message > ?1 AND message <= ?2 ORDER BY message", [after, upto])
+    }
+
+    fn ids(&self, sql: &str, within: [u64; 2]) -> Result<Vec<MessageId>, StorageError> {
+        Ok(numbers(&self.0, sql, within.map(Num))?.into_iter().map(|[id]| MessageId(id)).collect())
+    }
+
+    fn execute(&self, sql: &str, params: impl Params) -> Result<(), StorageError> {
+        Ok(self.0.prepare_cached(sql)?.execute(params).map(drop)?)
+    }
+}
+
+/// The rows of a statement whose columns are numbers.
+pub(super) fn numbers<const N: usize>(
+    conn: &Connection,
+    sql: &str,
+    params: impl Params,
+) -> Result<Vec<[u64; N]>, StorageError> {
+    let mut statement = conn.prepare_cached(sql)?;
+    let rows = statement.query_map(params, |row| {
+        let mut numbers = [0; N];
+        for (column, number) in numbers.iter_mut().enumerate() {
+            *number = row.get::<_, Num>(column)?.0;
+        }
+        Ok(numbers)
+    })?;
+    Ok(rows.collect::<Result<_, _>>()?)
+}
+
+pub(super) fn damaged(what: &str) -> StorageError {
+    StorageError::corrupt(FILE, what)
+}

@@ -1,0 +1,216 @@
+//! Words, and for each the list of its places: message and position. In memory, and packed into blocks for the file.
+
+use std::ops::RangeInclusive;
+
+use chat::MessageId;
+use foldhash::HashMap;
+
+/// A block ends before it would exceed this, so that three fit into a page. A longer list is alone in its block.
+const BLOCK_BYTES: usize = 1_280;
+/// What a word takes in memory, apart from its list.
+const WORD_BYTES: usize = 64;
+
+/// A word of a text, or a fact about a message. Words with the same beginning are next to each other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Word(pub u128);
+
+/// Some words. Where there are several ranges, they are sorted and do not overlap.
+pub(super) type Words = RangeInclusive<Word>;
+
+impl Word {
+    const BYTES: usize = size_of::<u128>();
+    /// Of a word that does not fit. A checksum stands for the rest.
+    const KEPT_BYTES: usize = Self::BYTES - size_of::<u32>();
+    /// No text begins with these bytes.
+    const MAILBOX: u128 = 1 << 120;
+    const SENDER: u128 = 2 << 120;
+
+    pub fn of(text: &str) -> Self {
+        let (text, mut bytes) = (text.as_bytes(), [0; Self::BYTES]);
+        if text.len() <= Self::BYTES {
+            bytes[..text.len()].copy_from_slice(text);
+        } else {
+            bytes[..Self::KEPT_BYTES].copy_from_slice(&text[..Self::KEPT_BYTES]);
+            bytes[Self::KEPT_BYTES..].copy_from_slice(&crc32fast::hash(text).to_be_bytes());
+        }
+        Self(u128::from_be_bytes(bytes))
+    }
+
+    /// All words that begin so. For a long beginning, they are some more.
+    pub fn beginning(text: &str) -> Words {
+        let rest = u128::MAX >> (8 * text.len().min(Self::KEPT_BYTES));
+        let Self(word) = Self::of(text);
+        Self(word & !rest)..=Self(word | rest)
+    }
+
+    /// The message is in the mailbox of this account or room. `with`: the first account that had the other name of a direct chat.
+    pub fn mailbox(of: u64, with: u64) -> Self {
+        Self(Self::MAILBOX | u128::from(of) << 64 | u128::from(with))
+    }
+
+    /// The sender's name is one that this account had first.
+    pub fn sender(first: u64) -> Self {
+        Self(Self::SENDER | u128::from(first))
+    }
+
+    pub fn only(self) -> Words {
+        self..=self
+    }
+}
+
+/// Whether one of the wanted words is from `first` to `last`.
+pub(super) fn overlaps(wanted: &[Words], first: Word, last: Word) -> bool {
+    wanted.get(wanted.partition_point(|words| *words.end() < first)).is_some_and(|words| *words.start() <= last)
+}
+
+/// The lists of some messages, in memory.
+#[derive(Debug)]
+pub(super) struct Lists {
+    /// Each list begins with the distance from this id.
+    base: u64,
+    lists: HashMap<Word, List>,
+    bytes: usize,
+}
+
+/// For each place, the distance from the id before, and the position. An edited message comes late, so a distance can be negative.
+#[derive(Debug)]
+struct List {
+    last: u64,
+    bytes: Vec<u8>,
+}
+
+/// The lists of some words that follow each other. For each: what its word does not share with the one before, its length, itself.
+pub(super) struct Block {
+    pub first: Word,
+    pub last: Word,
+    pub bytes: Vec<u8>,
+}
+
+impl Lists {
+    pub fn new(base: u64) -> Self {
+        Self { base, lists: HashMap::default(), bytes: 0 }
+    }
+
+    /// Roughly their memory.
+    pub fn bytes(&self) -> usize {
+        self.bytes + WORD_BYTES * self.lists.len()
+    }
+
+    pub fn add(&mut self, word: Word, id: MessageId, position: u16) {
+        let list = self.lists.entry(word).or_insert_with(|| List { last: self.base, bytes: Vec::new() });
+        let (distance, before) = (id.0.wrapping_sub(list.last).cast_signed(), list.bytes.len());
+        put(&mut list.bytes, (distance << 1 ^ distance >> 63).cast_unsigned());
+        put(&mut list.bytes, position.into());
+        list.last = id.0;
+        self.bytes += list.bytes.len() - before;
+    }
+
+    /// The lists of these words.
+    pub fn of(&self, wanted: &[Words]) -> Vec<Vec<u8>> {
+        let bytes = |list: &List| list.bytes.clone();
+        match wanted {
+            [one] if one.start() == one.end() => self.lists.get(one.start()).map(bytes).into_iter().collect(),
+            _ => self
+                .lists
+                .iter()
+                .filter(|(word, _)| overlaps(wanted, **word, **word))
+                .map(|(_, list)| bytes(list))
+                .collect(),
+        }
+    }
+
+    /// All lists, in the order of their words.
+    pub fn blocks(&self) -> Vec<Block> {
+        let mut sorted: Vec<(Word, &[u8])> = self.lists.iter().map(|(word, list)| (*word, &*list.bytes)).collect();
+        sorted.sort_unstable_by_key(|(word, _)| *word);
+        let mut blocks: Vec<Block> = Vec::new();
+        for (word, list) in sorted {
+            match blocks.last_mut() {
+                Some(block) if block.bytes.len() + list.len() <= BLOCK_BYTES => block.push(word, list),
+                _ => {
+                    let mut block = Block { first: word, last: Word(0), bytes: Vec::with_capacity(BLOCK_BYTES) };
+                    block.push(word, list);
+                    blocks.push(block);
+                }
+            }
+        }
+        blocks
+    }
+}
+
+impl Block {
+    fn push(&mut self, word: Word, list: &[u8]) {
+        let shared = (word.0 ^ self.last.0).leading_zeros() as usize / 8;
+        let own = &word.0.to_be_bytes()[shared..Word::BYTES - word.0.trailing_zeros() as usize / 8];
+        self.bytes.push((shared << 4 | (own.len() - 1)) as u8);
+        self.bytes.extend_from_slice(own);
+        put(&mut self.bytes, list.len() as u64);
+        self.bytes.extend_from_slice(list);
+        self.last = word;
+    }
+}
+
+/// Adds the lists of the wanted words in the bytes of a [`Block`]. `None`: they are no block.
+pub(super) fn unpack(mut block: &[u8], wanted: &[Words], lists: &mut Vec<Vec<u8>>) -> Option<()> {
+    let mut bytes = [0; Word::BYTES];
+    while let Some(lengths) = block.split_off_first() {
+        let (shared, own) = (usize::from(lengths >> 4), block.split_off(..=usize::from(lengths & 15))?);
+        bytes[shared..].fill(0);
+        bytes.get_mut(shared..shared + own.len())?.copy_from_slice(own);
+        let (word, length) = (Word(u128::from_be_bytes(bytes)), take(&mut block)?);
+        let list = block.split_off(..usize::try_from(length).ok()?)?;
+        lists.extend(overlaps(wanted, word, word).then(|| list.to_vec()));
+    }
+    Some(())
+}
+
+/// Where a word stands: its message, and its number there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Place(u64);
+
+impl Place {
+    pub fn message(self) -> MessageId {
+        MessageId(self.0 >> u16::BITS)
+    }
+
+    /// That of the next word.
+    pub fn next(self) -> Self {
+        Self(self.0 + 1)
+    }
+}
+
+/// The places in lists that begin at `base`, sorted.
+pub(super) fn places(lists: &[Vec<u8>], base: u64) -> Vec<Place> {
+    let mut places = Vec::with_capacity(lists.iter().map(Vec::len).sum::<usize>() / 2);
+    for list in lists {
+        let (mut rest, mut id) = (&list[..], base);
+        while let (Some(distance), Some(position)) = (take(&mut rest), take(&mut rest)) {
+            id = id.wrapping_add(distance >> 1 ^ (distance & 1).wrapping_neg());
+            places.push(Place(id << u16::BITS | position));
+        }
+    }
+    // It is quick for long runs that are sorted already.
+    places.sort();
+    places
+}
+
+/// Seven bits in each byte, the lowest first. The eighth says that more follow.
+fn put(bytes: &mut Vec<u8>, mut number: u64) {
+    while number >= 0x80 {
+        bytes.push(number as u8 | 0x80);
+        number >>= 7;
+    }
+    bytes.push(number as u8);
+}
+
+fn take(bytes: &mut &[u8]) -> Option<u64> {
+    let mut number = 0;
+    for shift in (0..u64::BITS).step_by(7) {
+        let byte = *bytes.split_off_first()?;
+        number |= u64::from(byte & 0x7f) << shift;
+        if byte < 0x80 {
+            return Some(number);
+        }
+    }
+    None
+}
