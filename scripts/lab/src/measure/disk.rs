@@ -23,7 +23,8 @@ const FILL_MAX: Duration = Duration::from_secs(600);
 pub fn run(args: &Args) -> anyhow::Result<()> {
     let mut cluster = cluster(3)?;
     let addresses: Vec<_> = cluster.ids().into_iter().map(|id| cluster.address(id)).collect();
-    let load = Load::start(&addresses, Shape { connections: 100, in_flight: 10, text_bytes: args.text })?;
+    let load =
+        Load::start(&addresses, Shape { connections: 100, in_flight: 10, text_bytes: args.text, has_words: true })?;
     wait_until("the messages are sent", FILL_MAX, || (load.acked() >= args.messages).then_some(()))?;
     let acked = load.stop()?;
     // The marks of the last ones, too; then an end in peace, which empties the write-ahead logs.

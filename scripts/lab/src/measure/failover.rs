@@ -134,7 +134,7 @@ fn around(
     let leader = cluster.await_leader()?;
     let followers: Vec<u16> = cluster.running().into_iter().filter(|&id| id != leader).collect();
     let addresses: Vec<SocketAddr> = followers.iter().map(|&id| cluster.address(id)).collect();
-    let shape = Shape { connections: args.load, in_flight: 4, text_bytes: 100 };
+    let shape = Shape { connections: args.load, in_flight: 4, text_bytes: 100, has_words: false };
     let load = Load::start(&addresses, shape)?;
     let last = *addresses.last().context("a cluster of more than one replica")?;
     let (answers, stopping) = (AtomicUsize::new(0), AtomicBool::new(false));

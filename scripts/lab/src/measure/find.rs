@@ -1,4 +1,4 @@
-//! `find` in a long history, and how long a `send` takes with its index and without.
+//! `find` in a long history and under load, and how long a `send` takes with its index and without.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -6,9 +6,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use drill::{Cluster, LineClient, wait_until};
-use rusqlite::{Connection, OpenFlags};
 
 use super::history::fill;
+use super::load::{Load, Shape};
 use super::{cluster, proc, quantile};
 
 #[derive(clap::Args)]
@@ -19,6 +19,9 @@ pub struct Args {
     /// How often each search is tried.
     #[arg(long, default_value_t = 50)]
     times: usize,
+    /// Seconds of full load, next to which one client searches.
+    #[arg(long, default_value_t = 10)]
+    loaded: u64,
     /// Messages a second, while sending with an index is compared with sending without one.
     #[arg(long, default_value_t = 1_000)]
     rate: u32,
@@ -37,6 +40,11 @@ const ROUND: Duration = Duration::from_secs(5);
 pub fn run(args: &Args) -> anyhow::Result<()> {
     if args.messages > 0 {
         search(args)?;
+    }
+    if args.loaded > 0 {
+        for (connections, in_flight) in [(10, 100), (256, 1)] {
+            under_load(args, Shape { connections, in_flight, text_bytes: 100, has_words: true })?;
+        }
     }
     if args.rounds > 0 {
         send(args)?;
@@ -76,7 +84,7 @@ fn search(args: &Args) -> anyhow::Result<()> {
     cluster.spawn(1)?;
     cluster.await_leader()?;
     let since = Instant::now();
-    let bytes = await_index(&cluster, args.messages)?;
+    let bytes = await_index(&cluster)?;
     println!(
         "index|messages={}|built_s={:.0}|bytes_per_message={}|state_bytes_per_message={}",
         args.messages,
@@ -90,6 +98,8 @@ fn search(args: &Args) -> anyhow::Result<()> {
         ("cyd", "disk", 50),
         ("ann", "disk", 1),
         ("dan", "disk", 1),
+        ("dan", "nothing", 0),
+        ("cyd", "\"full disk\"", 0),
         ("ann", "budget", 0),
         ("dan", "\"budget is spent\"", 0),
         ("cyd", "\"disk of\" from:bob", 50),
@@ -114,18 +124,37 @@ fn search(args: &Args) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Waits until all messages are in the index, and returns its size.
-fn await_index(cluster: &Cluster, messages: u64) -> anyhow::Result<u64> {
-    let path = cluster.data_dir(1).join(INDEX);
-    let indexed = || -> rusqlite::Result<u64> {
-        let index = Connection::open_with_flags(&path, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
-        index.query_row("SELECT messages FROM progress", [], |row| row.get::<_, i64>(0)).map(i64::unsigned_abs)
-    };
+/// Waits until a search needs no more messages than the index has, and returns its size.
+fn await_index(cluster: &Cluster) -> anyhow::Result<u64> {
+    let mut client = LineClient::connect(cluster.address(1), WAIT)?;
+    client.request_ok("login|cyd")?;
     wait_until("all messages are in the index", INDEX_MAX, || {
         proc::pass(Duration::from_millis(200));
-        indexed().is_ok_and(|last| last >= messages).then_some(())
+        client.request_ok("find|nothing").ok()
     })?;
-    Ok(fs::metadata(&path)?.len())
+    Ok(fs::metadata(cluster.data_dir(1).join(INDEX))?.len())
+}
+
+/// A client sends a word, and searches for it at once. No search may be refused.
+fn under_load(args: &Args, shape: Shape) -> anyhow::Result<()> {
+    let cluster = cluster(3)?;
+    let addresses: Vec<_> = cluster.ids().into_iter().map(|id| cluster.address(id)).collect();
+    let mut client = LineClient::connect(addresses[0], WAIT)?;
+    client.request_ok("create|ann")?;
+    let (load, begun, mut took) = (Load::start(&addresses, shape)?, Instant::now(), Vec::new());
+    while begun.elapsed().as_secs() < args.loaded {
+        client.request_ok(&format!("send|ann|word{}", took.len()))?;
+        let since = Instant::now();
+        let reply = client.request_ok(&format!("find|word{}", took.len()))?;
+        took.push(since.elapsed().as_secs_f64() * 1e3);
+        anyhow::ensure!(reply.last == "ok|find|1", "under load: {}", reply.last);
+        proc::pass(Duration::from_millis(100));
+    }
+    let rate = load.stop()? as f64 / begun.elapsed().as_secs_f64();
+    took.sort_unstable_by(f64::total_cmp);
+    let ([p50, worst], Shape { connections, .. }) = ([0.5, 1.0].map(|share| quantile(&took, share)), shape);
+    println!("find|connections={connections}|messages_per_s={rate:.0}|p50_ms={p50:.1}|worst_ms={worst:.1}");
+    Ok(())
 }
 
 /// The same load in turn on a cluster with an index, and on one that cannot write it.

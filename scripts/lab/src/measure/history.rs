@@ -69,7 +69,7 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
 }
 
 fn shape(args: &Args) -> Shape {
-    Shape { connections: args.connections, in_flight: args.in_flight, text_bytes: 100 }
+    Shape { connections: args.connections, in_flight: args.in_flight, text_bytes: 100, has_words: false }
 }
 
 fn addresses(cluster: &Cluster) -> Vec<SocketAddr> {

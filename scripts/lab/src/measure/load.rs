@@ -2,6 +2,7 @@
 //! every message; and how many were acknowledged so far.
 
 use std::io::{ErrorKind, Read, Write};
+use std::iter::repeat_with;
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -23,6 +24,19 @@ pub struct Shape {
     /// Requests of each that are not answered yet.
     pub in_flight: usize,
     pub text_bytes: usize,
+    /// Otherwise each text is the same.
+    pub has_words: bool,
+}
+
+impl Shape {
+    /// Some 18 words in 100 bytes. Of 50,000, the n-th comes with a chance of 1/n, as in a language.
+    fn text(&self, random: &mut fastrand::Rng) -> String {
+        let mut text = String::new();
+        while self.has_words && text.len() < self.text_bytes {
+            text += &format!("{:x} ", 50_000_f64.powf(random.f64()) as u64 * 97);
+        }
+        format!("{text:x<0$.0$}", self.text_bytes)
+    }
 }
 
 /// A connection that a client speaks over.
@@ -63,9 +77,13 @@ impl Load {
         }
         let (acked, stopping) = (Arc::default(), Arc::default());
         let clients = streams.into_iter().enumerate().map(|(n, stream)| {
-            let line = format!("5|{}|{}\n", name((n + 1) % shape.connections), "x".repeat(shape.text_bytes));
+            let (to, mut random) = (name((n + 1) % shape.connections), fastrand::Rng::with_seed(n as u64));
+            let mut line = move || format!("5|{to}|{}\n", shape.text(&mut random));
+            let lines = move |count| {
+                if shape.has_words { repeat_with(&mut line).take(count).collect() } else { line().repeat(count) }
+            };
             let (acked, stopping) = (Arc::clone(&acked), Arc::clone(&stopping));
-            thread::spawn(move || pump(stream, line.as_bytes(), shape.in_flight, &acked, &stopping))
+            thread::spawn(move || pump(stream, lines, shape.in_flight, &acked, &stopping))
         });
         let clients = clients.collect();
         Ok(Self { acked, stopping, clients })
@@ -110,7 +128,7 @@ fn await_created(stream: &mut dyn Wire) -> anyhow::Result<()> {
 
 fn pump(
     mut stream: Box<dyn Wire>,
-    line: &[u8],
+    mut requests: impl FnMut(usize) -> String,
     in_flight: usize,
     acked: &AtomicU64,
     stopping: &AtomicBool,
@@ -121,7 +139,7 @@ fn pump(
     let mut lines = Lines::default();
     while out > 0 || !stopping.load(Ordering::Relaxed) {
         if due > 0 && !stopping.load(Ordering::Relaxed) {
-            stream.write_all(&line.repeat(due))?;
+            stream.write_all(requests(due).as_bytes())?;
             out += due;
             due = 0;
         }

@@ -77,7 +77,7 @@ fn compare(args: &Args, shapes: &[(usize, usize)]) -> anyhow::Result<Vec<String>
 
     let mut ratios = Vec::new();
     for &(connections, in_flight) in shapes {
-        let shape = Shape { connections, in_flight, text_bytes: args.text };
+        let shape = Shape { connections, in_flight, text_bytes: args.text, has_words: false };
         let (mut plain, mut secure) = (Seen::default(), Seen::default());
         for round in 0..args.rounds {
             for has_tls in [round % 2 == 0, round % 2 != 0] {
