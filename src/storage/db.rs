@@ -13,6 +13,8 @@
 //! as if they had been written. So the process ends after such an error, and the next one writes the write-ahead log
 //! again before it reads it: see [`write_again`]. Checkpoints report their errors, too: see [`open_writer`].
 
+pub(super) mod inserts;
+
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};

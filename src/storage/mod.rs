@@ -34,7 +34,6 @@ mod db;
 mod dir;
 mod error;
 mod files;
-mod inserts;
 mod log;
 mod number;
 mod replay;

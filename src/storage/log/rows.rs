@@ -11,8 +11,8 @@ use rusqlite::{Connection, Row, params};
 
 use crate::consensus::{Entry, Index, Term};
 use crate::machine::body::{self, Kind};
+use crate::storage::db::inserts::Inserts;
 use crate::storage::error::StorageError;
-use crate::storage::inserts::Inserts;
 use crate::storage::number::Num;
 
 static INSERTS: LazyLock<Inserts<6>> = LazyLock::new(|| Inserts::into("entries (idx, term, time, kind, line, crc)"));

@@ -8,7 +8,6 @@ use chat::{
 };
 use rusqlite::params;
 
-use super::finder::Said;
 use super::{Progress, StateStore};
 use crate::storage::error::StorageError;
 use crate::storage::number::Num;
@@ -222,20 +221,7 @@ impl Storage for StateStore {
         time: Millis,
         text: &Text,
     ) -> Result<(), StorageError> {
-        self.stamped(id, time)?;
-        let message = rows::Message { id, from, to, time, text: text.clone(), waiting: true, erased: 0 };
-        self.buffer.get_mut().add(&self.conn, message)?;
-        let accounts = self.accounts.get_mut();
-        let names = (accounts.name_id(&self.conn, from)?, accounts.name_id(&self.conn, to)?);
-        self.memtable.write().add(id, (from, names.0), (to, names.1), text.as_str().len() as u64);
-        self.feed.add(|| Said {
-            id,
-            text: text.clone(),
-            file: None,
-            from: (from, names.0.0),
-            to: (to, Some(names.1.0)),
-        });
-        Ok(())
+        self.add_message(rows::Message { id, from, to, time, text: text.clone(), waiting: true, erased: 0 }, false)
     }
 
     fn undelivered_count(&self, account: AccountId) -> Result<u64, StorageError> {
@@ -466,14 +452,8 @@ impl Storage for StateStore {
         time: Millis,
         text: &Text,
     ) -> Result<(), StorageError> {
-        self.stamped(id, time)?;
-        let message =
-            rows::Message { id, from, to: room, time, text: text.clone(), waiting: false, erased: FROM_SENDER };
-        self.buffer.get_mut().add(&self.conn, message)?;
-        let name = self.accounts.get_mut().name_id(&self.conn, from)?;
-        self.memtable.write().add_to_room(id, room, name);
-        self.feed.add(|| Said { id, text: text.clone(), file: None, from: (from, name.0), to: (room, None) });
-        Ok(())
+        let (text, erased) = (text.clone(), FROM_SENDER);
+        self.add_message(rows::Message { id, from, to: room, time, text, waiting: false, erased }, true)
     }
 
     fn erase_said(&mut self, room: AccountId, ids: &[MessageId]) -> Result<(), StorageError> {

@@ -15,8 +15,8 @@ use chat::{Account, AccountId, MessageId, Millis, Name, PasswordHash, Text};
 use rusqlite::{Connection, Params, Row, params};
 
 use super::schema::FILE;
+use crate::storage::db::inserts::Inserts;
 use crate::storage::error::StorageError;
-use crate::storage::inserts::Inserts;
 use crate::storage::number::{Bits, Num};
 
 /// A row that is not what was written.

@@ -2,19 +2,20 @@
 
 use rusqlite::{Connection, ToSql};
 
-use super::error::StorageError;
+use crate::storage::error::StorageError;
 
 /// Rows of one statement. The rest is inserted one by one.
 const ROWS: usize = 16;
 
 /// The statements for a table with so many columns.
-pub(super) struct Inserts<const COLUMNS: usize> {
+pub(in crate::storage) struct Inserts<const COLUMNS: usize> {
     one: String,
     many: String,
 }
 
 /// Takes the values of one row.
-pub(super) type Values<'a, const COLUMNS: usize> = &'a mut dyn FnMut([&dyn ToSql; COLUMNS]) -> rusqlite::Result<()>;
+pub(in crate::storage) type Values<'a, const COLUMNS: usize> =
+    &'a mut dyn FnMut([&dyn ToSql; COLUMNS]) -> rusqlite::Result<()>;
 
 impl<const COLUMNS: usize> Inserts<COLUMNS> {
     /// `table` is its name with its columns.
