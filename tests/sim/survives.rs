@@ -130,12 +130,13 @@ fn one_that_lost_its_disk_is_refilled_in_both_modes() {
     }
 }
 
-/// All of the others may be slow, or some. The slowest disk of the fastest majority counts.
+/// All of the others may be slow, or some. The slowest disk of the fastest majority counts. Candidates can tie, and then it takes longer.
 #[test]
 fn a_leader_is_there_after_six_fsyncs_of_the_disks_that_it_needs_and_a_second() {
     if !takes_its_time() {
         return;
     }
+    let mut late = Vec::new();
     for seed in 0..60 {
         let mut rng = fastrand::Rng::with_seed(seed);
         let size = [3, 5][rng.usize(..2)];
@@ -152,12 +153,14 @@ fn a_leader_is_there_after_six_fsyncs_of_the_disks_that_it_needs_and_a_second() 
         world.crash(dead);
         let mut others: Vec<Time> = (0..size).filter(|host| *host != dead).map(|host| fsyncs[host]).collect();
         others.sort_unstable();
-        let deadline = world.now + 6 * others[size / 2] + SECOND;
+        let [usual, deadline] = [6, 9].map(|fsyncs| world.now + fsyncs * others[size / 2] + SECOND);
         while leader(&world).is_none() {
             assert!(world.now < deadline, "seed {seed}: host {dead} died, and the fsyncs take {fsyncs:?}");
             world.run_until(world.now + 10 * MS);
         }
+        late.extend((world.now > usual).then_some(seed));
     }
+    assert!(late.len() <= 2, "one in a hundred is late, not the seeds {late:?}");
 }
 
 fn leader(world: &World) -> Option<usize> {
