@@ -48,37 +48,6 @@ type Shell = {
   write(line: string): void; changed(): void; leave(): void; learned(doors: string[]): void; served(): void;
   ended(why: string): void; tell(line: Line): void; key(): string;
 };
-/**
- * What is known of an account, of its chats, and of the connection. `canReact`: the replica knows the requests about messages.
- * `levels`: which messages of a chat alert this person, where it is not the default. `events`: those about messages since the
- * last answer, because those of a history are part of it.
- */
-type State = Record<'me' | 'open' | 'problem' | 'unknown' | 'outside' | 'stored', string>
-  & Record<'now' | 'newest' | 'readAt' | 'lookAt' | 'lostAt' | 'toAck' | 'acked' | 'floor', number>
-  & Record<'isUp' | 'isIn' | 'canReact' | 'isListed' | 'isListing' | 'isStale' | 'hasQuorum', boolean>
-  & {
-    keep: Keep; tab: Keep; shell: Shell; outbox: Unsent[]; uploads: Upload[]; sending: Unsent | null; mark?: number; chats: Map<string, Chat>;
-    logs: Map<string, Log>; toRead: Chat | null; online: Set<string>; since: Line[]; told: Set<number>; mentions: Set<number>;
-    here: { people: { name: string; isOwner: boolean; isHere: boolean }[]; all: number } | null;
-    login: Account | null; levels: Map<string, string>; events: string[][];
-    flights: Flight[]; later: Flight[]; data: string[][]; awaited: (() => void)[];
-  } & Asks;
-/** What the parts of the conversation ask of the whole. */
-interface Asks {
-  resumeActs(): void;
-  get log(): Log | undefined;
-  ask(fields: (string | number)[], done?: Done, more?: Partial<Flight>): void;
-  act(fields: (string | number)[], done?: Done): void;
-  call(line: Line): void;
-  deliver(): void;
-  fail(problem: string): void;
-  fetchLevels(): void;
-  forget(): void;
-  list(done?: () => void): void;
-  meet(name: string): Chat;
-  pump(): void;
-  refresh(name: string): void;
-}
 
 /** What the parts of the page ask of the whole. `fail` tells a problem, `sent` shows the newest line. */
 type Acts = {

@@ -27,8 +27,10 @@ static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
 });
 
 const SOURCES: &[(&str, &str)] = files! {
-    "index.html" "style.css" "main.js" "about.js" "dom.js" "ending.js" "files.js" "keep.js" "last.js" "left.js" "link.js" "log.js" "login.js" "names.js" "notes.js"
-    "order.js" "out.html" "out.js" "panels.js" "search.js" "sha256.js" "side.js" "talk.js" "text.js" "tools.js" "wire.js" "worker.js" "write.js"
+    "index.html" "about.js" "alerts.js" "chats.js" "dom.js" "ending.js" "files.js" "keep.js" "last.js" "left.js"
+    "link.js" "log.js" "login.js" "logs.js" "main.js" "marks.js" "names.js" "notes.js" "order.js" "out.html" "out.js"
+    "outbox.js" "panels.js" "presence.js" "requests.js" "search.js" "sha256.js" "side.js" "style.css" "talk.js"
+    "text.js" "tools.js" "wire.js" "worker.js" "write.js"
 };
 
 /// A script without the lines that only explain it, which are a quarter of its bytes. The others keep their numbers.

@@ -13,7 +13,7 @@ function pair() {
   const [ann, bob] = [joined(fake, 'ann'), joined(fake, 'bob')];
   const settle = () => [ann, bob, ann].forEach((page) => page.settle());
   const says = (/** @type {Page} */ page, /** @type {string} */ text, /** @type {number} */ original = 0) => {
-    page.talk.say(text, page.now, original || undefined);
+    page.talk.outbox.say(text, page.now, original || undefined);
     settle();
     return fake.said.at(-1)?.id ?? 0;
   };
@@ -28,10 +28,10 @@ const reactions = (/** @type {Page} */ page, /** @type {number} */ id) =>
 test('reactions are counted once, live and in a history, and taken back', () => {
   const { fake, ann, bob, settle, says } = pair();
   const id = says(ann, 'the deploy is done');
-  bob.talk.react(id, '👀');
+  bob.talk.about.react(id, '👀');
   assert.equal(reactions(bob, id), '👀 bob 0', 'at once');
   settle();
-  ann.talk.react(id, '👀');
+  ann.talk.about.react(id, '👀');
   settle();
   assert.deepEqual([reactions(ann, id), reactions(bob, id)], ['👀 bob,ann 0', '👀 bob,ann 0']);
   ann.reload();
@@ -41,10 +41,10 @@ test('reactions are counted once, live and in a history, and taken back', () => 
   assert.equal(reactions(ann, id), '👀 ann,bob 0');
   // Taken back while the other page is away.
   ann.cut();
-  bob.talk.react(id, '👀');
+  bob.talk.about.react(id, '👀');
   settle();
   assert.equal(reactions(ann, id), '👀 ann 0');
-  ann.talk.react(id, '👀');
+  ann.talk.about.react(id, '👀');
   settle();
   assert.deepEqual([reactions(ann, id), reactions(bob, id), fake.said[0].reactions?.size], ['', '', 0]);
 });
@@ -61,7 +61,7 @@ test('of many reactions, the names of some and the number of others are known', 
   ann.talk.show('#ops');
   ann.settle();
   assert.match(reactions(ann, id) ?? '', /^👍 p0,.*,p9 4$/);
-  ann.talk.react(id, '👍');
+  ann.talk.about.react(id, '👍');
   ann.settle();
   assert.match(reactions(ann, id) ?? '', /,ann 4$/);
 });
@@ -70,7 +70,7 @@ test('a reaction that is refused disappears, with a sentence', () => {
   const { fake, ann, says } = pair();
   const id = says(ann, 'one');
   fake.said = [];
-  ann.talk.react(id, '✅');
+  ann.talk.about.react(id, '✅');
   ann.settle();
   assert.equal(reactions(ann, id), '');
   assert.match(ann.talk.problem, /^This message does not exist any more/);
@@ -79,31 +79,31 @@ test('a reaction that is refused disappears, with a sentence', () => {
 test('an edit replaces the text everywhere, and waits while there is no majority', () => {
   const { fake, ann, bob, settle, says } = pair();
   const id = says(ann, 'the deploi');
-  assert.ok(ann.talk.edit(id, 'the deploy'));
+  assert.ok(ann.talk.about.edit(id, 'the deploy'));
   assert.deepEqual([row(ann, id).text, row(ann, id).state], ['the deploy', 'sending']);
   settle();
   for (const page of [ann, bob]) assert.deepEqual([row(page, id).text, row(page, id).isEdited, row(page, id).state], ['the deploy', true, undefined]);
   fake.hasQuorum = false;
-  ann.talk.edit(id, 'the | deploy');
+  ann.talk.about.edit(id, 'the | deploy');
   ann.talk.tick((ann.now += 100));
   while (ann.hear());
   assert.equal(row(ann, id).state, 'sending');
   fake.hasQuorum = true;
   settle();
   assert.deepEqual([row(ann, id).text, row(bob, id).text], ['the | deploy', 'the | deploy']);
-  for (const text of ['/login ann secret', 'x'.repeat(9000)]) assert.ok(!ann.talk.edit(id, text));
+  for (const text of ['/login ann secret', 'x'.repeat(9000)]) assert.ok(!ann.talk.about.edit(id, text));
   assert.match(ann.talk.problem, /^Not saved/);
 });
 
 test('a reply names its original, which may be old, or gone', () => {
   const { ann, bob, settle, says } = pair();
   const first = says(ann, 'who has the key?');
-  for (let at = 0; at < 70; at++) bob.talk.say(`line ${at}`, bob.now);
+  for (let at = 0; at < 70; at++) bob.talk.outbox.say(`line ${at}`, bob.now);
   settle();
   const id = says(bob, 'I have it', first);
   assert.equal(row(ann, id).quoted?.text, 'who has the key?');
   assert.equal(row(bob, id).quoted?.text, 'who has the key?');
-  ann.talk.see();
+  ann.talk.marks.see();
   ann.settle();
   ann.reload();
   ann.settle();
@@ -111,13 +111,13 @@ test('a reply names its original, which may be old, or gone', () => {
   ann.settle();
   assert.ok(!ann.texts().includes('who has the key?'), 'it is older than the lines that are there');
   assert.equal(row(ann, id).quoted?.text, 'who has the key?');
-  ann.talk.erase(first);
+  ann.talk.about.erase(first);
   settle();
   assert.equal(row(bob, id).quoted, null);
-  bob.talk.say('too late', bob.now, first);
+  bob.talk.outbox.say('too late', bob.now, first);
   settle();
   assert.match(bob.shown().at(-1)?.error ?? '', /does not exist any more/);
-  bob.talk.again(bob.shown().at(-1)?.key ?? '');
+  bob.talk.outbox.again(bob.shown().at(-1)?.key ?? '');
   settle();
   assert.equal(ann.texts().at(-1), 'too late');
 });
@@ -132,7 +132,7 @@ test('a mention is told once, also by @all, a reply, or while no page was connec
   says(bob, 'the answer', own);
   assert.deepEqual(ann.told, ['lunch, @all', 'the answer']);
   ann.cut();
-  bob.talk.say('wake up, @all', bob.now);
+  bob.talk.outbox.say('wake up, @all', bob.now);
   bob.settle();
   settle();
   assert.deepEqual(ann.told, ['lunch, @all', 'the answer', 'wake up, @all']);
@@ -146,16 +146,16 @@ test('which messages alert a person is the same on all devices, and what one bro
   settle();
   assert.deepEqual([fake.accounts.get('ann')?.levels.get('#ops'), ann.keep.get('muted')], ['nothing', undefined]);
   const phone = Object.assign(new Page(fake, 'ann'), { keys: 1000 });
-  phone.talk.sign('login', 'ann', 'secret');
+  phone.talk.login.sign('login', 'ann', 'secret');
   phone.settle();
-  assert.deepEqual([phone.talk.level('#ops'), phone.talk.level('bob'), phone.talk.level('#other')], ['nothing', 'all', 'mentioned']);
+  assert.deepEqual([phone.talk.alerts.level('#ops'), phone.talk.alerts.level('bob'), phone.talk.alerts.level('#other')], ['nothing', 'all', 'mentioned']);
   says(bob, 'hello, @ann');
   assert.ok(ann.talk.chats.get('#ops')?.calls, 'a muted chat shows the mention');
-  assert.deepEqual([ann.told, ann.talk.unread()], [[], 0]);
-  phone.talk.setLevel('#ops', 'all');
+  assert.deepEqual([ann.told, ann.talk.chats.unread()], [[], 0]);
+  phone.talk.alerts.setLevel('#ops', 'all');
   phone.settle();
   settle();
-  assert.equal(ann.talk.level('#ops'), 'all');
+  assert.equal(ann.talk.alerts.level('#ops'), 'all');
   says(bob, 'for everybody');
   assert.deepEqual(ann.told, ['for everybody']);
 });
@@ -164,17 +164,17 @@ test('a chat that is marked as unread stays so until it is opened again', () => 
   const { ann, says, bob, settle } = pair();
   const [, id] = [says(bob, 'one'), says(bob, 'two'), says(ann, 'three')];
   const news = () => ann.shown().flatMap(({ isNew }, at, items) => (isNew ? items[at + 1].text : []));
-  ann.talk.see();
+  ann.talk.marks.see();
   settle();
-  ann.talk.markUnread(id);
-  assert.deepEqual([news(), ann.talk.marked], [['two'], { '#ops': id }]);
+  ann.talk.marks.markUnread(id);
+  assert.deepEqual([news(), ann.talk.marks.marked], [['two'], { '#ops': id }]);
   ann.talk.show('');
   ann.reload();
   settle();
-  assert.deepEqual(ann.talk.marked, { '#ops': id });
+  assert.deepEqual(ann.talk.marks.marked, { '#ops': id });
   ann.talk.show('#ops');
   settle();
-  assert.deepEqual([news(), ann.talk.marked], [['two'], {}]);
+  assert.deepEqual([news(), ann.talk.marks.marked], [['two'], {}]);
   ann.talk.show('');
   ann.talk.show('#ops');
   settle();
@@ -187,12 +187,12 @@ test('without a majority the newest lines can be read, also after a reload, and 
   fake.hasQuorum = false;
   ann.reload();
   ann.settle();
-  assert.ok(ann.talk.chats.has('#ops'));
+  assert.ok(ann.talk.chats.all.has('#ops'));
   ann.talk.show('#ops');
   ann.settle();
   assert.deepEqual(ann.texts(), ['one', 'two', 'an error']);
   assert.match(ann.talk.state, /^Too many servers are down/);
-  assert.ok(ann.talk.say('two', ann.now));
+  assert.ok(ann.talk.outbox.say('two', ann.now));
   assert.deepEqual(ann.texts(), ['one', 'two', 'an error', 'two']);
   // Erased while it could not be seen.
   fake.said.splice(2, 1);
@@ -200,7 +200,7 @@ test('without a majority the newest lines can be read, also after a reload, and 
   settle();
   assert.deepEqual([ann.texts(), ann.talk.state], [['one', 'two', 'two'], 'connected']);
   assert.match(JSON.stringify(ann.keep), /two/);
-  ann.talk.signOut();
+  ann.talk.login.signOut();
   ann.settle();
   assert.deepEqual(ann.keep.storage, {});
 });
@@ -215,7 +215,7 @@ test('replicas of the release before know none of this, and the page goes on', (
   ann.talk.show('#ops');
   ann.settle();
   says(bob, 'hello, @ann');
-  assert.deepEqual([ann.talk.canReact, ann.talk.muted, ann.texts()], [false, ['#ops'], ['hello, @ann']]);
+  assert.deepEqual([ann.talk.canReact, ann.talk.alerts.muted, ann.texts()], [false, ['#ops'], ['hello, @ann']]);
 });
 
 test('messages are found by their words, and a refusal is a sentence', () => {
@@ -225,7 +225,7 @@ test('messages are found by their words, and a refusal is a sentence', () => {
   /** @type {unknown[]} */
   let found = [];
   const search = (/** @type {string} */ words) => {
-    ann.talk.search(words, (lines, problem) => (found = problem ? [problem] : lines.map(({ text }) => text)));
+    ann.talk.search.messages(words, (lines, problem) => (found = problem ? [problem] : lines.map(({ text }) => text)));
     ann.settle();
     return found;
   };
@@ -246,8 +246,8 @@ test('at random: two people react and edit while connections break, and see the 
       const page = random() < 0.5 ? ann : bob;
       const at = Math.floor(random() * 2);
       const dice = random();
-      if (dice < 0.2) page.talk.react(ids[at], random() < 0.5 ? '👀' : '👍');
-      else if (dice < 0.25) page.talk.edit(ids[page === ann ? 0 : 1], `text ${step}`);
+      if (dice < 0.2) page.talk.about.react(ids[at], random() < 0.5 ? '👀' : '👍');
+      else if (dice < 0.25) page.talk.about.edit(ids[page === ann ? 0 : 1], `text ${step}`);
       else if (dice < 0.3) page.cut();
       else if (dice < 0.4) {
         page.now += 700;
@@ -272,7 +272,7 @@ test('who calls people that are not in the room is told so', () => {
   const fake = new Fake();
   const ann = joined(fake, 'ann');
   for (const name of ['bob', 'cyd']) joined(fake, name, name === 'bob' ? '#ops' : '#dev');
-  ann.talk.look();
+  ann.talk.presence.look();
   ann.settle();
   /** @type {[string, string][]} */
   const cases = [
@@ -281,7 +281,7 @@ test('who calls people that are not in the room is told so', () => {
   ];
   for (const [text, told] of cases) {
     ann.talk.problem = '';
-    ann.talk.say(text, ann.now);
+    ann.talk.outbox.say(text, ann.now);
     ann.settle();
     assert.ok(told ? ann.talk.problem.startsWith(told) : !ann.talk.problem, `${text}: ${ann.talk.problem}`);
   }

@@ -42,7 +42,7 @@ test('a file is known live and from a history, also after a correction', () => {
   const told = { name: 'a|b.png', type: 'image/png', bytes: 4 };
   const files = () => [ann, bob].map((page) => (page.settle(), page.shown().find((item) => item.id === id)?.file));
   assert.deepEqual(files(), [told, told]);
-  ann.talk.edit(id, 'our disks');
+  ann.talk.about.edit(id, 'our disks');
   assert.deepEqual(files(), [told, told]);
   bob.reload();
   bob.settle();

@@ -43,13 +43,13 @@ test('a long text is sent in parts, cut where it hurts least', () => {
 test('a command of another chat program reaches nobody', () => {
   const fake = new Fake();
   const ann = joined(fake, 'ann');
-  for (const typed of ['/msg bob my secret', '/help']) assert.equal(ann.talk.say(typed, ann.now), false, typed);
+  for (const typed of ['/msg bob my secret', '/help']) assert.equal(ann.talk.outbox.say(typed, ann.now), false, typed);
   assert.match(ann.talk.problem, /no \/help here/);
   const typed = ['/me waves', '/etc/passwd is gone', '//help is a word', '//TODO: a comment', '/ 2'];
-  for (const text of typed) assert.ok(ann.talk.say(text, ann.now), text);
+  for (const text of typed) assert.ok(ann.talk.outbox.say(text, ann.now), text);
   ann.settle();
   assert.deepEqual(ann.texts(), ['/me waves', '/etc/passwd is gone', '/help is a word', '//TODO: a comment', '/ 2']);
-  assert.equal(ann.talk.last()?.text, '/ 2');
+  assert.equal(ann.talk.outbox.last()?.text, '/ 2');
 });
 
 test('a command or a request with a password is not sent, whatever stands in front of it', () => {
@@ -71,7 +71,7 @@ test('a command or a request with a password is not sent, whatever stands in fro
     '/login|ann|secret',
   ]) {
     assert.ok(mayHoldPassword(typed), typed);
-    assert.equal(ann.talk.say(typed, ann.now), false, typed);
+    assert.equal(ann.talk.outbox.say(typed, ann.now), false, typed);
     assert.match(ann.talk.problem, /^Not sent\..*password/, typed);
   }
   assert.doesNotMatch(JSON.stringify([ann.keep, ann.tab]), /secret/);
@@ -84,7 +84,7 @@ test('a page that has left a replica without a majority does not leave again', (
   const fake = new Fake();
   const ann = joined(fake, 'ann');
   fake.hasQuorum = false;
-  ann.talk.say('are you there?', ann.now);
+  ann.talk.outbox.say('are you there?', ann.now);
   while (ann.connection && ann.leaves === 0) {
     while (ann.hear());
     ann.talk.tick((ann.now += 200));
@@ -185,7 +185,7 @@ test('a line that is refused for now keeps its place', () => {
   const fake = new Fake();
   const alice = joined(fake, 'alice');
   fake.tooFast = 1;
-  for (const text of ['one', 'two', 'three']) alice.talk.say(text, alice.now);
+  for (const text of ['one', 'two', 'three']) alice.talk.outbox.say(text, alice.now);
   alice.settle();
   assert.deepEqual(fake.said.map(({ text }) => text), ['one', 'two', 'three']);
 });
@@ -193,8 +193,8 @@ test('a line that is refused for now keeps its place', () => {
 test('the same text twice is there twice, also while the second has no answer', () => {
   const fake = new Fake();
   const alice = joined(fake, 'alice');
-  alice.talk.say('ok', alice.now);
-  alice.talk.say('ok', alice.now);
+  alice.talk.outbox.say('ok', alice.now);
+  alice.talk.outbox.say('ok', alice.now);
   while (fake.said.length < 2) alice.hear();
   fake.tooFast = 1000;
   alice.reload();
@@ -208,15 +208,15 @@ test('what one types, another page of the same account is shown once', () => {
   const fake = new Fake();
   const alice = joined(fake, 'alice');
   const phone = new Page(fake, 'alice');
-  phone.talk.sign('login', 'alice', 'secret');
+  phone.talk.login.sign('login', 'alice', 'secret');
   phone.settle();
   phone.talk.show('#ops');
   phone.settle();
-  alice.talk.say('hello', alice.now);
+  alice.talk.outbox.say('hello', alice.now);
   alice.settle();
   phone.settle();
   assert.deepEqual(phone.texts(), ['hello']);
-  assert.equal(phone.talk.unread(), 0);
+  assert.equal(phone.talk.chats.unread(), 0);
 });
 
 test('a line that was refused stays, and goes out again or not', () => {
@@ -224,13 +224,13 @@ test('a line that was refused stays, and goes out again or not', () => {
   const alice = joined(fake, 'alice');
   const room = fake.rooms.get('#ops') ?? assert.fail('no room');
   room.members = [];
-  alice.talk.say('hello', alice.now);
+  alice.talk.outbox.say('hello', alice.now);
   alice.settle();
   const { state, error, key } = alice.shown().at(-1) ?? assert.fail('it is gone');
   assert.equal(state, 'failed');
   assert.match(error ?? '', /not in this room/);
   room.members = ['alice'];
-  alice.talk.again(key ?? '');
+  alice.talk.outbox.again(key ?? '');
   alice.settle();
   assert.deepEqual(fake.said.map(({ text }) => text), ['hello']);
 });
@@ -239,15 +239,15 @@ test('what was erased while the page was away is gone, and mail that came is cou
   const fake = new Fake();
   const alice = joined(fake, 'alice');
   const bob = joined(fake, 'bob');
-  for (const text of ['one', 'two', 'three']) bob.talk.say(text, bob.now);
+  for (const text of ['one', 'two', 'three']) bob.talk.outbox.say(text, bob.now);
   bob.settle();
   alice.settle();
   assert.deepEqual(alice.texts(), ['one', 'two', 'three']);
   alice.cut();
-  bob.talk.erase(fake.said[1].id);
-  bob.talk.find('alice', (name) => bob.talk.show(name));
+  bob.talk.about.erase(fake.said[1].id);
+  bob.talk.search.find('alice', (name) => bob.talk.show(name));
   bob.settle();
-  bob.talk.say('are you there?', bob.now);
+  bob.talk.outbox.say('are you there?', bob.now);
   bob.settle();
   alice.settle();
   assert.deepEqual(alice.texts(), ['one', 'three']);
@@ -261,17 +261,17 @@ test('the unread line stands where the chat was read when it was opened', () => 
   const alice = joined(fake, 'alice');
   const bob = joined(fake, 'bob');
   alice.talk.show('');
-  bob.talk.say('first', bob.now);
+  bob.talk.outbox.say('first', bob.now);
   bob.settle();
   alice.settle();
-  assert.equal(alice.talk.unread(), 1);
+  assert.equal(alice.talk.chats.unread(), 1);
   alice.talk.show('#ops');
   alice.settle();
-  alice.talk.see();
+  alice.talk.marks.see();
   alice.settle();
   const kinds = () => alice.shown().map((item) => (item.isNew ? 'new' : item.text ?? item.note ?? 'day'));
   assert.deepEqual(kinds().slice(-2), ['new', 'first']);
-  assert.equal(alice.talk.unread(), 0);
+  assert.equal(alice.talk.chats.unread(), 0);
   assert.equal(fake.accounts.get('alice')?.read.get('#ops'), fake.said[0].id);
 });
 
@@ -280,9 +280,9 @@ test('a new account with the name of a deleted one begins under a line of its ow
   const alice = joined(fake, 'alice');
   const fred = joined(fake, 'fred');
   const write = (/** @type {Page} */ page, /** @type {string} */ to, /** @type {string} */ text) => {
-    page.talk.find(to, (name) => page.talk.show(name));
+    page.talk.search.find(to, (name) => page.talk.show(name));
     page.settle();
-    page.talk.say(text, page.now);
+    page.talk.outbox.say(text, page.now);
     page.settle();
     alice.settle();
   };
@@ -295,7 +295,7 @@ test('a new account with the name of a deleted one begins under a line of its ow
   // Whoever opens the chat to write to fred sees it at the end.
   alice.talk.show('fred');
   alice.settle();
-  alice.talk.see();
+  alice.talk.marks.see();
   alice.settle();
   alice.reload();
   alice.settle();
@@ -310,7 +310,7 @@ test('a new account with the name of a deleted one begins under a line of its ow
   const end = ['old 69', 'begun', 'who are you?', 'another fred'];
   assert.deepEqual(kinds().slice(-4), end);
   assert.equal(kinds().length, 63, 'sixty lines, two new ones and one that separates them');
-  alice.talk.older();
+  alice.talk.logs.older();
   alice.settle();
   assert.equal(kinds().length, 73);
   assert.deepEqual(kinds().slice(-4), end);
@@ -322,17 +322,17 @@ test('a new account with the name of a deleted one begins under a line of its ow
 test('a push before the first history hides no gap', () => {
   const fake = new Fake();
   const bob = joined(fake, 'bob');
-  for (let at = 0; at < 5; at++) bob.talk.say(`old ${at}`, bob.now);
+  for (let at = 0; at < 5; at++) bob.talk.outbox.say(`old ${at}`, bob.now);
   bob.settle();
   const alice = new Page(fake, 'alice');
-  alice.talk.sign('create', 'alice', 'secret');
+  alice.talk.login.sign('create', 'alice', 'secret');
   alice.settle();
-  alice.talk.find('#ops', (name) => alice.talk.show(name));
+  alice.talk.search.find('#ops', (name) => alice.talk.show(name));
   while (!alice.talk.open) alice.hear();
   const connection = alice.connection ?? assert.fail('no connection');
   const { queue } = connection;
   connection.queue = [];
-  bob.talk.say('new', bob.now);
+  bob.talk.outbox.say('new', bob.now);
   bob.settle();
   alice.hear();
   queue.length = 0;
@@ -344,13 +344,13 @@ test('a push before the first history hides no gap', () => {
 test('an account whose making lost its answer is logged in to', () => {
   const fake = new Fake();
   const alice = new Page(fake, 'alice');
-  alice.talk.sign('create', 'alice', 'secret');
+  alice.talk.login.sign('create', 'alice', 'secret');
   alice.dial();
   alice.cut();
   alice.settle();
   assert.ok(alice.talk.isIn);
   const other = new Page(fake, 'alice');
-  other.talk.sign('create', 'alice', 'another');
+  other.talk.login.sign('create', 'alice', 'another');
   other.settle();
   assert.match(other.why ?? '', /Somebody has this name/);
 });
@@ -358,14 +358,14 @@ test('an account whose making lost its answer is logged in to', () => {
 test('signing out ends the ticket and leaves nothing', () => {
   const fake = new Fake();
   const alice = joined(fake, 'alice');
-  alice.talk.say('hello', alice.now);
+  alice.talk.outbox.say('hello', alice.now);
   assert.ok(alice.keep.get('ticket').startsWith('ticket-'));
   assert.ok(!JSON.stringify(alice.keep).includes('secret'));
-  alice.talk.signOut();
+  alice.talk.login.signOut();
   assert.equal(fake.accounts.get('alice')?.tickets.size, 0);
   alice.settle();
   assert.deepEqual([alice.keep.storage, alice.tab.storage], [{}, {}]);
-  assert.ok(!JSON.stringify([alice.talk.outbox, [...alice.talk.logs], [...alice.talk.chats], alice.talk.me]).includes('alice'));
+  assert.ok(!JSON.stringify([alice.talk.outbox.lines, [...alice.talk.logs.all], [...alice.talk.chats.all], alice.talk.me]).includes('alice'));
 });
 
 test('a ticket that was left while no replica answered is ended before the next login', () => {
@@ -374,7 +374,7 @@ test('a ticket that was left while no replica answered is ended before the next 
   const { tickets } = fake.accounts.get('alice') ?? assert.fail('no account');
   alice.cut();
   const ticket = alice.keep.get('ticket');
-  alice.talk.signOut();
+  alice.talk.login.signOut();
   assert.deepEqual(endings(alice.keep), [['alice', sha256(ticket)]]);
   assert.ok(!JSON.stringify(alice.keep).includes(ticket));
   fake.hasQuorum = false;
@@ -382,7 +382,7 @@ test('a ticket that was left while no replica answered is ended before the next 
   assert.equal(tickets.size, 1);
   fake.hasQuorum = true;
   alice.reload();
-  alice.talk.sign('create', 'bob', 'secret');
+  alice.talk.login.sign('create', 'bob', 'secret');
   alice.settle();
   assert.deepEqual([tickets.size, alice.talk.me, endings(alice.keep)], [0, 'bob', []]);
 });
@@ -392,7 +392,7 @@ test('replicas of the release before refuse to end a ticket by its hash, and are
   fake.isOld = true;
   const alice = joined(fake, 'alice');
   alice.cut();
-  alice.talk.signOut();
+  alice.talk.login.signOut();
   const { connect } = fake;
   let contacts = 0;
   fake.connect = () => {
@@ -419,9 +419,9 @@ test('a new password leaves the page signed in', () => {
   const alice = joined(fake, 'alice');
   /** @type {string[]} */
   const problems = [];
-  alice.talk.setPassword('wrong', 'new', (problem) => problems.push(problem));
+  alice.talk.login.setPassword('wrong', 'new', (problem) => problems.push(problem));
   alice.settle();
-  alice.talk.setPassword('secret', 'new', (problem) => problems.push(problem));
+  alice.talk.login.setPassword('secret', 'new', (problem) => problems.push(problem));
   alice.settle();
   assert.deepEqual(problems, ['The old password is wrong.', '']);
   alice.cut();
@@ -440,9 +440,9 @@ test('a new password ends the login of other pages, and one with the new ticket 
   }
   phone.talk.show('#ops');
   fake.tooFast = 1000;
-  phone.talk.say('not sent', phone.now);
+  phone.talk.outbox.say('not sent', phone.now);
   phone.settle();
-  alice.talk.setPassword('secret', 'new', () => {});
+  alice.talk.login.setPassword('secret', 'new', () => {});
   alice.settle();
   // Tabs share what they store.
   tab.keep = alice.keep;
@@ -451,7 +451,7 @@ test('a new password ends the login of other pages, and one with the new ticket 
   phone.settle();
   assert.deepEqual([tab.talk.isIn, tab.why], [true, null]);
   assert.match(phone.why ?? '', /has a new password/);
-  assert.deepEqual([phone.talk.me, phone.talk.logs.size, phone.talk.outbox], ['', 0, []]);
+  assert.deepEqual([phone.talk.me, phone.talk.logs.all.size, phone.talk.outbox.lines], ['', 0, []]);
   assert.equal(phone.tab.get('lines')[0].text, 'not sent');
 });
 
@@ -460,7 +460,7 @@ test('a connection that is lost while a password is set is told', () => {
   const alice = joined(fake, 'alice');
   /** @type {string[]} */
   const problems = [];
-  alice.talk.setPassword('secret', 'new', (problem) => problems.push(problem));
+  alice.talk.login.setPassword('secret', 'new', (problem) => problems.push(problem));
   alice.cut();
   assert.match(problems.join(), /^The connection was lost/);
   alice.settle();
@@ -471,11 +471,11 @@ test('what was typed for a deleted account is not there for a new one of its nam
   const fake = new Fake();
   const alice = joined(fake, 'alice');
   alice.cut();
-  alice.talk.say('not sent', alice.now);
+  alice.talk.outbox.say('not sent', alice.now);
   fake.accounts.delete('alice');
-  alice.talk.sign('create', 'alice', 'another');
+  alice.talk.login.sign('create', 'alice', 'another');
   alice.settle();
-  assert.deepEqual([alice.talk.outbox, fake.said, alice.tab.get('lines')], [[], [], undefined]);
+  assert.deepEqual([alice.talk.outbox.lines, fake.said, alice.tab.get('lines')], [[], [], undefined]);
 });
 
 test('at random: cut connections, lost answers and reloads leave each line there once, in order, and never shown twice', () => {
@@ -501,7 +501,7 @@ test('at random: cut connections, lost answers and reloads leave each line there
       if (dice < 0.15) {
         const text = random() < 0.5 ? 'ok' : `${page.name} ${step}`;
         // Before the first login of a page nothing can be typed.
-        if (page.talk.say(text, page.now)) typed.get(page)?.push(text);
+        if (page.talk.outbox.say(text, page.now)) typed.get(page)?.push(text);
       } else if (dice < 0.2) page.cut();
       else if (dice < 0.22) {
         page.reload();
@@ -531,11 +531,11 @@ test('a call that came while no page was connected is told once, and marks its r
   const bob = joined(fake, 'bob');
   ann.talk.show('');
   ann.settle();
-  bob.talk.say('before, @ann', bob.now);
+  bob.talk.outbox.say('before, @ann', bob.now);
   [bob, ann].forEach((page) => page.settle());
   assert.deepEqual(ann.told, ['before, @ann']);
   ann.cut();
-  for (const text of ['quiet', 'wake up, @ann', '@ann.k is another']) bob.talk.say(text, bob.now);
+  for (const text of ['quiet', 'wake up, @ann', '@ann.k is another']) bob.talk.outbox.say(text, bob.now);
   bob.settle();
   ann.settle();
   assert.deepEqual(ann.told, ['before, @ann', 'wake up, @ann']);
@@ -547,7 +547,7 @@ test('a call that came while no page was connected is told once, and marks its r
   assert.ok(ann.talk.chats.get('#ops')?.calls);
   ann.talk.show('#ops');
   ann.settle();
-  ann.talk.see();
+  ann.talk.marks.see();
   assert.deepEqual([ann.told, ann.talk.chats.get('#ops')?.calls], [[], 0]);
 });
 
@@ -556,18 +556,18 @@ test('the unread line stands above what was not seen, and goes with the own answ
   const ann = joined(fake, 'ann');
   const bob = joined(fake, 'bob');
   const says = (/** @type {Page} */ page, /** @type {string} */ text) => {
-    page.talk.say(text, page.now);
+    page.talk.outbox.say(text, page.now);
     [bob, ann].forEach((one) => one.settle());
   };
   const marks = () => ann.shown().flatMap(({ isNew }, at, items) => (isNew ? items[at + 1].text : []));
   says(bob, 'seen');
-  ann.talk.see();
+  ann.talk.marks.see();
   assert.deepEqual(marks(), []);
   says(bob, 'not seen');
-  ann.talk.miss();
+  ann.talk.marks.miss();
   says(bob, 'nor this');
   assert.deepEqual(marks(), ['not seen']);
-  ann.talk.see();
+  ann.talk.marks.see();
   says(bob, 'seen again');
   assert.deepEqual(marks(), ['not seen']);
   says(ann, 'my answer');
@@ -584,12 +584,12 @@ test('behind thousands of unread lines, the first one is found', () => {
   ann.settle();
   ann.talk.show('#ops');
   ann.settle();
-  ann.talk.see();
+  ann.talk.marks.see();
   assert.ok(ann.shown().every(({ isNew }) => !isNew), 'it is not among the newest lines');
   let isThere = false;
-  ann.talk.reach(() => (isThere = true));
+  ann.talk.logs.reach(() => (isThere = true));
   // The page is drawn between two answers, with the newest line in view.
-  while (ann.hear()) if (!isThere) ann.talk.shorten();
+  while (ann.hear()) if (!isThere) ann.talk.logs.shorten();
   ann.settle();
   const items = ann.shown();
   assert.ok(isThere);
@@ -600,10 +600,10 @@ test('behind thousands of unread lines, the first one is found', () => {
 test('what a closed tab has left is there in the next one', () => {
   const fake = new Fake();
   const ann = joined(fake, 'ann');
-  ann.talk.say('said', ann.now);
+  ann.talk.outbox.say('said', ann.now);
   ann.settle();
   fake.hasQuorum = false;
-  ann.talk.say('waits', ann.now);
+  ann.talk.outbox.say('waits', ann.now);
   ann.tab.set('draft #ops', 'half a sen');
   leave(ann.keep, ann.tab, 'ann');
   ann.tab = new Keep({});
@@ -634,7 +634,7 @@ test('two hundred events cause two lists of chats, not two hundred', () => {
   };
   ann.settle();
   assert.equal(asked.filter((line) => line.startsWith('chats|')).length, 2);
-  assert.equal(ann.talk.chats.size, 201);
+  assert.equal(ann.talk.chats.all.size, 201);
 });
 
 test('more than a thousand chats and more than fifteen people are known', () => {
@@ -647,8 +647,8 @@ test('more than a thousand chats and more than fifteen people are known', () => 
   connection.queue.length = 0;
   ann.reload();
   ann.settle();
-  assert.equal(ann.talk.chats.size, 1251);
-  assert.equal(ann.talk.online.size, 50);
+  assert.equal(ann.talk.chats.all.size, 1251);
+  assert.equal(ann.talk.presence.online.size, 50);
 });
 
 test('a Greek name in capitals is the account that the server finds', () => {
@@ -656,10 +656,10 @@ test('a Greek name in capitals is the account that the server finds', () => {
   // Letter by letter, as a server folds: the last sigma is like the others.
   for (const name of ['σοφοσ', 'ann']) fake.connect().write(`create|${name}|secret`);
   const ann = new Page(fake, 'ann');
-  ann.talk.sign('login', 'ann', 'secret');
+  ann.talk.login.sign('login', 'ann', 'secret');
   ann.settle();
   let found;
-  ann.talk.find('ΣΟΦΟΣ', (name) => (found = name));
+  ann.talk.search.find('ΣΟΦΟΣ', (name) => (found = name));
   ann.settle();
   assert.equal(found, 'σοφοσ');
 });

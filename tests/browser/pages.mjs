@@ -60,7 +60,7 @@ export class Page {
     };
     this.talk = new Talk(this.keep, this.tab, shell);
     const ticket = this.keep.get('ticket');
-    if (ticket) this.talk.sign('login', this.name, ticket);
+    if (ticket) this.talk.login.sign('login', this.name, ticket);
     return this.talk;
   }
 
@@ -97,7 +97,7 @@ export class Page {
   shown() {
     const { talk } = this;
     const log = talk.logs.get(talk.open) ?? new Log();
-    return view(log, talk.outbox.filter(({ chat }) => chat === talk.open), talk.me, talk.mark, this.now);
+    return view(log, talk.outbox.lines.filter(({ chat }) => chat === talk.open), talk.me, talk.marks.mark, this.now);
   }
 
   texts = () => this.shown().filter((item) => item.text).map((item) => item.text);
@@ -106,9 +106,9 @@ export class Page {
 /** A page that is signed up and shows a room. @param {Fake} fake @param {string} name */
 export function joined(fake, name, room = '#ops') {
   const page = new Page(fake, name);
-  page.talk.sign('create', name, 'secret');
+  page.talk.login.sign('create', name, 'secret');
   page.settle();
-  page.talk.find(room, (found) => page.talk.show(found));
+  page.talk.search.find(room, (found) => page.talk.show(found));
   page.settle();
   return page;
 }

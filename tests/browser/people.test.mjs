@@ -30,7 +30,7 @@ class World {
     this.random = numbers(seed);
     this.pages = PEOPLE.map((name) => joined(this.fake, name, ROOMS[0]));
     for (const page of this.pages) {
-      page.talk.find(ROOMS[1], () => {});
+      page.talk.search.find(ROOMS[1], () => {});
       page.settle();
     }
   }
@@ -42,7 +42,7 @@ class World {
   type(page) {
     const { open, me } = page.talk;
     const text = `${me} to ${open}, ${this.typed.size}`;
-    if (page.talk.say(text, page.now)) this.typed.add(text);
+    if (page.talk.outbox.say(text, page.now)) this.typed.add(text);
   }
 
   /** Opens a room or a person, while lines wait. @param {Page} page */
@@ -56,7 +56,7 @@ class World {
     const own = page.shown().filter(({ id, isMine, text, to }) => id && isMine && text && to?.startsWith('#'));
     if (!own.length || !page.talk.isIn || !this.fake.hasQuorum) return;
     const line = this.one(own);
-    page.talk.erase(line.id);
+    page.talk.about.erase(line.id);
     this.erased.add(line.text);
   }
 
@@ -75,12 +75,12 @@ class World {
     account.tickets.clear();
     this.fake.logOut(account);
     while (page.hear());
-    if (page.talk.login) return;
+    if (page.talk.login.account) return;
     const next = this.one(PEOPLE);
     if (next !== account.name) page.tab.get('lines', []).forEach((/** @type {{ text: string }} */ { text }) => this.lost.add(text));
     page.name = next;
     page.cut();
-    page.talk.sign('login', next, 'secret');
+    page.talk.login.sign('login', next, 'secret');
   }
 
   step() {
@@ -95,7 +95,7 @@ class World {
     else if (dice < 0.3) page.reload();
     else if (dice < 0.31) this.replace(page);
     else if (dice < 0.33) this.fake.hasQuorum = !this.fake.hasQuorum;
-    else if (dice < 0.36) talk.see();
+    else if (dice < 0.36) talk.marks.see();
     else if (dice < 0.5) {
       page.now += 700;
       if (!page.connection && talk.isWaiting) page.dial();
@@ -129,13 +129,13 @@ class World {
 
   /** @param {Page} page @param {number} seed */
   checkPage({ talk, name }, seed) {
-    for (const log of talk.logs.values()) {
+    for (const log of talk.logs.all.values()) {
       if (log !== talk.logs.get(talk.open)) continue;
       const gone = log.lines.find(({ text }) => text && !this.fake.said.some((line) => line.text === text));
       assert.equal(gone, undefined, `seed ${seed}: ${name} still sees "${gone?.text}"`);
     }
     const account = this.fake.accounts.get(talk.me);
-    for (const chat of talk.chats.values()) {
+    for (const chat of talk.chats.all.values()) {
       const others = this.fake.seen(talk.me, chat.name).filter(({ from }) => from !== talk.me);
       const unread = others.filter(({ id }) => id > (account?.read.get(chat.name) ?? 0)).length;
       assert.equal(chat.unread, unread, `seed ${seed}: ${name} has ${unread} unread lines in ${chat.name || 'no chat'}`);

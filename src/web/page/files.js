@@ -87,7 +87,7 @@ export function setUpFiles(talk, tab, link, { fail }) {
     }, AGAIN);
     http.open(upload ? 'POST' : 'GET', door + path);
     http.responseType = 'blob';
-    const login = new TextEncoder().encode(`${talk.me}:${talk.login?.secret}`);
+    const login = new TextEncoder().encode(`${talk.me}:${talk.login.account?.secret}`);
     http.setRequestHeader('Authorization', `Basic ${btoa(String.fromCharCode(...login))}`);
     if (upload) {
       http.setRequestHeader('Idempotency-Key', upload.key);
@@ -176,15 +176,15 @@ export function setUpFiles(talk, tab, link, { fail }) {
     const waiting = talk.uploads.filter(({ chat, isSent }) => chat === talk.open && !isSent);
     // Only a text can be a reply.
     if (!waiting.length || (original && typed.trim())) {
-      if (!talk.say(typed, Date.now(), original)) return false;
+      if (!talk.outbox.say(typed, Date.now(), original)) return false;
       typed = '';
     }
-    const text = talk.checked(typed);
+    const text = talk.outbox.checked(typed);
     if (typed.trim() && !text) return false;
     // A long text follows the files as a message. A short one belongs to the first file.
     if (text) waiting[isLong(text) ? waiting.length - 1 : 0].text = text;
     waiting.forEach((upload) => (upload.isSent = true));
-    talk.mark = Infinity;
+    talk.marks.mark = Infinity;
     // Another try for those that no replica has answered.
     talk.uploads.forEach((upload) => !upload.isRefused && (upload.error = ''));
     draw();
@@ -209,7 +209,7 @@ export function setUpFiles(talk, tab, link, { fail }) {
     if (!talk.uploads.includes(upload)) return pump();
     if (http?.status === 200) {
       remove(upload);
-      if (isLong(text)) talk.queue(text, chat, Date.now());
+      if (isLong(text)) talk.outbox.queue(text, chat, Date.now());
     } else {
       const own = { FORBIDDEN: 'You may not write here.', TOO_LONG: 'It is too large.', TOO_MANY: 'The server has no room for more files.' };
       // A proxy may have a limit of its own, and knows no codes.

@@ -136,7 +136,7 @@ function step() {
   if (next === 'leave') lose();
   if (next === 'ping') {
     link.ping(now());
-    if (talk.flights.length) fetch(`${link.door}/health`, { mode: 'no-cors' }).then(() => link.lives(), () => {});
+    if (talk.requests.flights.length) fetch(`${link.door}/health`, { mode: 'no-cors' }).then(() => link.lives(), () => {});
     talk.ask(['ping']);
   }
   talk.tick(now());
@@ -153,7 +153,7 @@ function changed() {
 
 function draw() {
   isQueued = false;
-  const isApp = Boolean(talk.login?.isKnown);
+  const isApp = Boolean(talk.login.account?.isKnown);
   if ($('gate').hidden !== isApp || $('app').hidden === isApp) {
     $('app').hidden = !isApp;
     $('gate').hidden = isApp;
@@ -163,7 +163,7 @@ function draw() {
   if (isApp) drawApp();
   else drawGate();
   files.draw();
-  const unread = isApp ? talk.unread() : 0;
+  const unread = isApp ? talk.chats.unread() : 0;
   document.title = `${unread ? `(${unread}) ` : ''}${isApp && talk.open ? `${talk.open} · ` : ''}plainsong`;
   step();
 }
@@ -178,10 +178,10 @@ function enter() {
 }
 
 function drawGate() {
-  const isBusy = Boolean(talk.login);
+  const isBusy = Boolean(talk.login.account);
   $('in').disabled = $('up').disabled = isBusy;
   // With a ticket there is nothing to type.
-  $('sign').classList.toggle('returning', isBusy && isTicket(talk.login?.secret));
+  $('sign').classList.toggle('returning', isBusy && isTicket(talk.login.account?.secret));
   if (!isBusy) return;
   const isAlone = link.tries > 2 || !talk.hasQuorum;
   $('stop').hidden = !isAlone;
@@ -211,7 +211,8 @@ function drawApp() {
 }
 
 function drawTalk() {
-  const { open, here, online } = talk;
+  const { open } = talk;
+  const { here, online } = talk.presence;
   const log = talk.logs.get(open) ?? new Log();
   const isRoom = open.startsWith('#');
   put($('title'), open);
@@ -233,11 +234,11 @@ function drawTalk() {
     wanted = undefined;
   }
   box.ariaBusy = String(log.asked > 0 || log.from === undefined);
-  const waiting = talk.outbox.filter(({ chat }) => chat === open);
-  const items = view(log, waiting, talk.me, talk.mark, Date.now());
+  const waiting = talk.outbox.lines.filter(({ chat }) => chat === open);
+  const items = view(log, waiting, talk.me, talk.marks.mark, Date.now());
   if (log.isWhole) items.unshift(/** @type {Item} */ ({ key: 'top' }));
   const newAt = items.findIndex(({ isNew }) => isNew);
-  box.hasNew = newAt >= 0 || !talk.isReached(log);
+  box.hasNew = newAt >= 0 || !talk.logs.isReached(log);
   const goalAt = goal === 'new' ? newAt : items.findIndex(({ id, text }) => goal && id === goal && text);
   const shown = items.slice(cut(items, goalAt));
   // What a person reads stays where it is, whatever comes above it.
@@ -281,14 +282,14 @@ function scrolled() {
   const box = $('log');
   $('down').hidden = isPinned;
   const [mark] = box.getElementsByClassName('new');
-  const sign = `${talk.open} ${talk.mark}`;
+  const sign = `${talk.open} ${talk.marks.mark}`;
   if (mark?.offsetTop >= box.scrollTop) seenNew = sign;
   $('unread').hidden = !box.hasNew || seenNew === sign;
-  if (isPinned) talk.shorten();
-  if (isPinned && document.hasFocus()) talk.see();
-  else talk.miss();
+  if (isPinned) talk.logs.shorten();
+  if (isPinned && document.hasFocus()) talk.marks.see();
+  else talk.marks.miss();
   if (!box.clientHeight || box.scrollTop >= AHEAD) return;
-  if (!isPart) return talk.older();
+  if (!isPart) return talk.logs.older();
   if (isPinned || wantsMore) return;
   wantsMore = true;
   changed();
@@ -308,7 +309,7 @@ function fail(problem) {
 function tell(line) {
   const isSeen = document.hasFocus() && isPinned && chatOf(line, talk.me) === talk.open;
   if (isSeen) notes.seen(line);
-  else if (canNotify(keep)) notes.tell(line, talk.me, (told) => !talk.me || talk.isRead(told), go);
+  else if (canNotify(keep)) notes.tell(line, talk.me, (told) => !talk.me || talk.chats.isRead(told), go);
 }
 
 // ---- what people do
@@ -350,7 +351,7 @@ function sign(op) {
 function start(op, name, secret) {
   // It may still revoke the ticket of the account before.
   if (socket) lose();
-  talk.sign(op, name, secret);
+  talk.login.sign(op, name, secret);
   link.due = 0;
   changed();
 }
@@ -362,7 +363,7 @@ $('sign').onsubmit = (event) => {
 $('up').onclick = () => sign('create');
 $('back').onclick = () => go('');
 /** Brings a message into view, or the unread line. @param {number} [id] */
-const jump = (id) => talk.reach(() => {
+const jump = (id) => talk.logs.reach(() => {
   isPinned = false;
   goal = id ?? 'new';
   changed();
@@ -382,7 +383,7 @@ const turn = setUpMessage(talk, tab, acts, files.send);
 /** @param {Line} line */
 async function erase({ id, to }) {
   const where = to.startsWith('#') ? 'for everybody' : 'from your history';
-  if (await question(`Erase this message ${where}?`, 'Erase')) talk.erase(id);
+  if (await question(`Erase this message ${where}?`, 'Erase')) talk.about.erase(id);
 }
 
 /** @type {Page['log']} */
@@ -394,12 +395,12 @@ box.onscroll = () => {
 new ResizeObserver(() => isPinned && (box.scrollTop = box.scrollHeight)).observe(box);
 const moveTools = setUpTools({
   erase,
-  drop: (item, key) => talk.drop(key),
-  again: (item, key) => talk.again(key),
-  react: ({ id }, kind) => talk.react(id, kind),
+  drop: (item, key) => talk.outbox.drop(key),
+  again: (item, key) => talk.outbox.again(key),
+  react: ({ id }, kind) => talk.about.react(id, kind),
   reply: (item) => turn(item),
   edit: (item) => turn(item, true),
-  unread: ({ id }) => talk.markUnread(id),
+  unread: ({ id }) => talk.marks.markUnread(id),
   link: async ({ id }) => {
     history.replaceState(history.state, '', addressOf(talk.open, id));
     // Only pages with HTTPS may copy.
@@ -420,19 +421,19 @@ box.addEventListener('click', (event) => {
   }
   const target = around(event, '[href^="#"]');
   const room = asName(`${target?.textContent}`);
-  if (!target || talk.chats.has(room)) return;
+  if (!target || talk.chats.all.has(room)) return;
   event.preventDefault();
   offer(room);
 });
 
 /** A link may lead to a message in the room. @param {string} room @param {number} [id] */
 async function offer(room, id) {
-  if (await question(`Join ${room}?`, 'Join')) talk.find(room, (name, problem) => (name ? go(name, id) : fail(`${problem}`)), find);
+  if (await question(`Join ${room}?`, 'Join')) talk.search.find(room, (name, problem) => (name ? go(name, id) : fail(`${problem}`)), find);
 }
 
 addEventListener('keydown', (event) => {
   const isCommand = event.ctrlKey || event.metaKey;
-  if (isCommand && !event.shiftKey && event.key.toLowerCase() === 'k' && talk.login) {
+  if (isCommand && !event.shiftKey && event.key.toLowerCase() === 'k' && talk.login.account) {
     event.preventDefault();
     if (!$('side').offsetParent) go('');
     $('open').select();
@@ -450,7 +451,7 @@ addEventListener('visibilitychange', () => {
 // A notification was tapped.
 navigator.serviceWorker?.addEventListener('message', ({ data }) => go(nameIn(data)));
 addEventListener('focus', () => {
-  talk.back();
+  talk.marks.back();
   changed();
 });
 
@@ -463,7 +464,7 @@ let visitor = null;
 let visit = 0;
 
 function signOut() {
-  talk.signOut();
+  talk.login.signOut();
   away.clear();
   // The browser may have a login for these addresses, too.
   for (const door of link.doors.filter((other) => other !== location.origin)) {
@@ -501,9 +502,9 @@ addEventListener('message', ({ origin, source, data }) => {
 const signIn = () => keep.get('ticket') && start('login', keep.get('name'), keep.get('ticket'));
 addEventListener('storage', ({ key, newValue }) => {
   const of = tab.get('of');
-  if (!newValue && [null, 'plainsong.name'].includes(key) && of) talk.leave();
+  if (!newValue && [null, 'plainsong.name'].includes(key) && of) talk.login.leave();
   // A new password has ended this login, and the tab in which it was set has a new ticket.
-  if (newValue && key === 'plainsong.ticket' && !talk.login && of && of === keep.get('name')) signIn();
+  if (newValue && key === 'plainsong.ticket' && !talk.login.account && of && of === keep.get('name')) signIn();
   changed();
 });
 // The browser may keep a page that is left, and show it to the next person who goes back.
@@ -513,7 +514,7 @@ addEventListener('pagehide', () => {
   notes.close();
 });
 addEventListener('pageshow', () => {
-  if (talk.me && keep.get('name') !== talk.me) talk.leave();
+  if (talk.me && keep.get('name') !== talk.me) talk.login.leave();
   document.body.hidden = false;
 });
 

@@ -33,7 +33,7 @@ export function suggestNames(talk, field, pattern, others = () => []) {
     if (!typed) return;
     const words = others().filter((word) => word.startsWith(typed.toLowerCase()));
     const show = (/** @type {string[]} */ names) => hints.replaceChildren(...names.filter((name) => name !== typed).slice(0, MOST).map(hint));
-    talk.people(typed, (names) => typed === begun() && show([...words, ...names]));
+    talk.search.people(typed, (names) => typed === begun() && show([...words, ...names]));
   });
   field.addEventListener('keydown', (/** @type {KeyboardEventInit & Event} */ event) => {
     const [first] = all('button', hints);

@@ -48,7 +48,7 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
     talk.act(fields, ({ code }) => {
       if (code) tell(sentence(code, own));
       else done?.();
-      talk.look();
+      talk.presence.look();
       ask();
     });
   };
@@ -74,7 +74,7 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
     access = '';
     isBlocked = false;
     ask();
-    talk.look();
+    talk.presence.look();
     room.showModal();
     drawRoom();
   };
@@ -98,7 +98,7 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
   $('settopic').onclick = async () => {
     const name = talk.open;
     const [topic] = (await question(`The topic of ${name}`, 'Set', [{ label: 'Topic', value: talk.chats.get(name)?.topic ?? '' }])) ?? [];
-    if (topic !== undefined) act(['set', name, 'topic', topic], () => (talk.meet(name).topic = topic));
+    if (topic !== undefined) act(['set', name, 'topic', topic], () => (talk.chats.meet(name).topic = topic));
   };
   $('access').onclick = async () => {
     const name = talk.open;
@@ -110,16 +110,16 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
     if (isBlocked) return act(['unblock', name]);
     if (await question(`Block ${name}? They can no longer write to you.`, 'Block')) act(['block', name]);
   };
-  $('level').onchange = () => talk.setLevel(talk.open, $('level').value);
+  $('level').onchange = () => talk.alerts.setLevel(talk.open, $('level').value);
   $('leave').onclick = async () => {
     const name = talk.open;
     const isSure = access !== 'closed' || (await question(`Leave ${name}? It is closed: only a member can bring you back.`, 'Leave'));
-    if (isSure) act(['leave', name], () => talk.gone(name));
+    if (isSure) act(['leave', name], () => talk.chats.gone(name));
   };
   $('end').onclick = async () => {
     const name = talk.open;
     const isSure = await question(`End ${name}, and erase all its messages?`, 'End');
-    if (isSure) act(['end', name], () => talk.gone(name));
+    if (isSure) act(['end', name], () => talk.chats.gone(name));
   };
   $('members').onclick = (event) => {
     const target = /** @type {HTMLButtonElement & HTMLAnchorElement} */ (event.target);
@@ -139,7 +139,7 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
     ];
     const [old, fresh] = (await question('Change password', 'Change', passwords)) ?? [];
     if (!fresh || !isPassword(old + fresh)) return;
-    talk.setPassword(old, fresh, (problem) => fail(problem || 'Your password was changed. Other devices have to sign in again.'));
+    talk.login.setPassword(old, fresh, (problem) => fail(problem || 'Your password was changed. Other devices have to sign in again.'));
   };
   $('notify').onclick = $('alert').onclick = async () => {
     const isOn = canNotify(talk.keep);
@@ -150,7 +150,7 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
   };
   $('out').onclick = async () => {
     account.close();
-    const isSure = !(talk.outbox.length + talk.uploads.length) || (await question('Some messages were not sent. Sign out, and lose them?', 'Sign out'));
+    const isSure = !(talk.outbox.lines.length + talk.uploads.length) || (await question('Some messages were not sent. Sign out, and lose them?', 'Sign out'));
     if (isSure) signOut();
   };
 
@@ -170,14 +170,14 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
     if (!room.open) return;
     if (!name) return room.close();
     const isRoom = name.startsWith('#');
-    const { people = [], all = 0 } = talk.here ?? {};
+    const { people = [], all = 0 } = talk.presence.here ?? {};
     const isOwner = people.some((person) => person.isOwner && person.name === talk.me);
     const kind = { open: ', everybody can join', closed: ', closed: members bring others in' }[access] ?? '';
     $('roomname').textContent = name;
     $('access').textContent = access === 'closed' ? 'Make it open' : 'Make it closed';
     const count = all === 1 ? '1 member' : `${all} members`;
     $('about').textContent = isRoom ? `${talk.chats.get(name)?.topic ?? ''}\n${count}${kind}`.trim() : '';
-    $('level').value = talk.level(name);
+    $('level').value = talk.alerts.level(name);
     for (const id of ['bring', 'leave']) $(id).hidden = !isRoom;
     $('block').hidden = isRoom || !talk.canReact || name === talk.me;
     $('block').textContent = isBlocked ? 'Unblock' : 'Block';

@@ -1,14 +1,17 @@
 // @ts-check
 // Finds chats by a name that was typed, open rooms, people, and messages.
 
-import { About } from './about.js';
 import { asName, exactly, inside, message, quoted, sentence } from './wire.js';
 
 /** Names behind an `@`, as in {@link isCalled}. */
 const CALLED = /(?<![\p{L}\p{N}])@([\p{L}\p{N}_-](?:[\p{L}\p{M}\p{N}_-]|\.(?=[\p{L}\p{N}]))*)/gu;
 
-/** The part of {@link Talk} that finds. */
-export class Search extends About {
+export class Search {
+  /** @param {Talk} talk */
+  constructor(talk) {
+    this.talk = talk;
+  }
+
   /**
    * Opens the chat of a name that was typed, and joins a room. `done(name, problem)`. A room that does not exist is created, unless
    * `missing(room)` asks first.
@@ -16,24 +19,25 @@ export class Search extends About {
    * @returns {unknown}
    */
   find(typed, done, missing) {
+    const { talk } = this;
     const name = asName(typed);
     if (!name) return done('', sentence('BAD_NAME'));
-    if (this.chats.has(name)) return done(name);
+    if (talk.chats.all.has(name)) return done(name);
     if (name.startsWith('#')) {
-      if (missing) return this.act(['members', name], ({ code }) => (code === 'NO_SUCH_ROOM' ? missing(name) : this.find(name, done)));
+      if (missing) return talk.act(['members', name], ({ code }) => (code === 'NO_SUCH_ROOM' ? missing(name) : this.find(name, done)));
       const own = { FORBIDDEN: 'This room is closed. One of its members can bring you in.' };
-      return this.act(['join', name], ({ fields, code }) => {
+      return talk.act(['join', name], ({ fields, code }) => {
         if (code) done('', sentence(code, own));
-        else this.list(() => done(`${fields?.[2]}`));
+        else talk.chats.list(() => done(`${fields?.[2]}`));
       });
     }
     // Names are stored in lower case. Letter by letter: a last sigma is another one in words.
     const small = Array.from(name, (letter) => letter.toLowerCase()).join('');
-    this.ask(['list', exactly(...new Set([small, name.toLowerCase()]))], ({ data, code }) => {
+    talk.ask(['list', exactly(...new Set([small, name.toLowerCase()]))], ({ data, code }) => {
       const found = data[0]?.[1];
       if (!found && missing) return this.find(`#${name}`, done, missing);
       if (!found) return done('', sentence(code ?? 'NO_SUCH_USER'));
-      this.meet(found);
+      talk.chats.meet(found);
       done(found);
     });
   }
@@ -43,33 +47,35 @@ export class Search extends About {
    * @param {string} begun @param {(names: string[]) => void} done
    */
   people(begun, done) {
+    const { talk } = this;
     const small = begun.toLowerCase();
-    const near = [...(this.here?.people ?? []), ...this.chats.values()].map(({ name }) => name);
-    const tell = (/** @type {string[]} */ names) => done([...new Set(names)].filter((name) => name !== this.me && name.startsWith(small)));
+    const near = [...(talk.presence.here?.people ?? []), ...talk.chats.all.values()].map(({ name }) => name);
+    const tell = (/** @type {string[]} */ names) => done([...new Set(names)].filter((name) => name !== talk.me && name.startsWith(small)));
     tell(near);
-    if (small && this.isIn) this.ask(['list', `^${quoted(small)}`], ({ data }) => tell([...near, ...data.map(([, name]) => name)]));
+    if (small && talk.isIn) talk.ask(['list', `^${quoted(small)}`], ({ data }) => tell([...near, ...data.map(([, name]) => name)]));
   }
 
   /** Says it if a text calls people who cannot read it: they are not in the room. @param {string} room @param {string} text */
   checkCalls(room, text) {
+    const { talk } = this;
     const called = [...text.matchAll(CALLED)].map(([, name]) => asName(name)).filter((name) => name && name !== 'all');
-    const outside = called.filter((name) => !this.here?.people.some((person) => person.name === name));
-    if (!outside.length || room !== this.open) return;
-    this.ask(['list', exactly(...new Set(outside))], ({ data }) => {
+    const outside = called.filter((name) => !talk.presence.here?.people.some((person) => person.name === name));
+    if (!outside.length || room !== talk.open) return;
+    talk.ask(['list', exactly(...new Set(outside))], ({ data }) => {
       const known = data.map(([, name]) => name);
       // Some may have joined a moment ago.
-      if (known.length) this.ask(['members', room], ({ fields, data: members }) => {
+      if (known.length) talk.ask(['members', room], ({ fields, data: members }) => {
         const missing = known.filter((name) => !members.some(([, member]) => member === name));
         if (!missing.length || members.length < Number(fields?.[4])) return;
         const are = missing.length > 1 ? 'are' : 'is';
-        this.fail(`${missing.map(inside).join(', ')} ${are} not in ${inside(room)}, and cannot read this. A click on the room's name lets you bring people in.`);
+        talk.fail(`${missing.map(inside).join(', ')} ${are} not in ${inside(room)}, and cannot read this. A click on the room's name lets you bring people in.`);
       });
     });
   }
 
   /** All open rooms, the largest first. @param {(rooms: string[][]) => void} done @param {string[][]} before */
   rooms(done, before = []) {
-    this.ask(['rooms', ...(before.length ? [`>${before.at(-1)?.[1]}`, ''] : [])], ({ data, fields }) => {
+    this.talk.ask(['rooms', ...(before.length ? [`>${before.at(-1)?.[1]}`, ''] : [])], ({ data, fields }) => {
       const all = [...before, ...data];
       if (data.length && Number(fields?.[3]) > data.length) return this.rooms(done, all);
       done(all.filter(([, , , access]) => access === 'open').sort((a, b) => Number(b[2]) - Number(a[2])));
@@ -77,10 +83,10 @@ export class Search extends About {
   }
 
   /** Fetches the newest messages that have these words. @param {string} words @param {(lines: Line[], problem: string) => void} done */
-  search(words, done) {
+  messages(words, done) {
     const own = { BAD_REQUEST: 'This server cannot search for that.', NOT_A_MEMBER: 'You are not in that room.' };
     // What a person types may be the beginning of a word: *disk* also finds *disks*.
     const isBegun = /(^|\s)[\p{L}\p{N}]{3,}$/u.test(words) && words.split('"').length % 2 === 1;
-    this.ask(['find', isBegun ? `${words}*` : words], ({ data, code }) => done(data.map(message), code ? sentence(code, own) : ''));
+    this.talk.ask(['find', isBegun ? `${words}*` : words], ({ data, code }) => done(data.map(message), code ? sentence(code, own) : ''));
   }
 }

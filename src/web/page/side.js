@@ -45,9 +45,9 @@ export function setUpSide(talk, { changed, fail, go }) {
       if (isTyped) field.value ||= typed;
       fail(problem);
     };
-    talk.find(typed, done, async (room) => {
+    talk.search.find(typed, done, async (room) => {
       const what = typed.includes('#') ? `There is no ${room}.` : `No person and no room is called ${typed}.`;
-      if (await question(`${what} Create ${typed.includes('#') ? 'it' : room}?`, 'Create')) talk.find(room, done);
+      if (await question(`${what} Create ${typed.includes('#') ? 'it' : room}?`, 'Create')) talk.search.find(room, done);
       else if (isTyped) field.value ||= typed;
     });
   }
@@ -58,7 +58,7 @@ export function setUpSide(talk, { changed, fail, go }) {
     if (!words || !isTouch()) field.focus();
     if (!words) return;
     put($('found'), 'Searching…');
-    talk.search(words, (lines, problem) => {
+    talk.search.messages(words, (lines, problem) => {
       if (words !== field.value.trim()) return;
       hits = lines.reverse().map((line) => ({ key: `${line.id}`, ...line }));
       put($('found'), problem || (hits.length ? '' : `No message has all of this: ${words}`));
@@ -69,9 +69,9 @@ export function setUpSide(talk, { changed, fail, go }) {
   function offer() {
     if (!talk.isIn) return;
     offeredAt = Date.now();
-    talk.rooms((found) => {
+    talk.search.rooms((found) => {
       rooms = found.map(([, name, , , topic]) => ({ key: name, name, topic }));
-      if (talk.chats.size <= FEW) $('more').open = true;
+      if (talk.chats.all.size <= FEW) $('more').open = true;
       changed();
     });
   }
@@ -88,7 +88,7 @@ export function setUpSide(talk, { changed, fail, go }) {
     fail('');
     if (typed && Date.now() - offeredAt > FRESH) offer();
     if (typed && !typed.startsWith('#')) {
-      talk.people(typed, (names) => {
+      talk.search.people(typed, (names) => {
         if (typed === field.value.trim()) people = names.map((name) => ({ key: name, name, topic: '' }));
         changed();
       });
@@ -119,21 +119,21 @@ export function setUpSide(talk, { changed, fail, go }) {
     const typed = field.value.trim();
     const isLike = (/** @type {Named} */ { name }) => name.includes(typed.toLowerCase());
     // News are always shown.
-    const chats = [...talk.chats.values()].map((chat) => ({ key: chat.name, ...chat })).filter((chat) => isLike(chat) || counted(chat));
-    const { marked } = talk;
+    const chats = [...talk.chats.all.values()].map((chat) => ({ key: chat.name, ...chat })).filter((chat) => isLike(chat) || counted(chat));
+    const { marked } = talk.marks;
     const row = (/** @type {string} */ value, /** @type {Node[]} */ ...parts) => el('li', {}, el('button', { value }, ...parts.flatMap((part) => [' ', part])));
     const make = (/** @type {Named} */ { name }) => row(name, said('span', 'name', name), el('span', { className: 'count' }));
     const update = (/** @type {Row} */ { firstChild: button }, /** @type {Chat} */ chat) => {
       const { name } = chat;
       const unread = counted(chat) || (marked[name] ? '•' : '');
-      const isHere = talk.online.has(name);
-      button.className = [unread && 'unread', isHere && 'here', talk.muted.includes(name) && 'muted'].filter(Boolean).join(' ');
+      const isHere = talk.presence.online.has(name);
+      button.className = [unread && 'unread', isHere && 'here', talk.alerts.muted.includes(name) && 'muted'].filter(Boolean).join(' ');
       button.title = isHere ? 'online' : '';
       button.ariaCurrent = name === talk.open ? 'true' : null;
       put(button.lastChild, unread);
     };
-    for (const [id, list] of Object.entries(arrange(chats, talk.muted))) sync($(id), list, make, update);
-    const others = [...rooms.filter(isLike), ...people].filter(({ name }) => !talk.chats.has(name));
+    for (const [id, list] of Object.entries(arrange(chats, talk.alerts.muted))) sync($(id), list, make, update);
+    const others = [...rooms.filter(isLike), ...people].filter(({ name }) => !talk.chats.all.has(name));
     if (typed && others.length) $('more').open = true;
     $('more').hidden = !others.length;
     sync($('others'), others, ({ name, topic }) => row(name, said('span', 'name', name), said('small', '', topic)));
@@ -143,8 +143,8 @@ export function setUpSide(talk, { changed, fail, go }) {
       const [chat, when] = [chatOf(line, talk.me), `${dayName(line.time, Date.now())} ${clock(line.time)}`];
       return row(`${chat} ${line.id}`, said('small', '', `${chat} · ${line.from} · ${when}`), said('span', '', excerpt(line.text)));
     });
-    put($('waiting'), `${talk.unread(true) || ''}`);
-    if (talk.isListed && !offeredAt) offer();
+    put($('waiting'), `${talk.chats.unread(true) || ''}`);
+    if (talk.chats.isListed && !offeredAt) offer();
   }
 
   /** @param {string} text */

@@ -3,6 +3,7 @@
 const FILES = [
   ...['./', 'style.css', 'main.js', 'about.js', 'dom.js', 'ending.js', 'files.js', 'keep.js', 'last.js', 'left.js', 'link.js', 'log.js', 'login.js'],
   ...['names.js', 'notes.js', 'order.js', 'out.html', 'out.js', 'panels.js', 'search.js', 'sha256.js', 'side.js', 'talk.js', 'text.js', 'tools.js', 'wire.js', 'write.js'],
+  ...['alerts.js', 'chats.js', 'logs.js', 'marks.js', 'outbox.js', 'presence.js', 'requests.js'],
 ];
 const ALL = FILES.map((file) => new URL(file, self.location).href);
 /** A replica that hangs answers nothing. */

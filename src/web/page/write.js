@@ -31,7 +31,7 @@ export function setUpMessage(talk, tab, { sent }, send) {
 
   $('say').onsubmit = (event) => {
     event.preventDefault();
-    const isDone = isEdit ? talk.edit(Number(item?.id), message.value) : send(message.value, item?.id);
+    const isDone = isEdit ? talk.about.edit(Number(item?.id), message.value) : send(message.value, item?.id);
     if (!isDone) return;
     if (!isEdit) {
       message.value = '';
@@ -56,10 +56,10 @@ export function setUpMessage(talk, tab, { sent }, send) {
     } else if (event.key === 'Escape') turn();
     else if (event.key === 'ArrowUp' && !message.value) {
       event.preventDefault();
-      const last = talk.last();
+      const last = talk.outbox.last();
       if (last?.id && talk.canReact) return turn(last, true);
       // What a replica may have stored is corrected once it has its answer.
-      if (last && !last.id && !talk.takeBack(`${last.key}`)) return;
+      if (last && !last.id && !talk.outbox.takeBack(`${last.key}`)) return;
       message.value = last?.text?.replaceAll(BREAK, '\n') ?? '';
       message.oninput();
     } else if (event.key === 'PageUp' || event.key === 'PageDown') {
