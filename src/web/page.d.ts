@@ -37,7 +37,7 @@ type Texts = Record<string, string>;
 type Fields = (string | number)[];
 
 type Account = { op: string; name: string; secret: string; isNew: boolean; isUnsure: boolean; isKnown: boolean };
-type Reply = { data: string[][]; events?: string[][]; fields?: string[]; code?: string };
+type Reply = { data: string[][]; fields?: string[]; code?: string };
 type Done = (reply: Reply) => unknown;
 type Flight = {
   fields: (string | number)[]; done: Done; key: string; due?: number; isAct?: boolean; isEntry?: boolean; lost?: () => void;

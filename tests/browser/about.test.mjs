@@ -242,6 +242,7 @@ test('at random: two people react and edit while connections break, and see the 
     const random = numbers(seed);
     const { fake, ann, bob, settle, says } = pair();
     const ids = [says(ann, 'one'), says(bob, 'two')];
+    fake.isLate = true;
     for (let step = 0; step < 100; step++) {
       const page = random() < 0.5 ? ann : bob;
       const at = Math.floor(random() * 2);
@@ -261,7 +262,7 @@ test('at random: two people react and edit while connections break, and see the 
       const line = fake.said.find((one) => one.id === id) ?? assert.fail('it is gone');
       const there = [...(line.reactions ?? [])].map(([kind, names]) => `${kind} ${[...names].sort()}`).sort();
       for (const page of [ann, bob]) {
-        const seen = row(page, id).reactions?.map(({ kind, names, others }) => `${kind} ${[...names].sort()}${others || ''}`).sort();
+        const seen = row(page, id).reactions?.map(({ kind, names, others }) => `${kind} ${[...names].sort()}${others || ''}`).sort() ?? [];
         assert.deepEqual([seen, row(page, id).text], [there, line.text], `seed ${seed}, ${page.name}`);
       }
     }

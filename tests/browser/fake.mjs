@@ -11,7 +11,7 @@ import { createHash } from 'node:crypto';
  *   mentioned?: string[], reactions?: Map<string, string[]>, file?: { name: string, type: string, body: Buffer },
  * }} Line
  */
-/** @typedef {{ name: string, topic: string, members: string[] }} Room */
+/** @typedef {{ name: string, topic: string, members: string[], isClosed?: boolean }} Room */
 /**
  * `keys` has the requests that were done under a key, and `read` how far each chat was read.
  * @typedef {{
@@ -21,9 +21,11 @@ import { createHash } from 'node:crypto';
  */
 /**
  * Its `queue` holds what the replica has written and the client has not read. `shown`: up to where messages were delivered.
+ * `held`: answers that were read from the state, and are not written yet. `waiting`: requests behind them, until `release`.
+ * `isBehind`: events do not fit.
  * @typedef {{
  *   queue: string[], me: string | null, ticket: string, isOpen: boolean, isByTicket?: boolean, shown?: number,
- *   write: (line: string) => unknown, close: () => void,
+ *   held: string[], waiting: string[], isBehind?: boolean, write: (line: string) => unknown, release: () => void, close: () => void,
  * }} Connection
  */
 /** A request of HTTP, and its answer. @typedef {{ method: string, url: string, login: string, key: string, body: Buffer }} Asked */
@@ -33,6 +35,9 @@ import { createHash } from 'node:crypto';
 
 /** Requests that the release before does not know. */
 const NEW = ['edit', 'react', 'unreact', 'reply', 'find', 'notify', 'block', 'unblock'];
+/** Requests that a replica answers from its state, while pushes go on. */
+const READ = /^(chats|history|members)\||^notify$/;
+const MISSED = 'note|EVENTS_MISSED|ask again';
 /** How the files begin that are shown, and their types. */
 const PICTURES = Object.entries({ '\x89PNG': 'png', '\xff\xd8\xff': 'jpeg', GIF8: 'gif' });
 const STATUS = { WRONG_PASSWORD: 401, NOT_A_MEMBER: 403, FORBIDDEN: 403, NO_SUCH_USER: 404, TOO_LONG: 413, TOO_MANY: 507 };
@@ -50,6 +55,8 @@ export class Fake {
   connections = new Set();
   doors = ['http://a:1', 'http://b:2'];
   hasQuorum = true;
+  /** Pushes can overtake the answer to a read. */
+  isLate = false;
   /** So many lines are refused for now. */
   tooFast = 0;
   /** The release before knows no `ticket|end|<name>|<sha256>`, and nothing about messages. */
@@ -66,7 +73,13 @@ export class Fake {
       me: null,
       ticket: '',
       isOpen: true,
-      write: (line) => connection.isOpen && this.serve(connection, line),
+      held: [],
+      waiting: [],
+      write: (line) => connection.isOpen && this.take(connection, line),
+      release: () => {
+        connection.queue.push(...connection.held.splice(0));
+        connection.waiting.splice(0).forEach(connection.write);
+      },
       close: () => {
         connection.isOpen = false;
         this.connections.delete(connection);
@@ -77,6 +90,16 @@ export class Fake {
   }
 
   time = () => new Date(DAY + this.id * 1000).toISOString();
+
+  /** @param {Connection} connection @param {string} line */
+  take(connection, line) {
+    const { queue, held, waiting } = connection;
+    const isLate = this.isLate && READ.test(line);
+    if (waiting.length || (held.length && !isLate)) return waiting.push(line);
+    const before = queue.length;
+    this.serve(connection, line);
+    if (isLate) held.push(...queue.splice(before));
+  }
 
   /** @param {Connection} connection @param {string} line */
   serve(connection, line) {
@@ -113,7 +136,9 @@ export class Fake {
   push(names, line, but) {
     if (!line) return;
     for (const connection of this.connections) {
-      if (connection !== but && names.includes(connection.me ?? '')) connection.queue.push(line);
+      if (connection === but || !names.includes(connection.me ?? '')) continue;
+      if (!connection.isBehind || !line.startsWith('event|')) connection.queue.push(line);
+      else if (connection.queue.at(-1) !== MISSED) connection.queue.push(MISSED);
     }
   }
 
@@ -475,6 +500,7 @@ export class Fake {
     if (other) (this.brought ??= []).push(other);
     const room = this.rooms.get(name) ?? { name, topic: '', members: [] };
     this.rooms.set(name, room);
+    if (room.isClosed && !room.members.includes(me)) return 'err|FORBIDDEN|closed';
     if (!room.members.includes(me)) {
       room.members.push(me);
       read.set(name, this.id);
@@ -485,8 +511,9 @@ export class Fake {
 
   /** @type {Act} */
   do_members(connection, [name]) {
-    const { members } = this.rooms.get(name) ?? {};
+    const { members, isClosed } = this.rooms.get(name) ?? {};
     if (!members) return 'err|NO_SUCH_ROOM|none';
+    if (isClosed && !members.includes(`${connection.me}`)) return 'err|NOT_A_MEMBER|not a member';
     const isHere = (/** @type {string} */ member) => [...this.connections].some(({ me }) => me === member);
     members.forEach((member, at) => {
       connection.queue.push(`member|${member}|${at ? 'member' : 'owner'}|${isHere(member) ? 'online' : 'offline'}`);
@@ -497,7 +524,7 @@ export class Fake {
   /** @type {Act} */
   do_rooms(connection, args) {
     const after = args[0]?.startsWith('>') ? args.shift()?.slice(1) ?? '' : '';
-    const all = [...this.rooms.values()].filter(({ name }) => name > after && new RegExp(args.join('|')).test(name));
+    const all = [...this.rooms.values()].filter(({ name, isClosed }) => !isClosed && name > after && new RegExp(args.join('|')).test(name));
     const shown = all.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, 100);
     shown.forEach(({ name, members, topic }) => connection.queue.push(`room|${name}|${members.length}|open|${topic}`));
     return `ok|rooms|${shown.length}|${all.length}`;

@@ -79,6 +79,7 @@ export class Page {
 
   /** Reads one line, if there is one. */
   hear() {
+    if (!this.connection?.queue.length) this.connection?.release();
     const line = this.connection?.queue.shift();
     if (line !== undefined) this.talk.heard(line, this.now);
     return line !== undefined;

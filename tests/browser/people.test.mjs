@@ -1,15 +1,17 @@
 // @ts-check
-// The logic of the page under random people: they change chats while lines wait, erase, lose connections and events, are signed out,
-// and leave the tab to somebody else. `PAGE_SEEDS=1000 node --test tests/browser/people.test.mjs` tries more of them.
+// The logic of the page under random people: they change chats while lines wait, erase and correct, lose connections and events, are
+// signed out, and leave the tab to somebody else. Pushes overtake the answers to their reads.
+// `PAGE_SEEDS=1000 node --test tests/browser/people.test.mjs` tries more of them.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { saved } from '../../src/web/page/last.js';
 import { Fake } from './fake.mjs';
 import { joined, numbers } from './pages.mjs';
 
 const SEEDS = Number(process.env.PAGE_SEEDS ?? 60);
-const STEPS = 300;
+const STEPS = 400;
 const ROOMS = ['#a', '#b'];
 const PEOPLE = ['alice', 'bob', 'carol'];
 
@@ -24,6 +26,8 @@ class World {
   erased = new Set();
   /** Lines that waited in a tab which another person took. @type {Set<string>} */
   lost = new Set();
+  /** The ids of which a tab has heard that they are erased, since it was loaded. @type {Map<Talk, Set<number>>} */
+  heard = new Map();
 
   /** @param {number} seed */
   constructor(seed) {
@@ -33,6 +37,7 @@ class World {
       page.talk.search.find(ROOMS[1], () => {});
       page.settle();
     }
+    this.fake.isLate = true;
   }
 
   /** @template T @param {T[]} list */
@@ -51,21 +56,28 @@ class World {
     if (name !== page.talk.me) page.talk.show(name);
   }
 
-  /** @param {Page} page */
-  erase(page) {
-    const own = page.shown().filter(({ id, isMine, text, to }) => id && isMine && text && to?.startsWith('#'));
+  /** Erases or corrects one of the last own lines: others are likely to be fetching it. @param {Page} page */
+  regret(page) {
+    const own = page.shown().filter(({ id, isMine, text, to }) => id && isMine && text && to?.startsWith('#')).slice(-3);
     if (!own.length || !page.talk.isIn || !this.fake.hasQuorum) return;
     const line = this.one(own);
-    page.talk.about.erase(line.id);
+    if (this.random() < 0.6) page.talk.about.erase(line.id);
+    else page.talk.about.edit(line.id, `${line.text}!`);
     this.erased.add(line.text);
   }
 
-  /** A replica drops what a client has not read, and says so. @param {Page} page */
-  miss(page) {
-    const { connection } = page;
-    if (!connection?.me) return;
-    connection.queue = connection.queue.filter((line) => !/^event\|/.test(line));
-    connection.queue.push('note|EVENTS_MISSED|ask again');
+  /** The page reads some lines. What it has heard to be erased is never there again. @param {Page} page @param {number} seed */
+  hear(page, seed) {
+    const { talk } = page;
+    const heard = this.heard.get(talk) ?? new Set();
+    this.heard.set(talk, heard);
+    for (let left = 1 + Math.floor(this.random() * 8); left > 0; left--) {
+      const [, id] = page.connection?.queue[0]?.match(/^event\|.*\|erased\|\w+\|(\d+)$/) ?? [];
+      if (id) heard.add(Number(id));
+      page.hear();
+      const back = [...page.shown(), ...Object.values(saved(page.keep)).flat()].find((line) => heard.has(line.id));
+      assert.equal(back, undefined, `seed ${seed}: ${page.name} has "${back?.text}" again`);
+    }
   }
 
   /** The account has a new password, and the next person at this tab may be another one. @param {Page} page */
@@ -76,6 +88,7 @@ class World {
     this.fake.logOut(account);
     while (page.hear());
     if (page.talk.login.account) return;
+    this.heard.delete(page.talk);
     const next = this.one(PEOPLE);
     if (next !== account.name) page.tab.get('lines', []).forEach((/** @type {{ text: string }} */ { text }) => this.lost.add(text));
     page.name = next;
@@ -83,24 +96,26 @@ class World {
     page.talk.login.sign('login', next, 'secret');
   }
 
-  step() {
+  /** @param {number} seed */
+  step(seed) {
     const page = this.one(this.pages);
     const dice = this.random();
     const { talk } = page;
+    const { connection } = page;
     if (dice < 0.12) this.type(page);
     else if (dice < 0.2) this.change(page);
-    else if (dice < 0.23) this.erase(page);
-    else if (dice < 0.25) this.miss(page);
-    else if (dice < 0.28) page.cut();
-    else if (dice < 0.3) page.reload();
-    else if (dice < 0.31) this.replace(page);
-    else if (dice < 0.33) this.fake.hasQuorum = !this.fake.hasQuorum;
-    else if (dice < 0.36) talk.marks.see();
-    else if (dice < 0.5) {
+    else if (dice < 0.27) this.regret(page);
+    else if (dice < 0.31 && connection) connection.isBehind = !connection.isBehind;
+    else if (dice < 0.33) page.cut();
+    else if (dice < 0.345) page.reload();
+    else if (dice < 0.35) this.replace(page);
+    else if (dice < 0.37) this.fake.hasQuorum = this.random() < 0.7;
+    else if (dice < 0.41) talk.marks.see();
+    else if (dice < 0.56) {
       page.now += 700;
       if (!page.connection && talk.isWaiting) page.dial();
       talk.tick(page.now);
-    } else page.hear();
+    } else this.hear(page, seed);
   }
 
   /** What was stored is what was typed: by its writer, in its chat, once, in order. @param {number} seed */
@@ -128,12 +143,15 @@ class World {
   }
 
   /** @param {Page} page @param {number} seed */
-  checkPage({ talk, name }, seed) {
-    for (const log of talk.logs.all.values()) {
-      if (log !== talk.logs.get(talk.open)) continue;
-      const gone = log.lines.find(({ text }) => text && !this.fake.said.some((line) => line.text === text));
-      assert.equal(gone, undefined, `seed ${seed}: ${name} still sees "${gone?.text}"`);
+  checkPage({ talk, name, keep }, seed) {
+    const texts = (/** @type {{ text: string }[]} */ lines) => lines.flatMap(({ text }) => text ?? []);
+    for (const [chat, log] of talk.logs.all) {
+      const there = this.fake.seen(talk.me, chat).filter(({ id }) => id >= Number(log.from));
+      assert.deepEqual(texts(log.lines), texts(there), `seed ${seed}: ${name} sees other lines in ${chat}`);
     }
+    const said = texts(this.fake.said);
+    const gone = texts(Object.values(saved(keep)).flat()).filter((text) => !said.includes(text));
+    assert.deepEqual(gone, [], `seed ${seed}: the browser of ${name} still stores these`);
     const account = this.fake.accounts.get(talk.me);
     for (const chat of talk.chats.all.values()) {
       const others = this.fake.seen(talk.me, chat.name).filter(({ from }) => from !== talk.me);
@@ -147,7 +165,7 @@ test('random people write, erase, leave and come back, and each line goes where 
   for (let seed = 0; seed < SEEDS; seed++) {
     const world = new World(seed);
     for (let step = 0; step < STEPS; step++) {
-      world.step();
+      world.step(seed);
       if (step % 20 === 0) world.checkSaid(seed);
     }
     world.checkEnd(seed);

@@ -1,6 +1,7 @@
 // @ts-check
 // What is said about messages: edits, reactions, and erasing them. Pure.
 
+import { plain } from './log.js';
 import { asText, mayHoldPassword, pieces, sentence } from './wire.js';
 
 /** Events about one message. */
@@ -21,17 +22,28 @@ export class About {
     if (what === 'notify') talk.alerts.levels.set(name, value);
     if (!ABOUT.includes(what)) return what === 'notify';
     if (what === 'mentioned') talk.alerts.mentions.add(parseInt(value));
-    talk.requests.events.push(event);
-    talk.logs.get(name)?.learn(what, by, value);
+    const log = talk.logs.get(name);
+    log?.learn(what, by, value);
+    // In a history, `edited` has no text.
+    const [, id, text] = (what === 'edited' && value.match(/^(\d+)\|(.+)/s)) || [];
+    if (text) talk.logs.amend([Number(id)], text);
+    if (log?.asked) log.events.push(event);
     return true;
   }
 
-  /** Adds a reaction of this person, or takes it back. @param {number} id @param {string} kind */
+  /** Adds a reaction of this person, spelled as others have spelled it, or takes it back. @param {number} id @param {string} kind */
   react(id, kind) {
+    const { log, me } = this.talk;
+    const same = log?.about.get(id)?.reactions.filter((one) => plain(one.kind) === plain(kind) && one.names.length + one.others) ?? [];
+    const own = same.filter(({ names }) => names.includes(me));
+    own.forEach((one) => this.change(id, one.kind, 'unreact', 'react'));
+    if (!own.length) this.change(id, same[0]?.kind ?? kind, 'react', 'unreact');
+  }
+
+  /** @param {number} id @param {string} kind @param {string} op @param {string} other what undoes it */
+  change(id, kind, op, other) {
     const { talk } = this;
     const log = talk.log;
-    const isMine = log?.about.get(id)?.reactions.find((one) => one.kind === kind)?.names.includes(talk.me);
-    const [op, other] = isMine ? ['unreact', 'react'] : ['react', 'unreact'];
     const show = (/** @type {string} */ what) => log?.learn(`${what}ed`, talk.me, `${id}|${kind}`);
     show(op);
     talk.act([op, id, kind], ({ code }) => {
@@ -59,8 +71,9 @@ export class About {
     talk.shell.changed();
     talk.act(['edit', id, text], ({ code }) => {
       if (log) log.know(id).fresh = undefined;
-      if (code) talk.fail(sentence(code, BLOCKED));
-      else log?.learn('edited', talk.me, `${id}|${text}`);
+      if (code) return talk.fail(sentence(code, BLOCKED));
+      log?.learn('edited', talk.me, `${id}`);
+      talk.logs.amend([id], text);
     });
     return true;
   }
@@ -68,10 +81,9 @@ export class About {
   /** @param {number} id */
   erase(id) {
     const { talk } = this;
-    const log = talk.log;
     talk.act(['erase', id], ({ code }) => {
       if (code && code !== 'NO_SUCH_MESSAGE') talk.fail(sentence(code));
-      else log?.remove([id]);
+      else talk.logs.amend([id]);
     });
   }
 }

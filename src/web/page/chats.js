@@ -58,8 +58,9 @@ export class Chats {
   gone(name, why = '') {
     const { talk } = this;
     this.all.delete(name);
-    talk.logs.all.delete(name);
-    talk.problem = why;
+    this.doubt();
+    talk.logs.drop(name);
+    talk.problem ||= why;
     if (talk.open === name) talk.show('');
   }
 
@@ -69,27 +70,32 @@ export class Chats {
     this.gone(name);
   }
 
+  /** A list that is on its way may be out of date. */
+  doubt() {
+    this.isStale = this.isListing;
+  }
+
   /**
    * Fetches the list of chats. `done` when it is there. What changes meanwhile, however much, is fetched once more.
    * @param {() => void} [done]
    */
   list(done) {
     if (done) this.awaited.push(done);
-    this.isStale = this.isListing;
+    this.doubt();
     if (this.isListing) return;
     this.isListing = true;
     this.since = [];
-    this.listFrom([]);
+    this.listFrom([], this.awaited.length);
   }
 
-  /** @param {string[][]} before */
-  listFrom(before) {
+  /** @param {string[][]} before @param {number} waiting how many of `awaited` have asked before this list was begun */
+  listFrom(before, waiting) {
     const { talk } = this;
     const after = before.length ? [`>${before.at(-1)?.[1]}`] : [];
     talk.ask(['chats', ...after, CHATS], ({ data: page, code }) => {
       // The release before gives one page.
       const data = [...before, ...page];
-      if (page.length === CHATS) return this.listFrom(data);
+      if (page.length === CHATS) return this.listFrom(data, waiting);
       this.isListing = false;
       if (code && !before.length) return;
       const known = this.all;
@@ -113,14 +119,16 @@ export class Chats {
       }
       talk.marks.mark ??= talk.marks.unseen();
       talk.presence.lookAgain();
+      const answered = this.awaited.splice(0, waiting);
       if (this.isStale) this.list();
-      else this.awaited.splice(0).forEach((done) => done());
+      answered.forEach((done) => done());
     });
   }
 
   /** Lines that nobody has read, in all chats but muted ones, and the open one if `others`. */
   unread(others = false) {
-    const counted = [...this.all.values()].filter(({ name }) => !this.talk.alerts.muted.includes(name) && !(others && name === this.talk.open));
+    const { muted } = this.talk.alerts;
+    const counted = [...this.all.values()].filter(({ name }) => !muted.includes(name) && !(others && name === this.talk.open));
     return counted.reduce((sum, chat) => sum + chat.unread, 0);
   }
 }

@@ -8,12 +8,26 @@ const LETTERS = 1000;
 /** By the names of their chats. @param {Keep} keep @returns {Record<string, Line[]>} */
 export const saved = (keep) => keep.get('last', {});
 
-/** @param {Keep} keep @param {string} name @param {Log} log */
-export function save(keep, name, log) {
+/** What is stored of a chat. @param {Log} log @returns {Line[]} */
+export const copyOf = (log) =>
+  log.lines.filter((line) => line.from).slice(-LINES).map(({ id, from, to, time, text }) => ({ id, from, to, time, text: text.slice(0, LETTERS) }));
+
+/**
+ * The open chat comes last, and may take the place of the first. Another one is only renewed. Without lines, it is removed.
+ * @param {Keep} keep @param {string} name @param {Line[]} [lines]
+ */
+export function save(keep, name, lines, isOpen = false) {
   const chats = saved(keep);
-  // The chat that was open last comes last.
-  delete chats[name];
-  const lines = log.lines.filter((line) => line.from).slice(-LINES);
-  chats[name] = lines.map(({ id, from, to, time, text }) => ({ id, from, to, time, text: text.slice(0, LETTERS) }));
+  if (!isOpen && !Object.hasOwn(chats, name)) return;
+  if (isOpen || !lines) delete chats[name];
+  if (lines) chats[name] = lines;
   keep.set('last', Object.fromEntries(Object.entries(chats).slice(-CHATS)));
+}
+
+/** These messages have a new text, or are erased. @param {Keep} keep @param {number[]} ids @param {string} [text] */
+export function amend(keep, ids, text) {
+  const amended = (/** @type {Line} */ line) => (!ids.includes(line.id) ? line : text ? { ...line, text: text.slice(0, LETTERS) } : []);
+  for (const [name, lines] of Object.entries(saved(keep))) {
+    if (lines.some(({ id }) => ids.includes(id))) save(keep, name, lines.flatMap(amended));
+  }
 }

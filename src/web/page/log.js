@@ -16,6 +16,10 @@ export class Log {
   isWhole = false;
   /** Histories that were asked for and have not come. */
   asked = 0;
+  /** Events about messages that came meanwhile: those of an answer are part of it. @type {string[][]} */
+  events = [];
+  /** The newest line that came from the storage of the browser. */
+  restored = 0;
   /** Ids at which an account of this name began: smaller ones were exchanged with an earlier account. @type {number[]} */
   accounts = [];
   /** By the ids of lines, which may come later. @type {Map<number, Known>} */
@@ -67,12 +71,8 @@ export class Log {
     if (what === 'replied') about.original = Number(rest[0]);
     else if (what === 'mentioned') about.isCall = true;
     else if (what === 'file') about.file = { bytes: Number(rest[0]), type: rest[1], name: rest.slice(2).join('|') };
-    else if (what === 'edited') {
-      about.isEdited = true;
-      // In a history it has no text.
-      const line = this.lines.find((one) => one.id === Number(id));
-      if (line && rest.length) line.text = rest.join('|');
-    } else this.count(about, what === 'reacted', by.split(','), rest);
+    else if (what === 'edited') about.isEdited = true;
+    else this.count(about, what === 'reacted', by.split(','), rest);
   }
 
   /** @param {Known} about @param {boolean} isMore @param {string[]} by @param {string[]} rest */
@@ -80,11 +80,11 @@ export class Log {
     const old = about.reactions.find((one) => one.kind === kind);
     const before = old?.names ?? [];
     const names = isMore ? [...new Set([...before, ...by])] : before.filter((name) => !by.includes(name));
-    // Only the first event says how many others there are: later counts may not know of one's own reaction.
-    const others = old ? old.others - Number(!isMore && names.length === before.length) : Number(all ?? names.length) - names.length;
+    // Only the first event says how many others there are: later counts may not know of one's own reaction, which has no count.
+    const isOther = !isMore && all && names.length === before.length;
+    const others = old ? old.others - Number(Boolean(isOther)) : Number(all ?? names.length) - names.length;
     const next = { kind, names, others: Math.max(0, others) };
-    const list = old ? about.reactions.map((one) => (one === old ? next : one)) : [...about.reactions, next];
-    about.reactions = list.filter((one) => one.names.length + one.others > 0);
+    about.reactions = old ? about.reactions.map((one) => (one === old ? next : one)) : [...about.reactions, next];
   }
 
   /** What is known about a line. @param {number} id */
@@ -94,16 +94,29 @@ export class Log {
     return about;
   }
 
-  /** All that holds about these lines is in the events that came with them. @param {Item[]} lines @param {string[][]} events */
-  renew(lines, events) {
+  /**
+   * All that holds about these lines is in the events that came with them. Gives whether that is so: a change may have overtaken them.
+   * @param {Item[]} lines
+   */
+  renew(lines) {
     const ids = new Set(lines.map(({ id }) => id));
     ids.forEach((id) => this.about.delete(id));
-    for (const [, , , what, by, value] of events) if (ids.has(parseInt(value))) this.learn(what, by, value);
+    const own = this.events.splice(0).filter((event) => ids.has(parseInt(event[5])));
+    for (const [, , , what, by, value] of own) this.learn(what, by, value);
+    // An answer has no `unreacted`, no text in `edited`, and each kind of reaction to a line once.
+    const signs = own.map(([, , , what, , value]) => `${what} ${value.split('|', 2)}`);
+    return new Set(signs).size === signs.length && !signs.some((sign) => /^(unreacted|edited \d+,)/.test(sign));
   }
 
-  /** @param {number[]} ids */
-  remove(ids) {
-    this.lines = this.lines.filter((line) => !ids.includes(line.id));
+  /** These lines have a new text, or are erased. So are their quotes. @param {number[]} ids @param {string} [text] */
+  amend(ids, text) {
+    const all = new Set(ids);
+    for (const line of [...this.lines, ...this.originals.values()]) {
+      if (!line || !all.has(line.id)) continue;
+      if (text) line.text = text;
+      else if (this.originals.has(line.id)) this.originals.set(line.id, null);
+    }
+    if (!text) this.lines = this.lines.filter((line) => !all.has(line.id));
   }
 
   /**
@@ -116,13 +129,27 @@ export class Log {
     lines.forEach((line) => this.add(line));
   }
 
-  /** Forgets all but the newest lines. @param {number} most */
+  /** Forgets all but the newest lines, unless some are being fetched. @param {number} most */
   trim(most) {
-    if (this.lines.length <= most || this.from === undefined) return;
+    if (this.lines.length <= most || this.from === undefined || this.asked) return;
     this.lines = this.lines.slice(-most);
     this.from = Math.ceil(this.lines[0].id);
     this.isWhole = false;
   }
+}
+
+/** Keyboards differ in whether an emoji ends with a variation selector. @param {string} kind */
+export const plain = (kind) => kind.replace(/[\ufe0e\ufe0f]/g, '');
+
+/** One for each reaction that a person can tell from the others, in its longest spelling. @param {Reaction[]} reactions */
+function merged(reactions) {
+  /** @type {Map<string, Reaction>} */
+  const all = new Map();
+  for (const next of reactions.filter(({ names, others }) => names.length + others)) {
+    const { kind = '', names = [], others = 0 } = all.get(plain(next.kind)) ?? {};
+    all.set(plain(next.kind), { kind: kind.length > next.kind.length ? kind : next.kind, names: [...new Set([...names, ...next.names])], others: others + next.others });
+  }
+  return [...all.values()];
 }
 
 /** @param {number} time */
@@ -152,6 +179,7 @@ export function view(log, waiting, me, mark, now) {
   /** @type {Partial<Item>[]} */
   const items = [];
   let day = '';
+  const byId = new Map(log.lines.map((line) => [line.id, line]));
   /** @type {Partial<Item>} */
   let last = {};
   // If older lines are missing, the first unread one may be among them.
@@ -179,10 +207,11 @@ export function view(log, waiting, me, mark, now) {
     const isNext = line.from !== undefined && line.from === last.from && line.time - Number(last.time) < TOGETHER;
     const { fresh, ...about } = log.about.get(line.id) ?? {};
     const item = { ...line, ...about, ...more, isNext, isMine: line.from === me };
+    if (item.reactions) item.reactions = merged(item.reactions);
     if (fresh) Object.assign(item, { text: fresh, state: 'sending' });
     const { original } = item;
     // One that should be among the lines was erased.
-    if (original) item.quoted = log.lines.find(({ id }) => id === original) ?? (original >= Number(log.from) ? null : log.originals.get(original));
+    if (original) item.quoted = byId.get(original) ?? (original >= Number(log.from) ? null : log.originals.get(original));
     items.push(item);
     if (!isNext) last = line;
   };

@@ -1,7 +1,10 @@
 // @ts-check
 // The lines of the chats that were open last: fetches the newest, older ones, and those that were missed. Pure.
+//
+// A line that was erased or corrected does not come back: not from the browser's storage, and not from an answer that its event
+// has overtaken.
 
-import { save, saved } from './last.js';
+import { amend, copyOf, save, saved } from './last.js';
 import { Log } from './log.js';
 import { message, sentence } from './wire.js';
 
@@ -13,12 +16,21 @@ const KEPT = 200;
 const LOGS_MAX = 20;
 /** More lines of the open chat are forgotten once the newest one is in view. */
 const SHOWN_MAX = 1000;
+/** Chats that are not open are checked so far apart: after a replica has failed, all its pages check theirs. */
+const CHECK_EVERY = 2000;
+/** So many erased messages are remembered. */
+const ERASED_MAX = 2000;
 
 export class Logs {
   /** The chat that was open last comes last. @type {Map<string, Log>} */
   all = new Map();
   /** Changes when the open chat has to be stored again. */
   stored = '';
+  /** Chats whose lines may have changed without an event. @type {Set<string>} */
+  unchecked = new Set();
+  checkedAt = 0;
+  /** Their ids. @type {number[]} */
+  erased = [];
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -27,14 +39,14 @@ export class Logs {
 
   get = (/** @type {string} */ name) => this.all.get(name);
 
-  /** A chat is opened. @param {string} name */
+  /** Makes room for the lines of a chat. @param {string} name */
   open(name) {
     // Older lines are fetched when they are looked for.
     const isFar = Number(this.talk.chats.get(name)?.unread) > GAP;
     const log = (!isFar && this.get(name)) || new Log();
     this.all.delete(name);
     this.all.set(name, log);
-    if (this.all.size > LOGS_MAX) this.all.delete(this.all.keys().next().value ?? '');
+    if (this.all.size > LOGS_MAX) this.all.delete([...this.all.keys()].find((other) => other !== this.talk.open) ?? '');
   }
 
   /** The open chat is left. */
@@ -42,11 +54,55 @@ export class Logs {
     this.talk.log?.trim(KEPT);
   }
 
+  /** The account cannot read this chat any more. @param {string} name */
+  drop(name) {
+    this.all.delete(name);
+    this.unchecked.delete(name);
+    save(this.talk.keep, name);
+  }
+
+  /** A message was pushed. @param {string} name @param {Line} line */
+  add(name, line) {
+    const log = this.get(name);
+    log?.add(line);
+    if (name === this.talk.open) this.fetchOriginals([line]);
+    else log?.trim(KEPT);
+  }
+
+  /** These messages have a new text, or are erased: wherever the page has them. @param {number[]} ids @param {string} [text] */
+  amend(ids, text) {
+    if (!text) this.erased = [...this.erased, ...ids].slice(-ERASED_MAX);
+    this.all.forEach((log) => log.amend(ids, text));
+    amend(this.talk.keep, ids, text);
+  }
+
+  /** Events may have been missed. The open chat is fetched again at once, and the others one by one. */
+  check() {
+    const { keep, open, now } = this.talk;
+    for (const name of [...this.all.keys(), ...Object.keys(saved(keep))]) this.unchecked.add(name);
+    this.all.forEach((log) => log.originals.clear());
+    this.checkedAt ||= now;
+    this.refresh(open);
+  }
+
+  /** @param {string} name */
+  checkNext(name) {
+    this.unchecked = new Set([name, ...this.unchecked]);
+  }
+
+  tick() {
+    const [name] = this.unchecked;
+    if (!name || this.get(name)?.asked || this.talk.now - this.checkedAt < CHECK_EVERY) return;
+    this.checkedAt = this.talk.now;
+    if (name !== this.talk.open) this.open(name);
+    this.refresh(name);
+  }
+
   /** No answer comes to what was asked. */
   down() {
     for (const log of this.all.values()) {
       log.originals.forEach((line, id) => line === undefined && log.originals.delete(id));
-      log.asked = 0;
+      Object.assign(log, { asked: 0, events: [] });
     }
   }
 
@@ -54,15 +110,16 @@ export class Logs {
   refresh(name, from = this.all.get(name)?.from) {
     const log = this.all.get(name);
     if (!log) return;
+    if (from === log.from) this.unchecked.delete(name);
     const known = log.newest;
     if (from === undefined) {
-      const unread = this.talk.chats.get(name)?.unread ?? 0;
+      const unread = (name === this.talk.open && this.talk.chats.get(name)?.unread) || 0;
       const count = Math.min(Math.max(PAGE, unread + 20), GAP);
-      // What is stored may have been erased.
       return this.history(log, [name, '', count], (lines) => {
         log.isWhole = lines.length < count;
         log.from = log.isWhole ? 1 : lines[0].id;
-        log.fill(lines, 0, known);
+        // Lines from the storage may have been added since this was asked.
+        log.fill(lines, 0, Math.max(known, log.restored, lines.at(-1)?.id ?? 0));
       });
     }
     this.history(log, [name, `>${from - 1}`, GAP], (lines) => {
@@ -80,7 +137,10 @@ export class Logs {
 
   /** @param {Log} log @param {number} count */
   before(log, count, done = () => {}) {
-    this.history(log, [this.talk.open, log.from ?? '', count], (lines) => {
+    const { from = '' } = log;
+    this.history(log, [this.talk.open, from, count], (lines) => {
+      // An earlier answer has moved the beginning: these lines would leave a gap.
+      if (log.from !== from) return done();
       log.isWhole = lines.length < count;
       log.from = lines[0]?.id ?? log.from;
       lines.forEach((line) => log.add(line));
@@ -103,37 +163,44 @@ export class Logs {
   /** @param {Log} log @param {Fields} fields @param {(lines: Line[]) => void} done */
   history(log, fields, done) {
     const { talk } = this;
-    log.asked++;
-    talk.ask(['history', ...fields], ({ data, events = [], code }) => {
+    const name = `${fields[0]}`;
+    // With two answers on their way, it is not known which one an event has overtaken.
+    if (log.asked++) this.checkNext(name);
+    talk.ask(['history', ...fields], ({ data, code }) => {
       log.asked = Math.max(0, log.asked - 1);
-      if (code === 'NOT_A_MEMBER') talk.chats.stayOutside(`${fields[0]}`);
-      if (code === 'NO_SUCH_ROOM') talk.chats.gone(`${fields[0]}`, sentence(code));
+      if (log !== this.get(name)) return;
+      if (code === 'NOT_A_MEMBER') talk.chats.stayOutside(name);
+      if (code === 'NO_SUCH_ROOM') talk.chats.gone(name, name === talk.open ? sentence(code) : '');
       if (code) return;
       const lines = data.map(message);
-      log.renew(lines, events);
+      if (!log.renew(lines)) this.checkNext(name);
       done(lines);
-      this.fetchOriginals(`${fields[0]}`, log);
+      log.amend(this.erased);
       talk.chats.newest = Math.max(talk.chats.newest, log.newest);
+      if (log.asked) return;
+      if (!this.unchecked.has(name)) save(talk.keep, name, copyOf(log));
+      if (name === talk.open) this.fetchOriginals();
     });
   }
 
   /** The end of the open chat is in view, so older lines can be forgotten, unless they are being fetched. */
   shorten() {
     const log = this.talk.log;
-    if (!log || log.asked || log.lines.length <= SHOWN_MAX) return;
+    if (!log || log.lines.length <= SHOWN_MAX) return;
     log.trim(SHOWN_MAX / 2);
-    this.fetchOriginals(this.talk.open, log);
+    this.fetchOriginals();
   }
 
-  /** Fetches the originals of replies that are older than the lines of the log. @param {string} name @param {Log} log */
-  fetchOriginals(name, log, lines = log.lines) {
-    if (!this.talk.isIn) return;
+  /** Fetches the originals of replies that are older than the lines of the open chat. */
+  fetchOriginals(lines = this.talk.log?.lines ?? []) {
+    const { isIn, open, log } = this.talk;
+    if (!isIn || !log) return;
     for (const { id } of lines) {
       const original = log.about.get(id)?.original;
       if (!original || !log.from || original >= log.from || log.originals.has(original)) continue;
       log.originals.set(original, undefined);
-      this.talk.ask(['history', name, original + 1, 1], ({ data }) => {
-        const line = data.map(message).find((found) => found.id === original);
+      this.talk.ask(['history', open, original + 1, 1], ({ data }) => {
+        const line = data.map(message).find((found) => found.id === original && !this.erased.includes(original));
         log.originals.set(original, line ?? null);
       });
     }
@@ -144,12 +211,19 @@ export class Logs {
     const { talk } = this;
     const log = talk.log;
     if (!log || talk.keep.get('name') !== talk.me) return;
-    const stored = `${talk.open} ${log.newest} ${log.lines.length}`;
-    if (log.from && stored !== this.stored) save(talk.keep, talk.open, log);
-    this.stored = stored;
-    const lines = saved(talk.keep)[talk.open];
-    if (log.from || log.lines.length || !lines?.length || (talk.isIn && talk.hasQuorum)) return;
-    Object.assign(log, { lines });
+    if (talk.isIn && talk.hasQuorum) {
+      // Only what is up to date: another tab may have removed an erased line from the storage.
+      if (!log.from || log.asked || this.unchecked.has(talk.open)) return;
+      const lines = copyOf(log);
+      const stored = JSON.stringify([talk.open, lines]);
+      if (stored !== this.stored) save(talk.keep, talk.open, lines, true);
+      this.stored = stored;
+      return;
+    }
+    const lines = !log.from && !log.lines.length && saved(talk.keep)[talk.open];
+    if (!Array.isArray(lines) || !lines.length) return;
+    log.lines = lines;
+    log.restored = log.newest;
     talk.chats.newest = Math.max(talk.chats.newest, log.newest);
     talk.shell.changed();
   }

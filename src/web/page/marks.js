@@ -10,6 +10,10 @@ export class Marks {
   /** The chat whose read mark is to be sent. @type {Chat | null} */
   toRead = null;
   readAt = 0;
+  /** The newest line of the open chat that was in view. The replica may not know it yet. */
+  seen = 0;
+  /** What came while the page was asleep or without a connection is not counted yet. */
+  isBehind = false;
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -21,6 +25,7 @@ export class Marks {
     const { open, chats, keep } = this.talk;
     const { [open]: marked, ...others } = this.marked;
     this.mark = chats.isListed ? this.unseen() : undefined;
+    this.seen = 0;
     if (marked) this.mark = marked - 1;
     keep.set('marked', others);
   }
@@ -34,16 +39,17 @@ export class Marks {
     const { talk } = this;
     const chat = talk.chats.get(talk.open);
     const log = talk.log;
-    if (!talk.isIn || !chat || !log || log.asked || this.mark === undefined || !chat.unread) return;
+    if (!talk.isIn || !chat || !log || log.asked || this.isBehind || this.mark === undefined || !chat.unread) return;
     Object.assign(chat, { read: chat.newest, unread: 0, calls: 0 });
     this.toRead = chat;
+    this.seen = chat.read;
     talk.shell.changed();
   }
 
   /** Up to where the open chat was read, if there is more. */
   unseen() {
     const chat = this.talk.chats.get(this.talk.open);
-    return chat?.unread ? chat.read : Infinity;
+    return chat?.unread && chat.newest > this.seen ? Math.max(chat.read, this.seen) : Infinity;
   }
 
   /** The newest lines are not in view, or the window has no focus. */
@@ -56,6 +62,17 @@ export class Marks {
   /** The window has the focus again: what came meanwhile is below the unread line. */
   back() {
     if (this.unseen() !== Infinity) this.mark = this.unseen();
+  }
+
+  /** The page has a connection again, or has slept. What came meanwhile was not seen, even if the window has had the focus. */
+  resume() {
+    const { chats } = this.talk;
+    if (this.isBehind || !chats.isListed) return chats.list();
+    this.isBehind = true;
+    chats.list(() => {
+      this.isBehind = false;
+      this.back();
+    });
   }
 
   tellRead() {

@@ -19,8 +19,6 @@ export class Requests {
   later = [];
   /** The data lines of the next answer. @type {string[][]} */
   data = [];
-  /** Events about messages since the last answer, because those of a history are part of it. @type {string[][]} */
-  events = [];
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -32,7 +30,7 @@ export class Requests {
     const open = [...this.flights, ...this.later];
     const later = open.filter((flight) => flight.isAct).map((flight) => ({ ...flight, due: 0 }));
     open.forEach((flight) => flight.lost?.());
-    Object.assign(this, { flights: [], data: [], events: [], later });
+    Object.assign(this, { flights: [], data: [], later });
   }
 
   /** Asks again for what is due. */
@@ -81,6 +79,7 @@ export class Requests {
       const done = (/** @type {Reply} */ { code }) => {
         const log = [...talk.logs.all.values()].find(({ lines }) => lines.some((line) => line.id === Number(id)));
         if (!code) log?.learn(SAID[op], talk.me, `${id}|${value}`);
+        if (!code && op === 'edit') talk.logs.amend([Number(id)], value);
         this.keepActs();
       };
       this.later.push({ fields, key, done, isAct: true, due: 0 });
@@ -89,12 +88,11 @@ export class Requests {
 
   /** Answers come in the order of the requests. @param {string} word @param {string[]} fields */
   answered(word, fields) {
-    const { data, events } = this;
-    Object.assign(this, { data: [], events: [] });
+    const data = this.data.splice(0);
     const flight = /** @type {Flight} */ (this.flights.shift());
     if (word === 'retry' || fields[1] === 'NOT_LOGGED_IN') return this.refused(flight, fields[1]);
     if (word === 'ok' && !LOCAL.includes(`${flight.fields[0]}`)) this.talk.hasQuorum = true;
-    flight.done(word === 'ok' ? { fields, data, events } : { code: fields[1], data: [] });
+    flight.done(word === 'ok' ? { fields, data } : { code: fields[1], data: [] });
   }
 
   /** Not done, and it may work later. @param {Flight} flight @param {string} code */

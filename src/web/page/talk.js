@@ -106,9 +106,9 @@ export class Talk {
     });
     this.login.fetchTicket();
     this.outbox.pump();
-    this.chats.list();
+    this.marks.resume();
     this.alerts.fetchLevels();
-    if (this.open) this.logs.refresh(this.open);
+    this.logs.check();
     this.deliver();
   }
 
@@ -134,7 +134,7 @@ export class Talk {
     if (code === 'EVENTS_MISSED') {
       this.chats.list();
       this.alerts.fetchLevels();
-      if (this.open) this.logs.refresh(this.open);
+      this.logs.check();
     }
   }
 
@@ -148,11 +148,12 @@ export class Talk {
     if (this.toAck > this.acked) this.ask(['ack', (this.acked = this.toAck)]);
     this.marks.tick();
     this.presence.tick();
+    this.logs.tick();
   }
 
   /** How long `tick` has nothing to do. */
   wait() {
-    const isBusy = this.requests.later.length || this.marks.toRead || this.toAck > this.acked || !this.hasQuorum;
+    const isBusy = this.requests.later.length || this.marks.toRead || this.logs.unchecked.size || this.toAck > this.acked || !this.hasQuorum;
     return isBusy ? TICK_BUSY : TICK_IDLE;
   }
 
@@ -164,11 +165,8 @@ export class Talk {
 
   /** @param {Line} line */
   came(line) {
-    const name = chatOf(line, this.me);
-    this.chats.since.push(line);
-    const log = this.logs.get(name);
-    log?.add(line);
-    if (log) this.logs.fetchOriginals(name, log, [line]);
+    if (this.chats.isListing) this.chats.since.push(line);
+    this.logs.add(chatOf(line, this.me), line);
     this.chats.count(line);
     if (line.to === this.me) this.toAck = Math.max(this.toAck, line.id);
     this.alerts.call(line);
@@ -180,8 +178,10 @@ export class Talk {
     if (this.about.learned(event)) return;
     const chat = this.chats.get(name);
     const log = this.logs.get(name);
+    // The event may overtake a list of chats that does not know it.
+    if (['erased', 'read', 'topic'].includes(what)) this.chats.doubt();
     if (what === 'erased') {
-      log?.remove(value.split(',').map(Number));
+      this.logs.amend(value.split(',').map(Number));
       // It may have counted as unread.
       return chat?.unread && this.chats.list();
     }
