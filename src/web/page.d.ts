@@ -66,15 +66,18 @@ type Row = {
   getElementsByClassName(name: string): HTMLCollectionOf<Row>;
 } & HTMLElement;
 /** The elements of the page by their ids. */
-type Page = { [id: string]: Row; problem: Row & { timer?: number }; log: Row & { chat?: string; hasNew: boolean } }
+type Page = { [id: string]: Row; problem: Row & { timer?: number } }
   & { message: HTMLTextAreaElement; level: HTMLSelectElement; more: HTMLDetailsElement }
   & Record<'name' | 'password' | 'open' | 'file', HTMLInputElement> & Record<'open' | 'message', { oninput(): void }>
   & Record<'in' | 'up' | 'notify', HTMLButtonElement> & Record<'room' | 'account' | 'picture', HTMLDialogElement>
   & Record<'sign' | 'say', HTMLFormElement>;
 
-/** A text, or what an element is made of. A `mark`, such as a backtick, is not seen, but copied: no letter is left out. */
+/**
+ * A text, or what an element is made of. A `mark`, such as a backtick, is not seen, but copied: no letter is left out. A `width` is
+ * in letters.
+ */
 type Part = string | {
-  tag: 'a' | 'blockquote' | 'code' | 'em' | 'span' | 'strong'; look?: string; link?: string; inside: Part[];
+  tag: 'a' | 'blockquote' | 'code' | 'em' | 'span' | 'strong'; look?: string; link?: string; width?: number; inside: Part[];
 };
 /** Lines, and what makes parts of them. */
 type Show = (text: string) => Part[];

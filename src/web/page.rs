@@ -1,8 +1,20 @@
-//! The page: its files, which are part of the program, and its content security policy.
+//! The page: its files, which are part of the program, and their headers.
 
 use std::sync::LazyLock;
 
 use bytes::Bytes;
+use hyper::HeaderMap;
+use hyper::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderName, HeaderValue};
+use sha2::{Digest as _, Sha256};
+
+use super::origins::is_site;
+
+/// The header that names the release of a file. The worker of the page keeps files of different releases apart by it.
+const RELEASE_HEADER: HeaderName = HeaderName::from_static("plainsong-release");
+/// The header of an HTML file that lists the files of its release, but for the page itself and the worker.
+const FILES_HEADER: HeaderName = HeaderName::from_static("plainsong-files");
+/// The file that signs a browser out for another address.
+const OUT: &str = "out.html";
 
 /// One file of the page.
 #[derive(Debug, PartialEq, Eq)]
@@ -19,30 +31,47 @@ macro_rules! files {
 
 /// All of them. The first is the page itself.
 static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
-    let served = |&(name, text): &(&'static str, &'static str)| {
-        let bytes = if name.ends_with(".js") { uncommented(text).into() } else { text.into() };
-        File { name, bytes }
-    };
+    let served = |&(name, text): &(&'static str, &'static str)| File { name, bytes: lean(name, text).into() };
     SOURCES.iter().map(served).collect()
 });
 
+/// The version, and a digest of the files: two builds of one version can have different pages.
+static RELEASE: LazyLock<String> = LazyLock::new(|| {
+    let digest =
+        FILES.iter().fold(Sha256::new(), |digest, file| digest.chain_update(file.name).chain_update(&file.bytes));
+    let short: String = digest.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+    format!("{}+{short}", env!("CARGO_PKG_VERSION"))
+});
+
 const SOURCES: &[(&str, &str)] = files! {
-    "index.html" "about.js" "alerts.js" "chats.js" "dom.js" "ending.js" "files.js" "keep.js" "last.js" "left.js"
-    "link.js" "log.js" "login.js" "logs.js" "main.js" "marks.js" "names.js" "notes.js" "order.js" "out.html" "out.js"
-    "outbox.js" "panels.js" "presence.js" "requests.js" "search.js" "sha256.js" "side.js" "style.css" "talk.js"
-    "text.js" "tools.js" "wire.js" "worker.js" "write.js"
+    "index.html" "about.js" "alerts.js" "away.js" "chats.js" "dom.js" "ending.js" "files.js" "keep.js" "last.js"
+    "left.js" "link.js" "log.js" "login.js" "logs.js" "main.js" "marks.js" "names.js" "notes.js" "order.js" "out.html"
+    "out.js" "outbox.js" "panels.js" "presence.js" "requests.js" "rows.js" "search.js" "sha256.js" "side.js" "sites.js"
+    "style.css" "talk.js" "text.js" "tools.js" "wire.js" "worker.js" "write.js"
 };
 
-/// A script without the lines that only explain it, which are a quarter of its bytes. The others keep their numbers.
-fn uncommented(script: &str) -> String {
+/// A file without what only people read: comments, types and indentation are a third of its bytes. Lines keep their numbers.
+fn lean(name: &str, source: &str) -> String {
     let mut is_inside = false;
-    let code = script.lines().map(|line| {
-        let text = line.trim();
-        let is_comment = is_inside || text.starts_with("//") || text.starts_with("/*");
-        is_inside = (is_inside || text.starts_with("/*")) && !text.contains("*/");
-        if is_comment { "" } else { line }
+    let code = source.lines().map(str::trim).map(|line| {
+        let is_comment = is_inside || line.starts_with("//") || line.starts_with("/*");
+        is_inside = (is_inside || line.starts_with("/*")) && !line.contains("*/");
+        if is_comment {
+            "\n".to_owned()
+        } else if name.ends_with(".css") {
+            line.replace(" { ", "{").replace(": ", ":").replace("; ", ";").replace(" }", "}") + "\n"
+        } else {
+            untyped(line) + "\n"
+        }
     });
-    code.flat_map(|line| [line, "\n"]).collect()
+    code.collect()
+}
+
+/// A line of a script without its `/** @type {…} */`.
+fn untyped(line: &str) -> String {
+    let mut parts = line.split("/** @type ");
+    let first = parts.next().into_iter();
+    first.chain(parts.map(|part| part.split_once("*/ ").expect("a type ends on its line").1)).collect()
 }
 
 /// The file at a path.
@@ -54,8 +83,22 @@ pub fn file(path: &str) -> Option<&'static File> {
 }
 
 impl File {
-    /// Its media type.
-    pub fn content_type(&self) -> &'static str {
+    /// Its headers. `urls`: the `web_url` of each replica; `origins`: `web.origins`.
+    pub fn headers<'a>(&self, urls: impl Iterator<Item = &'a str>, origins: &[String]) -> HeaderMap {
+        let mut headers = vec![
+            (CONTENT_TYPE, self.content_type().to_owned()),
+            (CONTENT_SECURITY_POLICY, self.policy(urls, origins)),
+            (RELEASE_HEADER, RELEASE.clone()),
+        ];
+        if self.name.ends_with(".html") {
+            let names: Vec<_> = FILES[1..].iter().map(|file| file.name).filter(|name| *name != "worker.js").collect();
+            headers.push((FILES_HEADER, names.join(" ")));
+        }
+        // Sites are ASCII without control characters.
+        headers.into_iter().filter_map(|(name, value)| Some((name, HeaderValue::try_from(value).ok()?))).collect()
+    }
+
+    fn content_type(&self) -> &'static str {
         match self.name.rsplit('.').next() {
             Some("html") => "text/html; charset=utf-8",
             Some("js") => "text/javascript; charset=utf-8",
@@ -63,19 +106,22 @@ impl File {
             _ => "application/octet-stream",
         }
     }
-}
 
-/// The Content-Security-Policy of the page. It may connect only to the replicas with these `web_url`s. Only they may show it in a
-/// frame, and it only them: a person who signs out at one is signed out at all.
-pub fn policy<'a>(urls: impl Iterator<Item = &'a str>) -> String {
-    let urls: Vec<_> = urls.filter(|url| super::origins::is_site(url)).map(|url| url.trim_end_matches('/')).collect();
-    // Browsers do not agree on whether one scheme covers the other.
-    let sockets: String = urls.iter().map(|url| format!(" ws{}", url.trim_start_matches("http"))).collect();
-    let pages: String = urls.iter().map(|url| format!(" {url}")).collect();
-    format!(
-        "default-src 'none'; script-src 'self'; style-src 'self'; img-src data: blob:; base-uri 'none'; form-action 'none'; \
-         frame-src 'self'{pages}; frame-ancestors 'self'{pages}; connect-src 'self'{pages}{sockets}"
-    )
+    /// The page may connect only to the replicas. A person who signs out at one address is signed out at all: so it may show the
+    /// other addresses in frames, and learns them from here. Pages of `origins` may show only [`OUT`] in a frame.
+    fn policy<'a>(&self, urls: impl Iterator<Item = &'a str>, origins: &[String]) -> String {
+        let urls: Vec<_> = urls.filter(|url| is_site(url)).map(|url| url.trim_end_matches('/')).collect();
+        // Browsers do not agree on whether one scheme covers the other.
+        let sockets: String = urls.iter().map(|url| format!(" ws{}", url.trim_start_matches("http"))).collect();
+        let pages: String = urls.iter().map(|url| format!(" {url}")).collect();
+        let origins = origins.iter().filter(|origin| is_site(origin));
+        let others: String = origins.map(|origin| format!(" {}", origin.trim_end_matches('/'))).collect();
+        let askers = if self.name == OUT { others.as_str() } else { "" };
+        format!(
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src data: blob:; base-uri 'none'; form-action 'none'; \
+             frame-src 'self'{pages}{others}; frame-ancestors 'self'{pages}{askers}; connect-src 'self'{pages}{sockets}"
+        )
+    }
 }
 
 #[cfg(test)]
@@ -90,14 +136,16 @@ mod tests {
             assert!(file(&format!("/{name}")).is_some(), "{name} is not in FILES");
         }
         let bytes: usize = FILES.iter().map(|file| file.bytes.len()).sum();
-        assert!(bytes < 150_000, "{bytes} bytes: the page has less than 150 KB");
+        assert!(bytes <= 145_000, "{bytes} bytes: the page has at most 145 KB");
     }
 
     #[test]
     fn a_browser_gets_no_comments_and_the_right_numbers_of_lines() {
         let script =
             "// @ts-check\n\n/** A\n * b */\nlet a = 1; // one\n  /** @type {string} */\n  let b = 'http://x';\n";
-        assert_eq!(uncommented(script), "\n\n\n\nlet a = 1; // one\n\n  let b = 'http://x';\n");
+        assert_eq!(lean("a.js", script), "\n\n\n\nlet a = 1; // one\n\nlet b = 'http://x';\n");
+        assert_eq!(lean("a.js", "f((/** @type {A} */ a, /** @type {B} */ b) => a * b);"), "f((a, b) => a * b);\n");
+        assert_eq!(lean("a.css", "/* A */\n  a :is(b) { top: 0; content: ' x' }"), "\na :is(b){top:0;content:' x'}\n");
         for (name, script) in SOURCES {
             let is_code_behind = |line: &str| line.trim_start().starts_with("/*") && !line.trim_end().ends_with("*/");
             assert!(
@@ -107,10 +155,35 @@ mod tests {
         }
     }
 
+    fn header(path: &str, name: HeaderName) -> Option<String> {
+        let urls = ["http://127.0.0.1:8001", "https://chat.example", "http://x; script-src *"];
+        let headers = file(path).expect("it is there").headers(urls.into_iter(), &["https://all.example/".to_owned()]);
+        headers.get(name).map(|value| value.to_str().expect("it is ASCII").to_owned())
+    }
+
+    #[test]
+    fn each_file_names_its_release_and_the_page_lists_them() {
+        let release = header("/", RELEASE_HEADER).expect("it has one");
+        assert!(release.starts_with(concat!(env!("CARGO_PKG_VERSION"), "+")), "{release}");
+        let names = header("/", FILES_HEADER).expect("it has a list");
+        assert_eq!(names.split(' ').count(), FILES.len() - 2);
+        for name in names.split(' ') {
+            assert_eq!(header(&format!("/{name}"), RELEASE_HEADER).as_ref(), Some(&release), "{name}");
+        }
+    }
+
+    #[test]
+    fn other_origins_may_sign_out_in_a_frame_and_not_show_the_chat() {
+        let [page, out] = ["/", "/out.html"].map(|path| header(path, CONTENT_SECURITY_POLICY).expect("it has one"));
+        let all = "'self' http://127.0.0.1:8001 https://chat.example https://all.example;";
+        assert!(page.contains(&format!("frame-src {all}")), "{page}");
+        assert!(!page.contains(&format!("frame-ancestors {all}")), "{page}");
+        assert!(out.contains(&format!("frame-ancestors {all}")), "{out}");
+    }
+
     #[test]
     fn the_page_may_speak_to_the_replicas_only() {
-        let urls = ["http://127.0.0.1:8001", "https://chat.example", "http://x; script-src *"];
-        let policy = policy(urls.into_iter());
+        let policy = header("/", CONTENT_SECURITY_POLICY).expect("it has one");
         assert!(policy.contains("frame-ancestors 'self' http://127.0.0.1:8001 https://chat.example; "), "{policy}");
         assert!(
             policy.ends_with(

@@ -29,7 +29,7 @@ use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use hyper::header::{
     ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_MAX_AGE,
-    ALLOW, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HOST, HeaderMap, HeaderValue, ORIGIN, VARY,
+    ALLOW, HOST, HeaderMap, HeaderValue, ORIGIN, VARY,
 };
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
@@ -52,7 +52,7 @@ use crate::consensus::ReplicaId;
 use crate::replica::cluster::members::Book;
 use crate::storage::{Space, backup_age};
 use crate::web::origins::Origins;
-use crate::web::page::{self, File};
+use crate::web::page::File;
 use crate::web::posts::paces::Paces;
 use crate::web::posts::query::Query;
 use crate::web::posts::reminders::Reminders;
@@ -381,11 +381,7 @@ impl Visit {
             return text(StatusCode::FORBIDDEN, format!("Plainsong is at {own}; to use this address, too, {line}."));
         }
         let mut response = Response::new(file.bytes.clone());
-        let policy = page::policy(self.door.book.borrow().web_urls());
-        let headers = response.headers_mut();
-        headers.insert(CONTENT_TYPE, HeaderValue::from_static(file.content_type()));
-        // Sites are ASCII without control characters.
-        headers.extend(HeaderValue::from_str(&policy).ok().map(|policy| (CONTENT_SECURITY_POLICY, policy)));
+        *response.headers_mut() = file.headers(self.door.book.borrow().web_urls(), &self.door.settings.origins);
         response
     }
 }

@@ -88,8 +88,9 @@ function person(className, name) {
 /** @param {Part} part @returns {Node | string} */
 function made(part) {
   if (typeof part === 'string') return part;
-  const { tag, look = '', link, inside } = part;
+  const { tag, look = '', link, width, inside } = part;
   const element = el(tag, { className: look }, ...inside.map(made));
+  if (width) element.style.width = `${width}ch`;
   // A room opens in the page.
   const away = link?.[0] !== '#' && { target: '_blank', rel: 'noopener noreferrer' };
   if (link) Object.assign(element, { href: link, dir: 'ltr' }, away);

@@ -13,9 +13,14 @@ const TEXT_BYTES = 1024;
 /** After so long without progress, the next replica is tried; sooner if the page is connected to another one by then. */
 const SILENCE = 30_000;
 const SILENCE_LEFT = 3000;
+/** Buffers may hold so many bytes that count as sent, and pass on only so many in a millisecond. */
+const BUFFERED = 4_000_000;
+const SLOWEST = 8;
 const AGAIN = 1000;
 /** A request is repeated for so long after the first try that failed. */
 const PATIENCE = 60_000;
+/** A picture that is in view for less is only passed by. */
+const GLANCE = 100;
 /** So many pictures stay loaded when they are out of view. */
 const LOADED = 30;
 /** These characters reverse the text after them: `\u202egnp.exe` looks like `exe.png`. */
@@ -41,7 +46,7 @@ export function sizeOf(bytes) {
 
 /** @param {string} text */
 const isLong = (text) => new TextEncoder().encode(text).length > TEXT_BYTES;
-const percent = (/** @type {number} */ part) => `${Math.floor(part * 100)} %`;
+const percent = (/** @type {number} */ part) => `${Math.min(99, Math.floor(part * 100))} %`;
 
 /** @param {string} name @param {Blob} blob */
 function save(name, blob) {
@@ -75,16 +80,20 @@ export function setUpFiles(talk, tab, link, { fail }) {
 
   /**
    * One try at one replica. The status is 0 if it does not answer.
-   * @param {string} path @param {(part: number) => void} tell @param {() => unknown} isOver @param {Upload} [upload]
+   * @param {string} path @param {(part: number) => void} tell @param {() => unknown} isOver @param {Upload} [upload] @param {AbortSignal} [signal]
    * @returns {Promise<XMLHttpRequest>}
    */
-  const attempt = (path, tell, isOver, upload) => new Promise((resolve) => {
-    const { door } = link;
+  const attempt = (path, tell, isOver, upload, signal) => new Promise((resolve) => {
+    const { door, dials } = link;
     const http = new XMLHttpRequest();
     let movedAt = Date.now();
+    let buffered = 0;
     const watch = setInterval(() => {
-      if (isOver() || Date.now() - movedAt > (door === link.door ? SILENCE : SILENCE_LEFT)) http.abort();
+      // While the chat keeps its connection, the replica is there, and itself ends an upload that has stopped.
+      const patience = door === link.door ? SILENCE + (dials === link.dials ? buffered / SLOWEST : 0) : SILENCE_LEFT;
+      if (isOver() || Date.now() - movedAt > patience) http.abort();
     }, AGAIN);
+    if (signal) signal.onabort = () => http.abort();
     http.open(upload ? 'POST' : 'GET', door + path);
     http.responseType = 'blob';
     const login = new TextEncoder().encode(`${talk.me}:${talk.login.account?.secret}`);
@@ -92,13 +101,19 @@ export function setUpFiles(talk, tab, link, { fail }) {
     if (upload) {
       http.setRequestHeader('Idempotency-Key', upload.key);
       upload.stop = () => http.abort();
+      link.upload = door;
     }
     (upload ? http.upload : http).onprogress = ({ loaded: moved, total }) => {
       movedAt = Date.now();
+      link.moved(door, performance.now());
+      if (upload) buffered = Math.min(moved, BUFFERED);
       if (total) tell(moved / total);
     };
     http.onloadend = () => {
       clearInterval(watch);
+      if (upload) link.upload = '';
+      // The question of the chat may be right behind it.
+      if (http.status || isOver()) link.moved(door, performance.now());
       resolve(http);
     };
     http.send(upload?.body);
@@ -106,16 +121,16 @@ export function setUpFiles(talk, tab, link, { fail }) {
 
   /**
    * Repeats a request until a replica answers it. Gives nothing if none does, or if the answer is not wanted any more.
-   * @param {string} path @param {(part: number) => void} [tell] @param {Upload} [upload]
+   * @param {string} path @param {(part: number) => void} [tell] @param {Upload} [upload] @param {AbortSignal} [signal]
    */
-  async function ask(path, tell = () => {}, upload) {
+  async function ask(path, tell = () => {}, upload, signal) {
     const { me } = talk;
     let end = Infinity;
     // Signed out, or cancelled.
-    const isOver = () => talk.me !== me || (upload && !talk.uploads.includes(upload));
+    const isOver = () => talk.me !== me || signal?.aborted || (upload && !talk.uploads.includes(upload));
     while (!isOver() && Date.now() < end) {
       if (talk.isIn) {
-        const http = await attempt(path, tell, isOver, upload);
+        const http = await attempt(path, tell, isOver, upload, signal);
         if (!/^(0|408|429|50[0-4])$/.test(`${http.status}`)) return http;
       }
       end = Math.min(end, Date.now() + PATIENCE);
@@ -123,9 +138,12 @@ export function setUpFiles(talk, tab, link, { fail }) {
     }
   }
 
-  /** The bytes of a file, or why there are none. @param {number} id @param {(part: number) => void} [tell] @returns {Promise<Blob | string>} */
-  async function load(id, tell) {
-    const http = await ask(`/files/${id}`, tell);
+  /**
+   * The bytes of a file, or why there are none.
+   * @param {number} id @param {(part: number) => void} [tell] @param {AbortSignal} [signal] @returns {Promise<Blob | string>}
+   */
+  async function load(id, tell, signal) {
+    const http = await ask(`/files/${id}`, tell, undefined, signal);
     if (http?.status === 200) return http.response;
     return http ? 'This file does not exist any more.' : 'No server answers.';
   }
@@ -311,7 +329,8 @@ export function setUpFiles(talk, tab, link, { fail }) {
     const place = el('div', { className: 'file picture' }, large);
     /** @type {Blob | undefined} */
     let blob;
-    let isAsked = false;
+    /** Ends the request that is on its way. @type {AbortController | undefined} */
+    let asked;
     const release = () => {
       URL.revokeObjectURL(image.src);
       image.removeAttribute('src');
@@ -319,11 +338,13 @@ export function setUpFiles(talk, tab, link, { fail }) {
       loaded.delete(place);
     };
     const fetchPicture = async () => {
-      if (isAsked || blob) return;
-      isAsked = true;
+      if (asked || blob) return;
+      const { signal } = (asked = new AbortController());
       place.replaceChildren(large);
-      const found = await load(id);
-      isAsked = false;
+      await new Promise((next) => setTimeout(next, GLANCE));
+      const found = await load(id, undefined, signal);
+      if (signal.aborted) return;
+      asked = undefined;
       if (typeof found !== 'string') {
         blob = found;
         image.src = URL.createObjectURL(blob);
@@ -340,9 +361,12 @@ export function setUpFiles(talk, tab, link, { fail }) {
     // The browser does not know the format, or the file is damaged.
     image.onerror = () => place.replaceChildren(...row);
     new IntersectionObserver((seen) => {
-      if (seen.at(-1)?.isIntersecting) fetchPicture();
-      else if (loaded.size > LOADED) loaded.get(place)?.();
-    }, { root: $('log'), rootMargin: '300px' }).observe(place);
+      if (seen.at(-1)?.isIntersecting) return fetchPicture();
+      // A slow line is for the pictures in view.
+      asked?.abort();
+      asked = undefined;
+      if (loaded.size > LOADED) loaded.get(place)?.();
+    }, { root: $('log') }).observe(place);
     return place;
   }
 

@@ -3,13 +3,13 @@
 // also if the old page comes back.
 
 const LEFT = 'left';
-const DRAFT = 'draft ';
+const DRAFT = /^(draft|reply|edit) /;
 
 /** The page ends, or is only loaded again. @param {Keep} keep what all tabs see @param {Keep} tab @param {string} me */
 export function leave(keep, tab, me) {
   const before = keep.get(LEFT);
   const { lines, drafts } = before?.of === me ? before : { lines: [], drafts: {} };
-  for (const name of tab.names()) if (name.startsWith(DRAFT)) drafts[name] = tab.get(name);
+  for (const name of tab.names()) if (DRAFT.test(name)) drafts[name] = tab.get(name);
   const all = { of: me, lines: join(lines, tab.get('lines', [])), drafts };
   keep.set(LEFT, all.lines.length || Object.keys(drafts).length ? all : undefined);
 }

@@ -9,6 +9,8 @@ const SILENCE = 1000;
 const SILENCE_MAX = 4000;
 /** The question waits behind requests, of which some take longer: a password is checked, or a majority is gone. */
 const BUSY_MAX = 8000;
+/** It also waits behind an upload. The browser calls bytes sent that are still in a buffer, and may report none for long. */
+const UPLOAD_MAX = 20_000;
 /** An answer within so many times the usual is no reason to leave. */
 const SLOWER = 4;
 /** After this time without an answer, the page says so. */
@@ -31,6 +33,11 @@ export class Link {
   isWatched = true;
   isAlive = false;
   patience = SILENCE;
+  /** Connections so far. */
+  dials = 0;
+  /** The replica to which a file is on its way, and when bytes of a file have last moved to or from the present one. */
+  upload = '';
+  movedAt = 0;
 
   /**
    * `own` is the address that the page was loaded from. `random` gives numbers from 0 to 1.
@@ -44,9 +51,19 @@ export class Link {
     return this.isWatched && this.state === 'up' ? this.patience : SILENCE_MAX;
   }
 
+  /** Whether there is a reason for an answer to take long. */
+  get isExcused() {
+    return this.isAlive || this.upload === this.door;
+  }
+
+  /** When the replica is left, unless it answers the question. */
+  get deadline() {
+    return Math.max(this.pinged, this.movedAt) + (this.upload === this.door ? UPLOAD_MAX : this.isAlive ? BUSY_MAX : this.silence);
+  }
+
   /** Whether an answer is missing for so long that a person may want to know. @param {number} now */
   isLate(now) {
-    return this.state === 'up' && this.pinged > 0 && !this.isAlive && now - this.pinged >= Math.max(LATE, this.patience / 2);
+    return this.state === 'up' && this.pinged > 0 && !this.isExcused && now - this.pinged >= Math.max(LATE, this.patience / 2);
   }
 
   /** The addresses of all replicas. Never from TLS to plain text. @param {string[]} doors */
@@ -60,7 +77,7 @@ export class Link {
   next(now) {
     if (this.state === 'down') return now >= this.due ? 'dial' : '';
     const { silence } = this;
-    if (this.pinged) return now - this.pinged >= (this.isAlive ? BUSY_MAX : silence) ? 'leave' : '';
+    if (this.pinged) return now >= this.deadline ? 'leave' : '';
     if (now - this.since < silence) return '';
     // On its way to a connection there is nothing to ask. A slow network gets more time once all were tried.
     if (this.state === 'up') return 'ping';
@@ -69,8 +86,8 @@ export class Link {
 
   /** How long `next` will say nothing. @param {number} now */
   wait(now) {
-    const isDue = !this.pinged || this.isAlive || this.isLate(now);
-    const late = isDue ? this.silence : Math.max(LATE, this.patience / 2);
+    if (this.pinged && (this.isExcused || this.isLate(now))) return Math.max(0, Math.min(this.deadline - now, this.silence));
+    const late = this.pinged ? Math.max(LATE, this.patience / 2) : this.silence;
     const at = this.state === 'down' ? this.due : (this.pinged || this.since) + late;
     return Math.max(at - now, this.state === 'dialing' ? 500 : 0);
   }
@@ -86,7 +103,7 @@ export class Link {
     const isFirst = !this.door && others.includes(this.own);
     this.door = isFirst ? this.own : others[Math.floor(this.random() * others.length)];
     this.tried.add(this.door);
-    Object.assign(this, { state: 'dialing', since: now, pinged: 0, tries: this.tries + 1 });
+    Object.assign(this, { state: 'dialing', since: now, pinged: 0, tries: this.tries + 1, dials: this.dials + 1 });
     return this.door;
   }
 
@@ -104,6 +121,13 @@ export class Link {
   /** The replica has answered elsewhere. */
   lives() {
     this.isAlive = this.pinged > 0;
+  }
+
+  /** Bytes of a file have moved: a sign of life. @param {string} door @param {number} now */
+  moved(door, now) {
+    if (door !== this.door) return;
+    this.movedAt = now;
+    this.lives();
   }
 
   /** The account is logged in: the next loss is a new one. */

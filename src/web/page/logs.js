@@ -130,31 +130,26 @@ export class Logs {
   }
 
   /** Fetches what was said before the oldest line. */
-  older() {
+  older(count = PAGE) {
     const log = this.talk.log;
-    if (this.talk.isIn && log?.from && !log.isWhole && !log.asked) this.before(log, PAGE);
-  }
-
-  /** @param {Log} log @param {number} count */
-  before(log, count, done = () => {}) {
-    const { from = '' } = log;
+    if (!this.talk.isIn || !log?.from || log.isWhole || log.asked) return;
+    const { from } = log;
     this.history(log, [this.talk.open, from, count], (lines) => {
       // An earlier answer has moved the beginning: these lines would leave a gap.
-      if (log.from !== from) return done();
+      if (log.from !== from) return;
       log.isWhole = lines.length < count;
       log.from = lines[0]?.id ?? log.from;
       lines.forEach((line) => log.add(line));
-      done();
     });
   }
 
-  /** Fetches older lines until the one behind this id is there: the first unread one. @param {() => void} done */
-  reach(done, id = this.talk.marks.mark, name = this.talk.open) {
-    const { talk } = this;
-    const log = this.all.get(name);
-    if (!talk.isIn || !log?.from || name !== talk.open) return;
-    if (this.isReached(log, id)) done();
-    else this.before(log, GAP, () => this.reach(done, id, name));
+  /** Whether the open chat has its lines from this id on. If not, the next older ones are fetched. @param {number} [id] */
+  reach(id) {
+    const log = this.talk.log;
+    if (!log?.from) return false;
+    if (this.isReached(log, id)) return !log.asked;
+    this.older(GAP);
+    return false;
   }
 
   /** Whether the first unread line is there, if there is one. */

@@ -1,31 +1,26 @@
 // @ts-check
 // The page: joins the conversation (talk.js), the connection (link.js) and the elements. It decides nothing that they could.
 
-import { $, all, around, el, makeItem, put, remember, said, sync, updateItem } from './dom.js';
-import { addEndings, isTicket } from './ending.js';
+import { setUpAway } from './away.js';
+import { $, all, around, put, remember } from './dom.js';
+import { isTicket } from './ending.js';
 import { setUpFiles } from './files.js';
 import { Keep } from './keep.js';
 import { leave } from './left.js';
 import { Link } from './link.js';
-import { Log, view } from './log.js';
 import { Notes, canNotify } from './notes.js';
 import { question, setUpPanels } from './panels.js';
+import { setUpRows } from './rows.js';
 import { setUpSide } from './side.js';
 import { Talk } from './talk.js';
 import { setUpTools } from './tools.js';
 import { addressOf, asName, chatOf, isPassword, messageIn, nameIn, sentence } from './wire.js';
 import { isTouch, setUpMessage } from './write.js';
 
-/** Nearer than this to its end, a log shows its newest line. */
-const NEAR = 40;
-/** Older lines are fetched before the oldest comes into view. */
-const AHEAD = 600;
-/** So many rows are in the page, and more only where a person has scrolled to: what is not in view costs nothing. */
-const ROWS = 150;
 /** A connection that comes back sooner is not worth a word. */
 const BLINK = 400;
-/** The page of another replica answers within this, or not at all. */
-const FRAME_WAIT = 10_000;
+/** A page that is in use hears its replica every few seconds. After a longer silence, the device has slept. */
+const SLEEP = 10_000;
 
 /** @param {'localStorage' | 'sessionStorage'} name */
 const storage = (name) => {
@@ -46,17 +41,9 @@ const now = () => performance.now();
 let socket = null;
 let timer = 0;
 let isQueued = false;
-let isPinned = true;
-/** The first row in the page, whether there are others above it, and whether they are wanted. */
-let topRow = '';
-let isPart = false;
-let wantsMore = false;
-/** The message that is to come into view, or the unread line; and the unread line that was. @type {number | 'new' | undefined} */
-let goal;
-let seenNew = '';
 let lostAt = -BLINK;
-/** A message that was found, until its chat is there. @type {number | undefined} */
-let wanted;
+/** By the clock on the wall: the other one may stand still in sleep. */
+let heardAt = 0;
 /** The replica has not answered for a while. */
 let isLate = false;
 const talk = new Talk(keep, tab, {
@@ -68,6 +55,7 @@ const talk = new Talk(keep, tab, {
   learned(doors) {
     link.learn(doors);
     keep.set('doors', link.doors);
+    away.learn();
   },
   served() {
     link.served();
@@ -80,7 +68,8 @@ const talk = new Talk(keep, tab, {
     // For the same account, which may go on in this tab.
     if (why) tab.set('open', location.hash);
     history.replaceState(null, '', location.pathname);
-    box.chat = undefined;
+    rows.draw();
+    message.draw();
     forget();
     restore();
     $('why').textContent = why;
@@ -92,6 +81,9 @@ const acts = { changed, fail, go, sent, signOut };
 const { draw: drawSide, find, forget } = setUpSide(talk, acts);
 const drawRoom = setUpPanels(talk, acts);
 const files = setUpFiles(talk, tab, link, acts);
+const message = setUpMessage(talk, tab, acts, files.send);
+const rows = setUpRows(talk, changed, files.show);
+const away = setUpAway(talk, link, changed);
 
 // ---- the connection
 
@@ -108,6 +100,8 @@ function dial() {
   });
   own.onmessage = isOwn(({ data }) => {
     link.came(now());
+    if (talk.isIn && Date.now() - heardAt > SLEEP && document.hasFocus()) talk.marks.resume();
+    heardAt = Date.now();
     talk.heard(data, now());
   });
   own.onclose = isOwn(lose);
@@ -163,6 +157,7 @@ function draw() {
   if (isApp) drawApp();
   else drawGate();
   files.draw();
+  away.draw();
   const unread = isApp ? talk.chats.unread() : 0;
   document.title = `${unread ? `(${unread}) ` : ''}${isApp && talk.open ? `${talk.open} · ` : ''}plainsong`;
   step();
@@ -200,99 +195,29 @@ function drawApp() {
   $('nothing').hidden = Boolean(open);
   $('me').firstChild.textContent = talk.me;
   // A room can end while it is open. *Back* must not lead somebody else to this chat.
-  if (nameIn(location.hash) !== open || history.state?.of !== talk.me) history.replaceState({ of: talk.me }, '', addressOf(open));
+  const [isThere, id] = [nameIn(location.hash) === open, messageIn(location.hash)];
+  if (!isThere || history.state?.of !== talk.me) history.replaceState({ of: talk.me }, '', addressOf(open, isThere ? id : 0));
   if (talk.problem) fail(talk.problem);
-  if (talk.outside) offer(talk.outside, wanted);
+  if (talk.outside) offer(talk.outside, id);
   talk.problem = talk.outside = '';
   drawSide();
-  if (open) drawTalk();
+  if (open) drawHead();
+  message.draw();
+  rows.draw();
+  moveTools();
   drawRoom();
   $('app').classList.toggle('old', !talk.canReact);
 }
 
-function drawTalk() {
+function drawHead() {
   const { open } = talk;
   const { here, online } = talk.presence;
-  const log = talk.logs.get(open) ?? new Log();
   const isRoom = open.startsWith('#');
   put($('title'), open);
   put($('topic'), talk.chats.get(open)?.topic ?? '');
   if (isRoom) put($('here'), here ? `${here.people.filter((person) => person.isHere).length} here` : '');
-  else put($('here'), `${log.isUnmet(talk.me) ? 'new account, ' : ''}${online.has(open) ? 'here' : 'away'}`);
+  else put($('here'), `${talk.log?.isUnmet(talk.me) ? 'new account, ' : ''}${online.has(open) ? 'here' : 'away'}`);
   $('message').placeholder = `Message ${open}`;
-
-  const box = $('log');
-  if (box.chat !== open) {
-    box.chat = open;
-    box.ariaLabel = open;
-    box.replaceChildren();
-    isPinned = true;
-    turn(tab.get(`reply ${open}`));
-  }
-  if (wanted && log.from && !log.asked) {
-    jump(wanted);
-    wanted = undefined;
-  }
-  box.ariaBusy = String(log.asked > 0 || log.from === undefined);
-  const waiting = talk.outbox.lines.filter(({ chat }) => chat === open);
-  const items = view(log, waiting, talk.me, talk.marks.mark, Date.now());
-  if (log.isWhole) items.unshift(/** @type {Item} */ ({ key: 'top' }));
-  const newAt = items.findIndex(({ isNew }) => isNew);
-  box.hasNew = newAt >= 0 || !talk.logs.isReached(log);
-  const goalAt = goal === 'new' ? newAt : items.findIndex(({ id, text }) => goal && id === goal && text);
-  const shown = items.slice(cut(items, goalAt));
-  // What a person reads stays where it is, whatever comes above it.
-  const anchor = isPinned ? null : [...box.children].find((row) => row.offsetTop + row.offsetHeight > box.scrollTop);
-  const top = anchor?.offsetTop;
-  const make = (/** @type {Item} */ item) => (item.key === 'top' ? said('p', 'top', isRoom ? `This is where ${open} begins.` : `This is where you and ${open} begin.`) : makeItem(item, open));
-  sync(box, shown, make, (node, item) => updateItem(node, item, talk.me, files.show));
-  moveTools();
-  const row = goalAt < 0 ? null : [...box.children].find(({ key }) => key === items[goalAt].key);
-  if (row && goal === 'new') row.scrollIntoView();
-  else if (row) {
-    row.scrollIntoView({ block: 'center' });
-    row.animate([{ background: 'var(--call)' }, {}], 3000);
-  } else if (isPinned) box.scrollTop = box.scrollHeight;
-  else if (anchor?.isConnected) box.scrollTop += anchor.offsetTop - Number(top);
-  goal = undefined;
-  wantsMore = false;
-  // Where nothing scrolls, no event says that the end is in view.
-  isPinned ||= isAtEnd();
-  scrolled();
-}
-
-/** Where the rows begin that are in the page. @param {Item[]} items @param {number} goalAt */
-function cut(items, goalAt) {
-  let at = isPinned ? -1 : items.findIndex(({ key }) => key === topRow);
-  if (at < 0) at = items.length - ROWS;
-  if (wantsMore) at -= ROWS;
-  if (goalAt >= 0) at = Math.min(at, goalAt - ROWS / 10);
-  at = Math.max(0, at);
-  topRow = items[at]?.key ?? '';
-  isPart = at > 0;
-  return at;
-}
-
-function isAtEnd() {
-  const { scrollHeight, scrollTop, clientHeight } = $('log');
-  return scrollHeight - scrollTop - clientHeight < NEAR;
-}
-
-function scrolled() {
-  const box = $('log');
-  $('down').hidden = isPinned;
-  const [mark] = box.getElementsByClassName('new');
-  const sign = `${talk.open} ${talk.marks.mark}`;
-  if (mark?.offsetTop >= box.scrollTop) seenNew = sign;
-  $('unread').hidden = !box.hasNew || seenNew === sign;
-  if (isPinned) talk.logs.shorten();
-  if (isPinned && document.hasFocus()) talk.marks.see();
-  else talk.marks.miss();
-  if (!box.clientHeight || box.scrollTop >= AHEAD) return;
-  if (!isPart) return talk.logs.older();
-  if (isPinned || wantsMore) return;
-  wantsMore = true;
-  changed();
 }
 
 /** Tells it for a while. @param {string} problem */
@@ -307,7 +232,7 @@ function fail(problem) {
 
 /** @param {Line} line */
 function tell(line) {
-  const isSeen = document.hasFocus() && isPinned && chatOf(line, talk.me) === talk.open;
+  const isSeen = document.hasFocus() && rows.isPinned() && chatOf(line, talk.me) === talk.open;
   if (isSeen) notes.seen(line);
   else if (canNotify(keep)) notes.tell(line, talk.me, (told) => !talk.me || talk.chats.isRead(told), go);
 }
@@ -326,10 +251,9 @@ function route() {
   const name = of === talk.me ? nameIn(location.hash) : '';
   // At once: somebody else may look.
   if (of !== talk.me) history.replaceState(null, '', location.pathname);
-  wanted = messageIn(location.hash);
-  if (!talk.me || name === talk.open) return changed();
+  rows.seek(messageIn(location.hash));
+  if (!talk.me || name === talk.open) return;
   talk.show(name);
-  $('message').value = tab.get(`draft ${name}`, '');
   if (name && !isTouch()) setTimeout(() => $('message').focus());
 }
 
@@ -362,23 +286,16 @@ $('sign').onsubmit = (event) => {
 };
 $('up').onclick = () => sign('create');
 $('back').onclick = () => go('');
-/** Brings a message into view, or the unread line. @param {number} [id] */
-const jump = (id) => talk.logs.reach(() => {
-  isPinned = false;
-  goal = id ?? 'new';
-  changed();
-}, id);
-$('unread').onclick = () => jump();
+$('unread').onclick = () => rows.seek('new');
 function sent() {
-  isPinned = true;
-  changed();
+  // A reload must not lead back to a message that was left.
+  if (messageIn(location.hash)) history.replaceState(history.state, '', addressOf(talk.open));
+  rows.pin();
 }
 $('down').onclick = () => {
   sent();
   if (!isTouch()) $('message').focus();
 };
-
-const turn = setUpMessage(talk, tab, acts, files.send);
 
 /** @param {Line} line */
 async function erase({ id, to }) {
@@ -386,20 +303,13 @@ async function erase({ id, to }) {
   if (await question(`Erase this message ${where}?`, 'Erase')) talk.about.erase(id);
 }
 
-/** @type {Page['log']} */
-const box = $('log');
-box.onscroll = () => {
-  isPinned = isAtEnd();
-  scrolled();
-};
-new ResizeObserver(() => isPinned && (box.scrollTop = box.scrollHeight)).observe(box);
 const moveTools = setUpTools({
   erase,
   drop: (item, key) => talk.outbox.drop(key),
   again: (item, key) => talk.outbox.again(key),
   react: ({ id }, kind) => talk.about.react(id, kind),
-  reply: (item) => turn(item),
-  edit: (item) => turn(item, true),
+  reply: message.answer,
+  edit: message.correct,
   unread: ({ id }) => talk.marks.markUnread(id),
   link: async ({ id }) => {
     history.replaceState(history.state, '', addressOf(talk.open, id));
@@ -407,15 +317,15 @@ const moveTools = setUpTools({
     const isCopied = await navigator.clipboard?.writeText(location.href).then(() => true, () => false);
     fail(isCopied ? 'The link to this message is copied.' : 'The address of this page leads to this message now.');
   },
-  quote: ({ original }) => jump(Number(original)),
+  quote: ({ original }) => go(talk.open, original),
   who: ({ from }) => find(from),
 });
 
 // A room in a text opens. Nobody enters one by mistake.
-box.addEventListener('click', (event) => {
+$('log').addEventListener('click', (event) => {
   const { href = '' } = /** @type {Partial<HTMLAnchorElement>} */ (around(event, '[href]') ?? {});
   const [page, chat] = href.split('#');
-  if (chat?.includes('/') && link.doors.includes(page.replace(/\/$/, ''))) {
+  if (chat?.includes('/') && [...link.doors, ...keep.get('sites', [])].includes(page.replace(/\/$/, ''))) {
     event.preventDefault();
     return go(nameIn(`#${chat}`), messageIn(chat));
   }
@@ -427,8 +337,11 @@ box.addEventListener('click', (event) => {
 });
 
 /** A link may lead to a message in the room. @param {string} room @param {number} [id] */
-async function offer(room, id) {
-  if (await question(`Join ${room}?`, 'Join')) talk.search.find(room, (name, problem) => (name ? go(name, id) : fail(`${problem}`)), find);
+function offer(room, id) {
+  talk.search.canJoin(room, async (refusal) => {
+    if (refusal) fail(refusal);
+    else if (await question(`Join ${room}?`, 'Join')) talk.search.find(room, (name, problem) => (name ? go(name, id) : fail(`${problem}`)), find);
+  });
 }
 
 addEventListener('keydown', (event) => {
@@ -457,47 +370,13 @@ addEventListener('focus', () => {
 
 // ---- other tabs, and the addresses of other replicas
 
-/** Addresses whose storage the browser opens only to a window of their own: those of another site. */
-const away = new Set();
-/** @type {Window | null} */
-let visitor = null;
-let visit = 0;
-
 function signOut() {
   talk.login.signOut();
-  away.clear();
-  // The browser may have a login for these addresses, too.
-  for (const door of link.doors.filter((other) => other !== location.origin)) {
-    const frame = el('iframe', { src: `${door}/out.html`, hidden: true });
-    document.body.append(frame);
-    setTimeout(() => frame.remove(), FRAME_WAIT);
-  }
-  window.caches?.delete('plainsong');
+  away.signOut();
+  window.caches?.keys().then((names) => names.forEach((name) => name.startsWith('plainsong') && caches.delete(name)));
   notes.closeAll().then((workers) => workers.forEach((worker) => worker.unregister()));
 }
 $('stop').onclick = signOut;
-
-/** One window visits all of them. */
-function visitNext() {
-  clearTimeout(visit);
-  const [door] = away;
-  $('away').hidden = !door;
-  if (!door) return visitor?.close();
-  away.delete(door);
-  visitor = window.open(`${door}/out.html`, 'plainsong-out', 'popup,width=300,height=200');
-  visit = window.setTimeout(visitNext, FRAME_WAIT);
-}
-$('away').onclick = visitNext;
-addEventListener('message', ({ origin, source, data }) => {
-  if (!link.doors.includes(origin)) return;
-  if (data === 'ready') return /** @type {Window} */ (source).postMessage('out', origin);
-  [...document.querySelectorAll('iframe')].find((frame) => frame.contentWindow === source)?.remove();
-  if (data) addEndings(keep, data);
-  else if (source !== visitor) away.add(origin);
-  if (source === visitor) visitNext();
-  $('away').hidden = !away.size;
-  step();
-});
 
 const signIn = () => keep.get('ticket') && start('login', keep.get('name'), keep.get('ticket'));
 addEventListener('storage', ({ key, newValue }) => {
@@ -522,5 +401,6 @@ all('img').forEach((image) => image.setAttribute('src', /** @type {HTMLLinkEleme
 const restore = remember(document.body);
 // Signed out while this tab was closed.
 if (!keep.get('name')) tab.clear();
+if (history.state && history.state.of !== keep.get('name')) history.replaceState(null, '', location.pathname);
 signIn();
 draw();

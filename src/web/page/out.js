@@ -1,9 +1,10 @@
 // @ts-check
-// The person has signed out at another replica's address: this removes the login that the browser has stored for this address.
+// The person has signed out at another address of the cluster: this removes the login that the browser has stored for this address.
 // It answers with the hashes of the tickets, which that page has revoked; or with nothing, if a frame gets no storage here.
 
 import { clear } from './ending.js';
 import { Keep } from './keep.js';
+import { fetchSites } from './sites.js';
 
 const isFrame = window.parent !== window;
 const asker = isFrame ? window.parent : window.opener;
@@ -16,11 +17,14 @@ function leave(keep) {
 
 try {
   const keep = new Keep(localStorage);
-  // Only replicas may show this page in a frame, but every site can open a window.
-  if (isFrame) leave(keep);
-  else if (!keep.get('ticket')) asker.postMessage([], '*');
+  // Only addresses of the cluster may show this page in a frame, but every site can open a window.
+  if (isFrame || !keep.names().length) leave(keep);
   else {
-    addEventListener('message', ({ origin }) => keep.get('doors', []).includes(origin) && leave(keep));
+    addEventListener('message', async ({ origin, data }) => {
+      // `localhost` is let in wherever 127.0.0.1 is.
+      const isIn = (/** @type {string[]} */ sites) => sites.includes(origin) || sites.includes(origin.replace('//localhost:', '//127.0.0.1:'));
+      if (data === 'out' && (isIn([...keep.get('doors', []), ...keep.get('sites', [])]) || isIn(await fetchSites()))) leave(keep);
+    });
     asker.postMessage('ready', '*');
   }
 } catch {

@@ -5,6 +5,7 @@ import { asName, exactly, inside, message, quoted, sentence } from './wire.js';
 
 /** Names behind an `@`, as in {@link isCalled}. */
 const CALLED = /(?<![\p{L}\p{N}])@([\p{L}\p{N}_-](?:[\p{L}\p{M}\p{N}_-]|\.(?=[\p{L}\p{N}]))*)/gu;
+const CLOSED = 'This room is closed. One of its members can bring you in.';
 
 export class Search {
   /** @param {Talk} talk */
@@ -25,9 +26,8 @@ export class Search {
     if (talk.chats.all.has(name)) return done(name);
     if (name.startsWith('#')) {
       if (missing) return talk.act(['members', name], ({ code }) => (code === 'NO_SUCH_ROOM' ? missing(name) : this.find(name, done)));
-      const own = { FORBIDDEN: 'This room is closed. One of its members can bring you in.' };
       return talk.act(['join', name], ({ fields, code }) => {
-        if (code) done('', sentence(code, own));
+        if (code) done('', sentence(code, { FORBIDDEN: CLOSED }));
         else talk.chats.list(() => done(`${fields?.[2]}`));
       });
     }
@@ -40,6 +40,12 @@ export class Search {
       talk.chats.meet(found);
       done(found);
     });
+  }
+
+  /** Says why a room cannot be joined, if that is so. @param {string} room @param {(refusal: string) => void} done */
+  canJoin(room, done) {
+    // Only members see those of a closed room.
+    this.talk.act(['members', room], ({ code }) => done(code ? sentence(code, { NOT_A_MEMBER: CLOSED, NO_SUCH_ROOM: `There is no ${inside(room)}.` }) : ''));
   }
 
   /**

@@ -10,8 +10,12 @@ import { isTouch } from './write.js';
 
 /** With so few chats, the open rooms are shown at once. */
 const FEW = 5;
-/** The open rooms are asked for again after this. */
+/** The open rooms are asked for again after this: when a person types, and while the list is in view. No event tells of a new one. */
 const FRESH = 10_000;
+/** With more rooms than one answer has, a list in view waits longer. */
+const ROOMS_A_PAGE = 100;
+/** So many chats that match a filter stand above the people and rooms that match it. */
+const BEST = 5;
 /** Of a message that was found, the part with the word is shown, and so much before it. */
 const BEFORE = 30;
 
@@ -61,6 +65,7 @@ export function setUpSide(talk, { changed, fail, go }) {
     talk.search.messages(words, (lines, problem) => {
       if (words !== field.value.trim()) return;
       hits = lines.reverse().map((line) => ({ key: `${line.id}`, ...line }));
+      $('lists').scrollTop = 0;
       put($('found'), problem || (hits.length ? '' : `No message has all of this: ${words}`));
       changed();
     });
@@ -68,10 +73,12 @@ export function setUpSide(talk, { changed, fail, go }) {
 
   function offer() {
     if (!talk.isIn) return;
+    const isFirst = !offeredAt;
     offeredAt = Date.now();
     talk.search.rooms((found) => {
+      const isNews = isFirst || $('more').hidden;
       rooms = found.map(([, name, , , topic]) => ({ key: name, name, topic }));
-      if (talk.chats.all.size <= FEW) $('more').open = true;
+      if (isNews && talk.chats.all.size <= FEW) $('more').open = true;
       changed();
     });
   }
@@ -86,6 +93,7 @@ export function setUpSide(talk, { changed, fail, go }) {
     hits = [];
     put($('found'), '');
     fail('');
+    $('lists').scrollTop = 0;
     if (typed && Date.now() - offeredAt > FRESH) offer();
     if (typed && !typed.startsWith('#')) {
       talk.search.people(typed, (names) => {
@@ -118,8 +126,8 @@ export function setUpSide(talk, { changed, fail, go }) {
   function draw() {
     const typed = field.value.trim();
     const isLike = (/** @type {Named} */ { name }) => name.includes(typed.toLowerCase());
-    // News are always shown.
-    const chats = [...talk.chats.all.values()].map((chat) => ({ key: chat.name, ...chat })).filter((chat) => isLike(chat) || counted(chat));
+    const chats = [...talk.chats.all.values()].map((chat) => ({ key: chat.name, ...chat }));
+    const { muted } = talk.alerts;
     const { marked } = talk.marks;
     const row = (/** @type {string} */ value, /** @type {Node[]} */ ...parts) => el('li', {}, el('button', { value }, ...parts.flatMap((part) => [' ', part])));
     const make = (/** @type {Named} */ { name }) => row(name, said('span', 'name', name), el('span', { className: 'count' }));
@@ -127,24 +135,31 @@ export function setUpSide(talk, { changed, fail, go }) {
       const { name } = chat;
       const unread = counted(chat) || (marked[name] ? '•' : '');
       const isHere = talk.presence.online.has(name);
-      button.className = [unread && 'unread', isHere && 'here', talk.alerts.muted.includes(name) && 'muted'].filter(Boolean).join(' ');
+      button.className = [unread && 'unread', isHere && 'here', muted.includes(name) && 'muted'].filter(Boolean).join(' ');
       button.title = isHere ? 'online' : '';
       button.ariaCurrent = name === talk.open ? 'true' : null;
       put(button.lastChild, unread);
     };
-    for (const [id, list] of Object.entries(arrange(chats, talk.alerts.muted))) sync($(id), list, make, update);
-    const others = [...rooms.filter(isLike), ...people].filter(({ name }) => !talk.chats.all.has(name));
+    const rank = (/** @type {Named} */ { name }) => name.length + (name.replace('#', '').startsWith(typed.replace('#', '').toLowerCase()) ? 0 : 100);
+    const like = chats.filter(isLike);
+    if (typed) like.sort((a, b) => rank(a) - rank(b));
+    // News are always shown, but behind all that was looked for.
+    const rest = typed ? [...like.splice(BEST), ...arrange(chats.filter((chat) => !isLike(chat) && counted(chat)), []).news] : [];
+    for (const [id, list] of Object.entries({ ...arrange(like, muted), rest })) sync($(id), list, make, update);
+    const others = [...people, ...rooms.filter(isLike)].filter(({ name }) => !talk.chats.get(name));
     if (typed && others.length) $('more').open = true;
     $('more').hidden = !others.length;
     sync($('others'), others, ({ name, topic }) => row(name, said('span', 'name', name), said('small', '', topic)));
     $('searchfor').hidden = !typed || hits.length > 0;
     put($('searchfor'), `Search messages for ${typed}`);
+    hits = hits.filter(({ id }) => !talk.logs.erased.includes(id));
     sync($('hits'), hits, (line) => {
       const [chat, when] = [chatOf(line, talk.me), `${dayName(line.time, Date.now())} ${clock(line.time)}`];
       return row(`${chat} ${line.id}`, said('small', '', `${chat} · ${line.from} · ${when}`), said('span', '', excerpt(line.text)));
     });
     put($('waiting'), `${talk.chats.unread(true) || ''}`);
-    if (talk.chats.isListed && !offeredAt) offer();
+    const isOld = Date.now() - offeredAt > FRESH * (1 + rooms.length / ROOMS_A_PAGE);
+    if (talk.chats.isListed && (!offeredAt || (isOld && !document.hidden && $('lists').offsetParent))) offer();
   }
 
   /** @param {string} text */

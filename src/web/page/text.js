@@ -86,7 +86,11 @@ function parts(text, pattern = PART) {
 const linesOf = (text) => text.split(/(?<=\n)/);
 
 /** Columns or an indentation. Two spaces behind a sentence are none. */
-const COLUMNS = /^(?:\t| {2,})\S|[^\s.!?:](?:\t| {2,})\S/;
+const COLUMNS = /^(?:\t| {2,})\S|[^\s.!?:] {2,}\S|\S\t/;
+/** Cells of a spreadsheet. */
+const CELLS = /\S\t/;
+/** Letters that take the room of two. */
+const WIDE = /[\u2e80-\ud7a3\uff01-\uff60\p{Emoji_Presentation}]/gu;
 /** Four words: above or below a table, such a line is no part of it. */
 const SENTENCE = /^(?:[\p{L}@][\p{L}\p{N}'\u2019-]*,? ){4}/u;
 const BELOW = new RegExp(`(?<=\n\n)(?=${SENTENCE.source})`, 'mu');
@@ -94,23 +98,38 @@ const BELOW = new RegExp(`(?<=\n\n)(?=${SENTENCE.source})`, 'mu');
 /** @param {string} text @returns {Block[]} */
 function tables(text) {
   const lines = linesOf(text);
-  const isInside = lines.map((line) => /\S/.test(line) && !SENTENCE.test(line));
+  const isInside = lines.map((line) => CELLS.test(line) || (/\S/.test(line) && !SENTENCE.test(line)));
   const [first, end] = [isInside.indexOf(true), isInside.lastIndexOf(true) + 1];
   const table = lines.slice(first, end);
   if (table.filter((line) => COLUMNS.test(line)).length < 2) return [[text, parts]];
   return [[lines.slice(0, first).join(''), parts], [table.join(''), tabled], [lines.slice(end).join(''), parts]];
 }
 
+/**
+ * Lines up the cells of a spreadsheet, which may be longer than a tab is wide. Each keeps its tab, for a copy. Rows with different
+ * numbers of tabs were lined up by a program. Only the last one may have lost some at its end.
+ * @param {string} text @param {Show} show @returns {Part[]}
+ */
+function cells(text, show) {
+  const lines = linesOf(text).map((line) => line.split('\t'));
+  const rows = lines.filter((row) => row.length > 1);
+  const isEven = rows.every(({ length }, at) => length === rows[0].length || (length < rows[0].length && at === rows.length - 1));
+  if (rows.length < 2 || !isEven || !CELLS.test(text)) return show(text);
+  const widthOf = (cell = '') => [...cell.replace(/\p{M}/gu, '').replace(WIDE, '..')].length + 2;
+  const widths = rows[0].map((_, at) => Math.max(...rows.map((row) => widthOf(row[at]))));
+  return lines.flatMap((row) => row.flatMap((cell, at) => (at < row.length - 1 ? { tag: 'span', look: 'cell', width: widths[at], inside: [...show(cell), '\t'] } : show(cell))));
+}
+
 /** @type {Show} */
-const tabled = (text) => [{ tag: 'code', look: 'block', inside: parts(text, ADDRESS) }];
+const tabled = (text) => [{ tag: 'code', look: 'block', inside: cells(text, (cell) => parts(cell, ADDRESS)) }];
 
 /** @type {Show} */
 const cited = (text) => [{ tag: 'blockquote', inside: linesOf(text).flatMap((line) => [span('> '), ...parts(line.slice(2))]) }];
 
 /** Code between fences. One that has a line to itself takes no room. @type {Show} */
 const fenced = (text) => {
-  const inside = text.split(/(```\n?)/).filter(Boolean).map((part, at, all) => {
-    if (!part.startsWith('```')) return span(part, '');
+  const inside = text.split(/(```\n?)/).filter(Boolean).flatMap((part, at, all) => {
+    if (!part.startsWith('```')) return cells(part, (code) => [span(code, '')]);
     return span(part, (at ? all[at - 1] : part).endsWith('\n') ? 'mark row' : 'mark');
   });
   // A long text was cut at the fence.

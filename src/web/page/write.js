@@ -1,11 +1,23 @@
 // @ts-check
-// The message field: it sends, replies and corrects, and keeps what is not sent yet.
+// The message field: it sends, replies and corrects. What is not sent yet is kept for each chat, also over a reload.
 
-import { $ } from './dom.js';
+import { $, put } from './dom.js';
 import { suggestNames } from './names.js';
 import { BREAK, mayHoldPassword } from './wire.js';
 
+/** The shorter side of a tablet has so many pixels. Its bars take less of the screen than this, and a keyboard on it more. */
+const TABLET = 600;
+const BARS = 280;
+
 export const isTouch = () => matchMedia('(pointer: coarse)').matches;
+
+/** Whether Enter sends. A keyboard on the screen has no other key for a new line. */
+function hasKeys() {
+  const [short, long] = [screen.width, screen.height].sort((a, b) => a - b);
+  // Safari does not turn the sides of the screen.
+  const covered = (innerWidth > short ? short : long) - Number(visualViewport?.height) * Number(visualViewport?.scale);
+  return !isTouch() || (short >= TABLET && covered < BARS);
+}
 
 /**
  * `send` says what was typed, with the files that wait.
@@ -13,60 +25,91 @@ export const isTouch = () => matchMedia('(pointer: coarse)').matches;
  */
 export function setUpMessage(talk, tab, { sent }, send) {
   const message = $('message');
-  /** The message that is corrected, or answered. @type {Partial<Item> | undefined} */
-  let item;
-  let isEdit = false;
+  let chat = '';
+  /** The message that is answered. Its text is not kept: it may be erased. @type {{ id: number, from: string } | undefined} */
+  let reply;
+  /** The message that is corrected, and its next text. Reply and draft wait meanwhile. @type {{ id: number, text: string } | undefined} */
+  let edit;
 
-  /** Begins to correct or to answer a message, or ends it. What was typed before stays. @param {Partial<Item>} [next] */
-  function turn(next, isNextEdit = false) {
-    if (isEdit || isNextEdit) message.value = isNextEdit ? `${next?.text}`.replaceAll(BREAK, '\n') : tab.get(`draft ${talk.open}`, '');
-    [item, isEdit] = [next, isNextEdit];
-    // An answer that is half written stays one.
-    if (!isEdit) tab.set(`reply ${talk.open}`, next && { id: next.id, from: next.from, text: next.text });
-    $('task').hidden = !next;
-    $('task').firstChild.textContent = next ? `${isEdit ? 'Correct' : `Reply to ${next.from}`}: ${next.text?.replaceAll(BREAK, ' ')}` : '';
+  /** Puts a text into the field: by default what was typed for this chat. */
+  function fill(text = edit ? edit.text : tab.get(`draft ${chat}`, '')) {
+    message.value = text;
+    tab.set(`reply ${chat}`, reply);
     message.dispatchEvent(new Event('input'));
-    if (next) message.focus();
+    draw();
+  }
+
+  function draw() {
+    if (chat !== talk.open) {
+      chat = talk.open;
+      [reply, edit] = [tab.get(`reply ${chat}`), tab.get(`edit ${chat}`)];
+      if (chat) fill();
+    }
+    const task = edit ?? reply;
+    const text = task && talk.log?.lines.find(({ id }) => id === task.id)?.text;
+    $('task').hidden = !task;
+    put($('task').firstChild, task ? `${edit ? 'Correct' : `Reply to ${reply?.from}`}${text ? `: ${text.replaceAll(BREAK, ' ')}` : ''}` : '');
+  }
+
+  /** @param {Item} item */
+  function answer({ id, from }) {
+    reply = { id, from };
+    end(true);
+    message.focus();
+  }
+
+  /** @param {Partial<Item>} item */
+  function correct({ id = 0, text = '' }) {
+    if (edit?.id !== id) edit = { id, text: text.replaceAll(BREAK, '\n') };
+    fill();
+    message.focus();
+  }
+
+  /** Ends the correction, or else the reply. What was typed before stays. */
+  function end(keepsReply = Boolean(edit)) {
+    const typed = edit ? undefined : message.value;
+    edit = undefined;
+    if (!keepsReply) reply = undefined;
+    fill(typed);
   }
 
   $('say').onsubmit = (event) => {
     event.preventDefault();
-    const isDone = isEdit ? talk.about.edit(Number(item?.id), message.value) : send(message.value, item?.id);
-    if (!isDone) return;
-    if (!isEdit) {
-      message.value = '';
-      sent();
-    }
-    turn();
+    if (!(edit ? talk.about.edit(edit.id, message.value) : send(message.value, reply?.id))) return;
+    message.value = '';
+    if (!edit) sent();
+    end();
   };
-  $('task').lastChild.onclick = () => turn();
+  $('task').lastChild.onclick = () => end();
   // The keyboard of a phone stays open.
   $('send').onpointerdown = (event) => event.preventDefault();
   message.oninput = () => {
-    if (!isEdit) tab.set(`draft ${talk.open}`, mayHoldPassword(message.value) ? '' : message.value);
+    const text = mayHoldPassword(message.value) ? '' : message.value;
+    if (edit) edit.text = text;
+    else tab.set(`draft ${chat}`, text);
+    tab.set(`edit ${chat}`, edit);
     message.style.height = 'auto';
     message.style.height = `${message.scrollHeight}px`;
   };
   message.onkeydown = (event) => {
     // Safari ends a composition before the key that accepts it, which has this code.
     if (event.isComposing || event.keyCode === 229) return;
-    if (event.key === 'Enter' && !event.shiftKey && !isTouch()) {
+    if (event.key === 'Enter' && !event.shiftKey && (event.ctrlKey || event.metaKey || hasKeys())) {
       event.preventDefault();
       $('say').requestSubmit();
-    } else if (event.key === 'Escape') turn();
-    else if (event.key === 'ArrowUp' && !message.value) {
+    } else if (event.key === 'Escape') end();
+    else if (event.key === 'ArrowUp' && !message.value && !edit) {
       event.preventDefault();
       const last = talk.outbox.last();
-      if (last?.id && talk.canReact) return turn(last, true);
+      if (last?.id && talk.canReact) return correct(last);
       // What a replica may have stored is corrected once it has its answer.
       if (last && !last.id && !talk.outbox.takeBack(`${last.key}`)) return;
-      message.value = last?.text?.replaceAll(BREAK, '\n') ?? '';
-      message.oninput();
+      fill(last?.text?.replaceAll(BREAK, '\n') ?? '');
     } else if (event.key === 'PageUp' || event.key === 'PageDown') {
       $('log').scrollBy(0, (event.key === 'PageUp' ? -0.8 : 0.8) * $('log').clientHeight);
     }
   };
 
   suggestNames(talk, message, /@([^\s@]+)$/, () => (talk.open.startsWith('#') ? ['all'] : []));
-  return turn;
+  return { answer, correct, draw };
 }
