@@ -99,26 +99,6 @@ test('after signing out nothing is left of the account, in no tab and at no addr
   assert.doesNotMatch(JSON.stringify(await all(second)), /secret|alice|draft/);
 });
 
-test('where replicas have hosts of their own, a window signs out at the others', async () => {
-  fake.doors = ['one.test', 'two.test', 'three.test'].map((host, at) => doors[at % 2].replace('127.0.0.1', host));
-  const context = await device();
-  const pages = [];
-  for (const [at, door] of fake.doors.entries()) {
-    pages.push(await visit(context, door));
-    await sign(pages[at], at ? 'Sign in' : 'Sign up', 'alice');
-  }
-  const { tickets } = fake.accounts.get('alice') ?? assert.fail('no account');
-  await until('all have a ticket', () => tickets.size === 3);
-  await signOut(pages[0], 'alice');
-  await button(pages[0], 'Sign out at the other addresses, too').click();
-  for (const page of pages) {
-    await box(page, 'Name').waitFor();
-    await until('nothing is stored', async () => Object.keys((await all(page)).stored).length === 0);
-  }
-  await until('the window is closed', () => context.pages().length === 3);
-  assert.equal(tickets.size, 0);
-});
-
 test('a login that no replica could end is stored as a hash, and ended at the next contact', async () => {
   const context = await device();
   const page = await visit(context);

@@ -5,12 +5,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { beforeEach, test } from 'node:test';
 
-import { box, button, device, fake, line, open, say, sign, stop, until, uploads, visit } from './stage.mjs';
+import { PHONE, box, button, device, fake, line, open, say, sign, stop, until, uploads, visit } from './stage.mjs';
 
 /** @typedef {import('./stage.mjs').Page} Page */
 /** @typedef {{ name: string, mimeType: string, buffer: Buffer }} Given */
 
-const PHONE = { viewport: { width: 360, height: 640 }, isMobile: true, hasTouch: true };
 const MIB = 1024 * 1024;
 
 beforeEach(() => {

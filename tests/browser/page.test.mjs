@@ -586,11 +586,12 @@ test('behind thousands of unread lines, the first one is found', () => {
   ann.settle();
   ann.talk.marks.see();
   assert.ok(ann.shown().every(({ isNew }) => !isNew), 'it is not among the newest lines');
-  let isThere = false;
-  ann.talk.logs.reach(() => (isThere = true));
-  // The page is drawn between two answers, with the newest line in view.
-  while (ann.hear()) if (!isThere) ann.talk.logs.shorten();
-  ann.settle();
+  const reach = () => ann.talk.logs.reach(ann.talk.marks.mark);
+  // The connection is lost on the way.
+  assert.ok(!reach());
+  ann.cut();
+  for (let round = 0; round < 5 && !reach(); round++) ann.settle();
+  const isThere = reach();
   const items = ann.shown();
   assert.ok(isThere);
   assert.equal(items[items.findIndex(({ isNew }) => isNew) + 1].text, 'line 0');

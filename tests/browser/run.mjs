@@ -10,9 +10,8 @@ import net from 'node:net';
 import { createInterface } from 'node:readline';
 import { after, afterEach, before, test } from 'node:test';
 
-import { chromium } from 'playwright-core';
-
 import { sentence } from '../../src/web/page/wire.js';
+import { launch } from './launch.mjs';
 import { Proxy } from './proxy.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -53,7 +52,7 @@ let browser;
 let keys = 0;
 
 before(async () => {
-  browser = await chromium.launch({ executablePath: process.env.PLAINSONG_BROWSER, args: ['--no-sandbox'] });
+  browser = await launch();
 });
 afterEach(async () => {
   for (const [id, what] of hurt) await order(what, id);
@@ -594,7 +593,7 @@ test('the page asks no other host, and is small', async () => {
   let bytes = 0;
   page.on('response', async (response) => (bytes += (await response.body()).length));
   await page.goto(url(1), { waitUntil: 'networkidle' });
-  assert.ok(bytes > 10_000 && bytes < 150_000, `${bytes} bytes`);
+  assert.ok(bytes > 10_000 && bytes <= 145_000, `${bytes} bytes`);
   const known = replicas.map(({ door }) => `127.0.0.1:${door}`);
   assert.deepEqual([...requests].filter((host) => !known.includes(host)), []);
 });

@@ -3,18 +3,18 @@
 // replica answers.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, readdirSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { after, afterEach, before, beforeEach } from 'node:test';
 
-import { chromium } from 'playwright-core';
-
 import { Fake } from './fake.mjs';
+import { launch } from './launch.mjs';
+import { accept } from './socket.mjs';
 
 /** @typedef {import('playwright-core').BrowserContext} Context */
 /** @typedef {import('playwright-core').Page} Page */
 /** @typedef {import('playwright-core').Locator} Locator */
-/** One of a page. @typedef {import('./fake.mjs').Connection & { socket: import('playwright-core').WebSocketRoute }} Connection */
+/** One of a page. @typedef {import('./fake.mjs').Connection & { socket: ReturnType<typeof accept> }} Connection */
 
 const FOLDER = new URL(process.env.PLAINSONG_PAGE ?? '../../src/web/page/', import.meta.url);
 /** @type {Record<string, string>} */
@@ -24,13 +24,19 @@ const [POLICY] = readFileSync(new URL('../../src/web/page.rs', import.meta.url),
 /** Every wait for something that must come: enough for a slow and busy machine. */
 const WITHIN = 60_000;
 export const PASSWORD = 'correct horse';
+/** As wide as a phone, with a touch screen. */
+export const PHONE = { viewport: { width: 360, height: 640 }, isMobile: true, hasTouch: true };
 
 /** @type {import('playwright-core').Browser} */
 let browser;
-/** @type {Fake & { isDown: boolean }} */
+/** `origins` is `web.origins`. `dials` counts the connections of pages. @type {Fake & { isDown: boolean, origins: string[], dials: number }} */
 export let fake;
 /** The addresses of two replicas, which serve the page. @type {string[]} */
 export let doors;
+/** The address of a proxy, which gives each request to the next of them. @type {string} */
+export let front;
+/** The release of each replica, and the status that it answers in place of the page. @type {{ release: string, status?: number }[]} */
+export let replicas;
 /** What a test does to a request when some of its bytes are there: it can wait, or end the connection. */
 /** @type {{ moved?: (request: import('node:http').IncomingMessage, bytes: number) => unknown }} */
 export const uploads = {};
@@ -59,37 +65,62 @@ async function answer(request, response) {
   flush();
 }
 
-const servers = [0, 1].map(() => createServer((request, response) => {
+/**
+ * Serves the page. Releases differ in the name of one file, and each script notes its release in `releases` of the page.
+ * @param {import('node:http').IncomingMessage} request @param {import('node:http').ServerResponse} response @param {(typeof replicas)[0]} replica
+ */
+function serve(request, response, { release, status }) {
   if (/^\/(files|rooms|users)\b(?!\.)/.test(`${request.url}`)) return answer(request, response);
-  const name = request.url?.split('?')[0].slice(1) || 'index.html';
-  response.setHeader('Content-Type', TYPES[name.split('.').at(-1) ?? ''] ?? 'text/plain');
-  response.setHeader('Cache-Control', 'no-store');
-  const policy = POLICY.replace(/\\\s+/g, '').replaceAll('{pages}', ` ${fake.doors.join(' ')}`).replace('{sockets}', ' ws:');
-  response.setHeader('Content-Security-Policy', policy);
-  try {
-    response.end(readFileSync(new URL(name, FOLDER)));
-  } catch {
-    response.writeHead(404).end();
-  }
-}));
+  if (status) return response.writeHead(status).end('not now');
+  const renamed = (/** @type {string} */ text) => text.replace('order.js', `order-${release}.js`);
+  const files = readdirSync(FOLDER);
+  const name = files.find((file) => renamed(file) === (request.url?.split('?')[0].slice(1) || 'index.html'));
+  if (!name) return response.writeHead(404).end();
+  const others = fake.origins.map((origin) => ` ${origin}`).join('');
+  /** @type {Record<string, string>} */
+  const parts = { pages: ` ${fake.doors.join(' ')}`, sockets: ' ws:', others, askers: name === 'out.html' ? others : '' };
+  response.writeHead(200, {
+    'Content-Type': `${TYPES[name.split('.').at(-1) ?? '']}; charset=utf-8`,
+    'Cache-Control': 'no-store',
+    'Content-Security-Policy': POLICY.replace(/\\\s+/g, '').replace(/\{(\w+)\}/g, (_, part) => parts[part]),
+    'Plainsong-Release': release,
+    'Plainsong-Files': renamed(files.filter((file) => !['index.html', 'worker.js'].includes(file)).join(' ')),
+  });
+  const note = name.endsWith('.js') && name !== 'worker.js' ? `(self.releases ??= new Set()).add('${release}');` : '';
+  response.end(renamed(readFileSync(new URL(name, FOLDER), 'utf8')) + note);
+}
+
+/** @param {import('node:http').IncomingMessage} request @param {import('node:stream').Duplex} stream */
+function upgrade(request, stream) {
+  if (fake.isDown) return stream.destroy();
+  fake.dials += 1;
+  const connection = fake.connect();
+  const socket = accept(request, stream, (line) => {
+    connection.write(line);
+    flush();
+  });
+  Object.assign(connection, { socket });
+  stream.on('close', connection.close);
+  flush();
+}
+
+let turn = 0;
+const servers = [() => 0, () => 1, () => (turn += 1) % 2].map((pick) =>
+  createServer((request, response) => serve(request, response, replicas[pick()])).on('upgrade', upgrade));
 
 before(async () => {
   await Promise.all(servers.map((server) => new Promise((resolve) => server.listen(0, '127.0.0.1', () => resolve(server)))));
-  doors = servers.map((server) => {
+  const addresses = servers.map((server) => {
     const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
     return `http://127.0.0.1:${port}`;
   });
-  browser = await chromium.launch({
-    executablePath: process.env.PLAINSONG_BROWSER,
-    // Two hosts of a network, which are two sites to a browser.
-    args: ['--host-resolver-rules=MAP *.test 127.0.0.1'],
-    // Pages that were left come back as they were, as for people.
-    ignoreDefaultArgs: ['--disable-back-forward-cache'],
-  });
+  [doors, front] = [addresses.slice(0, 2), addresses[2]];
+  browser = await launch();
 });
 beforeEach(() => {
   delete uploads.moved;
-  fake = Object.assign(new Fake(), { doors, isDown: false });
+  replicas = [{ release: 'one' }, { release: 'one' }];
+  fake = Object.assign(new Fake(), { doors, isDown: false, origins: [], dials: 0 });
 });
 afterEach(async () => {
   for (const context of browser.contexts()) await context.close();
@@ -124,17 +155,20 @@ export async function device(options = {}) {
   const context = await browser.newContext({ viewport: { width: 1000, height: 600 }, serviceWorkers: 'block', ...options });
   context.setDefaultTimeout(WITHIN);
   context.on('weberror', (error) => assert.fail(`${error.error().stack}`));
-  await context.routeWebSocket(/\/lines$/, (socket) => {
-    if (fake.isDown) return socket.close();
-    const connection = Object.assign(fake.connect(), { socket });
-    socket.onMessage((line) => {
-      connection.write(`${line}`);
-      flush();
-    });
-    socket.onClose(() => connection.close());
-    flush();
-  });
   return context;
+}
+
+/** An account without a page. Gives what sends its requests. @param {string} name */
+export function script(name) {
+  const connection = Object.assign(fake.connect(), { socket: { send() {}, close() {} } });
+  const ask = (/** @type {string[]} */ ...lines) => {
+    // It outlasts `stop`.
+    fake.connections.add(Object.assign(connection, { isOpen: true }));
+    lines.forEach(connection.write);
+    flush();
+  };
+  ask(`${fake.accounts.has(name) ? 'login' : 'create'}|${name}|${PASSWORD}`);
+  return ask;
 }
 
 /** All replicas stop, and later answer again. */
@@ -188,5 +222,5 @@ export async function say(page, text) {
 /** @param {Page} page @param {string} name */
 export async function signOut(page, name) {
   await page.getByRole('button', { name }).last().click();
-  await button(page, 'Sign out').click();
+  await page.getByRole('button', { name: /^Sign out/ }).click();
 }

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { PASSWORD, box, button, device, fake, flush, line, open, say, sign, stop, until, visit } from './stage.mjs';
+import { PASSWORD, PHONE, box, button, device, fake, flush, line, open, say, sign, stop, until, visit } from './stage.mjs';
 
 /** @typedef {import('./stage.mjs').Page} Page */
 /** @typedef {import('./stage.mjs').Context} Context */
@@ -29,8 +29,6 @@ function writer(name, room) {
   };
 }
 
-/** As wide as a phone, with a touch screen. */
-const PHONE = { viewport: { width: 360, height: 640 }, isMobile: true, hasTouch: true };
 const isTooWide = (/** @type {Page} */ page) => page.evaluate(() => document.documentElement.scrollWidth > innerWidth);
 
 const rows = (/** @type {Page} */ page) => page.locator('.line').count();

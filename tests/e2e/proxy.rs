@@ -1,5 +1,6 @@
 //! A real nginx in front of the web ports, with the config of docs/PRODUCTION.md.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::process::{Command, Stdio};
 
@@ -60,6 +61,9 @@ fn page_and_websocket_are_there_under_one_name_while_each_replica_restarts() {
         assert_eq!(page.asks("ping|x"), "ok|ping|x", "{when}");
         page
     };
+    // A page that leaves its replica must reach another one, although its files come from the same.
+    let greetings: BTreeSet<_> = (0..3).map(|_| Page::open(at, Some(SITE)).expect("it is let in").line()).collect();
+    assert_eq!(greetings.len(), 3, "{greetings:?}");
     for id in 1..=3 {
         let mut open = looks("before");
         cluster.terminate(id).expect("it ran");

@@ -7,6 +7,7 @@ use std::cell::RefCell;
 use std::env;
 use std::fs;
 use std::io::{self, BufRead, BufReader, Write};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
@@ -16,6 +17,7 @@ use crate::tier::takes_its_time;
 use drill::{Cluster, ClusterOptions, DrillError, Host, free_ports, wait_until};
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser");
+const BINARY: &str = env!("CARGO_BIN_EXE_plainsong");
 const REPLICAS: u16 = 3;
 const BROWSERS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 /// One small package is fetched within this, or there is no way to it.
@@ -84,25 +86,41 @@ fn the_logic_of_the_page_holds_by_itself() {
     assert!(status.success(), "see above");
 }
 
+/// Runs the tests of a file in a browser, against the cluster in memory.
+fn browse(file: &str) {
+    let Some(mut node) = driver() else { return };
+    let status = node.args(["--test", file]).status().expect("node runs");
+    assert!(status.success(), "see above");
+}
+
 #[test]
 fn a_browser_shows_and_keeps_an_account_only_while_it_is_signed_in() {
-    let Some(mut node) = driver() else { return };
-    let status = node.args(["--test", "account.mjs"]).status().expect("node runs");
-    assert!(status.success(), "see above");
+    browse("account.mjs");
 }
 
 #[test]
 fn a_browser_serves_a_grown_team() {
-    let Some(mut node) = driver() else { return };
-    let status = node.args(["--test", "team.mjs"]).status().expect("node runs");
-    assert!(status.success(), "see above");
+    browse("team.mjs");
 }
 
 #[test]
 fn a_browser_sends_and_shows_pictures_and_files() {
-    let Some(mut node) = driver() else { return };
-    let status = node.args(["--test", "files.mjs"]).status().expect("node runs");
-    assert!(status.success(), "see above");
+    browse("files.mjs");
+}
+
+#[test]
+fn a_browser_signs_out_at_all_addresses_and_keeps_releases_apart() {
+    browse("addresses.mjs");
+}
+
+#[test]
+fn a_browser_serves_hundreds_of_chats() {
+    browse("chats.mjs");
+}
+
+#[test]
+fn a_browser_works_on_slow_phones_and_after_sleep() {
+    browse("phones.mjs");
 }
 
 /// Replicas with web ports. Pages know these by other ports, on which the test listens, and can lose answers.
@@ -110,16 +128,31 @@ struct Stage {
     cluster: Cluster,
     /// The web port of each replica, and the port by which pages know it.
     ports: Vec<(u16, u16)>,
+    /// Has the script that starts replicas, and a mark for each that is upgraded.
+    folder: tempfile::TempDir,
 }
 
 impl Stage {
-    fn start() -> Self {
+    /// Replicas run `binary` until they are upgraded. Behind a proxy, pages know them all by one port.
+    fn start(binary: &Path, is_behind_proxy: bool) -> Self {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let script = folder.path().join("start");
+        let text =
+            format!("#!/bin/sh\nmark=$0.$1; shift\n[ -e \"$mark\" ] || exec \"$@\"\nshift\nexec '{BINARY}' \"$@\"\n");
+        fs::write(&script, text).expect("written");
+        fs::set_permissions(&script, fs::Permissions::from_mode(0o700)).expect("our own");
+        let mut hosts = Host::loopback(REPLICAS);
+        if binary != Path::new(BINARY) {
+            for (host, id) in hosts.iter_mut().zip(1..) {
+                host.enter = vec![script.display().to_string(), format!("{id}")];
+            }
+        }
         let ports = RefCell::new(Vec::new());
         let options = ClusterOptions { replicas: REPLICAS, extra: String::new() };
-        let binary = Path::new(env!("CARGO_BIN_EXE_plainsong"));
-        let cluster = Cluster::start_on(binary, &options, &Host::loopback(REPLICAS), |cluster| {
-            let free: Vec<_> =
-                free_ports(usize::from(REPLICAS) * 2)?.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect();
+        let cluster = Cluster::start_on(binary, &options, &hosts, |cluster| {
+            let free = free_ports(usize::from(REPLICAS) * 2)?;
+            let door = |pair: &[u16]| if is_behind_proxy { free[1] } else { pair[1] };
+            let free: Vec<_> = free.chunks_exact(2).map(|pair| (pair[0], door(pair))).collect();
             let mut text = fs::read_to_string(cluster.config()).map_err(DrillError::io("read config.yaml"))?;
             for (placing, (web, door)) in cluster.placings().iter().zip(&free) {
                 let line = placing.line();
@@ -130,7 +163,7 @@ impl Stage {
             ports.replace(free);
             Ok(())
         });
-        Self { cluster: cluster.expect("a fresh cluster elects a leader"), ports: ports.into_inner() }
+        Self { cluster: cluster.expect("a fresh cluster elects a leader"), ports: ports.into_inner(), folder }
     }
 
     /// As JSON.
@@ -150,6 +183,13 @@ impl Stage {
             "restart" => self.cluster.restart(id),
             "pause" => self.cluster.pause(id),
             "resume" => self.cluster.resume(id),
+            "upgrade" => {
+                self.cluster.terminate(id)?;
+                fs::write(self.folder.path().join(format!("start.{id}")), "")
+                    .map_err(DrillError::io("write a mark"))?;
+                self.cluster.restart(id)?;
+                self.cluster.await_whole()
+            }
             other => panic!("{other}: no such order"),
         }
     }
@@ -157,12 +197,24 @@ impl Stage {
 
 #[test]
 fn the_page_works_in_a_real_browser_while_replicas_die_and_hang() {
-    let Some(mut node) = driver() else { return };
-    let mut stage = Stage::start();
+    let Some(node) = driver() else { return };
+    play(node, "run.mjs", Stage::start(Path::new(BINARY), false));
+}
+
+#[test]
+#[ignore = "PLAINSONG_RELEASED names the program of the release before; it needs nginx"]
+fn pages_go_on_behind_nginx_while_the_cluster_is_upgraded() {
+    let released = PathBuf::from(env::var_os("PLAINSONG_RELEASED").expect("the program of the release before"));
+    let node = driver().expect("PLAINSONG_TIER=ci, and a browser");
+    play(node, "upgrade.mjs", Stage::start(&released, true));
+}
+
+/// Runs a script, and does to the replicas what it asks for.
+fn play(mut node: Command, file: &str, mut stage: Stage) {
     let mut script = node
-        .args(["run.mjs"])
+        .arg(file)
         .env("PLAINSONG_REPLICAS", stage.replicas())
-        .env("PLAINSONG", env!("CARGO_BIN_EXE_plainsong"))
+        .env("PLAINSONG", BINARY)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()

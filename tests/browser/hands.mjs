@@ -1,0 +1,79 @@
+// @ts-check
+// Two ways to use the page, for tests that run with each: keys at a desk, and a finger on a phone.
+
+import { test } from 'node:test';
+
+import { PASSWORD, PHONE, box, button, device, doors, script, until, visit } from './stage.mjs';
+
+/** @typedef {import('./stage.mjs').Page} Page */
+/** @typedef {import('./stage.mjs').Locator} Locator */
+
+export class Hand {
+  /** @param {boolean} isTouch */
+  constructor(isTouch) {
+    this.isTouch = isTouch;
+  }
+
+  /** @param {import('playwright-core').BrowserContextOptions} [options] */
+  device = (options) => device({ ...(this.isTouch ? PHONE : {}), ...options });
+
+  /** @param {Locator} target */
+  press = (target) => (this.isTouch ? target.tap() : target.press('Enter'));
+
+  /** @param {Page} page @param {string} name */
+  async signIn(page, name) {
+    await box(page, 'Name').fill(name);
+    await box(page, 'Password').fill(PASSWORD);
+    await this.press(button(page, 'Sign in'));
+    await page.locator('#app').waitFor();
+  }
+
+  /** A page of a new account that is in these rooms, and shows the first. @param {string} name @param {string[]} rooms */
+  async guest(name, rooms, address = doors[0]) {
+    script(name)(...rooms.map((room) => `join|${room}`));
+    const page = await visit(await this.device(), address);
+    await this.signIn(page, name);
+    if (rooms.length) await this.open(page, rooms[0]);
+    return page;
+  }
+
+  /** A phone shows a chat or the list. @param {Page} page */
+  async list(page) {
+    if (await button(page, 'Chats').isVisible()) await this.press(button(page, 'Chats'));
+  }
+
+  /** @param {Page} page @param {string} name */
+  async open(page, name) {
+    await this.list(page);
+    await this.press(page.locator(`nav button[value="${name}"]`));
+    await page.getByPlaceholder(`Message ${name}`).waitFor();
+  }
+
+  /** Scrolls the open chat by most of its height, down or up. @param {Page} page @param {1 | -1} way */
+  async scroll(page, way) {
+    if (!this.isTouch) return box(page, 'Message').press(way > 0 ? 'PageDown' : 'PageUp');
+    const touch = await page.context().newCDPSession(page);
+    const begin = Date.now() / 1000;
+    // The finger rests before it is lifted, so the chat does not swing on.
+    for (const [at, type] of /** @type {const} */ (['touchStart', 'touchMove', 'touchMove', 'touchEnd']).entries()) {
+      const touchPoints = type === 'touchEnd' ? [] : [{ x: 340, y: 310 + 220 * way * (1 - at) }];
+      await touch.send('Input.dispatchTouchEvent', { type, touchPoints, timestamp: begin + at });
+    }
+    await touch.detach();
+  }
+
+  /** @param {Page} page */
+  send = (page) => this.press(this.isTouch ? button(page, 'Send') : box(page, 'Message'));
+}
+
+/** @param {string} name @param {(hand: Hand, context: import('node:test').TestContext) => Promise<void>} run */
+export function testBoth(name, run) {
+  test(`${name}, by keys`, (context) => run(new Hand(false), context));
+  test(`${name}, by touch on a phone`, (context) => run(new Hand(true), context));
+}
+
+/** Waits until a person sees it without scrolling. @param {Locator} target */
+export const seen = (target) => until(`${target} is in view`, () => target.evaluateAll(([it]) => {
+  const { left, top, height } = it?.getClientRects()[0] ?? {};
+  return Boolean(height) && it.contains(document.elementFromPoint(left + 4, top + height / 2));
+}));

@@ -1,0 +1,24 @@
+// @ts-check
+// Chromium as people have it. Playwright turns off some of what makes pages hard to test, and so hides what these pages get wrong.
+
+import { chromium } from 'playwright-core';
+
+/** Frames of another site have a storage of their own. */
+const FEATURE = 'ThirdPartyStoragePartitioning';
+/** Pages that were left come back as they were, and only a click opens a window. */
+const SWITCHES = ['--disable-back-forward-cache', '--disable-popup-blocking'];
+
+export async function launch() {
+  const executablePath = process.env.PLAINSONG_BROWSER;
+  // One switch has all features that are off. The others stay so: some of them would ask servers on the internet.
+  const sample = await chromium.launchServer({ executablePath, host: '127.0.0.1' });
+  const off = sample.process().spawnargs.find((arg) => arg.startsWith('--disable-features=')) ?? '';
+  await sample.kill();
+  const others = off.split('=')[1].split(',').filter((feature) => feature !== FEATURE);
+  return chromium.launch({
+    executablePath,
+    // Hosts of a network, which are sites of their own to a browser.
+    args: ['--host-resolver-rules=MAP *.test 127.0.0.1', `--disable-features=${others}`],
+    ignoreDefaultArgs: [...SWITCHES, off],
+  });
+}
