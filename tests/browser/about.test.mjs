@@ -287,3 +287,56 @@ test('who calls people that are not in the room is told so', () => {
     assert.ok(told ? ann.talk.problem.startsWith(told) : !ann.talk.problem, `${text}: ${ann.talk.problem}`);
   }
 });
+
+test('a stored line that was erased unnoticed came back without a majority, and stayed', () => {
+  const { fake, ann, bob, says } = pair();
+  const id = says(bob, 'hunter2');
+  ann.reload();
+  bob.talk.about.erase(id);
+  ann.dial();
+  while (ann.hear());
+  fake.hasQuorum = false;
+  ann.talk.show('#ops');
+  while (ann.hear());
+  ann.talk.tick(ann.now);
+  assert.deepEqual(ann.texts(), ['hunter2'], 'no replica could tell');
+  fake.hasQuorum = true;
+  ann.settle();
+  assert.deepEqual(ann.texts(), []);
+  assert.doesNotMatch(JSON.stringify(ann.keep), /hunter2/);
+});
+
+test('what is erased or corrected leaves the storage, also if its chat is not open and the event is missed', () => {
+  for (const isMissed of [false, true]) {
+    const { ann, bob, says, settle } = pair();
+    const ids = [says(bob, 'hunter2'), says(bob, 'it is hunter3')];
+    ann.reload();
+    ann.settle();
+    assert.match(JSON.stringify(ann.keep), /hunter2.*hunter3/);
+    if (isMissed) ann.cut();
+    bob.talk.about.erase(ids[0]);
+    bob.talk.about.edit(ids[1], 'it is secret');
+    settle();
+    assert.deepEqual(ann.keep.get('last')['#ops'].map((/** @type {Line} */ { text }) => text), ['it is secret']);
+  }
+});
+
+test('the quote of an old line follows its correction and its end', () => {
+  const { ann, bob, says, settle } = pair();
+  const first = says(bob, 'hunter2');
+  for (let at = 0; at < 70; at++) bob.talk.outbox.say(`line ${at}`, bob.now);
+  const id = says(bob, 'sorry', first);
+  ann.talk.marks.see();
+  settle();
+  ann.reload();
+  ann.settle();
+  ann.talk.show('#ops');
+  settle();
+  assert.ok(!ann.texts().includes('hunter2'));
+  const quote = () => (settle(), row(ann, id).quoted);
+  assert.equal(quote()?.text, 'hunter2');
+  bob.talk.about.edit(first, 'secret');
+  assert.equal(quote()?.text, 'secret');
+  bob.talk.about.erase(first);
+  assert.equal(quote(), null);
+});

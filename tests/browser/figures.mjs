@@ -33,7 +33,7 @@ function compare() {
 async function figures() {
   const { test } = await import('node:test');
   const stage = await import('./stage.mjs');
-  const { PASSWORD, box, device, flush, line, open, sign, visit } = stage;
+  const { PASSWORD, box, button, device, flush, line, open, sign, visit } = stage;
   test('figures', async () => {
     const page = await visit(await device());
     await sign(page, 'Sign up', 'ann');
@@ -64,6 +64,14 @@ async function figures() {
     for (let at = 0; at < 5000; at += 500) await write(3100 + at, 500);
     await line(page, 'line 8099').waitFor();
     found['a key, after 5,000 lines without the focus'] = await clock(() => box(page, 'Message').press('x'));
+    await page.evaluate(() => (document.hasFocus = () => true));
+    await open(page, '#quiet');
+    await write(8100, 6000);
+    await open(page, '#ops');
+    await button(page, '↑ First unread').click();
+    await page.locator('.new').waitFor();
+    const keys = 'the disk is full'.repeat(3);
+    found['a key, after First unread over 6,000 lines'] = Math.round((await clock(() => box(page, 'Message').pressSequentially(keys))) / keys.length);
     console.log(`\n${JSON.stringify(found)}`);
   });
 }

@@ -174,6 +174,20 @@ test('a replica that is busy with a request, and answers elsewhere, has more tim
   assert.equal(link.next(14_100), 'leave', 'it has to show that again');
 });
 
+test('bytes of a file are a sign of life, and a replica that takes none for long is left', () => {
+  const link = new Link('http://a:1', () => 0.5);
+  link.upload = link.dial(0);
+  link.came(0);
+  link.ping(1000);
+  assert.deepEqual([link.isLate(5000), link.next(20_000), link.wait(5000) > 0], [false, '', true]);
+  link.moved('http://a:1', 20_000);
+  link.moved('http://b:2', 30_000);
+  assert.deepEqual([link.next(39_999), link.next(40_000)], ['', 'leave']);
+  // A download reports each packet.
+  link.upload = '';
+  assert.deepEqual([link.next(27_999), link.next(28_000)], ['', 'leave']);
+});
+
 test('a page whose timers the browser held back asks before it leaves', () => {
   const link = new Link('http://a:1', () => 0.5);
   link.dial(0);

@@ -39,6 +39,13 @@ test('tables, stack traces and YAML are code, and sentences around them are not'
   assert.deepEqual(links('a:\n  b: http://a.example/x\n  c: 1'), ['http://a.example/x']);
 });
 
+test('cells of a spreadsheet get the width of their column, and what a program has lined up stays', () => {
+  const widths = (/** @type {string} */ text) => elements(shown(text)).flatMap(({ width }) => width ?? []);
+  assert.deepEqual(widths('Server\tState\nthe old mail server\tok'), [21, 21]);
+  assert.deepEqual(widths('```\n\tb\tc\n東京\t\tx\ne\u0301\ty\n```'), [6, 3, 6, 3, 6]);
+  for (const text of [TRACE, 'a\t\t1\na-long-name\t2\nb\t\t3', 'one\tline']) assert.deepEqual(widths(text), [], text);
+});
+
 test('of a long text the first and the last lines are shown, and of twenty lines all', () => {
   const lines = Array.from({ length: 30 }, (_, at) => `line ${at + 1}`);
   const long = shape(lines.join(BREAK));
@@ -175,7 +182,7 @@ test('a name is called as a whole', () => {
 });
 
 test('no letter is lost, so that a copy is what was typed', () => {
-  const words = ['*', '**', '_', '`', '```', '\n', '\n', '> ', '#', '  ', ' ', 'a', 'b.', '(', ')', 'www.a', 'http://a', '/', '#ops', 'FIRING ', '1'];
+  const words = ['*', '**', '_', '`', '```', '\n', '\n', '> ', '#', '  ', ' ', 'a', 'b.', '(', ')', 'www.a', 'http://a', '/', '#ops', 'FIRING ', '1', '\t'];
   let seed = 1;
   const next = () => words[(seed = (seed * 48271) % 2147483647) % words.length];
   for (let round = 0; round < 5000; round++) {
@@ -185,7 +192,7 @@ test('no letter is lost, so that a copy is what was typed', () => {
 });
 
 test('8 KB of any sign take some milliseconds', () => {
-  const signs = ['*', '_', '#', '>', '`', '> ', '*a ', '_a ', '_a_', '`a', '*`', '*a`_', '#a ', '```', '(', 'http://a/)', '{', BREAK, '  a', '> \u2028'];
+  const signs = ['*', '_', '#', '>', '`', '> ', '*a ', '_a ', '_a_', '`a', '*`', '*a`_', '#a ', '```', '(', 'http://a/)', '{', BREAK, '  a', '> \u2028', 'a\t', 'a\t\u2028'];
   for (const text of signs.flatMap((sign) => [sign.repeat(8192 / sign.length), `http://a.example/${sign.repeat(8192 / sign.length)}x`])) {
     // The best of some: the machine may be busy.
     const times = Array.from({ length: 5 }, () => {

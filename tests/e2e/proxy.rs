@@ -44,8 +44,8 @@ fn page_and_websocket_are_there_under_one_name_while_each_replica_restarts() {
     }
     let temporary =
         ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|of| format!("{of}_temp_path {of};\n")).concat();
-    let config =
-        format!("daemon off; master_process off; pid pid; events {{}}\nhttp {{ access_log off;\n{temporary}{site}}}\n");
+    let ours = "access_log off; add_header X-Replica $upstream_addr;";
+    let config = format!("daemon off; master_process off; pid pid; events {{}}\nhttp {{ {ours}\n{temporary}{site}}}\n");
     fs::write(folder.path().join("nginx.conf"), config).expect("written");
     let mut nginx = Command::new("nginx");
     nginx.arg("-p").arg(folder.path()).args(["-c", "nginx.conf", "-e", "errors"]).stderr(Stdio::null());
@@ -61,7 +61,11 @@ fn page_and_websocket_are_there_under_one_name_while_each_replica_restarts() {
         assert_eq!(page.asks("ping|x"), "ok|ping|x", "{when}");
         page
     };
-    // A page that leaves its replica must reach another one, although its files come from the same.
+    // With `ip_hash`, all files of a visitor are of one release.
+    let replica_of = |path| get(at, path, "").1.lines().find(|line| line.contains("x-replica")).map(str::to_owned);
+    let replicas = BTreeSet::from(["/", "/main.js", "/files.js", "/style.css"].map(replica_of));
+    assert!(replicas.len() == 1 && !replicas.contains(&None), "{replicas:?}");
+    // A page that leaves its replica must reach another one.
     let greetings: BTreeSet<_> = (0..3).map(|_| Page::open(at, Some(SITE)).expect("it is let in").line()).collect();
     assert_eq!(greetings.len(), 3, "{greetings:?}");
     for id in 1..=3 {

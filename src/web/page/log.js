@@ -178,7 +178,8 @@ export function view(log, waiting, me, mark, now) {
     line.from === me && !line.key && waiting.some((own) => !own.error && own.text === line.text && line.id > own.after);
   /** @type {Partial<Item>[]} */
   const items = [];
-  let day = '';
+  // The day of the last line, from its first moment to that of the next.
+  let [dawn, night] = [0, 0];
   const byId = new Map(log.lines.map((line) => [line.id, line]));
   /** @type {Partial<Item>} */
   let last = {};
@@ -192,11 +193,11 @@ export function view(log, waiting, me, mark, now) {
     }
   };
   const add = (/** @type {Item} */ line, /** @type {Partial<Item>} */ more) => {
-    if (dayOf(line.time) !== day) {
-      day = dayOf(line.time);
+    if (line.time < dawn || line.time >= night) {
+      [dawn, night] = [0, 24].map((hour) => new Date(line.time).setHours(hour, 0, 0, 0));
       const name = dayName(line.time, now);
       // A page may be open for a week.
-      items.push({ key: `${day} ${name}`, day: name });
+      items.push({ key: `${dawn} ${name}`, day: name });
       last = {};
     }
     if (!isRead && line.from && line.from !== me && line.id > Number(mark)) {
@@ -206,7 +207,7 @@ export function view(log, waiting, me, mark, now) {
     }
     const isNext = line.from !== undefined && line.from === last.from && line.time - Number(last.time) < TOGETHER;
     const { fresh, ...about } = log.about.get(line.id) ?? {};
-    const item = { ...line, ...about, ...more, isNext, isMine: line.from === me };
+    const item = Object.assign({ isNext, isMine: line.from === me }, line, about, more);
     if (item.reactions) item.reactions = merged(item.reactions);
     if (fresh) Object.assign(item, { text: fresh, state: 'sending' });
     const { original } = item;

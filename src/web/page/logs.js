@@ -147,7 +147,8 @@ export class Logs {
   reach(id) {
     const log = this.talk.log;
     if (!log?.from) return false;
-    if (this.isReached(log, id)) return !log.asked;
+    // An answer that is on its way may bring it.
+    if (this.isReached(log, id)) return !log.asked || log.lines.some((line) => line.id === id);
     this.older(GAP);
     return false;
   }
