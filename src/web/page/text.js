@@ -115,7 +115,7 @@ function cells(text, show) {
   const rows = lines.filter((row) => row.length > 1);
   const isEven = rows.every(({ length }, at) => length === rows[0].length || (length < rows[0].length && at === rows.length - 1));
   if (rows.length < 2 || !isEven || !CELLS.test(text)) return show(text);
-  const widthOf = (cell = '') => [...cell.replace(/\p{M}/gu, '').replace(WIDE, '..')].length + 2;
+  const widthOf = (cell = '') => [...cell.replace(/[\p{M}\n]/gu, '').replace(WIDE, '..')].length + 2;
   const widths = rows[0].map((_, at) => Math.max(...rows.map((row) => widthOf(row[at]))));
   return lines.flatMap((row) => row.flatMap((cell, at) => (at < row.length - 1 ? { tag: 'span', look: 'cell', width: widths[at], inside: [...show(cell), '\t'] } : show(cell))));
 }
