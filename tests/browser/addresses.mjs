@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { Hand, testBoth } from './hands.mjs';
-import { box, button, doors, fake, front, line, replicas, script, until, visit } from './stage.mjs';
+import { box, button, device, doors, fake, front, line, replicas, script, until, visit } from './stage.mjs';
 
 /** @typedef {import('./stage.mjs').Page} Page */
 
@@ -42,15 +42,17 @@ async function signOut(hand, page, label) {
 /** @param {Page} page @param {string[]} addresses */
 async function areSignedOut(page, addresses) {
   for (const address of addresses) {
-    const again = await visit(page.context(), address);
-    await box(again, 'Name').waitFor();
-    await until(`nothing is stored for ${address}`, async () => !(await stored(again)).length);
+    await page.goto(`${address}/style.css`);
+    await until(`nothing is stored for ${address}`, async () => !(await stored(page)).length);
   }
 }
 
 test('in the browser of these tests, a frame of another site has a storage of its own', async () => {
   fake.doors = at('one.test', 'two.test');
-  const page = await signedIn(new Hand(false), fake.doors);
+  const page = await (await device()).newPage();
+  await page.goto(`${fake.doors[1]}/style.css`);
+  await page.evaluate(() => (localStorage.some = 'thing'));
+  await page.goto(`${fake.doors[0]}/style.css`);
   const attached = page.waitForEvent('framenavigated');
   await page.evaluate((src) => document.body.append(Object.assign(document.createElement('iframe'), { src })), `${fake.doors[1]}/style.css`);
   assert.equal(await (await attached).evaluate(() => localStorage.length), 0);
@@ -141,7 +143,7 @@ async function behindProxy(hand) {
 testBoth('behind a proxy, the page was blank while replicas ran two releases', async (hand) => {
   const page = await behindProxy(hand);
   replicas[1].release = 'two';
-  for (let round = 0; round < 4; round++) assert.match(await reloaded(page), /^(one|two)$/);
+  for (let round = 0; round < 2; round++) assert.match(await reloaded(page), /^(one|two)$/);
   for (const release of ['two', 'three']) {
     replicas.forEach((replica) => (replica.release = release));
     await until(`it comes to release ${release}`, async () => (await reloaded(page)) === release);

@@ -8,6 +8,8 @@ import { PASSWORD, PHONE, box, button, device, doors, script, until, visit } fro
 /** @typedef {import('./stage.mjs').Page} Page */
 /** @typedef {import('./stage.mjs').Locator} Locator */
 
+export const IS_FULL = process.env.PLAINSONG_TIER === 'full';
+
 export class Hand {
   /** @param {boolean} isTouch */
   constructor(isTouch) {
@@ -66,9 +68,12 @@ export class Hand {
   send = (page) => this.press(this.isTouch ? button(page, 'Send') : box(page, 'Message'));
 }
 
-/** @param {string} name @param {(hand: Hand, context: import('node:test').TestContext) => Promise<void>} run */
+/**
+ * Both take twice as long, so keys are left to the tier `full`. The other files of tests use keys in all tiers.
+ * @param {string} name @param {(hand: Hand, context: import('node:test').TestContext) => Promise<void>} run
+ */
 export function testBoth(name, run) {
-  test(`${name}, by keys`, (context) => run(new Hand(false), context));
+  test(`${name}, by keys`, { skip: !IS_FULL }, (context) => run(new Hand(false), context));
   test(`${name}, by touch on a phone`, (context) => run(new Hand(true), context));
 }
 

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Hand, seen, testBoth } from './hands.mjs';
+import { Hand, IS_FULL, seen, testBoth } from './hands.mjs';
 import { slowLine } from './slow.mjs';
 import { PASSWORD, box, button, device, doors, fake, flush, line, script, stop, until, uploads, visit } from './stage.mjs';
 
@@ -14,7 +14,6 @@ import { PASSWORD, box, button, device, doors, fake, flush, line, script, stop, 
 const UPLINK = 32_000;
 const DOWNLINK = 250_000;
 /** Times are judged in the tier `full` alone. In the others, a smaller photo still takes longer than the page waits for a silent upload. */
-const IS_FULL = process.env.PLAINSONG_TIER === 'full';
 const PHOTO = IS_FULL ? 2_000_000 : 1_150_000;
 
 test('a photo did not get out of a slow phone, and the chat lost its connection again and again', async (context) => {
