@@ -166,16 +166,15 @@ pub(super) fn unpack(mut block: &[u8], wanted: &[Words], lists: &mut Vec<Vec<u8>
 
 /// Where a word stands: its message, and its number there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place(u64);
+pub(super) struct Place {
+    pub message: MessageId,
+    position: u64,
+}
 
 impl Place {
-    pub fn message(self) -> MessageId {
-        MessageId(self.0 >> u16::BITS)
-    }
-
     /// That of the next word.
     pub fn next(self) -> Self {
-        Self(self.0 + 1)
+        Self { position: self.position + 1, ..self }
     }
 }
 
@@ -186,7 +185,7 @@ pub(super) fn places(lists: &[Vec<u8>], base: u64) -> Vec<Place> {
         let (mut rest, mut id) = (&list[..], base);
         while let (Some(distance), Some(position)) = (take(&mut rest), take(&mut rest)) {
             id = id.wrapping_add(distance >> 1 ^ (distance & 1).wrapping_neg());
-            places.push(Place(id << u16::BITS | position));
+            places.push(Place { message: MessageId(id), position });
         }
     }
     // It is quick for long runs that are sorted already.

@@ -47,7 +47,7 @@ impl Question {
                 keep_among(&mut next, before.into_iter().map(Place::next));
                 next
             });
-            let mut messages: Vec<MessageId> = ends.into_iter().flatten().map(Place::message).collect();
+            let mut messages: Vec<MessageId> = ends.into_iter().flatten().map(|place| place.message).collect();
             messages.dedup();
             found.into_iter().for_each(|found| keep_among(&mut messages, found.into_iter()));
             if messages.is_empty() {

@@ -275,6 +275,15 @@ fn what_the_feed_has_dropped_is_read_from_the_file() {
     assert_eq!(world.found(&mut finder, ANN, "w1").len(), 100);
 }
 
+/// In the mode `primary-backup`, an id begins with the number of its view.
+#[test]
+fn the_index_knows_the_largest_ids() {
+    let mut world = World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|disk full"]).in_small_parts();
+    world.next = 1 << 62;
+    world.play(&["ann#2|5|ann|disk full"]);
+    assert_eq!(world.found(&mut world.index(), ANN, "\"disk full\""), [1 << 62, 3]);
+}
+
 #[test]
 fn a_search_can_be_interrupted() {
     let world = World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|disk"]);
