@@ -5,10 +5,10 @@
 #   podman run --network=host -v plainsong:/var/lib/plainsong -v /etc/plainsong:/etc/plainsong:ro plainsong server -i 3
 #
 # `--network=host`: replicas and clients use the addresses in the config. On another network, give each replica `bind: 0.0.0.0`.
-# There are no CA certificates: a replica trusts the others by the cluster's secret, and connects to nothing else. For commands that need
-# some, name your authority in `tls.ca`.
+# The CA certificates are for Web Push. They are those of the host that made the package.
 FROM scratch
 COPY target/staged/plainsong /usr/bin/plainsong
+COPY target/staged/ca-certificates.crt /etc/ssl/certs/
 COPY packaging/container.yaml /etc/plainsong/config.yaml
 # SQLite puts temporary files here, because there is no /tmp.
 WORKDIR /var/lib/plainsong

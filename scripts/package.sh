@@ -5,7 +5,7 @@
 # Usage:   scripts/package.sh [OPTION…]     options for cargo-deb, such as `--output FOLDER`. The program takes minutes to build.
 #          PROFILE=release FEATURES= scripts/package.sh     is done sooner: the program is slower, and has no post-quantum key exchange.
 #          Uses $PLAINSONG if set, a static program, instead of building one.
-# Needs:   cargo-deb, and installs it if it is missing.
+# Needs:   cargo-deb, and installs it if it is missing. CA certificates for the image: Debian's, or those in $CA_FILE.
 set -euo pipefail
 cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.."
 profile=${PROFILE:-dist} features=${FEATURES-post-quantum} staged=target/staged
@@ -29,6 +29,7 @@ fi
 rm -rf "$staged"
 mkdir -p "$staged/man"
 strip --strip-debug -o "$staged/plainsong" "$PLAINSONG"
+cp "${CA_FILE:-/etc/ssl/certs/ca-certificates.crt}" "$staged/ca-certificates.crt"
 "$staged/plainsong" man --to "$staged/man"
 for shell in bash zsh fish; do "$staged/plainsong" completions "$shell" >"$staged/plainsong.$shell"; done
 

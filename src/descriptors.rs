@@ -6,7 +6,7 @@
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// For files of the storage and the tools, listeners and reactors: a busy replica has about 40 open, up to 16 for prefetches,
-/// and up to 64 for files of messages that arrive.
+/// 20 for Web Push, and up to 64 for files of messages that arrive.
 const FILES: u64 = 150;
 /// For the links to one other replica, including those that are being replaced.
 const PER_REPLICA: u64 = 4;

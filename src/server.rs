@@ -30,6 +30,7 @@ use crate::actors::links::peer_listener;
 use crate::actors::links::peer_listener::{ADMINS_MAX, Owners};
 use crate::actors::links::peer_stream::Access;
 use crate::actors::messages::Outlets;
+use crate::actors::push::Pusher;
 use crate::actors::replicator::Replicator;
 use crate::actors::threads::calls::Calls;
 use crate::actors::threads::disk_space::DiskSpace;
@@ -405,6 +406,7 @@ impl Replica<'_> {
                 given: self.given.clone(),
                 joins,
                 away: by_config::away(config),
+                push: by_config::push(config),
                 formats,
                 allowed,
             },
@@ -453,6 +455,7 @@ impl Replica<'_> {
             transfer: transfer.jobs,
             files: files.clone(),
             calls: calls.transpose().map_err(no_thread)?,
+            pusher: Pusher::new(by_config::push_hosts(config), by_config::push_contact(config), events()),
             archivist: archivist.as_ref().map(|archivist| archivist.jobs.clone()),
             heartbeat: heartbeat.clone().recipient(),
             election: election.recipient(),

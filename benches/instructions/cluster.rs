@@ -152,6 +152,7 @@ impl Host {
             given: Addresses::default(),
             joins: false,
             away: None,
+            push: Some(Duration::from_secs(30)),
             formats,
             allowed: disk.state.format(),
         };
@@ -172,6 +173,7 @@ impl Host {
             hides_names: false,
             requests_per_second: None,
             quota: chat::Quota::NONE,
+            push_hosts: chat::PushHosts::default(),
             idle: None,
             only_sends: false,
         };

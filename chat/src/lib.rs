@@ -40,6 +40,7 @@ pub use grammar::server_line::{ReplicaLine, ServerLine};
 pub use grammar::time::Millis;
 pub use reads::away::{Recent, Waiting};
 pub use reads::pattern::Pattern;
+pub use reads::unpushed::{FreshChat, Sent, Unpushed};
 pub use reads::{Answer, Grounds, LoggedIn, Query, Rendered, Shown, answer};
 /// What a [`Pattern`] compiles to.
 pub use regex_lite::Regex;
@@ -51,6 +52,7 @@ pub use requests::find::{FOUND_MAX, Phrase, Scope, Wanted};
 pub use requests::names::Listing;
 pub use requests::rooms::MemberShown;
 pub use requests::rooms::changes::RoomRequest;
+pub use requests::tickets::push::{PushChange, PushRequest, Pushed, SUBSCRIPTIONS};
 pub use requests::tidying::Tidying;
 pub use requests::{Parsed, Request};
 pub use rules::command::{Command, Context, Speaker, recipient};
@@ -62,7 +64,9 @@ pub use rules::{Effect, apply, foresee};
 pub use secretive::secretive;
 pub use storage::map_storage::MapStorage;
 pub use storage::names::{Changed, LivingNames, NameChanges, NamesNow};
-pub use storage::{Account, Date, Delivery, Entry, HistoryPage, IdRange, KeyMemory, Notice, Point, Received, Storage};
+pub use storage::{
+    Account, Date, Delivery, Entry, HistoryPage, IdRange, KeyMemory, Notice, Point, Received, Storage, Subscribed,
+};
 pub use words::file::{File, FileHash, FileKind, FileName};
 pub use words::key::{BadKey, Key};
 pub use words::mention::Mentions;
@@ -70,7 +74,9 @@ pub use words::message::{AccountId, Message, MessageId, MessageIds};
 pub use words::name::{BadName, Name};
 pub use words::note::{Choice, Level, Note, Notes, Reaction};
 pub use words::password::{Password, PasswordHash, PasswordMark, Secret};
+pub use words::push_hosts::PushHosts;
 pub use words::room::{Departure, Event, EventKind, Member, ReadMark, Room, RoomChange, SOMEBODY};
+pub use words::subscription::{Device, Endpoint, PushKey, Subscription, SubscriptionId};
 pub use words::terms::each_term;
 pub use words::text::{BadText, Text};
 pub use words::ticket::{TICKET_PREFIX, TicketHash};

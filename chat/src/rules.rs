@@ -23,7 +23,7 @@ use crate::requests::change::Change;
 use crate::requests::{about, accounts, messages, rooms, tickets};
 use crate::{
     Account, AccountId, Command, ErrCode, Event, KeyMemory, Message, MessageId, Millis, Note, OPERATOR, Outcome,
-    PasswordMark, Quota, ReadMark, Storage,
+    PasswordMark, Quota, ReadMark, Storage, SubscriptionId,
 };
 use notices::Sign;
 use retention::Noting;
@@ -67,6 +67,8 @@ pub enum Effect {
     Suspended { at: MessageId, account: AccountId },
     /// This was noticed about the accounts.
     Noticed { at: MessageId, sign: Sign, accounts: Vec<AccountId> },
+    /// The account has a new subscription. `all` are those that it has now.
+    Subscribed { at: MessageId, account: AccountId, all: Vec<SubscriptionId> },
     /// The account has set another password: log out its sessions, but for the one that asked.
     Relogin { at: MessageId, account: AccountId },
     /// The next message is the first one that the reader exchanges with a new account of a known name.
@@ -95,6 +97,7 @@ impl Effect {
             Effect::Gone { at, .. }
             | Effect::Relogin { at, .. }
             | Effect::Suspended { at, .. }
+            | Effect::Subscribed { at, .. }
             | Effect::Noticed { at, .. } => *at,
             Effect::Joined { event, .. }
             | Effect::Left { event, .. }
@@ -166,6 +169,7 @@ pub fn apply<S: Storage>(
             sign.apply(storage, accounts, &mut entry)?;
             Outcome::Noted
         }
+        Command::Pushed(pushed) => pushed.apply(storage, newest_before(index))?,
         Command::Expire(now) => retention::expire(storage, now.known_at(newest_before(index)), quota)?,
     };
     // A deletion in several steps continues under the same key.

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use crate::{
     AccountId, Choice, Departure, FileHash, Key, Member, Message, MessageId, Millis, Name, NameChanges, NamesNow, Note,
-    Notes, PasswordHash, Room, Text, TicketHash,
+    Notes, PasswordHash, PushKey, Room, Subscription, SubscriptionId, Text, TicketHash,
 };
 
 /// A range of message ids, both ends included. Empty when `from > to`.
@@ -102,6 +102,19 @@ pub enum Notice {
     Called,
     /// It has neither read nor written anything since.
     Away,
+}
+
+/// Which subscriptions are asked for.
+#[derive(Clone, Copy, Debug)]
+pub enum Subscribed<'a> {
+    /// This one.
+    Id(SubscriptionId),
+    /// Those of an account.
+    Account(AccountId),
+    /// The one with this endpoint.
+    Endpoint(&'a str),
+    /// At most so many behind this one.
+    After(SubscriptionId, usize),
 }
 
 /// An account as it is stored.
@@ -239,6 +252,18 @@ pub trait Storage {
 
     /// Removes this ticket of an account, if it has it; `None` removes all of them.
     fn remove_tickets(&mut self, account: AccountId, ticket: Option<&TicketHash>) -> Result<(), Self::Error>;
+
+    /// Subscriptions to Web Push, in ascending order. Before the seventh step there are none.
+    fn subscriptions(&self, which: Subscribed<'_>) -> Result<Vec<Subscription>, Self::Error>;
+
+    /// Stores a subscription or its changes, or removes it. It goes with its account. No other one has its endpoint.
+    fn set_subscription(&mut self, subscription: &Subscription, exists: bool) -> Result<(), Self::Error>;
+
+    /// The cluster's key for Web Push.
+    fn push_key(&self) -> Result<Option<PushKey>, Self::Error>;
+
+    /// Stores it.
+    fn set_push_key(&mut self, key: &PushKey) -> Result<(), Self::Error>;
 
     /// Stores one message in the mailboxes of sender and recipient, and as undelivered for the recipient. A message to
     /// oneself is stored once.

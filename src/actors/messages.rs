@@ -7,6 +7,7 @@ use actix::{Message, Recipient};
 use tokio::sync::oneshot;
 
 use crate::actors::links::peer_stream::PeerStream;
+use crate::actors::push::Pusher;
 use crate::actors::threads::calls::Calls;
 use crate::actors::threads::files::FileThreads;
 use crate::actors::threads::prefetching::Prefetching;
@@ -42,6 +43,7 @@ pub struct Outlets {
     pub files: FileThreads,
     /// If `away.command` is set.
     pub calls: Option<Calls>,
+    pub pusher: Pusher,
     /// If the log has a limit.
     pub archivist: Option<Sender<Surplus>>,
     pub heartbeat: Recipient<ToHeartbeat>,

@@ -14,6 +14,7 @@
 //! | [`disk_space`](threads::disk_space) | the reserve for a full disk | its own thread |
 //! | [`files`](threads::files) | the files that go with messages | two threads |
 //! | [`calls`](threads::calls) | the programs for accounts that are away | its own thread |
+//! | [`push`] | connections to push services | its own thread |
 //! | [`transfer`](threads::transfer) | snapshots that are made or fetched | its own thread |
 //! | [`archivist`](threads::archivist) | the archive, and the base state | its own thread |
 //! | [`hasher`](threads::hasher) | the queue of passwords; Argon2id | serving; its own threads |
@@ -37,6 +38,7 @@
 //! | Replicator → Transfer | [`TransferJob`](crate::replica::events::TransferJob) | chunks that were asked for: `PIECES_ASKED` a follower | its fetcher asks for no more |
 //! | Replicator → file threads | [`FileJob`](crate::replica::events::FileJob) | two files a replica, a part of each | its fetcher asks for no more |
 //! | Replicator → calls | an account that is away | [`CALLS_MAX`](crate::replica::people::away::CALLS_MAX) | the next one waits |
+//! | Replicator → push | a push | [`ATTEMPTS_MAX`](crate::replica::people::pushes::ATTEMPTS_MAX) | the next one waits |
 //! | web port → file threads | a part of a file | one a connection | the client waits |
 //! | Replicator → Archivist | what may leave the log | 1 | the next one waits |
 //! | Store (state) → Copier | there was a commit; up to where to sync | one a commit | — |
@@ -58,6 +60,7 @@ pub mod election;
 pub mod heartbeat;
 pub mod links;
 pub mod messages;
+pub mod push;
 pub mod replicator;
 #[cfg(test)]
 mod replicator_tests;

@@ -14,6 +14,7 @@ use super::directory::Shared;
 use super::messages::Outlets;
 use super::replicator::Replicator;
 use super::testkit::listener;
+use crate::actors::push::Pusher;
 use crate::actors::threads::disk_space::DiskSpace;
 use crate::actors::threads::files::FileThreads;
 use crate::actors::threads::prefetching::Prefetching;
@@ -64,6 +65,7 @@ fn prepare(dir: &Path) -> Prepared {
         given: Addresses::default(),
         joins: false,
         away: None,
+        push: None,
         formats: Formats::RELEASED,
         allowed: Format(0),
     };
@@ -79,6 +81,7 @@ fn prepare(dir: &Path) -> Prepared {
         transfer: mpsc::channel().0,
         files: FileThreads::start(dir, replicator.clone().recipient()).expect("threads").0,
         calls: None,
+        pusher: Pusher::new(chat::PushHosts::default(), None, replicator.clone().recipient()),
         archivist: None,
         heartbeat,
         election: listener(&Arbiter::current()).0,

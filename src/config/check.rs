@@ -11,8 +11,8 @@ use std::collections::HashMap;
 
 use super::host_names::{self, is_host, without_password};
 use super::{
-    CLUSTER_NAME_BYTES_MAX, Config, KEEP_ENTRIES_MIN, LINE_BYTES_MAX, LINE_BYTES_MIN, MetricsFor, REPLICA_ID_MAX,
-    ReplicaConfig, Replication, SECRET_BYTES_MIN,
+    CLUSTER_NAME_BYTES_MAX, Config, KEEP_ENTRIES_MIN, LINE_BYTES_MAX, LINE_BYTES_MIN, MetricsFor, PushConfig,
+    REPLICA_ID_MAX, ReplicaConfig, Replication, SECRET_BYTES_MIN,
 };
 use crate::web::origins::is_site;
 use crate::web::proxies::Network;
@@ -45,6 +45,7 @@ pub(super) fn violations(config: &Config) -> Vec<Violation> {
     replicas(config, &mut found);
     tls(config, &mut found);
     web(config, &mut found);
+    push(&config.push, &mut found);
     found.0
 }
 
@@ -153,6 +154,22 @@ fn log(config: &Config, found: &mut Found) {
                 "leave it out, or choose `replication: quorum` before the cluster is founded",
             );
         }
+    }
+}
+
+fn push(PushConfig { hosts, after_seconds, contact }: &PushConfig, found: &mut Found) {
+    if let Err(at) = chat::PushHosts::new(hosts) {
+        let advice =
+            "write the name of a push service, or `*.name` for all below it, each with `:port` if that is not 443";
+        found.add(&[&format!("push.hosts.{at}"), "push.hosts"], format!("`push.hosts` has {:?}", hosts[at]), advice);
+    }
+    if !(2..=3600).contains(after_seconds) {
+        found.add(&["push.after_seconds"], format!("`push.after_seconds` is {after_seconds}"), "write 2 to 3600");
+    }
+    let rest = ["mailto:", "https://"].iter().find_map(|scheme| contact.strip_prefix(scheme));
+    if !contact.is_empty() && rest.is_none_or(|rest| rest.is_empty() || !is_field(rest)) {
+        let advice = "write `mailto:` and a mail address, or a URL that begins with `https://`";
+        found.add(&["push.contact"], format!("`push.contact` is {contact:?}"), advice);
     }
 }
 

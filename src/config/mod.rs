@@ -16,6 +16,7 @@ mod locate;
 pub mod new_file;
 mod paths;
 mod print;
+mod push;
 mod secret;
 mod text;
 mod tls;
@@ -34,6 +35,7 @@ use check::Violation;
 pub use error::{ConfigError, Problem, unread};
 pub use host_names::{is_host, without_brackets, without_password};
 pub use paths::resolve;
+pub use push::PushConfig;
 pub use secret::{SECRET_BYTES_MIN, Secret, is_readable_by_all, without_padding};
 pub use text::utf8;
 pub use tls::pem::{BadPem, Item};
@@ -94,6 +96,8 @@ pub struct Config {
     pub web: WebConfig,
     /// What is done for people who are away.
     pub away: AwayConfig,
+    /// Web Push to phones and closed tabs.
+    pub push: PushConfig,
 }
 
 /// The replication mode.
@@ -267,6 +271,7 @@ impl Default for Config {
             tls: None,
             web: WebConfig::default(),
             away: AwayConfig::default(),
+            push: PushConfig::default(),
         }
     }
 }

@@ -25,6 +25,7 @@
 //! | 4 | files that go with messages |
 //! | 5 | an operator suspends an account; logins, and which accounts are away |
 //! | 6 | a choice that first removes blocks of deleted accounts |
+//! | 7 | subscriptions to Web Push, the key for it, and what was pushed |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of
 //! it. A released step never changes either.
@@ -59,8 +60,10 @@ pub const FILES: Format = Format(4);
 pub const NOTICES: Format = Format(5);
 /// Choices about deleted accounts are removed. Builds that read it also report the times of their disks.
 pub const TIDYING: Format = Format(6);
+/// Web Push.
+pub const PUSHES: Format = Format(chat::SUBSCRIPTIONS);
 
-const STEPS: [Step; 6] = [
+const STEPS: [Step; 7] = [
     Step {
     tables: "
         CREATE TABLE departures (
@@ -93,12 +96,23 @@ const STEPS: [Step; 6] = [
     ",
     },
     Step { tables: "" },
+    Step {
+        tables: "
+        CREATE TABLE subscriptions (
+            id INTEGER PRIMARY KEY, account INTEGER NOT NULL, pushed INTEGER NOT NULL, ticket TEXT NOT NULL, p256dh TEXT NOT NULL,
+            auth TEXT NOT NULL, endpoint TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE INDEX subscribers ON subscriptions (account);
+        CREATE INDEX endpoints ON subscriptions (endpoint);
+        CREATE TABLE push_key (n INTEGER PRIMARY KEY, key TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+    ",
+    },
 ];
 
 fn needs(command: &Command) -> Format {
     match command {
         Command::Send { context, .. } if context.file.is_some() => FILES,
         Command::Send { context, .. } if *context != Context::default() => Format(2),
+        Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => PUSHES,
         Command::Change { change: Change::Tidying(_), .. } => Format(6),
         Command::Change { change: Change::Message(_) | Change::Choice(_), .. } => Format(2),
         Command::Change { change: Change::Room(RoomRequest { change: RoomChange::Notify(_), .. }), .. } => Format(2),

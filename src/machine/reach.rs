@@ -30,6 +30,7 @@ pub fn reach<S: MachineStorage>(storage: &S, entry: &Entry) -> Result<u64, Error
         Some(Command::Erase { ids, .. }) => ids.as_slice().len() as u64,
         Some(Command::Ack { speaker, ranges, .. }) => marked(storage.chat(), speaker.id, &ranges)?,
         Some(Command::Notice { accounts, .. }) => accounts.len() as u64,
+        Some(Command::Pushed(pushed)) => pushed.0.len() as u64,
         Some(Command::Mark { marks, reads }) => {
             let mut sum = reads.len() as u64;
             for (account, ranges) in &marks {

@@ -18,7 +18,7 @@
 //! | [`delivery`] | which session is told what, and when; who is online |
 //! | [`cluster`] | who the other replicas are, which of them live, what they say, and how they change |
 //! | [`files`] | which replicas have the files that go with messages |
-//! | [`people`] | who has logged in, and for which accounts that are away a program is run |
+//! | [`people`] | logins; for accounts that are away, which programs are run and what is pushed to browsers |
 //! | [`upkeep`] | what comes round by the clock: timeouts, the retention, a shorter log, snapshots, disks, stopping |
 //! | [`fair_use`] | how users share the time of this replica. Other threads use the same rules |
 //!
@@ -61,8 +61,10 @@ use delivery::receipts::Receipts;
 use delivery::registry::Registry;
 use events::{Action, Event};
 use files::table::Files;
+use people::activity::Activity;
 use people::away::Away;
 use people::logins::Logins;
+use people::pushes::Pushes;
 use requests::gathering::Gathering;
 use requests::meter::Meter;
 use requests::postponed::Postponed;
@@ -106,6 +108,8 @@ pub struct ReplicaSettings {
     pub joins: bool,
     /// `away.after_minutes`, if a program is to be run.
     pub away: Option<Duration>,
+    /// `push.after_seconds`, if there are push services.
+    pub push: Option<Duration>,
     /// Which entries this build reads.
     pub formats: machine::Formats,
     /// Which entries the log may have, as far as the state has applied it.
@@ -146,7 +150,9 @@ pub struct Replica {
     strangers: Strangers,
     files: Files,
     logins: Logins,
+    activity: Activity,
     away: Option<Away>,
+    pushes: Option<Pushes>,
     log_retention: LogRetention,
     /// The time of the last message to the thread that sends snapshots.
     transfer_told: Instant,
@@ -217,7 +223,9 @@ impl Replica {
             strangers: Strangers::default(),
             files: Files::default(),
             logins: Logins::default(),
+            activity: Activity::new(settings.away.unwrap_or_default(), settings.push.unwrap_or_default()),
             away: settings.away.map(Away::new),
+            pushes: settings.push.map(Pushes::new),
             log_retention: LogRetention::new(settings.keep),
             transfer_told: now.at,
             notices: Notices::default(),
@@ -308,6 +316,7 @@ impl Replica {
             Event::SnapshotFetched(snapshot) => self.snapshot_fetched(snapshot),
             Event::File(news) => self.file_news(news),
             Event::CallEnded(account, end) => self.call_ended(account, end),
+            Event::PushEnded(id, end) => self.push_ended(id, end),
             Event::CutPrepared(mark) => self.log_retention.prepared(mark),
             Event::Opened { session, address, backlog } => self.session_opened(session, address, backlog),
             Event::Closed(session) => self.session_closed(session),

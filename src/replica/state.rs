@@ -42,7 +42,7 @@ impl Replica {
                     self.note_files(&effects);
                     let mut own = own.into_iter().peekable();
                     for effect in effects {
-                        self.away.iter_mut().for_each(|away| away.see(&effect, self.now.at));
+                        self.note_people(&effect);
                         while let Some(one) = own.next_if(|one| self.node.id_at(one.index) <= effect.at().0) {
                             self.own_applied(one);
                         }

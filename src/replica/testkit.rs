@@ -69,6 +69,7 @@ pub fn voter(of: u16, formats: Formats) -> (Replica, Now) {
         given: Addresses::default(),
         joins: false,
         away: None,
+        push: None,
         formats,
         allowed: Format(0),
     };

@@ -80,6 +80,22 @@ pub(super) fn away(config: &Config) -> Option<Duration> {
     is_wanted.then(|| Duration::from_secs(u64::from(config.away.after_minutes) * 60))
 }
 
+/// `push.after_seconds`, unless nothing is pushed.
+pub(super) fn push(config: &Config) -> Option<Duration> {
+    (!config.push.hosts.is_empty()).then(|| Duration::from_secs(config.push.after_seconds.into()))
+}
+
+pub(super) fn push_hosts(config: &Config) -> chat::PushHosts {
+    chat::PushHosts::new(&config.push.hosts).expect("the config was checked")
+}
+
+/// How push services reach the operator.
+pub(super) fn push_contact(config: &Config) -> Option<String> {
+    let mut urls = config.replicas.iter().filter_map(|replica| config.web_url(replica));
+    let named = Some(config.push.contact.clone()).filter(|contact| !contact.is_empty());
+    named.or_else(|| urls.find(|url| url.starts_with("https://")))
+}
+
 /// How much of its log a replica keeps.
 pub(super) fn keep(log: &LogConfig) -> Keep {
     let (entries, time) = (unless_zero(log.keep_entries), unless_zero(u64::from(log.keep_days) * SECONDS_A_DAY));

@@ -65,6 +65,7 @@ impl Replica<'_> {
             hides_names: config.accounts.names == Audience::Members,
             requests_per_second: None,
             quota: by_config::quota(config),
+            push_hosts: by_config::push_hosts(config),
             idle: None,
             only_sends: false,
         };

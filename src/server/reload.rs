@@ -142,6 +142,7 @@ fn needs_restart(running: &Config, read: &Config) -> Vec<&'static str> {
             tls,
             web,
             away,
+            push,
         },
         running,
         read

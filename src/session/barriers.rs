@@ -3,8 +3,9 @@
 use chat::{Answer, Command, ErrCode, Key, LineItem, Outcome, Query, Reply, Request, Speaker};
 
 use super::barrier::{Deliver, Step};
+use super::conversations::tickets::hash;
 use super::conversations::{
-    blocked, chats, create, file, find, history, levels, list, login, logout, make_change, members, passwd, read,
+    blocked, chats, create, file, find, history, levels, list, login, logout, make_change, members, passwd, push, read,
     reply, revoke, rooms, status, ticket, who,
 };
 use super::core::Core;
@@ -33,6 +34,10 @@ impl Core {
             (Request::Ticket { ends }, Some(speaker)) => {
                 let wanted = self.wanted_ticket(ends);
                 self.begin_talk(|me| ticket(me, speaker, wanted));
+            }
+            (Request::Push(request), Some(speaker)) => {
+                let ticket = self.ticket.as_ref().map(|ticket| hash(&ticket.text));
+                self.begin_talk(|me| push(me, speaker, ticket, request));
             }
             (Request::Change(change), Some(speaker)) => {
                 let key = key.filter(|_| change.takes_key());

@@ -1,6 +1,6 @@
-//! Work for other threads: passwords and searches.
+//! Work for other threads: passwords, keys and searches.
 
-use chat::{AccountId, Password, PasswordHash};
+use chat::{AccountId, Device, Password, PasswordHash, PushKey};
 
 use super::search::{Found, Search};
 
@@ -18,6 +18,9 @@ pub enum Job {
     },
     /// Draw the random bits of a ticket.
     Draw,
+    /// Whether the browser's key is a point of the curve: [`JobDone::Right`] or [`JobDone::Wrong`].
+    CheckPoint(Device),
+    MakePushKey,
     Search(Search),
 }
 
@@ -27,6 +30,7 @@ pub enum JobDone {
     Right,
     Wrong,
     Drawn(u128),
+    PushKey(PushKey),
     /// Too many wrong passwords: this one was not checked.
     SlowDown,
     /// Too many jobs.

@@ -80,6 +80,8 @@ pub struct SessionConfig {
     pub requests_per_second: Option<NonZeroU32>,
     /// The limits of accounts and mailboxes, as this replica would stamp them.
     pub quota: chat::Quota,
+    /// `push.hosts`.
+    pub push_hosts: chat::PushHosts,
     /// `limits.idle_seconds`.
     pub idle: Option<Duration>,
     /// For a `POST`: a login brings the account not online, and the connection is shown nothing. It can send.

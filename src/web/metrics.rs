@@ -8,14 +8,14 @@ use hyper::header::{CONTENT_TYPE, HeaderValue};
 use prometheus_client::encoding::text::encode;
 use prometheus_client::encoding::{EncodeMetric, MetricEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
-use prometheus_client::metrics::counter::ConstCounter;
+use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::Registry;
 
 use crate::replica::cluster::health::Condition;
 use crate::replica::cluster::strangers::STRANGER;
-use crate::replica::requests::meter::{SECONDS, Times};
+use crate::replica::requests::meter::{PUSH_OUTCOMES, SECONDS, Times};
 use crate::session::messages::ReplicaStatus;
 
 const MEDIA_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -112,6 +112,11 @@ fn text(condition: &Condition, host: &Host) -> String {
     registry.register("messages_refused", help, ConstCounter::new(meter.refused));
     let help = "Turns and requests that took more than 100 ms of processor time; the log names them";
     registry.register("slow_turns", help, ConstCounter::new(host.slow_turns));
+    let pushes = Family::<[(&'static str, &'static str); 1], Counter>::default();
+    for (outcome, count) in PUSH_OUTCOMES.into_iter().zip(meter.pushes) {
+        pushes.get_or_create(&[("outcome", outcome)]).inc_by(count);
+    }
+    registry.register("pushes", "Pushes that this replica has sent to push services", pushes);
     let releases = Family::<[(&'static str, String); 2], Gauge>::default();
     for detail in details("release") {
         let labels = [("replica", detail.id.to_string()), ("release", detail.value.to_string())];

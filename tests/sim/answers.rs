@@ -95,6 +95,7 @@ impl World {
             | Kind::History { .. }
             | Kind::Keep { .. }
             | Kind::Mark
+            | Kind::Subscribe
             | Kind::List
             | Kind::Delete { .. }
             | Kind::Leave => {}
@@ -128,6 +129,7 @@ impl World {
             | Kind::History { .. }
             | Kind::Keep { .. }
             | Kind::Mark
+            | Kind::Subscribe
             | Kind::List
             | Kind::Delete { .. }
             | Kind::Leave => {}
@@ -276,7 +278,7 @@ impl World {
                 self.judge.requests.granted(op, index, None);
             }
             (Kind::Ack { op, .. }, Outcome::Acked(_)) => self.judge.requests.granted(op, index, None),
-            (Kind::Mark, Outcome::Marked) => {}
+            (Kind::Mark, Outcome::Marked) | (Kind::Subscribe, Outcome::Noted | Outcome::Ticket) => {}
             (Kind::Delete { speaker }, Outcome::Deleted) => {
                 let it = &mut self.clients[client];
                 it.speaker = it.speaker.take().filter(|s| s.id != speaker.id);

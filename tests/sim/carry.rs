@@ -61,6 +61,7 @@ impl World {
                 let latency = self.rng.u64(MS..2_000 * MS);
                 self.after(latency, Event::Post { host, life, mail: Box::new(Told::CallEnded(waiting.account, end)) });
             }
+            Action::Push(push) => self.push(host, life, *push),
             // Links here follow the ids, and no handshake looks at the cluster's id before it is durable.
             Action::Publish(_) | Action::Founded(_) => {}
             Action::PrepareCut(surplus) => {

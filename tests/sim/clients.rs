@@ -111,6 +111,8 @@ pub enum Kind {
         file: File,
     },
     Mark,
+    /// A step of a subscription.
+    Subscribe,
     List,
     Delete {
         speaker: Speaker,
@@ -302,6 +304,9 @@ impl World {
         }
         if self.style.files && self.rng.u8(..) < 50 {
             return self.upload(client, speaker);
+        }
+        if self.style.pushes && self.rng.u8(..) < 20 {
+            return self.subscribe(client, speaker);
         }
         match self.rng.u8(0..100) {
             0..22 => self.send_new(client, &speaker, 1, true),

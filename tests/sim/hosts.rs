@@ -164,6 +164,7 @@ impl World {
             addresses: Addresses { addresses, ..Addresses::default() },
             joins: settings.joins,
             away: self.style.files.then_some(AWAY),
+            push: self.style.pushes.then_some(super::phones::AFTER),
             formats: self.formats(host),
             allowed: self.hosts[host].saved.format(),
         };

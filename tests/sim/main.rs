@@ -27,6 +27,8 @@ const SEEDS_WITH_VIEWS: u64 = 150;
 const SEEDS_WITH_VIEWS_QUICK: u64 = 16;
 /// And so many in which all hosts get new addresses.
 const SEEDS_WITH_MOVES: u64 = 50;
+/// And so many more with Web Push.
+const SEEDS_WITH_PUSHES: u64 = 50;
 
 fn run_all(seeds: impl Iterator<Item = u64>) -> Summary {
     keep_panics();
@@ -99,6 +101,18 @@ fn clusters_whose_hosts_all_get_new_addresses_serve_again() {
         let style = Style { changes: true, moves: true, ..Style::draw(&mut fastrand::Rng::with_seed(seed)) };
         run_styled(seed, Some(style), Trace::off());
     }
+}
+
+#[test]
+fn leaders_that_die_and_push_services_that_fail_lose_no_push() {
+    let (first, seeds, mut all) = (first_seed(), runs(4, SEEDS_WITH_PUSHES), Summary::default());
+    for seed in first..first + seeds {
+        println!("seed {seed}");
+        let style = Style { pushes: true, ..Style::draw(&mut fastrand::Rng::with_seed(seed)) };
+        add(&mut all, run_styled(seed, Some(style), Trace::off()).0);
+    }
+    println!("{all:?}");
+    assert!(all["pushes"] > 2 * seeds, "{all:?}");
 }
 
 /// Without faults nothing is left unknown; and replicas that stop in good order finish what was asked.

@@ -36,6 +36,7 @@ pub mod members;
 mod net;
 mod past;
 mod people;
+mod phones;
 mod process;
 pub mod run;
 mod stores;

@@ -145,6 +145,7 @@ fn config() -> SessionConfig {
         hides_names: false,
         requests_per_second: None,
         quota: chat::Quota::NONE,
+        push_hosts: chat::PushHosts::default(),
         idle: None,
         only_sends: false,
     }
@@ -479,6 +480,7 @@ impl World {
 /// Hashes that are none: all people have the same password.
 fn perform(job: &Job, rng: &mut fastrand::Rng) -> JobDone {
     match job {
+        Job::CheckPoint(_) | Job::MakePushKey => unreachable!("people type no `push`"),
         Job::Draw => JobDone::Drawn(rng.u128(..)),
         Job::Hash { .. } => JobDone::Hash(PasswordHash::new("$sim$x").expect("short")),
         Job::Check { given, .. } if given.as_str() == PASSWORD => JobDone::Right,

@@ -39,6 +39,8 @@ pub struct Given {
     pub joins: bool,
     /// `away.after_minutes`
     pub away: Option<Duration>,
+    /// `push.after_seconds`
+    pub push: Option<Duration>,
     pub formats: Formats,
     pub allowed: Format,
 }
@@ -60,7 +62,7 @@ pub struct Process {
 
 impl Process {
     pub fn new(node: Core, run: Run, given: Given, now: Now) -> Self {
-        let Given { quota, keep, addresses: given, joins, away, formats, allowed } = given;
+        let Given { quota, keep, addresses: given, joins, away, push, formats, allowed } = given;
         let me = node.me();
         let settings = ReplicaSettings {
             me,
@@ -73,6 +75,7 @@ impl Process {
             given,
             joins,
             away,
+            push,
             formats,
             allowed,
         };

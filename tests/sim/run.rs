@@ -55,6 +55,8 @@ pub fn run_styled(seed: u64, style: Option<Style>, trace: Trace) -> (Summary, Tr
     (0..world.people.len()).for_each(|person| world.person_hangs_up(person));
     (0..world.clients.len()).for_each(|client| world.hang_up(client));
     rest(&mut world);
+    world.everything_is_pushed();
+    rest(&mut world);
     each_serves(&mut world);
     rest(&mut world);
     everything_unmarked_comes_again(&mut world);
@@ -77,6 +79,7 @@ pub fn run_styled(seed: u64, style: Option<Style>, trace: Trace) -> (Summary, Tr
         ("refused", requests.refused),
         ("unknown", requests.unknown),
         ("files", world.judge.files),
+        ("pushes", world.service.pushes),
         ("histories", world.judge.history.judged),
         // Sends that found a mailbox full, and accounts too many.
         ("over_quota", model.refused_with("MAILBOX_FULL") + model.refused_with("FORBIDDEN")),

@@ -57,6 +57,8 @@ pub struct Style {
     pub large_state: bool,
     /// Clients send files, and disks lose bits of them.
     pub files: bool,
+    /// Clients subscribe to Web Push.
+    pub pushes: bool,
     /// How the cluster is founded.
     pub mode: Mode,
 }
@@ -100,6 +102,7 @@ impl Style {
             restless_people: false,
             large_state: false,
             files: false,
+            pushes: false,
             mode: Mode::Quorum,
         }
     }
@@ -140,6 +143,7 @@ impl Style {
             restless_people: false,
             large_state: false,
             files: false,
+            pushes: false,
             mode: Mode::Quorum,
         }
     }

@@ -20,6 +20,7 @@ use super::hosts::Host;
 use super::members::Question;
 use super::net::{Net, Wire};
 use super::people::{Happens, Person, people};
+use super::phones::PushService;
 use super::style::Style;
 use super::trace::Trace;
 
@@ -119,6 +120,7 @@ pub struct World {
     /// Requests of clients, and lines of people.
     pub asked: u64,
     pub witnesses: u64,
+    pub service: PushService,
     pub judge: Judge,
     /// Every copy of a state that was ever made: its name stands for its bytes.
     pub copies: BTreeMap<u64, MapMachine>,
@@ -139,6 +141,7 @@ impl World {
             restless_people: seed % 8 == 6,
             large_state: seed % 8 == 7,
             files: seed % 8 == 1,
+            pushes: seed % 16 == 8,
             ..drawn
         }
         .in_mode_of(seed);
@@ -167,6 +170,7 @@ impl World {
             removal_asked: 0,
             asked: 0,
             witnesses: 0,
+            service: PushService::default(),
             judge,
             copies: BTreeMap::new(),
             calm: false,

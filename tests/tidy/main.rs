@@ -38,7 +38,7 @@ const MAY_IMPORT: &[(&str, &[&str], &str)] = &[
     ("storage", &["consensus", "machine", "chat"], "the disk knows what it keeps, not who asks for it"),
     ("wire", &["consensus", "machine", "chat"], "the grammar between replicas is text and types, no sockets"),
     ("actors", &["*"], "actors join the parts"),
-    ("config", &["web", "text"], "the config is read by server and client alike, and so knows neither"),
+    ("config", &["web", "text", "chat"], "the config is read by server and client alike, and so knows neither"),
     ("logging", &[], "logging is set up before anything else is there"),
     ("descriptors", &[], "what the system allows concerns the process, not the chat"),
     ("memory", &[], "the allocator's settings concern the process, not the chat"),

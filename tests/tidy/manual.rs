@@ -9,19 +9,19 @@ use crate::source::{Source, exists, is_word, uses};
 /// The pages, and the most kilobytes (1,000 bytes) of each.
 const PAGES: [(&str, usize); 14] = [
     ("README.md", 7),
-    ("ARCHITECTURE.md", 9),
+    ("ARCHITECTURE.md", 10),
     ("CONTRIBUTING.md", 6),
     ("NOTEBOOK.md", 41),
-    (CHANGELOG, 9),
+    (CHANGELOG, 10),
     ("SECURITY.md", 1),
-    ("docs/PROTOCOL.md", 37),
+    ("docs/PROTOCOL.md", 39),
     ("docs/OPERATIONS.md", 25),
     ("docs/PERFORMANCE.md", 5),
     ("docs/SURVIVES.md", 8),
     ("docs/SECURITY.md", 9),
     ("docs/GLOSSARY.md", 4),
     ("docs/ALERTS.md", 7),
-    ("docs/PRODUCTION.md", 8),
+    ("docs/PRODUCTION.md", 9),
 ];
 /// Functions that pages may name although no source does.
 const OF_THE_SYSTEM: [&str; 3] = ["__send", "epoll_wait", "posix_fallocate"];

@@ -30,6 +30,8 @@ pub(crate) enum Kind {
     },
     /// An edit, a reaction or a reply.
     About,
+    /// A subscription to Web Push, or its end. The last one counts.
+    Push,
     Ping,
     Quit,
     /// A read, or no valid request.
@@ -91,6 +93,7 @@ impl Kind {
             "leave" => Kind::Room { leaves: args.split('|').nth(1).is_none_or(str::is_empty) },
             "end" => Kind::Room { leaves: true },
             "edit" | "react" | "unreact" | "reply" => Kind::About,
+            "push" => Kind::Push,
             "quit" => Kind::Quit,
             _ => Kind::Other,
         }
@@ -109,6 +112,7 @@ impl Kind {
             | Kind::Passwd(_)
             | Kind::Room { .. }
             | Kind::About
+            | Kind::Push
             | Kind::Quit => Class::Alone,
         }
     }

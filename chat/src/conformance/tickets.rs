@@ -1,13 +1,17 @@
-//! The sentences of [`Storage`] about tickets, and about the keys of operators.
+//! The sentences of [`Storage`] about tickets, subscriptions, and about the keys of operators.
 
 use super::{Check, XorShift, enter, key, memory, ok};
-use crate::{AccountId, MapStorage, OPERATOR, PasswordHash, Storage, TicketHash};
+use crate::{
+    AccountId, Device, MapStorage, MessageId, OPERATOR, PasswordHash, PushKey, Storage, Subscribed, Subscription,
+    SubscriptionId, TicketHash,
+};
 
 pub(super) fn checks<S: Storage>() -> Vec<(&'static str, Check<S>)> {
     vec![
         ("a ticket belongs to one account, until it is taken away", a_ticket_belongs_to_one_account),
         ("the oldest tickets are taken away", the_oldest_tickets_are_taken_away),
         ("a random walk with tickets agrees with the map", a_walk_with_tickets_agrees_with_the_map),
+        ("subscriptions are found in four ways, and go with their account", subscriptions_are_found),
         ("the keys of operators belong to no account", operators_have_keys),
     ]
 }
@@ -80,6 +84,31 @@ fn a_walk_with_tickets_agrees_with_the_map<S: Storage>(storage: &mut S) {
             assert_eq!(ok(storage.has_ticket(account, &ticket(n))), should, "{n} of {account} at step {index}");
         }
     }
+}
+
+fn subscriptions_are_found<S: Storage>(storage: &mut S) {
+    let (ann, bob, point) = (enter(storage, 1, "ann"), enter(storage, 2, "bob"), "B".repeat(87));
+    let [mut first, second, third] = [(9, ann.id), (10, bob.id), (100, ann.id)].map(|(id, account)| {
+        let device = Device::new(&point, &"A".repeat(22), &format!("https://a/{id}")).expect("a device");
+        let one = Subscription { id: SubscriptionId(id), account, ticket: ticket(7), device, pushed: MessageId(id) };
+        ok(storage.set_subscription(&one, true));
+        one
+    });
+    first.pushed = MessageId(500);
+    ok(storage.set_subscription(&first, true));
+    assert_eq!(ok(storage.subscriptions(Subscribed::Account(ann.id))), [first, third.clone()]);
+    for which in
+        [Subscribed::Id(second.id), Subscribed::Endpoint("https://a/10"), Subscribed::After(SubscriptionId(9), 1)]
+    {
+        assert_eq!(ok(storage.subscriptions(which)), std::slice::from_ref(&second), "{which:?}");
+    }
+    ok(storage.remove_account(&bob));
+    ok(storage.set_subscription(&third, false));
+    assert_eq!(ok(storage.subscriptions(Subscribed::After(SubscriptionId(9), usize::MAX))), []);
+    assert_eq!(ok(storage.push_key()), None);
+    let key = PushKey::parse(&format!("{point}|private")).expect("a key");
+    ok(storage.set_push_key(&key));
+    assert_eq!(ok(storage.push_key()), Some(key));
 }
 
 fn operators_have_keys<S: Storage>(storage: &mut S) {

@@ -10,12 +10,13 @@ use crate::requests::names::Listing;
 use crate::requests::{about, accounts, chats, choices, find, history, messages, rooms, tickets};
 use crate::rules::operator;
 use crate::{
-    Account, AccountId, AccountListed, ChatShown, Command, ErrCode, File, FileHash, HistoryPage, IdRange, Key,
+    Account, AccountId, AccountListed, ChatShown, Command, Device, ErrCode, File, FileHash, HistoryPage, IdRange, Key,
     LevelShown, MemberShown, MessageId, Name, NamesNow, Notice, Outcome, PasswordHash, PasswordMark, Point, Quota,
-    ReadMark, Room, RoomListed, Scope, Speaker, Storage, TicketHash, Wanted, foresee,
+    ReadMark, Room, RoomListed, Scope, Speaker, Storage, Subscribed, SubscriptionId, TicketHash, Wanted, foresee,
 };
 use away::{Recent, Waiting};
 use batch::Batch;
+use unpushed::{Sent, Unpushed};
 
 /// The part of its mailbox that a connection has been shown: the backlog up to one id, and the pushes since its login.
 ///
@@ -84,6 +85,14 @@ pub enum Query {
     Recent(Vec<MessageId>),
     /// The accounts about which this was noticed.
     Noticed(Notice),
+    /// Op 31: the cluster's key, and the subscription of the login with this ticket.
+    Subscription(Option<(AccountId, TicketHash)>),
+    /// All subscriptions.
+    Subscriptions { after: SubscriptionId, limit: usize },
+    /// The members that a message alerts without their names. `to_all`: it mentions the room.
+    Listeners { room: AccountId, to_all: bool },
+    /// What is to be pushed to a subscription.
+    Unpushed(SubscriptionId, Sent),
     /// Op 17.
     Members { account: AccountId, room: Name, after: Option<Name>, limit: usize },
     /// Op 18.
@@ -128,6 +137,9 @@ impl Query {
             Query::Rooms { .. } | Query::AllRooms { .. } => "rooms",
             Query::AllAccounts { .. } => "accounts",
             Query::Waiting(_) | Query::Recent(_) | Query::Noticed(_) => "away",
+            Query::Subscription(_) | Query::Subscriptions { .. } | Query::Listeners { .. } | Query::Unpushed(..) => {
+                "push"
+            }
             Query::Members { .. } => "members",
             Query::Chats { .. } => "chats",
             Query::Partner { .. } => "reply",
@@ -216,6 +228,14 @@ pub enum Answer {
     Recent(Vec<Recent>),
     /// To [`Query::Noticed`].
     Noticed(Vec<AccountId>),
+    /// To [`Query::Subscription`]: the public `key`, and the `device` of the login.
+    Subscription { key: Option<String>, device: Option<Device> },
+    /// To [`Query::Subscriptions`], in ascending order.
+    Subscriptions(Vec<(SubscriptionId, AccountId)>),
+    /// To [`Query::Listeners`].
+    Listeners(Vec<AccountId>),
+    /// To [`Query::Unpushed`]: `None` if the subscription has ended.
+    Unpushed(Option<Box<Unpushed>>),
     /// To [`Query::Members`]: the owner first, then by name; and the number of all members.
     Members { members: Vec<MemberShown>, all: u64 },
     /// To [`Query::Chats`]: the newest first.
@@ -355,6 +375,13 @@ pub fn answer<S: Storage>(storage: &S, query: &Query) -> Result<Answer, S::Error
         Query::Waiting(account) => Ok(Answer::Waiting(away::waiting(storage, *account)?)),
         Query::Recent(ids) => Ok(Answer::Recent(away::recent(storage, ids)?)),
         Query::Noticed(what) => Ok(Answer::Noticed(storage.noticed(*what)?)),
+        Query::Subscription(login) => tickets::push::present(storage, *login),
+        Query::Subscriptions { after, limit } => {
+            let found = storage.subscriptions(Subscribed::After(*after, *limit))?;
+            Ok(Answer::Subscriptions(found.iter().map(|one| (one.id, one.account)).collect()))
+        }
+        Query::Listeners { room, to_all } => Ok(Answer::Listeners(unpushed::listeners(storage, *room, *to_all)?)),
+        Query::Unpushed(id, sent) => Ok(Answer::Unpushed(unpushed::unpushed(storage, *id, sent)?.map(Box::new))),
         Query::Members { account, room, after, limit } => {
             let found = rooms::members(storage, *account, room, after.as_ref(), *limit)?;
             Ok(found.map_or_else(Answer::Refused, |(members, all)| Answer::Members { members, all }))
@@ -373,9 +400,11 @@ pub fn answer<S: Storage>(storage: &S, query: &Query) -> Result<Answer, S::Error
     }
 }
 
+mod alerts;
 pub(super) mod away;
 pub(crate) mod batch;
 pub(super) mod pattern;
 pub(super) mod successors;
 #[cfg(test)]
 mod tests;
+pub(super) mod unpushed;

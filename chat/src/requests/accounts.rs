@@ -107,6 +107,7 @@ pub(crate) fn set_password<S: Storage>(
 ) -> Result<Outcome, S::Error> {
     storage.set_password(account, Some(password))?;
     storage.remove_tickets(account, None)?;
+    super::tickets::push::follow_tickets(storage, account)?;
     Ok(Outcome::PasswordSet)
 }
 

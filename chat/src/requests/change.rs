@@ -6,6 +6,7 @@ use std::fmt::{self, Write};
 use super::about::MessageRequest;
 use super::choices::ChoiceRequest;
 use super::rooms::changes::RoomRequest;
+use super::tickets::push::PushChange;
 use super::tidying::Tidying;
 use crate::rules::Entry;
 use crate::{ErrCode, Name, Outcome, Quota, Refusal, Speaker, Storage};
@@ -119,4 +120,6 @@ changes! {
     Choice(ChoiceRequest),
     /// The same, after blocks of deleted accounts were removed.
     Tidying(Tidying),
+    /// Of Web Push.
+    Push(PushChange),
 }

@@ -24,6 +24,7 @@ use crate::{
 use arguments::WRONG;
 use change::Change;
 use find::Wanted;
+use tickets::push::{self, PushRequest};
 
 pub(crate) mod about;
 pub(crate) mod accounts;
@@ -127,6 +128,8 @@ pub enum Request {
     Ticket { ends: bool },
     /// Op 22 with a hash: becomes [`crate::Query::Ticket`], and then [`crate::Command::Ticket`]. Needs no login.
     Revoke { name: Name, ticket: TicketHash },
+    /// Op 31: becomes [`crate::Query::Subscription`], and then perhaps [`crate::Command::Change`].
+    Push(PushRequest),
     /// One line of help for each op: [`help_lines`].
     Help,
     /// Closes the connection after earlier replies.
@@ -192,6 +195,7 @@ ops! {
     "28" NOTIFY: choices,
     "29" BLOCK: choices,
     "30" UNBLOCK: choices,
+    "31" PUSH: push,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

@@ -1,5 +1,7 @@
 //! `ticket`: what replaces a password at later logins.
 
+pub(crate) mod push;
+
 use super::arguments::WRONG;
 use super::{Op, Request};
 use crate::limits::TICKETS_PER_ACCOUNT_MAX;
@@ -35,6 +37,7 @@ pub(crate) fn change<S: Storage>(
     } else {
         storage.insert_ticket(account, ticket, index, TICKETS_PER_ACCOUNT_MAX)?;
     }
+    push::follow_tickets(storage, account)?;
     Ok(Outcome::Ticket)
 }
 

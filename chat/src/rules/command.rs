@@ -34,7 +34,7 @@ use crate::rules::notices::Sign;
 use crate::words::name::ALL;
 use crate::{
     AccountChange, AccountId, Change, Date, ErrCode, File, IdRange, Key, Mentions, MessageId, MessageIds, Millis, Name,
-    Note, PasswordHash, PasswordMark, ReadMark, Storage, Text, TicketHash, split_field,
+    Note, PasswordHash, PasswordMark, Pushed, ReadMark, Storage, Text, TicketHash, split_field,
 };
 
 /// Replaces the speaker in an operator's command. No speaker equals it, because it has no `#`.
@@ -143,6 +143,8 @@ pub enum Command {
     Mark { marks: Vec<(AccountId, Vec<IdRange>)>, reads: Vec<ReadMark> },
     /// What a replica has noticed about accounts. Those that were deleted do not count.
     Notice { sign: Sign, accounts: Vec<(AccountId, u64)> },
+    /// What the leader has pushed to browsers.
+    Pushed(Pushed),
     /// A step of the retention, see `retention.rs`, with the time at which it was proposed.
     Expire(Date),
 }
@@ -176,7 +178,11 @@ impl fmt::Display for Command {
                 }
             }
             Command::Operator { key, .. } => write!(f, "{OPERATOR_WORD}|@{key}|")?,
-            Command::Create { .. } | Command::Mark { .. } | Command::Notice { .. } | Command::Expire(_) => {
+            Command::Create { .. }
+            | Command::Mark { .. }
+            | Command::Notice { .. }
+            | Command::Pushed(_)
+            | Command::Expire(_) => {
                 f.write_char('|')?;
             }
         }
@@ -284,6 +290,7 @@ impl Command {
                 Command::Mark { marks: parse_marks(first)?, reads: second.map_or(Some(Vec::new()), parse_reads)? }
             }
             "expire" => Command::Expire(Date { time: Millis(number::parse(first)?), upto: number::parse(second?)? }),
+            Pushed::WORD => Command::Pushed(Pushed::parse(args)?),
             _ => Command::Notice { sign: Sign::from_word(op)?, accounts: parse_accounts(args)? },
         })
     }
@@ -303,6 +310,7 @@ impl Command {
             | Command::Operator { .. }
             | Command::Mark { .. }
             | Command::Notice { .. }
+            | Command::Pushed(_)
             | Command::Expire(_) => None,
         }
     }
@@ -327,6 +335,7 @@ impl Command {
             | Command::Ticket { .. }
             | Command::Mark { .. }
             | Command::Notice { .. }
+            | Command::Pushed(_)
             | Command::Expire(_) => None,
         }
     }
@@ -403,6 +412,7 @@ impl Command {
                 }
                 Ok(())
             }
+            Command::Pushed(pushed) => pushed.write(out),
             Command::Expire(Date { time, upto }) => write!(out, "expire|{}|{upto}", time.0),
         }
     }

@@ -8,16 +8,19 @@ use std::marker::PhantomData;
 use std::ops::Bound;
 use std::sync::Arc;
 
+mod helpers;
 mod mailbox;
 mod notes;
+mod subscriptions;
 
 use self::mailbox::{Keys, Mailbox, ids};
 use self::notes::{AllNotes, Choices, Notices};
-use crate::limits::{TIME_FALLS_MAX, VIEW_READ_MAX};
+use self::subscriptions::Subscriptions;
+use crate::limits::VIEW_READ_MAX;
 use crate::{
     Account, AccountId, Choice, Date, Delivery, Departure, Entry, FileHash, HistoryPage, IdRange, Key, KeyMemory,
-    Member, Message, MessageId, Millis, Name, Note, Notice, OPERATOR, PasswordHash, Received, Room, Storage, Text,
-    TicketHash,
+    Member, Message, MessageId, Millis, Name, Note, Notice, OPERATOR, PasswordHash, PushKey, Received, Room, Storage,
+    Subscribed, Subscription, Text, TicketHash,
 };
 
 /// A map does not fail.
@@ -49,6 +52,7 @@ pub struct Maps<T> {
     notes: AllNotes,
     choices: Choices,
     notices: Notices,
+    subscriptions: Subscriptions,
     /// Read marks, by account and by the first account of the other name.
     read: BTreeMap<(AccountId, AccountId), MessageId>,
     dates: Vec<Date>,
@@ -71,46 +75,6 @@ impl<T> Maps<T> {
     /// From now on, the rules of these steps hold.
     pub fn take_steps(&mut self, steps: u64) {
         self.steps = steps;
-    }
-
-    /// Adds an empty mailbox for a new account or room.
-    fn born(&mut self, id: AccountId, name: &Name) {
-        self.mailboxes.insert(id, Mailbox::of(name));
-        self.names.insert(id, name.clone());
-        self.first_of_name.entry(name.clone()).or_insert(id);
-    }
-
-    fn of_room(&self, room: AccountId) -> impl Iterator<Item = &Member> {
-        self.members.range((room, AccountId(0))..=(room, AccountId(u64::MAX))).map(|(_, member)| member)
-    }
-
-    fn stamped(&mut self, id: MessageId, time: Millis) {
-        if time < std::mem::replace(&mut self.time, time) {
-            self.falls.insert(id, time);
-        }
-        if self.falls.len() > TIME_FALLS_MAX {
-            self.falls.pop_first();
-        }
-    }
-
-    /// Whether a mailbox has the message.
-    fn has(&self, id: MessageId) -> bool {
-        let (from, to) = self.ends.get(&id).copied().unwrap_or_default();
-        [from, to].iter().filter_map(|one| self.mailboxes.get(one)).any(|mailbox| mailbox.view.contains_key(&id))
-    }
-
-    /// What is known about messages that are in no mailbox any more is forgotten.
-    fn forget(&mut self, ids: impl IntoIterator<Item = MessageId>) {
-        for id in ids {
-            if !self.has(id) {
-                self.ends.remove(&id);
-                self.notes.forget(id);
-            }
-        }
-    }
-
-    fn living(&mut self, account: AccountId) -> &mut Mailbox {
-        self.mailboxes.get_mut(&account).expect("the rules write for living accounts only")
     }
 }
 
@@ -158,6 +122,7 @@ impl<T> Storage for Maps<T> {
         self.read.retain(|(reader, _), _| *reader != account.id);
         self.choices.forget_account(account.id);
         self.notices.forget(account.id);
+        self.subscriptions.forget(account.id);
         Ok(())
     }
 
@@ -216,6 +181,24 @@ impl<T> Storage for Maps<T> {
 
     fn remove_tickets(&mut self, account: AccountId, ticket: Option<&TicketHash>) -> Sure<()> {
         self.living(account).tickets.retain(|_, one| ticket.is_some_and(|ticket| ticket != one));
+        Ok(())
+    }
+
+    fn subscriptions(&self, which: Subscribed<'_>) -> Sure<Vec<Subscription>> {
+        Ok(self.subscriptions.get(which))
+    }
+
+    fn set_subscription(&mut self, subscription: &Subscription, exists: bool) -> Sure<()> {
+        self.subscriptions.set(subscription, exists);
+        Ok(())
+    }
+
+    fn push_key(&self) -> Sure<Option<PushKey>> {
+        Ok(self.subscriptions.key.clone())
+    }
+
+    fn set_push_key(&mut self, key: &PushKey) -> Sure<()> {
+        self.subscriptions.key = Some(key.clone());
         Ok(())
     }
 

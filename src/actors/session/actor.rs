@@ -16,6 +16,7 @@ use crate::actors::clients::kernel::Kernel;
 use crate::actors::clients::places::Permit;
 use crate::actors::links::random_bits;
 use crate::actors::messages::{JobEnded, SessionNews, SessionOpened};
+use crate::actors::push::keys;
 use crate::actors::stopwatch::Stopwatch;
 use crate::actors::threads::hasher::{HashJob, Work};
 use crate::replica::events::Event;
@@ -141,6 +142,10 @@ impl Session {
                 return self.links.matcher.queue(self.user(), slot, search, ctx.address().recipient());
             }
             Job::Draw => return self.core.job_done(slot, JobDone::Drawn(random_bits())),
+            Job::CheckPoint(device) => {
+                return self.core.job_done(slot, if keys::is_point(&device) { JobDone::Right } else { JobDone::Wrong });
+            }
+            Job::MakePushKey => return self.core.job_done(slot, JobDone::PushKey(keys::make())),
             Job::Hash { account, password } => (account.map_or(Purpose::Create, Purpose::Change), Work::Hash(password)),
             Job::Check { account, given, stored } => (Purpose::Login(account), Work::Verify(given, stored)),
         };

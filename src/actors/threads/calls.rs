@@ -8,7 +8,6 @@ use std::io;
 use std::path::Path;
 use std::process::Stdio;
 use std::rc::Rc;
-use std::thread::Builder;
 use std::time::{Duration, Instant};
 
 use actix::Recipient;
@@ -17,11 +16,11 @@ use log::Level;
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::AsyncReadExt as _;
 use tokio::process::{ChildStderr, Command};
-use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
-use tokio::task::{LocalSet, spawn_local};
 use tokio::time::timeout;
 
+use super::worker::start_tasks;
 use crate::replica::events::Event;
 use crate::replica::people::away::CallEnd;
 
@@ -43,13 +42,11 @@ impl Calls {
     pub fn start(program: &Path, to: Recipient<Event>) -> io::Result<Self> {
         // Without a folder, it would be looked for among the system's programs.
         let program = std::path::absolute(program)?;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let (calls, mut queue) = unbounded_channel::<Waiting>();
-        let work = move || async move {
+        let calls = start_tasks("calls", move || {
             let told = Rc::new(RefCell::new(Told::default()));
-            while let Some(waiting) = queue.recv().await {
+            move |waiting: Waiting| {
                 let (program, to, told) = (program.clone(), to.clone(), Rc::clone(&told));
-                spawn_local(async move {
+                async move {
                     let failure = run(&program, &waiting, PROGRAM_MAX).await.err();
                     let end = match &failure {
                         None => CallEnd::Done,
@@ -60,11 +57,10 @@ impl Calls {
                         log::log!(level, "`away.command`: {} {news}", program.display());
                     }
                     to.do_send(Event::CallEnded(waiting.account, end));
-                });
+                }
             }
-        };
-        Builder::new().name("calls".to_owned()).spawn(move || LocalSet::new().block_on(&runtime, work()))?;
-        Ok(Self(calls))
+        });
+        calls.map(Self)
     }
 
     pub fn begin(&self, waiting: Waiting) {

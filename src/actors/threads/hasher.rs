@@ -145,7 +145,12 @@ impl Handler<Free> for Hasher {
         let was_right = match answer.done {
             JobDone::Right => Some(true),
             JobDone::Wrong => Some(false),
-            JobDone::Hash(_) | JobDone::Drawn(_) | JobDone::SlowDown | JobDone::Busy | JobDone::Found(_) => None,
+            JobDone::Hash(_)
+            | JobDone::Drawn(_)
+            | JobDone::PushKey(_)
+            | JobDone::SlowDown
+            | JobDone::Busy
+            | JobDone::Found(_) => None,
         };
         self.queue.end(request, was_right, Instant::now());
         to.do_send(answer);

@@ -1,8 +1,11 @@
-//! A thread that waits for disks, and its queue.
+//! Threads with a queue: for disks, one job at a time; for programs and other hosts, many.
 
 use std::io;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{Builder, JoinHandle};
+
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tokio::task::{LocalSet, spawn_local};
 
 /// The thread ends when all senders are dropped and the queue is empty.
 pub struct Worker<Job> {
@@ -16,4 +19,22 @@ impl<Job: Send + 'static> Worker<Job> {
         let thread = Builder::new().name(name.to_owned()).spawn(move || work(queue))?;
         Ok(Self { jobs, thread })
     }
+}
+
+/// A thread that runs a task for each job. `prepare` runs there first, and returns what makes the tasks. They end with the queue.
+pub fn start_tasks<Job: Send + 'static, Begin: Fn(Job) -> Task, Task: Future<Output = ()> + 'static>(
+    name: &str,
+    prepare: impl FnOnce() -> Begin + Send + 'static,
+) -> io::Result<UnboundedSender<Job>> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let (jobs, mut queue) = unbounded_channel();
+    Builder::new().name(name.to_owned()).spawn(move || {
+        let begin = prepare();
+        LocalSet::new().block_on(&runtime, async {
+            while let Some(job) = queue.recv().await {
+                spawn_local(begin(job));
+            }
+        });
+    })?;
+    Ok(jobs)
 }

@@ -42,6 +42,8 @@ pub enum EntryKind {
     Message,
     /// Which messages alert an account, and who can write to it
     Choice,
+    /// Subscriptions to Web Push, and what was pushed
+    Push,
     /// Delivery receipts and read marks
     Mark,
     /// Messages that the retention removed
@@ -139,6 +141,7 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             Command::Change { change: Change::Room(_), .. } => EntryKind::Room,
             Command::Change { change: Change::Message(_), .. } => EntryKind::Message,
             Command::Change { change: Change::Choice(_) | Change::Tidying(_), .. } => EntryKind::Choice,
+            Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => EntryKind::Push,
             Command::Mark { .. } => EntryKind::Mark,
             Command::Notice { .. } => EntryKind::Notice,
             Command::Expire(_) => EntryKind::Expire,
@@ -157,7 +160,7 @@ fn concerns(command: &Command, account: &Name) -> bool {
         | Command::Ticket { speaker, .. }
         | Command::Ack { speaker, .. } => speaker.name == *account,
         Command::Change { speaker, change, .. } => speaker.name == *account || change.concerns(account),
-        Command::Mark { .. } | Command::Notice { .. } | Command::Expire(_) => false,
+        Command::Mark { .. } | Command::Notice { .. } | Command::Pushed(_) | Command::Expire(_) => false,
     }
 }
 
@@ -247,6 +250,7 @@ mod tests {
                 vec![8],
                 vec![],
                 vec![11],
+                vec![],
                 vec![],
                 vec![],
                 vec![9],

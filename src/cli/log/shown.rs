@@ -1,9 +1,9 @@
-//! The text of an entry as `plainsong log` prints it: as it is stored, but without the hashes of passwords and tickets. A copy of this
-//! output must help nobody to guess a password. Pure.
+//! The text of an entry as `plainsong log` prints it: as it is stored, but without the hashes of passwords and tickets, and the keys
+//! and endpoints of Web Push. A copy of this output must not help to guess a password, or to ring a phone. Pure.
 
 use std::borrow::Cow;
 
-use chat::{AccountChange, Command, TicketHash};
+use chat::{AccountChange, Change, Command, PushChange, TicketHash};
 
 use super::filter::command;
 use crate::consensus::Body;
@@ -19,6 +19,14 @@ pub fn line(of: &Body) -> Cow<'_, [u8]> {
         (Body::Command(_), Some(command)) if ends_with_hash(&command) => {
             let hash = stored.iter().rposition(|byte| *byte == b'|').map_or(0, |at| at + 1);
             Cow::Owned([&stored[..hash], HIDDEN].concat())
+        }
+        (Body::Command(_), Some(Command::Change { change: Change::Push(change), .. })) => {
+            let (secret, shown): (String, &[&[u8]]) = match change {
+                PushChange::Key(key) => (key.as_str().to_owned(), &[HIDDEN; 2]),
+                PushChange::Login(ticket, None) => (format!("{ticket}|end"), &[HIDDEN, b"end"]),
+                PushChange::Login(ticket, Some(device)) => (format!("{ticket}|{}", device.as_str()), &[HIDDEN; 4]),
+            };
+            Cow::Owned([&stored[..stored.len() - secret.len()], &shown.join(&b'|')].concat())
         }
         (Body::Command(_), None) => Cow::Owned(without_hashes(&stored)),
         _ => stored,
@@ -41,6 +49,7 @@ fn ends_with_hash(command: &Command) -> bool {
         | Command::Change { .. }
         | Command::Mark { .. }
         | Command::Notice { .. }
+        | Command::Pushed(_)
         | Command::Expire(_) => false,
     }
 }
@@ -80,6 +89,18 @@ mod tests {
             assert_eq!(shown(&command), format!("{before}|(hidden)"));
         }
         assert_eq!(shown(&format!("bob#12|99|{phc}|{ticket}|x")), "bob#12|99|(hidden)|(hidden)|x", "a later release");
+    }
+
+    #[test]
+    fn no_key_and_no_endpoint_of_web_push_is_printed() {
+        let (ticket, point, auth) = ("ab".repeat(32), "B".repeat(87), "A".repeat(22));
+        for (args, hidden) in [
+            (format!("key|{point}|private"), "key|(hidden)|(hidden)"),
+            (format!("{ticket}|end"), "(hidden)|end"),
+            (format!("{ticket}|{point}|{auth}|https://a/b|c"), "(hidden)|(hidden)|(hidden)|(hidden)"),
+        ] {
+            assert_eq!(shown(&format!("bob#12|31|{args}")), format!("bob#12|31|{hidden}"));
+        }
     }
 
     #[test]

@@ -295,7 +295,7 @@ impl Registry {
             Effect::Successor { reader, event } => {
                 self.show_all(&[reader], Push { id: event.at, line: event.line(), kind: Pushed::Event, asker: None });
             }
-            Effect::Noticed { .. } => {}
+            Effect::Noticed { .. } | Effect::Subscribed { .. } => {}
             Effect::Suspended { account, .. } => {
                 let end = |account| vec![News::LoggedOut(account), News::Drain(ByeCode::Forbidden)];
                 return self.end_all(account, end);

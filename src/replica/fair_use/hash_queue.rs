@@ -65,7 +65,7 @@ impl Hashed {
             JobDone::Hash(_) | JobDone::Right | JobDone::Wrong => {
                 *self = Self { times: self.times + 1, was_refused: false };
             }
-            JobDone::Found(_) | JobDone::Drawn(_) => {}
+            JobDone::Found(_) | JobDone::Drawn(_) | JobDone::PushKey(_) => {}
         }
     }
 }

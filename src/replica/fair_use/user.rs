@@ -29,6 +29,8 @@ impl From<IpAddr> for ClientAddress {
 pub enum User {
     /// This replica itself: delivery receipts, retention.
     Replica,
+    /// Its questions for Web Push, which messages of any user can cause. They must not delay its other work.
+    Pushes,
     /// All connections from one address that are not logged in.
     Address(ClientAddress),
     /// An account, and where it is logged in.
@@ -40,7 +42,7 @@ impl User {
     #[must_use]
     pub fn logged_in(self, account: AccountId) -> Self {
         match self {
-            Self::Replica => Self::Replica,
+            Self::Replica | Self::Pushes => self,
             Self::Address(address) | Self::Account(_, address) => Self::Account(account, address),
         }
     }
@@ -48,7 +50,7 @@ impl User {
     /// The address whose share the user takes a part of. `None` is this replica.
     pub fn address(self) -> Option<ClientAddress> {
         match self {
-            Self::Replica => None,
+            Self::Replica | Self::Pushes => None,
             Self::Address(address) | Self::Account(_, address) => Some(address),
         }
     }

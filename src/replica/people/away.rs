@@ -4,11 +4,13 @@
 //! reads the messages of the last minutes from the state. The state also says what is still unread, and for which accounts a
 //! program was run already.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use chat::{AccountId, Effect, MessageId, Note, Recent, Sign};
-use foldhash::HashMap;
+
+use super::activity::{Activity, actor};
+use super::agenda::Agenda;
 
 /// How many entries of the log are looked at in one step after a start,
 pub const STEP: u64 = 256;
@@ -33,10 +35,7 @@ pub struct Away {
     /// How long a message waits.
     after: Duration,
     /// When to look whether something waits for the account: it may have read or written meanwhile.
-    due: BTreeSet<(Instant, AccountId)>,
-    waits: BTreeMap<AccountId, Instant>,
-    /// When each account last read or wrote something.
-    active: HashMap<AccountId, Instant>,
+    due: Agenda<AccountId>,
     /// Accounts for which a program was run, or is.
     called: BTreeMap<AccountId, Since>,
     /// Messages that mention a whole room.
@@ -101,9 +100,7 @@ impl Away {
     pub fn new(after: Duration) -> Self {
         Self {
             after,
-            due: BTreeSet::new(),
-            waits: BTreeMap::new(),
-            active: HashMap::default(),
+            due: Agenda::default(),
             called: BTreeMap::new(),
             to_all: VecDeque::new(),
             past: Past::Unknown,
@@ -116,13 +113,12 @@ impl Away {
 
     /// An entry was applied.
     pub fn see(&mut self, effect: &Effect, now: Instant) {
+        if let Some(since) = actor(effect).and_then(|account| self.called.get_mut(&account)) {
+            since.has_acted = true;
+        }
         match effect {
-            Effect::Push { to, from, .. } => {
-                self.acts(*from, now);
-                self.gets(*to, now);
-            }
-            Effect::Said { room, from, message, notes } => {
-                self.acts(*from, now);
+            Effect::Push { to, .. } => self.gets(*to, now),
+            Effect::Said { room, message, notes, .. } => {
                 for note in notes {
                     match note {
                         Note::Mentioned(all) if all == room => self.to_all.push_back((now, message.id)),
@@ -131,12 +127,11 @@ impl Away {
                     }
                 }
             }
-            Effect::Read { mark, .. } => self.acts(mark.account, now),
             Effect::Noticed { sign: Sign::Called, accounts, .. } => {
                 for account in accounts {
                     let since = self.called.entry(*account).or_default();
                     (since.is_logged, since.told) = (true, None);
-                    self.forget(*account);
+                    self.due.remove(*account);
                 }
             }
             Effect::Noticed { sign: Sign::Back, accounts, .. } => {
@@ -150,29 +145,8 @@ impl Away {
         }
     }
 
-    fn acts(&mut self, account: AccountId, now: Instant) {
-        self.active.insert(account, now);
-        if let Some(since) = self.called.get_mut(&account) {
-            since.has_acted = true;
-        }
-    }
-
     fn gets(&mut self, account: AccountId, at: Instant) {
-        self.look_at(account, at + self.after);
-    }
-
-    fn look_at(&mut self, account: AccountId, due: Instant) {
-        if self.waits.get(&account).is_none_or(|known| due < *known) {
-            self.forget(account);
-            self.waits.insert(account, due);
-            self.due.insert((due, account));
-        }
-    }
-
-    fn forget(&mut self, account: AccountId) {
-        if let Some(due) = self.waits.remove(&account) {
-            self.due.remove(&(due, account));
-        }
+        self.due.add(account, at + self.after);
     }
 
     /// Forgets what an earlier leader has looked after. `leads`: this replica does, and so forgets no account.
@@ -181,14 +155,9 @@ impl Away {
             return;
         }
         self.trimmed = Some(now);
-        let (after, horizon) = (self.after, self.after + OUTAGE_MAX);
-        self.active.retain(|_, at| now.duration_since(*at) < after);
+        let horizon = self.after + OUTAGE_MAX;
         self.to_all.retain(|(at, _)| now.duration_since(*at) < horizon);
-        while !leads && let Some((due, account)) = self.due.first().copied().filter(|(due, _)| *due + OUTAGE_MAX < now)
-        {
-            debug_assert!(due < now);
-            self.forget(account);
-        }
+        while !leads && now.checked_sub(OUTAGE_MAX).and_then(|long_ago| self.due.take(long_ago, |_| true)).is_some() {}
     }
 
     // --- calls -------------------------------------------------------------------------------------------------
@@ -197,7 +166,7 @@ impl Away {
     pub fn calls(&mut self, account: AccountId, age: Duration, newest: MessageId, now: Instant) -> bool {
         if age < self.after {
             // What waited at first was read.
-            self.look_at(account, now + (self.after - age));
+            self.due.add(account, now + (self.after - age));
             return false;
         }
         self.calls.insert(account, newest);
@@ -218,7 +187,7 @@ impl Away {
             return Some(newest);
         }
         self.called.remove(&account);
-        self.look_at(account, now + AGAIN);
+        self.due.add(account, now + AGAIN);
         None
     }
 
@@ -249,7 +218,7 @@ impl Away {
     // --- questions to the state --------------------------------------------------------------------------------
 
     /// What the leader asks next. `applied`: the last entry that the state has.
-    pub fn next(&mut self, applied: u64, now: Instant) -> Option<Next> {
+    pub fn next(&mut self, applied: u64, activity: &Activity, now: Instant) -> Option<Next> {
         if self.asked.is_some() {
             return None;
         }
@@ -259,7 +228,7 @@ impl Away {
             Past::Known => match self.to_all.pop_front() {
                 Some((_, id)) => Some(Next::Message(id)),
                 None if self.calls.len() >= CALLS_MAX => None,
-                None => self.next_due(now).map(Next::Waiting),
+                None => self.next_due(activity, now).map(Next::Waiting),
             },
         };
         if self.asked == Some(Next::Called) {
@@ -268,19 +237,18 @@ impl Away {
         self.asked
     }
 
-    fn next_due(&mut self, now: Instant) -> Option<AccountId> {
-        while let Some((due, account)) = self.due.first().copied().filter(|(due, _)| *due <= now) {
-            self.forget(account);
+    fn next_due(&mut self, activity: &Activity, now: Instant) -> Option<AccountId> {
+        while let Some(account) = self.due.take(now, |_| true) {
             let rests_until = match self.called.get(&account) {
                 // The log says soon that it is back. Until then, the state takes it for away.
                 Some(Since { has_acted: true, .. }) => Some(now + BACK_WITHIN),
                 // It is looked at when it is back, or when the program has failed.
                 Some(_) => continue,
-                None => self.active.get(&account).map(|at| *at + self.after),
+                None => activity.last(account).map(|at| at + self.after),
             };
-            match rests_until.filter(|until| *until > due && *until > now) {
+            match rests_until.filter(|until| *until > now) {
                 None => return Some(account),
-                Some(later) => self.look_at(account, later),
+                Some(later) => self.due.add(account, later),
             }
         }
         None
@@ -296,27 +264,26 @@ impl Away {
         match self.asked.take() {
             Some(Next::Called) => self.past = Past::Unknown,
             Some(Next::Message(id)) => self.to_all.push_front((now, id)),
-            Some(Next::Waiting(account)) => self.look_at(account, now),
+            Some(Next::Waiting(account)) => self.due.add(account, now),
             Some(Next::Before(..)) | None => {}
         }
     }
 
     /// These accounts were called before this replica started.
-    pub fn were_called(&mut self, accounts: Vec<AccountId>) {
+    pub fn were_called(&mut self, accounts: Vec<AccountId>, activity: &Activity) {
         for account in accounts {
-            let has_acted = self.active.contains_key(&account);
+            let has_acted = activity.last(account).is_some();
             self.called.entry(account).or_insert(Since { has_acted, is_logged: true, ..Since::default() });
         }
     }
 
     /// Messages, each with its age, the newest first.
-    pub fn hear_of(&mut self, said: impl Iterator<Item = (Duration, Recent)>, now: Instant) {
+    pub fn hear_of(&mut self, said: impl Iterator<Item = (Duration, Recent)>, activity: &mut Activity, now: Instant) {
         let (mut oldest, horizon) = (Duration::ZERO, self.after + OUTAGE_MAX);
-        for (age, Recent { from, to, .. }) in said {
+        for (age, Recent { id, from, to, .. }) in said {
             oldest = age;
             let Some(at) = now.checked_sub(age) else { continue };
-            let active = self.active.entry(from).or_insert(at);
-            *active = at.max(*active);
+            activity.add(from, id, at);
             if age <= horizon {
                 to.into_iter().filter(|account| *account != from).for_each(|account| self.gets(account, at));
             }
@@ -338,6 +305,28 @@ mod tests {
     const BOB: AccountId = AccountId(2);
     const OPS: AccountId = AccountId(3);
     const MINUTE: Duration = Duration::from_secs(60);
+
+    /// As a replica holds them.
+    struct Watched(Away, Activity);
+
+    impl Watched {
+        fn new() -> Self {
+            Self(Away::new(10 * MINUTE), Activity::new(10 * MINUTE, Duration::ZERO))
+        }
+
+        fn see(&mut self, effect: &Effect, now: Instant) {
+            self.1.see(effect, now);
+            self.0.see(effect, now);
+        }
+
+        fn next(&mut self, applied: u64, now: Instant) -> Option<Next> {
+            self.0.next(applied, &self.1, now)
+        }
+
+        fn hear_of(&mut self, said: impl Iterator<Item = (Duration, Recent)>, now: Instant) {
+            self.0.hear_of(said, &mut self.1, now);
+        }
+    }
 
     fn message(id: u64) -> Message {
         let [from, to] = ["ann", "bob"].map(Name::from_stored);
@@ -364,21 +353,21 @@ mod tests {
     }
 
     /// The next question, which is answered without news.
-    fn asks(away: &mut Away, now: Instant) -> Option<Next> {
+    fn asks(away: &mut Watched, now: Instant) -> Option<Next> {
         let next = away.next(0, now);
         if let Some(Next::Before(..)) = next {
             away.hear_of(std::iter::empty(), now);
         }
-        away.is_answered();
+        away.0.is_answered();
         next
     }
 
     /// One that knows the past, in which there was nothing.
-    fn away(now: Instant) -> Away {
-        let mut away = Away::new(10 * MINUTE);
+    fn away(now: Instant) -> Watched {
+        let mut away = Watched::new();
         assert_eq!(away.next(0, now), Some(Next::Called));
         assert_eq!(away.next(0, now), None, "one question at a time");
-        away.is_answered();
+        away.0.is_answered();
         assert_eq!(asks(&mut away, now), Some(Next::Before(1, STEP)));
         away
     }
@@ -404,10 +393,10 @@ mod tests {
         away.see(&sent(5, ANN, BOB), start);
         let now = start + 10 * MINUTE;
         assert_eq!(asks(&mut away, now), Some(Next::Waiting(BOB)));
-        assert!(!away.calls(BOB, MINUTE, MessageId(9), now));
+        assert!(!away.0.calls(BOB, MINUTE, MessageId(9), now));
         assert_eq!(asks(&mut away, now + 8 * MINUTE), None);
         assert_eq!(asks(&mut away, now + 9 * MINUTE), Some(Next::Waiting(BOB)));
-        assert!(away.calls(BOB, 10 * MINUTE, MessageId(9), now + 9 * MINUTE));
+        assert!(away.0.calls(BOB, 10 * MINUTE, MessageId(9), now + 9 * MINUTE));
     }
 
     #[test]
@@ -417,10 +406,10 @@ mod tests {
         let notes = vec![Note::Mentioned(OPS)];
         away.see(&Effect::Said { room: OPS, from: ANN, message: message(5), notes }, start);
         assert_eq!(away.next(5, start), Some(Next::Message(MessageId(5))));
-        away.is_refused(start);
+        away.0.is_refused(start);
         assert_eq!(away.next(5, start), Some(Next::Message(MessageId(5))), "it is asked again");
         away.hear_of([(Duration::ZERO, recent(5, ANN, &[ANN, BOB]))].into_iter(), start);
-        away.is_answered();
+        away.0.is_answered();
         assert_eq!(asks(&mut away, start + 10 * MINUTE), Some(Next::Waiting(BOB)));
         assert_eq!(asks(&mut away, start + 60 * MINUTE), None, "its sender knows it");
     }
@@ -428,11 +417,11 @@ mod tests {
     #[test]
     fn a_new_leader_that_has_just_started_finds_what_waits() {
         let start = Instant::now() + 60 * MINUTE;
-        let mut away = Away::new(10 * MINUTE);
+        let mut away = Watched::new();
         assert_eq!(away.next(1_000, start), Some(Next::Called));
-        away.is_refused(start);
+        away.0.is_refused(start);
         assert_eq!(away.next(1_000, start), Some(Next::Called), "it is asked again");
-        away.is_answered();
+        away.0.is_answered();
         let mut asked = Vec::new();
         while let Some(Next::Before(before, _)) = away.next(1_000, start) {
             asked.push(before);
@@ -442,7 +431,7 @@ mod tests {
                 _ => vec![(30 * MINUTE, recent(400, OPS, &[ANN]))],
             };
             away.hear_of(said.into_iter(), start);
-            away.is_answered();
+            away.0.is_answered();
         }
         assert_eq!(asked, [1_001, 745, 489], "no further than an earlier leader cares for");
         assert_eq!(asks(&mut away, start + MINUTE), Some(Next::Waiting(OPS)));
@@ -454,18 +443,18 @@ mod tests {
     fn who_was_called_is_back_after_it_has_read_or_written_something() {
         let start = Instant::now();
         let mut away = away(start);
-        assert!(away.calls(BOB, 10 * MINUTE, MessageId(5), start));
+        assert!(away.0.calls(BOB, 10 * MINUTE, MessageId(5), start));
         away.see(&read(BOB), start);
-        assert_eq!(away.back(start), [], "the log does not say yet that it was called");
-        assert_eq!(away.call_ended(BOB, CallEnd::Done, start), Some(MessageId(5)));
+        assert_eq!(away.0.back(start), [], "the log does not say yet that it was called");
+        assert_eq!(away.0.call_ended(BOB, CallEnd::Done, start), Some(MessageId(5)));
         away.see(&noticed(Sign::Called), start);
-        away.were_called(vec![ANN]);
-        assert_eq!(away.back(start), [BOB], "it acted while the program ran");
-        assert_eq!(away.back(start), [], "told");
-        assert_eq!(away.back(start + TOLD_AGAIN), [BOB], "it was lost");
+        away.0.were_called(vec![ANN], &away.1);
+        assert_eq!(away.0.back(start), [BOB], "it acted while the program ran");
+        assert_eq!(away.0.back(start), [], "told");
+        assert_eq!(away.0.back(start + TOLD_AGAIN), [BOB], "it was lost");
         away.see(&sent(8, OPS, BOB), start);
         away.see(&noticed(Sign::Back), start + MINUTE);
-        assert_eq!(away.back(start + MINUTE), []);
+        assert_eq!(away.0.back(start + MINUTE), []);
         assert_eq!(asks(&mut away, start + 10 * MINUTE), Some(Next::Waiting(BOB)), "what came meanwhile");
     }
 
@@ -474,14 +463,14 @@ mod tests {
         let mut now = Instant::now();
         let mut away = away(now);
         for end in [CallEnd::NotStarted, CallEnd::Failed, CallEnd::NotStarted, CallEnd::NotStarted, CallEnd::Failed] {
-            assert!(away.calls(BOB, 10 * MINUTE, MessageId(5), now));
-            assert_eq!(away.call_ended(BOB, end, now), None, "{end:?}");
+            assert!(away.0.calls(BOB, 10 * MINUTE, MessageId(5), now));
+            assert_eq!(away.0.call_ended(BOB, end, now), None, "{end:?}");
             assert_eq!(asks(&mut away, now + AGAIN / 2), None);
             now += AGAIN;
             assert_eq!(asks(&mut away, now), Some(Next::Waiting(BOB)));
         }
-        assert!(away.calls(BOB, 10 * MINUTE, MessageId(5), now));
-        assert_eq!(away.call_ended(BOB, CallEnd::Failed, now), Some(MessageId(5)), "enough");
+        assert!(away.0.calls(BOB, 10 * MINUTE, MessageId(5), now));
+        assert_eq!(away.0.call_ended(BOB, CallEnd::Failed, now), Some(MessageId(5)), "enough");
     }
 
     #[test]
@@ -491,9 +480,9 @@ mod tests {
         away.see(&sent(5, ANN, BOB), start);
         let notes = vec![Note::Mentioned(OPS)];
         away.see(&Effect::Said { room: OPS, from: ANN, message: message(6), notes }, start);
-        away.trim(false, start + 19 * MINUTE);
-        assert_eq!((away.waits.len(), away.to_all.len(), away.active.len()), (1, 1, 0));
-        away.trim(false, start + 21 * MINUTE);
-        assert_eq!((away.waits.len(), away.to_all.len(), away.due.len()), (0, 0, 0));
+        away.0.trim(false, start + 19 * MINUTE);
+        assert_eq!((away.0.due.count(), away.0.to_all.len()), (1, 1));
+        away.0.trim(false, start + 21 * MINUTE);
+        assert_eq!((away.0.due.count(), away.0.to_all.len()), (0, 0));
     }
 }

@@ -6,13 +6,20 @@
 //!          runs the program, then appends `called|7:812`    a leader that dies before leaves this to the next one
 //!  bob reads or writes: the leader appends `back|7:0`         from then on, a program can be run again
 //! ```
+//!
+//! Web Push ([`pushes`]) knows the same of what accounts do ([`activity`]), and asks the state for the same unread messages. But it
+//! waits for seconds, and tells each browser of each chat.
 
+pub mod activity;
+mod agenda;
 pub mod away;
 pub(super) mod logins;
+pub mod pushes;
+mod pushing;
 
 use std::time::Duration;
 
-use chat::{AccountId, Answer, Command, MessageId, Millis, Notice, Query, Sign};
+use chat::{AccountId, Answer, Command, Effect, MessageId, Millis, Notice, Query, Sign};
 
 use crate::consensus::{Index, Role};
 use crate::machine::formats::NOTICES;
@@ -25,10 +32,20 @@ use away::{CallEnd, Next};
 use logins::Logins;
 
 impl Replica {
+    /// An entry was applied.
+    pub(crate) fn note_people(&mut self, effect: &Effect) {
+        let now = self.now.at;
+        self.activity.see(effect, now);
+        self.away.iter_mut().for_each(|away| away.see(effect, now));
+        self.pushes.iter_mut().for_each(|pushes| pushes.see(effect, now));
+    }
+
     /// Appends what is new, and looks for accounts that are away.
     pub(crate) fn look_after_people(&mut self) {
         let (now, leads) = (self.now.at, self.looks_after_absences());
+        self.activity.trim(now);
         self.away.iter_mut().for_each(|away| away.trim(leads, now));
+        self.look_after_pushes();
         if self.formats.allowed < NOTICES {
             // Nobody can see them. Kept, they would be without end.
             self.logins = Logins::default();
@@ -61,12 +78,16 @@ impl Replica {
     }
 
     fn looks_after_absences(&self) -> bool {
-        self.away.is_some() && self.stopping.is_none() && self.node.status().role == Role::Leader
+        self.away.is_some() && self.leads_on()
+    }
+
+    fn leads_on(&self) -> bool {
+        self.stopping.is_none() && self.node.status().role == Role::Leader
     }
 
     fn ask_who_is_away(&mut self) {
         let (now, applied) = (self.now.at, self.node.applied());
-        let Some(next) = self.away.as_mut().and_then(|away| away.next(applied.0, now)) else { return };
+        let Some(next) = self.away.as_mut().and_then(|away| away.next(applied.0, &self.activity, now)) else { return };
         let query = match next {
             Next::Called => Query::Noticed(Notice::Away),
             Next::Before(before, entries) => {
@@ -91,8 +112,10 @@ impl Replica {
         }
         let age = |time: Millis| Duration::from_millis(wall.saturating_sub(time.0));
         match answer {
-            Answer::Noticed(accounts) => away.were_called(accounts),
-            Answer::Recent(said) => away.hear_of(said.into_iter().map(|one| (age(one.time), one)), now.at),
+            Answer::Noticed(accounts) => away.were_called(accounts, &self.activity),
+            Answer::Recent(said) => {
+                away.hear_of(said.into_iter().map(|one| (age(one.time), one)), &mut self.activity, now.at)
+            }
             Answer::Waiting(Some(found)) if away.calls(found.account, age(found.since), found.newest, now.at) => {
                 self.actions.push(Action::Call(found));
             }

@@ -5,6 +5,9 @@ use std::time::Duration;
 /// The upper ends of the classes, in seconds. Behind the last one is another class.
 pub const SECONDS: [f64; 14] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0];
 
+/// How a push can end.
+pub const PUSH_OUTCOMES: [&str; 4] = ["done", "gone", "refused", "failed"];
+
 /// Since this replica started.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Meter {
@@ -12,6 +15,8 @@ pub struct Meter {
     pub stored: Times,
     /// Messages and other changes that were refused.
     pub refused: u64,
+    /// Pushes to browsers, by [`PUSH_OUTCOMES`].
+    pub pushes: [u64; PUSH_OUTCOMES.len()],
 }
 
 /// A histogram.

@@ -15,6 +15,7 @@ use super::prefetches::Prefetches;
 use crate::consensus::Index;
 use crate::replica::events::Asked;
 use crate::replica::fair_use::user::User;
+use crate::replica::people::pushes::PushQuestion;
 use crate::session::messages::{SessionId, Slot};
 
 /// Queries that the state has received and not answered yet.
@@ -33,8 +34,10 @@ pub enum Asker {
     Operator(u64),
     /// The replica itself: which files messages have,
     Files,
-    /// or what waits for accounts that are away.
+    /// what waits for accounts that are away,
     Away,
+    /// or what to push.
+    Push(PushQuestion),
 }
 
 #[derive(Clone, Debug)]
@@ -204,7 +207,7 @@ mod tests {
         match asker {
             Asker::Session { slot, .. } => slot.0,
             Asker::Operator(number) => *number,
-            Asker::Files | Asker::Away => 0,
+            Asker::Files | Asker::Away | Asker::Push(_) => 0,
         }
     }
 

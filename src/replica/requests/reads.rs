@@ -43,6 +43,7 @@ impl Replica {
             Asker::Operator(number) => return self.listed(number, answer, applied),
             Asker::Files => return self.files_listed(&answer),
             Asker::Away => return self.heard_who_is_away(answer),
+            Asker::Push(question) => return self.heard_of_pushes(question, answer, applied),
         };
         if let Answer::Foreseen(Some(Outcome::Refused(_))) = answer {
             self.meter.refused += 1;

@@ -40,6 +40,7 @@ impl Replica {
             Asker::Operator(number) => return self.refuse_operator(number, &why),
             Asker::Files => return self.files.not_listed(self.now.at),
             Asker::Away => return self.away.iter_mut().for_each(|away| away.is_refused(self.now.at)),
+            Asker::Push(question) => return self.pushes.iter_mut().for_each(|it| it.is_refused(question, self.now.at)),
         };
         if let Some((name, _)) = enters {
             // No account is online because of a login that is refused.

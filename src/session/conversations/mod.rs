@@ -30,4 +30,4 @@ pub(super) use names::{list, who};
 pub(super) use past::{find, history};
 pub(super) use rooms::{chats, members, read, rooms};
 pub(super) use status::status;
-pub(super) use tickets::{revoke, ticket};
+pub(super) use tickets::{push::push, revoke, ticket};

@@ -4,6 +4,8 @@
 //! that logged in with a ticket gets no other ticket, and can neither set a password nor delete the account. But what it has done
 //! in rooms stays: it can add members, and make another account the owner.
 
+pub(super) mod push;
+
 use chat::{
     Answer, Command, Done as Granted, Name, Outcome, Password, PasswordMark, Query, Refusal, Reply, Secret, Speaker,
     TicketHash,

@@ -30,6 +30,7 @@ pub(crate) fn config() -> SessionConfig {
         hides_names: false,
         requests_per_second: None,
         quota: chat::Quota::NONE,
+        push_hosts: chat::PushHosts::default(),
         idle: None,
         only_sends: false,
     }
@@ -202,7 +203,7 @@ pub(crate) fn word(what: &What) -> &'static str {
         What::Write(Command::Ack { .. }) => "ack",
         What::Write(Command::Change { .. }) => "room",
         What::Write(Command::Ticket { .. } | Command::Operator { .. }) => "ticket",
-        What::Write(Command::Mark { .. } | Command::Notice { .. } | Command::Expire(_)) => "mark?",
+        What::Write(Command::Mark { .. } | Command::Notice { .. } | Command::Pushed(_) | Command::Expire(_)) => "mark?",
         What::Read(Query::Feed { .. }) => "sync",
         What::Read(Query::History { .. }) => "history",
         What::Read(_) => "read",
@@ -372,6 +373,10 @@ fn perform(job: Job) -> JobDone {
         Job::Hash { password, .. } => JobDone::Hash(fake(&password)),
         Job::Check { given, stored, .. } if stored == fake(&given) => JobDone::Right,
         Job::Check { .. } => JobDone::Wrong,
+        Job::CheckPoint(_) => JobDone::Right,
+        Job::MakePushKey => {
+            JobDone::PushKey(chat::PushKey::parse(&format!("{}|private", "K".repeat(87))).expect("a key"))
+        }
         Job::Draw => JobDone::Drawn(fastrand::u128(..)),
         Job::Search(search) => JobDone::Found(search.without_file()),
     }

@@ -3,8 +3,8 @@
 use chat::limits::VIEW_READ_MAX;
 use chat::{
     Account, AccountId, Choice, Date, Delivery, Departure, Entry, FileHash, HistoryPage, IdRange, Key, KeyMemory,
-    Member, Message, MessageId, Millis, Name, NamesNow, Note, Notice, OPERATOR, PasswordHash, Received, Room, Storage,
-    Text, TicketHash,
+    Member, Message, MessageId, Millis, Name, NamesNow, Note, Notice, OPERATOR, PasswordHash, PushKey, Received, Room,
+    Storage, Subscribed, Subscription, Text, TicketHash,
 };
 use rusqlite::params;
 
@@ -74,6 +74,7 @@ impl Storage for StateStore {
         self.gone(account)?;
         self.forget_choices(account.id, false)?;
         self.forget_notices(account.id)?;
+        self.forget_subscriptions(account.id)?;
         self.names.push(account.name.clone(), false);
         Ok(())
     }
@@ -168,6 +169,22 @@ impl Storage for StateStore {
         let sql = "DELETE FROM tickets WHERE account = ?1 AND (?2 IS NULL OR hash = ?2)";
         self.conn.prepare_cached(sql)?.execute(params![Num(account.0), ticket.map(TicketHash::to_string)])?;
         Ok(())
+    }
+
+    fn subscriptions(&self, which: Subscribed<'_>) -> Result<Vec<Subscription>, StorageError> {
+        self.subscriptions_of(which)
+    }
+
+    fn set_subscription(&mut self, subscription: &Subscription, exists: bool) -> Result<(), StorageError> {
+        self.put_subscription(subscription, exists)
+    }
+
+    fn push_key(&self) -> Result<Option<PushKey>, StorageError> {
+        self.stored_push_key()
+    }
+
+    fn set_push_key(&mut self, key: &PushKey) -> Result<(), StorageError> {
+        self.put_push_key(key)
     }
 
     fn key(&self, account: AccountId, key: &Key) -> Result<Option<KeyMemory>, StorageError> {

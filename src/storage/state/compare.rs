@@ -19,7 +19,7 @@ use crate::storage::state::tables::pages;
 use crate::storage::state::tables::rows;
 use crate::storage::state::tables::rows::{
     ACCOUNTS, CHOICES, DATES, DELIVERIES, DEPARTURES, FALLS, FROM_RECIPIENT, FROM_SENDER, KEYS, MEMBERS, MESSAGE,
-    NOTES, NOTICES, READS, ROOMS, TICKETS, Table,
+    NOTES, NOTICES, PUSH_KEY, READS, ROOMS, SUBSCRIPTIONS, TICKETS, Table,
 };
 
 /// The first row that differs.
@@ -61,7 +61,7 @@ pub(super) fn first_difference(left: &StateStore, right: &StateStore) -> Result<
     let name = |id| sides.name(id);
     let any = |_: &Side<'_>, _: &mut [u64]| true;
     let lives = |side: &Side<'_>, row: &mut [u64]| side.lives(row[0]);
-    let checks: [&dyn Fn() -> Compared; 17] = [
+    let checks: [&dyn Fn() -> Compared; 18] = [
         &|| {
             // What is undelivered is counted in the table or in memory.
             let counted = |_: &Side<'_>, row: &mut [u64]| {
@@ -100,6 +100,13 @@ pub(super) fn first_difference(left: &StateStore, right: &StateStore) -> Result<
                 return Ok(None);
             }
             sides.table(&NOTICES, 2, any, |row, _| format!("what was noticed about {}", name(row[0])))
+        },
+        &|| {
+            if left.steps().min(right.steps()) < chat::SUBSCRIPTIONS {
+                return Ok(None);
+            }
+            let key = sides.table(&PUSH_KEY, 1, any, |_, _| "the key for Web Push".to_owned())?;
+            Ok(key.or(sides.table(&SUBSCRIPTIONS, 1, any, |row, _| format!("a subscription of {}", name(row[1])))?))
         },
         &|| sides.table(&READS, 2, lives, |row, _| format!("what {} has read of {}", name(row[0]), name(row[1]))),
         &|| sides.messages(),

@@ -24,6 +24,7 @@ mod names;
 mod notes;
 mod prefetch;
 mod recent;
+mod subscriptions;
 mod tables;
 #[cfg(test)]
 mod tests;

@@ -243,7 +243,7 @@ impl Model {
             }
             return Res::Marked;
         }
-        if ["|login|", "|called|", "|back|"].iter().any(|begin| command.starts_with(begin)) {
+        if ["|login|", "|called|", "|back|", "|pushed|"].iter().any(|begin| command.starts_with(begin)) {
             return Res::Noted;
         }
         if let Some(now) = command.strip_prefix("|expire|") {
@@ -300,6 +300,8 @@ impl Model {
                 self.tickets.change(index, id, ticket);
                 Res::Ticket
             }
+            Some(("31", push)) if push.starts_with("key|") || self.tickets.is_valid(id, &push[..64]) => Res::Noted,
+            Some(("31", _)) => Res::Refused("FORBIDDEN"),
             Some(("9", ack)) => self.ack((index, limits), id, key, ack, effect),
             _ => panic!("no such command: {command}"),
         };

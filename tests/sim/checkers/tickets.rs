@@ -41,6 +41,11 @@ impl Tickets {
         self.0.iter_mut().filter(|ticket| ticket.to == NEVER && is_meant(ticket)).for_each(|ticket| ticket.to = index);
     }
 
+    /// Whether the account has the ticket with this hash now.
+    pub fn is_valid(&self, account: u64, hash: &str) -> bool {
+        self.0.iter().any(|ticket| (ticket.account, ticket.to) == (account, NEVER) && ticket.hash == hash)
+    }
+
     /// Whether one of these accounts had the ticket at some entry of a range, and whether at all of them.
     pub fn had(&self, accounts: &[u64], ticket: &str, (from, to): (u64, u64)) -> (bool, bool) {
         let hash: String = Sha256::digest(ticket).iter().map(|byte| format!("{byte:02x}")).collect();

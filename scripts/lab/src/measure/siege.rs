@@ -17,8 +17,10 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::thread;
 use std::time::Duration;
 
+use anyhow::Context as _;
 use clap::builder::PossibleValuesParser;
 use drill::{Cluster, ClusterOptions, Host, STATUS_WAIT, Status};
+use socket2::{Domain, Socket, Type};
 
 use super::{connections, proc};
 use attacks::{ATTACKS, Attack};
@@ -84,7 +86,12 @@ fn besiege(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv4Ad
     let time = Duration::from_secs(seconds);
     // What the attack before left to the disk is not this one's.
     proc::settle_disk()?;
-    let options = ClusterOptions { replicas: REPLICAS, ..ClusterOptions::default() };
+    // It is bound and does not listen, so each push fails at once.
+    let service = Socket::new(Domain::IPV4, Type::STREAM, None)?;
+    service.bind(&SocketAddr::from((Ipv4Addr::LOCALHOST, 0)).into())?;
+    let push_service = service.local_addr()?.as_socket().context("it has an address")?;
+    let push = format!("push: {{ hosts: ['{push_service}'], after_seconds: 2 }}");
+    let options = ClusterOptions { replicas: REPLICAS, extra: if attack.pushes { push } else { String::new() } };
     let mut cluster =
         Cluster::start_on(program, &options, &Host::loopback(REPLICAS), |cluster| cluster.add_ports("web_port"))?;
     let leader = cluster.await_leader()?;
@@ -105,6 +112,7 @@ fn besiege(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv4Ad
         clients: at(&|id| cluster.address(id)),
         internal: at(&|id| cluster.internal_address(id)),
         web: ids.iter().filter_map(|id| cluster.port(*id, "web_port")).collect(),
+        push_service,
     };
     attack.probe.prepare(&cluster)?;
     let mut raid = Raid::new(ports, source, time, ready, begins);

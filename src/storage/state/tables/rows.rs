@@ -63,6 +63,10 @@ pub(crate) const NOTES: Table<4, 1> = Table { name: "notes", columns: "message, 
 pub(crate) const CHOICES: Table<4, 0> = Table { name: "choices", columns: "account, about, kind, value" };
 /// From format 5 on.
 pub(crate) const NOTICES: Table<3, 0> = Table { name: "notices", columns: "account, kind, value" };
+/// From format 7 on.
+pub(crate) const SUBSCRIPTIONS: Table<3, 4> =
+    Table { name: "subscriptions", columns: "id, account, pushed, ticket, p256dh, auth, endpoint" };
+pub(crate) const PUSH_KEY: Table<1, 1> = Table { name: "push_key", columns: "n, key" };
 pub(crate) const READS: Table<3, 0> = Table { name: "reads", columns: "account, name_id, up_to" };
 pub(crate) const KEYS: Table<4, 2> = Table { name: "keys", columns: "account, at, time, request, key, outcome" };
 pub(crate) const TICKETS: Table<2, 1> = Table { name: "tickets", columns: "account, at, hash" };

@@ -20,16 +20,19 @@ pub struct Attack {
     pub probe: Probe,
     /// In addition to those of every attack.
     pub bounds: Bounds,
+    /// The cluster allows a push service.
+    pub pushes: bool,
 }
 
 /// An attack without additional bounds.
 const fn plain(name: &'static str, raid: fn(&mut Raid) -> anyhow::Result<()>) -> Attack {
-    Attack { name, raid, probe: Probe::None, bounds: &[] }
+    Attack { name, raid, probe: Probe::None, bounds: &[], pushes: false }
 }
 
 /// An attack during which no alert may be refused.
 const fn beside_alerts(name: &'static str, raid: fn(&mut Raid) -> anyhow::Result<()>) -> Attack {
-    Attack { name, raid, probe: Probe::Alerts, bounds: &[("alerts", AtLeast(1.0)), ("alerts_refused", AtMost(0.0))] }
+    let bounds = &[("alerts", AtLeast(1.0)), ("alerts_refused", AtMost(0.0))];
+    Attack { name, raid, probe: Probe::Alerts, bounds, pushes: false }
 }
 
 /// A silent connection may hold 32 KiB of a replica, and costs some KiB by itself.
@@ -85,6 +88,7 @@ pub const ATTACKS: &[Attack] = &[
     beside_alerts("reactions", messages::reactions),
     beside_alerts("find", messages::find),
     beside_alerts("chats", messages::chats),
+    Attack { pushes: true, ..beside_alerts("push", messages::push) },
     beside_alerts("slow-uploads", web::slow_uploads),
     beside_alerts("downloads", web::downloads),
     beside_alerts("alerts", web::alerts),

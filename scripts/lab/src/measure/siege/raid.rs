@@ -34,6 +34,8 @@ pub struct Ports {
     pub clients: Vec<SocketAddr>,
     pub internal: Vec<SocketAddr>,
     pub web: Vec<SocketAddr>,
+    /// And that of a push service which is down.
+    pub push_service: SocketAddr,
 }
 
 /// What an attack works with.

@@ -1,4 +1,4 @@
-//! Attacks with what is known about messages: mentions, corrections, reactions, searches, unread chats.
+//! Attacks with what is known about messages: mentions, corrections, reactions, searches, unread chats, pushes.
 
 use anyhow::Context as _;
 
@@ -12,6 +12,9 @@ const KINDS: usize = 10;
 /// Rooms of one account, and its unread mentions in each.
 const ROOMS: usize = 900;
 const UNREAD: usize = 100;
+/// Accounts in as many rooms, and the subscriptions of each.
+const RUNG: usize = 10;
+const TICKETS: usize = 20;
 /// Long messages that a search has to read.
 const SEARCHED: usize = 2_000;
 
@@ -79,6 +82,31 @@ pub fn chats(raid: &mut Raid) -> anyhow::Result<()> {
         0 => Next::Say(once("login|hoarder")),
         _ if n % 2 == 0 => Next::Say(reads.clone()),
         _ => Next::Say(changes(n)),
+    })
+}
+
+/// Accounts with all the subscriptions that they can have, and unread mentions in many rooms. Others subscribe without end.
+pub fn push(raid: &mut Raid) -> anyhow::Result<()> {
+    let key = raid.prepare(["create|caller", "push"].map(str::to_owned))?.pop().context("an answer")?;
+    // The cluster's key is a point of the curve, too.
+    let keys = format!("{}|{}", key.last.rsplit('|').next().unwrap_or_default(), "A".repeat(22));
+    let service = raid.at.push_service;
+    let subscribe = |path: String| ["ticket".to_owned(), format!("push|{keys}|https://{service}/{path}")];
+    let joins = || (0..ROOMS).map(|n| format!("join|#r{n}"));
+    for n in 0..RUNG {
+        let all = (0..TICKETS).flat_map(|ticket| subscribe(format!("{n}/{ticket}")));
+        raid.prepare([format!("create|rung{n}")].into_iter().chain(joins()).chain(all))?;
+    }
+    raid.prepare(["login|caller".to_owned()].into_iter().chain(joins()))?;
+    let calls = once(&(0..ROOMS).map(|n| format!("send|#r{n}|@all")).collect::<Vec<_>>().join("\n"));
+    raid.begin()?;
+    everywhere(raid, 90, |n, round| {
+        Next::Say(match (n < 3, round) {
+            (true, 0) => once("login|caller"),
+            (true, _) => calls.clone(),
+            (false, 0) => once(&format!("create|new{n}")),
+            (false, _) => once(&subscribe(format!("new/{n}/{round}")).join("\n")),
+        })
     })
 }
 

@@ -1,0 +1,210 @@
+//! `push`: a login subscribes its browser to Web Push. The subscription belongs to the ticket of the login, and ends with it.
+//!
+//! ```text
+//! bob#12|31|key|<public>|<private>               the cluster's key, if it has none yet
+//! bob#12|31|<ticket>|<p256dh>|<auth>|<endpoint>  a subscription; `31|<ticket>|end` ends it
+//! |pushed|52:812,60:gone                         subscription 52 needs no push up to message 812; 60 has ended
+//! ```
+
+use std::fmt::{self, Write};
+
+use crate::grammar::number;
+use crate::requests::arguments::WRONG;
+use crate::requests::change::Rule;
+use crate::requests::numbers::PUSH as PUSHES;
+use crate::requests::{Op, Request};
+use crate::rules::Entry;
+use crate::{
+    AccountId, Answer, Device, Effect, ErrCode, MessageId, Name, Outcome, PushKey, Quota, Refusal, Speaker, Storage,
+    Subscribed, Subscription, SubscriptionId, TicketHash, split_field,
+};
+
+/// From this step on, the state has subscriptions.
+pub const SUBSCRIPTIONS: u64 = 7;
+
+const KEY: &str = "key";
+const END: &str = "end";
+const GONE: &str = "gone";
+
+pub(in crate::requests) const PUSH: Op = Op {
+    name: "push",
+    needs_login: true,
+    help: "push or push|p256dh|auth|endpoint or push|end: the cluster's key for Web Push; or subscribes this login, which needs a \
+           ticket; or ends that",
+    read: |args| {
+        Ok(Request::Push(match args {
+            "" => PushRequest::Key,
+            END => PushRequest::End,
+            _ => {
+                let (p256dh, rest) = split_field(args).ok_or(WRONG)?;
+                let (auth, endpoint) = split_field(rest).ok_or(WRONG)?;
+                PushRequest::Subscribe(Device::new(p256dh, auth, endpoint)?)
+            }
+        }))
+    },
+};
+
+/// The forms of `push`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PushRequest {
+    /// Only asks for the key.
+    Key,
+    /// Subscribes this login.
+    Subscribe(Device),
+    /// Ends its subscription.
+    End,
+}
+
+/// What a `push` changes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PushChange {
+    /// The cluster gets this key, unless it has one.
+    Key(PushKey),
+    /// The login with this ticket has this subscription, or none.
+    Login(TicketHash, Option<Device>),
+}
+
+impl Rule for PushChange {
+    const TAKES_KEY: bool = false;
+
+    fn read(op: &str, args: &str) -> Option<Self> {
+        Some(match split_field(args).filter(|_| op == PUSHES)? {
+            (KEY, key) => Self::Key(PushKey::parse(key)?),
+            (ticket, END) => Self::Login(TicketHash::parse(ticket)?, None),
+            (ticket, device) => Self::Login(TicketHash::parse(ticket)?, Some(Device::parse(device)?)),
+        })
+    }
+
+    fn write(&self, out: &mut impl Write) -> fmt::Result {
+        match self {
+            Self::Key(key) => write!(out, "{PUSHES}|{KEY}|{}", key.as_str()),
+            Self::Login(ticket, device) => {
+                write!(out, "{PUSHES}|{ticket}|{}", device.as_ref().map_or(END, Device::as_str))
+            }
+        }
+    }
+
+    fn refused<S: Storage>(&self, storage: &S, _: &Quota, me: &Speaker) -> Result<Option<ErrCode>, S::Error> {
+        let Self::Login(ticket, Some(_)) = self else { return Ok(None) };
+        Ok((!storage.has_ticket(me.id, ticket)?).then_some(ErrCode::Forbidden))
+    }
+
+    fn apply<S: Storage>(
+        &self,
+        storage: &mut S,
+        quota: &Quota,
+        me: &Speaker,
+        entry: &mut Entry<'_>,
+    ) -> Result<Outcome, S::Error> {
+        if let Some(why) = self.refused(storage, quota, me)? {
+            return Ok(Outcome::refused(why));
+        }
+        match self {
+            Self::Key(key) if storage.push_key()?.is_none() => storage.set_push_key(key)?,
+            Self::Key(_) => {}
+            Self::Login(ticket, device) => subscribe(storage, (me.id, *ticket), device.as_ref(), entry)?,
+        }
+        Ok(Outcome::Noted)
+    }
+
+    fn refusal(&self, code: ErrCode) -> Refusal {
+        match code {
+            ErrCode::Forbidden => Refusal::new(code, "the ticket of this connection was revoked; log in again"),
+            _ => Refusal::of(code),
+        }
+    }
+
+    /// The conversation knows the key.
+    fn answer(&self, _: &Outcome) -> Option<String> {
+        None
+    }
+
+    fn concerns(&self, _: &Name) -> bool {
+        false
+    }
+
+    fn rows(&self) -> u32 {
+        2 * crate::limits::TICKETS_PER_ACCOUNT_MAX as u32
+    }
+}
+
+fn of_login<S: Storage>(storage: &S, login: (AccountId, TicketHash)) -> Result<Option<Subscription>, S::Error> {
+    Ok(storage.subscriptions(Subscribed::Account(login.0))?.into_iter().find(|one| one.ticket == login.1))
+}
+
+fn subscribe<S: Storage>(
+    storage: &mut S,
+    (account, ticket): (AccountId, TicketHash),
+    device: Option<&Device>,
+    entry: &mut Entry<'_>,
+) -> Result<(), S::Error> {
+    let before = of_login(storage, (account, ticket))?;
+    // A repeat must not drop what waits for a push.
+    if before.as_ref().map(|before| &before.device) == device {
+        return Ok(());
+    }
+    before.iter().try_for_each(|before| storage.set_subscription(before, false))?;
+    let Some(device) = device.cloned() else { return Ok(()) };
+    for other in storage.subscriptions(Subscribed::Endpoint(device.url()))? {
+        storage.set_subscription(&other, false)?;
+    }
+    let (id, at) = (SubscriptionId(entry.index), MessageId(entry.index));
+    storage.set_subscription(&Subscription { id, account, ticket, device, pushed: at }, true)?;
+    let all = storage.subscriptions(Subscribed::Account(account))?.iter().map(|one| one.id).collect();
+    entry.effects.push(Effect::Subscribed { at, account, all });
+    Ok(())
+}
+
+/// Ends the subscriptions whose tickets have ended.
+pub(crate) fn follow_tickets<S: Storage>(storage: &mut S, account: AccountId) -> Result<(), S::Error> {
+    for subscription in storage.subscriptions(Subscribed::Account(account))? {
+        if !storage.has_ticket(account, &subscription.ticket)? {
+            storage.set_subscription(&subscription, false)?;
+        }
+    }
+    Ok(())
+}
+
+/// The key, and the subscription of a login.
+pub(crate) fn present<S: Storage>(storage: &S, login: Option<(AccountId, TicketHash)>) -> Result<Answer, S::Error> {
+    let subscription = login.map(|login| of_login(storage, login)).transpose()?.flatten();
+    let key = storage.push_key()?.map(|key| key.public().to_owned());
+    Ok(Answer::Subscription { key, device: subscription.map(|subscription| subscription.device) })
+}
+
+/// What the leader has done: for each subscription, up to which message it needs no push. `None`: its push service has ended it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Pushed(pub Vec<(SubscriptionId, Option<MessageId>)>);
+
+impl Pushed {
+    /// Stands before it in the log.
+    pub(crate) const WORD: &str = "pushed";
+
+    pub(crate) fn parse(printed: &str) -> Option<Self> {
+        let one = |printed: &str| {
+            let (id, pushed) = printed.split_once(':')?;
+            let pushed = if pushed == GONE { None } else { Some(MessageId(number::parse(pushed)?)) };
+            Some((SubscriptionId(number::parse(id)?), pushed))
+        };
+        printed.split(',').map(one).collect::<Option<_>>().map(Self)
+    }
+
+    pub(crate) fn write(&self, out: &mut impl Write) -> fmt::Result {
+        out.write_str(Self::WORD)?;
+        for (at, (id, pushed)) in self.0.iter().enumerate() {
+            let pushed: &dyn fmt::Display = pushed.as_ref().map_or(&GONE, |pushed| pushed);
+            write!(out, "{}{}:{pushed}", if at == 0 { '|' } else { ',' }, id.0)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn apply<S: Storage>(&self, storage: &mut S, newest: MessageId) -> Result<Outcome, S::Error> {
+        for (id, pushed) in &self.0 {
+            for mut subscription in storage.subscriptions(Subscribed::Id(*id))? {
+                subscription.pushed = subscription.pushed.max(pushed.unwrap_or_default().min(newest));
+                storage.set_subscription(&subscription, pushed.is_some())?;
+            }
+        }
+        Ok(Outcome::Noted)
+    }
+}

@@ -1,0 +1,48 @@
+//! What several methods of the storage share.
+
+use super::Maps;
+use super::mailbox::Mailbox;
+use crate::limits::TIME_FALLS_MAX;
+use crate::{AccountId, Member, MessageId, Millis, Name};
+
+impl<T> Maps<T> {
+    /// Adds an empty mailbox for a new account or room.
+    pub(super) fn born(&mut self, id: AccountId, name: &Name) {
+        self.mailboxes.insert(id, Mailbox::of(name));
+        self.names.insert(id, name.clone());
+        self.first_of_name.entry(name.clone()).or_insert(id);
+    }
+
+    pub(super) fn of_room(&self, room: AccountId) -> impl Iterator<Item = &Member> {
+        self.members.range((room, AccountId(0))..=(room, AccountId(u64::MAX))).map(|(_, member)| member)
+    }
+
+    pub(super) fn stamped(&mut self, id: MessageId, time: Millis) {
+        if time < std::mem::replace(&mut self.time, time) {
+            self.falls.insert(id, time);
+        }
+        if self.falls.len() > TIME_FALLS_MAX {
+            self.falls.pop_first();
+        }
+    }
+
+    /// Whether a mailbox has the message.
+    pub(super) fn has(&self, id: MessageId) -> bool {
+        let (from, to) = self.ends.get(&id).copied().unwrap_or_default();
+        [from, to].iter().filter_map(|one| self.mailboxes.get(one)).any(|mailbox| mailbox.view.contains_key(&id))
+    }
+
+    /// What is known about messages that are in no mailbox any more is forgotten.
+    pub(super) fn forget(&mut self, ids: impl IntoIterator<Item = MessageId>) {
+        for id in ids {
+            if !self.has(id) {
+                self.ends.remove(&id);
+                self.notes.forget(id);
+            }
+        }
+    }
+
+    pub(super) fn living(&mut self, account: AccountId) -> &mut Mailbox {
+        self.mailboxes.get_mut(&account).expect("the rules write for living accounts only")
+    }
+}

@@ -1,0 +1,67 @@
+//! The push services that an operator allows. An account chooses the URL of its subscription, so nothing else may be reached.
+
+use std::sync::Arc;
+
+use super::subscription::{Endpoint, host_and_port};
+use crate::{ErrCode, Refusal};
+
+/// `push.hosts`. A name that begins with a dot stands for all below it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PushHosts(Arc<[(String, u16)]>);
+
+impl PushHosts {
+    /// Each entry is `name` or `*.name`, with or without a port. The error is the position of the first other one.
+    pub fn new(entries: &[String]) -> Result<Self, usize> {
+        let read = |entry: &str| match entry.strip_prefix("*.") {
+            Some(name) => host_and_port(name).map(|(name, port)| (format!(".{name}"), port)),
+            None => host_and_port(entry),
+        };
+        entries.iter().enumerate().map(|(at, entry)| read(entry).ok_or(at)).collect::<Result<_, _>>().map(Self)
+    }
+
+    /// Refuses an endpoint on another host.
+    pub fn allow(&self, endpoint: &Endpoint<'_>) -> Result<(), Refusal> {
+        let host = &endpoint.host;
+        // Resolvers also read `127.1` and `0x7f.0.0.0x1` as addresses. No top-level domain begins with a digit.
+        let last = host.trim_end_matches('.').rsplit('.').next().unwrap_or_default();
+        let is_name = last.starts_with(|first: char| first.is_ascii_alphabetic());
+        let fits = |name: &String| host == name || is_name && name.starts_with('.') && host.ends_with(name);
+        if self.0.iter().any(|(name, port)| *port == endpoint.port && fits(name)) {
+            return Ok(());
+        }
+        let text =
+            format!("this cluster does not push to {}; its operator can add it to push.hosts", endpoint.authority());
+        Err(Refusal::new(ErrCode::Forbidden, text))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn hosts(entries: &str) -> Result<PushHosts, usize> {
+        PushHosts::new(&entries.split(' ').map(str::to_owned).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn a_host_is_allowed_by_its_name_or_one_above_and_an_address_only_by_itself() {
+        let hosts = hosts("Push.example *.wide.example *.high.example:8443 127.0.0.1:27443 *.0.1 *.0x1").expect("good");
+        let allows = |authority: &str| {
+            let (host, port) = host_and_port(authority).expect("a host");
+            hosts.allow(&Endpoint { host, port, path: "/" }).is_ok()
+        };
+        for good in ["push.example", "PUSH.example:443", "a.b.wide.example", "a.high.example:8443", "127.0.0.1:27443"] {
+            assert!(allows(good), "{good}");
+        }
+        let others = "a.push.example apush.example push.example:80 push.example.evil wide.example awide.example a.high.example \
+                      127.0.0.1 10.0.0.1 127.0x1 [::1]";
+        others.split(' ').for_each(|other| assert!(!allows(other), "{other}"));
+    }
+
+    #[test]
+    fn a_star_needs_a_name() {
+        for bad in ["*", "*:443", "*.", "*.*", "a*.b", "a.*", "https://a", "a/", "a:b", ""] {
+            assert_eq!(hosts(&format!("a {bad}")), Err(1), "{bad}");
+        }
+    }
+}

@@ -1,0 +1,233 @@
+//! Subscriptions to Web Push: where a push service takes the pushes for a browser, and the keys. `Debug` prints none of it.
+
+use std::fmt;
+use std::sync::Arc;
+
+use crate::grammar::number;
+use crate::{AccountId, MessageId, Refusal, TicketHash, split_field};
+
+const ENDPOINT_BYTES_MAX: usize = 1024;
+const SCHEME: &str = "https://";
+/// The port of an endpoint that names none.
+const HTTPS_PORT: u16 = 443;
+/// An uncompressed point of P-256 in base64url,
+const POINT_LETTERS: usize = 87;
+/// and 16 bytes.
+const AUTH_LETTERS: usize = 22;
+
+/// Identifies a subscription: the index of the entry that made it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct SubscriptionId(pub u64);
+
+/// A login whose browser gets pushes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Subscription {
+    /// Older messages are not pushed.
+    pub id: SubscriptionId,
+    /// The account.
+    pub account: AccountId,
+    /// The subscription ends with this ticket.
+    pub ticket: TicketHash,
+    /// The browser.
+    pub device: Device,
+    /// No message up to this one needs a push.
+    pub pushed: MessageId,
+}
+
+/// The fields of a browser's `PushSubscription`, as `p256dh|auth|endpoint`.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Device(Arc<str>);
+
+impl Device {
+    /// Checks the form. Only code with cryptography can tell whether `p256dh` is a point of the curve.
+    pub fn new(p256dh: &str, auth: &str, endpoint: &str) -> Result<Self, Refusal> {
+        let [p256dh, auth] = [p256dh, auth].map(|key| key.trim_end_matches('='));
+        if p256dh.len() != POINT_LETTERS || !is_base64url(p256dh) {
+            return Err(Self::no_point());
+        }
+        // The last letter has two bits of the 16 bytes, and four zeros.
+        if auth.len() != AUTH_LETTERS || !is_base64url(auth) || !auth.ends_with(['A', 'Q', 'g', 'w']) {
+            return Err(Refusal::bad_request("auth must be 16 bytes in base64url"));
+        }
+        if Endpoint::parse(endpoint).is_none() {
+            return Err(Refusal::bad_request(
+                "the endpoint must be https://HOST[:PORT]/PATH in visible ASCII, without '@', '\\' and '#', and have at most 1024 bytes",
+            ));
+        }
+        Ok(Self(format!("{p256dh}|{auth}|{endpoint}").into()))
+    }
+
+    /// The refusal of a wrong `p256dh`.
+    pub fn no_point() -> Refusal {
+        Refusal::bad_request("p256dh must be an uncompressed point of P-256 in base64url")
+    }
+
+    /// Reads what [`Device::as_str`] returns.
+    pub fn parse(printed: &str) -> Option<Self> {
+        let (p256dh, (auth, endpoint)) =
+            split_field(printed).and_then(|(key, rest)| Some((key, split_field(rest)?)))?;
+        Self::new(p256dh, auth, endpoint).ok().filter(|device| device.as_str() == printed)
+    }
+
+    /// All three fields.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// The browser's public key.
+    pub fn p256dh(&self) -> &str {
+        &self.0[..POINT_LETTERS]
+    }
+
+    /// The secret that it shares with the cluster.
+    pub fn auth(&self) -> &str {
+        &self.0[POINT_LETTERS + 1..][..AUTH_LETTERS]
+    }
+
+    /// The endpoint, as the browser wrote it.
+    pub fn url(&self) -> &str {
+        &self.0[POINT_LETTERS + AUTH_LETTERS + 2..]
+    }
+
+    /// Its parts.
+    pub fn endpoint(&self) -> Endpoint<'_> {
+        Endpoint::parse(self.url()).expect("it was checked")
+    }
+}
+
+/// The parts of the URL of a subscription.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Endpoint<'a> {
+    /// A name or an address in lower case; an IPv6 address has its brackets.
+    pub host: String,
+    /// The port.
+    pub port: u16,
+    /// With its first `/`, and the query.
+    pub path: &'a str,
+}
+
+impl<'a> Endpoint<'a> {
+    fn parse(url: &'a str) -> Option<Self> {
+        let is_plain = url.bytes().all(|byte| byte.is_ascii_graphic() && !b"@\\#".contains(&byte));
+        let rest = url.strip_prefix(SCHEME).filter(|_| is_plain && url.len() <= ENDPOINT_BYTES_MAX)?;
+        let (authority, path) = rest.split_at(rest.find('/')?);
+        let (host, port) = host_and_port(authority)?;
+        Some(Self { host, port, path })
+    }
+
+    /// `host`, or `host:port` if the port is not the usual one.
+    pub fn authority(&self) -> String {
+        let Self { host, port, .. } = self;
+        if *port == HTTPS_PORT { host.clone() } else { format!("{host}:{port}") }
+    }
+}
+
+/// Reads `HOST[:PORT]`.
+pub(super) fn host_and_port(authority: &str) -> Option<(String, u16)> {
+    let (host, port) = match authority.rsplit_once(':').filter(|_| !authority.ends_with(']')) {
+        Some((host, port)) => (host, u16::try_from(number::parse(port)?).ok().filter(|port| *port > 0)?),
+        None => (authority, HTTPS_PORT),
+    };
+    let is_label = |label: &str| !label.is_empty() && is_base64url(label);
+    let is_host = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
+        Some(address) => address.parse::<core::net::Ipv6Addr>().is_ok(),
+        None => host.strip_suffix('.').unwrap_or(host).split('.').all(is_label),
+    };
+    is_host.then(|| (host.to_ascii_lowercase(), port))
+}
+
+fn is_base64url(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_')
+}
+
+/// The key with which a cluster signs its pushes, as `public|private`. Browsers take pushes only from the key that they subscribed with.
+#[derive(Clone, PartialEq, Eq)]
+pub struct PushKey(Arc<str>);
+
+impl PushKey {
+    /// Reads what [`PushKey::as_str`] returns.
+    pub fn parse(printed: &str) -> Option<Self> {
+        let (public, private) = split_field(printed)?;
+        (public.len() == POINT_LETTERS && is_base64url(public) && is_base64url(private)).then(|| Self(printed.into()))
+    }
+
+    /// Both halves.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// An uncompressed point of P-256, in base64url.
+    pub fn public(&self) -> &str {
+        &self.0[..POINT_LETTERS]
+    }
+
+    /// PKCS #8, in base64url.
+    pub fn private(&self) -> &str {
+        &self.0[POINT_LETTERS + 1..]
+    }
+}
+
+impl fmt::Debug for Device {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Device(…)")
+    }
+}
+
+impl fmt::Debug for PushKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("PushKey(…)")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn device(endpoint: &str) -> Result<Device, Refusal> {
+        Device::new(&"B".repeat(POINT_LETTERS), &"A".repeat(AUTH_LETTERS), endpoint)
+    }
+
+    #[test]
+    fn an_endpoint_has_one_host_for_every_reader() {
+        for (url, authority, path) in [
+            ("https://FCM.googleapis.com/wp/a:b|c?d=e", "fcm.googleapis.com", "/wp/a:b|c?d=e"),
+            ("https://push.example:443/", "push.example", "/"),
+            ("https://127.0.0.1:27443//x", "127.0.0.1:27443", "//x"),
+            ("https://[::1]/x", "[::1]", "/x"),
+            ("https://[::1]:8/x", "[::1]:8", "/x"),
+        ] {
+            let device = device(url).expect(url);
+            assert_eq!((device.endpoint().authority().as_str(), device.endpoint().path), (authority, path));
+            assert_eq!(Device::parse(device.as_str()), Some(device));
+        }
+        let hosts =
+            ["", "a@b", "a\\b", "a#b", "a b", "ä", "a..b", ".a", "a?b", "a%2eb", "::1", "[a]", "a:", "a:0", "a:65536"];
+        let urls = hosts.map(|host| format!("https://{host}/x")).into_iter();
+        let long = format!("https://a/{}", "x".repeat(ENDPOINT_BYTES_MAX));
+        for url in urls.chain(["http://a/x", "https://a", "https://a/\r", &long[..1025]].map(str::to_owned)) {
+            assert!(device(&url).is_err(), "{url}");
+        }
+        assert!(device(&long[..1024]).is_ok());
+    }
+
+    #[test]
+    fn keys_have_their_lengths_and_may_be_padded() {
+        let (point, auth) = ("B".repeat(POINT_LETTERS), "A".repeat(AUTH_LETTERS));
+        let new = |point: &str, auth: &str| Device::new(point, auth, "https://a/").ok();
+        assert_eq!(new(&format!("{point}="), &format!("{auth}==")), device("https://a/").ok());
+        for (point, auth) in [(&point[1..], &*auth), (&point, &auth[1..]), (&point, &"B".repeat(AUTH_LETTERS))] {
+            assert_eq!(new(point, auth), None);
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn reading_never_panics(rest in "[a1:./\\[\\]|é]{0,12}") {
+            if let Ok(device) = device(&format!("{SCHEME}{rest}")) {
+                prop_assert!(device.url().ends_with(device.endpoint().path));
+            }
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! The cryptography of Web Push: the cluster's key, its tokens (RFC 8292), and the encryption for a browser (RFC 8291).
+
+use std::collections::HashMap;
+use std::time::{Duration, SystemTime};
+
+use base64ct::{Base64UrlUnpadded as Base64, Encoding as _};
+use chat::{Device, PushKey};
+use ring::aead::{AES_128_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
+use ring::agreement::{ECDH_P256, EphemeralPrivateKey, UnparsedPublicKey, agree_ephemeral};
+use ring::hmac;
+use ring::rand::{SystemRandom, generate};
+use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING as ES256, EcdsaKeyPair, KeyPair as _};
+use serde_json::json;
+
+/// Each body has this length, so a push service learns nothing from it.
+pub(super) const BODY_BYTES: usize = 3072;
+/// Without the salt, the size of a record, the sender's key with its length, the delimiter, and the tag.
+pub(super) const PLAIN_BYTES_MAX: usize = BODY_BYTES - (16 + 4 + 1 + 65) - 1 - 16;
+/// More than the one record has.
+const RECORD_BYTES: u32 = 4096;
+/// Follows the text of the last record.
+const LAST_RECORD: u8 = 2;
+/// A token is valid so long,
+const TOKEN_VALID: Duration = Duration::from_secs(12 * 3600);
+/// and used so long: Apple wants no new one within an hour.
+const TOKEN_USED: Duration = Duration::from_secs(3600);
+const HAS_RANDOMNESS: &str = "the system has random bits";
+
+/// A new key for a cluster.
+pub fn make() -> PushKey {
+    let random = SystemRandom::new();
+    let private = EcdsaKeyPair::generate_pkcs8(&ES256, &random).expect(HAS_RANDOMNESS);
+    let pair = EcdsaKeyPair::from_pkcs8(&ES256, private.as_ref(), &random).expect("it was just made");
+    let halves = [pair.public_key().as_ref(), private.as_ref()].map(Base64::encode_string);
+    PushKey::parse(&halves.join("|")).expect("a point has 65 bytes")
+}
+
+/// Whether the browser's key is a point of the curve.
+pub fn is_point(device: &Device) -> bool {
+    Base64::decode_vec(device.p256dh()).is_ok_and(|point| agree(&point).is_some())
+}
+
+/// A new public key, and the secret that it shares with this one.
+fn agree(point: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
+    let private = EphemeralPrivateKey::generate(&ECDH_P256, &SystemRandom::new()).expect(HAS_RANDOMNESS);
+    let public = private.compute_public_key().ok()?.as_ref().to_vec();
+    Some((public, agree_ephemeral(private, &UnparsedPublicKey::new(&ECDH_P256, point), <[u8]>::to_vec).ok()?))
+}
+
+fn mac(key: &[u8], parts: &[&[u8]]) -> hmac::Tag {
+    hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), &parts.concat())
+}
+
+/// HKDF, for at most 32 bytes.
+fn derive(salt: &[u8], secret: &[u8], info: &[u8]) -> hmac::Tag {
+    mac(mac(salt, &[secret]).as_ref(), &[info, &[1]])
+}
+
+/// The body that only this browser can read. `plain` has at most [`PLAIN_BYTES_MAX`] bytes.
+pub(super) fn encrypt(device: &Device, mut plain: Vec<u8>) -> Option<Vec<u8>> {
+    let (point, auth) = (Base64::decode_vec(device.p256dh()).ok()?, Base64::decode_vec(device.auth()).ok()?);
+    let (public, shared) = agree(&point)?;
+    let salt: [u8; 16] = generate(&SystemRandom::new()).expect(HAS_RANDOMNESS).expose();
+    let secret = derive(&auth, &shared, &[b"WebPush: info\0", &point[..], &public].concat());
+    let key = derive(&salt, secret.as_ref(), b"Content-Encoding: aes128gcm\0");
+    let nonce = derive(&salt, secret.as_ref(), b"Content-Encoding: nonce\0");
+    let key = LessSafeKey::new(UnboundKey::new(&AES_128_GCM, &key.as_ref()[..16]).ok()?);
+    let nonce = Nonce::try_assume_unique_for_key(&nonce.as_ref()[..12]).ok()?;
+    plain.push(LAST_RECORD);
+    plain.resize(PLAIN_BYTES_MAX + 1, 0);
+    key.seal_in_place_append_tag(nonce, Aad::empty(), &mut plain).ok()?;
+    Some([&salt[..], &RECORD_BYTES.to_be_bytes(), &[u8::try_from(public.len()).ok()?], &public, &plain].concat())
+}
+
+/// A push service replaces a waiting push by a newer one with its topic. It cannot try out names, because it lacks `auth`.
+pub(super) fn topic(device: &Device, chat: &str) -> String {
+    let tag = mac(device.auth().as_bytes(), &[device.url().as_bytes(), b" ", chat.as_bytes()]);
+    tag.as_ref()[..16].iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// The tokens in use, by host and port, each with the time at which it was made. The key of a cluster never changes.
+#[derive(Debug)]
+pub(super) struct Tokens {
+    contact: Option<String>,
+    made: HashMap<String, (SystemTime, String)>,
+}
+
+impl Tokens {
+    pub(super) fn new(contact: Option<String>) -> Self {
+        Self { contact, made: HashMap::new() }
+    }
+
+    pub(super) fn get(&mut self, key: &PushKey, authority: &str, now: SystemTime) -> Option<String> {
+        self.made.retain(|_, (at, _)| now.duration_since(*at).unwrap_or_else(|back| back.duration()) < TOKEN_USED);
+        if let Some((_, token)) = self.made.get(authority) {
+            return Some(token.clone());
+        }
+        let expires = (now + TOKEN_VALID).duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
+        let mut claims = json!({ "aud": format!("https://{authority}"), "exp": expires });
+        if let Some(contact) = &self.contact {
+            claims["sub"] = json!(contact);
+        }
+        let parts = [json!({ "typ": "JWT", "alg": "ES256" }), claims];
+        let signed = parts.map(|part| Base64::encode_string(part.to_string().as_bytes())).join(".");
+        let random = SystemRandom::new();
+        let pair = EcdsaKeyPair::from_pkcs8(&ES256, &Base64::decode_vec(key.private()).ok()?, &random).ok()?;
+        let token = format!("{signed}.{}", Base64::encode_string(pair.sign(&random, signed.as_bytes()).ok()?.as_ref()));
+        self.made.insert(authority.to_owned(), (now, token.clone()));
+        Some(token)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_point_is_on_the_curve_and_all_bodies_have_one_length() {
+        let device = |point: &str| Device::new(point, &"A".repeat(22), "https://a/").expect("it has the form");
+        let good = device(make().public());
+        assert!(is_point(&good) && !is_point(&device(&format!("B{}", "A".repeat(86)))));
+        for bytes in [0, PLAIN_BYTES_MAX] {
+            assert_eq!(encrypt(&good, vec![b'x'; bytes]).map(|body| body.len()), Some(BODY_BYTES));
+        }
+    }
+
+    #[test]
+    fn each_origin_gets_a_new_token_once_an_hour() {
+        let (key, mut tokens, now) = (make(), Tokens::new(None), SystemTime::now());
+        let first = tokens.get(&key, "a", now).expect("the key is good");
+        assert_ne!(tokens.get(&key, "b", now).as_ref(), Some(&first));
+        assert_eq!(tokens.get(&key, "a", now + TOKEN_USED / 2).as_ref(), Some(&first));
+        assert_ne!(tokens.get(&key, "a", now + TOKEN_USED).as_ref(), Some(&first));
+    }
+}

@@ -1,0 +1,109 @@
+//! When accounts have read or written something: an account that has done so lately is not away. Pure: the time is an argument.
+//!
+//! Each replica sees all of it in the log, so a new leader knows what the last one knew.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use chat::{AccountId, Effect, MessageId};
+use foldhash::HashMap;
+
+/// What an account does within this time is one spell.
+const SPELL: Duration = Duration::from_secs(1);
+/// Old accounts are forgotten so often.
+const TRIM_INTERVAL: Duration = Duration::from_secs(60);
+
+/// See the module's header.
+#[derive(Debug)]
+pub struct Activity {
+    /// How long an account's last spell is kept,
+    last_kept: Duration,
+    /// and its earlier ones.
+    earlier_kept: Duration,
+    /// The last spell of each account, which most messages only prolong, and its earlier ones.
+    spells: HashMap<AccountId, (Spell, VecDeque<Spell>)>,
+    trimmed: Option<Instant>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Spell {
+    /// The entry with which it began.
+    first: MessageId,
+    ends: Instant,
+    last: Instant,
+}
+
+/// The account that has read or written something.
+pub fn actor(effect: &Effect) -> Option<AccountId> {
+    match effect {
+        Effect::Push { from, .. } | Effect::Said { from, .. } => Some(*from),
+        Effect::Read { mark, .. } => Some(mark.account),
+        _ => None,
+    }
+}
+
+impl Activity {
+    /// For how long [`Activity::last`] and [`Activity::last_before`] must know a deed.
+    pub fn new(last: Duration, last_before: Duration) -> Self {
+        Self { last_kept: last.max(last_before), earlier_kept: last_before, spells: HashMap::default(), trimmed: None }
+    }
+
+    /// An entry was applied.
+    pub fn see(&mut self, effect: &Effect, now: Instant) {
+        if let Some(account) = actor(effect) {
+            self.add(account, effect.at(), now);
+        }
+    }
+
+    /// The account has done something by this entry, at that time. A later deed that is known stays the last one.
+    pub fn add(&mut self, account: AccountId, entry: MessageId, at: Instant) {
+        let new = || Spell { first: entry, ends: at + SPELL, last: at };
+        let (spell, earlier) = self.spells.entry(account).or_insert_with(|| (new(), VecDeque::new()));
+        if at < spell.ends {
+            spell.last = spell.last.max(at);
+        } else {
+            earlier.push_back(std::mem::replace(spell, new()));
+            while earlier.pop_front_if(|spell| spell.last + self.earlier_kept < at).is_some() {}
+        }
+    }
+
+    /// When the account last did something.
+    pub fn last(&self, account: AccountId) -> Option<Instant> {
+        Some(self.spells.get(&account)?.0.last)
+    }
+
+    /// The same before a message. It is up to a second too late if the account went on after the message.
+    pub fn last_before(&self, account: AccountId, message: MessageId) -> Option<Instant> {
+        let (last, earlier) = self.spells.get(&account)?;
+        Some(earlier.iter().chain([last]).rfind(|spell| spell.first < message)?.last)
+    }
+
+    /// Forgets accounts that have done nothing for long.
+    pub fn trim(&mut self, now: Instant) {
+        if self.trimmed.is_none_or(|at| at + TRIM_INTERVAL <= now) {
+            self.trimmed = Some(now);
+            self.spells.retain(|_, (spell, _)| now < spell.last + self.last_kept);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_deed_is_known_as_long_as_it_matters() {
+        let (bob, start) = (AccountId(2), Instant::now());
+        let at = |seconds: u64| start + Duration::from_secs(seconds);
+        let mut activity = Activity::new(Duration::from_secs(600), Duration::from_secs(30));
+        (1..=100).for_each(|second| activity.add(bob, MessageId(10 * second), at(second)));
+        activity.add(bob, MessageId(5), at(0));
+        assert_eq!(activity.last(bob), Some(at(100)));
+        assert_eq!(activity.last_before(bob, MessageId(805)), Some(at(80)));
+        assert_eq!(activity.last_before(bob, MessageId(605)), None);
+        activity.trim(at(699));
+        assert_eq!(activity.last(bob), Some(at(100)));
+        activity.trim(at(760));
+        assert_eq!(activity.last(bob), None);
+    }
+}

@@ -1,0 +1,46 @@
+//! When to look at each of many things next. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
+
+/// Each key is there once.
+#[derive(Debug)]
+pub struct Agenda<K> {
+    by_time: BTreeSet<(Instant, K)>,
+    by_key: BTreeMap<K, Instant>,
+}
+
+impl<K> Default for Agenda<K> {
+    fn default() -> Self {
+        Self { by_time: BTreeSet::new(), by_key: BTreeMap::new() }
+    }
+}
+
+impl<K: Copy + Ord> Agenda<K> {
+    /// The key is due then, unless it is due earlier.
+    pub fn add(&mut self, key: K, due: Instant) {
+        if self.by_key.get(&key).is_none_or(|known| due < *known) {
+            self.remove(key);
+            self.by_key.insert(key, due);
+            self.by_time.insert((due, key));
+        }
+    }
+
+    pub fn remove(&mut self, key: K) {
+        if let Some(due) = self.by_key.remove(&key) {
+            self.by_time.remove(&(due, key));
+        }
+    }
+
+    /// Takes out the first key that is due and wanted.
+    pub fn take(&mut self, now: Instant, is_wanted: impl Fn(K) -> bool) -> Option<K> {
+        let (_, key) = *self.by_time.iter().take_while(|(due, _)| *due <= now).find(|(_, key)| is_wanted(*key))?;
+        self.remove(key);
+        Some(key)
+    }
+
+    #[cfg(test)]
+    pub fn count(&self) -> usize {
+        self.by_key.len()
+    }
+}

@@ -1,0 +1,60 @@
+//! `push`: the cluster's key, and the subscription of a login. A page repeats it after each login, so a repeat costs no entry.
+
+use chat::{
+    Answer, Change, Command, Device, Done as Granted, Outcome, PushChange, PushRequest, Query, Refusal, Reply, Speaker,
+    TicketHash,
+};
+
+use crate::session::conversations::asking::{refused, wrong};
+use crate::session::conversations::talk::{Ending, Me};
+use crate::session::jobs::{Job, JobDone};
+
+/// `ticket`: that of the connection, if it has one.
+pub async fn push(me: Me, speaker: Speaker, ticket: Option<TicketHash>, request: PushRequest) -> Ending {
+    if let PushRequest::Subscribe(device) = &request
+        && me.start(Job::CheckPoint(device.clone())).await? != JobDone::Right
+    {
+        return Err(Device::no_point().into());
+    }
+    let wanted = match (request, ticket) {
+        (PushRequest::Key, _) => None,
+        (_, None) => return Err(Refusal::no_ticket().into()),
+        (PushRequest::End, Some(ticket)) => Some((ticket, None)),
+        (PushRequest::Subscribe(device), Some(ticket)) => {
+            me.config.push_hosts.allow(&device.endpoint())?;
+            Some((ticket, Some(device)))
+        }
+    };
+    let query = Query::Subscription(ticket.map(|ticket| (speaker.id, ticket)));
+    let (mut key, present) = subscription(&me, query.clone()).await?;
+    if matches!(wanted, Some((_, None))) {
+        key = Some(String::new());
+    } else if key.is_none() {
+        let made = match me.start(Job::MakePushKey).await? {
+            JobDone::PushKey(made) => made,
+            other => return Err(wrong(&other)),
+        };
+        change(&me, &speaker, PushChange::Key(made)).await?;
+        // Another connection may have been first.
+        (key, _) = subscription(&me, query).await?;
+    }
+    if let Some((ticket, device)) = wanted.filter(|(_, device)| *device != present) {
+        change(&me, &speaker, PushChange::Login(ticket, device)).await?;
+    }
+    Ok(me.done(Granted::Later(&format!("push|{}", key.unwrap_or_default()))))
+}
+
+async fn subscription(me: &Me, query: Query) -> Result<(Option<String>, Option<Device>), Reply<'static>> {
+    match me.read(query).await? {
+        Answer::Subscription { key, device } => Ok((key, device)),
+        other => Err(refused(&other)),
+    }
+}
+
+async fn change(me: &Me, speaker: &Speaker, change: PushChange) -> Result<(), Reply<'static>> {
+    let change = Change::Push(change);
+    match me.write(Command::Change { speaker: speaker.clone(), key: None, change: change.clone() }).await? {
+        Outcome::Refused(Refusal { code, .. }) => Err(change.refusal(code).into()),
+        _ => Ok(()),
+    }
+}
