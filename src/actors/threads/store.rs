@@ -56,10 +56,11 @@ const AT_ONCE_BYTES_MAX: usize = 16 << 10;
 /// Messages that these entries change. An `ack` can mark a million messages, which takes seconds. A leader that stands still for so
 /// long is deposed.
 const AT_ONCE_MESSAGES_MAX: u64 = 64;
-/// If it takes longer, it has read from the disk, and other clients have waited for it. Then the state's thread applies everything
-/// for a while.
+/// If it takes longer, it may have waited for the disk, and other clients with it. Then the state's thread applies everything for so
+/// many times as long, up to a limit. The pause is short if a busy machine has only interrupted it.
 const AT_ONCE_TIME_MAX: Duration = Duration::from_millis(3);
-const AT_ONCE_PAUSE: Duration = if cfg!(test) { Duration::from_millis(200) } else { Duration::from_secs(10) };
+const AT_ONCE_PAUSE_TIMES: u32 = 100;
+const AT_ONCE_PAUSE_MAX: Duration = if cfg!(test) { Duration::from_millis(200) } else { Duration::from_secs(10) };
 /// A store without work for so long gives back most of the memory that a burst has filled.
 const REST_AFTER: Duration = Duration::from_secs(10);
 /// Bytes of entries in one answer to [`LogJob::Load`].
@@ -361,7 +362,7 @@ impl Applier {
 
     fn was_applied_at_once(&mut self, took: Duration) {
         if took > AT_ONCE_TIME_MAX {
-            self.at_once_from = Instant::now() + AT_ONCE_PAUSE;
+            self.at_once_from = Instant::now() + (took * AT_ONCE_PAUSE_TIMES).min(AT_ONCE_PAUSE_MAX);
         }
     }
 
