@@ -215,6 +215,7 @@ impl StateStore {
     /// for it.
     pub fn work_ahead(&mut self) -> Result<(), StorageError> {
         self.assert_open();
+        self.buffer.get_mut().write_ahead(&self.conn)?;
         self.memtable.file(&self.conn, self.accounts.get_mut(), 0)?;
         self.purge()
     }

@@ -22,6 +22,9 @@ const HELD_MAX: usize = 8192;
 const TEXT_BYTES_MAX: u64 = 4 << 20;
 /// So many are written at a time: the longest pause that writing makes between two groups of jobs.
 const WRITTEN_AT_ONCE: usize = 512;
+/// Messages are written ahead of the commit in such steps, if they are delivered, or have waited for so many milliseconds.
+const AHEAD_STEP: usize = 64;
+const AHEAD_AFTER_MS: u64 = 100;
 /// Written messages that are kept, and the bytes of all texts here beyond which none is.
 const KEPT_MAX: usize = 4096;
 const KEPT_BYTES_MAX: u64 = 2 << 20;
@@ -97,6 +100,16 @@ impl WriteBuffer {
         self.write_some(conn, usize::MAX)
     }
 
+    /// Writes some that are unlikely to change soon. Under load, a commit would otherwise hold up all answers for 15 ms.
+    pub fn write_ahead(&mut self, conn: &Connection) -> Result<(), StorageError> {
+        let Some(newest) = self.messages.back().map(|message| message.time.0) else { return Ok(()) };
+        let lasts = self.messages.range(self.written..).take(WRITTEN_AT_ONCE).skip(AHEAD_STEP - 1).step_by(AHEAD_STEP);
+        match lasts.take_while(|last| !last.waiting || newest.saturating_sub(last.time.0) > AHEAD_AFTER_MS).count() {
+            0 => Ok(()),
+            steps => self.write_some(conn, steps * AHEAD_STEP),
+        }
+    }
+
     /// Writes all, and keeps nothing: rows in the table are about to change.
     pub fn empty(&mut self, conn: &Connection) -> Result<(), StorageError> {
         self.write(conn)?;
@@ -147,7 +160,11 @@ mod tests {
         for id in 1..HELD_MAX as u64 {
             buffer.add(&conn, message(id, "hello")).expect("it is held");
         }
+        buffer.write_ahead(&conn).expect("it writes nothing");
         assert_eq!(buffer.written, 0);
+        (1..=150).for_each(|id| assert!(buffer.stop_waiting(MessageId(id))));
+        buffer.write_ahead(&conn).expect("it writes the delivered ones");
+        assert_eq!(buffer.written, 2 * AHEAD_STEP);
         buffer.empty(&conn).expect("they are written");
         let long = "x".repeat(8_000);
         for id in 10_000..12_000 {
