@@ -8,7 +8,7 @@ updates:
       all:
         patterns: ["*"]
   - package-ecosystem: npm
-    directories: [/tests/browser, /tests/lint]
+    directories: [/tests/browser, /tests/lint, /tests/push]
     schedule:
       interval: monthly
   - package-ecosystem: github-actions

@@ -12,6 +12,7 @@ mod fuzz_corpus;
 mod monitoring;
 mod no_config;
 mod panics;
+mod push;
 mod terminal;
 #[path = "../tier/mod.rs"]
 mod tier;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 /// Folders that are made, not written.
-const MADE: [&str; 7] = [
+const MADE: [&str; 8] = [
     "target",
     "data",
     "fuzz/target",
@@ -16,6 +16,7 @@ const MADE: [&str; 7] = [
     "fuzz/found",
     "tests/browser/node_modules",
     "tests/lint/node_modules",
+    "tests/push/node_modules",
 ];
 
 /// How the names of texts end.

@@ -1,0 +1,162 @@
+// @ts-check
+// Real replicas on loopback. `PLAINSONG` names the program. They end with this process, however it ends.
+
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { randomBytes, randomInt } from 'node:crypto';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join, resolve } from 'node:path';
+
+import { Client } from './client.mjs';
+import { WITHIN, until } from './wait.mjs';
+
+/** @typedef {import('node:child_process').ChildProcess} Process */
+/** `log` is all that its processes have printed. */
+/** @typedef {{ id: number, port: number, internal: number, web: number, log: string, process?: Process }} Replica */
+/** The setting `push`. @typedef {{ hosts: string[], after_seconds: number, contact: string }} Setting */
+
+const PROGRAM = resolve(process.env.PLAINSONG ?? assert.fail('set PLAINSONG to the path of the program'));
+/** The address of each replica for browsers. Nothing connects to it. */
+export const WEB_URL = 'https://chat.localhost';
+/** No test can reach a real push service, because no config allows one. */
+const LOOPBACK = /^(127\.0\.0\.1|([\w*]+\.)*localhost)(:\d+)?$/;
+
+/** @type {Set<number>} */
+const given = new Set();
+
+/** A port on which nothing listens. It is below the ephemeral range, so no connection takes it while its replica is down. */
+export async function freePort() {
+  return until('a free port', async () => {
+    const port = randomInt(10_000, 32_768);
+    if (given.has(port)) return undefined;
+    given.add(port);
+    const probe = createServer().listen(port, '127.0.0.1');
+    const isFree = await once(probe, 'listening').then(Boolean, () => false);
+    await new Promise((closed) => probe.close(closed));
+    return isFree && port;
+  });
+}
+
+/**
+ * Runs a command of the program to its end.
+ * @param {string} config
+ * @param {string[]} args
+ * @returns {Promise<{ code: unknown, text: string }>}
+ */
+export function command(config, args) {
+  return new Promise((done) => {
+    const options = { timeout: WITHIN, maxBuffer: 1 << 26 };
+    const child = execFile(PROGRAM, ['--config', config, ...args], options, (error, out, err) => {
+      done({ code: error ? error.code : 0, text: out + err });
+    });
+    child.stdin?.end();
+  });
+}
+
+export class Cluster {
+  /** @type {Replica[]} */
+  replicas = [];
+  /** A replica reads `secret`, `push` and `more` when it starts. */
+  secret = randomBytes(32).toString('hex');
+  #config;
+  #authority;
+
+  /**
+   * @param {string} folder for the config and the data
+   * @param {string} authority the file with the only authority that the replicas trust
+   * @param {Setting} push
+   * @param {object} more other settings
+   */
+  constructor(folder, authority, push, more) {
+    this.#config = join(folder, 'config.yaml');
+    this.#authority = authority;
+    this.push = push;
+    this.more = more;
+  }
+
+  /** Starts a new cluster, and waits until it serves. @param {number} size */
+  async found(size) {
+    for (let id = 1; id <= size; id++) {
+      this.replicas.push({ id, port: await freePort(), internal: await freePort(), web: await freePort(), log: '' });
+    }
+    await this.start(...this.replicas);
+  }
+
+  #writeConfig() {
+    for (const host of this.push.hosts) assert.match(host, LOOPBACK);
+    const replicas = this.replicas.map(({ id, port, internal, web }) => {
+      return { id, host: '127.0.0.1', port, internal_port: internal, web_port: web, web_url: WEB_URL };
+    });
+    const settings = Object.entries({ secret: this.secret, replicas, push: this.push, ...this.more });
+    writeFileSync(this.#config, settings.map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`).join(''), { mode: 0o600 });
+  }
+
+  /** Starts replicas, and waits until they serve. @param {Replica[]} replicas */
+  async start(...replicas) {
+    this.#writeConfig();
+    const env = { SSL_CERT_FILE: this.#authority, NO_COLOR: '1' };
+    for (const replica of replicas) {
+      // With `--supervised`, a replica ends when its standard input does.
+      const child = spawn(PROGRAM, ['--config', this.#config, 'server', '--id', `${replica.id}`, '--supervised'], { env });
+      for (const output of [child.stdout, child.stderr]) output.setEncoding('utf8').on('data', (text) => (replica.log += text));
+      replica.process = child;
+    }
+    for (const replica of replicas) {
+      await until(`replica ${replica.id} serves`, async () => {
+        assert.equal(replica.process?.exitCode, null, `replica ${replica.id} has ended:\n${replica.log}`);
+        return (await this.#get(replica, '/health').catch(() => undefined))?.ok;
+      });
+    }
+  }
+
+  /** @param {Replica} replica @param {NodeJS.Signals} signal */
+  async kill(replica, signal = 'SIGKILL') {
+    const child = replica.process;
+    replica.process = undefined;
+    if (!child || child.exitCode !== null || child.signalCode !== null) return;
+    child.kill(signal);
+    await once(child, 'close');
+  }
+
+  /** Stops all replicas in good order, and starts them with the present settings. */
+  async restart() {
+    await Promise.all(this.replicas.map((replica) => this.kill(replica, 'SIGTERM')));
+    await this.start(...this.replicas);
+  }
+
+  /** Kills all replicas. Returns the logs of those that had ended by themselves. */
+  async stop() {
+    const ended = this.replicas.filter(({ process }) => process && (process.exitCode ?? process.signalCode) !== null);
+    await Promise.all(this.replicas.map((replica) => this.kill(replica)));
+    return ended.map(({ id, log }) => `replica ${id} has ended:\n${log}`);
+  }
+
+  /** The leader, as the first replica knows it. */
+  async leader() {
+    const client = await Client.connect(this.replicas[0].port);
+    const found = until('a leader', async () => this.replicas[Number((await client.ok('status'))[1]) - 1]);
+    return found.finally(() => client.close());
+  }
+
+  /** What a command prints, which must succeed. @param {string[]} args */
+  async run(...args) {
+    const { code, text } = await command(this.#config, args);
+    assert.equal(code, 0, `plainsong ${args.join(' ')}: ${text}`);
+    return text;
+  }
+
+  /** @param {Replica} replica @param {string} path */
+  async #get(replica, path) {
+    const answer = await fetch(`http://127.0.0.1:${replica.web}${path}`, { signal: AbortSignal.timeout(WITHIN) });
+    return { ok: answer.ok, text: await answer.text() };
+  }
+
+  /** `plainsong_pushes_total` by outcome. @returns {Promise<Record<string, number>>} */
+  async outcomes(replica = this.replicas[0]) {
+    const { text } = await this.#get(replica, '/metrics');
+    const rows = [...text.matchAll(/^plainsong_pushes_total\{outcome="(\w+)"\} (\d+)$/gm)];
+    return Object.fromEntries(rows.map(([, outcome, count]) => [outcome, Number(count)]));
+  }
+}
