@@ -120,17 +120,17 @@ describe('answers of the push service', { concurrency: true }, () => {
   }
 
   it('a repeat tells what is newest then', async () => {
-    const { alice, bob, phone, first } = await answered(status(429, { 'Retry-After': '10' }));
+    const { alice, bob, phone, first } = await answered(status(429, { 'Retry-After': '20' }));
     const newer = await alice.send(bob.name, 'newer');
     const { note, topic, at } = await phone.next();
     assert.deepEqual([note.id, note.count, topic], [newer.id, 2, first.topic]);
-    assertWaited(first.at, at, 10);
+    assertWaited(first.at, at, 20);
   });
 
   it('a message that was read meanwhile is not repeated', async () => {
-    const { alice, bob, phone, sent } = await answered(status(429, { 'Retry-After': '10' }));
+    const { alice, bob, phone, sent } = await answered(status(429, { 'Retry-After': '20' }));
     await bob.ok(`read|${alice.name}|${sent.id}`);
-    await stage.settle(11);
+    await stage.settle(21);
     phone.got(sent);
   });
 
@@ -157,16 +157,23 @@ describe('answers of the push service', { concurrency: true }, () => {
     },
   };
   for (const [what, answer] of Object.entries(hangs)) {
-    it(`a service that ${what} gets 10 s and a repeat, and others are served meanwhile`, async () => {
-      const other = await stage.pair();
+    it(`a service that ${what} gets 10 s and a repeat`, async () => {
       const { phone, sent, first } = await answered(answer);
-      await other.phone.about(await other.alice.send(other.bob.name, 'meanwhile'));
-      assert.equal(first.closed, undefined);
       assertWaited(sent.before, await until('the sender gives up', () => first.closed), 2 + 10);
       assertWaited(sent.before, (await phone.next()).at, 2 + 10 + 5);
       phone.got(sent, sent);
     });
   }
+
+  it('others are served while a request hangs', async () => {
+    // A slow machine can miss the 10 s of one request. A sender that waits for it misses them each time.
+    await until('a push while a request is open', async () => {
+      const other = await stage.pair();
+      const { first } = await answered(hang);
+      const { at } = await other.phone.about(await other.alice.send(other.bob.name, 'meanwhile'));
+      return at < (first.closed ?? Infinity);
+    });
+  });
 
   for (const role of Object.keys(services)) {
     it(`a service with a certificate ${role} gets no request`, async () => {

@@ -70,6 +70,7 @@ export class Cluster {
    * @param {object} more other settings
    */
   constructor(folder, authority, push, more) {
+    this.folder = folder;
     this.#config = join(folder, 'config.yaml');
     this.#authority = authority;
     this.push = push;

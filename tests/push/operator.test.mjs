@@ -1,5 +1,5 @@
 // @ts-check
-// What an operator sets and sees: the config, restarts, the logs and the metric.
+// What an operator sets and sees: the config, restarts, backups, the logs and the metric.
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { command } from './cluster.mjs';
 import { status } from './service.mjs';
@@ -52,6 +53,35 @@ describe('operating', { concurrency: true }, () => {
     await stage.settle();
     phone.got(first, second);
     gone.got(first);
+  });
+
+  it('a restored backup brings its key and its subscriptions', async (test) => {
+    const stage = await ownStage(test);
+    const { cluster } = stage;
+    const { alice, bob, phone } = await stage.pair();
+    const backup = join(cluster.folder, 'backup');
+    await cluster.run('backup', '--id', '1', '--to', backup);
+    await cluster.kill(cluster.replicas[0]);
+    rmSync(join(cluster.folder, 'data'), { recursive: true });
+    await cluster.run('restore', '--id', '1', '--from', backup);
+    await cluster.run('recover', '--id', '1', '--force', '--yes');
+    await cluster.start(...cluster.replicas);
+    assert.equal((await stage.pair()).phone.key, phone.key);
+    await phone.about(await (await stage.login(alice)).send(bob.name, 'hello'));
+  });
+
+  it('the log notes what is told in one entry a second at most', async (test) => {
+    const stage = await ownStage(test);
+    const pairs = await Promise.all(Array.from({ length: 20 }, () => stage.pair()));
+    const start = Date.now();
+    const pushed = pairs.map(async ({ alice, bob, phone }, index) => {
+      await sleep(index * 150);
+      await phone.about(await alice.send(bob.name, 'hello'));
+    });
+    await Promise.all(pushed);
+    const entries = await until('an entry', async () => (await stage.cluster.run('log', '--id', '1')).match(/\|pushed\|/g));
+    const seconds = (Date.now() - start) / 1000;
+    assert.ok(entries.length <= seconds, `${entries.length} entries in ${seconds} s`);
   });
 
   it('a host that is taken off the list gets no connection, and an empty list allows none', async (test) => {

@@ -10,7 +10,7 @@ import { until } from './wait.mjs';
 
 /** @typedef {import('./client.mjs').Client} Client */
 
-const AFTER_SECONDS = 10;
+const AFTER_SECONDS = 20;
 
 describe('when a push is sent', { concurrency: true }, () => {
   const stage = new Stage();
