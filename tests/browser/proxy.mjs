@@ -8,12 +8,14 @@ export class Proxy {
   loseEvery = 0;
   answers = 0;
   lost = 0;
+  /** Pages have no network. */
+  isCut = false;
   /** @type {Set<net.Socket>} */
   sockets = new Set();
 
   /** @param {number} port where it listens @param {number} target */
   constructor(port, target) {
-    this.server = net.createServer((client) => this.join(client, net.connect(target, '127.0.0.1')));
+    this.server = net.createServer((client) => (this.isCut ? client.destroy() : this.join(client, net.connect(target, '127.0.0.1'))));
     this.server.listen(port, '127.0.0.1');
   }
 
@@ -42,8 +44,13 @@ export class Proxy {
     return this.sockets.size > 0;
   }
 
-  close() {
+  cut() {
+    this.isCut = true;
     this.sockets.forEach((socket) => socket.destroy());
+  }
+
+  close() {
+    this.cut();
     this.server.close();
   }
 }

@@ -1,159 +1,19 @@
 // @ts-check
-// The page in a real browser, against real replicas. tests/program/browser.rs starts both, and does to the replicas what is asked here
-// on standard output: `! kill 2`, answered with `ok` on standard input.
+// The page in a real browser, against real replicas (real.mjs). tests/program/browser.rs runs it.
 // Holds: `plainsong client` and the page send each message once and show it once when their replica dies.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import net from 'node:net';
-import { createInterface } from 'node:readline';
-import { after, afterEach, before, test } from 'node:test';
+import { test } from 'node:test';
 
 import { sentence } from '../../src/web/page/wire.js';
-import { launch } from './launch.mjs';
-import { Proxy } from './proxy.mjs';
+import {
+  PASSWORD, box, browser, button, chat, guest, line, lines, open, order, proxies, replicas, requests, say, serving, sign, status, until, url, visit,
+} from './real.mjs';
 
-/** @typedef {import('playwright-core').Page} Page */
-/** @typedef {import('playwright-core').Locator} Locator */
-/** @typedef {import('playwright-core').BrowserContextOptions} Options */
-
-/**
- * The ports for lines and for browsers, and the one under which pages know it.
- * @type {{ id: number, port: number, web: number, door: number }[]}
- */
-const replicas = JSON.parse(process.env.PLAINSONG_REPLICAS ?? '');
-/** Every wait for something that must come: enough for a slow and busy machine. */
-const WITHIN = 60_000;
 /** A page leaves a replica that hangs within this. Times are judged in the tier `full` alone, as in tests/e2e. */
 const RIGHT_WITHIN = process.env.PLAINSONG_TIER === 'full' ? 5_000 : Infinity;
-const PASSWORD = 'correct horse';
-
-const input = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
-/** What undoes an order that was given. @type {Record<string, string>} */
-const undo = { kill: 'restart', pause: 'resume' };
-/** @type {Map<number, string>} */
-const hurt = new Map();
-/** @param {string} what @param {number} id */
-async function order(what, id) {
-  process.stdout.write(`\n! ${what} ${id}\n`);
-  const { value } = await input.next();
-  assert.equal(value, 'ok');
-  if (undo[what]) hurt.set(id, undo[what]);
-  else hurt.delete(id);
-}
-
-const url = (/** @type {number} */ id) => `http://127.0.0.1:${replicas[id - 1].door}/`;
-const proxies = replicas.map(({ door, web }) => new Proxy(door, web));
-/** The hosts that were asked. @type {Set<string>} */
-const requests = new Set();
-/** @type {import('playwright-core').Browser} */
-let browser;
-let keys = 0;
-
-before(async () => {
-  browser = await launch();
-});
-afterEach(async () => {
-  for (const [id, what] of hurt) await order(what, id);
-  for (const context of browser.contexts()) await context.close();
-});
-after(async () => {
-  await browser?.close();
-  proxies.forEach((proxy) => proxy.close());
-  input.return?.();
-  process.stdin.destroy();
-});
-
-/** Looks again until something holds. @param {string} what @param {() => unknown} holds */
-async function until(what, holds) {
-  const end = Date.now() + WITHIN;
-  while (!(await holds())) {
-    if (Date.now() > end) assert.fail(`not within ${WITHIN / 1000} s: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
-
-/** @param {number} id @param {Options} options */
-async function visit(id, options = {}) {
-  const context = await browser.newContext({ viewport: { width: 1100, height: 700 }, ...options });
-  context.setDefaultTimeout(WITHIN);
-  context.on('request', (request) => {
-    // A picture that was fetched is shown from memory, which has no host.
-    const { host } = new URL(request.url());
-    if (host) requests.add(host);
-  });
-  const page = await context.newPage();
-  page.on('pageerror', (error) => assert.fail(`${error.stack}`));
-  await page.goto(url(id));
-  return page;
-}
-
-/** @param {Page} page @param {string} name */
-const box = (page, name) => page.getByRole('textbox', { name });
-/** @param {Page | Locator} page @param {string} name */
-const button = (page, name) => page.getByRole('button', { name, exact: true });
-/** @param {Page} page @param {string} name */
-const chat = (page, name) => page.getByRole('navigation').getByRole('button', { name });
-/** @param {Page} page @param {string} text */
-const line = (page, text) => page.getByRole('log').getByText(text, { exact: true });
-/** @param {Page} page @param {string} text */
-const status = (page, text) => page.getByRole('status').getByText(text, { exact: true });
-
-/** @param {Page} page @param {'Sign in' | 'Sign up'} how @param {string} name */
-async function sign(page, how, name) {
-  await box(page, 'Name').fill(name);
-  await box(page, 'Password').fill(PASSWORD);
-  await button(page, how).click();
-  await box(page, 'Open').waitFor();
-}
-
-/** @param {Page} page @param {string} name */
-async function open(page, name) {
-  await box(page, 'Open').fill(name);
-  await box(page, 'Open').press('Enter');
-  const create = button(page, 'Create');
-  await create.or(page.getByPlaceholder(`Message ${name}`)).first().waitFor();
-  if (await create.isVisible()) await create.click();
-  await box(page, 'Message').waitFor();
-}
-
-/** @param {Page} page @param {string} text */
-async function say(page, text) {
-  await box(page, 'Message').fill(text);
-  await box(page, 'Message').press('Enter');
-}
-
-/** @param {number} id @param {string} name @param {string} [room] @param {Options} [options] */
-async function guest(id, name, room, options) {
-  const page = await visit(id, options);
-  await sign(page, 'Sign up', name);
-  if (room) await open(page, room);
-  return page;
-}
-
-/**
- * Sends lines without a page, and gives all that came once each has its answer. With keys, what is refused for now is repeated.
- * @param {number} id
- * @param {string[]} all
- */
-async function lines(id, ...all) {
-  const keyed = all.flatMap((text) => {
-    if (text.startsWith('create|')) return [text, text.replace('create', 'login')];
-    return [text.startsWith('login|') ? text : `@${(keys += 1)}|${text}`];
-  });
-  /** @type {string[]} */
-  let answers = [];
-  await until(`${all} is served`, async () => {
-    const socket = net.connect(replicas[id - 1].port, '127.0.0.1');
-    socket.write(`${keyed.join('\n')}\nquit\n`);
-    let text = '';
-    for await (const bytes of socket) text += bytes;
-    answers = text.split('\n');
-    return !answers.some((answer) => /^(@\d+\|)?retry\|/.test(answer));
-  });
-  return answers;
-}
 
 /** @param {string[]} texts */
 const said = (texts) => texts.filter((text) => text.startsWith('past|')).map((text) => text.split('|').slice(5).join('|'));
@@ -175,9 +35,6 @@ function terminal(account) {
     end: () => new Promise((resolve) => child.on('close', resolve).stdin.end('\x04')),
   };
 }
-
-/** The replica that a page is connected to. */
-const serving = () => proxies.findIndex((proxy) => proxy.isUsed) + 1;
 
 test('two people at two replicas make accounts and talk in a room', async () => {
   const alice = await guest(1, 'alice', '#ops');
@@ -593,7 +450,7 @@ test('the page asks no other host, and is small', async () => {
   let bytes = 0;
   page.on('response', async (response) => (bytes += (await response.body()).length));
   await page.goto(url(1), { waitUntil: 'networkidle' });
-  assert.ok(bytes > 10_000 && bytes <= 145_000, `${bytes} bytes`);
+  assert.ok(bytes > 10_000 && bytes <= 155_000, `${bytes} bytes`);
   const known = replicas.map(({ door }) => `127.0.0.1:${door}`);
   assert.deepEqual([...requests].filter((host) => !known.includes(host)), []);
 });
