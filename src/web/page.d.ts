@@ -37,17 +37,20 @@ type Texts = Record<string, string>;
 type Fields = (string | number)[];
 
 type Account = { op: string; name: string; secret: string; isNew: boolean; isUnsure: boolean; isKnown: boolean };
-type Reply = { data: string[][]; fields?: string[]; code?: string };
+type Reply = { data: string[][]; fields?: string[]; code?: string; isForNow?: boolean };
 type Done = (reply: Reply) => unknown;
 type Flight = {
-  fields: (string | number)[]; done: Done; key: string; due?: number; isAct?: boolean; isEntry?: boolean; lost?: () => void;
+  fields: (string | number)[]; done: Done; key: string; due?: number; isAct?: boolean; isEntry?: boolean; isOnce?: boolean;
+  lost?: () => void;
 };
 
 /** The page, as the conversation sees it. `leave` is about this replica, `ended` about the login. */
 type Shell = {
   write(line: string): void; changed(): void; leave(): void; learned(doors: string[]): void; served(): void;
-  ended(why: string): void; tell(line: Line): void; key(): string;
+  ended(why: string): void; tell(line: Line): void; key(): string; pusher?: Pusher;
 };
+/** The browser's part of Web Push. `subscribe` takes the key of the cluster, and gives the fields of the request `push`. */
+type Pusher = { isWanted(): boolean; subscribe(key: string): Promise<string[]>; unsubscribe(): unknown };
 
 /** What the parts of the page ask of the whole. `fail` tells a problem, `sent` shows the newest line. */
 type Acts = {

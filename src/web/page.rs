@@ -32,7 +32,8 @@ macro_rules! files {
 /// All of them. The first is the page itself.
 static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
     let served = |&(name, text): &(&'static str, &'static str)| File { name, bytes: lean(name, text).into() };
-    SOURCES.iter().map(served).collect()
+    let icon = File { name: "icon.png", bytes: Bytes::from_static(include_bytes!("page/icon.png")) };
+    SOURCES.iter().map(served).chain([icon]).collect()
 });
 
 /// The version, and a digest of the files: two builds of one version can have different pages.
@@ -45,9 +46,10 @@ static RELEASE: LazyLock<String> = LazyLock::new(|| {
 
 const SOURCES: &[(&str, &str)] = files! {
     "index.html" "about.js" "alerts.js" "away.js" "chats.js" "dom.js" "ending.js" "files.js" "keep.js" "last.js"
-    "left.js" "link.js" "log.js" "login.js" "logs.js" "main.js" "marks.js" "names.js" "notes.js" "order.js" "out.html"
-    "out.js" "outbox.js" "panels.js" "presence.js" "requests.js" "rows.js" "search.js" "sha256.js" "side.js" "sites.js"
-    "style.css" "talk.js" "text.js" "tools.js" "wire.js" "worker.js" "write.js"
+    "left.js" "link.js" "log.js" "login.js" "logs.js" "main.js" "manifest.webmanifest" "marks.js" "names.js"
+    "notes.js" "order.js" "out.html" "out.js" "outbox.js" "panels.js" "presence.js" "push.js" "pushed.js" "pusher.js"
+    "requests.js" "ring.js" "rows.js" "search.js" "sha256.js" "side.js" "sites.js" "style.css" "talk.js" "text.js"
+    "tools.js" "wire.js" "worker.js" "write.js"
 };
 
 /// A file without what only people read: comments, types and indentation are a third of its bytes. Lines keep their numbers.
@@ -103,6 +105,8 @@ impl File {
             Some("html") => "text/html; charset=utf-8",
             Some("js") => "text/javascript; charset=utf-8",
             Some("css") => "text/css; charset=utf-8",
+            Some("png") => "image/png",
+            Some("webmanifest") => "application/manifest+json",
             _ => "application/octet-stream",
         }
     }
@@ -118,7 +122,8 @@ impl File {
         let others: String = origins.map(|origin| format!(" {}", origin.trim_end_matches('/'))).collect();
         let askers = if self.name == OUT { others.as_str() } else { "" };
         format!(
-            "default-src 'none'; script-src 'self'; style-src 'self'; img-src data: blob:; base-uri 'none'; form-action 'none'; \
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; manifest-src 'self'; \
+             base-uri 'none'; form-action 'none'; \
              frame-src 'self'{pages}{others}; frame-ancestors 'self'{pages}{askers}; connect-src 'self'{pages}{sockets}"
         )
     }
@@ -136,7 +141,7 @@ mod tests {
             assert!(file(&format!("/{name}")).is_some(), "{name} is not in FILES");
         }
         let bytes: usize = FILES.iter().map(|file| file.bytes.len()).sum();
-        assert!(bytes <= 145_000, "{bytes} bytes: the page has at most 145 KB");
+        assert!(bytes <= 155_000, "{bytes} bytes: the page has at most 155 KB");
     }
 
     #[test]
@@ -170,6 +175,16 @@ mod tests {
         for name in names.split(' ') {
             assert_eq!(header(&format!("/{name}"), RELEASE_HEADER).as_ref(), Some(&release), "{name}");
         }
+    }
+
+    #[test]
+    fn the_page_can_be_installed() {
+        assert_eq!(header("/manifest.webmanifest", CONTENT_TYPE).as_deref(), Some("application/manifest+json"));
+        assert_eq!(header("/icon.png", CONTENT_TYPE).as_deref(), Some("image/png"));
+        let icon = &file("/icon.png").expect("it is there").bytes;
+        assert_eq!(icon[16..24], [0, 0, 0, 180, 0, 0, 0, 180], "width and height");
+        let policy = header("/", CONTENT_SECURITY_POLICY).expect("it has one");
+        assert!(policy.contains("img-src 'self' ") && policy.contains("manifest-src 'self';"), "{policy}");
     }
 
     #[test]

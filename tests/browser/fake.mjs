@@ -34,7 +34,7 @@ import { createHash } from 'node:crypto';
 /** @typedef {Extract<keyof Fake, `do_${string}`>} ActName */
 
 /** Requests that the release before does not know. */
-const NEW = ['edit', 'react', 'unreact', 'reply', 'find', 'notify', 'block', 'unblock'];
+const NEW = ['edit', 'react', 'unreact', 'reply', 'find', 'notify', 'block', 'unblock', 'push'];
 /** Requests that a replica answers from its state, while pushes go on. */
 const READ = /^(chats|history|members)\||^notify$/;
 const MISSED = 'note|EVENTS_MISSED|ask again';
@@ -65,6 +65,9 @@ export class Fake {
   fileBytes = 0;
   /** Who was brought into a room. @type {string[] | undefined} */
   brought;
+  pushKey = 'key-1';
+  /** The subscription of each ticket. @type {Map<string, string>} */
+  subscriptions = new Map();
 
   connect() {
     /** @type {Connection} */
@@ -207,6 +210,15 @@ export class Fake {
     connection.ticket = ticket;
     account.tickets.add(ticket);
     return `ok|ticket|${ticket}`;
+  }
+
+  /** @type {Act} */
+  do_push({ ticket }, args) {
+    if (!args.length) return `ok|push|${this.pushKey}`;
+    if (!ticket) return 'err|FORBIDDEN|no ticket';
+    if (args[0] === 'end') this.subscriptions.delete(ticket);
+    else this.subscriptions.set(ticket, args.join('|'));
+    return `ok|push|${args[0] === 'end' ? '' : this.pushKey}`;
   }
 
   /** @type {Act} */

@@ -18,7 +18,7 @@ import { accept } from './socket.mjs';
 
 const FOLDER = new URL(process.env.PLAINSONG_PAGE ?? '../../src/web/page/', import.meta.url);
 /** @type {Record<string, string>} */
-const TYPES = { html: 'text/html', js: 'text/javascript', css: 'text/css' };
+const TYPES = { html: 'text/html', js: 'text/javascript', css: 'text/css', png: 'image/png', webmanifest: 'application/manifest+json' };
 /** What the page may load and ask, as the server says it. */
 const [POLICY] = readFileSync(new URL('../../src/web/page.rs', import.meta.url), 'utf8').match(/(?<=")default-src [^"]+/) ?? [''];
 /** Every wait for something that must come: enough for a slow and busy machine. */
@@ -86,6 +86,7 @@ function serve(request, response, { release, status }) {
     'Plainsong-Release': release,
     'Plainsong-Files': renamed(files.filter((file) => !['index.html', 'worker.js'].includes(file)).join(' ')),
   });
+  if (name.endsWith('.png')) return response.end(readFileSync(new URL(name, FOLDER)));
   const note = name.endsWith('.js') && name !== 'worker.js' ? `(self.releases ??= new Set()).add('${release}');` : '';
   response.end(renamed(readFileSync(new URL(name, FOLDER), 'utf8')) + note);
 }

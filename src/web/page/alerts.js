@@ -13,6 +13,10 @@ export class Alerts {
   told = new Set();
   /** The newest id when the page was opened. */
   floor = Infinity;
+  /** The unread mentions of each chat, as a replica has counted them. @type {Map<string, { count: number, newest: number }>} */
+  counted = new Map();
+  /** The chats of the mentions that came since, by their ids. @type {Map<number, string>} */
+  since = new Map();
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -45,7 +49,7 @@ export class Alerts {
   /** Fetches the levels. The answer also shows whether the replica knows these requests. */
   fetchLevels() {
     const { talk } = this;
-    talk.ask(['notify'], ({ data, code }) => {
+    this.count(({ data, code }) => {
       talk.canReact = !code;
       if (code) return;
       this.levels = new Map(data.map(([, name, level]) => [name, level]));
@@ -58,6 +62,43 @@ export class Alerts {
     });
   }
 
+  /** Asks how many unread mentions each chat has. @param {Done} [done] */
+  count(done) {
+    const known = [...this.since.keys()];
+    this.talk.ask(['notify'], (reply) => {
+      if (!reply.code) known.forEach((id) => this.since.delete(id));
+      this.counted = new Map(reply.data.map(([, name, , count, id]) => [name, { count: Number(count), newest: Number(id) }]));
+      done?.(reply);
+    });
+  }
+
+  /** The unread mentions of each chat that has some. */
+  unreadMentions() {
+    const isUnread = (/** @type {string} */ name, /** @type {number} */ id) => id > (this.talk.chats.get(name)?.read ?? Infinity);
+    const all = new Map([...this.counted].filter(([name, { newest }]) => isUnread(name, newest)).map(([name, { count }]) => [name, count]));
+    for (const [id, name] of this.since) {
+      if (!isUnread(name, id)) this.since.delete(id);
+      else if (id > (this.counted.get(name)?.newest ?? 0)) all.set(name, (all.get(name) ?? 0) + 1);
+    }
+    return all;
+  }
+
+  get isMentioned() {
+    return this.unreadMentions().size > 0;
+  }
+
+  /** How many unread messages of each chat alert. A push counts the same way. */
+  counts() {
+    const mentions = this.unreadMentions();
+    const chats = [...this.talk.chats.all.values()].filter(({ name, unread }) => unread && this.level(name) !== 'nothing');
+    return new Map(chats.map(({ name, unread }) => [name, this.level(name) === 'all' ? unread : mentions.get(name) ?? 0]));
+  }
+
+  /** The number for the icon of the page. */
+  get badge() {
+    return [...this.counts().values()].reduce((sum, count) => sum + count, 0);
+  }
+
   /** A line that is for this person stands out in the list of chats, and is told once. @param {Line} line */
   call(line) {
     const { talk } = this;
@@ -67,6 +108,7 @@ export class Alerts {
     // Replicas of the release before do not say whom a message mentions.
     const isCall = this.mentions.has(line.id) || isCalled(line.text, talk.me);
     if (isCall) chat.calls = Math.max(chat.calls ?? 0, line.id);
+    if (this.mentions.has(line.id)) this.since.set(line.id, name);
     const level = this.level(name);
     // What was there before the page was opened is counted, and not told. After a login, messages can come twice.
     if (level === 'nothing' || (level !== 'all' && !isCall) || line.id <= this.floor || this.told.has(line.id)) return;

@@ -30,6 +30,16 @@ export class Chats {
   /** Whether this or another page has shown it. */
   isRead = (/** @type {Line} */ line) => line.id <= (this.all.get(chatOf(line, this.talk.me))?.read ?? 0);
 
+  /**
+   * Whether a message needs no notification any more: it is read or erased, or its room was left. A push can be ahead of the list of
+   * chats, unless that `isFresh`.
+   * @param {string} name @param {number} id
+   */
+  isSettled(name, id, isFresh = false) {
+    const { read = 0, unread = 0 } = this.all.get(name) ?? {};
+    return id <= read || (!unread && (isFresh || id <= this.newest));
+  }
+
   /** A line that the list of chats does not know yet. @param {Line} line */
   count(line) {
     this.newest = Math.max(this.newest, line.id);
@@ -112,6 +122,8 @@ export class Chats {
       this.since.forEach((line) => this.count(line));
       this.all.forEach((chat) => (this.newest = Math.max(this.newest, chat.newest)));
       if (!this.isListed) talk.alerts.floor = this.newest;
+      // Some of the mentions that were counted may be read or erased.
+      else if (talk.alerts.isMentioned) talk.alerts.count();
       this.isListed = true;
       if (talk.open && !this.all.has(talk.open)) {
         if (isAll && talk.open.startsWith('#')) this.stayOutside(talk.open);

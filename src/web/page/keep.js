@@ -1,8 +1,9 @@
 // @ts-check
 // What the page stores in the browser. Never a password.
 //
-// For all pages: name, ticket, addresses of the replicas, chats marked as unread, whether to notify, the newest lines of chats, what closed pages have left. For one page, until it is closed: lines
-// without an answer, unsent texts, and the account to which they belong.
+// For all pages: name, ticket, addresses of the replicas, chats marked as unread, whether to notify, whether the cluster may push, the
+// newest lines of chats, what closed pages have left. For one page, until it is closed: lines without an answer, unsent texts, and
+// the account to which they belong.
 
 const MINE = 'plainsong.';
 

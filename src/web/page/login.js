@@ -97,6 +97,8 @@ export class Login {
       if (!this.account || !fields?.[2]) return;
       this.account.secret = fields[2];
       this.talk.keep.set('ticket', fields[2]);
+      // A subscription belongs to the ticket.
+      this.talk.push.sync();
     });
   }
 

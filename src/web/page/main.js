@@ -8,8 +8,9 @@ import { setUpFiles } from './files.js';
 import { Keep } from './keep.js';
 import { leave } from './left.js';
 import { Link } from './link.js';
-import { Notes, canNotify } from './notes.js';
+import { Notes } from './notes.js';
 import { question, setUpPanels } from './panels.js';
+import { canNotify, startWorker, subscribe, unsubscribe } from './pusher.js';
 import { setUpRows } from './rows.js';
 import { setUpSide } from './side.js';
 import { Talk } from './talk.js';
@@ -32,7 +33,6 @@ const storage = (name) => {
 };
 const keep = storage('localStorage');
 const tab = storage('sessionStorage');
-const notes = new Notes();
 const link = new Link(location.origin, Math.random);
 link.learn(keep.get('doors', []));
 
@@ -52,6 +52,7 @@ const talk = new Talk(keep, tab, {
   leave: lose,
   key: () => Array.from(crypto.getRandomValues(new Uint8Array(12)), (byte) => byte.toString(36).padStart(2, '0')).join(''),
   tell,
+  pusher: { isWanted: () => canNotify(keep), subscribe, unsubscribe },
   learned(doors) {
     link.learn(doors);
     keep.set('doors', link.doors);
@@ -59,7 +60,7 @@ const talk = new Talk(keep, tab, {
   },
   served() {
     link.served();
-    navigator.serviceWorker?.register('worker.js').catch(() => {});
+    startWorker().catch(() => {});
   },
   ended(why) {
     const [typed, password] = [$('name').value, $('password').value];
@@ -77,9 +78,10 @@ const talk = new Talk(keep, tab, {
     $('password').value = why && password;
   },
 });
+const notes = new Notes(talk, follow);
 const acts = { changed, fail, go, sent, signOut };
 const { draw: drawSide, find, forget } = setUpSide(talk, acts);
-const drawRoom = setUpPanels(talk, acts);
+const drawPanels = setUpPanels(talk, acts);
 const files = setUpFiles(talk, tab, link, acts);
 const message = setUpMessage(talk, tab, acts, files.send);
 const rows = setUpRows(talk, changed, files.show);
@@ -158,6 +160,7 @@ function draw() {
   else drawGate();
   files.draw();
   away.draw();
+  notes.tidy();
   const unread = isApp ? talk.chats.unread() : 0;
   document.title = `${unread ? `(${unread}) ` : ''}${isApp && talk.open ? `${talk.open} · ` : ''}plainsong`;
   step();
@@ -205,7 +208,7 @@ function drawApp() {
   message.draw();
   rows.draw();
   moveTools();
-  drawRoom();
+  drawPanels();
   $('app').classList.toggle('old', !talk.canReact);
 }
 
@@ -234,7 +237,7 @@ function fail(problem) {
 function tell(line) {
   const isSeen = document.hasFocus() && rows.isPinned() && chatOf(line, talk.me) === talk.open;
   if (isSeen) notes.seen(line);
-  else if (canNotify(keep)) notes.tell(line, talk.me, (told) => !talk.me || talk.chats.isRead(told), go);
+  else if (canNotify(keep)) notes.tell(line);
 }
 
 // ---- what people do
@@ -244,6 +247,13 @@ function go(name, id) {
   const isThere = name === talk.open && id === messageIn(location.hash);
   if (!isThere) history.pushState({ of: talk.me }, '', addressOf(name, id));
   route();
+}
+
+/** A notification was tapped. Before the login is accepted, its address waits in that of the page. @param {string} address */
+function follow(address) {
+  if (!talk.me) return history.replaceState(null, '', address);
+  document.querySelectorAll('dialog').forEach((dialog) => dialog.close());
+  go(nameIn(address), messageIn(address));
 }
 
 function route() {
@@ -359,12 +369,13 @@ addEventListener('hashchange', route);
 addEventListener('online', step);
 addEventListener('visibilitychange', () => {
   link.isWatched = !document.hidden;
+  notes.doubt();
   changed();
 });
-// A notification was tapped.
-navigator.serviceWorker?.addEventListener('message', ({ data }) => go(nameIn(data)));
+navigator.serviceWorker?.addEventListener('message', ({ data }) => follow(data));
 addEventListener('focus', () => {
   talk.marks.back();
+  notes.doubt();
   changed();
 });
 
@@ -373,8 +384,7 @@ addEventListener('focus', () => {
 function signOut() {
   talk.login.signOut();
   away.signOut();
-  window.caches?.keys().then((names) => names.forEach((name) => name.startsWith('plainsong') && caches.delete(name)));
-  notes.closeAll().then((workers) => workers.forEach((worker) => worker.unregister()));
+  notes.closeAll(true);
 }
 $('stop').onclick = signOut;
 

@@ -1,26 +1,32 @@
 // @ts-check
-// Notifications of the browser. One that is shown ends with the login, and with the page: nobody else may read it.
+// The notifications of an open page, and the number on its icon. One that is shown ends when it is read, and with the login.
 
-import { BREAK, addressOf, chatOf } from './wire.js';
+/* global Ring */
+import { clearWorker, findWorker, setBadge } from './pusher.js';
+import './ring.js';
+import { BREAK, chatOf } from './wire.js';
 
 const LETTERS_MAX = 300;
 /** Another tab that shows the line says so within this time. Each tab adds a random part, so that one of several is the first. */
 const TABS_WAIT = 400;
 const TURNS = 400;
 
-/** Whether notifications are wanted, and the browser shows them. @param {Keep} keep */
-export const canNotify = (keep) => 'Notification' in window && Notification.permission === 'granted' && keep.get('notify', true);
-
 /** Tells each line once, however many tabs are open, and not if one of them shows it. */
 export class Notes {
-  /** @type {Set<Notification>} */
+  ring = new Ring();
+  /** Those that were shown without a worker. @type {Set<Notification>} */
   shown = new Set();
   /** What other tabs have shown or told. @type {Set<number>} */
   done = new Set();
   tabs = new BroadcastChannel('plainsong');
   wait = TABS_WAIT + Math.random() * TURNS;
+  /** The read marks and the badge at the last `tidy`. Unknown until the chats of this login are listed. @type {string | undefined} */
+  tidied;
 
-  constructor() {
+  /** `open(address)` follows a click. @param {Talk} talk @param {(address: string) => void} open */
+  constructor(talk, open) {
+    this.talk = talk;
+    this.open = open;
     this.tabs.onmessage = ({ data }) => this.done.add(data);
   }
 
@@ -29,48 +35,68 @@ export class Notes {
     this.tabs.postMessage(line.id);
   }
 
-  /**
-   * Shows a message, unless `isRead(line)` by then. `open(name)` its chat when it is clicked.
-   * @param {Line} line @param {string} me @param {(line: Line) => boolean} isRead @param {Acts['go']} open
-   */
-  tell(line, me, isRead, open) {
+  /** Shows a message, unless it is read by then. @param {Line} line */
+  tell(line) {
     setTimeout(() => {
-      if (this.done.has(line.id) || isRead(line)) return;
+      if (this.done.has(line.id) || this.isOver(line)) return;
       this.tabs.postMessage(line.id);
-      this.show(line, me, open);
+      this.show(line);
     }, this.wait);
   }
 
-  /** @param {Line} line @param {string} me @param {Acts['go']} open */
-  show(line, me, open) {
-    const name = chatOf(line, me);
-    const title = name.startsWith('#') ? `${line.from} in ${name}` : line.from;
-    // One for each chat, and each message makes itself heard.
-    const options = { body: line.text.replaceAll(BREAK, '\n').slice(0, LETTERS_MAX), tag: name, renotify: true, data: addressOf(name) };
+  isOver = (/** @type {Line} */ line) => !this.talk.me || this.talk.chats.isRead(line);
+
+  /** @param {Line} line */
+  async show(line) {
+    const chat = chatOf(line, this.talk.me);
+    const text = [...line.text.replaceAll(BREAK, '\n')].slice(0, LETTERS_MAX).join('');
+    const news = { chat, id: line.id, from: line.from, text, count: this.talk.alerts.counts().get(chat) ?? 1 };
+    const worker = await findWorker();
+    if (this.isOver(line) || (await (worker && this.ring.show(worker, news).then(() => true, () => false)))) return;
+    const options = Ring.noteOf(news);
     try {
-      const note = new Notification(title, options);
+      const note = new Notification(options.title, options);
       this.shown.add(note);
       note.onclose = () => this.shown.delete(note);
       note.onclick = () => {
         window.focus();
-        open(name);
+        note.close();
+        this.open(options.data);
       };
     } catch {
-      // Phones show only those of a worker, which opens the chat.
-      navigator.serviceWorker?.ready.then((worker) => worker.showNotification(title, options));
+      // Phones show only those of a worker.
     }
   }
 
-  /** Removes those that this page has shown: later nobody could open them. */
+  /** Closes what is read and sets the badge, if either has changed. */
+  tidy() {
+    const { chats, alerts, isIn } = this.talk;
+    if (!isIn || !chats.isListed) return;
+    const { badge } = alerts;
+    const marks = [...chats.all.values()].map(({ read, unread }) => (unread ? read : `${read}.`));
+    const [before, now] = [this.tidied, `${marks} ${badge}`];
+    if (before === now) return;
+    this.tidied = now;
+    setBadge(badge);
+    const close = (/** @type {Notification} */ note) => chats.isSettled(note.tag, Ring.idOf(note), before === undefined) && note.close();
+    this.shown.forEach(close);
+    this.ring.inTurn(async () => (await (await findWorker())?.getNotifications())?.forEach(close));
+  }
+
+  /** The page is looked at again. A push that came late may have shown what is read. */
+  doubt() {
+    this.tidied &&= '?';
+  }
+
+  /** Removes those that only this page can open. */
   close() {
     this.shown.forEach((note) => note.close());
   }
 
-  /** Removes all that are shown. Gives the workers that showed some. */
-  async closeAll() {
+  /** The login has ended. `isForGood`: by *Sign out*. */
+  closeAll(isForGood = false) {
     this.close();
-    const workers = (await navigator.serviceWorker?.getRegistrations()) ?? [];
-    for (const worker of workers) (await worker.getNotifications()).forEach((note) => note.close());
-    return workers;
+    this.tidied = undefined;
+    this.ring.inTurn(() => clearWorker(isForGood));
   }
 }

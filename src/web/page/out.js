@@ -4,15 +4,22 @@
 
 import { clear } from './ending.js';
 import { Keep } from './keep.js';
+import { clearWorker } from './pusher.js';
 import { fetchSites } from './sites.js';
+
+/** The tickets must be revoked, also if the browser is slow to remove the worker. */
+const WORKER_WAIT = 1000;
 
 const isFrame = window.parent !== window;
 const asker = isFrame ? window.parent : window.opener;
 
 /** @param {Keep} keep */
-function leave(keep) {
-  asker.postMessage(clear(keep), '*');
+async function leave(keep) {
+  const endings = clear(keep);
   keep.clear();
+  // The answer ends this page, so the notifications and the subscription of this address go first.
+  await Promise.race([clearWorker(true).catch(() => {}), new Promise((end) => setTimeout(end, WORKER_WAIT))]);
+  asker?.postMessage(endings, '*');
 }
 
 try {

@@ -1,9 +1,9 @@
 // @ts-check
 // The dialogs: what a room can do, what an account can do, and questions.
 
-import { $, el, said, sync } from './dom.js';
+import { $, el, put, said, sync } from './dom.js';
 import { suggestNames } from './names.js';
-import { canNotify } from './notes.js';
+import { canNotify, needsInstalling } from './pusher.js';
 import { addressOf, asName, exactly, inside, isPassword, sentence } from './wire.js';
 
 /**
@@ -141,11 +141,14 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
     if (!fresh || !isPassword(old + fresh)) return;
     talk.login.setPassword(old, fresh, (problem) => fail(problem || 'Your password was changed. Other devices have to sign in again.'));
   };
+  /** The button outside the dialog was clicked, so a failure is told outside, too. */
+  let isAwaited = false;
   $('notify').onclick = $('alert').onclick = async () => {
     const isOn = canNotify(talk.keep);
     if (!isOn) await Notification.requestPermission();
+    talk.push.turn(!isOn);
+    isAwaited = !account.open;
     changed();
-    talk.keep.set('notify', !isOn);
     drawAccount();
   };
   $('out').onclick = async () => {
@@ -156,12 +159,24 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
 
   function drawAccount() {
     const isThere = 'Notification' in window && isSecureContext;
-    $('accountname').textContent = talk.me;
+    put($('accountname'), talk.me);
     $('notify').disabled = !isThere;
     $('notify').ariaPressed = `${canNotify(talk.keep)}`;
     const isDenied = isThere && Notification.permission === 'denied';
-    const why = isDenied ? 'Notifications are blocked. You can allow them in the settings of the browser.' : '';
-    $('nonotes').textContent = isThere ? why : 'Browsers allow notifications only on pages with HTTPS.';
+    const mustInstall = isSecureContext && needsInstalling();
+    let why = isDenied ? 'Notifications are blocked. You can allow them in the settings of the browser.' : talk.push.problem;
+    if (!isThere) why = 'Browsers allow notifications only on pages with HTTPS.';
+    $('install').hidden = !mustInstall;
+    put($('nonotes'), mustInstall ? 'Share, Add to Home Screen, and open it there.' : why);
+  }
+
+  function draw() {
+    if (account.open) drawAccount();
+    if (isAwaited && talk.push.problem) {
+      isAwaited = false;
+      fail(talk.push.problem);
+    }
+    drawRoom();
   }
 
   function drawRoom() {
@@ -191,5 +206,5 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
       else if (!canRemove) node.children[2]?.remove();
     });
   }
-  return drawRoom;
+  return draw;
 }

@@ -42,7 +42,7 @@ export class Requests {
   }
 
   /**
-   * `done(reply)` gets `fields`, the `data` lines, and the `code` if it was refused.
+   * `done(reply)` gets `fields`, the `data` lines, and the `code` if it was refused. What `isOnce` is not asked again.
    * @param {Fields} fields @param {Done} done @param {Partial<Flight>} more
    */
   ask(fields, done = () => {}, more = {}) {
@@ -102,7 +102,8 @@ export class Requests {
       Object.assign(talk.login.account, { op: 'login', isUnsure: true });
       flight = { ...flight, fields: ['login', talk.login.account.name, talk.login.account.secret] };
     }
-    this.later.push({ ...flight, due: talk.now + AGAIN });
+    if (flight.isOnce) flight.done({ code, data: [], isForNow: true });
+    else this.later.push({ ...flight, due: talk.now + AGAIN });
     if (code === 'NOT_LOGGED_IN' && talk.isIn) talk.login.enter();
     if (code === 'NO_QUORUM' || code === 'NO_LEADER') talk.noted('NO_QUORUM');
     if (ELSEWHERE.includes(code)) talk.shell.leave();

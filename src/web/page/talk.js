@@ -11,6 +11,7 @@ import { Logs } from './logs.js';
 import { Marks } from './marks.js';
 import { Outbox } from './outbox.js';
 import { Presence } from './presence.js';
+import { Push } from './push.js';
 import { Requests } from './requests.js';
 import { Search } from './search.js';
 import { chatOf, inside, message, read } from './wire.js';
@@ -30,6 +31,7 @@ export class Talk {
   marks = new Marks(this);
   presence = new Presence(this);
   alerts = new Alerts(this);
+  push = new Push(this);
   about = new About(this);
   search = new Search(this);
   /** @type {Upload[]} */
@@ -148,6 +150,7 @@ export class Talk {
     if (this.toAck > this.acked) this.ask(['ack', (this.acked = this.toAck)]);
     this.marks.tick();
     this.presence.tick();
+    this.push.tick();
     this.logs.tick();
   }
 

@@ -1,9 +1,12 @@
-// Keeps a copy of the page, so that it can be reloaded while the replica that served it is down. It knows nothing of any chat.
+// @ts-check
+// Keeps a copy of the page, so that it starts without a network, or while the replica that served it is down. `pushed.js` handles
+// pushes and taps.
 //
 // Behind a proxy, each file can come from another replica, and during an upgrade from another release. So a page gets all its files
 // from one set, which has all files of one release, and a cache of its own.
 
-const ROOT = new URL('./', self.location).href;
+const worker = /** @type {ServiceWorkerGlobalScope} */ (/** @type {unknown} */ (self));
+const ROOT = new URL('./', location.href).href;
 const SET = 'plainsong ';
 /** A replica that hangs answers nothing. */
 const PATIENCE = 3000;
@@ -16,36 +19,29 @@ const TRIES = 16;
 const DOWN = [502, 503, 504];
 
 /** The set of each page that is being loaded, by its id. The browser ends an idle worker, and this with it. */
+/** @type {Map<string, string>} */
 const sets = new Map();
-const releaseOf = (answer) => answer.ok && answer.headers.get('plainsong-release');
+const releaseOf = (/** @type {Response} */ answer) => (answer.ok && answer.headers.get('plainsong-release')) || '';
 
-self.addEventListener('install', (event) => {
+importScripts('ring.js', 'pushed.js');
+
+worker.addEventListener('install', (event) => {
   event.waitUntil(get(ROOT).then((answer) => store(ROOT, answer)));
-  self.skipWaiting();
+  worker.skipWaiting();
 });
 
-self.addEventListener('fetch', (event) => {
+worker.addEventListener('fetch', (event) => {
   const { request } = event;
   const url = request.url.split(/[?#]/)[0];
   if (request.method !== 'GET') return;
   if (request.mode === 'navigate' && [ROOT, `${ROOT}out.html`].includes(url)) event.respondWith(open(url, event));
-  else if (['script', 'style'].includes(request.destination)) event.respondWith(load(url, event, sets.get(event.clientId)));
+  else if (['script', 'style', 'manifest', 'image'].includes(request.destination)) event.respondWith(load(url, event, sets.get(event.clientId)));
 });
 
-/** On a phone, notifications belong to the worker. */
-self.addEventListener('notificationclick', (event) => {
-  event.notification.close();
-  event.waitUntil(show(event.notification.data));
-});
-
-async function show(address) {
-  const [page] = await self.clients.matchAll({ type: 'window' });
-  if (!page) return self.clients.openWindow(`./${address}`);
-  page.postMessage(address);
-  return page.focus();
-}
-
-/** Chooses the set for a page: that of the replica which answers, or else the newest that is stored. */
+/**
+ * Chooses the set for a page: that of the replica which answers, or else the newest that is stored.
+ * @param {string} url @param {FetchEvent} event
+ */
 async function open(url, event) {
   const answer = await fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(PATIENCE) }).catch(() => null);
   // A refusal, or a proxy's own page. Replicas of 0.3.0 name no release, and are known by their policy.
@@ -54,25 +50,26 @@ async function open(url, event) {
     return answer;
   }
   const stored = answer && releaseOf(answer) ? store(url, answer).catch(() => null) : null;
-  event.waitUntil(stored);
+  if (stored) event.waitUntil(stored);
   const set = (await Promise.race([stored, new Promise((end) => setTimeout(end, SET_WAIT))])) ?? (await newest());
   sets.set(event.resultingClientId, set);
   return load(url, event, set);
 }
 
+/** @param {string} url @param {FetchEvent} event @param {string} [set] */
 async function load(url, { request }, set) {
   return (await caches.match(url, { cacheName: set ?? (await newest()) })) ?? fetch(request);
 }
 
 /** The page itself is stored last. */
-const isWhole = (cacheName) => caches.match(ROOT, { cacheName });
+const isWhole = (/** @type {string} */ cacheName) => caches.match(ROOT, { cacheName });
 
 async function newest() {
   for (const set of (await caches.keys()).reverse()) if (set.startsWith(SET) && (await isWhole(set))) return set;
   return '';
 }
 
-/** A file of this release, or of any that has a name. */
+/** A file of this release, or of any that has a name. @param {string} url @param {string} [release] */
 async function get(url, release) {
   for (let left = TRIES; left > 0; left--) {
     const answer = await fetch(url, { signal: AbortSignal.timeout(FILE_WAIT) });
@@ -84,18 +81,18 @@ async function get(url, release) {
   throw new Error(`no replica has ${url} of this release`);
 }
 
-/** Stores all files of the release that has given this answer, and gives their set. */
+/** Stores all files of the release that has given this answer, and gives their set. @param {string} url @param {Response} answer */
 async function store(url, answer) {
   const release = releaseOf(answer);
   const set = SET + release;
   const page = new Response(await answer.blob(), answer);
   if (!(await isWhole(set))) {
-    const urls = [...answer.headers.get('plainsong-files').split(' ').map((name) => ROOT + name), ROOT];
+    const urls = [...`${answer.headers.get('plainsong-files')}`.split(' ').map((name) => ROOT + name), ROOT];
     const files = await Promise.all(urls.map((file) => get(file, release)));
     // Another tab may be loading the set before.
     const kept = [set, await newest()];
     const cache = await caches.open(set);
-    for (const file of urls) await cache.put(file, files.shift());
+    for (const [at, file] of urls.entries()) await cache.put(file, files[at]);
     for (const old of await caches.keys()) if (old.startsWith('plainsong') && !kept.includes(old)) await caches.delete(old);
   }
   // Its policy names the replicas, which can change.

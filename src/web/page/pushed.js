@@ -1,0 +1,36 @@
+// @ts-check
+// The part of the worker that shows pushes, and opens the chat of a notification that is tapped.
+
+/* global ROOT, Ring, worker */
+
+const ring = new Ring();
+
+worker.addEventListener('push', (event) => event.waitUntil(showPush(event.data)));
+
+worker.addEventListener('notificationclick', (event) => {
+  event.notification.close();
+  event.waitUntil(openChat(event.notification.data ?? ''));
+});
+
+/** Each push shows a notification, also one that cannot be read: otherwise Apple ends the permission. @param {PushMessageData | null} data */
+async function showPush(data) {
+  try {
+    /** @type {News} */
+    const news = data?.json();
+    const shown = ring.show(worker.registration, news, true);
+    if (news?.badge !== undefined) await navigator.setAppBadge?.(news.badge).catch(() => {});
+    await shown;
+  } catch {
+    await worker.registration.showNotification('plainsong', { body: 'There is a new message.', tag: ' ' });
+  }
+}
+
+/** A page that was loaded before this worker, or by a hard reload, is not controlled by it. @param {string} address */
+async function openChat(address) {
+  const windows = await worker.clients.matchAll({ type: 'window', includeUncontrolled: true });
+  // The one that had the focus last comes first. A file or `out.html` cannot show a chat.
+  const page = windows.find(({ url, frameType }) => frameType !== 'nested' && [ROOT, `${ROOT}index.html`].includes(url.split(/[?#]/)[0]));
+  if (!page) return worker.clients.openWindow(`./${address}`);
+  page.postMessage(address);
+  return page.focus();
+}
