@@ -17,8 +17,8 @@ export async function launch() {
   const others = off.split('=')[1].split(',').filter((feature) => feature !== FEATURE);
   return chromium.launch({
     executablePath,
-    // Hosts of a network, which are sites of their own to a browser.
-    args: ['--host-resolver-rules=MAP *.test 127.0.0.1', `--disable-features=${others}`],
+    // Hosts of a network, which are sites of their own to a browser. No other name is found, so no push service is reached.
+    args: ['--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost', `--disable-features=${others}`],
     ignoreDefaultArgs: [...SWITCHES, off],
   });
 }

@@ -81,8 +81,8 @@ fn the_logic_of_the_page_holds_by_itself() {
     let Some(mut node) = node() else {
         return skipped("there is no `node`");
     };
-    let files = ["--test", "about.test.mjs", "files.test.mjs", "page.test.mjs", "people.test.mjs", "text.test.mjs"];
-    let status = node.args(files).status().expect("node runs");
+    let files = ["about", "files", "page", "people", "push", "text"].map(|name| format!("{name}.test.mjs"));
+    let status = node.arg("--test").args(files).status().expect("node runs");
     assert!(status.success(), "see above");
 }
 
@@ -134,7 +134,8 @@ struct Stage {
 
 impl Stage {
     /// Replicas run `binary` until they are upgraded. Behind a proxy, pages know them all by one port.
-    fn start(binary: &Path, is_behind_proxy: bool) -> Self {
+    /// `extra` is added to their config.
+    fn start(binary: &Path, is_behind_proxy: bool, extra: &str) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let script = folder.path().join("start");
         let text =
@@ -148,7 +149,7 @@ impl Stage {
             }
         }
         let ports = RefCell::new(Vec::new());
-        let options = ClusterOptions { replicas: REPLICAS, extra: String::new() };
+        let options = ClusterOptions { replicas: REPLICAS, extra: extra.to_owned() };
         let cluster = Cluster::start_on(binary, &options, &hosts, |cluster| {
             let free = free_ports(usize::from(REPLICAS) * 2)?;
             let door = |pair: &[u16]| if is_behind_proxy { free[1] } else { pair[1] };
@@ -198,7 +199,17 @@ impl Stage {
 #[test]
 fn the_page_works_in_a_real_browser_while_replicas_die_and_hang() {
     let Some(node) = driver() else { return };
-    play(node, "run.mjs", Stage::start(Path::new(BINARY), false));
+    play(node, "run.mjs", Stage::start(Path::new(BINARY), false, ""));
+}
+
+#[test]
+fn a_push_rings_in_a_real_browser_and_a_tap_opens_its_chat() {
+    let Some(mut node) = driver() else { return };
+    // The script listens there, in place of a push service.
+    let service = format!("127.0.0.1:{}", free_ports(1).expect("a free port")[0]);
+    let config = format!("push: {{ hosts: [\"{service}\"], after_seconds: 2 }}\n");
+    node.env("PLAINSONG_PUSH_SERVICE", service);
+    play(node, "push.mjs", Stage::start(Path::new(BINARY), false, &config));
 }
 
 #[test]
@@ -206,7 +217,7 @@ fn the_page_works_in_a_real_browser_while_replicas_die_and_hang() {
 fn pages_go_on_behind_nginx_while_the_cluster_is_upgraded() {
     let released = PathBuf::from(env::var_os("PLAINSONG_RELEASED").expect("the program of the release before"));
     let node = driver().expect("PLAINSONG_TIER=ci, and a browser");
-    play(node, "upgrade.mjs", Stage::start(&released, true));
+    play(node, "upgrade.mjs", Stage::start(&released, true, ""));
 }
 
 /// Runs a script, and does to the replicas what it asks for.
