@@ -237,8 +237,13 @@ pub trait Storage {
     /// The accounts about which this was noticed, in ascending order.
     fn noticed(&self, what: Notice) -> Result<Vec<AccountId>, Self::Error>;
 
+    /// The tickets of the account, the oldest first.
+    fn tickets(&self, account: AccountId) -> Result<Vec<TicketHash>, Self::Error>;
+
     /// Whether the account has this ticket.
-    fn has_ticket(&self, account: AccountId, ticket: &TicketHash) -> Result<bool, Self::Error>;
+    fn has_ticket(&self, account: AccountId, ticket: &TicketHash) -> Result<bool, Self::Error> {
+        Ok(self.tickets(account)?.contains(ticket))
+    }
 
     /// Adds a ticket to an account, and removes the oldest beyond `keep`. `at` is the entry's index: it orders the
     /// tickets.

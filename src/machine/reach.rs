@@ -20,9 +20,10 @@ pub fn reach<S: MachineStorage>(storage: &S, entry: &Entry) -> Result<u64, Error
         Some(Command::Delete { .. } | Command::Operator { change: AccountChange::Close, .. } | Command::Expire(_)) => {
             u64::MAX
         }
-        None
-        | Some(Command::Create { .. } | Command::Passwd { .. } | Command::Ticket { .. } | Command::Operator { .. }) => {
-            0
+        None | Some(Command::Create { .. }) => 0,
+        // Subscriptions end with their tickets.
+        Some(Command::Passwd { .. } | Command::Ticket { .. } | Command::Operator { .. }) => {
+            chat::limits::TICKETS_PER_ACCOUNT_MAX as u64
         }
         // To a room.
         Some(Command::Send { .. }) => 1,
@@ -86,7 +87,7 @@ mod tests {
             ("|mark||1:2:3;4:5:6", 2),
             ("bob#1|4", u64::MAX),
             ("operator|@k|4|bob", u64::MAX),
-            ("operator|@k|13|bob|$x", 0),
+            ("operator|@k|13|bob|$x", 20),
             ("|expire|1|1", u64::MAX),
             ("nonsense", 0),
         ] {

@@ -9,9 +9,11 @@ pub(crate) fn parse(printed: &str) -> Option<[u8; 32]> {
         b'a'..=b'f' => Some(byte - b'a' + 10),
         _ => None,
     };
-    let (pairs, rest) = printed.as_bytes().as_chunks::<2>();
-    let bytes: Option<Vec<u8>> = pairs.iter().map(|[high, low]| Some(digit(*high)? << 4 | digit(*low)?)).collect();
-    if rest.is_empty() { bytes?.try_into().ok() } else { None }
+    let (pairs, mut bytes) = (printed.as_bytes().as_chunks::<2>().0, [0; 32]);
+    for (byte, [high, low]) in bytes.iter_mut().zip(pairs) {
+        *byte = digit(*high)? << 4 | digit(*low)?;
+    }
+    (printed.len() == 2 * bytes.len()).then_some(bytes)
 }
 
 pub(crate) fn write(hash: &[u8; 32], f: &mut fmt::Formatter<'_>) -> fmt::Result {

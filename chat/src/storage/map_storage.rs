@@ -165,9 +165,8 @@ impl<T> Storage for Maps<T> {
         Ok(self.notices.with(what).collect())
     }
 
-    fn has_ticket(&self, account: AccountId, ticket: &TicketHash) -> Sure<bool> {
-        let mailbox = self.mailboxes.get(&account);
-        Ok(mailbox.is_some_and(|mailbox| mailbox.tickets.values().any(|one| one == ticket)))
+    fn tickets(&self, account: AccountId) -> Sure<Vec<TicketHash>> {
+        Ok(self.mailboxes.get(&account).into_iter().flat_map(|mailbox| mailbox.tickets.values().copied()).collect())
     }
 
     fn insert_ticket(&mut self, account: AccountId, ticket: &TicketHash, at: u64, keep: usize) -> Sure<()> {

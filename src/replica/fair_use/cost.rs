@@ -20,7 +20,7 @@ pub fn first_guess(command: &Command, bytes: usize, sessions: impl Fn(&Name) -> 
         Command::Send { to, context, .. } => {
             PUSH * sessions(to).saturating_sub(1) as usize + FEW_ROWS * context.mentions.names()
         }
-        Command::Change { .. } | Command::Delete { .. } => MANY_ROWS,
+        Command::Change { .. } | Command::Delete { .. } | Command::Ticket { .. } => MANY_ROWS,
         Command::Operator { change: AccountChange::Close, .. } => MANY_ROWS,
         Command::Erase { ids, .. } => ids.as_slice().len(),
         Command::Mark { marks, reads } => marks.len() + reads.len(),

@@ -157,12 +157,9 @@ fn subscribe<S: Storage>(
 
 /// Ends the subscriptions whose tickets have ended.
 pub(crate) fn follow_tickets<S: Storage>(storage: &mut S, account: AccountId) -> Result<(), S::Error> {
-    for subscription in storage.subscriptions(Subscribed::Account(account))? {
-        if !storage.has_ticket(account, &subscription.ticket)? {
-            storage.set_subscription(&subscription, false)?;
-        }
-    }
-    Ok(())
+    let (subscriptions, tickets) = (storage.subscriptions(Subscribed::Account(account))?, storage.tickets(account)?);
+    let mut ended = subscriptions.iter().filter(|one| !tickets.contains(&one.ticket));
+    ended.try_for_each(|one| storage.set_subscription(one, false))
 }
 
 /// The key, and the subscription of a login.

@@ -13,7 +13,7 @@ const KINDS: usize = 10;
 const ROOMS: usize = 900;
 const UNREAD: usize = 100;
 /// Accounts in as many rooms, and the subscriptions of each.
-const RUNG: usize = 10;
+const RUNG: usize = 8;
 const TICKETS: usize = 20;
 /// Long messages that a search has to read.
 const SEARCHED: usize = 2_000;
