@@ -18,6 +18,8 @@ pub const PREFETCHES_MAX: usize = 16;
 /// Those of one address, and of one user, whatever they ask for.
 const OF_ADDRESS_MAX: usize = 12;
 const OF_USER_MAX: usize = 8;
+/// After so many prefetches in a row without the disk, a user gets one thread: more would only compete with clients for the cores.
+const ONLY_COMPUTING: u32 = 8;
 
 /// At most one of so many reads makes others wait for the disk.
 const WITHOUT_DISK: u32 = 1_000;
@@ -68,7 +70,8 @@ impl<Read> Prefetches<Read> {
         let mut addresses = BTreeMap::new();
         self.under_way.values().for_each(|(user, _)| *addresses.entry(user.address()).or_insert(0) += 1);
         let of_address = |user: &User| addresses.get(&user.address()).copied().unwrap_or(0);
-        let able = self.users.iter().filter(|(_, of)| of.under_way < OF_USER_MAX);
+        let of_user_max = if self.without_disk < ONLY_COMPUTING { OF_USER_MAX } else { 1 };
+        let able = self.users.iter().filter(|(_, of)| of.under_way < of_user_max);
         let able = able.filter_map(|(user, of)| Some((of_address(user), of.under_way, of.waiting.front()?.0, *user)));
         let (.., user) = able.filter(|(of_address, ..)| *of_address < OF_ADDRESS_MAX).min()?;
         let of = self.users.get_mut(&user)?;
@@ -149,6 +152,17 @@ mod tests {
             unreachable!()
         };
         assert_eq!((until_none(9), until_none(u32::MAX)), (10 + WITHOUT_DISK, WITHOUT_DISK));
+    }
+
+    /// 24 threads that only computed took half of two cores, and clients waited 300 ms.
+    #[test]
+    fn a_user_gets_one_thread_until_a_prefetch_needs_the_disk() {
+        let mut prefetches = Prefetches::default();
+        (0..100).for_each(|_| prefetches.push(User::Replica, query(), ()));
+        begun(&mut prefetches).into_iter().for_each(|number| prefetches.end(number, false));
+        let [only] = begun(&mut prefetches)[..] else { panic!("{:?}", prefetches.under_way) };
+        prefetches.end(only, true);
+        assert_eq!(begun(&mut prefetches).len(), OF_USER_MAX);
     }
 
     #[test]
