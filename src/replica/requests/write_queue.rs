@@ -25,12 +25,12 @@ use crate::replica::delivery::receipts::Marker;
 use crate::replica::fair_use::user::User;
 use crate::session::messages::{SessionId, Slot};
 
-/// The cost of own writes that are proposed and not applied yet: 512 sends. With that many from all replicas, a state has about 10
+/// The cost of own writes that are proposed and not applied yet: 600 sends of 100 bytes. With that many from all replicas, a state has about 10
 /// ms of work, which is longer than an entry takes to arrive. So nothing is idle, and a single client waits no longer.
-const WRITES_IN_FLIGHT_MAX: u32 = 2_048;
+const WRITES_IN_FLIGHT_MAX: u32 = 3_072;
 /// The same while all replicas together have more to do than they can ([`Window`]): 128 sends. Fewer would make batches small, and so
 /// each message dearer.
-const WRITES_IN_FLIGHT_MIN: u32 = 512;
+const WRITES_IN_FLIGHT_MIN: u32 = 640;
 /// Bytes of writes that are held at once. Beyond that, the user that has queued most gets `BUSY`.
 pub const HELD_BYTES_MAX: usize = 16 << 20;
 /// The memory for a held write, besides its command.
@@ -325,6 +325,6 @@ mod tests {
                 order += command;
             }
         }
-        assert!(order[512..].matches('e').count() < 20, "{order}");
+        assert!(order[WRITES_IN_FLIGHT_MAX as usize / 4..].matches('e').count() < 20, "{order}");
     }
 }
