@@ -111,6 +111,10 @@ pub enum Subscribed<'a> {
     Id(SubscriptionId),
     /// Those of an account.
     Account(AccountId),
+    /// The one of an account with this ticket.
+    Login(AccountId, TicketHash),
+    /// Those of an account with a ticket that it does not have.
+    Orphans(AccountId),
     /// The one with this endpoint.
     Endpoint(&'a str),
     /// At most so many behind this one.
@@ -237,13 +241,8 @@ pub trait Storage {
     /// The accounts about which this was noticed, in ascending order.
     fn noticed(&self, what: Notice) -> Result<Vec<AccountId>, Self::Error>;
 
-    /// The tickets of the account, the oldest first.
-    fn tickets(&self, account: AccountId) -> Result<Vec<TicketHash>, Self::Error>;
-
     /// Whether the account has this ticket.
-    fn has_ticket(&self, account: AccountId, ticket: &TicketHash) -> Result<bool, Self::Error> {
-        Ok(self.tickets(account)?.contains(ticket))
-    }
+    fn has_ticket(&self, account: AccountId, ticket: &TicketHash) -> Result<bool, Self::Error>;
 
     /// Adds a ticket to an account, and removes the oldest beyond `keep`. `at` is the entry's index: it orders the
     /// tickets.

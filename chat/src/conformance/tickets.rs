@@ -11,7 +11,7 @@ pub(super) fn checks<S: Storage>() -> Vec<(&'static str, Check<S>)> {
         ("a ticket belongs to one account, until it is taken away", a_ticket_belongs_to_one_account),
         ("the oldest tickets are taken away", the_oldest_tickets_are_taken_away),
         ("a random walk with tickets agrees with the map", a_walk_with_tickets_agrees_with_the_map),
-        ("subscriptions are found in four ways, and go with their account", subscriptions_are_found),
+        ("subscriptions are found in each way, and go with their account", subscriptions_are_found),
         ("the keys of operators belong to no account", operators_have_keys),
     ]
 }
@@ -97,10 +97,18 @@ fn subscriptions_are_found<S: Storage>(storage: &mut S) {
     first.pushed = MessageId(500);
     ok(storage.set_subscription(&first, true));
     assert_eq!(ok(storage.subscriptions(Subscribed::Account(ann.id))), [first, third.clone()]);
-    for which in
-        [Subscribed::Id(second.id), Subscribed::Endpoint("https://a/10"), Subscribed::After(SubscriptionId(9), 1)]
-    {
+    for which in [
+        Subscribed::Id(second.id),
+        Subscribed::Login(bob.id, ticket(7)),
+        Subscribed::Orphans(bob.id),
+        Subscribed::Endpoint("https://a/10"),
+        Subscribed::After(SubscriptionId(9), 1),
+    ] {
         assert_eq!(ok(storage.subscriptions(which)), std::slice::from_ref(&second), "{which:?}");
+    }
+    ok(storage.insert_ticket(ann.id, &ticket(7), 3, 9));
+    for which in [Subscribed::Login(ann.id, ticket(8)), Subscribed::Orphans(ann.id)] {
+        assert_eq!(ok(storage.subscriptions(which)), [], "{which:?}");
     }
     ok(storage.remove_account(&bob));
     ok(storage.set_subscription(&third, false));

@@ -165,8 +165,9 @@ impl<T> Storage for Maps<T> {
         Ok(self.notices.with(what).collect())
     }
 
-    fn tickets(&self, account: AccountId) -> Sure<Vec<TicketHash>> {
-        Ok(self.mailboxes.get(&account).into_iter().flat_map(|mailbox| mailbox.tickets.values().copied()).collect())
+    fn has_ticket(&self, account: AccountId, ticket: &TicketHash) -> Sure<bool> {
+        let mailbox = self.mailboxes.get(&account);
+        Ok(mailbox.is_some_and(|mailbox| mailbox.tickets.values().any(|one| one == ticket)))
     }
 
     fn insert_ticket(&mut self, account: AccountId, ticket: &TicketHash, at: u64, keep: usize) -> Sure<()> {
@@ -184,7 +185,7 @@ impl<T> Storage for Maps<T> {
     }
 
     fn subscriptions(&self, which: Subscribed<'_>) -> Sure<Vec<Subscription>> {
-        Ok(self.subscriptions.get(which))
+        Ok(self.subscriptions.get(which, |one| self.has_ticket(one.account, &one.ticket) == Ok(true)))
     }
 
     fn set_subscription(&mut self, subscription: &Subscription, exists: bool) -> Sure<()> {

@@ -143,11 +143,13 @@ impl Storage for StateStore {
 
     // --- tickets and keys ------------------------------------------------------------------------------------------
 
-    fn tickets(&self, account: AccountId) -> Result<Vec<TicketHash>, StorageError> {
-        let which = "WHERE account = ?1 ORDER BY at";
-        let found = TICKETS.all(&self.conn, which, [Num::bound(account.0)], |_, [hash]| TicketHash::parse(hash))?;
+    fn has_ticket(&self, account: AccountId, ticket: &TicketHash) -> Result<bool, StorageError> {
         // What accounts that are gone have left is still there for a while.
-        Ok(if self.lives(account)? { found.into_iter().flatten().collect() } else { Vec::new() })
+        let lives = self.lives(account)?;
+        let hash = ticket.to_string();
+        // An account has few.
+        let found = TICKETS.all(&self.conn, "WHERE account = ?1", [Num::bound(account.0)], |_, [one]| one == hash)?;
+        Ok(lives && found.contains(&true))
     }
 
     fn insert_ticket(

@@ -32,6 +32,17 @@ impl StateStore {
             Subscribed::Account(id) => {
                 table.all(conn, "WHERE account = ?1 ORDER BY id", [Num::bound(id.0)], subscription)
             }
+            Subscribed::Login(id, ticket) => table.all(
+                conn,
+                "WHERE account = ?1 AND ticket = ?2",
+                (Num::bound(id.0), ticket.to_string()),
+                subscription,
+            ),
+            Subscribed::Orphans(id) => {
+                let which =
+                    "WHERE account = ?1 AND ticket NOT IN (SELECT hash FROM tickets WHERE account = ?1) ORDER BY id";
+                table.all(conn, which, [Num::bound(id.0)], subscription)
+            }
             Subscribed::Endpoint(url) => table.all(conn, "WHERE endpoint = ?1", [url], subscription),
             Subscribed::After(id, limit) => table.all(
                 conn,

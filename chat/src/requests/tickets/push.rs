@@ -129,7 +129,7 @@ impl Rule for PushChange {
 }
 
 fn of_login<S: Storage>(storage: &S, login: (AccountId, TicketHash)) -> Result<Option<Subscription>, S::Error> {
-    Ok(storage.subscriptions(Subscribed::Account(login.0))?.into_iter().find(|one| one.ticket == login.1))
+    Ok(storage.subscriptions(Subscribed::Login(login.0, login.1))?.pop())
 }
 
 fn subscribe<S: Storage>(
@@ -157,9 +157,7 @@ fn subscribe<S: Storage>(
 
 /// Ends the subscriptions whose tickets have ended.
 pub(crate) fn follow_tickets<S: Storage>(storage: &mut S, account: AccountId) -> Result<(), S::Error> {
-    let (subscriptions, tickets) = (storage.subscriptions(Subscribed::Account(account))?, storage.tickets(account)?);
-    let mut ended = subscriptions.iter().filter(|one| !tickets.contains(&one.ticket));
-    ended.try_for_each(|one| storage.set_subscription(one, false))
+    storage.subscriptions(Subscribed::Orphans(account))?.iter().try_for_each(|one| storage.set_subscription(one, false))
 }
 
 /// The key, and the subscription of a login.

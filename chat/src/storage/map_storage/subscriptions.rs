@@ -11,10 +11,12 @@ pub(super) struct Subscriptions {
 }
 
 impl Subscriptions {
-    pub(super) fn get(&self, which: Subscribed<'_>) -> Vec<Subscription> {
+    pub(super) fn get(&self, which: Subscribed<'_>, has_ticket: impl Fn(&Subscription) -> bool) -> Vec<Subscription> {
         let is_wanted = |one: &&Subscription| match which {
             Subscribed::Id(id) => one.id == id,
             Subscribed::Account(account) => one.account == account,
+            Subscribed::Login(account, ticket) => (one.account, one.ticket) == (account, ticket),
+            Subscribed::Orphans(account) => one.account == account && !has_ticket(one),
             Subscribed::Endpoint(url) => one.device.url() == url,
             Subscribed::After(id, _) => one.id > id,
         };
