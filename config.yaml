@@ -1,6 +1,5 @@
 # The configuration of a cluster, for its replicas and its clients. `plainsong cluster` runs all replicas of this file on this
-# machine; `plainsong server -i 3` runs one of them. On servers, `plainsong` is `target/dist/plainsong`, which
-# `cargo build --profile dist` makes.
+# machine; `plainsong server -i 3` runs one of them. Without a package, `plainsong` is `target/release/plainsong`.
 # Only `replicas` is required. Everything else defaults to the value shown here. Check changes with `plainsong check-config`.
 
 # The name of the cluster. Clients see it in the greeting. No spaces, no `|`.

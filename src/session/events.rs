@@ -119,7 +119,7 @@ impl Core {
             return self.gone();
         }
         if is_due(self.idle_until()) {
-            self.end(Some((ByeCode::Idle, "nobody logged in here, and nothing was said for a while")));
+            self.end(Some((ByeCode::Idle, "this connection was idle for too long without a login")));
             self.settle();
         }
     }

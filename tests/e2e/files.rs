@@ -1,6 +1,6 @@
 //! Files that go with messages: sent while replicas die, shown by each replica, repaired where a disk has lost bits.
 //!
-//! Holds: An acknowledged file is whole on every replica.
+//! Holds: An acknowledged file is whole on a majority of the replicas.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

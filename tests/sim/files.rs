@@ -1,7 +1,7 @@
 //! Files of messages: a client brings one to the disk of its replica, and the message follows once enough replicas have the file. Disks
 //! lose bits.
 //!
-//! Holds: An acknowledged file is whole on every replica.
+//! Holds: An acknowledged file is whole on a majority of the replicas.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -18,9 +18,9 @@ pub const STEP: u64 = 256;
 const STEPS_MAX: u32 = 400;
 /// Messages older than `after` and this were a matter for an earlier leader.
 const OUTAGE_MAX: Duration = Duration::from_secs(600);
-/// The log is told again that an account was called, or is back, if it does not say so by then.
+/// A `called` or `back` that is not applied within this time is proposed again.
 const TOLD_AGAIN: Duration = Duration::from_secs(5);
-/// It usually says so within this time.
+/// It is usually applied within this time.
 const BACK_WITHIN: Duration = Duration::from_millis(500);
 /// So many programs run at the same time.
 pub const CALLS_MAX: usize = 4;

@@ -76,7 +76,7 @@ impl Core {
         if self.speaker.as_ref().is_some_and(|speaker| speaker.id == account) {
             self.note(
                 NoteCode::EventsMissed,
-                "events of rooms or read marks were left out; ask again for what you keep",
+                "events of rooms or read marks were left out; fetch your chats and their histories again",
             );
         }
     }
