@@ -431,6 +431,8 @@ impl Replica<'_> {
         let transfer = transfer::start(dir.clone(), me, config.cluster.clone(), events()).map_err(no_thread)?;
         let (files, file_threads) = FileThreads::start(&dir, events()).map_err(no_thread)?;
         let calls = by_config::away(config).map(|_| Calls::start(&config.away.command, events()));
+        let (hosts, contact) = (by_config::push_hosts(config), by_config::push_contact(config));
+        let pusher = by_config::push(config).map(|_| Pusher::start(hosts, contact, events()));
         let archive = config.archive_dir(me.id.0);
         let archivist = keep.has_limit().then(|| archivist::start(dir, archive, events()));
         let archivist = archivist.transpose().map_err(no_thread)?;
@@ -455,7 +457,7 @@ impl Replica<'_> {
             transfer: transfer.jobs,
             files: files.clone(),
             calls: calls.transpose().map_err(no_thread)?,
-            pusher: Pusher::new(by_config::push_hosts(config), by_config::push_contact(config), events()),
+            pusher: pusher.transpose().map_err(no_thread)?,
             archivist: archivist.as_ref().map(|archivist| archivist.jobs.clone()),
             heartbeat: heartbeat.clone().recipient(),
             election: election.recipient(),

@@ -169,7 +169,7 @@ pub fn apply<S: Storage>(
             sign.apply(storage, accounts, &mut entry)?;
             Outcome::Noted
         }
-        Command::Pushed(pushed) => pushed.apply(storage, newest_before(index))?,
+        Command::Pushed(pushed) => pushed.apply(storage)?,
         Command::Expire(now) => retention::expire(storage, now.known_at(newest_before(index)), quota)?,
     };
     // A deletion in several steps continues under the same key.

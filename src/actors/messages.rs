@@ -43,7 +43,8 @@ pub struct Outlets {
     pub files: FileThreads,
     /// If `away.command` is set.
     pub calls: Option<Calls>,
-    pub pusher: Pusher,
+    /// If `push.hosts` has any.
+    pub pusher: Option<Pusher>,
     /// If the log has a limit.
     pub archivist: Option<Sender<Surplus>>,
     pub heartbeat: Recipient<ToHeartbeat>,

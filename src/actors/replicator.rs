@@ -125,7 +125,7 @@ impl Replicator {
             Action::Transfer(job) => outlets.transfer.send(job).expect(LIVES),
             Action::File(job) => outlets.files.begin(job),
             Action::Call(waiting) => outlets.calls.iter().for_each(|calls| calls.begin(waiting.clone())),
-            Action::Push(push) => outlets.pusher.begin(*push),
+            Action::Push(push) => outlets.pusher.as_ref().expect("pushes need hosts").begin(push),
             Action::PrepareCut(surplus) => {
                 let archivist = outlets.archivist.as_ref().expect("entries leave the log only where there is a limit");
                 archivist.send(surplus).expect(LIVES);

@@ -14,7 +14,6 @@ use super::directory::Shared;
 use super::messages::Outlets;
 use super::replicator::Replicator;
 use super::testkit::listener;
-use crate::actors::push::Pusher;
 use crate::actors::threads::disk_space::DiskSpace;
 use crate::actors::threads::files::FileThreads;
 use crate::actors::threads::prefetching::Prefetching;
@@ -81,7 +80,7 @@ fn prepare(dir: &Path) -> Prepared {
         transfer: mpsc::channel().0,
         files: FileThreads::start(dir, replicator.clone().recipient()).expect("threads").0,
         calls: None,
-        pusher: Pusher::new(chat::PushHosts::default(), None, replicator.clone().recipient()),
+        pusher: None,
         archivist: None,
         heartbeat,
         election: listener(&Arbiter::current()).0,

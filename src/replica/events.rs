@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
-use chat::{AccountId, Answer, ByeCode, Effect, FileHash, Query, SubscriptionId, Waiting};
+use chat::{AccountId, Answer, ByeCode, Effect, FileHash, Query, Unpushed, Waiting};
 
 use crate::consensus::founding::Introduction;
 use crate::consensus::{
@@ -14,7 +14,7 @@ use crate::replica::cluster::admin;
 use crate::replica::cluster::members::Book;
 use crate::replica::fair_use::user::User;
 use crate::replica::people::away::CallEnd;
-use crate::replica::people::pushes::{Push, PushEnd};
+use crate::replica::people::pushes::{PushEnd, Subscriber};
 use crate::replica::upkeep::log_retention::Surplus;
 use crate::session::delivery::backlog::Backlog;
 use crate::session::messages::{Ask, News, SessionId};
@@ -73,7 +73,7 @@ pub enum Event {
     /// A program for an account that is away has ended.
     CallEnded(AccountId, CallEnd),
     /// A push to this subscription has ended.
-    PushEnded(SubscriptionId, PushEnd),
+    PushEnded(Subscriber, PushEnd),
     /// The log can be compacted up to there. `None`: no entries may go yet.
     CutPrepared(Option<Checkpoint>),
     /// A client connected.
@@ -116,8 +116,8 @@ pub enum Action {
     File(FileJob),
     /// Run the program for an account that is away.
     Call(Waiting),
-    /// Send this to a push service.
-    Push(Box<Push>),
+    /// Tell the push service of this subscription about its one fresh chat.
+    Push(Box<Unpushed>),
     /// Archive these entries, and bring the base state on to the last of them: they are about to leave the log.
     PrepareCut(Surplus),
     /// Send these lines over the data link, if it is up.

@@ -90,10 +90,10 @@ pub(super) fn push_hosts(config: &Config) -> chat::PushHosts {
 }
 
 /// How push services reach the operator.
-pub(super) fn push_contact(config: &Config) -> Option<String> {
-    let mut urls = config.replicas.iter().filter_map(|replica| config.web_url(replica));
-    let named = Some(config.push.contact.clone()).filter(|contact| !contact.is_empty());
-    named.or_else(|| urls.find(|url| url.starts_with("https://")))
+pub(super) fn push_contact(config: &Config) -> String {
+    let urls = config.replicas.iter().filter_map(|replica| config.web_url(replica));
+    let mut contacts = std::iter::once(config.push.contact.clone()).chain(urls);
+    contacts.find(|url| url.starts_with("mailto:") || url.starts_with("https://")).unwrap_or_default()
 }
 
 /// How much of its log a replica keeps.

@@ -36,7 +36,7 @@ use super::error::{StorageError, is_full};
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Every statement of a store is prepared once. No store has as many.
-const STATEMENTS_CACHED: usize = 64;
+const STATEMENTS_CACHED: usize = 96;
 
 /// After this many pages, a commit also copies the write-ahead log into the file: 16 MiB. More would make a start after
 /// a crash slower, less would cost more writes.

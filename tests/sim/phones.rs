@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use chat::{
     Change, Command, Device, MessageId, PushChange, PushKey, Speaker, Storage as _, Subscribed, SubscriptionId,
-    TicketHash,
+    TicketHash, Unpushed,
 };
 use plainsong::machine::MachineStorage as _;
 use plainsong::replica::events::Event as Told;
-use plainsong::replica::people::pushes::{Push, PushEnd};
+use plainsong::replica::people::pushes::PushEnd;
 use plainsong::session::messages::What;
 
 use super::checkers::ensure;
@@ -48,7 +48,8 @@ impl World {
         self.ask(client, commands.map(|command| (What::Write(command), Kind::Subscribe)).into());
     }
 
-    pub fn push(&mut self, host: usize, life: u64, Push { subscription, about, .. }: Push) {
+    pub fn push(&mut self, host: usize, life: u64, Unpushed { subscription, fresh, .. }: Unpushed) {
+        let (account, subscription, about) = (subscription.account, subscription.id, &fresh[0]);
         let (id, chat) = (about.newest.id, about.name.to_string());
         ensure!(Pushes, id.0 > subscription.0, "{id} is older than {subscription:?}");
         let end = match self.rng.u8(..if self.calm { 1 } else { 20 }) {
@@ -71,7 +72,7 @@ impl World {
             PushEnd::Failed(_) => longest = 10 * SECOND,
         }
         let latency = self.rng.u64(MS..longest);
-        self.after(latency, Event::Post { host, life, mail: Box::new(Told::PushEnded(subscription, end)) });
+        self.after(latency, Event::Post { host, life, mail: Box::new(Told::PushEnded((account, subscription), end)) });
     }
 
     /// Clients never send `read`. So each subscription must get the newest message of each sender.

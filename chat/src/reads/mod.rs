@@ -231,7 +231,7 @@ pub enum Answer {
     /// To [`Query::Subscription`]: the public `key`, and the `device` of the login.
     Subscription { key: Option<String>, device: Option<Device> },
     /// To [`Query::Subscriptions`], in ascending order.
-    Subscriptions(Vec<(SubscriptionId, AccountId)>),
+    Subscriptions(Vec<(AccountId, SubscriptionId)>),
     /// To [`Query::Listeners`].
     Listeners(Vec<AccountId>),
     /// To [`Query::Unpushed`]: `None` if the subscription has ended.
@@ -378,7 +378,7 @@ pub fn answer<S: Storage>(storage: &S, query: &Query) -> Result<Answer, S::Error
         Query::Subscription(login) => tickets::push::present(storage, *login),
         Query::Subscriptions { after, limit } => {
             let found = storage.subscriptions(Subscribed::After(*after, *limit))?;
-            Ok(Answer::Subscriptions(found.iter().map(|one| (one.id, one.account)).collect()))
+            Ok(Answer::Subscriptions(found.iter().map(|one| (one.account, one.id)).collect()))
         }
         Query::Listeners { room, to_all } => Ok(Answer::Listeners(unpushed::listeners(storage, *room, *to_all)?)),
         Query::Unpushed(id, sent) => Ok(Answer::Unpushed(unpushed::unpushed(storage, *id, sent)?.map(Box::new))),

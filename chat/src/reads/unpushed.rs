@@ -53,23 +53,19 @@ pub struct FreshChat {
 
 /// `None`: the subscription has ended.
 pub(super) fn unpushed<S: Storage>(storage: &S, id: SubscriptionId, sent: &Sent) -> Result<Option<Unpushed>, S::Error> {
-    let (Some(subscription), Some(key)) = (storage.subscriptions(Subscribed::Id(id))?.pop(), storage.push_key()?)
-    else {
-        return Ok(None);
-    };
+    let Some(subscription) = storage.subscriptions(Subscribed::Id(id))?.pop() else { return Ok(None) };
+    let Some(key) = storage.push_key()? else { return Ok(None) };
     let (account, all) = (subscription.account, subscription.pushed.max(sent.all));
     let mut found = Unpushed { subscription, key, chats: Vec::new(), badge: 0, fresh: Vec::new() };
     let Some(name) = name_of_active(storage, account)? else { return Ok(Some(found)) };
-    for Alerts { chat, name, mailbox, read, ids, personal } in alerts(storage, (account, &name), MessageId(id.0), all)?
-    {
+    let alerts = alerts(storage, (account, &name), MessageId(id.0), all)?;
+    for Alerts { chat, name, mailbox, read, ids, personal } in alerts {
         let (count, pushed) = (ids.len() as u64, sent.chats.get(&chat).map_or(all, |pushed| all.max(*pushed)));
         found.chats.push(name.clone());
         found.badge += count;
         let fresh = &ids[ids.partition_point(|id| *id <= pushed)..];
-        if let (Some(oldest), Some(newest)) = (fresh.first(), fresh.last())
-            && let (Some(oldest), Some(newest)) =
-                (storage.in_view(mailbox, *oldest)?, storage.in_view(mailbox, *newest)?)
-        {
+        let message = |id: Option<&MessageId>| id.map_or(Ok(None), |id| storage.in_view(mailbox, *id));
+        if let (Some(oldest), Some(newest)) = (message(fresh.first())?, message(fresh.last())?) {
             let (oldest, is_urgent) = ((oldest.id, oldest.time), personal.last().is_some_and(|id| *id > pushed));
             found.fresh.push(FreshChat { chat, name, read, count, oldest, newest, is_urgent });
         }
@@ -80,9 +76,8 @@ pub(super) fn unpushed<S: Storage>(storage: &S, id: SubscriptionId, sent: &Sent)
 /// The members that a message alerts without their names. `to_all`: it mentions the room.
 pub(super) fn listeners<S: Storage>(storage: &S, room: AccountId, to_all: bool) -> Result<Vec<AccountId>, S::Error> {
     let Some(name) = storage.name_of(room)? else { return Ok(Vec::new()) };
-    let listens = |account| {
-        level_in(storage, account, &name, room).map(|level| level == Level::All || to_all && level != Level::Nothing)
-    };
+    let is_enough = |level| level == Level::All || to_all && level != Level::Nothing;
+    let listens = |account| level_in(storage, account, &name, room).map(is_enough);
     let mut found = BTreeSet::new();
     // The default of a room is its own choice.
     if to_all || listens(room)? {

@@ -23,6 +23,7 @@
 //! enters the log. `parse(print(c)) == c` for every command, and `parse` refuses unknown commands without a panic. A
 //! name is not folded again when it is read, because the tables of another build could change it.
 
+use std::convert::identity;
 use std::fmt::{self, Write};
 
 use crate::fnv::Fnv1a;
@@ -34,7 +35,7 @@ use crate::rules::notices::Sign;
 use crate::words::name::ALL;
 use crate::{
     AccountChange, AccountId, Change, Date, ErrCode, File, IdRange, Key, Mentions, MessageId, MessageIds, Millis, Name,
-    Note, PasswordHash, PasswordMark, Pushed, ReadMark, Storage, Text, TicketHash, split_field,
+    Note, PasswordHash, PasswordMark, Pushed, ReadMark, Storage, SubscriptionId, Text, TicketHash, split_field,
 };
 
 /// Replaces the speaker in an operator's command. No speaker equals it, because it has no `#`.
@@ -290,8 +291,8 @@ impl Command {
                 Command::Mark { marks: parse_marks(first)?, reads: second.map_or(Some(Vec::new()), parse_reads)? }
             }
             "expire" => Command::Expire(Date { time: Millis(number::parse(first)?), upto: number::parse(second?)? }),
-            Pushed::WORD => Command::Pushed(Pushed::parse(args)?),
-            _ => Command::Notice { sign: Sign::from_word(op)?, accounts: parse_accounts(args)? },
+            "pushed" => Command::Pushed(Pushed(parse_pairs(args, SubscriptionId, MessageId)?)),
+            _ => Command::Notice { sign: Sign::from_word(op)?, accounts: parse_pairs(args, AccountId, identity)? },
         })
     }
 
@@ -406,13 +407,9 @@ impl Command {
             }
             Command::Change { change, .. } => change.write(out),
             Command::Notice { sign, accounts } => {
-                write!(out, "{}|", sign.as_str())?;
-                for (at, (account, value)) in accounts.iter().enumerate() {
-                    write!(out, "{}{account}:{value}", if at == 0 { "" } else { "," })?;
-                }
-                Ok(())
+                write_pairs(out, sign.as_str(), accounts, |(id, value)| (id.0, *value))
             }
-            Command::Pushed(pushed) => pushed.write(out),
+            Command::Pushed(pushed) => write_pairs(out, "pushed", &pushed.0, |(id, message)| (id.0, message.0)),
             Command::Expire(Date { time, upto }) => write!(out, "expire|{}|{upto}", time.0),
         }
     }
@@ -476,12 +473,15 @@ fn parse_ranges(words: &str) -> Option<Vec<IdRange>> {
     if words.is_empty() { Some(Vec::new()) } else { words.split(',').map(range).collect() }
 }
 
-fn parse_accounts(words: &str) -> Option<Vec<(AccountId, u64)>> {
-    let account = |word: &str| {
-        let (id, value) = word.split_once(':')?;
-        Some((AccountId(number::parse(id)?), number::parse(value)?))
-    };
-    words.split(',').map(account).collect()
+fn write_pairs<T>(out: &mut impl Write, word: &str, pairs: &[T], numbers: fn(&T) -> (u64, u64)) -> fmt::Result {
+    write!(out, "{word}|")?;
+    let mut pairs = pairs.iter().map(numbers).enumerate();
+    pairs.try_for_each(|(at, (id, value))| write!(out, "{}{id}:{value}", if at == 0 { "" } else { "," }))
+}
+
+fn parse_pairs<A, B>(words: &str, first: fn(u64) -> A, second: fn(u64) -> B) -> Option<Vec<(A, B)>> {
+    let pair = |(id, value)| Some((first(number::parse(id)?), second(number::parse(value)?)));
+    words.split(',').map(|word| pair(word.split_once(':')?)).collect()
 }
 
 fn parse_marks(words: &str) -> Option<Vec<(AccountId, Vec<IdRange>)>> {

@@ -8,6 +8,8 @@ use crate::{AccountId, MessageId, Refusal, TicketHash, split_field};
 
 const ENDPOINT_BYTES_MAX: usize = 1024;
 const SCHEME: &str = "https://";
+const NO_ENDPOINT: &str =
+    "the endpoint is not https://HOST[:PORT]/… in at most 1024 visible ASCII bytes, without @ \\ #";
 /// The port of an endpoint that names none.
 const HTTPS_PORT: u16 = 443;
 /// An uncompressed point of P-256 in base64url,
@@ -35,8 +37,8 @@ pub struct Subscription {
 }
 
 /// The fields of a browser's `PushSubscription`, as `p256dh|auth|endpoint`.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Device(Arc<str>);
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Device(Hidden);
 
 impl Device {
     /// Checks the form. Only code with cryptography can tell whether `p256dh` is a point of the curve.
@@ -49,12 +51,8 @@ impl Device {
         if auth.len() != AUTH_LETTERS || !is_base64url(auth) || !auth.ends_with(['A', 'Q', 'g', 'w']) {
             return Err(Refusal::bad_request("auth must be 16 bytes in base64url"));
         }
-        if Endpoint::parse(endpoint).is_none() {
-            return Err(Refusal::bad_request(
-                "the endpoint must be https://HOST[:PORT]/PATH in visible ASCII, without '@', '\\' and '#', and have at most 1024 bytes",
-            ));
-        }
-        Ok(Self(format!("{p256dh}|{auth}|{endpoint}").into()))
+        Endpoint::parse(endpoint).ok_or(Refusal::bad_request(NO_ENDPOINT))?;
+        Ok(Self(Hidden(format!("{p256dh}|{auth}|{endpoint}").into())))
     }
 
     /// The refusal of a wrong `p256dh`.
@@ -71,22 +69,17 @@ impl Device {
 
     /// All three fields.
     pub fn as_str(&self) -> &str {
-        &self.0
+        &self.0.0
     }
 
-    /// The browser's public key.
-    pub fn p256dh(&self) -> &str {
-        &self.0[..POINT_LETTERS]
-    }
-
-    /// The secret that it shares with the cluster.
-    pub fn auth(&self) -> &str {
-        &self.0[POINT_LETTERS + 1..][..AUTH_LETTERS]
+    /// The browser's public key `p256dh`, and the secret `auth` that it shares with the cluster.
+    pub fn keys(&self) -> [&str; 2] {
+        [&self.0.0[..POINT_LETTERS], &self.0.0[POINT_LETTERS + 1..][..AUTH_LETTERS]]
     }
 
     /// The endpoint, as the browser wrote it.
     pub fn url(&self) -> &str {
-        &self.0[POINT_LETTERS + AUTH_LETTERS + 2..]
+        &self.0.0[POINT_LETTERS + AUTH_LETTERS + 2..]
     }
 
     /// Its parts.
@@ -141,41 +134,40 @@ fn is_base64url(text: &str) -> bool {
 }
 
 /// The key with which a cluster signs its pushes, as `public|private`. Browsers take pushes only from the key that they subscribed with.
-#[derive(Clone, PartialEq, Eq)]
-pub struct PushKey(Arc<str>);
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PushKey(Hidden);
 
 impl PushKey {
     /// Reads what [`PushKey::as_str`] returns.
     pub fn parse(printed: &str) -> Option<Self> {
         let (public, private) = split_field(printed)?;
-        (public.len() == POINT_LETTERS && is_base64url(public) && is_base64url(private)).then(|| Self(printed.into()))
+        let is_key = public.len() == POINT_LETTERS && is_base64url(public) && is_base64url(private);
+        is_key.then(|| Self(Hidden(printed.into())))
     }
 
     /// Both halves.
     pub fn as_str(&self) -> &str {
-        &self.0
+        &self.0.0
     }
 
     /// An uncompressed point of P-256, in base64url.
     pub fn public(&self) -> &str {
-        &self.0[..POINT_LETTERS]
+        &self.0.0[..POINT_LETTERS]
     }
 
     /// PKCS #8, in base64url.
     pub fn private(&self) -> &str {
-        &self.0[POINT_LETTERS + 1..]
+        &self.0.0[POINT_LETTERS + 1..]
     }
 }
 
-impl fmt::Debug for Device {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Device(…)")
-    }
-}
+/// A text that `Debug` does not print.
+#[derive(Clone, PartialEq, Eq)]
+struct Hidden(Arc<str>);
 
-impl fmt::Debug for PushKey {
+impl fmt::Debug for Hidden {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("PushKey(…)")
+        f.write_str("…")
     }
 }
 

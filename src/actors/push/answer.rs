@@ -7,48 +7,30 @@ use crate::replica::people::pushes::PushEnd;
 /// No more of an answer is read.
 pub(super) const HEAD_BYTES_MAX: u64 = 8 << 10;
 
-/// What matters of an answer.
-#[derive(Debug)]
-pub(super) struct Head {
-    pub(super) status: u16,
-    retry_after: Option<String>,
-}
-
-impl Head {
-    /// `None`: more bytes are needed. When no more come, a head counts as far as its lines are whole.
-    pub(super) fn parse(bytes: &[u8], has_ended: bool) -> Option<Self> {
-        let text = String::from_utf8_lossy(bytes);
-        let mut lines = text[..=text.rfind('\n')?].lines();
-        loop {
-            let status = lines.next()?.strip_prefix("HTTP/1.")?.split(' ').nth(1)?.parse().ok()?;
-            let mut retry_after = None;
-            let is_whole = lines.any(|line| {
-                if let Some((_, value)) =
-                    line.split_once(':').filter(|(name, _)| name.eq_ignore_ascii_case("retry-after"))
-                {
-                    retry_after = Some(value.trim().to_owned());
-                }
-                line.is_empty()
-            });
-            // `100 Continue` and its like come before the answer.
-            if status >= 200 {
-                return (is_whole || has_ended).then_some(Self { status, retry_after });
-            }
-        }
+/// The status, and what follows from it. `None`: more bytes are needed. When no more come, a head counts as far as its lines are whole.
+pub(super) fn parse(bytes: &[u8], has_ended: bool, now: SystemTime) -> Option<(u16, PushEnd)> {
+    let text = String::from_utf8_lossy(bytes);
+    let (mut lines, mut status, mut retry_after, mut is_whole) = (text[..=text.rfind('\n')?].lines(), 0, None, false);
+    // `100 Continue` and its like come before the answer.
+    while status < 200 {
+        status = lines.next()?.strip_prefix("HTTP/1.")?.split(' ').nth(1)?.parse().ok()?;
+        is_whole = lines.any(|line| {
+            let header = line.split_once(':').filter(|(name, _)| name.eq_ignore_ascii_case("retry-after"));
+            retry_after = header.map(|(_, value)| value.trim()).or(retry_after);
+            line.is_empty()
+        });
     }
-
-    pub(super) fn end(&self, now: SystemTime) -> PushEnd {
-        let pause = |value: &str| match value.bytes().all(|byte| byte.is_ascii_digit()) && !value.is_empty() {
-            true => Some(Duration::from_secs(value.parse().unwrap_or(u64::MAX))),
-            false => Some(httpdate::parse_http_date(value).ok()?.duration_since(now).unwrap_or_default()),
-        };
-        match self.status {
-            200..300 => PushEnd::Done,
-            404 | 410 => PushEnd::Gone,
-            429 | 500..600 => PushEnd::Failed(self.retry_after.as_deref().and_then(pause)),
-            _ => PushEnd::Refused,
-        }
-    }
+    let pause = |value: &str| match value.bytes().all(|byte| byte.is_ascii_digit()) && !value.is_empty() {
+        true => Some(Duration::from_secs(value.parse().unwrap_or(u64::MAX))),
+        false => Some(httpdate::parse_http_date(value).ok()?.duration_since(now).unwrap_or_default()),
+    };
+    let end = match status {
+        200..300 => PushEnd::Done,
+        404 | 410 => PushEnd::Gone,
+        429 | 500..600 => PushEnd::Failed(retry_after.and_then(pause)),
+        _ => PushEnd::Refused,
+    };
+    (is_whole || has_ended).then_some((status, end))
 }
 
 #[cfg(test)]
@@ -56,7 +38,7 @@ mod tests {
     use super::*;
 
     fn end(answer: &str, has_ended: bool) -> Option<PushEnd> {
-        Head::parse(answer.as_bytes(), has_ended).map(|head| head.end(SystemTime::UNIX_EPOCH))
+        parse(answer.as_bytes(), has_ended, SystemTime::UNIX_EPOCH).map(|(_, end)| end)
     }
 
     #[test]

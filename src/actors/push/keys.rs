@@ -37,7 +37,7 @@ pub fn make() -> PushKey {
 
 /// Whether the browser's key is a point of the curve.
 pub fn is_point(device: &Device) -> bool {
-    Base64::decode_vec(device.p256dh()).is_ok_and(|point| agree(&point).is_some())
+    Base64::decode_vec(device.keys()[0]).is_ok_and(|point| agree(&point).is_some())
 }
 
 /// A new public key, and the secret that it shares with this one.
@@ -58,7 +58,7 @@ fn derive(salt: &[u8], secret: &[u8], info: &[u8]) -> hmac::Tag {
 
 /// The body that only this browser can read. `plain` has at most [`PLAIN_BYTES_MAX`] bytes.
 pub(super) fn encrypt(device: &Device, mut plain: Vec<u8>) -> Option<Vec<u8>> {
-    let (point, auth) = (Base64::decode_vec(device.p256dh()).ok()?, Base64::decode_vec(device.auth()).ok()?);
+    let [Ok(point), Ok(auth)] = device.keys().map(Base64::decode_vec) else { return None };
     let (public, shared) = agree(&point)?;
     let salt: [u8; 16] = generate(&SystemRandom::new()).expect(HAS_RANDOMNESS).expose();
     let secret = derive(&auth, &shared, &[b"WebPush: info\0", &point[..], &public].concat());
@@ -74,30 +74,24 @@ pub(super) fn encrypt(device: &Device, mut plain: Vec<u8>) -> Option<Vec<u8>> {
 
 /// A push service replaces a waiting push by a newer one with its topic. It cannot try out names, because it lacks `auth`.
 pub(super) fn topic(device: &Device, chat: &str) -> String {
-    let tag = mac(device.auth().as_bytes(), &[device.url().as_bytes(), b" ", chat.as_bytes()]);
+    let tag = mac(device.keys()[1].as_bytes(), &[device.url().as_bytes(), b" ", chat.as_bytes()]);
     tag.as_ref()[..16].iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// The tokens in use, by host and port, each with the time at which it was made. The key of a cluster never changes.
-#[derive(Debug)]
-pub(super) struct Tokens {
-    contact: Option<String>,
-    made: HashMap<String, (SystemTime, String)>,
-}
+#[derive(Debug, Default)]
+pub(super) struct Tokens(HashMap<String, (SystemTime, String)>);
 
 impl Tokens {
-    pub(super) fn new(contact: Option<String>) -> Self {
-        Self { contact, made: HashMap::new() }
-    }
-
-    pub(super) fn get(&mut self, key: &PushKey, authority: &str, now: SystemTime) -> Option<String> {
-        self.made.retain(|_, (at, _)| now.duration_since(*at).unwrap_or_else(|back| back.duration()) < TOKEN_USED);
-        if let Some((_, token)) = self.made.get(authority) {
+    /// `contact`: how push services reach the operator; empty: not at all.
+    pub(super) fn get(&mut self, key: &PushKey, authority: &str, contact: &str, now: SystemTime) -> Option<String> {
+        self.0.retain(|_, (at, _)| now.duration_since(*at).unwrap_or_else(|back| back.duration()) < TOKEN_USED);
+        if let Some((_, token)) = self.0.get(authority) {
             return Some(token.clone());
         }
         let expires = (now + TOKEN_VALID).duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
         let mut claims = json!({ "aud": format!("https://{authority}"), "exp": expires });
-        if let Some(contact) = &self.contact {
+        if !contact.is_empty() {
             claims["sub"] = json!(contact);
         }
         let parts = [json!({ "typ": "JWT", "alg": "ES256" }), claims];
@@ -105,7 +99,7 @@ impl Tokens {
         let random = SystemRandom::new();
         let pair = EcdsaKeyPair::from_pkcs8(&ES256, &Base64::decode_vec(key.private()).ok()?, &random).ok()?;
         let token = format!("{signed}.{}", Base64::encode_string(pair.sign(&random, signed.as_bytes()).ok()?.as_ref()));
-        self.made.insert(authority.to_owned(), (now, token.clone()));
+        self.0.insert(authority.to_owned(), (now, token.clone()));
         Some(token)
     }
 }
@@ -126,10 +120,10 @@ mod tests {
 
     #[test]
     fn each_origin_gets_a_new_token_once_an_hour() {
-        let (key, mut tokens, now) = (make(), Tokens::new(None), SystemTime::now());
-        let first = tokens.get(&key, "a", now).expect("the key is good");
-        assert_ne!(tokens.get(&key, "b", now).as_ref(), Some(&first));
-        assert_eq!(tokens.get(&key, "a", now + TOKEN_USED / 2).as_ref(), Some(&first));
-        assert_ne!(tokens.get(&key, "a", now + TOKEN_USED).as_ref(), Some(&first));
+        let (key, mut tokens, now) = (make(), Tokens::default(), SystemTime::now());
+        let first = tokens.get(&key, "a", "", now).expect("the key is good");
+        assert_ne!(tokens.get(&key, "b", "", now).as_ref(), Some(&first));
+        assert_eq!(tokens.get(&key, "a", "", now + TOKEN_USED / 2).as_ref(), Some(&first));
+        assert_ne!(tokens.get(&key, "a", "", now + TOKEN_USED).as_ref(), Some(&first));
     }
 }

@@ -8,15 +8,14 @@ mod answer;
 pub mod keys;
 mod request;
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::HashMap;
 use std::io;
-use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use actix::Recipient;
-use chat::{Endpoint, PushHosts};
+use chat::{Endpoint, PushHosts, Unpushed};
 use log::Level;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
@@ -29,8 +28,7 @@ use tokio_rustls::TlsConnector;
 use super::threads::worker::start_tasks;
 use crate::config::{provider, system_authorities};
 use crate::replica::events::Event;
-use crate::replica::people::pushes::{Push, PushEnd};
-use answer::{HEAD_BYTES_MAX, Head};
+use crate::replica::people::pushes::PushEnd;
 use keys::Tokens;
 
 /// From the question for the host's address to the answer.
@@ -42,50 +40,38 @@ const LOGGED_FOR: Duration = Duration::from_secs(3600);
 /// It names no more hosts in that time: `*.name` allows any number.
 const LOGGED_MAX: usize = 64;
 
-/// The queue of the thread. That starts with the first push, and ends when this is dropped.
+/// The queue of the thread, which ends when this is dropped.
 #[derive(Debug)]
-pub struct Pusher {
-    hosts: PushHosts,
-    contact: Option<String>,
-    to: Recipient<Event>,
-    queue: Option<UnboundedSender<Push>>,
-}
+pub struct Pusher(UnboundedSender<Box<Unpushed>>);
 
 /// What the attempts share.
+#[derive(Default)]
 struct Courier {
     hosts: PushHosts,
-    tls: TlsConnector,
+    contact: String,
+    /// Made for the first push: it reads all authorities of the system.
+    tls: OnceCell<TlsConnector>,
     tokens: RefCell<Tokens>,
     troubles: RefCell<Troubles>,
 }
 
 impl Pusher {
-    /// `contact`: how push services reach the operator.
-    pub fn new(hosts: PushHosts, contact: Option<String>, to: Recipient<Event>) -> Self {
-        Self { hosts, contact, to, queue: None }
+    /// `contact`: how push services reach the operator; empty: not at all.
+    pub fn start(hosts: PushHosts, contact: String, to: Recipient<Event>) -> io::Result<Self> {
+        let courier = || (Courier { hosts, contact, ..Courier::default() }, to);
+        let pushes = start_tasks("push", courier, async |shared, push: Box<Unpushed>| {
+            let ((courier, to), endpoint) = (&*shared, push.subscription.device.endpoint());
+            let (end, trouble) = courier.attempt(&push, &endpoint).await;
+            let news = courier.troubles.borrow_mut().news(endpoint.authority(), trouble, Instant::now());
+            news.inspect(|(level, news)| log::log!(*level, "Web Push: {news}"));
+            to.do_send(Event::PushEnded((push.subscription.account, push.subscription.id), end));
+        });
+        pushes.map(Self)
     }
 
     /// An [`Event::PushEnded`] follows.
-    pub fn begin(&mut self, push: Push) {
-        if self.queue.is_none() {
-            self.queue = self.start().inspect_err(|why| log::warn!("Web Push: cannot start a thread: {why}")).ok();
-        }
-        match &self.queue {
-            Some(queue) => queue.send(push).expect("a panic aborts the process"),
-            None => self.to.do_send(Event::PushEnded(push.subscription, PushEnd::Failed(None))),
-        }
-    }
-
-    fn start(&self) -> io::Result<UnboundedSender<Push>> {
-        let (hosts, tokens, to) = (self.hosts.clone(), Tokens::new(self.contact.clone()), self.to.clone());
-        start_tasks("push", move || {
-            let courier =
-                Rc::new(Courier { hosts, tls: connector(), tokens: tokens.into(), troubles: RefCell::default() });
-            move |push: Push| {
-                let (courier, to) = (Rc::clone(&courier), to.clone());
-                async move { to.do_send(Event::PushEnded(push.subscription, courier.send(&push).await)) }
-            }
-        })
+    pub fn begin(&self, push: Box<Unpushed>) {
+        self.0.send(push).expect("a panic aborts the process");
     }
 }
 
@@ -100,64 +86,49 @@ fn connector() -> TlsConnector {
 }
 
 impl Courier {
-    async fn send(&self, push: &Push) -> PushEnd {
-        let endpoint = push.device.endpoint();
-        let (end, trouble) = self.attempt(push, &endpoint).await;
-        if let Some((level, news)) = self.troubles.borrow_mut().news(endpoint.authority(), trouble, Instant::now()) {
-            log::log!(level, "Web Push: {news}");
-        }
-        end
-    }
-
     /// Also returns what is wrong with the host, for the operator.
-    async fn attempt(&self, push: &Push, endpoint: &Endpoint<'_>) -> (PushEnd, Option<String>) {
+    async fn attempt(&self, push: &Unpushed, endpoint: &Endpoint<'_>) -> (PushEnd, Option<String>) {
         if self.hosts.allow(endpoint).is_err() {
             return (PushEnd::Refused, Some("is not in `push.hosts`, so its subscriptions get nothing".to_owned()));
         }
-        let token = self.tokens.borrow_mut().get(&push.key, &endpoint.authority(), SystemTime::now());
+        let token = self.tokens.borrow_mut().get(&push.key, &endpoint.authority(), &self.contact, SystemTime::now());
         let Some(request) = token.and_then(|token| request::bytes(push, endpoint, &token)) else {
             return (PushEnd::Refused, Some("gets nothing, because a stored key is not valid".to_owned()));
         };
         let late = || io::Error::other(format!("nothing within {ATTEMPT_MAX:?}"));
         match timeout(ATTEMPT_MAX, self.exchange(endpoint, &request)).await.unwrap_or_else(|_| Err(late())) {
-            Ok(head) => {
-                let end = head.end(SystemTime::now());
-                let is_trouble = matches!(end, PushEnd::Refused | PushEnd::Failed(_));
-                (end, is_trouble.then(|| format!("answers with status {}", head.status)))
-            }
+            Ok((_, end @ (PushEnd::Done | PushEnd::Gone))) => (end, None),
+            Ok((status, end)) => (end, Some(format!("answers with status {status}"))),
             Err(why) => (PushEnd::Failed(None), Some(format!("does not answer: {why}; pushes are tried again"))),
         }
     }
 
-    async fn exchange(&self, endpoint: &Endpoint<'_>, request: &[u8]) -> io::Result<Head> {
+    async fn exchange(&self, endpoint: &Endpoint<'_>, request: &[u8]) -> io::Result<(u16, PushEnd)> {
         let host = endpoint.host.trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        let mut stream = self.tls.connect(name, connect(host, endpoint.port).await?).await?;
+        let mut stream = self.tls.get_or_init(connector).connect(name, connect(host, endpoint.port).await?).await?;
         stream.write_all(request).await?;
         stream.flush().await?;
-        let (mut stream, mut bytes) = (stream.take(HEAD_BYTES_MAX), Vec::new());
+        let (mut stream, mut bytes) = (stream.take(answer::HEAD_BYTES_MAX), Vec::new());
         loop {
             let has_ended = !matches!(stream.read_buf(&mut bytes).await, Ok(1..));
-            match Head::parse(&bytes, has_ended) {
-                Some(head) => return Ok(head),
-                None if has_ended => return Err(io::Error::other("it sent no HTTP status")),
-                None => {}
+            match answer::parse(&bytes, has_ended, SystemTime::now()) {
+                None if !has_ended => {}
+                found => return found.ok_or_else(|| io::Error::other("it sent no HTTP status")),
             }
         }
     }
 }
 
 async fn connect(host: &str, port: u16) -> io::Result<TcpStream> {
-    let mut addresses = lookup_host((host, port)).await?.peekable();
-    while let Some(address) = addresses.next() {
-        if addresses.peek().is_none() {
-            return TcpStream::connect(address).await;
-        }
+    let addresses: Vec<_> = lookup_host((host, port)).await?.collect();
+    let (last, others) = addresses.split_last().ok_or_else(|| io::Error::other("it has no address"))?;
+    for address in others {
         if let Ok(Ok(stream)) = timeout(CONNECT_MAX, TcpStream::connect(address)).await {
             return Ok(stream);
         }
     }
-    Err(io::Error::other("it has no address"))
+    TcpStream::connect(last).await
 }
 
 /// When the log last named the trouble with each host, and whether it has said since that it is over.
@@ -172,12 +143,9 @@ impl Troubles {
             return (!std::mem::replace(is_over, true)).then(|| (Level::Info, format!("{host} answers again")));
         };
         self.0.retain(|_, (at, _)| now < *at + LOGGED_FOR);
-        if self.0.contains_key(&host) || self.0.len() >= LOGGED_MAX {
-            return None;
-        }
-        let news = format!("{host} {trouble}");
-        self.0.insert(host, (now, false));
-        Some((Level::Warn, news))
+        let is_new = self.0.len() < LOGGED_MAX && !self.0.contains_key(&host);
+        self.0.extend(is_new.then(|| (host.clone(), (now, false))));
+        is_new.then(|| (Level::Warn, format!("{host} {trouble}")))
     }
 }
 

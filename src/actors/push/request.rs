@@ -1,24 +1,25 @@
 //! The request that a push service gets, and the JSON in it for the worker of the page.
 
-use chat::{Endpoint, FreshChat, Name};
+use chat::{Endpoint, FreshChat, Name, Unpushed};
 use serde_json::json;
 
 use super::keys::{self, BODY_BYTES, PLAIN_BYTES_MAX};
-use crate::replica::people::pushes::{AGE_MAX, Push};
+use crate::replica::people::pushes::AGE_MAX;
 
 /// More does not fit a notification.
 const TEXT_CHARS_MAX: usize = 300;
 
 /// `None`: a key is not valid.
-pub(super) fn bytes(push: &Push, endpoint: &Endpoint<'_>, token: &str) -> Option<Vec<u8>> {
+pub(super) fn bytes(push: &Unpushed, endpoint: &Endpoint<'_>, token: &str) -> Option<Vec<u8>> {
     let (path, host, key, ttl) = (endpoint.path, endpoint.authority(), push.key.public(), AGE_MAX.as_secs());
-    let urgency = if push.about.is_urgent { "high" } else { "normal" };
-    let topic = keys::topic(&push.device, push.about.name.as_str());
+    let (device, about) = (&push.subscription.device, push.fresh.first()?);
+    let urgency = if about.is_urgent { "high" } else { "normal" };
+    let topic = keys::topic(device, about.name.as_str());
     let head = format!(
         "POST {path} HTTP/1.1\r\nHost: {host}\r\nAuthorization: vapid t={token}, k={key}\r\nContent-Encoding: aes128gcm\r\n\
          Content-Length: {BODY_BYTES}\r\nTTL: {ttl}\r\nUrgency: {urgency}\r\nTopic: {topic}\r\nConnection: close\r\n\r\n"
     );
-    Some([head.into_bytes(), keys::encrypt(&push.device, plain(&push.about, &push.chats, push.badge))?].concat())
+    Some([head.into_bytes(), keys::encrypt(device, plain(about, &push.chats, push.badge))?].concat())
 }
 
 fn plain(FreshChat { name, newest, count, .. }: &FreshChat, chats: &[Name], badge: u64) -> Vec<u8> {

@@ -7,7 +7,6 @@ use std::cell::RefCell;
 use std::io;
 use std::path::Path;
 use std::process::Stdio;
-use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use actix::Recipient;
@@ -42,23 +41,19 @@ impl Calls {
     pub fn start(program: &Path, to: Recipient<Event>) -> io::Result<Self> {
         // Without a folder, it would be looked for among the system's programs.
         let program = std::path::absolute(program)?;
-        let calls = start_tasks("calls", move || {
-            let told = Rc::new(RefCell::new(Told::default()));
-            move |waiting: Waiting| {
-                let (program, to, told) = (program.clone(), to.clone(), Rc::clone(&told));
-                async move {
-                    let failure = run(&program, &waiting, PROGRAM_MAX).await.err();
-                    let end = match &failure {
-                        None => CallEnd::Done,
-                        Some(why) if why.starts_with(NOT_STARTED) => CallEnd::NotStarted,
-                        Some(_) => CallEnd::Failed,
-                    };
-                    if let Some((level, news)) = told.borrow_mut().news(&waiting.name, failure, Instant::now()) {
-                        log::log!(level, "`away.command`: {} {news}", program.display());
-                    }
-                    to.do_send(Event::CallEnded(waiting.account, end));
-                }
+        let shared = || (program, to, RefCell::new(Told::default()));
+        let calls = start_tasks("calls", shared, async |shared, waiting: Waiting| {
+            let (program, to, told) = &*shared;
+            let failure = run(program, &waiting, PROGRAM_MAX).await.err();
+            let end = match &failure {
+                None => CallEnd::Done,
+                Some(why) if why.starts_with(NOT_STARTED) => CallEnd::NotStarted,
+                Some(_) => CallEnd::Failed,
+            };
+            if let Some((level, news)) = told.borrow_mut().news(&waiting.name, failure, Instant::now()) {
+                log::log!(level, "`away.command`: {} {news}", program.display());
             }
+            to.do_send(Event::CallEnded(waiting.account, end));
         });
         calls.map(Self)
     }

@@ -142,16 +142,7 @@ impl Handler<Free> for Hasher {
 
     fn handle(&mut self, Free { request, to, answer }: Free, ctx: &mut Self::Context) {
         self.under_way -= 1;
-        let was_right = match answer.done {
-            JobDone::Right => Some(true),
-            JobDone::Wrong => Some(false),
-            JobDone::Hash(_)
-            | JobDone::Drawn(_)
-            | JobDone::PushKey(_)
-            | JobDone::SlowDown
-            | JobDone::Busy
-            | JobDone::Found(_) => None,
-        };
+        let was_right = matches!(answer.done, JobDone::Right | JobDone::Wrong).then_some(answer.done == JobDone::Right);
         self.queue.end(request, was_right, Instant::now());
         to.do_send(answer);
         self.turn(ctx);

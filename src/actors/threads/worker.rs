@@ -1,6 +1,7 @@
 //! Threads with a queue: for disks, one job at a time; for programs and other hosts, many.
 
 use std::io;
+use std::rc::Rc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{Builder, JoinHandle};
 
@@ -21,20 +22,20 @@ impl<Job: Send + 'static> Worker<Job> {
     }
 }
 
-/// A thread that runs a task for each job. `prepare` runs there first, and returns what makes the tasks. They end with the queue.
-pub fn start_tasks<Job: Send + 'static, Begin: Fn(Job) -> Task, Task: Future<Output = ()> + 'static>(
+/// A thread that runs a task for each job, with what `shared` has made there. The tasks end with the queue.
+pub fn start_tasks<Job: Send + 'static, Shared: 'static>(
     name: &str,
-    prepare: impl FnOnce() -> Begin + Send + 'static,
+    shared: impl FnOnce() -> Shared + Send + 'static,
+    task: impl AsyncFnOnce(Rc<Shared>, Job) + Copy + Send + 'static,
 ) -> io::Result<UnboundedSender<Job>> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let (jobs, mut queue) = unbounded_channel();
-    Builder::new().name(name.to_owned()).spawn(move || {
-        let begin = prepare();
-        LocalSet::new().block_on(&runtime, async {
-            while let Some(job) = queue.recv().await {
-                spawn_local(begin(job));
-            }
-        });
-    })?;
+    let work = async move || {
+        let shared = Rc::new(shared());
+        while let Some(job) = queue.recv().await {
+            spawn_local(task(Rc::clone(&shared), job));
+        }
+    };
+    Builder::new().name(name.to_owned()).spawn(move || LocalSet::new().block_on(&runtime, work()))?;
     Ok(jobs)
 }

@@ -50,9 +50,7 @@ impl Activity {
 
     /// An entry was applied.
     pub fn see(&mut self, effect: &Effect, now: Instant) {
-        if let Some(account) = actor(effect) {
-            self.add(account, effect.at(), now);
-        }
+        actor(effect).inspect(|account| self.add(*account, effect.at(), now));
     }
 
     /// The account has done something by this entry, at that time. A later deed that is known stays the last one.

@@ -7,7 +7,7 @@ use std::time::Instant;
 #[derive(Debug)]
 pub struct Agenda<K> {
     by_time: BTreeSet<(Instant, K)>,
-    by_key: BTreeMap<K, Instant>,
+    pub(super) by_key: BTreeMap<K, Instant>,
 }
 
 impl<K> Default for Agenda<K> {
@@ -37,10 +37,5 @@ impl<K: Copy + Ord> Agenda<K> {
         let (_, key) = *self.by_time.iter().take_while(|(due, _)| *due <= now).find(|(_, key)| is_wanted(*key))?;
         self.remove(key);
         Some(key)
-    }
-
-    #[cfg(test)]
-    pub fn count(&self) -> usize {
-        self.by_key.len()
     }
 }

@@ -481,8 +481,8 @@ mod tests {
         let notes = vec![Note::Mentioned(OPS)];
         away.see(&Effect::Said { room: OPS, from: ANN, message: message(6), notes }, start);
         away.0.trim(false, start + 19 * MINUTE);
-        assert_eq!((away.0.due.count(), away.0.to_all.len()), (1, 1));
+        assert_eq!((away.0.due.by_key.len(), away.0.to_all.len()), (1, 1));
         away.0.trim(false, start + 21 * MINUTE);
-        assert_eq!((away.0.due.count(), away.0.to_all.len()), (0, 0));
+        assert_eq!((away.0.due.by_key.len(), away.0.to_all.len()), (0, 0));
     }
 }

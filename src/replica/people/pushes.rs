@@ -11,13 +11,12 @@
 //! What was pushed and not appended comes twice.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
 use chat::{
-    AccountId, Device, Effect, FreshChat, MessageId, Millis, Name, Note, PushKey, Pushed, Query, Sent, SubscriptionId,
-    Unpushed,
+    AccountId, Answer, Effect, FreshChat, MessageId, Millis, Note, Pushed, Query, Sent, SubscriptionId, Unpushed,
 };
-use foldhash::HashMap;
 
 use super::activity::Activity;
 use super::agenda::Agenda;
@@ -42,37 +41,27 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const BATCH: usize = 1_000;
 
 /// See the module's header.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Pushes {
     /// `push.after_seconds`.
     after: Duration,
-    /// `None` unless this replica leads.
-    table: Option<Table>,
-    /// They outlast the leadership, because their connections do.
-    attempts: BTreeMap<SubscriptionId, Attempt>,
-    /// A question for subscriptions or for listeners is open.
-    is_listing: bool,
-    /// What the next entry says,
-    progress: BTreeMap<SubscriptionId, Option<MessageId>>,
-    /// and the time of the last one.
+    /// Only a leader has `browsers`, and questions that are `due`.
+    leads: bool,
+    browsers: BTreeMap<Subscriber, Browser>,
+    due: Agenda<PushQuestion>,
+    /// Open questions, and the chat and message of the pushes that followed. They outlast the leadership, as their connections do.
+    attempts: BTreeMap<PushQuestion, Option<(AccountId, MessageId)>>,
+    /// What the next entry says, and the time of the last one.
+    progress: BTreeMap<SubscriptionId, MessageId>,
     appended: Option<Instant>,
 }
 
-#[derive(Debug, Default)]
-struct Table {
-    /// Subscriptions behind this one are not known yet.
-    unlisted: Option<SubscriptionId>,
-    of_account: HashMap<AccountId, Vec<SubscriptionId>>,
-    browsers: HashMap<SubscriptionId, Browser>,
-    due: Agenda<SubscriptionId>,
-    /// Rooms with new messages, and whether one mentions the whole room.
-    rooms: Agenda<(AccountId, bool)>,
-}
+/// A subscription, and its account.
+pub type Subscriber = (AccountId, SubscriptionId);
 
 /// What the leader knows of a subscription.
 #[derive(Debug, Default)]
 struct Browser {
-    account: AccountId,
     sent: Sent,
     /// When each chat was last pushed.
     pushed_at: BTreeMap<AccountId, Instant>,
@@ -82,34 +71,15 @@ struct Browser {
     failures: Option<(u32, Instant)>,
 }
 
-#[derive(Debug)]
-struct Attempt {
-    account: AccountId,
-    /// The chat and the message. `None`: the state is being asked.
-    sends: Option<(AccountId, MessageId)>,
-}
-
 /// A question to the state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PushQuestion {
     /// The subscriptions behind this one.
     List(SubscriptionId),
-    /// The members that a message in this room may alert, if it mentions the room or not.
+    /// The members that a message in this room alerts, if it mentions the room or not.
     Listeners(AccountId, bool),
     /// What to push to this subscription.
-    Unpushed(SubscriptionId),
-}
-
-/// One push, before it is encrypted.
-#[expect(missing_docs, reason = "the fields are those of `Unpushed`")]
-#[derive(Clone, Debug)]
-pub struct Push {
-    pub subscription: SubscriptionId,
-    pub device: Device,
-    pub key: PushKey,
-    pub about: FreshChat,
-    pub chats: Vec<Name>,
-    pub badge: u64,
+    Unpushed(Subscriber),
 }
 
 /// How a push ended.
@@ -125,192 +95,130 @@ pub enum PushEnd {
     Failed(Option<Duration>),
 }
 
-impl Table {
-    /// A message in this chat may alert the account at that time.
-    fn alert(&mut self, account: AccountId, chat: AccountId, due: Instant, after: Duration) {
-        for id in self.of_account.get(&account).into_iter().flatten() {
-            let browser = &self.browsers[id];
-            let pauses = [browser.pushed_at.get(&chat).map(|at| *at + after), browser.failures.map(|(_, until)| until)];
-            self.due.add(*id, pauses.into_iter().flatten().fold(due, Instant::max));
-        }
-    }
-
-    fn add(&mut self, account: AccountId, id: SubscriptionId) {
-        self.browsers.entry(id).or_insert_with(|| {
-            self.of_account.entry(account).or_default().push(id);
-            Browser { account, ..Browser::default() }
-        });
-    }
-
-    fn remove(&mut self, id: SubscriptionId) {
-        let Some(Browser { account, .. }) = self.browsers.remove(&id) else { return };
-        self.due.remove(id);
-        let mut others = self.of_account.remove(&account).unwrap_or_default();
-        others.retain(|other| *other != id);
-        self.of_account.extend((!others.is_empty()).then_some((account, others)));
-    }
+fn of_account(account: AccountId) -> RangeInclusive<Subscriber> {
+    (account, SubscriptionId(0))..=(account, SubscriptionId(u64::MAX))
 }
 
 impl Pushes {
     /// Of a replica that does not lead.
     pub fn new(after: Duration) -> Self {
-        let (attempts, progress) = Default::default();
-        Self { after, table: None, attempts, is_listing: false, progress, appended: None }
+        Self { after, ..Self::default() }
     }
 
     /// Whether this replica leads.
-    pub fn lead(&mut self, leads: bool) {
-        let new = || Table { unlisted: Some(SubscriptionId(0)), ..Table::default() };
-        self.table = leads.then(|| self.table.take().unwrap_or_else(new));
+    pub fn lead(&mut self, leads: bool, now: Instant) {
+        if std::mem::replace(&mut self.leads, leads) != leads {
+            (self.browsers, self.due) = Default::default();
+            self.due.add(PushQuestion::List(SubscriptionId(0)), now);
+        }
     }
 
     /// An entry was applied.
     pub fn see(&mut self, effect: &Effect, now: Instant) {
-        let Some(table) = &mut self.table else { return };
         match effect {
-            Effect::Subscribed { account, all, .. } => {
-                let known = table.of_account.get(account).cloned().unwrap_or_default();
-                known.into_iter().filter(|id| !all.contains(id)).for_each(|id| table.remove(id));
-                all.iter().for_each(|id| table.add(*account, *id));
+            Effect::Subscribed { account, all, .. } if self.leads => {
+                self.browsers.extract_if(of_account(*account), |(_, id), _| !all.contains(id)).for_each(drop);
+                all.iter().for_each(|id| _ = self.browsers.entry((*account, *id)).or_default());
             }
-            _ if table.browsers.is_empty() => {}
-            Effect::Push { to, from, .. } => table.alert(*to, *from, now + READ_WITHIN, self.after),
+            _ if self.browsers.is_empty() => {}
+            Effect::Push { to, from, .. } => self.alert(*to, *from, now + READ_WITHIN),
             Effect::Said { room, notes, .. } => {
-                table.rooms.add((*room, notes.contains(&Note::Mentioned(*room))), now + READ_WITHIN);
-                for note in notes {
-                    if let Note::Mentioned(account) = note {
-                        table.alert(*account, *room, now + READ_WITHIN, self.after);
-                    }
-                }
+                let to_all = notes.contains(&Note::Mentioned(*room));
+                self.due.add(PushQuestion::Listeners(*room, to_all), now + READ_WITHIN);
+                let named =
+                    notes.iter().filter_map(|note| if let Note::Mentioned(id) = note { Some(*id) } else { None });
+                named.for_each(|account| self.alert(account, *room, now + READ_WITHIN));
             }
             _ => {}
         }
     }
 
+    /// A message in this chat may alert the account at that time.
+    fn alert(&mut self, account: AccountId, chat: AccountId, due: Instant) {
+        for (subscriber, Browser { pushed_at, failures, .. }) in self.browsers.range(of_account(account)) {
+            let pauses = [pushed_at.get(&chat).map(|at| *at + self.after), failures.map(|(_, until)| until)];
+            self.due.add(PushQuestion::Unpushed(*subscriber), pauses.into_iter().flatten().fold(due, Instant::max));
+        }
+    }
+
     /// What to ask the state now. Call it until there is nothing.
     pub fn next(&mut self, now: Instant) -> Option<(PushQuestion, Query)> {
-        let table = self.table.as_mut()?;
-        if !self.is_listing {
-            let list =
-                table.unlisted.map(|after| (PushQuestion::List(after), Query::Subscriptions { after, limit: BATCH }));
-            let asked = list.or_else(|| {
-                let (room, to_all) = table.rooms.take(now, |_| true)?;
-                Some((PushQuestion::Listeners(room, to_all), Query::Listeners { room, to_all }))
-            });
-            if asked.is_some() {
-                self.is_listing = true;
-                return asked;
-            }
-        }
-        if self.attempts.len() >= ATTEMPTS_MAX {
-            return None;
-        }
-        let is_free = |id| {
-            let of_account = self.attempts.values().filter(|attempt| attempt.account == table.browsers[&id].account);
-            !self.attempts.contains_key(&id) && of_account.count() < ACCOUNT_ATTEMPTS_MAX
+        let account = |question| if let PushQuestion::Unpushed((account, _)) = question { Some(account) } else { None };
+        let is_free = |question| {
+            let alike = self.attempts.keys().filter(|other| account(**other) == account(question));
+            !self.attempts.contains_key(&question) && alike.count() < ACCOUNT_ATTEMPTS_MAX
         };
-        let id = table.due.take(now, is_free)?;
-        let Browser { account, sent, .. } = &table.browsers[&id];
-        self.attempts.insert(id, Attempt { account: *account, sends: None });
-        Some((PushQuestion::Unpushed(id), Query::Unpushed(id, sent.clone())))
+        let may_ask = self.leads && self.attempts.len() < ATTEMPTS_MAX;
+        let question = may_ask.then(|| self.due.take(now, is_free))??;
+        self.attempts.insert(question, None);
+        let sent = |subscriber| self.browsers.get(&subscriber).map(|browser| browser.sent.clone()).unwrap_or_default();
+        let query = match question {
+            PushQuestion::List(after) => Query::Subscriptions { after, limit: BATCH },
+            PushQuestion::Listeners(room, to_all) => Query::Listeners { room, to_all },
+            PushQuestion::Unpushed(subscriber) => Query::Unpushed(subscriber.1, sent(subscriber)),
+        };
+        Some((question, query))
     }
 
     /// The question was not answered, and must be asked again.
     pub fn is_refused(&mut self, question: PushQuestion, now: Instant) {
-        match question {
-            PushQuestion::List(_) => self.is_listing = false,
-            PushQuestion::Listeners(room, to_all) => {
-                self.is_listing = false;
-                self.table.iter_mut().for_each(|table| table.rooms.add((room, to_all), now + INTERVAL));
-            }
-            PushQuestion::Unpushed(id) => {
-                self.attempts.remove(&id);
-                let knows = self.table.iter_mut().filter(|table| table.browsers.contains_key(&id));
-                knows.for_each(|table| table.due.add(id, now + INTERVAL));
-            }
-        }
+        self.attempts.remove(&question);
+        self.due.add(question, now + INTERVAL);
     }
 
-    /// The answer to [`PushQuestion::List`].
-    pub fn listed(&mut self, after: SubscriptionId, found: &[(SubscriptionId, AccountId)], now: Instant) {
-        self.is_listing = false;
-        let Some(table) = self.table.as_mut().filter(|table| table.unlisted == Some(after)) else { return };
-        table.unlisted = found.get(BATCH - 1).map(|(id, _)| *id);
-        for (id, account) in found {
-            table.add(*account, *id);
-            table.due.add(*id, now);
-        }
-    }
-
-    /// The answer to [`PushQuestion::Listeners`].
-    pub fn listeners(&mut self, room: AccountId, accounts: &[AccountId], now: Instant) {
-        self.is_listing = false;
-        let Some(table) = &mut self.table else { return };
-        accounts.iter().for_each(|account| table.alert(*account, room, now, self.after));
-    }
-
-    /// The answer to [`PushQuestion::Unpushed`], from a state whose newest id was `newest`. `wall` is the time as messages are stamped.
-    pub fn unpushed(
+    /// The state has answered, when its newest id was `newest`. `times` are now, and the same as messages are stamped. Returns what to
+    /// push now: its only fresh chat is the one to tell of.
+    pub fn answered(
         &mut self,
-        id: SubscriptionId,
-        (found, newest): (Option<Unpushed>, MessageId),
+        (question, answer, newest): (PushQuestion, Answer, MessageId),
         activity: &Activity,
-        (now, wall): (Instant, Millis),
-    ) -> Option<Push> {
-        self.attempts.remove(&id);
-        let table = self.table.as_mut()?;
-        let Some(Unpushed { subscription, key, chats, badge, mut fresh }) = found else {
-            table.remove(id);
-            return None;
-        };
-        let (browser, after) = (table.browsers.get_mut(&id)?, self.after);
-        fresh.retain(|chat| Duration::from_millis(wall.0.saturating_sub(chat.newest.time.0)) < AGE_MAX);
-        if let Some(pushed) = browser.advance(&fresh, newest, subscription.pushed) {
-            self.progress.entry(id).or_insert(Some(pushed)).iter_mut().for_each(|known| *known = pushed);
+        times @ (now, _): (Instant, Millis),
+    ) -> Option<Box<Unpushed>> {
+        self.attempts.remove(&question);
+        match (question, answer) {
+            _ if !self.leads => {}
+            (PushQuestion::List(_), Answer::Subscriptions(found)) => {
+                found.get(BATCH - 1).inspect(|(_, last)| self.due.add(PushQuestion::List(*last), now));
+                for subscriber in found {
+                    self.browsers.entry(subscriber).or_default();
+                    self.due.add(PushQuestion::Unpushed(subscriber), now);
+                }
+            }
+            (PushQuestion::Listeners(room, _), Answer::Listeners(all)) => {
+                all.into_iter().for_each(|account| self.alert(account, room, now));
+            }
+            (PushQuestion::Unpushed(subscriber), Answer::Unpushed(None)) => _ = self.browsers.remove(&subscriber),
+            (PushQuestion::Unpushed(subscriber @ (account, id)), Answer::Unpushed(Some(mut found))) => {
+                let browser = self.browsers.get_mut(&subscriber)?;
+                let pushed = browser.advance(&mut found, newest, times.1);
+                self.progress.extend(pushed.map(|pushed| (id, pushed)));
+                let rested = |message| activity.last_before(account, message).map(|at| at + self.after);
+                let (due, chat) = browser.first(std::mem::take(&mut found.fresh), rested, self.after, times)?;
+                if due <= now {
+                    self.attempts.insert(question, Some((chat.chat, chat.newest.id)));
+                    found.fresh.push(chat);
+                    return Some(found);
+                }
+                self.due.add(question, due);
+            }
+            (question, answer) => unreachable!("{answer:?} is no answer to {question:?}"),
         }
-        browser.pushed_at.retain(|_, at| now < *at + after);
-        let waited = std::mem::take(&mut browser.waits);
-        let due = |chat: FreshChat| {
-            let (oldest, time) = chat.oldest;
-            // After a clock was set back, a message can be from the future for long.
-            let left =
-                Duration::from_millis(time.0.saturating_add(READ_WITHIN.as_millis() as u64).saturating_sub(wall.0));
-            let shown = if left > 2 * READ_WITHIN { now } else { now + left };
-            let rested = activity.last_before(browser.account, oldest).map_or(now, |at| at + after);
-            let known =
-                waited.get(&chat.chat).copied().filter(|(first, _)| (chat.read.0 + 1..=oldest.0).contains(&first.0));
-            let (first, until) = known.unwrap_or((oldest, shown.max(rested)));
-            browser.waits.insert(chat.chat, (first, until));
-            (browser.pushed_at.get(&chat.chat).map_or(until, |at| until.max(*at + after)), chat)
-        };
-        let Some((due, about)) = fresh.into_iter().map(due).min_by_key(|(due, chat)| (*due.max(&now), !chat.is_urgent))
-        else {
-            browser.failures = None;
-            return None;
-        };
-        if due > now {
-            table.due.add(id, due);
-            return None;
-        }
-        self.attempts.insert(id, Attempt { account: browser.account, sends: Some((about.chat, about.newest.id)) });
-        Some(Push { subscription: id, device: subscription.device, key, about, chats, badge })
+        None
     }
 
     /// A push has ended.
-    pub fn ended(&mut self, id: SubscriptionId, end: PushEnd, now: Instant) {
-        let Some(Attempt { sends: Some((chat, message)), .. }) = self.attempts.remove(&id) else { return };
-        if end == PushEnd::Gone {
-            self.progress.insert(id, None);
-        }
-        let Some(Table { browsers, due, .. }) = &mut self.table else { return };
-        let Some(browser) = browsers.get_mut(&id) else { return };
+    pub fn ended(&mut self, subscriber: Subscriber, end: PushEnd, now: Instant) {
+        let question = PushQuestion::Unpushed(subscriber);
+        self.progress.extend((end == PushEnd::Gone).then_some((subscriber.1, Pushed::GONE)));
+        let Some(Some((chat, message))) = self.attempts.remove(&question) else { return };
+        let Some(browser) = self.browsers.get_mut(&subscriber) else { return };
         let failures = browser.failures.take().map_or(0, |(failures, _)| failures);
         let pause = match end {
             PushEnd::Done | PushEnd::Refused => {
                 browser.sent.chats.insert(chat, message);
                 browser.pushed_at.insert(chat, now);
                 browser.waits.remove(&chat);
-                return due.add(id, now);
+                return self.due.add(question, now);
             }
             PushEnd::Failed(Some(asked)) => asked.clamp(INTERVAL, RETRY_AFTER_MAX),
             PushEnd::Failed(None) => PAUSE_FIRST.saturating_mul(2_u32.saturating_pow(failures)).min(PAUSE_MAX),
@@ -318,27 +226,49 @@ impl Pushes {
             PushEnd::Gone => PAUSE_MAX,
         };
         browser.failures = Some((failures.saturating_add(1), now + pause));
-        due.remove(id);
-        due.add(id, now + pause);
+        self.due.remove(question);
+        self.due.add(question, now + pause);
     }
 
     /// What to append now.
     pub fn progress(&mut self, now: Instant) -> Option<Pushed> {
-        if self.progress.is_empty() || self.appended.is_some_and(|at| now < at + INTERVAL) {
-            return None;
-        }
-        self.appended = Some(now);
-        Some(Pushed(std::iter::from_fn(|| self.progress.pop_first()).take(BATCH).collect()))
+        let is_due = !self.progress.is_empty() && self.appended.is_none_or(|at| at + INTERVAL <= now);
+        self.appended = is_due.then_some(now).or(self.appended);
+        is_due.then(|| Pushed(std::iter::from_fn(|| self.progress.pop_first()).take(BATCH).collect()))
     }
 }
 
 impl Browser {
-    /// No message before the `fresh` ones needs a push. Returns that id, if a new leader would otherwise repeat a push.
-    fn advance(&mut self, fresh: &[FreshChat], newest: MessageId, stored: MessageId) -> Option<MessageId> {
-        let all = fresh.iter().map(|chat| MessageId(chat.oldest.0.0 - 1)).fold(newest, MessageId::min);
+    /// Drops what is too old. No message before the others needs a push: returns that id, if a new leader would repeat one otherwise.
+    fn advance(&mut self, found: &mut Unpushed, newest: MessageId, wall: Millis) -> Option<MessageId> {
+        found.fresh.retain(|chat| Duration::from_millis(wall.0.saturating_sub(chat.newest.time.0)) < AGE_MAX);
+        let all = found.fresh.iter().map(|chat| MessageId(chat.oldest.0.0 - 1)).fold(newest, MessageId::min);
         self.sent.all = all;
-        self.sent.chats.retain(|_, pushed| *pushed > stored);
+        self.sent.chats.retain(|_, pushed| *pushed > found.subscription.pushed);
+        self.failures = self.failures.filter(|_| !found.fresh.is_empty());
         self.sent.chats.values().any(|pushed| *pushed <= all).then_some(all)
+    }
+
+    /// The chat that is due first, and when. `rested`: since when the account is away, as far as a message is concerned.
+    fn first(
+        &mut self,
+        fresh: Vec<FreshChat>,
+        rested: impl Fn(MessageId) -> Option<Instant>,
+        after: Duration,
+        (now, wall): (Instant, Millis),
+    ) -> Option<(Instant, FreshChat)> {
+        self.pushed_at.retain(|_, at| now < *at + after);
+        let mut waited = std::mem::take(&mut self.waits);
+        let due = |chat: FreshChat| {
+            let (oldest, time) = chat.oldest;
+            // After a clock was set back, a message can be from the future for long.
+            let shown = now + READ_WITHIN.saturating_sub(Duration::from_millis(wall.0.abs_diff(time.0)));
+            let known = waited.remove(&chat.chat).filter(|(first, _)| chat.read < *first && *first <= oldest);
+            let (first, until) = known.unwrap_or((oldest, rested(oldest).map_or(shown, |at| shown.max(at))));
+            self.waits.insert(chat.chat, (first, until));
+            (self.pushed_at.get(&chat.chat).map_or(until, |at| until.max(*at + after)), chat)
+        };
+        fresh.into_iter().map(due).min_by_key(|(due, chat)| (*due.max(&now), !chat.is_urgent))
     }
 }
 

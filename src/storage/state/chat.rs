@@ -74,7 +74,8 @@ impl Storage for StateStore {
         self.gone(account)?;
         self.forget_choices(account.id, false)?;
         self.forget_notices(account.id)?;
-        self.forget_subscriptions(account.id)?;
+        let subscriptions = self.subscriptions_of(Subscribed::Account(account.id))?;
+        subscriptions.iter().try_for_each(|one| self.put_subscription(one, false))?;
         self.names.push(account.name.clone(), false);
         Ok(())
     }
@@ -184,7 +185,7 @@ impl Storage for StateStore {
     }
 
     fn set_push_key(&mut self, key: &PushKey) -> Result<(), StorageError> {
-        self.put_push_key(key)
+        rows::PUSH_KEY.put(&self.conn, [0], [key.as_str()])
     }
 
     fn key(&self, account: AccountId, key: &Key) -> Result<Option<KeyMemory>, StorageError> {

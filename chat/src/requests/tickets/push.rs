@@ -3,12 +3,11 @@
 //! ```text
 //! bob#12|31|key|<public>|<private>               the cluster's key, if it has none yet
 //! bob#12|31|<ticket>|<p256dh>|<auth>|<endpoint>  a subscription; `31|<ticket>|end` ends it
-//! |pushed|52:812,60:gone                         subscription 52 needs no push up to message 812; 60 has ended
+//! |pushed|52:812,60:0                            subscription 52 needs no push up to message 812; 60 has ended
 //! ```
 
 use std::fmt::{self, Write};
 
-use crate::grammar::number;
 use crate::requests::arguments::WRONG;
 use crate::requests::change::Rule;
 use crate::requests::numbers::PUSH as PUSHES;
@@ -24,23 +23,17 @@ pub const SUBSCRIPTIONS: u64 = 7;
 
 const KEY: &str = "key";
 const END: &str = "end";
-const GONE: &str = "gone";
 
 pub(in crate::requests) const PUSH: Op = Op {
     name: "push",
     needs_login: true,
     help: "push or push|p256dh|auth|endpoint or push|end: the cluster's key for Web Push; or subscribes this login, which needs a \
            ticket; or ends that",
-    read: |args| {
-        Ok(Request::Push(match args {
-            "" => PushRequest::Key,
-            END => PushRequest::End,
-            _ => {
-                let (p256dh, rest) = split_field(args).ok_or(WRONG)?;
-                let (auth, endpoint) = split_field(rest).ok_or(WRONG)?;
-                PushRequest::Subscribe(Device::new(p256dh, auth, endpoint)?)
-            }
-        }))
+    read: |args| match args.splitn(3, '|').collect::<Vec<_>>()[..] {
+        [""] => Ok(Request::Push(PushRequest::Key)),
+        [END] => Ok(Request::Push(PushRequest::End)),
+        [p256dh, auth, endpoint] => Ok(Request::Push(PushRequest::Subscribe(Device::new(p256dh, auth, endpoint)?))),
+        _ => Err(WRONG),
     },
 };
 
@@ -78,9 +71,8 @@ impl Rule for PushChange {
     fn write(&self, out: &mut impl Write) -> fmt::Result {
         match self {
             Self::Key(key) => write!(out, "{PUSHES}|{KEY}|{}", key.as_str()),
-            Self::Login(ticket, device) => {
-                write!(out, "{PUSHES}|{ticket}|{}", device.as_ref().map_or(END, Device::as_str))
-            }
+            Self::Login(ticket, None) => write!(out, "{PUSHES}|{ticket}|{END}"),
+            Self::Login(ticket, Some(device)) => write!(out, "{PUSHES}|{ticket}|{}", device.as_str()),
         }
     }
 
@@ -108,10 +100,8 @@ impl Rule for PushChange {
     }
 
     fn refusal(&self, code: ErrCode) -> Refusal {
-        match code {
-            ErrCode::Forbidden => Refusal::new(code, "the ticket of this connection was revoked; log in again"),
-            _ => Refusal::of(code),
-        }
+        let revoked = Refusal::new(code, "the ticket of this connection was revoked; log in again");
+        if code == ErrCode::Forbidden { revoked } else { Refusal::of(code) }
     }
 
     /// The conversation knows the key.
@@ -128,17 +118,13 @@ impl Rule for PushChange {
     }
 }
 
-fn of_login<S: Storage>(storage: &S, login: (AccountId, TicketHash)) -> Result<Option<Subscription>, S::Error> {
-    Ok(storage.subscriptions(Subscribed::Login(login.0, login.1))?.pop())
-}
-
 fn subscribe<S: Storage>(
     storage: &mut S,
     (account, ticket): (AccountId, TicketHash),
     device: Option<&Device>,
     entry: &mut Entry<'_>,
 ) -> Result<(), S::Error> {
-    let before = of_login(storage, (account, ticket))?;
+    let before = storage.subscriptions(Subscribed::Login(account, ticket))?.pop();
     // A repeat must not drop what waits for a push.
     if before.as_ref().map(|before| &before.device) == device {
         return Ok(());
@@ -162,42 +148,24 @@ pub(crate) fn follow_tickets<S: Storage>(storage: &mut S, account: AccountId) ->
 
 /// The key, and the subscription of a login.
 pub(crate) fn present<S: Storage>(storage: &S, login: Option<(AccountId, TicketHash)>) -> Result<Answer, S::Error> {
-    let subscription = login.map(|login| of_login(storage, login)).transpose()?.flatten();
+    let found = login.map(|(account, ticket)| storage.subscriptions(Subscribed::Login(account, ticket))).transpose()?;
     let key = storage.push_key()?.map(|key| key.public().to_owned());
-    Ok(Answer::Subscription { key, device: subscription.map(|subscription| subscription.device) })
+    Ok(Answer::Subscription { key, device: found.into_iter().flatten().next().map(|one| one.device) })
 }
 
-/// What the leader has done: for each subscription, up to which message it needs no push. `None`: its push service has ended it.
+/// What the leader has done: for each subscription, up to which message it needs no push.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Pushed(pub Vec<(SubscriptionId, Option<MessageId>)>);
+pub struct Pushed(pub Vec<(SubscriptionId, MessageId)>);
 
 impl Pushed {
-    /// Stands before it in the log.
-    pub(crate) const WORD: &str = "pushed";
+    /// In place of a message: the push service has ended the subscription.
+    pub const GONE: MessageId = MessageId(0);
 
-    pub(crate) fn parse(printed: &str) -> Option<Self> {
-        let one = |printed: &str| {
-            let (id, pushed) = printed.split_once(':')?;
-            let pushed = if pushed == GONE { None } else { Some(MessageId(number::parse(pushed)?)) };
-            Some((SubscriptionId(number::parse(id)?), pushed))
-        };
-        printed.split(',').map(one).collect::<Option<_>>().map(Self)
-    }
-
-    pub(crate) fn write(&self, out: &mut impl Write) -> fmt::Result {
-        out.write_str(Self::WORD)?;
-        for (at, (id, pushed)) in self.0.iter().enumerate() {
-            let pushed: &dyn fmt::Display = pushed.as_ref().map_or(&GONE, |pushed| pushed);
-            write!(out, "{}{}:{pushed}", if at == 0 { '|' } else { ',' }, id.0)?;
-        }
-        Ok(())
-    }
-
-    pub(crate) fn apply<S: Storage>(&self, storage: &mut S, newest: MessageId) -> Result<Outcome, S::Error> {
+    pub(crate) fn apply<S: Storage>(&self, storage: &mut S) -> Result<Outcome, S::Error> {
         for (id, pushed) in &self.0 {
-            for mut subscription in storage.subscriptions(Subscribed::Id(*id))? {
-                subscription.pushed = subscription.pushed.max(pushed.unwrap_or_default().min(newest));
-                storage.set_subscription(&subscription, pushed.is_some())?;
+            for one in storage.subscriptions(Subscribed::Id(*id))? {
+                let exists = *pushed != Self::GONE;
+                storage.set_subscription(&Subscription { pushed: one.pushed.max(*pushed), ..one }, exists)?;
             }
         }
         Ok(Outcome::Noted)

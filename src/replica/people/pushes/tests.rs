@@ -1,6 +1,6 @@
 //! The table next to a real state, with a clock that goes in steps of 100 ms.
 
-use chat::{Answer, Command, MapStorage, Outcome, Quota, SUBSCRIPTIONS, Storage as _, Subscribed};
+use chat::{Command, MapStorage, Outcome, Quota, SUBSCRIPTIONS, Storage as _, Subscribed};
 
 use super::*;
 
@@ -27,7 +27,7 @@ impl Leader {
         let (pushes, activity) = (Pushes::new(AFTER), Activity::new(AFTER, AFTER));
         let mut leader =
             Self { state, index: 1, pushes, activity, start, now: start, end: Some(PushEnd::Done), entries: 0 };
-        leader.pushes.lead(true);
+        leader.pushes.lead(true, start);
         for line in ["|1|ann", "|1|bob", "|1|cyd", "ann#2|14|#ops", "bob#3|14|#ops", "cyd#4|14|#ops"] {
             leader.apply(line);
         }
@@ -76,7 +76,7 @@ impl Leader {
     /// Another replica leads, which knows only the log.
     fn is_replaced(&mut self) {
         self.pushes = Pushes::new(AFTER);
-        self.pushes.lead(true);
+        self.pushes.lead(true, self.now);
     }
 
     /// The pushes of so many seconds: the second, the chat, the text, the count, and `!` if it is urgent.
@@ -84,7 +84,8 @@ impl Leader {
         let (begun, mut sent) = (self.now, Vec::new());
         while self.now < begun + Duration::from_secs(seconds) {
             self.now += STEP;
-            while let Some(Push { subscription, about, .. }) = self.ask() {
+            while let Some(Unpushed { subscription, fresh, .. }) = self.ask() {
+                let (about, subscription) = (&fresh[0], (subscription.account, subscription.id));
                 let (second, urgent) = ((self.now - begun).as_secs(), if about.is_urgent { "!" } else { "" });
                 sent.push(format!("{second} {} {} {}{urgent}", about.name, about.newest.text, about.count));
                 self.end.into_iter().for_each(|end| self.pushes.ended(subscription, end, self.now));
@@ -97,26 +98,18 @@ impl Leader {
         sent
     }
 
-    fn ask(&mut self) -> Option<Push> {
+    fn ask(&mut self) -> Option<Unpushed> {
         loop {
             let (question, query) = self.pushes.next(self.now)?;
-            let (Ok(answer), times) = (chat::answer(&self.state, &query), (self.now, self.wall()));
-            match (question, answer) {
-                (PushQuestion::List(after), Answer::Subscriptions(found)) => {
-                    self.pushes.listed(after, &found, self.now)
-                }
-                (PushQuestion::Listeners(room, _), Answer::Listeners(all)) => {
-                    self.pushes.listeners(room, &all, self.now)
-                }
-                (PushQuestion::Unpushed(id), Answer::Unpushed(found)) => {
-                    let found = (found.map(|found| *found), MessageId(self.index));
-                    if let Some(push) = self.pushes.unpushed(id, found, &self.activity, times) {
-                        return Some(push);
-                    }
-                }
-                other => panic!("{other:?}"),
+            if let Some(push) = self.answer(question, &query) {
+                return Some(push);
             }
         }
+    }
+
+    fn answer(&mut self, question: PushQuestion, query: &Query) -> Option<Unpushed> {
+        let (Ok(answer), times) = (chat::answer(&self.state, query), (self.now, self.wall()));
+        self.pushes.answered((question, answer, MessageId(self.index)), &self.activity, times).map(|push| *push)
     }
 }
 
@@ -197,7 +190,7 @@ fn failures_are_repeated_with_the_newest_message_and_refusals_are_not() {
     leader.end = Some(PushEnd::Gone);
     leader.apply("ann#2|5|bob|three");
     assert_eq!(leader.run(9_000), ["2 ann three 3!"]);
-    assert!(leader.subscriptions().is_empty() && leader.pushes.table.is_some_and(|table| table.of_account.is_empty()));
+    assert!(leader.subscriptions().is_empty() && leader.pushes.browsers.is_empty());
 }
 
 #[test]
@@ -224,14 +217,9 @@ fn a_replica_that_no_longer_leads_sends_nothing_and_a_refused_read_is_repeated()
     leader.pushes.is_refused(question, leader.now);
     leader.now += INTERVAL;
     let (question, query) = leader.pushes.next(leader.now).expect("it is due again");
-    let (PushQuestion::Unpushed(id), Ok(Answer::Unpushed(Some(found)))) =
-        (question, chat::answer(&leader.state, &query))
-    else {
-        panic!("{question:?}");
-    };
-    leader.pushes.lead(false);
-    let times = (leader.now, leader.wall());
-    assert!(leader.pushes.unpushed(id, (Some(*found), MessageId(leader.index)), &leader.activity, times).is_none());
+    leader.pushes.lead(false, leader.now);
+    assert_eq!(leader.answer(question, &query), None);
+    assert_eq!(leader.run(60), NONE);
 }
 
 #[test]

@@ -5,9 +5,10 @@ use chat::{
     TicketHash,
 };
 
-use crate::session::conversations::asking::{refused, wrong};
+use crate::session::conversations::asking::refused;
 use crate::session::conversations::talk::{Ending, Me};
 use crate::session::jobs::{Job, JobDone};
+use crate::session::messages::unknown;
 
 /// `ticket`: that of the connection, if it has one.
 pub async fn push(me: Me, speaker: Speaker, ticket: Option<TicketHash>, request: PushRequest) -> Ending {
@@ -25,30 +26,23 @@ pub async fn push(me: Me, speaker: Speaker, ticket: Option<TicketHash>, request:
             Some((ticket, Some(device)))
         }
     };
-    let query = Query::Subscription(ticket.map(|ticket| (speaker.id, ticket)));
-    let (mut key, present) = subscription(&me, query.clone()).await?;
+    let read = async || match me.read(Query::Subscription(ticket.map(|ticket| (speaker.id, ticket)))).await? {
+        Answer::Subscription { key, device } => Ok((key, device)),
+        other => Err(refused(&other)),
+    };
+    let (mut key, present) = read().await?;
     if matches!(wanted, Some((_, None))) {
         key = Some(String::new());
     } else if key.is_none() {
-        let made = match me.start(Job::MakePushKey).await? {
-            JobDone::PushKey(made) => made,
-            other => return Err(wrong(&other)),
-        };
+        let JobDone::PushKey(made) = me.start(Job::MakePushKey).await? else { return Err(unknown()) };
         change(&me, &speaker, PushChange::Key(made)).await?;
         // Another connection may have been first.
-        (key, _) = subscription(&me, query).await?;
+        (key, _) = read().await?;
     }
     if let Some((ticket, device)) = wanted.filter(|(_, device)| *device != present) {
         change(&me, &speaker, PushChange::Login(ticket, device)).await?;
     }
     Ok(me.done(Granted::Later(&format!("push|{}", key.unwrap_or_default()))))
-}
-
-async fn subscription(me: &Me, query: Query) -> Result<(Option<String>, Option<Device>), Reply<'static>> {
-    match me.read(query).await? {
-        Answer::Subscription { key, device } => Ok((key, device)),
-        other => Err(refused(&other)),
-    }
 }
 
 async fn change(me: &Me, speaker: &Speaker, change: PushChange) -> Result<(), Reply<'static>> {
