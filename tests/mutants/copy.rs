@@ -71,8 +71,10 @@ impl Copy {
         for folder in FOLDERS {
             for path in files(&package.join(folder)).into_iter().filter(|path| !path.ends_with(MAIN)) {
                 let name = path.strip_prefix(package).expect("below the package").to_string_lossy().replace('\\', "/");
-                let text = fs::read_to_string(&path).map_err(|why| format!("{name}: {why}"))?;
-                copy.write(&mut written, &name, &mutated(&name, &text, mutants, all)?);
+                match String::from_utf8(fs::read(&path).map_err(|why| format!("{name}: {why}"))?) {
+                    Ok(text) => copy.write(&mut written, &name, mutated(&name, &text, mutants, all)?),
+                    Err(picture) => copy.write(&mut written, &name, picture.into_bytes()),
+                }
             }
         }
         if let Some(edit) = mutants.iter().flat_map(|m| &m.edits).find(|e| !written.contains(&e.file)) {
@@ -83,7 +85,7 @@ impl Copy {
         }
         for name in FILES {
             let text = fs::read_to_string(package.join(name)).map_err(|why| format!("{name}: {why}"))?;
-            copy.write(&mut written, name, &manifest(name, &text)?);
+            copy.write(&mut written, name, manifest(name, &text)?);
         }
         for stale in files(&copy.root).iter().filter(|p| !written.contains(&copy.name(p))) {
             fs::remove_file(stale).expect("what was written can be removed");
@@ -95,14 +97,14 @@ impl Copy {
         path.strip_prefix(&self.root).expect("below the copy").to_string_lossy().replace('\\', "/")
     }
 
-    fn write(&self, written: &mut BTreeSet<String>, name: &str, text: &str) {
+    fn write(&self, written: &mut BTreeSet<String>, name: &str, bytes: impl AsRef<[u8]>) {
         written.insert(name.to_owned());
         let path = self.root.join(name);
-        if fs::read_to_string(&path).is_ok_and(|before| before == text) {
+        if fs::read(&path).is_ok_and(|before| before == bytes.as_ref()) {
             return;
         }
         fs::create_dir_all(path.parent().expect("below the copy")).expect("the target directory can be written");
-        fs::write(path, text).expect("the target directory can be written");
+        fs::write(path, bytes).expect("the target directory can be written");
     }
 
     /// Builds the hunters, all or those of the first program. Returns the path of each, in the order of [`HUNTERS`].
