@@ -186,6 +186,8 @@ impl World {
             self.connect(client);
         } else if let Some(oldest) = self.clients[client].pending.front() {
             let longest = if matches!(oldest.kind, Kind::Keep { .. }) { KEPT_MAX } else { ANSWERED_MAX };
+            // Where all disks are slow, a request may also wait for two writes, each behind another one.
+            let longest = longest + 4 * self.style.fsync.end;
             let (asked, patience) = (oldest.asked, if self.rng.u8(..) < 3 { 200 * MS } else { longest });
             if self.now - asked > patience {
                 if patience == longest {
