@@ -98,5 +98,8 @@ fn a_password_that_was_typed_before_the_prompt_asked_for_it_logs_in() {
     carol.expect("] carol> ");
     carol.type_in("/quit\r");
     assert_eq!(carol.end(), 0);
-    assert!(!carol.everything().contains("geheim"), "{}", carol.everything());
+    // The terminal itself shows what is typed before the program has started.
+    let everything = carol.everything();
+    let (_, of_the_client) = everything.split_once("\u{1b}[?2004h").expect("the client takes the terminal over");
+    assert!(!of_the_client.contains("geheim"), "{everything}");
 }
