@@ -74,8 +74,7 @@ impl Storage for StateStore {
         self.gone(account)?;
         self.forget_choices(account.id, false)?;
         self.forget_notices(account.id)?;
-        let subscriptions = self.subscriptions_of(Subscribed::Account(account.id))?;
-        subscriptions.iter().try_for_each(|one| self.put_subscription(one, false))?;
+        self.forget_subscriptions(account.id)?;
         self.names.push(account.name.clone(), false);
         Ok(())
     }

@@ -48,6 +48,10 @@ impl StateStore {
         Ok(())
     }
 
+    pub(super) fn forget_subscriptions(&self, gone: AccountId) -> Result<(), StorageError> {
+        self.subscriptions_of(Subscribed::Account(gone))?.iter().try_for_each(|one| self.put_subscription(one, false))
+    }
+
     pub(super) fn stored_push_key(&self) -> Result<Option<PushKey>, StorageError> {
         if self.steps() < SINCE {
             return Ok(None);
