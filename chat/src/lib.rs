@@ -51,7 +51,7 @@ pub use requests::choices::{ChoiceRequest, Choosing, LevelShown};
 pub use requests::find::{FOUND_MAX, Phrase, Scope, Wanted};
 pub use requests::names::Listing;
 pub use requests::rooms::MemberShown;
-pub use requests::rooms::changes::RoomRequest;
+pub use requests::rooms::changes::{OFFERS, RoomRequest};
 pub use requests::tickets::push::{PushChange, PushRequest, Pushed, SUBSCRIPTIONS};
 pub use requests::tidying::Tidying;
 pub use requests::{Parsed, Request};

@@ -26,13 +26,14 @@
 //! | 5 | an operator suspends an account; logins, and which accounts are away |
 //! | 6 | a choice that first removes blocks of deleted accounts |
 //! | 7 | subscriptions to Web Push, the key for it, and what was pushed |
+//! | 8 | a sender takes a message back; a room is offered to its next member |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of
 //! it. A released step never changes either.
 
 use std::sync::OnceLock;
 
-use chat::{AccountChange, Change, Command, Context, RoomChange, RoomRequest};
+use chat::{AccountChange, Change, Command, Context, MessageChange, MessageRequest, RoomChange, RoomRequest};
 
 use crate::consensus::Format;
 
@@ -63,7 +64,7 @@ pub const TIDYING: Format = Format(6);
 /// Web Push.
 pub const PUSHES: Format = Format(chat::SUBSCRIPTIONS);
 
-const STEPS: [Step; 7] = [
+const STEPS: [Step; 8] = [
     Step {
     tables: "
         CREATE TABLE departures (
@@ -106,6 +107,7 @@ const STEPS: [Step; 7] = [
         CREATE TABLE push_key (n INTEGER PRIMARY KEY, key TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
     ",
     },
+    Step { tables: "" },
 ];
 
 fn needs(command: &Command) -> Format {
@@ -113,6 +115,12 @@ fn needs(command: &Command) -> Format {
         Command::Send { context, .. } if context.file.is_some() => FILES,
         Command::Send { context, .. } if *context != Context::default() => Format(2),
         Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => PUSHES,
+        Command::Change {
+            change:
+                Change::Message(MessageRequest { change: MessageChange::Unsend, .. })
+                | Change::Room(RoomRequest { change: RoomChange::Offer, .. }),
+            ..
+        } => Format(chat::OFFERS),
         Command::Change { change: Change::Tidying(_), .. } => Format(6),
         Command::Change { change: Change::Message(_) | Change::Choice(_), .. } => Format(2),
         Command::Change { change: Change::Room(RoomRequest { change: RoomChange::Notify(_), .. }), .. } => Format(2),

@@ -11,6 +11,7 @@
 //!
 //! A long text is sent in [`parts()`].
 
+pub mod emoji;
 mod parts;
 
 use std::borrow::Cow;

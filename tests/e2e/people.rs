@@ -106,3 +106,18 @@ fn a_program_that_is_missing_is_told_once_and_holds_up_nothing() {
     ann.sends("bob", "still here");
     assert_eq!(log().matches("/none/of/these").count(), 1, "{}", log());
 }
+
+#[test]
+fn a_room_that_a_program_makes_alerts_its_members_and_belongs_to_the_first_person() {
+    let _turn = together();
+    let cluster = three();
+    for program in ["alerts", "cron"] {
+        done(&operator(&cluster, &["create", program, "--ticket", "--join", "#ops"], ""));
+    }
+    let (mut ann, mut bob) = (Person::new(&cluster, 1, "ann"), Person::new(&cluster, 2, "bob"));
+    ann.expect("14|#ops", "ok|join|#ops|3");
+    bob.expect("14|#ops", "ok|join|#ops|4");
+    bob.expect("20|#ops|topic|mine", "err|FORBIDDEN|*");
+    ann.expect("20|#ops|topic|on call", "ok|set|#ops");
+    bob.expect("28|#ops|default", "ok|notify|#ops|all");
+}

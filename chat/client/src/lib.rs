@@ -221,6 +221,11 @@ impl Client {
         self.final_line(format!("edit|{message}|{text}")).await
     }
 
+    /// Removes a message that this account has sent, also from the mailbox of its recipient.
+    pub async fn unsend(&self, message: MessageId) -> Result<FinalLine, RequestError> {
+        self.final_line(format!("unsend|{message}")).await
+    }
+
     /// Reacts to a message with an emoji, or a short word.
     pub async fn react(&self, to: MessageId, reaction: &str) -> Result<FinalLine, RequestError> {
         self.final_line(format!("react|{to}|{reaction}")).await

@@ -28,7 +28,7 @@ pub(crate) enum Kind {
         /// Whether the account is no member afterwards.
         leaves: bool,
     },
-    /// An edit, a reaction or a reply.
+    /// An edit, an `unsend`, a reaction or a reply.
     About,
     /// A subscription to Web Push, or its end. The last one counts.
     Push,
@@ -92,7 +92,7 @@ impl Kind {
             // With a name, another member has to leave.
             "leave" => Kind::Room { leaves: args.split('|').nth(1).is_none_or(str::is_empty) },
             "end" => Kind::Room { leaves: true },
-            "edit" | "react" | "unreact" | "reply" => Kind::About,
+            "edit" | "unsend" | "react" | "unreact" | "reply" => Kind::About,
             "push" => Kind::Push,
             "quit" => Kind::Quit,
             _ => Kind::Other,

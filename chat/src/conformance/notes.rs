@@ -129,6 +129,7 @@ fn choices_go_with_account_and_room<S: Storage>(storage: &mut S) {
         (ann.id, bob.id, level(Level::Mentioned)),
         (bob.id, ops.id, level(Level::All)),
         (ops.id, ops.id, level(Level::All)),
+        (ops.id, ops.id, Choice::Offered),
     ] {
         ok(storage.set_choice(account, about, choice, true));
     }
@@ -136,6 +137,7 @@ fn choices_go_with_account_and_room<S: Storage>(storage: &mut S) {
     assert_eq!(ok(storage.choices(ann.id)), of_ann, "one level for each chat");
     assert_eq!(ok(storage.choices_about(ann.id, bob.id)), [level(Level::Mentioned), Choice::Blocked]);
     assert_eq!(ok(storage.choosers(ops.id)), [ann.id, bob.id, ops.id]);
+    assert_eq!(ok(storage.choices_about(ops.id, ops.id)), [level(Level::All), Choice::Offered]);
     ok(storage.remove_account(&bob));
     assert_eq!((ok(storage.choices(bob.id)), ok(storage.choosers(ops.id))), (vec![], vec![ann.id, ops.id]));
     ok(storage.remove_room(&ops));

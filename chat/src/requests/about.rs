@@ -1,4 +1,4 @@
-//! Requests about a message: `edit`, `react`, `unreact` and `reply`. And what is shown of a message besides its line.
+//! Requests about a message: `edit`, `unsend`, `react`, `unreact` and `reply`. And what is shown of a message besides its line.
 
 use std::fmt::{self, Write};
 
@@ -7,7 +7,8 @@ use bytes::{Bytes, BytesMut};
 use super::arguments::{WRONG, id};
 use super::change::{Change, Rule};
 use super::choices::has_blocked;
-use super::numbers::{EDIT as EDITS, REACT as REACTS, UNREACT as UNREACTS};
+use super::numbers::{EDIT as EDITS, REACT as REACTS, UNREACT as UNREACTS, UNSEND as UNSENDS};
+use super::rooms::changes::lives;
 use super::{Op, Request};
 use crate::grammar::number;
 use crate::limits::{REACTIONS_MAX, REACTORS_NAMED_MAX};
@@ -23,6 +24,13 @@ pub(super) const EDIT: Op = Op {
     needs_login: true,
     help: "edit|id|text: replaces the text of your message, for everybody",
     read: |args| with_text(args).map(|(id, text)| about(id, MessageChange::Edit(text))),
+};
+
+pub(super) const UNSEND: Op = Op {
+    name: "unsend",
+    needs_login: true,
+    help: "unsend|id: removes your message, also from the mailbox of its recipient",
+    read: |args| id(args).map(|id| about(id, MessageChange::Unsend)),
 };
 
 pub(super) const REACT: Op = Op {
@@ -80,6 +88,8 @@ pub enum MessageChange {
     React(Reaction),
     /// Op 25.
     Unreact(Reaction),
+    /// Op 32: the sender removes the message for everybody.
+    Unsend,
 }
 
 /// A message that an account can see.
@@ -97,6 +107,15 @@ pub(crate) fn seen<S: Storage>(storage: &S, me: AccountId, id: MessageId) -> OrR
     Ok(storage.in_view(mailbox, id)?.map(|message| Seen { message, from, to }).ok_or(ErrCode::NoSuchMessage))
 }
 
+/// The same, but also a direct message of the account that only its recipient still has.
+fn seen_or_sent<S: Storage>(storage: &S, me: AccountId, id: MessageId) -> OrRefused<Seen, S> {
+    let mine = seen(storage, me, id)?;
+    let Some((_, to)) = storage.ends_of(id)?.filter(|(from, _)| mine.is_err() && *from == me) else { return Ok(mine) };
+    let theirs = if lives(storage, Some(to))? { storage.in_view(to, id)? } else { None };
+    let direct = theirs.filter(|message| !message.to.is_room());
+    Ok(direct.map(|message| Seen { message, from: me, to }).ok_or(ErrCode::NoSuchMessage))
+}
+
 impl Seen {
     /// The account or the room to which a reply goes. The name can belong to another account by now.
     pub(crate) fn chat_of<S: Storage>(&self, storage: &S, me: AccountId) -> OrRefused<Name, S> {
@@ -109,12 +128,14 @@ impl Seen {
 impl MessageRequest {
     /// The message, how many accounts have reacted in this way, and whether this one has. Or why the request is refused.
     fn examine<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> OrRefused<(Seen, usize, bool), S> {
-        let seen = match seen(storage, me.id, self.id)? {
+        let find = if self.change == MessageChange::Unsend { seen_or_sent } else { seen };
+        let seen = match find(storage, me.id, self.id)? {
             Ok(seen) => seen,
             Err(why) => return Ok(Err(why)),
         };
         Ok(match &self.change {
-            MessageChange::Edit(_) if seen.from != me.id => Err(ErrCode::Forbidden),
+            MessageChange::Edit(_) | MessageChange::Unsend if seen.from != me.id => Err(ErrCode::Forbidden),
+            MessageChange::Unsend => Ok((seen, 0, false)),
             MessageChange::Edit(text) => {
                 let is_waiting = storage.undelivered_in(seen.to, IdRange::new(self.id, self.id))? > 0;
                 let [old, new] = [&seen.message.text, text].map(|text| text.as_str().len() as u64);
@@ -138,6 +159,9 @@ impl MessageRequest {
 
 impl Rule for MessageRequest {
     fn read(op: &str, args: &str) -> Option<Self> {
+        if op == UNSENDS {
+            return Some(Self { id: MessageId(number::parse(args)?), change: MessageChange::Unsend });
+        }
         let (id, value) = split_field(args)?;
         let change = match op {
             EDITS => MessageChange::Edit(Text::new(value).ok()?),
@@ -154,6 +178,7 @@ impl Rule for MessageRequest {
             MessageChange::Edit(text) => write!(out, "{EDITS}|{id}|{text}"),
             MessageChange::React(how) => write!(out, "{REACTS}|{id}|{how}"),
             MessageChange::Unreact(how) => write!(out, "{UNREACTS}|{id}|{how}"),
+            MessageChange::Unsend => write!(out, "{UNSENDS}|{id}"),
         }
     }
 
@@ -173,6 +198,7 @@ impl Rule for MessageRequest {
             Err(why) => return Ok(Outcome::refused(why)),
         };
         let (what, value) = match &self.change {
+            MessageChange::Unsend => return entry.unsend(storage, &seen, &me.name).map(|()| Outcome::Noted),
             MessageChange::Edit(text) if seen.message.text == *text => return Ok(Outcome::Noted),
             MessageChange::Edit(text) => {
                 storage.set_text(id, text)?;
@@ -196,6 +222,9 @@ impl Rule for MessageRequest {
 
     fn refusal(&self, code: ErrCode) -> Refusal {
         match code {
+            ErrCode::Forbidden if self.change == MessageChange::Unsend => {
+                Refusal::new(code, "another account sent this message; `erase` removes it from your mailbox")
+            }
             ErrCode::Forbidden if matches!(self.change, MessageChange::React(_)) => {
                 Refusal::new(code, "this account takes no messages from you")
             }
@@ -212,6 +241,7 @@ impl Rule for MessageRequest {
             MessageChange::Edit(_) => EDIT.name,
             MessageChange::React(_) => REACT.name,
             MessageChange::Unreact(_) => UNREACT.name,
+            MessageChange::Unsend => UNSEND.name,
         };
         (*outcome == Outcome::Noted).then(|| format!("{op}|{}", self.id))
     }
@@ -226,6 +256,21 @@ impl Rule for MessageRequest {
 }
 
 impl Entry<'_> {
+    /// Removes a message from its room, or from each mailbox that still has it.
+    fn unsend<S: Storage>(&mut self, storage: &mut S, seen: &Seen, by: &Name) -> Result<(), S::Error> {
+        let id = seen.message.id;
+        if seen.message.to.is_room() {
+            return self.erase(storage, by, &[(seen.to, id)]);
+        }
+        self.tell_readers(storage, seen, by, EventKind::Erased, &id.to_string())?;
+        for account in [seen.from, seen.to] {
+            if lives(storage, Some(account))? && storage.in_view(account, id)?.is_some() {
+                storage.erase(account, id)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Notifies the accounts that can see a message.
     fn tell_readers<S: Storage>(
         &mut self,
@@ -260,7 +305,7 @@ impl Entry<'_> {
 pub(crate) fn is_blocked<S: Storage>(storage: &S, me: AccountId, asked: &MessageRequest) -> Result<bool, S::Error> {
     let Ok(Seen { message, from, to }) = seen(storage, me, asked.id)? else { return Ok(false) };
     let other = if from == me { to } else { from };
-    let is_shown = !message.to.is_room() && !matches!(asked.change, MessageChange::Unreact(_));
+    let is_shown = !message.to.is_room() && !matches!(asked.change, MessageChange::Unreact(_) | MessageChange::Unsend);
     Ok(is_shown && has_blocked(storage, other, me)?)
 }
 

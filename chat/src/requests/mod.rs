@@ -106,7 +106,7 @@ pub enum Request {
     Ping { text: Option<Text> },
     /// Op 13.
     Passwd { new: Password },
-    /// Ops 14, 15, 20, 21, 23 to 25, 28 to 30: becomes [`crate::Command::Change`].
+    /// Ops 14, 15, 20, 21, 23 to 25, 28 to 30, 32: becomes [`crate::Command::Change`].
     Change(Change),
     /// Op 26: becomes [`crate::Query::Partner`], and then [`crate::Command::Send`].
     Reply { id: MessageId, text: Text },
@@ -196,6 +196,7 @@ ops! {
     "29" BLOCK: choices,
     "30" UNBLOCK: choices,
     "31" PUSH: push,
+    "32" UNSEND: about,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

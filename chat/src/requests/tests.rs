@@ -81,6 +81,8 @@ fn every_form_of_every_request_is_read() {
         ("23|61|a|b", r#"Change(Message(MessageRequest { id: MessageId(61), change: Edit("a|b") }))"#),
         ("React|61|👀", r#"Change(Message(MessageRequest { id: MessageId(61), change: React(Reaction("👀")) }))"#),
         ("25|61|👀", r#"Change(Message(MessageRequest { id: MessageId(61), change: Unreact(Reaction("👀")) }))"#),
+        ("unsend|61", "Change(Message(MessageRequest { id: MessageId(61), change: Unsend }))"),
+        ("20|#ops|owner|*", r##"Change(Room(RoomRequest { room: "#ops", change: Offer }))"##),
         ("reply|61|yes", r#"Reply { id: MessageId(61), text: "yes" }"#),
         ("28|", "Levels"),
         ("notify|#Ops|Default", r##"Change(Choice(ChoiceRequest { about: "#ops", choosing: Level(None) }))"##),

@@ -166,4 +166,6 @@ pub enum Choice {
     Level(Level),
     /// The account is blocked.
     Blocked,
+    /// Of a room about itself: its next member owns it.
+    Offered,
 }

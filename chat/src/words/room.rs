@@ -71,6 +71,8 @@ pub enum RoomChange {
     Open(bool),
     /// Op 20 with `owner`.
     Owner(Name),
+    /// Op 20 with `owner` and `*`: the next account that becomes a member owns the room.
+    Offer,
     /// Op 20 with `notify`: which messages alert members that have chosen nothing.
     Notify(Level),
     /// Op 21.

@@ -26,6 +26,7 @@ pub(super) const WORDS: &[(&str, &str, &str)] = &[
     ("/help", "more", "the other commands"),
     ("/list", "[REGEX]", "which accounts there are"),
     ("/unreact", "[^N] EMOJI", "take your reaction back"),
+    ("/unsend", "[^N]", "take your last message back, for everybody"),
     ("/erase", "ID…", "remove messages from your history or a room"),
     ("/file", "PATH [TEXT]", "send a picture or any other file"),
     ("/save", "ID", "save the file of a message here"),

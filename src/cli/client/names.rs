@@ -1,4 +1,4 @@
-//! Completion with the Tab key: words, ops of the protocol, and names that were seen. Pure.
+//! Completion with the Tab key: words, ops of the protocol, emoji, and names that were seen. Pure.
 
 use std::collections::BTreeSet;
 
@@ -7,6 +7,7 @@ use chat::{Done, ServerLine};
 
 use super::commands::WORDS;
 use super::look::harmless;
+use crate::text::emoji;
 use plainsong_client::Event;
 
 const NAMES_MAX: usize = 10_000;
@@ -60,6 +61,9 @@ impl Names {
         let begins = |word: &String| word.starts_with(begun);
         if start == 0 && line.starts_with('/') {
             return (0, WORDS.iter().map(|(word, ..)| format!("{word} ")).filter(begins).collect());
+        }
+        if let Some(begun) = begun.strip_prefix(':') {
+            return (start, emoji::beginning_with(begun));
         }
         let names = self.0.range(begun.to_owned()..).take_while(|name| name.starts_with(begun)).cloned();
         // `<number>|<name>|<explanation>`

@@ -13,6 +13,7 @@ use super::rooms::all_members;
 use crate::cli::status::Report;
 use crate::config::Replication;
 use crate::text::LINE_SEPARATOR;
+use crate::text::emoji;
 use plainsong_client::{FinalLine, Message, Reply, Verdict};
 
 const FAINT: &str = "\x1b[2m";
@@ -53,7 +54,7 @@ impl Page {
             Some(done) => (done, format!("* {speaker}")),
             None => (message.text.as_str(), format!("{speaker}:")),
         };
-        let mut text = in_lines(said);
+        let mut text = in_lines(&emoji::shown(said));
         text[0] = match self.has_colour {
             true => format!("{minute} {BOLD}{who}{PLAIN} {}", text[0]),
             false => format!("{minute} {who} {}", text[0]),
@@ -97,6 +98,7 @@ impl Page {
             ServerLine::User(name) => format!("  {name}"),
             ServerLine::Help(help) => format!("  {help}"),
             ServerLine::Past { id, time, from, to, text } => {
+                let text = emoji::shown(text);
                 format!("  {} {from} to {to}: {text} ({id})", self.local(time).strftime("%Y-%m-%d %H:%M"))
             }
             ServerLine::Room { name, members, open, topic } => {

@@ -82,7 +82,8 @@ pub struct AccountArgs {
     /// Write the generated password to this new file, which only you can read, instead of printing it
     #[arg(long, value_name = "FILE", requires = "generate", value_hint = ValueHint::FilePath)]
     pub to: Option<PathBuf>,
-    /// Join this room with the account; may be repeated (quote '#ops', because # begins a comment)
+    /// Join this room with the account; may be repeated (quote '#ops', because # begins a comment). A new room alerts its members to
+    /// every message, and belongs to the next account that joins
     #[arg(long = "join", value_name = "ROOM", value_parser = Name::fold_room)]
     pub rooms: Vec<Name>,
     /// Print a ticket, which a program uses like a password; without another option, nothing else logs in

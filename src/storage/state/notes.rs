@@ -32,6 +32,7 @@ const FILES_SINCE: u64 = 4;
 /// `choices.kind`, and levels as its value.
 const LEVEL: u64 = 1;
 const BLOCKED: u64 = 2;
+const OFFERED: u64 = 3;
 /// An account with so many choices has them only in the file.
 const CHOSEN_KEPT: usize = 16;
 /// The format from which on there are notices.
@@ -77,6 +78,7 @@ fn kind_and_value(choice: Choice) -> [u64; 2] {
     match choice {
         Choice::Level(level) => [LEVEL, level as u64],
         Choice::Blocked => [BLOCKED, 0],
+        Choice::Offered => [OFFERED, 0],
     }
 }
 
@@ -214,9 +216,12 @@ impl StateStore {
             return Ok(Vec::new());
         }
         let read = |[account, about, kind, value]: [u64; 4], []: [&str; 0]| {
-            let level = usize::try_from(value).ok().and_then(|value| LEVELS.get(value));
-            let choice = if kind == BLOCKED { Some(Choice::Blocked) } else { level.map(|level| Choice::Level(*level)) };
-            Some((AccountId(account), AccountId(about), choice?))
+            let choice = match kind {
+                BLOCKED => Choice::Blocked,
+                OFFERED => Choice::Offered,
+                _ => Choice::Level(*LEVELS.get(usize::try_from(value).ok()?)?),
+            };
+            Some((AccountId(account), AccountId(about), choice))
         };
         let found: Option<Vec<_>> = CHOICES.all(&self.conn, which, of, read)?.into_iter().collect();
         found.ok_or_else(|| damaged("an account has chosen something unknown"))

@@ -284,6 +284,7 @@ impl Model {
             Some(("5", send)) => self.send((index, id), stamp, send, effect),
             Some(("26", reply)) => self.reply((index, id), stamp, reply, effect),
             Some((op @ ("23" | "24" | "25"), args)) => self.say_about(id, op, args),
+            Some(("32", message)) => self.unsend(index, id, message),
             // A `find` begins with it: nobody blocks anybody here.
             Some(("30", _)) => Res::Noted,
             Some(("14", room)) => self.rooms.join(index, id, room),

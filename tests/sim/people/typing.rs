@@ -92,6 +92,7 @@ impl World {
             0 | 1 => format!("edit|{id}|{}", first.replace('x', "e")),
             2 => format!("react|{id}|a"),
             3 => format!("unreact|{id}|a"),
+            4 if self.rng.bool() => format!("unsend|{id}"),
             _ => format!("reply|{id}|x{n}"),
         }]
     }

@@ -13,8 +13,8 @@ use crate::requests::numbers::{END, JOIN, LEAVE, SET};
 use crate::rules::{Entry, ORIGINS, OrRefused};
 use crate::words::room::{access_word, parse_access};
 use crate::{
-    AccountId, Context, Departure, Done, Effect, ErrCode, Event, EventKind, HistoryPage, Level, Member, Message,
-    MessageId, Name, Outcome, Quota, ReadMark, Refusal, Room, RoomChange, SOMEBODY, Speaker, Storage, Text,
+    AccountId, Choice, Context, Departure, Done, Effect, ErrCode, Event, EventKind, HistoryPage, Level, Member,
+    Message, MessageId, Name, Outcome, Quota, ReadMark, Refusal, Room, RoomChange, SOMEBODY, Speaker, Storage, Text,
     split_field,
 };
 
@@ -30,6 +30,12 @@ pub struct RoomRequest {
 /// To join, all places of the account in other rooms are read.
 const ROWS_MAX: u32 = 1_000;
 
+/// In place of an owner's name: [`RoomChange::Offer`].
+pub(super) const NEXT_MEMBER: &str = "*";
+
+/// From this step on, a room can be offered.
+pub const OFFERS: u64 = 8;
+
 impl Rule for RoomRequest {
     fn read(op: &str, args: &str) -> Option<Self> {
         let (room, rest) = split_field(args).map_or((args, None), |(room, rest)| (room, Some(rest)));
@@ -44,6 +50,7 @@ impl Rule for RoomRequest {
                 ("topic", "") => RoomChange::Topic(None),
                 ("topic", topic) if topic.len() <= TOPIC_BYTES_MAX => RoomChange::Topic(Some(Text::new(topic).ok()?)),
                 ("access", word) => RoomChange::Open(parse_access(word)?),
+                ("owner", NEXT_MEMBER) => RoomChange::Offer,
                 ("owner", name) => RoomChange::Owner(person(name)?),
                 ("notify", word) => RoomChange::Notify(Level::from_word(word)?),
                 _ => return None,
@@ -65,6 +72,7 @@ impl Rule for RoomRequest {
             }
             RoomChange::Open(open) => write!(out, "{SET}|{room}|access|{}", access_word(*open)),
             RoomChange::Owner(name) => write!(out, "{SET}|{room}|owner|{name}"),
+            RoomChange::Offer => write!(out, "{SET}|{room}|owner|{NEXT_MEMBER}"),
             RoomChange::Notify(level) => write!(out, "{SET}|{room}|notify|{}", level.as_str()),
             RoomChange::End => write!(out, "{END}|{room}"),
         }
@@ -118,7 +126,11 @@ impl Rule for RoomRequest {
         let other = match &self.change {
             RoomChange::Join(other) | RoomChange::Leave(other) => other.as_ref(),
             RoomChange::Owner(other) => Some(other),
-            RoomChange::Topic(_) | RoomChange::Open(_) | RoomChange::Notify(_) | RoomChange::End => None,
+            RoomChange::Topic(_)
+            | RoomChange::Open(_)
+            | RoomChange::Notify(_)
+            | RoomChange::Offer
+            | RoomChange::End => None,
         };
         self.room == *name || other == Some(name)
     }
@@ -140,6 +152,8 @@ enum Plan {
     Leave(Room, Member),
     /// Set the topic, the access or the owner.
     Set(Room, EventKind, String),
+    /// Let the next member own the room.
+    Offer(Room),
     /// Set which messages alert members that have not chosen.
     Notify(Level),
     End(Room),
@@ -182,6 +196,7 @@ fn plan<S: Storage>(storage: &S, quota: &Quota, me: &Speaker, name: &Name, chang
         RoomChange::Owner(name) => other_member(storage, &room, name)?.map(|member| {
             Plan::Set(Room { owner: Some(member.account), ..room }, EventKind::Owner, name.as_str().to_owned())
         }),
+        RoomChange::Offer => Ok(Plan::Offer(room)),
         RoomChange::Notify(level) => Ok(Plan::Notify(*level)),
         RoomChange::End => Ok(Plan::End(room)),
     })
@@ -302,8 +317,15 @@ impl Entry<'_> {
                 Outcome::Left
             }
             Plan::Set(room, what, value) => {
+                if what == EventKind::Owner {
+                    take_offer(storage, &room)?;
+                }
                 storage.set_room(&room)?;
                 self.effects.push(Effect::Event(self.event(&room, what, &me.name, value)));
+                Outcome::RoomSet
+            }
+            Plan::Offer(room) => {
+                storage.set_choice(room.id, room.id, Choice::Offered, true)?;
                 Outcome::RoomSet
             }
             Plan::Notify(level) => {
@@ -335,11 +357,15 @@ impl Entry<'_> {
         }
         storage.set_member(room.id, &Member { account, name, joined: self.index, brought, read })?;
         room.members += 1;
+        let giver = if take_offer(storage, &room)? { room.owner.take() } else { None };
         room.owner = room.owner.or(Some(who.id));
         storage.set_room(&room)?;
         let event =
             self.event(&room, EventKind::Joined, &by.name, if brought.is_some() { who.name.as_str() } else { "" });
         self.effects.push(Effect::Joined { account, event });
+        if let Some(giver) = giver.map(|giver| storage.name_of(giver)).transpose()?.flatten() {
+            self.effects.push(Effect::Event(self.event(&room, EventKind::Owner, &giver, who.name.as_str())));
+        }
         Ok(Outcome::Joined(room.members))
     }
 
@@ -486,8 +512,17 @@ impl Entry<'_> {
     }
 }
 
+/// Whether the room was offered to its next member. Afterwards it is not.
+fn take_offer<S: Storage>(storage: &mut S, room: &Room) -> Result<bool, S::Error> {
+    let is_offered = storage.steps() >= OFFERS && storage.choices_about(room.id, room.id)?.contains(&Choice::Offered);
+    if is_offered {
+        storage.set_choice(room.id, room.id, Choice::Offered, false)?;
+    }
+    Ok(is_offered)
+}
+
 /// Whether this account still exists.
-fn lives<S: Storage>(storage: &S, account: Option<AccountId>) -> Result<bool, S::Error> {
+pub(crate) fn lives<S: Storage>(storage: &S, account: Option<AccountId>) -> Result<bool, S::Error> {
     let Some(account) = account else { return Ok(false) };
     let name = storage.name_of(account)?;
     Ok(name.map(|name| storage.account_id(&name)).transpose()?.flatten() == Some(account))

@@ -88,6 +88,7 @@ fn setting(args: &str) -> Result<Request, Refusal> {
         "topic" => topic(value).map(RoomChange::Topic),
         "access" => Ok(RoomChange::Open(parse_access(value).ok_or(WRONG)?)),
         "notify" => Ok(RoomChange::Notify(Level::from_word(&value.to_ascii_lowercase()).ok_or(WRONG)?)),
+        "owner" if value == changes::NEXT_MEMBER => Ok(RoomChange::Offer),
         "owner" => Name::fold(value).map(RoomChange::Owner).map_err(Refusal::from),
         _ => return Err(WRONG),
     };

@@ -347,3 +347,51 @@ fn a_page_of_messages_with_many_reactions_ends_early_and_says_where_to_go_on() {
     let Ok(fed) = answer(&world.state, &Query::Feed { account, after: MessageId(0), limit: 9, bytes_max });
     assert!(matches!(&fed, Answer::Received { messages, rest: Some(_) } if messages.len() == 1), "{fed:?}");
 }
+
+#[test]
+fn unsend_removes_an_own_message_from_both_mailboxes_and_tells_both() {
+    let mut world = world();
+    play(
+        &mut world,
+        &[
+            ("ann#2|5|bob|hunter2", "ok|sent|7"),
+            ("bob#3|32|7", "err|FORBIDDEN"),
+            ("cyd#4|32|7", "err|NO_SUCH_MESSAGE"),
+            ("ann#2|32|7", "ok|noted"),
+        ],
+    );
+    assert_eq!(told(&world), ["2: event|bob|erased|ann|7", "3: event|ann|erased|ann|7"]);
+    assert!(past(&world, 2, "bob").is_empty() && past(&world, 3, "ann").is_empty());
+    assert_eq!(world.state.undelivered_count(AccountId(3)), Ok(0));
+    play(&mut world, &[("ann#2|32|7", "err|NO_SUCH_MESSAGE")]);
+}
+
+#[test]
+fn unsend_also_works_after_erase_to_oneself_to_a_deleted_account_and_in_a_room() {
+    let mut world = world();
+    play(&mut world, &[("ann#2|5|bob|a", "ok|sent|7"), ("ann#2|8|7", "ok|erased|1"), ("ann#2|32|7", "ok|noted")]);
+    assert_eq!(told(&world), ["3: event|ann|erased|ann|7"]);
+    assert!(past(&world, 3, "ann").is_empty());
+    play(&mut world, &[("ann#2|5|ann|b", "ok|sent|10"), ("ann#2|32|10", "ok|noted")]);
+    play(&mut world, &[("ann#2|5|cyd|c", "ok|sent|12"), ("cyd#4|4|", "ok|deleted"), ("ann#2|32|12", "ok|noted")]);
+    assert!(past(&world, 2, "ann").is_empty() && past(&world, 2, "cyd").is_empty());
+    play(
+        &mut world,
+        &[("bob#3|5|#ops|d", "ok|sent|15"), ("ann#2|32|15", "err|FORBIDDEN"), ("bob#3|32|15", "ok|noted")],
+    );
+    assert_eq!(told(&world), ["members: event|#ops|erased|bob|15"]);
+}
+
+#[test]
+fn an_offered_room_belongs_to_its_next_member_unless_the_owner_names_another_one_first() {
+    let owner = |world: &World| world.state.room(AccountId(5)).ok().flatten().and_then(|room| room.owner);
+    for (meanwhile, expected) in [("ann#2|20|#ops|topic|x", 4), ("ann#2|20|#ops|owner|bob", 3)] {
+        let mut world = world();
+        world.state.take_steps(crate::OFFERS);
+        assert_eq!(world.say("bob#3|20|#ops|owner|*"), "err|FORBIDDEN");
+        for line in ["ann#2|20|#ops|owner|*", "bob#3|14|#ops", meanwhile, "cyd#4|14|#ops", "|1|dan", "dan#12|14|#ops"] {
+            assert!(world.say(line).starts_with("ok|"), "{line}");
+        }
+        assert_eq!(owner(&world), Some(AccountId(expected)), "{meanwhile}");
+    }
+}

@@ -90,7 +90,8 @@ fn file_in_words(value: &str) -> Option<String> {
 
 /// `^3 text`: the third newest message.
 fn counted(rest: &str) -> (usize, &str) {
-    let Some((count, text)) = rest.strip_prefix('^').and_then(|rest| rest.split_once(' ')) else { return (1, rest) };
+    let Some(marked) = rest.strip_prefix('^') else { return (1, rest) };
+    let (count, text) = marked.split_once(' ').unwrap_or((marked, ""));
     count.parse().map_or((1, rest), |count| (count, text.trim_start()))
 }
 
@@ -104,17 +105,26 @@ impl Console {
         }
     }
 
-    /// `/edit`, `/react`, `/unreact` and `/reply` mean the newest message that fits.
+    /// Messages with these ids, separated by commas, are gone.
+    pub(super) fn forget_messages(&mut self, ids: &str) {
+        let ids: Vec<MessageId> = ids.split(',').filter_map(|id| id.parse().ok().map(MessageId)).collect();
+        self.recent.messages.retain(|(_, message)| !ids.contains(&message.id));
+    }
+
+    /// `/edit`, `/unsend`, `/react`, `/unreact` and `/reply` mean the newest message that fits.
     pub(super) fn about(&mut self, word: &str, rest: &str, now: Instant) {
         let (Some(chat), Some(me)) = (self.to.clone(), self.account.clone()) else {
             return self.say_aside("in which chat? /to #ROOM or /to NAME first");
         };
         let (back, value) = counted(rest);
-        if value.is_empty() {
+        if word == "/unsend" && !value.is_empty() {
+            return self.say_aside("/unsend takes your last message back, and /unsend ^3 your third newest");
+        }
+        if word != "/unsend" && value.is_empty() {
             let what = if word.ends_with("react") { "an emoji or a short word" } else { "a text" };
             return self.say_aside(&format!("{word} needs {what}; {word} ^3 … means the third newest message"));
         }
-        let edits = word == "/edit";
+        let edits = matches!(word, "/edit" | "/unsend");
         let Some(meant) = self.recent.nth(&chat, back, |message| (message.from == me) == edits) else {
             let whose = if edits { "of yours" } else { "of somebody else" };
             return self.say_aside(&format!("no message {whose} was shown here"));
@@ -125,6 +135,11 @@ impl Console {
             "/edit" => {
                 self.say_aside(&format!("replaces {line}"));
                 self.ask_for(format!("edit|{id}|{text}"), What::About, now);
+            }
+            "/unsend" => {
+                self.say_aside(&format!("takes back {line}; the log of the servers keeps the text"));
+                self.ask_for(format!("unsend|{id}"), What::About, now);
+                self.forget_messages(&id.to_string());
             }
             "/react" | "/unreact" => {
                 let no_longer = if word == "/react" { "" } else { "no longer " };

@@ -166,6 +166,7 @@ impl Console {
         match what {
             "read" => return self.chats.read(chat, MessageId(value.parse().unwrap_or(0))),
             "topic" => self.chats.set_topic(chat, value),
+            "erased" => self.forget_messages(value),
             "notify" => return self.chats.set_level(chat, value),
             "replied" | "mentioned" | "file" | "edited" | "reacted" | "unreacted" => {
                 return self.said_about(chat, what, by, value);
@@ -176,7 +177,7 @@ impl Console {
         let is_open = self.to.as_deref() == Some(chat);
         let is_mine = by == me || value == me && ["joined", "removed", "owner"].contains(&what);
         let is_out = what == "ended" || (what == "removed" && value == me) || (what == "left" && by == me);
-        if let Some(words) = in_words(what, by, value, &me).filter(|_| is_open || is_out || is_mine) {
+        if let Some(words) = in_words(what, by, value, &me).filter(|_| is_open || is_out || is_mine || !is_room(chat)) {
             let room = if is_open { String::new() } else { format!("{chat}: ") };
             self.say_aside(&format!("{room}{words}"));
         }

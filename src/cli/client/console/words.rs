@@ -82,7 +82,7 @@ impl Console {
                 let ids: Vec<&str> = rest.split([' ', ',']).filter(|id| !id.is_empty()).collect();
                 self.protocol(&format!("erase|{}", ids.join(",")), now);
             }
-            "/edit" | "/react" | "/unreact" | "/reply" => self.about(word, rest, now),
+            "/edit" | "/unsend" | "/react" | "/unreact" | "/reply" => self.about(word, rest, now),
             "/file" => self.file(rest, now),
             "/save" => self.save(rest, now),
             "/notify" if rest.is_empty() => self.ask("notify".to_owned(), now),

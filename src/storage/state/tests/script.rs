@@ -143,7 +143,8 @@ impl Script {
         let first = if model.chat().steps() < 2 { 7 } else { 0 };
         match self.rng.u8(first..20) {
             0..4 => {
-                let change = match self.rng.u8(..4) {
+                let change = match self.rng.u8(..5) {
+                    4 if model.chat().steps() >= chat::OFFERS => MessageChange::Unsend,
                     0 => MessageChange::Edit(Text::new(&"x".repeat(self.rng.usize(1..40))).expect("a text")),
                     1 | 2 => MessageChange::React(how),
                     _ => MessageChange::Unreact(how),
@@ -164,6 +165,7 @@ impl Script {
         }
         let (room, other) = (self.room(), (self.rng.u8(..3) == 0).then(|| self.name()));
         let change = match self.rng.u8(..20) {
+            10 if model.chat().steps() >= chat::OFFERS => RoomChange::Offer,
             0..11 => RoomChange::Join(other),
             11..14 => RoomChange::Leave(other),
             14 => RoomChange::Topic(self.rng.bool().then(|| Text::new("a|b").expect("a text"))),

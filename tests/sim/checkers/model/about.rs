@@ -43,6 +43,35 @@ impl Model {
         Res::Noted
     }
 
+    pub(super) fn unsend(&mut self, index: u64, account: u64, id: &str) -> Res {
+        let id: u64 = id.parse().expect("a number");
+        let sent_to = self.mail(id).filter(|(_, mail)| mail.from == account).map(|(recipient, _)| recipient);
+        let is_kept = sent_to.is_some_and(|to| self.owners[&to].deleted == NEVER && self.sees(to, id));
+        if !self.sees(account, id) && !is_kept {
+            return Res::Refused("NO_SUCH_MESSAGE");
+        }
+        match sent_to {
+            None if self.rooms.said(id).is_some_and(|said| said.from == account) => self.rooms.erase(index, id),
+            None => return Res::Refused("FORBIDDEN"),
+            Some(recipient) => {
+                for side in [account, recipient] {
+                    let owner = self.owners.get_mut(&side).expect("an account");
+                    owner
+                        .past
+                        .iter_mut()
+                        .filter(|past| past.id == id)
+                        .for_each(|past| past.erased = past.erased.min(index));
+                    owner
+                        .mail
+                        .iter_mut()
+                        .filter(|mail| mail.id == id)
+                        .for_each(|mail| mail.erased = mail.erased.min(index));
+                }
+            }
+        }
+        Res::Noted
+    }
+
     /// A `send` that replies to another message.
     pub(super) fn reply(
         &mut self,

@@ -155,3 +155,13 @@ fn what_alerts_is_chosen_for_the_open_chat() {
         assert_eq!(alice.types(&format!("{typed}\r")), [request]);
     }
 }
+
+#[test]
+fn a_message_is_taken_back_once_and_names_of_emoji_are_shown_as_emoji() {
+    let mut alice = in_ops();
+    assert_eq!(alice.types("/unsend 40\r"), [""; 0], "a number could be an id, or a count");
+    assert_eq!(alice.types("/unsend\r"), ["unsend|40"]);
+    assert!(alice.console.text().contains("takes back alice: disk 3"));
+    assert_eq!(alice.types("/unsend\r"), [""; 0]);
+    assert!(alice.overhears("#ops", 60, ":fire: db1").contains("bob: 🔥 db1"));
+}

@@ -39,7 +39,7 @@ pub fn reactions(raid: &mut Raid) -> anyhow::Result<()> {
     let id = room_of(raid, MEMBERS)?;
     let edits = pipelined(&["x", "y"].map(|text| format!("edit|{id}|{}", text.repeat(8_000))).join("\n"));
     let kinds: String = (0..KINDS).map(|kind| format!("react|{id}|{kind}\n")).collect();
-    let (reacts, reads) = (once(&(kinds + &format!("unreact|{id}|0"))), pipelined("history|#big"));
+    let (reacts, reads) = (once(&(kinds + &format!("unreact|{id}|0\nunsend|{id}"))), pipelined("history|#big"));
     raid.begin()?;
     everywhere(raid, MEMBERS + 60, |n, round| {
         Next::Say(match (n.checked_sub(MEMBERS), round) {

@@ -1,0 +1,55 @@
+//! Emoji by their names, as programs send them (`:warning:`). The page has the same list. Pure.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+static BY_NAME: LazyLock<BTreeMap<&str, &str>> =
+    LazyLock::new(|| include_str!("../web/page/emoji.txt").lines().filter_map(|line| line.split_once(' ')).collect());
+
+/// A name is completed after so many of its letters.
+const LETTERS_MIN: usize = 2;
+
+/// The text with an emoji for each known name. Code between backquotes stays as it is, and so does `a:b:c`.
+pub fn shown(text: &str) -> Cow<'_, str> {
+    if !text.contains(':') {
+        return Cow::Borrowed(text);
+    }
+    let (mut out, mut rest, mut is_code) = (String::with_capacity(text.len()), text, false);
+    while let Some((before, after)) = rest.split_once(':') {
+        out.push_str(before);
+        is_code ^= before.matches('`').count() % 2 == 1;
+        let known = after.split_once(':').and_then(|(name, after)| Some((*BY_NAME.get(name)?, after)));
+        let is_apart =
+            |(_, after): &(_, &str)| !out.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric);
+        let (shown, after) = known.filter(|known| !is_code && is_apart(known)).unwrap_or((":", after));
+        out.push_str(shown);
+        rest = after;
+    }
+    Cow::Owned(out + rest)
+}
+
+/// The names with this beginning, between their colons.
+pub fn beginning_with(begun: &str) -> Vec<String> {
+    let names = BY_NAME.keys().filter(|name| begun.len() >= LETTERS_MIN && name.starts_with(begun));
+    names.map(|name| format!(":{name}:")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn known_names_become_emoji_but_not_in_code_or_inside_a_word() {
+        assert_eq!(shown(":fire::fire: db1: down :x:"), "🔥🔥 db1: down ❌");
+        for same in ["root:x:0:0", "`:fire:`", "at 10:100:30", ":no_such_name:", "::", ":fire"] {
+            assert_eq!(shown(same), same);
+        }
+    }
+
+    #[test]
+    fn two_letters_complete_a_name() {
+        assert!(beginning_with("wa").contains(&":warning:".to_owned()));
+        assert!(beginning_with("w").is_empty());
+    }
+}
