@@ -13,7 +13,7 @@ const PER_REPLICA: u64 = 4;
 
 /// The limit to request, and its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Plan {
+struct LimitPlan {
     /// The soft limit to be set.
     soft: u64,
     /// The number of clients that fit.
@@ -42,10 +42,10 @@ pub fn make_room(connections: u32, replicas: usize, passing: usize) -> u32 {
     u32::try_from(plan.connections).expect("no more than wanted")
 }
 
-fn plan(connections: u32, reserved: u64, soft: u64, hard: u64) -> Plan {
+fn plan(connections: u32, reserved: u64, soft: u64, hard: u64) -> LimitPlan {
     let soft = soft.max(reserved + u64::from(connections)).min(hard);
     // With almost no descriptors, accept one client, so that somebody notices.
-    Plan { soft, connections: soft.saturating_sub(reserved).clamp(1, u64::from(connections)) }
+    LimitPlan { soft, connections: soft.saturating_sub(reserved).clamp(1, u64::from(connections)) }
 }
 
 #[cfg(test)]
@@ -56,19 +56,19 @@ mod tests {
 
     #[test]
     fn the_soft_limit_is_raised_as_far_as_needed() {
-        assert_eq!(plan(20_000, RESERVED, 1_024, 1 << 20), Plan { soft: 20_000 + RESERVED, connections: 20_000 });
-        assert_eq!(plan(20_000, RESERVED, 1_024, u64::MAX), Plan { soft: 20_000 + RESERVED, connections: 20_000 });
+        assert_eq!(plan(20_000, RESERVED, 1_024, 1 << 20), LimitPlan { soft: 20_000 + RESERVED, connections: 20_000 });
+        assert_eq!(plan(20_000, RESERVED, 1_024, u64::MAX), LimitPlan { soft: 20_000 + RESERVED, connections: 20_000 });
     }
 
     #[test]
     fn what_is_enough_stays() {
-        assert_eq!(plan(500, RESERVED, 1_024, 4_096), Plan { soft: 1_024, connections: 500 });
-        assert_eq!(plan(500, RESERVED, u64::MAX, u64::MAX), Plan { soft: u64::MAX, connections: 500 });
+        assert_eq!(plan(500, RESERVED, 1_024, 4_096), LimitPlan { soft: 1_024, connections: 500 });
+        assert_eq!(plan(500, RESERVED, u64::MAX, u64::MAX), LimitPlan { soft: u64::MAX, connections: 500 });
     }
 
     #[test]
     fn below_the_hard_limit_links_come_before_clients() {
-        assert_eq!(plan(20_000, RESERVED, 1_024, 20_000), Plan { soft: 20_000, connections: 20_000 - RESERVED });
-        assert_eq!(plan(20_000, RESERVED, 10, 10), Plan { soft: 10, connections: 1 });
+        assert_eq!(plan(20_000, RESERVED, 1_024, 20_000), LimitPlan { soft: 20_000, connections: 20_000 - RESERVED });
+        assert_eq!(plan(20_000, RESERVED, 10, 10), LimitPlan { soft: 10, connections: 1 });
     }
 }

@@ -51,7 +51,7 @@ use crate::replica::cluster::liveness::Liveness;
 use crate::replica::cluster::releases::RELEASE;
 use crate::replica::delivery::receipts::RECEIPTS_BYTES_MAX;
 use crate::replica::events::Ending;
-use crate::replica::upkeep::expiry::Pace;
+use crate::replica::upkeep::expiry::ExpiryPace;
 use crate::storage::{self, BaseState, LogStore, Opened, Reserve, StateStore, StorageError};
 use crate::wire::admin::Addresses;
 use crate::{memory, panics, wire};
@@ -158,7 +158,7 @@ pub fn run(file: &Path, config: &Config, id: u16, join: Option<&str>) -> Result<
             None => by_config::places(config),
             Some(contact) => known_or_asked(config, replica, contact, &access, &opened.recovered)?,
         };
-        let replica = Replica { file: &file, config, replica, access: &access, clients, peers, join, given };
+        let replica = OpenReplica { file: &file, config, replica, access: &access, clients, peers, join, given };
         match replica.serve(opened)? {
             Ending::Stopped => return Ok(()),
             Ending::Restored => {
@@ -304,7 +304,7 @@ fn set_aside_state(dir: &Path, id: ReplicaId) -> Result<(), ServerError> {
 }
 
 /// A replica whose ports are open.
-struct Replica<'a> {
+struct OpenReplica<'a> {
     file: &'a ConfigFile<'a>,
     config: &'a Config,
     replica: &'a ReplicaConfig,
@@ -325,7 +325,7 @@ struct Running {
     threads: Vec<std::thread::JoinHandle<()>>,
 }
 
-impl Replica<'_> {
+impl OpenReplica<'_> {
     /// Serves until the end. Meanwhile it holds the lock on the data directory.
     fn serve(self, opened: Opened) -> Result<Ending, ServerError> {
         let Opened { dir, log, state, recovered } = opened;
@@ -401,7 +401,7 @@ impl Replica<'_> {
                 request_timeout: config.request_timeout(),
                 election_timeout_max: config.election_timeout_max(),
                 quota: by_config::quota(config),
-                expiry_pace: Pace::USUAL,
+                expiry_pace: ExpiryPace::USUAL,
                 keep,
                 given: self.given.clone(),
                 joins,

@@ -12,13 +12,13 @@ use bytes::BytesMut;
 use plainsong::consensus::mode::Core;
 use plainsong::consensus::{Batch, ClusterId, Entry, Member, Mode, ReplicaId, Run, Settings};
 use plainsong::machine::{self, Formats, MachineStorage as _};
-use plainsong::replica::events::{Action, Asked, Event, FileNews, LogJob, StateJob, StateNews, ToHeartbeat};
+use plainsong::replica::events::{Action, Event, FileNews, LogJob, StateJob, StateNews, StateQuery, ToHeartbeat};
 use plainsong::replica::fair_use::user::{ClientAddress, User};
-use plainsong::replica::upkeep::expiry::Pace;
+use plainsong::replica::upkeep::expiry::ExpiryPace;
 use plainsong::replica::upkeep::log_retention::Keep;
 use plainsong::replica::{Now, Replica, ReplicaSettings, applying};
 use plainsong::session::SessionConfig;
-use plainsong::session::core::Core as Session;
+use plainsong::session::core::SessionCore;
 use plainsong::session::delivery::backlog::Backlog;
 use plainsong::session::messages::SessionId;
 use plainsong::storage::{self, Opened, WalCopier, WordIndex};
@@ -50,7 +50,7 @@ struct Host {
 }
 
 struct Client {
-    session: Session,
+    session: SessionCore,
     backlog: Backlog,
     /// Typed, and not read by the session yet.
     unread: VecDeque<u8>,
@@ -147,7 +147,7 @@ impl Host {
             request_timeout: Duration::from_secs(3),
             election_timeout_max: Duration::from_millis(500),
             quota: chat::Quota::NONE,
-            expiry_pace: Pace::USUAL,
+            expiry_pace: ExpiryPace::USUAL,
             keep: Keep::default(),
             given: Addresses::default(),
             joins: false,
@@ -180,7 +180,7 @@ impl Host {
         let (id, backlog) = (SessionId(self.clients.len() as u64), Backlog::default());
         let address = User::Address(ClientAddress::LOCAL);
         self.mailbox.push(Event::Opened { session: id, address, backlog: backlog.clone() });
-        let session = Session::new(Arc::new(config), now.at);
+        let session = SessionCore::new(Arc::new(config), now.at);
         self.clients.push(Client { session, backlog, unread: VecDeque::new(), got: 0, oks: 0 });
     }
 
@@ -235,7 +235,7 @@ impl Host {
                 self.apply(&entries);
             }
             Action::State(StateJob::Apply(entries)) => self.apply(&entries),
-            Action::State(StateJob::Query(Asked { number, query, .. })) => {
+            Action::State(StateJob::Query(StateQuery { number, query, .. })) => {
                 let answer = chat::answer(&self.disk.state, &query).expect("it reads");
                 self.mailbox.push(Event::State(vec![StateNews::Answer(number, answer, self.disk.state.applied())]));
             }
@@ -284,7 +284,7 @@ impl Client {
     }
 
     /// The client takes all output at once.
-    fn turn(&mut self, id: SessionId, now: Now, mailbox: &mut Vec<Event>, input: impl FnOnce(&mut Session)) {
+    fn turn(&mut self, id: SessionId, now: Now, mailbox: &mut Vec<Event>, input: impl FnOnce(&mut SessionCore)) {
         self.session.at(now.at);
         input(&mut self.session);
         loop {

@@ -20,7 +20,7 @@ use crate::{
 };
 
 mod deliveries;
-mod notes;
+mod facts;
 mod pages;
 mod rooms;
 mod tickets;
@@ -60,7 +60,7 @@ pub fn checks<S: Storage>() -> Vec<(&'static str, Check<S>)> {
     ];
     checks.extend(rooms::checks());
     checks.extend(tickets::checks());
-    checks.extend(notes::checks());
+    checks.extend(facts::checks());
     checks
 }
 
@@ -177,11 +177,11 @@ fn a_message_waits_for_its_recipient<S: Storage>(storage: &mut S) {
 
 fn a_message_to_oneself_is_one<S: Storage>(storage: &mut S) {
     let ann = enter(storage, 1, "ann");
-    let note = say(storage, 2, &ann, &ann, "milk");
+    let fact = say(storage, 2, &ann, &ann, "milk");
     assert_eq!(ok(storage.undelivered_count(ann.id)), 1);
-    let note = [note];
-    assert_eq!(ok(storage.undelivered(ann.id, NONE, ALL)), note);
-    assert_eq!(ok(storage.received(ann.id, NONE, ALL)).messages, note);
+    let fact = [fact];
+    assert_eq!(ok(storage.undelivered(ann.id, NONE, ALL)), fact);
+    assert_eq!(ok(storage.received(ann.id, NONE, ALL)).messages, fact);
     assert_eq!(ok(storage.mark_delivered(ann.id, range(1, 9))), 1);
     assert_eq!(ok(storage.undelivered_count(ann.id)), 0);
 }

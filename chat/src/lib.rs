@@ -38,7 +38,7 @@ pub use grammar::refusal::Refusal;
 pub use grammar::reply::{Done, Reply, Role};
 pub use grammar::server_line::{ReplicaLine, ServerLine};
 pub use grammar::time::Millis;
-pub use reads::away::{Recent, Waiting};
+pub use reads::away::{RecentMessage, Waiting};
 pub use reads::pattern::Pattern;
 pub use reads::unpushed::{FreshChat, Sent, Unpushed};
 pub use reads::{Answer, Grounds, LoggedIn, Query, Rendered, Shown, answer};
@@ -65,17 +65,17 @@ pub use secretive::secretive;
 pub use storage::map_storage::MapStorage;
 pub use storage::names::{Changed, LivingNames, NameChanges, NamesNow};
 pub use storage::{
-    Account, Date, Delivery, Entry, HistoryPage, IdRange, KeyMemory, Notice, Point, Received, Storage, Subscribed,
+    Account, Date, Delivery, HistoryPage, IdRange, KeyMemory, MailboxItem, Notice, Point, Received, Storage, Subscribed,
 };
+pub use words::fact::{Choice, Fact, Facts, Level, Reaction};
 pub use words::file::{File, FileHash, FileKind, FileName};
 pub use words::key::{BadKey, Key};
 pub use words::mention::Mentions;
 pub use words::message::{AccountId, Message, MessageId, MessageIds};
 pub use words::name::{BadName, Name};
-pub use words::note::{Choice, Level, Note, Notes, Reaction};
-pub use words::password::{Password, PasswordHash, PasswordMark, Secret};
+pub use words::password::{Password, PasswordHash, PasswordMark, TicketText};
 pub use words::push_hosts::PushHosts;
-pub use words::room::{Departure, Event, EventKind, Member, ReadMark, Room, RoomChange, SOMEBODY};
+pub use words::room::{Departure, EventKind, Happening, ReadMark, Room, RoomChange, RoomMember, SOMEBODY};
 pub use words::subscription::{Device, Endpoint, PushKey, Subscription, SubscriptionId};
 pub use words::terms::each_term;
 pub use words::text::{BadText, Text};

@@ -22,7 +22,7 @@ use crate::limits::{KEYS_PER_ACCOUNT_MAX, OPERATOR_KEYS_MAX};
 use crate::requests::change::Change;
 use crate::requests::{about, accounts, messages, rooms, tickets};
 use crate::{
-    Account, AccountId, Command, ErrCode, Event, KeyMemory, Message, MessageId, Millis, Note, OPERATOR, Outcome,
+    Account, AccountId, Command, ErrCode, Fact, Happening, KeyMemory, Message, MessageId, Millis, OPERATOR, Outcome,
     PasswordMark, Quota, ReadMark, Storage, SubscriptionId,
 };
 use notices::Sign;
@@ -44,7 +44,7 @@ pub(crate) const NOTICES: u64 = 5;
 pub(crate) type OrRefused<T, S> = Result<Result<T, ErrCode>, <S as Storage>::Error>;
 
 /// The entry that is applied, and the list of its effects.
-pub(crate) struct Entry<'a> {
+pub(crate) struct Application<'a> {
     pub index: u64,
     pub time: Millis,
     /// Whether the recipient of a direct message was online.
@@ -57,10 +57,10 @@ pub(crate) struct Entry<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Push the message to every session of the recipient, and to the other sessions of the sender.
-    /// `notes` say what is known about it already.
-    Push { to: AccountId, from: AccountId, message: Message, notes: Vec<Note> },
+    /// `facts` say what is known about it already.
+    Push { to: AccountId, from: AccountId, message: Message, facts: Vec<Fact> },
     /// Push the message to every session of every member of the room.
-    Said { room: AccountId, from: AccountId, message: Message, notes: Vec<Note> },
+    Said { room: AccountId, from: AccountId, message: Message, facts: Vec<Fact> },
     /// The account was deleted by the entry `at`, or an operator set another password: log out its sessions.
     Gone { at: MessageId, account: AccountId },
     /// The account is suspended: end its connections.
@@ -72,21 +72,21 @@ pub enum Effect {
     /// The account has set another password: log out its sessions, but for the one that asked.
     Relogin { at: MessageId, account: AccountId },
     /// The next message is the first one that the reader exchanges with a new account of a known name.
-    Successor { reader: AccountId, event: Event },
+    Successor { reader: AccountId, event: Happening },
     /// The account joined the room: notify all members, including this one.
-    Joined { account: AccountId, event: Event },
+    Joined { account: AccountId, event: Happening },
     /// The account left the room: notify all members, and this account.
-    Left { account: AccountId, event: Event },
+    Left { account: AccountId, event: Happening },
     /// The room was deleted: notify all its members.
-    Ended(Event),
+    Ended(Happening),
     /// Another event in the room: notify all members.
-    Event(Event),
+    Event(Happening),
     /// Notify the sessions of this account.
-    Told { account: AccountId, event: Event },
+    Told { account: AccountId, event: Happening },
     /// Notify the members of the room, but for these.
-    TellRoom { event: Event, except: Vec<AccountId> },
+    TellRoom { event: Happening, except: Vec<AccountId> },
     /// The account has read more of a chat: notify its other sessions.
-    Read { mark: ReadMark, event: Event },
+    Read { mark: ReadMark, event: Happening },
 }
 
 impl Effect {
@@ -128,7 +128,7 @@ pub fn apply<S: Storage>(
     if let Some(outcome) = answer_before(storage, command)? {
         return Ok(outcome);
     }
-    let mut entry = Entry { index, time, online, effects };
+    let mut entry = Application { index, time, online, effects };
     let outcome = match command {
         Command::Create { name, password } => {
             let account = Account { id: AccountId(index), name: name.clone(), password: password.clone() };
@@ -226,7 +226,7 @@ pub fn foresee<S: Storage>(storage: &S, quota: &Quota, command: &Command) -> Res
                 false => messages::recipient(storage, speaker.id, to, text, quota)?,
             };
             match found {
-                Ok(to) => context.notes(storage, speaker, to)?.err(),
+                Ok(to) => context.facts(storage, speaker, to)?.err(),
                 Err(why) => Some(why),
             }
         }

@@ -11,8 +11,8 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use crate::{
-    AccountId, Choice, Departure, FileHash, Key, Member, Message, MessageId, Millis, Name, NameChanges, NamesNow, Note,
-    Notes, PasswordHash, PushKey, Room, Subscription, SubscriptionId, Text, TicketHash,
+    AccountId, Choice, Departure, Fact, Facts, FileHash, Key, Message, MessageId, Millis, Name, NameChanges, NamesNow,
+    PasswordHash, PushKey, Room, RoomMember, Subscription, SubscriptionId, Text, TicketHash,
 };
 
 /// A range of message ids, both ends included. Empty when `from > to`.
@@ -155,7 +155,7 @@ pub struct KeyMemory {
 
 /// A message in a mailbox, without its text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Entry {
+pub struct MailboxItem {
     /// The message's id.
     pub id: MessageId,
     /// Whether this account received the message; otherwise it sent it.
@@ -362,7 +362,7 @@ pub trait Storage {
         &self,
         mailbox: AccountId,
         with: Option<AccountId>,
-        visit: &mut dyn FnMut(Entry) -> bool,
+        visit: &mut dyn FnMut(MailboxItem) -> bool,
     ) -> Result<(), Self::Error>;
 
     /// The names with which an account has exchanged messages, each by its first account, in ascending order: at most `limit`.
@@ -426,10 +426,10 @@ pub trait Storage {
     fn set_text(&mut self, id: MessageId, text: &Text) -> Result<(), Self::Error>;
 
     /// What is known about a message that is in a mailbox. It is shared, because thousands of accounts can react to one message.
-    fn notes(&self, id: MessageId) -> Result<Arc<Notes>, Self::Error>;
+    fn facts(&self, id: MessageId) -> Result<Arc<Facts>, Self::Error>;
 
     /// Stores or removes a fact about a message in a mailbox. Facts go with their message.
-    fn set_note(&mut self, id: MessageId, note: &Note, exists: bool) -> Result<(), Self::Error>;
+    fn set_fact(&mut self, id: MessageId, fact: &Fact, exists: bool) -> Result<(), Self::Error>;
 
     /// The messages that mention this account, or this room, with an id greater than `after`: the newest first, at most `limit`.
     fn mentions(&self, account: AccountId, after: MessageId, limit: usize) -> Result<Vec<MessageId>, Self::Error>;
@@ -460,22 +460,22 @@ pub trait Storage {
     ) -> Result<(), Self::Error>;
 
     /// The account's membership in a room, if it has one.
-    fn member(&self, room: AccountId, account: AccountId) -> Result<Option<Member>, Self::Error>;
+    fn member(&self, room: AccountId, account: AccountId) -> Result<Option<RoomMember>, Self::Error>;
 
     /// Members of a room by name, only those greater than `after`, at most `limit`.
-    fn members(&self, room: AccountId, after: Option<&Name>, limit: usize) -> Result<Vec<Member>, Self::Error>;
+    fn members(&self, room: AccountId, after: Option<&Name>, limit: usize) -> Result<Vec<RoomMember>, Self::Error>;
 
     /// The present member that joined the room first.
-    fn first_member(&self, room: AccountId) -> Result<Option<Member>, Self::Error>;
+    fn first_member(&self, room: AccountId) -> Result<Option<RoomMember>, Self::Error>;
 
     /// The rooms of an account with its memberships, by the rooms' ids, at most `limit`.
-    fn rooms_of(&self, account: AccountId, limit: usize) -> Result<Vec<(AccountId, Member)>, Self::Error>;
+    fn rooms_of(&self, account: AccountId, limit: usize) -> Result<Vec<(AccountId, RoomMember)>, Self::Error>;
 
     /// Adds a member of a room, or stores its changes. The caller updates [`Room::members`].
-    fn set_member(&mut self, room: AccountId, member: &Member) -> Result<(), Self::Error>;
+    fn set_member(&mut self, room: AccountId, member: &RoomMember) -> Result<(), Self::Error>;
 
     /// Removes a member from a room, with its mark.
-    fn remove_member(&mut self, room: AccountId, member: &Member) -> Result<(), Self::Error>;
+    fn remove_member(&mut self, room: AccountId, member: &RoomMember) -> Result<(), Self::Error>;
 
     /// Whether this was stored, and not removed. From the first step on, like the next method.
     fn has_departure(&self, departure: &Departure) -> Result<bool, Self::Error>;

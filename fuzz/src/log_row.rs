@@ -7,7 +7,7 @@
 use bytes::Bytes;
 use chat::{Command, Quota};
 use plainsong::consensus::{Body, Boot, Entry, Incarnation, Index, Member, ReplicaId, Term};
-use plainsong::machine::body::{self, Kind};
+use plainsong::machine::body::{self, BodyKind};
 use plainsong::machine::payload::{self, Origin, PREFIX_BYTES_MAX, Proposal};
 use plainsong::machine::{Applied, MachineStorage, MapMachine, apply};
 use plainsong::storage::Cells;
@@ -46,7 +46,7 @@ fn body_of(line: &[u8], machine: &MapMachine) -> Option<Body> {
             let command = std::str::from_utf8(rest).ok()?;
             return Some(Body::Command(next_payload(command, machine)));
         }
-        digit @ b'0'..=b'4' => Kind::from_number(digit - b'0')?,
+        digit @ b'0'..=b'4' => BodyKind::from_number(digit - b'0')?,
         _ => {
             read_payload(line);
             return Some(Body::Command(Bytes::copy_from_slice(line)));
@@ -54,7 +54,7 @@ fn body_of(line: &[u8], machine: &MapMachine) -> Option<Body> {
     };
     let body = body::parse(kind, Bytes::copy_from_slice(rest)).ok()?;
     assert_eq!(*body::line(&body), *rest, "what is read prints to the same bytes");
-    assert_eq!(Kind::of(&body), kind);
+    assert_eq!(BodyKind::of(&body), kind);
     Some(body)
 }
 

@@ -5,7 +5,7 @@
 
 use bytes::BytesMut;
 use plainsong::consensus::{Format, Frame, Member};
-use plainsong::wire::handshake::{Hello, Refused};
+use plainsong::wire::handshake::{Hello, LinkRefusal};
 use plainsong::wire::{BadLine, Decoder, FileLine, PeerLine, Presence, encode, limits};
 
 use super::chunks::chunks;
@@ -121,5 +121,5 @@ fn handshake(line: &str) {
     let me = Member { id: hello.to, incarnation: hello.who.member.incarnation };
     let mine = Hello { who: plainsong::consensus::founding::Introduction { member: me, ..hello.who.clone() }, ..hello };
     let checked = mine.check(&mine, |_| false);
-    assert!(matches!(checked, Err(Refused::UnknownReplica(_))), "{checked:?}");
+    assert!(matches!(checked, Err(LinkRefusal::UnknownReplica(_))), "{checked:?}");
 }

@@ -13,7 +13,7 @@ use crate::consensus::{ReplicaId, Run};
 use crate::replica::Replica;
 pub use crate::replica::cluster::members::Book;
 use crate::replica::events::Ending;
-use crate::wire::handshake::Kind;
+use crate::wire::handshake::LinkKind;
 
 /// The Replicator writes all but the links and the signal.
 #[derive(Debug)]
@@ -78,8 +78,8 @@ pub struct Contact {
 }
 
 impl Contact {
-    pub fn is_linked(&self, kind: Kind) -> bool {
-        if kind == Kind::Data { self.data.is_some() } else { self.has_heartbeat_link }
+    pub fn is_linked(&self, kind: LinkKind) -> bool {
+        if kind == LinkKind::Data { self.data.is_some() } else { self.has_heartbeat_link }
     }
 
     /// Whether the run of the data link has answered at any address.

@@ -155,7 +155,7 @@ mod tests {
     use crate::actors::links::peer_stream::PeerStream;
     use crate::actors::testkit::{identity, listener};
     use crate::config::Config;
-    use crate::wire::handshake::{Hello, Kind};
+    use crate::wire::handshake::{Hello, LinkKind};
     use crate::wire::tests::hello;
 
     /// Longer than a line takes on a busy machine.
@@ -176,7 +176,7 @@ mod tests {
         let acceptor = TcpListener::bind("127.0.0.1:0").await.expect("a loopback port");
         let mut far = std::net::TcpStream::connect(acceptor.local_addr().expect("bound")).expect("it listens");
         let (stream, _) = acceptor.accept().await.expect("a connection waits");
-        let hello = Hello { kind: Kind::Heartbeat, ..hello(2, 1) };
+        let hello = Hello { kind: LinkKind::Heartbeat, ..hello(2, 1) };
         let attach = Attach { hello, stream: PeerStream::Plain(stream), alive: oneshot::channel().0 };
         heartbeat.send(attach).await.expect("it lives");
 

@@ -45,7 +45,7 @@
 //! | all threads → Replicator | [`Event`](crate::replica::events::Event) | one for each job | — |
 //! | Replicator → the link's writer | lines, into its [`links::open_link::Outbox`] | the follower's in-flight window, the origin's window | `LINK_OUT_BYTES_MAX`: the link is cut |
 //! | the link's reader → Replicator | [`links::open_link::FromLink`] | one chunk of the socket (`send().await`) | the socket is not read |
-//! | listener → Replicator | [`links::admin::Asked`] | [`links::peer_listener::ADMINS_MAX`] conversations | the caller must ask again |
+//! | listener → Replicator | [`links::admin::AdminCall`] | [`links::peer_listener::ADMINS_MAX`] conversations | the caller must ask again |
 //! | Replicator → dialers, links | [`directory::Book`] | a watch: the newest | — |
 //! | Heartbeat ⇄ Replicator | heartbeats and their answers; which runs to watch, proven deaths | one tick | the next round replaces a heartbeat that does not fit |
 //! | Heartbeat → Election | which replicas are alive, evidence | one a change | — |

@@ -15,11 +15,11 @@ use super::directory::Shared;
 use super::messages::{Examine, Outlets, SessionNews, SessionOpened};
 use super::stopwatch::Stopwatch;
 use super::timer::{Timer, now};
-use crate::actors::links::admin::Asked;
+use crate::actors::links::admin::AdminCall;
 use crate::actors::links::open_link::OpenLink;
 use crate::consensus::ReplicaId;
 use crate::consensus::mode::Core;
-use crate::replica::cluster::admin::Answer;
+use crate::replica::cluster::admin::AdminAnswer;
 use crate::replica::cluster::twins::Twins;
 use crate::replica::events::{Action, Ending, Event};
 use crate::replica::{Replica, ReplicaSettings};
@@ -34,7 +34,7 @@ pub struct Replicator {
     outlets: Option<Outlets>,
     sessions: HashMap<SessionId, Recipient<SessionNews>>,
     /// For the answers to open questions.
-    asked: BTreeMap<u64, oneshot::Sender<Answer>>,
+    asked: BTreeMap<u64, oneshot::Sender<AdminAnswer>>,
     last_question: u64,
     /// See `links/data_links.rs`.
     pub(super) links: BTreeMap<ReplicaId, OpenLink>,
@@ -81,7 +81,7 @@ impl Replicator {
             self.turn(ctx);
         } else if !self.turn_is_due {
             self.turn_is_due = true;
-            ctx.notify(Turn);
+            ctx.notify(TakeTurn);
         }
     }
 
@@ -166,9 +166,9 @@ impl Replicator {
 }
 
 /// Replicator → itself: the mailbox is empty.
-struct Turn;
+struct TakeTurn;
 
-impl Message for Turn {
+impl Message for TakeTurn {
     type Result = ();
 }
 
@@ -197,20 +197,20 @@ impl Handler<SessionOpened> for Replicator {
     }
 }
 
-impl Handler<Asked> for Replicator {
+impl Handler<AdminCall> for Replicator {
     type Result = ();
 
-    fn handle(&mut self, Asked { question, answer }: Asked, ctx: &mut Self::Context) {
+    fn handle(&mut self, AdminCall { question, answer }: AdminCall, ctx: &mut Self::Context) {
         self.last_question += 1;
         self.asked.insert(self.last_question, answer);
         self.happens(Event::Asked(self.last_question, question), ctx);
     }
 }
 
-impl Handler<Turn> for Replicator {
+impl Handler<TakeTurn> for Replicator {
     type Result = ();
 
-    fn handle(&mut self, _: Turn, ctx: &mut Self::Context) {
+    fn handle(&mut self, _: TakeTurn, ctx: &mut Self::Context) {
         self.turn_is_due = false;
         self.turn(ctx);
     }

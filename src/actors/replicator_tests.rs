@@ -23,7 +23,7 @@ use crate::consensus::{ClusterId, Format, Mode, ReplicaId, Run, Settings};
 use crate::machine::Formats;
 use crate::replica::ReplicaSettings;
 use crate::replica::events::{Event, ToHeartbeat};
-use crate::replica::upkeep::expiry::Pace;
+use crate::replica::upkeep::expiry::ExpiryPace;
 use crate::replica::upkeep::log_retention::Keep;
 use crate::session::messages::SessionId;
 use crate::storage::{self, Opened, Reserve};
@@ -59,7 +59,7 @@ fn prepare(dir: &Path) -> Prepared {
         request_timeout: ANSWER_WAIT,
         election_timeout_max: ANSWER_WAIT,
         quota: chat::Quota::default(),
-        expiry_pace: Pace::USUAL,
+        expiry_pace: ExpiryPace::USUAL,
         keep: Keep::default(),
         given: Addresses::default(),
         joins: false,

@@ -11,7 +11,7 @@ use hyper::header::{CONTENT_DISPOSITION, HeaderMap};
 use percent_encoding::percent_decode_str;
 
 use super::access::Servers;
-use super::access::web::{Tried, Web, at_any_replica};
+use super::access::web::{Tried, WebClient, at_any_replica};
 use super::upload::reason;
 use super::{Failure, client::harmless, client::is_harmful};
 
@@ -31,14 +31,14 @@ impl Download {
     /// Saves it in the present folder, and replaces no file there. Returns its name.
     pub(super) async fn save(&self, servers: &Servers, wait: Duration) -> Result<String, Failure> {
         let saved = at_any_replica(servers, wait, async |door| {
-            let web = Web::connect(door, servers.tls.clone()).await?;
+            let web = WebClient::connect(door, servers.tls.clone()).await?;
             self.get(web).await
         });
         let path = saved.await.map_err(|failure| failure.within(&format!("file {} is not saved", self.id)))?;
         Ok(harmless(&path.display().to_string()).into_owned())
     }
 
-    async fn get(&self, mut web: Web) -> io::Result<Tried<PathBuf>> {
+    async fn get(&self, mut web: WebClient) -> io::Result<Tried<PathBuf>> {
         let request = web.request(&format!("/files/{}", self.id), &self.account, &self.secret);
         let request =
             request.body(Empty::new().map_err(|never| match never {}).boxed_unsync()).map_err(io::Error::other)?;

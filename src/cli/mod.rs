@@ -57,11 +57,11 @@ struct Cli {
     #[arg(long, global = true, value_name = "FILE", value_hint = ValueHint::FilePath)]
     config: Option<PathBuf>,
     #[command(subcommand)]
-    command: Command,
+    command: Verb,
 }
 
 #[derive(Debug, Subcommand)]
-enum Command {
+enum Verb {
     /// Runs one replica until SIGTERM
     #[command(after_help = "Examples:\n  plainsong server -i 3 --data /var/lib/plainsong\n  \
                             plainsong server -i 6 --join 10.0.0.1:7001   (any member's internal port)")]
@@ -201,7 +201,7 @@ pub fn run(arguments: impl IntoIterator<Item: Into<OsString> + Clone>) -> Exit {
 fn carry_out(cli: Cli) -> Result<(), Failure> {
     let file = cli.config.clone().unwrap_or_else(usual_config);
     match cli.command {
-        Command::Server(args) => {
+        Verb::Server(args) => {
             let config = read_config(&file, &args.data)?;
             config.warn_of_readers(&file);
             if args.supervised {
@@ -212,28 +212,28 @@ fn carry_out(cli: Cli) -> Result<(), Failure> {
             }
             Ok(server::run(&file, &config, args.id, args.join.as_deref())?)
         }
-        Command::Cluster(args) => cluster::run(&file, &load(&file, &args.data)?),
-        Command::Client(args) => client::run(&args, &file),
-        Command::Send(args) => send::run(&args, &file),
-        Command::Status(args) => status::run(&args, &file),
-        Command::CheckConfig(args) => check_config::run(&args, cli.config),
-        Command::Log(args) => log::run(&args, &file),
-        Command::Replay(args) => files::replay::run(&args, &file),
-        Command::Verify(args) => files::verify::run(&args, &file),
-        Command::Rebuild(args) => files::rebuild::run(&args, &file),
-        Command::Recover(args) => files::recover::run(&args, &file),
-        Command::Backup(args) => files::backup::backup(&args, &file),
-        Command::Restore(args) => files::backup::restore(&args, &file),
-        Command::Found(args) => operate::found::run(&args, &load(&file, &args.data)?),
-        Command::Leave(args) => operate::members::remove(&args, &load(&file, &args.operator.data)?, true),
-        Command::Remove(args) => operate::members::remove(&args, &load(&file, &args.operator.data)?, false),
-        Command::Upgrade(args) => operate::upgrade::run(&args, &file),
-        Command::Account(args) => operate::account::run(&args, &load(&file, &args.operator.data)?, &file),
-        Command::Room(args) => operate::room::run(&args, &load(&file, &args.operator().data)?),
-        Command::Bench(args) => bench::run(&args, &file),
-        Command::Completions(args) => Ok(manual::completions(&args)?),
-        Command::Man(args) => Ok(manual::man(&args)?),
-        Command::Drill(args) => drill::run(&args),
+        Verb::Cluster(args) => cluster::run(&file, &load(&file, &args.data)?),
+        Verb::Client(args) => client::run(&args, &file),
+        Verb::Send(args) => send::run(&args, &file),
+        Verb::Status(args) => status::run(&args, &file),
+        Verb::CheckConfig(args) => check_config::run(&args, cli.config),
+        Verb::Log(args) => log::run(&args, &file),
+        Verb::Replay(args) => files::replay::run(&args, &file),
+        Verb::Verify(args) => files::verify::run(&args, &file),
+        Verb::Rebuild(args) => files::rebuild::run(&args, &file),
+        Verb::Recover(args) => files::recover::run(&args, &file),
+        Verb::Backup(args) => files::backup::backup(&args, &file),
+        Verb::Restore(args) => files::backup::restore(&args, &file),
+        Verb::Found(args) => operate::found::run(&args, &load(&file, &args.data)?),
+        Verb::Leave(args) => operate::members::remove(&args, &load(&file, &args.operator.data)?, true),
+        Verb::Remove(args) => operate::members::remove(&args, &load(&file, &args.operator.data)?, false),
+        Verb::Upgrade(args) => operate::upgrade::run(&args, &file),
+        Verb::Account(args) => operate::account::run(&args, &load(&file, &args.operator.data)?, &file),
+        Verb::Room(args) => operate::room::run(&args, &load(&file, &args.operator().data)?),
+        Verb::Bench(args) => bench::run(&args, &file),
+        Verb::Completions(args) => Ok(manual::completions(&args)?),
+        Verb::Man(args) => Ok(manual::man(&args)?),
+        Verb::Drill(args) => drill::run(&args),
     }
 }
 

@@ -15,7 +15,7 @@ use tokio::time::{Instant, interval};
 
 use super::access::Servers;
 use super::{Exit, Failure, block_on};
-use crate::cli::access::wire::Conversation;
+use crate::cli::access::wire::Greeted;
 use crate::cli::terminal::output;
 use crate::config::Replication;
 use crate::consensus::majority::majority;
@@ -141,7 +141,7 @@ impl Report {
 }
 
 /// Asks for a report over an open connection.
-pub(super) async fn ask(conversation: &mut Conversation) -> io::Result<Report> {
+pub(super) async fn ask(conversation: &mut Greeted) -> io::Result<Report> {
     let answer = conversation.ask("status|").await?;
     Report::parse(&conversation.cluster_id, &answer)
         .ok_or_else(|| io::Error::other(format!("not an answer to `status`: {:?}", answer.last())))

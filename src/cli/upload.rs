@@ -17,7 +17,7 @@ use hyper::header::CONTENT_LENGTH;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::access::Servers;
-use super::access::web::{Tried, Web, at_any_replica};
+use super::access::web::{Tried, WebClient, at_any_replica};
 use super::client::harmless;
 use super::{Exit, Failure};
 use crate::text::size;
@@ -57,7 +57,7 @@ impl Upload {
             return Err(unusable(&NOT_SAVED));
         }
         let sent = at_any_replica(servers, wait, async |door| {
-            let web = Web::connect(door, servers.tls.clone()).await?;
+            let web = WebClient::connect(door, servers.tls.clone()).await?;
             self.post(web, found.len()).await
         });
         sent.await.map_err(|failure| match failure.exit() {
@@ -66,7 +66,7 @@ impl Upload {
         })
     }
 
-    async fn post(&self, mut web: Web, bytes: u64) -> io::Result<Tried<()>> {
+    async fn post(&self, mut web: WebClient, bytes: u64) -> io::Result<Tried<()>> {
         let ask = web.request("/files", &self.sender, &self.secret);
         let ask = ask.body(Empty::new().map_err(|never| match never {}).boxed_unsync()).map_err(io::Error::other)?;
         let limit = web.sender.send_request(ask).await.map_err(io::Error::other)?;

@@ -36,7 +36,7 @@ impl Violation {
 
 /// All violations, in no order.
 pub(super) fn violations(config: &Config) -> Vec<Violation> {
-    let mut found = Found::default();
+    let mut found = Violations::default();
     names(config, &mut found);
     secret(config, &mut found);
     numbers(config, &mut found);
@@ -50,15 +50,15 @@ pub(super) fn violations(config: &Config) -> Vec<Violation> {
 }
 
 #[derive(Default)]
-struct Found(Vec<Violation>);
+struct Violations(Vec<Violation>);
 
-impl Found {
+impl Violations {
     fn add(&mut self, paths: &[&str], what: impl Into<String>, advice: impl Into<String>) {
         self.0.push(Violation::new(paths, what, advice));
     }
 }
 
-fn names(config: &Config, found: &mut Found) {
+fn names(config: &Config, found: &mut Violations) {
     let cluster = &config.cluster;
     if cluster.is_empty() || cluster.len() > CLUSTER_NAME_BYTES_MAX || !is_field(cluster) {
         let advice = format!("use 1 to {CLUSTER_NAME_BYTES_MAX} bytes without `|`, spaces and control characters");
@@ -74,7 +74,7 @@ fn is_field(text: &str) -> bool {
     !text.chars().any(|c| c == '|' || c.is_whitespace() || c.is_control())
 }
 
-fn secret(config: &Config, found: &mut Found) {
+fn secret(config: &Config, found: &mut Violations) {
     let (has_secret, has_file) = (!config.secret.is_empty(), !config.secret_file.as_os_str().is_empty());
     if has_secret && has_file {
         found.add(&["secret_file"], "`secret` and `secret_file` are both set", "keep one of them");
@@ -102,7 +102,7 @@ fn secret(config: &Config, found: &mut Found) {
     }
 }
 
-fn numbers(config: &Config, found: &mut Found) {
+fn numbers(config: &Config, found: &mut Violations) {
     let limits = &config.limits;
     for (path, value) in [
         ("heartbeat_interval_ms", config.heartbeat_interval_ms),
@@ -132,7 +132,7 @@ fn numbers(config: &Config, found: &mut Found) {
     }
 }
 
-fn log(config: &Config, found: &mut Found) {
+fn log(config: &Config, found: &mut Violations) {
     let (keep, days, archive) = (config.log.keep_entries, config.log.keep_days, &config.log.archive);
     if (1..KEEP_ENTRIES_MIN).contains(&keep) {
         let advice = format!("write {KEEP_ENTRIES_MIN} or more, or 0 for no limit");
@@ -157,7 +157,7 @@ fn log(config: &Config, found: &mut Found) {
     }
 }
 
-fn push(PushConfig { hosts, after_seconds, contact }: &PushConfig, found: &mut Found) {
+fn push(PushConfig { hosts, after_seconds, contact }: &PushConfig, found: &mut Violations) {
     if let Err(at) = chat::PushHosts::new(hosts) {
         let advice =
             "write the name of a push service, or `*.name` for all below it, each with `:port` if that is not 443";
@@ -173,7 +173,7 @@ fn push(PushConfig { hosts, after_seconds, contact }: &PushConfig, found: &mut F
     }
 }
 
-fn timeouts(config: &Config, found: &mut Found) {
+fn timeouts(config: &Config, found: &mut Violations) {
     let Config { heartbeat_interval_ms: heartbeat, election_timeout_min_ms: min, election_timeout_max_ms: max, .. } =
         *config;
     if heartbeat == 0 || min == 0 || max == 0 {
@@ -195,7 +195,7 @@ fn timeouts(config: &Config, found: &mut Found) {
     }
 }
 
-fn replicas(config: &Config, found: &mut Found) {
+fn replicas(config: &Config, found: &mut Violations) {
     if config.replicas.is_empty() {
         let advice = "list at least one, as in: - { id: 1, host: 127.0.0.1, port: 5001, internal_port: 7001 }";
         found.add(&["replicas"], "there are no `replicas`", advice);
@@ -241,7 +241,7 @@ fn replicas(config: &Config, found: &mut Found) {
     }
 }
 
-fn tls(config: &Config, found: &mut Found) {
+fn tls(config: &Config, found: &mut Violations) {
     let Some(tls) = &config.tls else { return };
     let [cert, key, ca] = [&tls.cert, &tls.key, &tls.ca].map(|file| !file.as_os_str().is_empty());
     let what = match (cert, key) {
@@ -257,7 +257,7 @@ fn tls(config: &Config, found: &mut Found) {
     );
 }
 
-fn web(config: &Config, found: &mut Found) {
+fn web(config: &Config, found: &mut Violations) {
     for (position, origin) in config.web.origins.iter().enumerate().filter(|(_, origin)| !is_site(origin)) {
         let what = format!("`web.origins` has {:?}", without_password(origin));
         found.add(&[&format!("web.origins.{position}")], what, SITE);

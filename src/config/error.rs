@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::check::Violation;
-use super::locate::{Place, locate, locate_repeated_key};
+use super::locate::{TextPosition, locate, locate_repeated_key};
 use super::{SECRET_BYTES_MIN, TlsError};
 
 /// Why there is no config.
@@ -123,7 +123,8 @@ const REMOVED: &str = "drop_silent_after_ms";
 /// Converts an error of the YAML parser or serde. Both give only text, so the text decides the advice.
 pub(super) fn from_yaml(text: &str, error: &serde_yaml::Error) -> Problem {
     let location = error.location();
-    let mut place = location.map_or(Place::TOP, |location| Place { line: location.line(), column: location.column() });
+    let mut place = location
+        .map_or(TextPosition::TOP, |location| TextPosition { line: location.line(), column: location.column() });
     // The text repeats the position. Ours comes first, where editors look for it.
     let said = error.to_string();
     let suffix = format!(" at line {} column {}", place.line, place.column);
@@ -150,14 +151,14 @@ pub(super) fn from_yaml(text: &str, error: &serde_yaml::Error) -> Problem {
 }
 
 /// A character in the line of an error, or in the one before, that looks like a space and is none for YAML.
-fn odd_space(text: &str, Place { line, .. }: Place) -> Option<Problem> {
+fn odd_space(text: &str, TextPosition { line, .. }: TextPosition) -> Option<Problem> {
     let before = line.saturating_sub(2);
     text.lines().enumerate().skip(before).take(line - before).find_map(|(at, line)| {
         let line = line.split('#').next().unwrap_or_default();
         let indentation = line.len() - line.trim_start().len();
         let is_odd = |&(at, c): &(usize, char)| c == '\t' && at < indentation || c.is_whitespace() && !c.is_ascii();
         let (column, c) = line.char_indices().find(is_odd)?;
-        let place = Place { line: at + 1, column: line[..column].chars().count() + 1 };
+        let place = TextPosition { line: at + 1, column: line[..column].chars().count() + 1 };
         let what = if c == '\t' {
             "a tab before a key".to_owned()
         } else {
@@ -215,7 +216,7 @@ fn without_secrets(said: &str) -> String {
 pub(super) fn text(bytes: &[u8]) -> Result<&str, Problem> {
     let text = std::str::from_utf8(bytes).map_err(|error| {
         let before = String::from_utf8_lossy(&bytes[..error.valid_up_to()]);
-        problem(Place::after(&before), "not UTF-8".to_owned(), "save the file as UTF-8")
+        problem(TextPosition::after(&before), "not UTF-8".to_owned(), "save the file as UTF-8")
     })?;
     // Editors on Windows begin a file with a byte order mark. The YAML parser would take the rest for a second
     // document.
@@ -224,14 +225,14 @@ pub(super) fn text(bytes: &[u8]) -> Result<&str, Problem> {
     match text.char_indices().find(|&(_, c)| !is_allowed(c)) {
         None => Ok(text),
         Some((position, c)) => Err(problem(
-            Place::after(&text[..position]),
+            TextPosition::after(&text[..position]),
             format!("control character U+{:04X}", u32::from(c)),
             "remove it, or write it as an escape in double quotes",
         )),
     }
 }
 
-fn problem(Place { line, column }: Place, what: String, advice: &str) -> Problem {
+fn problem(TextPosition { line, column }: TextPosition, what: String, advice: &str) -> Problem {
     // It may quote a key with line feeds, or with characters that harm a terminal.
     let escaped = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.to_string() };
     let (what, advice) = (what.chars().map(escaped).collect(), advice.to_owned());

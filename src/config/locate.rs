@@ -11,12 +11,12 @@ use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, Seq
 
 /// A line and a column, both counted from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
+pub(super) struct TextPosition {
     pub line: usize,
     pub column: usize,
 }
 
-impl Place {
+impl TextPosition {
     /// The start of a text.
     pub(super) const TOP: Self = Self { line: 1, column: 1 };
 
@@ -29,25 +29,30 @@ impl Place {
 
 /// The position of the first of these values that the text contains. A path has keys and positions: `replicas.0.port`. If the text
 /// contains none (all have defaults), the position of the innermost existing part of the first path.
-pub(super) fn locate(text: &str, paths: &[String]) -> Place {
+pub(super) fn locate(text: &str, paths: &[String]) -> TextPosition {
     let around = std::iter::successors(paths.first().map(String::as_str), |path| {
         (!path.is_empty()).then(|| path.rsplit_once('.').map_or("", |(around, _)| around))
     });
-    paths.iter().map(String::as_str).chain(around).find_map(|path| locate_exactly(text, path)).unwrap_or(Place::TOP)
+    paths
+        .iter()
+        .map(String::as_str)
+        .chain(around)
+        .find_map(|path| locate_exactly(text, path))
+        .unwrap_or(TextPosition::TOP)
 }
 
 /// The position of the first repeated key of a mapping.
-pub(super) fn locate_repeated_key(text: &str) -> Option<Place> {
+pub(super) fn locate_repeated_key(text: &str) -> Option<TextPosition> {
     place_of_error(NoRepeatedKey.deserialize(serde_yaml::Deserializer::from_str(text)))
 }
 
-fn locate_exactly(text: &str, path: &str) -> Option<Place> {
+fn locate_exactly(text: &str, path: &str) -> Option<TextPosition> {
     place_of_error(Walk(path).deserialize(serde_yaml::Deserializer::from_str(text)))
 }
 
-fn place_of_error(walked: Result<(), serde_yaml::Error>) -> Option<Place> {
+fn place_of_error(walked: Result<(), serde_yaml::Error>) -> Option<TextPosition> {
     let location = walked.err()?.location()?;
-    Some(Place { line: location.line(), column: location.column() })
+    Some(TextPosition { line: location.line(), column: location.column() })
 }
 
 /// Walks the path. Ends with an error at the value, and without one if the path does not exist. (Text, a number and the like are

@@ -6,7 +6,7 @@ use super::types::{Address, Index, Member, ReplicaId};
 
 /// What an operator or a new replica asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Change {
+pub enum MemberChange {
     /// This replica wants to vote, at this address; or votes, and has moved.
     Join(Member, Address),
     /// This replica shall vote no more, whether it lives or not.
@@ -15,7 +15,7 @@ pub enum Change {
 
 /// The leader's answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum ChangeVerdict {
     /// Done, by a committed entry.
     Done(Index),
     /// The new replica is expected: it votes as soon as it has caught up. A later leader does not know of it: ask again.
@@ -23,12 +23,12 @@ pub enum Verdict {
     /// Not yet: the leader has just been elected, or is handing over. Ask again.
     Later,
     /// No.
-    Refused(Refusal),
+    Refused(ChangeRefusal),
 }
 
 /// Why not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub enum ChangeRefusal {
     /// Another change is not committed yet.
     UnderWay,
     /// Another replica has that id.
@@ -75,7 +75,7 @@ pub enum Refusal {
     },
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for ChangeRefusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UnderWay => f.write_str("another change of members is under way: try again in a moment"),

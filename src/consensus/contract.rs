@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::change::{Change, Verdict};
+use super::change::{ChangeVerdict, MemberChange};
 use super::founding::Introduction;
 use super::frame::Frame;
 use super::types::{Address, ClusterId, Entry, Format, Index, Member, Membership, ReplicaId, Run, Term, Ticket};
@@ -35,7 +35,7 @@ pub enum Input {
     Read(u64),
     /// A change of members: answered by [`Output::ChangeAnswered`] with the same number, or never, if the leader or the
     /// link to it changes: then ask again, with the same number.
-    Change(u64, Change),
+    Change(u64, MemberChange),
     /// An operator does not want to wait for missing replicas: found with those that are linked. Ignored where
     /// [`super::Node::may_found`] refuses it.
     Found,
@@ -102,7 +102,7 @@ pub enum Output {
     /// The read of this number is current once the state has applied this far.
     ReadReady(u64, Index),
     /// The leader's answer to the change of this number.
-    ChangeAnswered(u64, Verdict),
+    ChangeAnswered(u64, ChangeVerdict),
     /// The leader has sent something, or a vote was given: election timers start again.
     HeardLeader,
     /// Role, leader or term changed.
@@ -126,7 +126,7 @@ pub enum Output {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeStatus {
     /// Its role.
-    pub role: Role,
+    pub role: NodeRole,
     /// Its term.
     pub term: Term,
     /// The leader, if it is known.
@@ -135,7 +135,7 @@ pub struct NodeStatus {
 
 /// The four roles of PROTOCOL's `status`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
+pub enum NodeRole {
     /// Replicates, and decides what is committed.
     Leader,
     /// Follows, and votes.

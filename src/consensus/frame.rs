@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 
-use super::change::{Change, Verdict};
+use super::change::{ChangeVerdict, MemberChange};
 use super::types::{ClusterId, Entry, Founding, FoundingState, Index, Round, Term};
 use super::view::ViewFrame;
 use crate::consensus::log::stored::Snapshot;
@@ -113,7 +113,7 @@ pub enum Frame {
         /// Comes back.
         id: u64,
         /// What is asked for.
-        change: Change,
+        change: MemberChange,
     },
     /// The answer. One that is admitted is answered when it is committed.
     ChangeReply {
@@ -122,7 +122,7 @@ pub enum Frame {
         /// Which question.
         id: u64,
         /// The answer.
-        verdict: Verdict,
+        verdict: ChangeVerdict,
     },
     /// Proposals of the sender's stream, in order. The core never sees it: the code that stamps proposals does.
     Forward {

@@ -126,8 +126,8 @@ mod rounds;
 mod types;
 mod view;
 
-pub use change::{Change, Refusal, Verdict};
-pub use contract::{Input, NodeStatus, Output, Reader, Role, Settings};
+pub use change::{ChangeRefusal, ChangeVerdict, MemberChange};
+pub use contract::{Input, NodeRole, NodeStatus, Output, Reader, Settings};
 pub(crate) use followers::{Followers, Needed};
 pub use founding::refounding::{NotFounded, refound};
 pub use frame::Frame;

@@ -5,8 +5,8 @@
 use super::primary_backup;
 use crate::consensus::founding::{Introduction, Obstacle};
 use crate::consensus::{
-    self, Address, ClusterId, Followers, Index, Input, Local, Log, Member, Membership, Mode, NodeStatus, Output,
-    Recovered, Refusal, ReplicaId, Run, Settings, Snapshot, Verdict,
+    self, Address, ChangeRefusal, ChangeVerdict, ClusterId, Followers, Index, Input, Local, Log, Member, Membership,
+    Mode, NodeStatus, Output, Recovered, ReplicaId, Run, Settings, Snapshot,
 };
 
 /// See the module's header.
@@ -15,7 +15,7 @@ pub enum Core {
     /// A majority of the voters.
     Quorum(Box<consensus::Node>),
     /// Every member of the present view.
-    PrimaryBackup(Box<primary_backup::Node>),
+    PrimaryBackup(Box<primary_backup::BackupNode>),
 }
 
 /// Calls the same method of either core.
@@ -33,7 +33,7 @@ impl Core {
     pub fn new(mode: Mode, recovered: &Recovered, settings: Settings) -> Self {
         match mode {
             Mode::Quorum => Self::Quorum(Box::new(consensus::Node::new(recovered, settings))),
-            Mode::PrimaryBackup => Self::PrimaryBackup(Box::new(primary_backup::Node::new(recovered, settings))),
+            Mode::PrimaryBackup => Self::PrimaryBackup(Box::new(primary_backup::BackupNode::new(recovered, settings))),
         }
     }
 
@@ -140,10 +140,10 @@ impl Core {
     }
 
     /// What [`Input::Found`] would come to. A view has all of the config from the start: who is missing could never join.
-    pub fn may_found(&self) -> Verdict {
+    pub fn may_found(&self) -> ChangeVerdict {
         match self {
             Self::Quorum(node) => node.may_found(),
-            Self::PrimaryBackup(_) => Verdict::Refused(Refusal::FixedMembers),
+            Self::PrimaryBackup(_) => ChangeVerdict::Refused(ChangeRefusal::FixedMembers),
         }
     }
 

@@ -4,7 +4,7 @@ use std::io::Write as _;
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::body::{self, Kind};
+use super::body::{self, BodyKind};
 use super::payload::{self, Origin};
 use crate::consensus::{Body, Boot, Entry, Format, Index, Member, Mode};
 
@@ -164,7 +164,7 @@ fn digest(previous: u64, entry: &Entry, applied: &Applied) -> u64 {
     for number in [entry.index.0, entry.term.0, entry.time] {
         said.extend_from_slice(&number.to_le_bytes());
     }
-    said.push(Kind::of(&entry.body) as u8);
+    said.push(BodyKind::of(&entry.body) as u8);
     said.extend_from_slice(&(line.len() as u64).to_le_bytes());
     said.extend_from_slice(&line);
     match applied {

@@ -28,7 +28,7 @@ use crate::consensus::{
 /// does not tell. The numbers are kept for ever; 0 and 1 cost SQLite no byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub enum Kind {
+pub enum BodyKind {
     /// [`Body::Noop`].
     Noop = 0,
     /// [`Body::Command`].
@@ -41,7 +41,7 @@ pub enum Kind {
     Allow = 4,
 }
 
-impl Kind {
+impl BodyKind {
     /// The kind of that number.
     pub fn from_number(number: u8) -> Option<Self> {
         let all = [Self::Noop, Self::Command, Self::Founding, Self::Membership, Self::Allow];
@@ -63,7 +63,7 @@ impl Kind {
 /// The line is not one that [`line()`] prints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not the line of a {0:?} entry")]
-pub struct BadBody(pub Kind);
+pub struct BadBody(pub BodyKind);
 
 /// A body's line, without LF.
 pub fn line(body: &Body) -> Cow<'_, [u8]> {
@@ -90,18 +90,18 @@ pub fn line(body: &Body) -> Cow<'_, [u8]> {
 }
 
 /// What [`line()`] printed. Total on any bytes.
-pub fn parse(kind: Kind, line: Bytes) -> Result<Body, BadBody> {
+pub fn parse(kind: BodyKind, line: Bytes) -> Result<Body, BadBody> {
     let bad = BadBody(kind);
-    if kind == Kind::Command {
+    if kind == BodyKind::Command {
         return Ok(Body::Command(line));
     }
     let text = std::str::from_utf8(&line).map_err(|_| bad)?;
     let fields: Vec<&str> = text.split('|').collect();
     let body = match (kind, fields.as_slice()) {
-        (Kind::Noop, ["noop"]) => Some(Body::Noop),
-        (Kind::Allow, ["allow", format]) => parse_decimal(format).map(|format| Body::Allow(Format(format))),
-        (Kind::Founding, ["founding", record @ ..]) => parse_founding(record).map(Body::Founding),
-        (Kind::Membership, ["voters", voters, removed, addresses @ ..]) => parse_members(voters)
+        (BodyKind::Noop, ["noop"]) => Some(Body::Noop),
+        (BodyKind::Allow, ["allow", format]) => parse_decimal(format).map(|format| Body::Allow(Format(format))),
+        (BodyKind::Founding, ["founding", record @ ..]) => parse_founding(record).map(Body::Founding),
+        (BodyKind::Membership, ["voters", voters, removed, addresses @ ..]) => parse_members(voters)
             .zip(parse_members(removed))
             .zip(addresses.iter().map(|text| parse_address(text)).collect::<Option<Vec<_>>>())
             .map(|((voters, removed), addresses)| Body::Membership(Membership { voters, removed, addresses })),
@@ -235,12 +235,12 @@ mod tests {
         #[test]
         fn what_is_printed_is_read_back(body in body()) {
             let printed = line(&body).into_owned();
-            prop_assert_eq!(parse(Kind::of(&body), printed.into()), Ok(body));
+            prop_assert_eq!(parse(BodyKind::of(&body), printed.into()), Ok(body));
         }
 
         #[test]
         fn any_bytes_are_read_without_a_panic(bytes in proptest::collection::vec(any::<u8>(), 0..80)) {
-            for kind in [Kind::Noop, Kind::Founding, Kind::Membership, Kind::Allow] {
+            for kind in [BodyKind::Noop, BodyKind::Founding, BodyKind::Membership, BodyKind::Allow] {
                 let _ = parse(kind, bytes.clone().into());
             }
         }
@@ -272,17 +272,17 @@ mod tests {
     #[test]
     fn a_number_written_in_another_way_is_refused() {
         for (kind, text) in [
-            (Kind::Founding, "founding|c0ffee|quorum|1.a0"),
-            (Kind::Founding, "founding|0000000000C0FFEE|quorum|1.a0"),
-            (Kind::Founding, "founding|0000000000c0ffee|quorum|1.a0|0"),
-            (Kind::Membership, "voters|01.a0|"),
-            (Kind::Membership, "voters|1.0a0|2.B"),
-            (Kind::Membership, "voters|1.a0||01 h:1 h:2"),
-            (Kind::Membership, "voters|1.a0||1 h:1  h:2"),
-            (Kind::Membership, "voters|1.a0||1 h:1"),
-            (Kind::Membership, "voters|1.a0||"),
-            (Kind::Allow, "allow|01"),
-            (Kind::Allow, "allow|"),
+            (BodyKind::Founding, "founding|c0ffee|quorum|1.a0"),
+            (BodyKind::Founding, "founding|0000000000C0FFEE|quorum|1.a0"),
+            (BodyKind::Founding, "founding|0000000000c0ffee|quorum|1.a0|0"),
+            (BodyKind::Membership, "voters|01.a0|"),
+            (BodyKind::Membership, "voters|1.0a0|2.B"),
+            (BodyKind::Membership, "voters|1.a0||01 h:1 h:2"),
+            (BodyKind::Membership, "voters|1.a0||1 h:1  h:2"),
+            (BodyKind::Membership, "voters|1.a0||1 h:1"),
+            (BodyKind::Membership, "voters|1.a0||"),
+            (BodyKind::Allow, "allow|01"),
+            (BodyKind::Allow, "allow|"),
         ] {
             assert_eq!(parse(kind, text.into()), Err(BadBody(kind)), "{text}");
         }
@@ -290,10 +290,10 @@ mod tests {
 
     #[test]
     fn a_number_of_a_kind_is_its_own() {
-        for kind in [Kind::Noop, Kind::Command, Kind::Founding, Kind::Membership, Kind::Allow] {
-            assert_eq!(Kind::from_number(kind as u8), Some(kind));
+        for kind in [BodyKind::Noop, BodyKind::Command, BodyKind::Founding, BodyKind::Membership, BodyKind::Allow] {
+            assert_eq!(BodyKind::from_number(kind as u8), Some(kind));
         }
-        assert_eq!(Kind::from_number(5), None);
+        assert_eq!(BodyKind::from_number(5), None);
     }
 
     #[test]

@@ -11,7 +11,7 @@
 //! A cluster that is new has no previous release: its founding record allows what all founders read.
 //!
 //! # To add a kind of entry
-//! 1. Add a [`Step`] to [`Formats::RELEASED`], with the tables that it needs.
+//! 1. Add a [`FormatStep`] to [`Formats::RELEASED`], with the tables that it needs.
 //! 2. Let its `needs` return the new number for the new command. Until the step is allowed, such a request is refused.
 //!
 //! A step can also change the rules for requests that exist already: they ask for [`chat::Storage::steps`]. Then `wants`
@@ -39,7 +39,7 @@ use crate::consensus::Format;
 
 /// What one step adds to the formats.
 #[derive(Clone, Copy, Debug)]
-pub struct Step {
+pub struct FormatStep {
     /// SQL that adds its tables to `state.db`. It runs once, in the transaction that allows the step.
     pub tables: &'static str,
 }
@@ -48,7 +48,7 @@ pub struct Step {
 #[derive(Clone, Copy, Debug)]
 pub struct Formats {
     /// The steps in their order. The first one is number 1.
-    pub steps: &'static [Step],
+    pub steps: &'static [FormatStep],
     /// The step that an entry with this command needs.
     pub needs: fn(&Command) -> Format,
     /// The step whose rules this command should have.
@@ -64,8 +64,8 @@ pub const TIDYING: Format = Format(6);
 /// Web Push.
 pub const PUSHES: Format = Format(chat::SUBSCRIPTIONS);
 
-const STEPS: [Step; 8] = [
-    Step {
+const STEPS: [FormatStep; 8] = [
+    FormatStep {
     tables: "
         CREATE TABLE departures (
             room INTEGER NOT NULL, account INTEGER NOT NULL, brought INTEGER NOT NULL, crc INTEGER NOT NULL,
@@ -73,7 +73,7 @@ const STEPS: [Step; 8] = [
         CREATE INDEX deserted_rooms ON rooms (open) WHERE members = 0;
     ",
     },
-    Step {
+    FormatStep {
         tables: "
         CREATE TABLE notes (
             message INTEGER NOT NULL, kind INTEGER NOT NULL, account INTEGER NOT NULL, number INTEGER NOT NULL, word TEXT NOT NULL,
@@ -86,9 +86,9 @@ const STEPS: [Step; 8] = [
         CREATE TABLE changes (n INTEGER PRIMARY KEY, message INTEGER NOT NULL) STRICT;
     ",
     },
-    Step { tables: "" },
-    Step { tables: "CREATE INDEX files ON notes (word) WHERE kind = 5;" },
-    Step {
+    FormatStep { tables: "" },
+    FormatStep { tables: "CREATE INDEX files ON notes (word) WHERE kind = 5;" },
+    FormatStep {
         tables: "
         CREATE TABLE notices (
             account INTEGER NOT NULL, kind INTEGER NOT NULL, value INTEGER NOT NULL, crc INTEGER NOT NULL,
@@ -96,8 +96,8 @@ const STEPS: [Step; 8] = [
         CREATE INDEX away ON notices (account) WHERE kind = 3;
     ",
     },
-    Step { tables: "" },
-    Step {
+    FormatStep { tables: "" },
+    FormatStep {
         tables: "
         CREATE TABLE subscriptions (
             id INTEGER PRIMARY KEY, account INTEGER NOT NULL, pushed INTEGER NOT NULL, ticket TEXT NOT NULL, p256dh TEXT NOT NULL,
@@ -107,7 +107,7 @@ const STEPS: [Step; 8] = [
         CREATE TABLE push_key (n INTEGER PRIMARY KEY, key TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
     ",
     },
-    Step { tables: "" },
+    FormatStep { tables: "" },
 ];
 
 fn needs(command: &Command) -> Format {
@@ -168,7 +168,7 @@ impl Formats {
     }
 
     /// What a state adds to go from one format to a later one. `None`: this build does not know that one.
-    pub fn between(&self, from: Format, to: Format) -> Option<&'static [Step]> {
+    pub fn between(&self, from: Format, to: Format) -> Option<&'static [FormatStep]> {
         let [from, to] = [from, to].map(|format| usize::try_from(format.0).ok());
         self.steps.get(from?..to?)
     }
@@ -180,7 +180,8 @@ mod tests {
 
     #[test]
     fn a_state_takes_each_step_once_and_none_that_is_unknown() {
-        const THREE: [Step; 3] = [Step { tables: "a" }, Step { tables: "b" }, Step { tables: "c" }];
+        const THREE: [FormatStep; 3] =
+            [FormatStep { tables: "a" }, FormatStep { tables: "b" }, FormatStep { tables: "c" }];
         let formats = Formats { steps: &THREE, ..Formats::RELEASED };
         let between = |from, to| {
             let steps = formats.between(Format(from), Format(to));

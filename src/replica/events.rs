@@ -19,7 +19,7 @@ use crate::replica::upkeep::log_retention::Surplus;
 use crate::session::delivery::backlog::Backlog;
 use crate::session::messages::{Ask, News, SessionId};
 use crate::wire::admin::{Addresses, Question};
-use crate::wire::{Chunk, Fetch, PeerLine};
+use crate::wire::{Chunk, FetchChunk, PeerLine};
 
 /// An input of a replica. A turn follows each event, but not at once.
 #[derive(Debug)]
@@ -65,7 +65,7 @@ pub enum Event {
     /// A chunk of it for another replica.
     Chunk(ReplicaId, Chunk),
     /// Ask another replica for these chunks of its snapshot.
-    Fetch(ReplicaId, Vec<Fetch>),
+    Fetch(ReplicaId, Vec<FetchChunk>),
     /// That snapshot is complete and synced.
     SnapshotFetched(Snapshot),
     /// The disk has news of files.
@@ -129,7 +129,7 @@ pub enum Action {
     /// Tell sessions. One action for all, because there can be thousands in a turn.
     Tell(Vec<(SessionId, Vec<News>)>),
     /// Answer the question with this number.
-    Answer(u64, admin::Answer),
+    Answer(u64, admin::AdminAnswer),
     /// The members or their addresses changed.
     Publish(Book),
     /// The cluster has this id. It never changes. The replica reports it once in each run.
@@ -192,12 +192,12 @@ pub enum StateJob {
     /// Make sure that everything applied so far survives a crash of the machine.
     Sync,
     /// Answer a query from the present state, or from a later one. Users share the time for queries, so answers come in any order.
-    Query(Asked),
+    Query(StateQuery),
 }
 
 /// A query for the state.
 #[derive(Debug)]
-pub struct Asked {
+pub struct StateQuery {
     /// The answer has the same number.
     pub number: u64,
     /// Pays for the time that it takes.
@@ -249,7 +249,7 @@ pub enum TransferJob {
     /// Make a snapshot of a state that has applied at least this index, unless there is one.
     Make(Index),
     /// Read a chunk for another replica.
-    Read(ReplicaId, Fetch),
+    Read(ReplicaId, FetchChunk),
     /// Fetch a snapshot.
     Fetch(ReplicaId, Snapshot),
     /// Write a chunk that arrived.

@@ -51,7 +51,7 @@ use crate::wire::PeerLine;
 use crate::wire::admin::Addresses;
 use cluster::admin::Admin;
 use cluster::condition::Cluster;
-use cluster::formats::Formats;
+use cluster::formats::ClusterFormats;
 use cluster::heartbeats::Heartbeats;
 use cluster::members::Book;
 use cluster::releases::Releases;
@@ -72,9 +72,9 @@ use requests::read_queue::ReadQueue;
 use requests::write_queue::WriteQueue;
 use upkeep::clocks::Clocks;
 use upkeep::disks::{Disks, Slowness, Write};
-use upkeep::expiry::{Expiry, Pace};
+use upkeep::expiry::{Expiry, ExpiryPace};
 use upkeep::log_retention::{Keep, LogRetention};
-use upkeep::notices::Notices;
+use upkeep::warnings::Warnings;
 
 /// What time it is, by both clocks of this machine.
 #[derive(Clone, Copy, Debug)]
@@ -98,8 +98,8 @@ pub struct ReplicaSettings {
     pub election_timeout_max: Duration,
     /// What is stamped on entries while this replica leads.
     pub quota: chat::Quota,
-    /// How long the retention waits: [`Pace::USUAL`], but for simulations.
-    pub expiry_pace: Pace,
+    /// How long the retention waits: [`ExpiryPace::USUAL`], but for simulations.
+    pub expiry_pace: ExpiryPace,
     /// How much of the log is kept.
     pub keep: Keep,
     /// The addresses in the config, or those that a joining replica was told.
@@ -145,7 +145,7 @@ pub struct Replica {
     removed: usize,
     admin: Admin,
     expiry: Expiry,
-    formats: Formats,
+    formats: ClusterFormats,
     releases: Releases,
     strangers: Strangers,
     files: Files,
@@ -156,7 +156,7 @@ pub struct Replica {
     log_retention: LogRetention,
     /// The time of the last message to the thread that sends snapshots.
     transfer_told: Instant,
-    notices: Notices,
+    warnings: Warnings,
     /// The clients know that there is no majority.
     told_no_quorum: bool,
     upkeep_at: Instant,
@@ -218,7 +218,7 @@ impl Replica {
             removed: 0,
             admin: Admin::default(),
             expiry: Expiry::new(settings.expiry_pace),
-            formats: Formats::new(me.id, settings.formats, settings.allowed),
+            formats: ClusterFormats::new(me.id, settings.formats, settings.allowed),
             releases: Releases::new(me.id),
             strangers: Strangers::default(),
             files: Files::default(),
@@ -228,7 +228,7 @@ impl Replica {
             pushes: settings.push.map(Pushes::new),
             log_retention: LogRetention::new(settings.keep),
             transfer_told: now.at,
-            notices: Notices::default(),
+            warnings: Warnings::default(),
             told_no_quorum: false,
             upkeep_at: now.at,
             stopping: None,

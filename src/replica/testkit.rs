@@ -11,7 +11,7 @@ use crate::consensus::{
     Membership, Mode, Recovered, ReplicaId, Run, Settings, Term,
 };
 use crate::machine::Formats;
-use crate::replica::upkeep::expiry::Pace;
+use crate::replica::upkeep::expiry::ExpiryPace;
 use crate::replica::upkeep::log_retention::Keep;
 use crate::wire::admin::Addresses;
 
@@ -64,7 +64,7 @@ pub fn voter(of: u16, formats: Formats) -> (Replica, Now) {
         request_timeout: Duration::from_secs(3),
         election_timeout_max: Duration::from_millis(500),
         quota: chat::Quota::NONE,
-        expiry_pace: Pace::USUAL,
+        expiry_pace: ExpiryPace::USUAL,
         keep: Keep::default(),
         given: Addresses::default(),
         joins: false,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use actix::Addr;
 use tokio::sync::watch;
 
-use super::{Replica, ServerError, bind, by_config};
+use super::{OpenReplica, ServerError, bind, by_config};
 use crate::actors::clients::client_listener::{Door, DoorLimits, Port, Reception};
 use crate::actors::directory::Shared;
 use crate::actors::replicator::Replicator;
@@ -38,7 +38,7 @@ impl Listeners {
     }
 }
 
-impl Replica<'_> {
+impl OpenReplica<'_> {
     /// Accepts clients at all ports.
     pub(super) fn open_doors(
         &self,

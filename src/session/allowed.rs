@@ -2,10 +2,10 @@
 
 use chat::{Change, ChoiceRequest, Choosing, ErrCode, Password, Refusal, Request};
 
-use super::conversations::tickets::{Wanted, hash};
-use super::core::{Core, Ticket};
+use super::conversations::tickets::{WhichTicket, hash};
+use super::core::{SessionCore, Ticket};
 
-impl Core {
+impl SessionCore {
     /// Whether this connection may send the request.
     pub(super) fn allows(&self, request: &Request) -> Result<(), Refusal> {
         match request {
@@ -30,11 +30,11 @@ impl Core {
     }
 
     /// Which ticket a `ticket` is about.
-    pub(super) fn wanted_ticket(&self, ends: bool) -> Wanted {
+    pub(super) fn wanted_ticket(&self, ends: bool) -> WhichTicket {
         match (&self.ticket, self.logged_in_with()) {
-            (Some(ticket), _) if ends => Wanted::Ended(hash(&ticket.text)),
-            (_, Some(ticket)) => Wanted::Same(ticket.clone()),
-            _ => Wanted::New { under: self.under },
+            (Some(ticket), _) if ends => WhichTicket::Ended(hash(&ticket.text)),
+            (_, Some(ticket)) => WhichTicket::Same(ticket.clone()),
+            _ => WhichTicket::New { under: self.under },
         }
     }
 

@@ -8,12 +8,12 @@ use super::conversations::{
     blocked, chats, create, file, find, history, levels, list, login, logout, make_change, members, passwd, push, read,
     reply, revoke, rooms, status, ticket, who,
 };
-use super::core::Core;
+use super::core::SessionCore;
 use super::jobs::JobDone;
-use super::messages::{Done, FileRequest, RetryLater, unknown};
+use super::messages::{FileRequest, Resolved, RetryLater, unknown};
 use crate::session::conversations::talk::Exchange;
 
-impl Core {
+impl SessionCore {
     /// No other request is under way. If the answer may have many lines, there is room for a page.
     pub(super) fn begin_barrier(&mut self, key: Option<Key>, cost: usize, request: Request) {
         let bytes_max = if expects_page(&request) { self.expect_page() } else { 0 };
@@ -81,8 +81,8 @@ impl Core {
         !self.front_waits
     }
 
-    pub(super) fn barrier_answered(&mut self, result: Result<Done, RetryLater>) {
-        if let Ok(Done::Kept) = result {
+    pub(super) fn barrier_answered(&mut self, result: Result<Resolved, RetryLater>) {
+        if let Ok(Resolved::Kept) = result {
             // That takes as long as it takes, and what follows has its own time.
             self.barrier().arrived = self.now;
         }
@@ -91,12 +91,14 @@ impl Core {
             (Step::Ack(acking), result) => self.ack_answered(acking, result),
             (Step::Delete(deleting), result) => self.delete_answered(deleting, result),
             (_, Err(later)) => self.finish(&later.into()),
-            (_, Ok(Done::Answer(Answer::Refused(code)))) => self.finish(&Reply::err(code)),
-            (Step::Deliver(deliver), Ok(Done::Answer(answer))) => {
+            (_, Ok(Resolved::Answer(Answer::Refused(code)))) => self.finish(&Reply::err(code)),
+            (Step::Deliver(deliver), Ok(Resolved::Answer(answer))) => {
                 self.barrier().step = Step::Deliver(deliver);
                 self.deliver_answered(answer);
             }
-            (Step::Foresee(command), Ok(Done::Answer(Answer::Foreseen(outcome)))) => self.examined(command, outcome),
+            (Step::Foresee(command), Ok(Resolved::Answer(Answer::Foreseen(outcome)))) => {
+                self.examined(command, outcome)
+            }
             (step, done) => self.answered_wrongly(&step, &done),
         }
     }

@@ -1,4 +1,4 @@
-//! The state of one connection. Events change it (`events.rs`). After each, [`Core::take_turn`] returns what to write, what to ask,
+//! The state of one connection. Events change it (`events.rs`). After each, [`SessionCore::take_turn`] returns what to write, what to ask,
 //! and whether the connection is over.
 
 use std::sync::Arc;
@@ -10,13 +10,13 @@ use chat::{AccountId, ByeCode, NoteCode, Password, PasswordMark, ServerLine, Spe
 
 use super::SessionConfig;
 use super::barrier::{Barrier, DeliverStep, Step};
-use super::input::Input;
+use super::input::LineInput;
 use super::jobs::Job;
 use super::limits::{LINGER, READ_BYTES_MAX, RETRY_PAUSE, UNREAD_MAX};
 use super::messages::{Ask, Slot};
-use super::output::Output;
+use super::output::LineOutput;
 use super::replies::Replies;
-use crate::session::delivery::mailbox::Mailbox;
+use crate::session::delivery::mailbox::SessionMailbox;
 use crate::session::delivery::marks::UNACKNOWLEDGED_MAX;
 use crate::session::limits::credit::Credit;
 use crate::session::limits::pace::Pace;
@@ -49,7 +49,7 @@ pub enum Watch {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Phase {
+pub(super) enum SessionPhase {
     Serving,
     /// After `quit`: later lines have no effect.
     Quitting,
@@ -69,17 +69,17 @@ pub(super) struct Ticket {
 }
 
 #[derive(Debug)]
-pub struct Core {
+pub struct SessionCore {
     pub(super) config: Arc<SessionConfig>,
     pub(super) now: Instant,
-    pub(super) phase: Phase,
+    pub(super) phase: SessionPhase,
     /// The last line, after all replies.
     pub(super) parting: Option<(ByeCode, &'static str)>,
     /// The last time when a line came, or the peer's kernel took something.
     pub(super) active: Instant,
 
     // Output.
-    pub(super) output: Output,
+    pub(super) output: LineOutput,
     /// The asks and jobs of this turn.
     pub(super) turn: Turn,
     pub(super) last_slot: Slot,
@@ -100,13 +100,13 @@ pub struct Core {
     pub(super) ends_at: Option<Instant>,
 
     // Requests.
-    pub(super) input: Input,
+    pub(super) input: LineInput,
     pub(super) pace: Option<Pace>,
     /// The first line waits for its token until then.
     pub(super) paced_until: Option<Instant>,
     /// The next line waits until `replies` is empty.
     pub(super) front_waits: bool,
-    /// The requests that were worked on since [`Core::take_ops`].
+    /// The requests that were worked on since [`SessionCore::take_ops`].
     pub(super) ops: Ops,
     pub(super) replies: Replies,
     pub(super) credit: Credit,
@@ -125,21 +125,21 @@ pub struct Core {
     pub(super) ticket: Option<Ticket>,
     /// A connection that has logged in once may be silent.
     pub(super) has_logged_in: bool,
-    pub(super) mailbox: Mailbox,
+    pub(super) mailbox: SessionMailbox,
 }
 
-impl Core {
+impl SessionCore {
     pub fn new(config: Arc<SessionConfig>, now: Instant) -> Self {
         let pace = config.requests_per_second.map(|rate| Pace::new(rate, now));
         let window = Window::new(config.line_bytes);
-        let input = Input::new(config.line_bytes, pace.is_some());
+        let input = LineInput::new(config.line_bytes, pace.is_some());
         let mut core = Self {
             config,
             now,
-            phase: Phase::Serving,
+            phase: SessionPhase::Serving,
             parting: None,
             active: now,
-            output: Output::default(),
+            output: LineOutput::default(),
             turn: Turn::default(),
             last_slot: Slot(0),
             notes: Vec::new(),
@@ -163,7 +163,7 @@ impl Core {
             under: None,
             ticket: None,
             has_logged_in: false,
-            mailbox: Mailbox::default(),
+            mailbox: SessionMailbox::default(),
         };
         core.greet();
         core
@@ -194,10 +194,10 @@ impl Core {
     /// How many bytes may be read from the peer.
     pub fn readable(&self) -> usize {
         match self.phase {
-            Phase::Serving => {}
-            Phase::Quitting | Phase::Draining | Phase::Ending => return 0,
+            SessionPhase::Serving => {}
+            SessionPhase::Quitting | SessionPhase::Draining | SessionPhase::Ending => return 0,
             // It is ignored. But closing a socket with unread input resets the connection, and the last replies would be lost.
-            Phase::Closed => return READ_BYTES_MAX,
+            SessionPhase::Closed => return READ_BYTES_MAX,
         }
         let is_idle = self.replies.is_empty() && self.barrier.is_none() && !self.input.waits();
         self.window.readable(&self.held(), is_idle).min(READ_BYTES_MAX)
@@ -236,19 +236,19 @@ impl Core {
     /// Whether something waits for the peer's acknowledgements.
     fn hurries(&self) -> bool {
         let delivering = matches!(self.waits_for(), Some(Step::Deliver(_)));
-        self.phase == Phase::Ending || delivering || self.mailbox.marks.room() < UNACKNOWLEDGED_MAX / 2
+        self.phase == SessionPhase::Ending || delivering || self.mailbox.marks.room() < UNACKNOWLEDGED_MAX / 2
     }
 
     /// The amount of unsent output at which the connection can go on, if it waits for that.
     pub fn waits_for_unsent(&self) -> Option<u64> {
         match self.phase {
-            Phase::Ending => (self.output.unsent() > 0).then_some(0),
+            SessionPhase::Ending => (self.output.unsent() > 0).then_some(0),
             _ if self.output.unsent() > OUTPUT_BYTES_LOW as u64 => Some(OUTPUT_BYTES_LOW as u64),
             _ => ((self.is_stopped || self.is_behind) && self.output.unsent() > 0).then_some(0),
         }
     }
 
-    /// Whether to call [`Core::tick`] after [`super::limits::RETRY_PAUSE`].
+    /// Whether to call [`SessionCore::tick`] after [`super::limits::RETRY_PAUSE`].
     pub fn wants_tick(&self) -> bool {
         self.paused
     }
@@ -259,9 +259,9 @@ impl Core {
         self.ends_at = Some(self.ends_at.map_or(at, |earlier| earlier.min(at)));
     }
 
-    /// When to call [`Core::meet_deadlines`].
+    /// When to call [`SessionCore::meet_deadlines`].
     pub fn next_deadline(&self) -> Option<Instant> {
-        if self.phase == Phase::Closed {
+        if self.phase == SessionPhase::Closed {
             return self.ends_at;
         }
         // Each connection asks this after each event, and most have no deadline.
@@ -274,7 +274,7 @@ impl Core {
 
     /// When the connection has been silent for too long. Only for one that never logged in, and waits for no reply.
     pub(super) fn idle_until(&self) -> Option<Instant> {
-        let waits = self.phase == Phase::Serving && !self.has_logged_in;
+        let waits = self.phase == SessionPhase::Serving && !self.has_logged_in;
         let owed = self.barrier.is_some() || !self.replies.is_empty() || self.input.waits();
         if waits && !owed { self.config.idle.and_then(|idle| self.active.checked_add(idle)) } else { None }
     }

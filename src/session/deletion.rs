@@ -1,13 +1,13 @@
 //! `delete`. The connection may learn that its account is gone before it gets the answer, and an account in many rooms leaves them in
 //! several steps. So this request has explicit ones.
 
-use chat::{Command, Done as Granted, Outcome, Reply, RetryCode, Speaker};
+use chat::{Command, Done, Outcome, Reply, RetryCode, Speaker};
 
 use super::barrier::{Deleting, Step};
-use super::core::Core;
-use super::messages::{Done, RetryLater, What, unknown};
+use super::core::SessionCore;
+use super::messages::{Resolved, RetryLater, What, unknown};
 
-impl Core {
+impl SessionCore {
     pub(super) fn begin_delete(&mut self, speaker: Speaker) {
         self.delete(Deleting { speaker, is_gone: false, is_begun: false });
     }
@@ -17,18 +17,18 @@ impl Core {
         self.ask_next(What::Write(delete), Step::Delete(deleting));
     }
 
-    pub(super) fn delete_answered(&mut self, deleting: Deleting, result: Result<Done, RetryLater>) {
+    pub(super) fn delete_answered(&mut self, deleting: Deleting, result: Result<Resolved, RetryLater>) {
         let reply = match result {
-            Ok(Done::Outcome(Outcome::Deleted)) => {
+            Ok(Resolved::Outcome(Outcome::Deleted)) => {
                 self.left();
-                return self.finish(&Reply::Ok(Granted::Delete { name: deleting.speaker.name.as_str() }));
+                return self.finish(&Reply::Ok(Done::Delete { name: deleting.speaker.name.as_str() }));
             }
-            Ok(Done::Outcome(Outcome::Parting)) => {
+            Ok(Resolved::Outcome(Outcome::Parting)) => {
                 // Each step has the whole time of a request.
                 self.barrier().arrived = self.now;
                 return self.delete(Deleting { is_begun: true, ..deleting });
             }
-            Ok(Done::Outcome(Outcome::Refused(refusal))) => refusal.into(),
+            Ok(Resolved::Outcome(Outcome::Refused(refusal))) => refusal.into(),
             Err(_) if deleting.is_begun => {
                 Reply::retry(RetryCode::Unknown, "the account has left some of its rooms; delete it again")
             }

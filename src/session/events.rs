@@ -1,24 +1,24 @@
-//! The events of a connection. Each ends with [`Core::settle`], which continues all work that can go on.
+//! The events of a connection. Each ends with [`SessionCore::settle`], which continues all work that can go on.
 
 use std::time::Instant;
 
 use chat::{AccountId, ByeCode, ErrCode, Refusal, Reply};
 
 use super::barrier::Step;
-use super::core::{Core, Phase};
+use super::core::{SessionCore, SessionPhase};
 use super::jobs::JobDone;
 use super::limits::DRAIN;
-use super::messages::{Done, News, RetryLater, Slot};
+use super::messages::{News, Resolved, RetryLater, Slot};
 
-impl Core {
+impl SessionCore {
     /// The time. It comes before any other input.
     pub fn at(&mut self, now: Instant) {
         self.now = now;
     }
 
-    /// The peer has sent this. It is no more than [`Core::readable`] allowed.
+    /// The peer has sent this. It is no more than [`SessionCore::readable`] allowed.
     pub fn heard(&mut self, bytes: &[u8]) {
-        if matches!(self.phase, Phase::Serving | Phase::Draining) {
+        if matches!(self.phase, SessionPhase::Serving | SessionPhase::Draining) {
             self.input.add(bytes, self.now);
         }
         self.settle();
@@ -27,7 +27,7 @@ impl Core {
     /// The peer has closed its sending side.
     pub fn eof(&mut self) {
         self.input.end();
-        self.turn.over |= self.phase == Phase::Closed;
+        self.turn.over |= self.phase == SessionPhase::Closed;
         self.settle();
     }
 
@@ -49,7 +49,7 @@ impl Core {
         self.is_stopped
             || self.is_behind
             || self.barrier.is_some()
-            || self.phase == Phase::Ending
+            || self.phase == SessionPhase::Ending
             || self.mailbox.marks.are_ready()
     }
 
@@ -58,7 +58,7 @@ impl Core {
         self.settle();
     }
 
-    /// As [`Core::news`], but while the kernel takes all output at once, it stops before a push that does not fit behind the others. The
+    /// As [`SessionCore::news`], but while the kernel takes all output at once, it stops before a push that does not fit behind the others. The
     /// output must be written before that one. So the connection does not fall behind in a burst of pushes.
     pub fn next_news(&mut self, news: &mut std::vec::IntoIter<News>) {
         let takes_all = self.output.is_taken();
@@ -102,7 +102,7 @@ impl Core {
         self.settle();
     }
 
-    /// Does what it is time for: see [`Core::next_deadline`].
+    /// Does what it is time for: see [`SessionCore::next_deadline`].
     pub fn meet_deadlines(&mut self) {
         let now = self.now;
         let is_due = |at: Option<Instant>| at.is_some_and(|at| at <= now);
@@ -126,10 +126,10 @@ impl Core {
 
     /// The connection broke. Messages that the peer's kernel has acknowledged are still marked.
     pub fn gone(&mut self) {
-        if self.phase != Phase::Closed {
+        if self.phase != SessionPhase::Closed {
             self.end(None);
             self.submit_last_marks();
-            self.phase = Phase::Closed;
+            self.phase = SessionPhase::Closed;
             self.turn.closed = true;
         }
     }
@@ -153,7 +153,7 @@ impl Core {
         self.output.note_unread(self.is_stopped, self.now);
     }
 
-    fn answered(&mut self, slot: Slot, result: Result<Done, RetryLater>) {
+    fn answered(&mut self, slot: Slot, result: Result<Resolved, RetryLater>) {
         if self.barrier.as_ref().is_some_and(|barrier| barrier.slot == slot) {
             self.expected = 0;
             self.barrier_answered(result);
@@ -185,8 +185,8 @@ impl Core {
 
     fn drain(&mut self, why: ByeCode, text: &'static str) {
         self.end_after(DRAIN);
-        if self.phase == Phase::Serving {
-            (self.phase, self.parting) = (Phase::Draining, Some((why, text)));
+        if self.phase == SessionPhase::Serving {
+            (self.phase, self.parting) = (SessionPhase::Draining, Some((why, text)));
         }
     }
 
@@ -195,10 +195,10 @@ impl Core {
             return;
         }
         let is_over = match self.phase {
-            Phase::Serving => self.input.is_at_end(),
-            Phase::Quitting => true,
-            Phase::Draining => self.refuse_lines(),
-            Phase::Ending | Phase::Closed => false,
+            SessionPhase::Serving => self.input.is_at_end(),
+            SessionPhase::Quitting => true,
+            SessionPhase::Draining => self.refuse_lines(),
+            SessionPhase::Ending | SessionPhase::Closed => false,
         };
         if is_over {
             let bye = self.parting.take();
@@ -207,9 +207,9 @@ impl Core {
     }
 
     fn close_if_flushed(&mut self) {
-        if self.phase == Phase::Ending && self.output.unsent() == 0 && !self.mailbox.marks.wait() {
+        if self.phase == SessionPhase::Ending && self.output.unsent() == 0 && !self.mailbox.marks.wait() {
             self.submit_last_marks();
-            self.phase = Phase::Closed;
+            self.phase = SessionPhase::Closed;
             self.turn.closed = true;
         }
     }

@@ -15,7 +15,7 @@ const ARRIVAL_GRAIN: Duration = Duration::from_millis(100);
 const ARRIVALS_MAX: usize = 16;
 
 #[derive(Debug)]
-pub struct Input {
+pub struct LineInput {
     framer: Framer,
     line_bytes: usize,
     bytes: BytesMut,
@@ -34,7 +34,7 @@ pub struct Input {
     is_at_end: bool,
 }
 
-impl Input {
+impl LineInput {
     pub fn new(line_bytes: usize, notes_arrivals: bool) -> Self {
         Self {
             framer: Framer::new(line_bytes),
@@ -80,7 +80,7 @@ impl Input {
         self.is_over = true;
     }
 
-    /// Whether [`Input::next`] can change anything.
+    /// Whether [`LineInput::next`] can change anything.
     pub fn may_have_lines(&self) -> bool {
         !self.bytes.is_empty() || self.waits() || self.is_over
     }
@@ -174,7 +174,7 @@ mod tests {
     #[test]
     fn a_line_that_was_put_back_is_the_next_one_and_holds_nothing_else() {
         let now = Instant::now();
-        let mut input = Input::new(LINE_BYTES, false);
+        let mut input = LineInput::new(LINE_BYTES, false);
         input.add(&[&b"first\n"[..], &b"x".repeat(5_000), b"\nlast"].concat(), now);
         let (came_at, item) = input.next(now).expect("a line");
         input.put_back(came_at, item);
@@ -194,7 +194,7 @@ mod tests {
     #[test]
     fn a_long_line_in_small_pieces_takes_no_more_than_its_limit_and_is_rarely_moved() {
         let now = Instant::now();
-        let mut input = Input::new(LINE_BYTES, false);
+        let mut input = LineInput::new(LINE_BYTES, false);
         let mut moves = 0;
         for _ in 0..(LINE_BYTES - 1) / 100 {
             let before = input.held();
@@ -209,7 +209,7 @@ mod tests {
     #[test]
     fn lines_say_when_they_came_also_after_a_long_wait() {
         let start = Instant::now();
-        let mut input = Input::new(LINE_BYTES, true);
+        let mut input = LineInput::new(LINE_BYTES, true);
         input.add(b"a\nb", start);
         input.add(b"\nc\n", start + 200 * MS);
         let mut came = || input.next(start).map(|(at, _)| at.duration_since(start));

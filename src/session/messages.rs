@@ -80,7 +80,7 @@ pub enum Keepers {
 
 /// The answer to an ask that was not refused with `retry`.
 #[derive(Clone, Debug)]
-pub enum Done {
+pub enum Resolved {
     /// To [`What::Write`], [`What::Mark`] and [`What::MarkRead`].
     Outcome(Outcome),
     /// To [`What::Read`] and [`What::ReadLocal`].
@@ -118,7 +118,7 @@ pub struct RetryLater {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pushed {
+pub enum PushKind {
     /// A message to the account. It is marked as delivered when the peer has it.
     Received,
     /// A message in a room, or one that the account sent on another connection. It needs no mark.
@@ -133,7 +133,7 @@ pub enum Pushed {
 #[derive(Clone, Debug)]
 pub enum News {
     /// The answer to an ask. Answers to asks of different kinds can overtake each other.
-    Answered(Slot, Result<Done, RetryLater>, AsOf),
+    Answered(Slot, Result<Resolved, RetryLater>, AsOf),
     /// For each account, pushes come in the order of ids.
     Push {
         /// The session may have left this account a moment ago.
@@ -142,7 +142,7 @@ pub enum News {
         id: MessageId,
         /// With its LF. All sessions that show it share it.
         line: Bytes,
-        kind: Pushed,
+        kind: PushKind,
     },
     /// Pushes that are not sent, because the session is busy. It reads them from the mailbox.
     Missed {

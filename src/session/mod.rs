@@ -7,7 +7,7 @@
 //!               a Turn: bytes, asks, jobs, end
 //! ```
 //!
-//! [`core::Core`] has the state of the conversation, and decides everything. The actor around it ([`crate::actors::session`]) carries its
+//! [`core::SessionCore`] has the state of the conversation, and decides everything. The actor around it ([`crate::actors::session`]) carries its
 //! turns out, and moves the bytes.
 //!
 //! A file uses only those below it (`tests/tidy` checks the imports):

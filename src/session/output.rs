@@ -6,7 +6,7 @@ use bytes::BytesMut;
 use chat::{Key, Reply, ServerLine};
 
 #[derive(Debug, Default)]
-pub(super) struct Output {
+pub(super) struct LineOutput {
     /// The output of this turn.
     pub(super) bytes: BytesMut,
     /// The number of bytes before this turn.
@@ -21,7 +21,7 @@ pub(super) struct Output {
     pub(super) unread_since: Option<Instant>,
 }
 
-impl Output {
+impl LineOutput {
     /// The offset of the next byte.
     pub(super) fn end(&self) -> u64 {
         self.produced + self.bytes.len() as u64
@@ -58,7 +58,7 @@ impl Output {
         std::mem::swap(&mut self.bytes, empty);
     }
 
-    /// As [`super::core::Core::progress`]. Returns whether anything has changed.
+    /// As [`super::core::SessionCore::progress`]. Returns whether anything has changed.
     pub(super) fn progress(&mut self, written: u64, acknowledged: u64) -> bool {
         debug_assert!(acknowledged <= written && written <= self.produced);
         let is_news = (written, acknowledged) != (self.written, self.acknowledged);

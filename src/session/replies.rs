@@ -15,22 +15,22 @@ const KEPT_BYTES: usize = 256;
 
 #[derive(Debug, Default)]
 pub struct Replies {
-    waiting: VecDeque<Waiting>,
+    waiting: VecDeque<WaitingReply>,
     /// Their keys and names, or texts, in the same order.
-    words: Words,
+    words: ReplyWords,
     /// Bytes that the requests under way take in the log. The replica holds them, not the connection.
     under_way_bytes: u64,
     /// The recipient of the newest `send`.
     newest_name: Option<Name>,
     /// The recipient in the last reply that was written.
     written_name: String,
-    sent: Receipts,
+    sent: SentIds,
     /// The newest text for each code of a `retry`. All replies with the code have it.
     texts: Vec<(RetryCode, String)>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Waiting {
+struct WaitingReply {
     /// Depends on the state: bytes of the entry while the request is under way, later the number in the reply.
     value: u64,
     /// The low half of the slot. There are fewer than 2^32 requests under way.
@@ -38,21 +38,21 @@ struct Waiting {
     /// Lengths in the words.
     key_bytes: u8,
     name_bytes: u8,
-    state: State,
+    state: ReplyState,
 }
 
-const _: () = assert!(size_of::<Waiting>() == 16, "1,000 of them fit in memory");
+const _: () = assert!(size_of::<WaitingReply>() == 16, "1,000 of them fit in memory");
 
 /// The length of a name that is the same as in the `send` before. Most pipelines go to one recipient.
 const SAME_NAME: u8 = u8::MAX;
 
 #[derive(Clone, Copy, Debug)]
-enum State {
+enum ReplyState {
     /// The request is under way.
     Asked,
     /// Whether the recipient was online.
     Sent(bool),
-    /// The same for a repeated key of an old message: `value` is its place in [`Receipts::far`].
+    /// The same for a repeated key of an old message: `value` is its place in [`SentIds::far`].
     SentBefore(bool),
     Erased,
     Acked,
@@ -66,13 +66,13 @@ enum State {
 
 /// The ids and times of sent messages. Most are near each other, and take 8 bytes.
 #[derive(Debug, Default)]
-struct Receipts {
+struct SentIds {
     /// The others are stored as distances to this one.
     first: Option<(MessageId, Millis)>,
     far: Vec<(MessageId, Millis)>,
 }
 
-impl Receipts {
+impl SentIds {
     /// Both distances in one number, or else the place in `far`.
     fn put(&mut self, id: MessageId, time: Millis) -> Result<u64, u64> {
         let first = *self.first.get_or_insert((id, time));
@@ -96,7 +96,7 @@ impl Receipts {
 }
 
 #[derive(Debug, Default)]
-struct Words {
+struct ReplyWords {
     bytes: Vec<u8>,
     taken: usize,
 }
@@ -115,7 +115,7 @@ impl Replies {
     pub fn held(&self) -> usize {
         let texts: usize = self.texts.iter().map(|(_, text)| text.capacity()).sum();
         let far = self.sent.far.capacity() * size_of::<(MessageId, Millis)>();
-        self.waiting.capacity() * size_of::<Waiting>() + self.words.bytes.capacity() + texts + far
+        self.waiting.capacity() * size_of::<WaitingReply>() + self.words.bytes.capacity() + texts + far
     }
 
     /// How much more memory another reply of so many bytes could take.
@@ -143,34 +143,40 @@ impl Replies {
             bytes_of(name)
         };
         self.under_way_bytes += entry_bytes as u64;
-        self.push(Waiting { value: entry_bytes as u64, slot: low(slot), key_bytes, name_bytes, state: State::Asked });
+        self.push(WaitingReply {
+            value: entry_bytes as u64,
+            slot: low(slot),
+            key_bytes,
+            name_bytes,
+            state: ReplyState::Asked,
+        });
     }
 
     /// The reply waits for earlier ones.
     pub fn add(&mut self, slot: u64, reply: &[u8]) {
-        self.add_text(slot, reply, State::Text);
+        self.add_text(slot, reply, ReplyState::Text);
     }
 
     /// The same, and it waits for [`Replies::let_go`] too.
     pub fn add_held(&mut self, slot: u64, reply: &[u8]) {
-        self.add_text(slot, reply, State::HeldText);
+        self.add_text(slot, reply, ReplyState::HeldText);
     }
 
-    fn add_text(&mut self, slot: u64, reply: &[u8], state: State) {
+    fn add_text(&mut self, slot: u64, reply: &[u8], state: ReplyState) {
         self.words.put(&[reply]);
-        self.push(Waiting { value: reply.len() as u64, slot: low(slot), key_bytes: 0, name_bytes: 0, state });
+        self.push(WaitingReply { value: reply.len() as u64, slot: low(slot), key_bytes: 0, name_bytes: 0, state });
     }
 
-    fn push(&mut self, waiting: Waiting) {
+    fn push(&mut self, waiting: WaitingReply) {
         if self.waiting.len() == self.waiting.capacity() {
-            self.waiting.reserve_exact(GROWTH_BYTES / size_of::<Waiting>());
+            self.waiting.reserve_exact(GROWTH_BYTES / size_of::<WaitingReply>());
         }
         self.waiting.push_back(waiting);
     }
 
     /// The outcome of a write. Returns whether one was under way in this slot.
     pub fn answer(&mut self, slot: u64, result: Result<&Outcome, (RetryCode, &str)>) -> bool {
-        let Some(at) = self.find(slot).filter(|at| matches!(self.waiting[*at].state, State::Asked)) else {
+        let Some(at) = self.find(slot).filter(|at| matches!(self.waiting[*at].state, ReplyState::Asked)) else {
             return false;
         };
         if let Err((code, text)) = result {
@@ -180,15 +186,15 @@ impl Replies {
         self.under_way_bytes -= waiting.value;
         (waiting.state, waiting.value) = match result {
             Ok(Outcome::Sent { id, online, time }) => match self.sent.put(*id, *time) {
-                Ok(near) => (State::Sent(*online), near),
-                Err(place) => (State::SentBefore(*online), place),
+                Ok(near) => (ReplyState::Sent(*online), near),
+                Err(place) => (ReplyState::SentBefore(*online), place),
             },
-            Ok(Outcome::Erased(count)) => (State::Erased, *count),
-            Ok(Outcome::Acked(id)) => (State::Acked, id.0),
+            Ok(Outcome::Erased(count)) => (ReplyState::Erased, *count),
+            Ok(Outcome::Acked(id)) => (ReplyState::Acked, id.0),
             // The text of an outcome follows from its code.
-            Ok(Outcome::Refused(refusal)) => (State::Refused(refusal.code), 0),
+            Ok(Outcome::Refused(refusal)) => (ReplyState::Refused(refusal.code), 0),
             Ok(other) => unreachable!("{other:?} is the outcome of no request that is begun beside others"),
-            Err((code, _)) => (State::Retry(code), 0),
+            Err((code, _)) => (ReplyState::Retry(code), 0),
         };
         true
     }
@@ -203,9 +209,9 @@ impl Replies {
 
     /// A held reply may be written. Returns whether there was one in this slot.
     pub fn let_go(&mut self, slot: u64) -> bool {
-        let found = self.find(slot).filter(|at| matches!(self.waiting[*at].state, State::HeldText));
+        let found = self.find(slot).filter(|at| matches!(self.waiting[*at].state, ReplyState::HeldText));
         if let Some(at) = found {
-            self.waiting[at].state = State::Text;
+            self.waiting[at].state = ReplyState::Text;
         }
         found.is_some()
     }
@@ -220,8 +226,8 @@ impl Replies {
     pub fn next_bytes(&self) -> Option<usize> {
         let next = self.waiting.front()?;
         match next.state {
-            State::Asked | State::HeldText => None,
-            State::Text => Some(usize::try_from(next.value).expect("it is in memory")),
+            ReplyState::Asked | ReplyState::HeldText => None,
+            ReplyState::Text => Some(usize::try_from(next.value).expect("it is in memory")),
             _ => Some(crate::session::limits::window::REPLY_BYTES_MAX),
         }
     }
@@ -231,8 +237,8 @@ impl Replies {
         if self.next_bytes().is_none() {
             return;
         }
-        let Some(Waiting { value, key_bytes, name_bytes, state, .. }) = self.waiting.pop_front() else { return };
-        if let State::Text = state {
+        let Some(WaitingReply { value, key_bytes, name_bytes, state, .. }) = self.waiting.pop_front() else { return };
+        if let ReplyState::Text = state {
             out.extend_from_slice(self.words.take(usize::try_from(value).expect("it is in memory")));
         } else {
             let name_length = if name_bytes == SAME_NAME { 0 } else { usize::from(name_bytes) };
@@ -246,19 +252,19 @@ impl Replies {
                 self.written_name.push_str(str::from_utf8(name).expect("a name was put in"));
             }
             let reply = match state {
-                State::Sent(online) | State::SentBefore(online) => {
-                    let (id, time) = self.sent.get(value, matches!(state, State::SentBefore(_)));
+                ReplyState::Sent(online) | ReplyState::SentBefore(online) => {
+                    let (id, time) = self.sent.get(value, matches!(state, ReplyState::SentBefore(_)));
                     Reply::Ok(Done::Sent { to: &self.written_name, id, online, time })
                 }
-                State::Erased => Reply::Ok(Done::Erase { count: value }),
-                State::Acked => Reply::Ok(Done::Ack { id: MessageId(value) }),
-                State::Refused(code) if name_bytes > 0 => Refusal::about(code, &self.written_name).into(),
-                State::Refused(code) => Reply::err(code),
-                State::Retry(code) => {
+                ReplyState::Erased => Reply::Ok(Done::Erase { count: value }),
+                ReplyState::Acked => Reply::Ok(Done::Ack { id: MessageId(value) }),
+                ReplyState::Refused(code) if name_bytes > 0 => Refusal::about(code, &self.written_name).into(),
+                ReplyState::Refused(code) => Reply::err(code),
+                ReplyState::Retry(code) => {
                     let text = self.texts.iter().find(|(of, _)| *of == code).map_or("", |(_, text)| text);
                     Reply::retry(code, text)
                 }
-                State::Asked | State::Text | State::HeldText => unreachable!("looked at above"),
+                ReplyState::Asked | ReplyState::Text | ReplyState::HeldText => unreachable!("looked at above"),
             };
             reply.write(None, out);
         }
@@ -270,7 +276,7 @@ impl Replies {
     /// An idle connection holds almost no memory.
     fn release(&mut self) {
         (self.texts, self.newest_name, self.written_name) = (Vec::new(), None, String::new());
-        self.sent = Receipts::default();
+        self.sent = SentIds::default();
         if self.held() > KEPT_BYTES {
             *self = Self::default();
         }
@@ -281,7 +287,7 @@ fn low(slot: u64) -> u32 {
     slot as u32
 }
 
-impl Words {
+impl ReplyWords {
     /// More than needed, or else each word would move all others.
     fn grows_by(&self, more: usize) -> usize {
         let (behind, kept) = (self.bytes.capacity() - self.bytes.len(), self.bytes.len() - self.taken);
@@ -379,7 +385,7 @@ mod tests {
 
     #[test]
     fn the_words_of_a_queue_that_never_runs_empty_do_not_grow() {
-        let mut words = Words::default();
+        let mut words = ReplyWords::default();
         words.put(&[b"0123456789"]);
         for _ in 0..10_000 {
             words.put(&[b"01234", b"56789"]);

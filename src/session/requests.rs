@@ -15,15 +15,15 @@ use std::sync::LazyLock;
 use bytes::{Bytes, BytesMut};
 use chat::requests;
 use chat::{
-    ByeCode, Command, Context, Done as Granted, ErrCode, Key, LineItem, Mentions, MessageId, Outcome, Parsed, Reply,
-    Request, RetryCode, ServerLine,
+    ByeCode, Command, Context, Done, ErrCode, Key, LineItem, Mentions, MessageId, Outcome, Parsed, Reply, Request,
+    RetryCode, ServerLine,
 };
 
 use super::barriers::{expects_page, is_begun_beside};
-use super::core::{Core, Phase};
+use super::core::{SessionCore, SessionPhase};
 use super::limits::REQUESTS_MAX;
-use super::messages::{Done, FileRequest, RetryLater, Slot};
-use crate::session::limits::credit::{ENTRY_BYTES, Verdict};
+use super::messages::{FileRequest, Resolved, RetryLater, Slot};
+use crate::session::limits::credit::{CreditVerdict, ENTRY_BYTES};
 use crate::session::limits::pace;
 use crate::session::limits::window::UNDER_WAY_BYTES_MAX;
 
@@ -39,7 +39,7 @@ static HELP: LazyLock<Bytes> = LazyLock::new(|| {
     lines.freeze()
 });
 
-impl Core {
+impl SessionCore {
     /// Begins requests as far as possible.
     pub(super) fn begin_requests(&mut self) {
         self.paced_until = None;
@@ -53,20 +53,20 @@ impl Core {
             self.active = self.now;
             let verdict = match &mut self.pace {
                 Some(pace) if has_room => pace.verdict(self.now, came_at),
-                _ => pace::Verdict::Begin,
+                _ => pace::PaceVerdict::Begin,
             };
             let is_begun = match verdict {
                 _ if !has_room => {
                     self.is_stopped = true;
                     false
                 }
-                pace::Verdict::Begin => self.begin(&item),
-                pace::Verdict::Wait(until) => {
+                pace::PaceVerdict::Begin => self.begin(&item),
+                pace::PaceVerdict::Wait(until) => {
                     self.paced_until = Some(until);
                     false
                 }
-                pace::Verdict::SlowDown => self.slow_down(&item),
-                pace::Verdict::Flood => {
+                pace::PaceVerdict::SlowDown => self.slow_down(&item),
+                pace::PaceVerdict::Flood => {
                     self.parting = Some((ByeCode::Flood, "far too many requests, for too long"));
                     self.quit();
                     true
@@ -76,7 +76,7 @@ impl Core {
                 self.input.put_back(came_at, item);
                 return;
             }
-            if let (Some(pace), pace::Verdict::Begin) = (&mut self.pace, verdict) {
+            if let (Some(pace), pace::PaceVerdict::Begin) = (&mut self.pace, verdict) {
                 pace.begun(self.now);
             }
         }
@@ -91,12 +91,12 @@ impl Core {
 
     /// Begins no more requests.
     fn quit(&mut self) {
-        self.phase = Phase::Quitting;
+        self.phase = SessionPhase::Quitting;
         self.input.forget();
     }
 
     fn may_begin(&self) -> bool {
-        self.phase == Phase::Serving
+        self.phase == SessionPhase::Serving
             && self.barrier.is_none()
             && (self.replies.is_empty() || !self.front_waits)
             && self.replies.len() < REQUESTS_MAX
@@ -160,15 +160,15 @@ impl Core {
             (Request::Ack { id }, Some(speaker)) => return self.begin_ack(key, cost, speaker, id),
             (Request::Manual, _) => {
                 self.mailbox.turn_manual();
-                return self.answer_now(key.as_ref(), &Reply::Ok(Granted::Ack { id: MessageId(0) }), &[]);
+                return self.answer_now(key.as_ref(), &Reply::Ok(Done::Ack { id: MessageId(0) }), &[]);
             }
             (Request::Ping { text }, _) => {
                 let text = text.as_ref().map_or("", |text| text.as_str());
-                return self.answer_now(key.as_ref(), &Reply::Ok(Granted::Ping { text }), &[]);
+                return self.answer_now(key.as_ref(), &Reply::Ok(Done::Ping { text }), &[]);
             }
-            (Request::Help, _) => return self.answer_now(key.as_ref(), &Reply::Ok(Granted::Help), &HELP),
+            (Request::Help, _) => return self.answer_now(key.as_ref(), &Reply::Ok(Done::Help), &HELP),
             (Request::Quit, _) => {
-                let is_answered = self.answer_now(key.as_ref(), &Reply::Ok(Granted::Quit), &[]);
+                let is_answered = self.answer_now(key.as_ref(), &Reply::Ok(Done::Quit), &[]);
                 if is_answered {
                     self.quit();
                 }
@@ -177,9 +177,9 @@ impl Core {
             (request, _) => unreachable!("{request:?} is a barrier, or was checked to need a login"),
         };
         match self.credit.verdict(self.replies.under_way_bytes(), (cost + ENTRY_BYTES) as u64) {
-            Verdict::Go => self.write(key.as_ref(), cost, command),
-            Verdict::Examine if self.replies.is_empty() => self.examine(key, cost, command),
-            Verdict::Wait | Verdict::Examine => {
+            CreditVerdict::Go => self.write(key.as_ref(), cost, command),
+            CreditVerdict::Examine if self.replies.is_empty() => self.examine(key, cost, command),
+            CreditVerdict::Wait | CreditVerdict::Examine => {
                 self.front_waits = true;
                 return false;
             }
@@ -204,7 +204,7 @@ impl Core {
         !self.front_waits
     }
 
-    /// Refuses a line. `false`: as [`Core::answer_now`].
+    /// Refuses a line. `false`: as [`SessionCore::answer_now`].
     pub(super) fn refuse(&mut self, item: &LineItem, reply: &Reply<'_>) -> bool {
         let (key, enters) = match item {
             LineItem::Line(line) => (requests::key(line), requests::enters(line.as_bytes())),
@@ -219,9 +219,9 @@ impl Core {
     }
 
     /// Returns whether this was the answer to a request in [`Replies`](crate::session::replies::Replies).
-    pub(super) fn take_answer(&mut self, slot: Slot, result: &Result<Done, RetryLater>) -> bool {
+    pub(super) fn take_answer(&mut self, slot: Slot, result: &Result<Resolved, RetryLater>) -> bool {
         match result {
-            Ok(Done::Outcome(outcome)) => {
+            Ok(Resolved::Outcome(outcome)) => {
                 let under_way = self.replies.under_way_bytes();
                 let is_answer = self.replies.answer(slot.0, Ok(outcome));
                 match outcome {
@@ -232,7 +232,7 @@ impl Core {
                 }
                 is_answer
             }
-            Ok(Done::Left) => self.replies.let_go(slot.0),
+            Ok(Resolved::Left) => self.replies.let_go(slot.0),
             Ok(_) => false,
             Err(later) => {
                 if later.code == RetryCode::Busy {

@@ -6,7 +6,7 @@ use bytes::BytesMut;
 use chat::{ByeCode, Command, Key, NoteCode, Query, Reply, ServerLine};
 
 use super::barrier::{Barrier, Step};
-use super::core::{Core, Phase};
+use super::core::{SessionCore, SessionPhase};
 use super::jobs::Job;
 use super::limits::PAGE_MESSAGES;
 use super::messages::{Ask, Slot, What, unknown};
@@ -14,7 +14,7 @@ use super::replies::Replies;
 use crate::session::limits::credit::ENTRY_BYTES;
 use crate::session::limits::window::OUTPUT_BYTES_LOW;
 
-impl Core {
+impl SessionCore {
     pub(super) fn next_slot(&mut self) -> Slot {
         self.last_slot = Slot(self.last_slot.0 + 1);
         self.last_slot
@@ -166,7 +166,7 @@ impl Core {
             self.output.replied();
         }
         self.leave();
-        self.phase = Phase::Ending;
+        self.phase = SessionPhase::Ending;
         self.paced_until = None;
         self.input.forget();
         self.replies = Replies::default();
@@ -191,7 +191,7 @@ impl Core {
             return;
         }
         for (code, text) in std::mem::take(&mut self.notes) {
-            if matches!(self.phase, Phase::Serving | Phase::Quitting | Phase::Draining) {
+            if matches!(self.phase, SessionPhase::Serving | SessionPhase::Quitting | SessionPhase::Draining) {
                 self.output.line(&ServerLine::note(code, text));
             }
         }

@@ -73,7 +73,7 @@ pub struct Backup {
 pub type Missing = (FileHash, Vec<(Message, FileName)>);
 
 /// Is told how many bytes are copied, and of how many.
-pub type Told<'a> = &'a mut dyn FnMut(u64, u64);
+pub type OnCopied<'a> = &'a mut dyn FnMut(u64, u64);
 
 /// Makes a backup of a running or stopped replica, in a new folder. Files that the replica lacks are waited for, until none has come for
 /// `patience`.
@@ -81,7 +81,7 @@ pub fn backup(
     data: &Path,
     to: &Path,
     patience: Duration,
-    told: Told<'_>,
+    told: OnCopied<'_>,
 ) -> Result<(Backup, Vec<Missing>), StorageError> {
     if to.exists() {
         return Err(StorageError::Occupied(to.to_owned()));
@@ -104,7 +104,12 @@ pub fn backup_age(data: &Path) -> Option<Duration> {
     Some(fs::metadata(data.join(MARK)).and_then(|mark| mark.modified()).ok()?.elapsed().unwrap_or_default())
 }
 
-fn fill(data: &Path, part: &Path, patience: Duration, told: Told<'_>) -> Result<(Backup, Vec<Missing>), StorageError> {
+fn fill(
+    data: &Path,
+    part: &Path,
+    patience: Duration,
+    told: OnCopied<'_>,
+) -> Result<(Backup, Vec<Missing>), StorageError> {
     let (applied, last) = copy_both(data, part)?;
     let owner = LogReader::open(part)?.owner()?;
     make_another(part, owner.member.id)?;
@@ -142,7 +147,7 @@ fn copy_files(
     part: &Path,
     reach: (Index, Index),
     patience: Duration,
-    told: Told<'_>,
+    told: OnCopied<'_>,
 ) -> Result<((u64, u64), Vec<FileHash>), StorageError> {
     let (from, to) = (FileStore::of(data), FileStore::of(part));
     // The state may not have applied the newest messages.
@@ -287,7 +292,7 @@ pub fn restore(
     from: &Path,
     data: &Path,
     id: ReplicaId,
-    told: Told<'_>,
+    told: OnCopied<'_>,
 ) -> Result<(Backup, Vec<FileHash>), StorageError> {
     let backup = check(from)?;
     if let Some(there) = FILES.map(|name| data.join(name)).into_iter().find(|path| path.exists()) {

@@ -268,7 +268,7 @@ pub(super) fn restore(dir: &mut DataDir, recovered: &Recovered, applied: Index) 
 ///
 /// While this exists, a running replica does not cut off the entries behind it.
 #[derive(Debug)]
-pub struct Origin {
+pub struct StateSource {
     /// The state after this entry is the first that can be derived.
     pub at: Index,
     /// When that was, in Unix milliseconds.
@@ -276,7 +276,7 @@ pub struct Origin {
     held: Option<Connection>,
 }
 
-impl Origin {
+impl StateSource {
     /// `None`: earlier entries are gone, and there is no base state.
     pub fn find(history: &History, data: &Path) -> Result<Option<Self>, StorageError> {
         if history.first()? == Index(1) {

@@ -52,7 +52,7 @@ use crate::machine::{Formats, MachineStorage as _};
 
 pub use archive::{FILE_ENTRIES_MAX as ARCHIVE_ENTRIES, History, archive};
 pub use backup::{Backup, Missing, backup, backup_age, files_of, restore};
-pub use base_state::{BaseState, IsOver, Origin};
+pub use base_state::{BaseState, IsOver, StateSource};
 pub use db::WalCopier;
 pub use dir::{DataDir, close_to_others};
 pub use error::StorageError;
@@ -60,10 +60,10 @@ pub use files::{FilePart, FileStore};
 #[doc(hidden)]
 pub use log::Cells;
 pub use log::{LogOwner, LogReader, LogStore, Scrubbed};
-pub use replay::{Goal, Progress, Sources, replay};
+pub use replay::{Goal, OnProgress, Sources, replay};
 pub use reserve::Reserve;
 pub use scratch::Scratch;
-pub use snapshot::{Incoming, Outgoing};
+pub use snapshot::{Incoming, OutgoingSnapshot};
 pub use space::Space;
 pub use state::{
     Difference, NamesReader, NamesView, PROPOSED_MAX, Prefetcher, Proposed, StateStore, StateView, WordIndex,

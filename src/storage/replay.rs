@@ -51,13 +51,13 @@ pub struct Sources<'a> {
 }
 
 /// What is read on the way: each page is told of once it was applied.
-pub type Progress<'a> = &'a mut dyn FnMut(Index);
+pub type OnProgress<'a> = &'a mut dyn FnMut(Index);
 
 /// Checks the entries behind the state's last up to the goal, and applies those that the goal includes. `tell` hears how
 /// far it is.
 ///
 /// The state is committed at the end; after an error it is worth nothing.
-pub fn replay(from: Sources<'_>, state: &mut StateStore, goal: Goal, tell: Progress<'_>) -> Result<(), StorageError> {
+pub fn replay(from: Sources<'_>, state: &mut StateStore, goal: Goal, tell: OnProgress<'_>) -> Result<(), StorageError> {
     let first = state.applied().next();
     let base = History::open(from.log, None)?.log().base()?;
     let (pages, queue) = sync_channel(PAGES_AHEAD);
@@ -109,7 +109,7 @@ fn apply(
     (from, base): (Sources<'_>, Base),
     goal: Goal,
     pages: Receiver<Vec<Entry>>,
-    tell: Progress<'_>,
+    tell: OnProgress<'_>,
 ) -> Result<(), StorageError> {
     let mut effects = Vec::new();
     let mut open = 0;

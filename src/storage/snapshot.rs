@@ -63,14 +63,14 @@ const HASH_BYTES: usize = 1 << 20;
 
 /// A copy that can be sent.
 #[derive(Debug)]
-pub struct Outgoing {
+pub struct OutgoingSnapshot {
     /// What it is.
     pub snapshot: Snapshot,
     path: PathBuf,
     file: File,
 }
 
-impl Outgoing {
+impl OutgoingSnapshot {
     /// Copies the state of a running replica as it is now; an earlier copy is removed. `None`: the log was cut beyond the
     /// copy while it was made; another try will do.
     pub fn make(dir: &Path) -> Result<Option<Self>, StorageError> {
@@ -108,7 +108,7 @@ impl Outgoing {
     }
 }
 
-impl Drop for Outgoing {
+impl Drop for OutgoingSnapshot {
     fn drop(&mut self) {
         // What cannot be removed now is removed by the next copy, or the next start.
         let _ = fs::remove_file(&self.path);

@@ -32,8 +32,8 @@ pub struct Frames {
     line_bytes: usize,
     /// A header that is not complete.
     header: Vec<u8>,
-    frame: Option<Frame>,
-    message: Option<Message>,
+    frame: Option<WebFrame>,
+    message: Option<WebMessage>,
     /// The payload of a ping, a pong or a close frame.
     control: Vec<u8>,
     /// The answer to the newest ping.
@@ -50,7 +50,7 @@ pub struct Frames {
 
 /// A frame whose payload is being received.
 #[derive(Clone, Copy, Debug)]
-struct Frame {
+struct WebFrame {
     op: OpCode,
     is_final: bool,
     left: u64,
@@ -59,7 +59,7 @@ struct Frame {
 
 /// An incomplete message.
 #[derive(Debug)]
-struct Message {
+struct WebMessage {
     is_text: bool,
     /// Its announced length.
     length: u64,
@@ -135,7 +135,7 @@ impl Frames {
     }
 
     /// Begins a frame, or returns why it is not allowed.
-    fn begin(&mut self, header: &FrameHeader, length: u64) -> Result<Frame, CloseCode> {
+    fn begin(&mut self, header: &FrameHeader, length: u64) -> Result<WebFrame, CloseCode> {
         let mask = header.mask.ok_or(CloseCode::Protocol)?;
         if header.rsv1 || header.rsv2 || header.rsv3 {
             return Err(CloseCode::Protocol);
@@ -145,19 +145,20 @@ impl Frames {
             (OpCode::Data(Data::Continue), Some(message)) => message.length = message.length.saturating_add(length),
             (OpCode::Data(data @ (Data::Text | Data::Binary)), none @ None) => {
                 let (bytes, unfinished) = Default::default();
-                *none = Some(Message { is_text: data == Data::Text, length, bytes, unfinished });
+                *none = Some(WebMessage { is_text: data == Data::Text, length, bytes, unfinished });
             }
             _ => return Err(CloseCode::Protocol),
         }
         if self.message.as_ref().is_some_and(|message| message.length > MESSAGE_BYTES_MAX) {
             return Err(CloseCode::Size);
         }
-        Ok(Frame { op: header.opcode, is_final: header.is_final, left: length, mask })
+        Ok(WebFrame { op: header.opcode, is_final: header.is_final, left: length, mask })
     }
 
-    fn hear_payload(&mut self, frame: &Frame, masked: &[u8]) {
+    fn hear_payload(&mut self, frame: &WebFrame, masked: &[u8]) {
         let unmasked = masked.iter().zip(frame.mask.iter().cycle()).map(|(byte, mask)| byte ^ mask);
-        let (OpCode::Data(_), Some(Message { is_text, bytes, unfinished, .. })) = (frame.op, &mut self.message) else {
+        let (OpCode::Data(_), Some(WebMessage { is_text, bytes, unfinished, .. })) = (frame.op, &mut self.message)
+        else {
             return self.control.extend(unmasked);
         };
         let (mut text, begun) = (unfinished.clone(), unfinished.len());
@@ -170,7 +171,7 @@ impl Frames {
         }
     }
 
-    fn end_of(&mut self, frame: &Frame, lines: &mut BytesMut) {
+    fn end_of(&mut self, frame: &WebFrame, lines: &mut BytesMut) {
         match frame.op {
             OpCode::Data(_) if frame.is_final => match self.message.take() {
                 Some(message) if message.unfinished.is_empty() => put_line(&message, lines),
@@ -249,7 +250,7 @@ fn put_frame(opcode: OpCode, is_final: bool, payload: &[u8], wire: &mut BytesMut
 }
 
 /// The line for a message, with its LF.
-fn put_line(message: &Message, lines: &mut BytesMut) {
+fn put_line(message: &WebMessage, lines: &mut BytesMut) {
     let bytes = &message.bytes[..];
     if bytes.is_empty() && !message.is_text {
         return;

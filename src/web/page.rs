@@ -18,7 +18,7 @@ const OUT: &str = "out.html";
 
 /// One file of the page.
 #[derive(Debug, PartialEq, Eq)]
-pub struct File {
+pub struct PageFile {
     /// As in the folder `page`.
     pub name: &'static str,
     /// What a browser gets.
@@ -30,9 +30,9 @@ macro_rules! files {
 }
 
 /// All of them. The first is the page itself.
-static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
-    let served = |&(name, text): &(&'static str, &'static str)| File { name, bytes: lean(name, text).into() };
-    let icon = File { name: "icon.png", bytes: Bytes::from_static(include_bytes!("page/icon.png")) };
+static FILES: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
+    let served = |&(name, text): &(&'static str, &'static str)| PageFile { name, bytes: lean(name, text).into() };
+    let icon = PageFile { name: "icon.png", bytes: Bytes::from_static(include_bytes!("page/icon.png")) };
     SOURCES.iter().map(served).chain([icon]).collect()
 });
 
@@ -77,14 +77,14 @@ fn untyped(line: &str) -> String {
 }
 
 /// The file at a path.
-pub fn file(path: &str) -> Option<&'static File> {
+pub fn file(path: &str) -> Option<&'static PageFile> {
     match path.strip_prefix('/')? {
         "" => FILES.first(),
         name => FILES.iter().find(|file| file.name == name),
     }
 }
 
-impl File {
+impl PageFile {
     /// Its headers. `urls`: the `web_url` of each replica; `origins`: `web.origins`.
     pub fn headers<'a>(&self, urls: impl Iterator<Item = &'a str>, origins: &[String]) -> HeaderMap {
         let mut headers = vec![

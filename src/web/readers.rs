@@ -20,7 +20,7 @@ pub enum Readers {
 
 /// A request, and the way that it took.
 #[derive(Clone, Copy, Debug)]
-pub struct Asked<'a> {
+pub struct WebRequest<'a> {
     /// The address of the other end of the connection.
     pub peer: IpAddr,
     /// Whether the kernel knows `peer` as an address of this machine. It need not be `here`: a connection to one address can come from
@@ -38,9 +38,9 @@ pub struct Asked<'a> {
 
 impl Readers {
     /// Lets the request read them, or returns the reason for the client.
-    pub fn admit(&self, asked: Asked<'_>) -> Result<(), String> {
+    pub fn admit(&self, asked: WebRequest<'_>) -> Result<(), String> {
         let Self::Listed(networks) = self else { return Ok(()) };
-        let Asked { peer, own, client, .. } = asked;
+        let WebRequest { peer, own, client, .. } = asked;
         if asked.is_forwarded() && client == peer {
             return Err(format!(
                 "this came through a proxy at {peer}: add it to `web.proxies`, and its client to `web.metrics`, in config.yaml"
@@ -57,7 +57,7 @@ impl Readers {
     }
 }
 
-impl Asked<'_> {
+impl WebRequest<'_> {
     fn is_forwarded(&self) -> bool {
         self.headers.contains_key(FORWARDED) || self.headers.contains_key(FORWARDED_FOR)
     }
@@ -98,7 +98,7 @@ mod tests {
             client = ip(behind);
         }
         let (peer, here, is_own) = (ip(peer), ip(HERE), peer == ALSO_HERE);
-        let asked = Asked { peer, is_own, here, own: "db1.lan:8001", client, headers: &headers };
+        let asked = WebRequest { peer, is_own, here, own: "db1.lan:8001", client, headers: &headers };
         readers.admit(asked).err().unwrap_or_default()
     }
 

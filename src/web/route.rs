@@ -4,13 +4,13 @@ use chat::{BadName, MessageId, Name};
 use hyper::Method;
 use percent_encoding::percent_decode_str;
 
-use super::page::{self, File};
+use super::page::{self, PageFile};
 
 /// The action that a request asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Route {
     /// A file of the page.
-    File(&'static File),
+    File(&'static PageFile),
     /// A WebSocket that speaks lines.
     Lines,
     /// Send the body to a room or a person.

@@ -22,9 +22,9 @@ use chat::{AccountChange, Command};
 
 use bytes::BytesMut;
 
-use super::fields::{self, Field, Fields, print, put};
-use super::handshake::{Refused, VERSION, after_version};
-use crate::consensus::{Address, Change, ClusterId, Index};
+use super::fields::{self, PeerField, PeerFields, print, put};
+use super::handshake::{LinkRefusal, VERSION, after_version};
+use crate::consensus::{Address, ClusterId, Index, MemberChange};
 use crate::machine::body::address_text;
 
 /// The caller's first line, without LF. The nonce is drawn for this connection.
@@ -33,13 +33,13 @@ pub fn greeting(cluster_name: &str, nonce: u128) -> String {
 }
 
 /// Whether the line is a [`greeting`] to this cluster.
-pub fn check_greeting(line: &str, cluster_name: &str) -> Result<(), Refused> {
+pub fn check_greeting(line: &str, cluster_name: &str) -> Result<(), LinkRefusal> {
     let mut fields = after_version(line, "admin")?;
     let (name, nonce) = (fields.word(), fields.hex::<u128>());
     if nonce.is_none() || !fields.is_empty() {
-        return Err(Refused::NotAReplica);
+        return Err(LinkRefusal::NotAReplica);
     }
-    if name == Some(cluster_name) { Ok(()) } else { Err(Refused::OtherName(cluster_name.to_owned())) }
+    if name == Some(cluster_name) { Ok(()) } else { Err(LinkRefusal::OtherName(cluster_name.to_owned())) }
 }
 
 /// A question of a caller.
@@ -50,7 +50,7 @@ pub enum Question {
     /// To found the cluster with the replicas that are up.
     Found,
     /// For a change of members.
-    Change(Change),
+    Change(MemberChange),
     /// For a change of an account or a room: [`Command::Operator`].
     Account(Command),
     /// For a part of the list of rooms, after this name.
@@ -69,12 +69,12 @@ variants!(Question {
 });
 
 /// Of an operator. All others are refused.
-impl Field for Command {
+impl PeerField for Command {
     fn write(&self, out: &mut BytesMut) {
         put(out, &self.to_string());
     }
 
-    fn read(from: &mut Fields<'_>) -> Option<Self> {
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
         Self::parse(from.rest()?).filter(|command| matches!(command, Self::Operator { .. }))
     }
 }
@@ -130,7 +130,7 @@ impl Addresses {
 
     /// Reads the first line: how many follow.
     pub fn parse_head(line: &str) -> Option<(Self, u64)> {
-        let mut fields = Fields::of(line.strip_prefix("book|")?);
+        let mut fields = PeerFields::of(line.strip_prefix("book|")?);
         let head = fields.read()?;
         fields.is_empty().then_some((head, fields.lines))
     }
@@ -145,7 +145,7 @@ mod tests {
     #[test]
     fn greetings_questions_and_books_are_read_back() {
         assert_eq!(check_greeting(&greeting("here", 0xbeef), "here"), Ok(()));
-        for question in [Question::Book, Question::Found, Question::Change(Change::Remove(ReplicaId(3)))] {
+        for question in [Question::Book, Question::Found, Question::Change(MemberChange::Remove(ReplicaId(3)))] {
             assert_eq!(Question::parse(&question.print()), Some(question));
         }
         let change = Command::parse("operator|@k|13|bob|$argon2id$x").expect("a command");
@@ -164,9 +164,9 @@ mod tests {
     #[test]
     fn a_stranger_is_told_what_is_wrong() {
         for line in ["", "admin", "admin||x|1", "admin|2|x|y", "admin|2|x|1|p", "hello|1|data"] {
-            assert_eq!(check_greeting(line, "x"), Err(Refused::NotAReplica), "{line}");
+            assert_eq!(check_greeting(line, "x"), Err(LinkRefusal::NotAReplica), "{line}");
         }
-        assert_eq!(check_greeting("admin|1|x|1", "x"), Err(Refused::Version("1".into())));
-        assert_eq!(check_greeting("admin|2|y|1", "x"), Err(Refused::OtherName("x".into())));
+        assert_eq!(check_greeting("admin|1|x|1", "x"), Err(LinkRefusal::Version("1".into())));
+        assert_eq!(check_greeting("admin|2|y|1", "x"), Err(LinkRefusal::OtherName("x".into())));
     }
 }

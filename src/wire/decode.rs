@@ -2,11 +2,11 @@
 
 use bytes::{Buf as _, Bytes, BytesMut};
 
-use super::fields::{Fields, decimal};
+use super::fields::{PeerFields, decimal};
 use super::limits;
 use super::lines::{FileLine, PeerLine};
 use crate::consensus::{Body, Entry, Frame, Index, Snapshot, Term};
-use crate::machine::body::{self, Kind};
+use crate::machine::body::{self, BodyKind};
 
 /// Entries are copied into blocks of this size, or of their own.
 const BLOCK_BYTES: usize = 64 << 10;
@@ -102,7 +102,7 @@ impl Decoder {
 
     /// The frame that begins with this line, and how many lines follow.
     fn head(&mut self, line: &Bytes) -> Option<(PeerLine, u64)> {
-        let mut fields = Fields::of(std::str::from_utf8(line).ok()?);
+        let mut fields = PeerFields::of(std::str::from_utf8(line).ok()?);
         let frame: PeerLine = fields.read()?;
         let lines = match frame {
             PeerLine::Frame(Frame::Snapshot { .. }) => 1..=limits::NAMED_MAX,
@@ -168,7 +168,7 @@ fn entry(line: &Bytes) -> Option<Entry> {
         at += len + 1;
     }
     let [index, term, time, kind] = numbers;
-    let kind = Kind::from_number(u8::try_from(kind).ok()?)?;
+    let kind = BodyKind::from_number(u8::try_from(kind).ok()?)?;
     let body = body::parse(kind, line.slice(at..)).ok()?;
     Some(Entry { index: Index(index), term: Term(term), time, body })
 }

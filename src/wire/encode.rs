@@ -2,10 +2,10 @@
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 
-use super::fields::{Field, put};
+use super::fields::{PeerField, put};
 use super::lines::{FileLine, PeerLine, Presence};
 use crate::consensus::{Entry, Frame};
-use crate::machine::body::{self, Kind};
+use crate::machine::body::{self, BodyKind};
 
 /// A line is usually longer than the bytes that it carries by no more than this: there is room for a whole frame at once.
 const LINE_OVERHEAD_BYTES: usize = 48;
@@ -32,7 +32,7 @@ pub fn encode(line: &PeerLine, out: &mut BytesMut) {
         entry.index.write(out);
         entry.term.write(out);
         entry.time.write(out);
-        (Kind::of(&entry.body) as u64).write(out);
+        (BodyKind::of(&entry.body) as u64).write(out);
         out.put_u8(b'|');
         out.put_slice(&body::line(&entry.body));
         out.put_u8(b'\n');

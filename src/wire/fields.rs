@@ -9,18 +9,18 @@ use crate::consensus::{
     Address, Body, Boot, ClusterId, DurableIndex, Entry, Format, Founding, Index, Member, ReplicaId, Round, Term, View,
     ViewId,
 };
-use crate::machine::body::{self, Kind, address_text, parse_address, parse_member};
+use crate::machine::body::{self, BodyKind, address_text, parse_address, parse_member};
 use crate::machine::view::{parse_view, parse_view_id};
 
 /// What can stand in a line.
-pub trait Field: Sized {
+pub trait PeerField: Sized {
     fn write(&self, out: &mut BytesMut);
-    fn read(from: &mut Fields<'_>) -> Option<Self>;
+    fn read(from: &mut PeerFields<'_>) -> Option<Self>;
 }
 
 /// The fields of a line that are not read yet.
 #[derive(Clone, Copy)]
-pub struct Fields<'a> {
+pub struct PeerFields<'a> {
     text: Option<&'a str>,
     /// How many more lines belong to this one.
     pub(super) lines: u64,
@@ -28,12 +28,12 @@ pub struct Fields<'a> {
     pub(super) counted: Option<(usize, u32)>,
 }
 
-impl<'a> Fields<'a> {
+impl<'a> PeerFields<'a> {
     pub fn of(text: &'a str) -> Self {
         Self { text: Some(text), lines: 0, counted: None }
     }
 
-    pub fn read<F: Field>(&mut self) -> Option<F> {
+    pub fn read<F: PeerField>(&mut self) -> Option<F> {
         F::read(self)
     }
 
@@ -72,15 +72,15 @@ pub fn put(out: &mut BytesMut, text: &str) {
 }
 
 /// A line without LF: `start`, and the value behind it.
-pub fn print(start: &str, value: &impl Field) -> String {
+pub fn print(start: &str, value: &impl PeerField) -> String {
     let mut line = BytesMut::from(start);
     value.write(&mut line);
     String::from_utf8(line.to_vec()).expect("fields are text")
 }
 
 /// Reads a value that is the whole text.
-pub fn parse<F: Field>(text: &str) -> Option<F> {
-    let mut fields = Fields::of(text);
+pub fn parse<F: PeerField>(text: &str) -> Option<F> {
+    let mut fields = PeerFields::of(text);
     fields.read().filter(|_| fields.is_empty())
 }
 
@@ -100,12 +100,12 @@ pub fn hex(text: &str) -> Option<u128> {
     is_hex.then(|| u128::from_str_radix(text, 16).ok()).flatten()
 }
 
-impl Field for u64 {
+impl PeerField for u64 {
     fn write(&self, out: &mut BytesMut) {
         put(out, itoa::Buffer::new().format(*self));
     }
 
-    fn read(from: &mut Fields<'_>) -> Option<Self> {
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
         decimal(from.word()?.as_bytes())
     }
 }
@@ -113,13 +113,13 @@ impl Field for u64 {
 /// Types that are written as another one.
 macro_rules! alike {
     ($($type:ty: $value:ident => $to:expr, $read:ident: $other:ty => $from:expr;)*) => {$(
-        impl Field for $type {
+        impl PeerField for $type {
             fn write(&self, out: &mut BytesMut) {
                 let $value = self;
                 $to.write(out);
             }
 
-            fn read(from: &mut Fields<'_>) -> Option<Self> {
+            fn read(from: &mut PeerFields<'_>) -> Option<Self> {
                 let $read: $other = from.read()?;
                 $from
             }
@@ -142,13 +142,13 @@ alike! {
 /// Types that are written as text: in one field (`word`), or in all that are left (`rest`).
 macro_rules! texts {
     ($($type:ty: $value:ident => $print:expr, $text:ident: $take:ident => $parse:expr;)*) => {$(
-        impl Field for $type {
+        impl PeerField for $type {
             fn write(&self, out: &mut BytesMut) {
                 let $value = self;
                 put(out, &$print);
             }
 
-            fn read(from: &mut Fields<'_>) -> Option<Self> {
+            fn read(from: &mut PeerFields<'_>) -> Option<Self> {
                 let $text = from.$take()?;
                 $parse
             }
@@ -181,7 +181,7 @@ fn founding_text(record: &Founding) -> String {
 }
 
 fn parse_founding(text: &str) -> Option<Founding> {
-    match body::parse(Kind::Founding, Bytes::copy_from_slice(text.as_bytes())).ok()? {
+    match body::parse(BodyKind::Founding, Bytes::copy_from_slice(text.as_bytes())).ok()? {
         Body::Founding(record) => Some(record),
         _ => None,
     }
@@ -190,12 +190,12 @@ fn parse_founding(text: &str) -> Option<Founding> {
 /// The line has only their number. They follow it, each on its own line.
 macro_rules! following {
     ($($type:ty),*) => {$(
-        impl Field for Vec<$type> {
+        impl PeerField for Vec<$type> {
             fn write(&self, out: &mut BytesMut) {
                 (self.len() as u64).write(out);
             }
 
-            fn read(from: &mut Fields<'_>) -> Option<Self> {
+            fn read(from: &mut PeerFields<'_>) -> Option<Self> {
                 from.lines = from.read()?;
                 Some(Self::new())
             }
@@ -206,13 +206,13 @@ macro_rules! following {
 following!(Address, Bytes, Entry);
 
 /// The line has their number and their checksum. They follow it.
-impl Field for Bytes {
+impl PeerField for Bytes {
     fn write(&self, out: &mut BytesMut) {
         (self.len() as u64).write(out);
         u64::from(crc32fast::hash(self)).write(out);
     }
 
-    fn read(from: &mut Fields<'_>) -> Option<Self> {
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
         let (len, crc): (u64, u64) = (from.read()?, from.read()?);
         (from.lines, from.counted) = (1, Some((len.try_into().ok()?, crc.try_into().ok()?)));
         Some(Self::new())
@@ -221,12 +221,12 @@ impl Field for Bytes {
 
 /// One field, or all of a variant.
 macro_rules! field {
-    (write $out:ident, $value:expr) => { $crate::wire::fields::Field::write(&$value, $out) };
+    (write $out:ident, $value:expr) => { $crate::wire::fields::PeerField::write(&$value, $out) };
     (write $out:ident, $value:expr, hex) => { $crate::wire::fields::put($out, &format!("{:x}", $value)) };
     (read $from:ident) => { $from.read()? };
     (read $from:ident, hex) => { $from.hex()? };
-    (write all $out:ident { $($field:ident),* }) => { $($crate::wire::fields::Field::write($field, $out);)* };
-    (write all $out:ident ( $($field:ident),* )) => { $($crate::wire::fields::Field::write($field, $out);)* };
+    (write all $out:ident { $($field:ident),* }) => { $($crate::wire::fields::PeerField::write($field, $out);)* };
+    (write all $out:ident ( $($field:ident),* )) => { $($crate::wire::fields::PeerField::write($field, $out);)* };
     (read all $from:ident { $($field:ident),* }) => { $(let $field = $from.read()?;)* };
     (read all $from:ident ( $($field:ident),* )) => { $(let $field = $from.read()?;)* };
 }
@@ -234,12 +234,12 @@ macro_rules! field {
 /// Structs: their fields, in the order of the line.
 macro_rules! records {
     ($($type:ident { $($field:ident $(: $hex:ident)?),* })*) => {$(
-        impl $crate::wire::fields::Field for $type {
+        impl $crate::wire::fields::PeerField for $type {
             fn write(&self, out: &mut ::bytes::BytesMut) {
                 $(field!(write out, self.$field $(, $hex)?);)*
             }
 
-            fn read(from: &mut $crate::wire::fields::Fields<'_>) -> Option<Self> {
+            fn read(from: &mut $crate::wire::fields::PeerFields<'_>) -> Option<Self> {
                 Some(Self { $($field: field!(read from $(, $hex)?)),* })
             }
         }
@@ -249,19 +249,19 @@ macro_rules! records {
 /// An enum: the word of each variant, and its fields. `else`: the variant for all other words.
 macro_rules! variants {
     ($type:ident { $($word:literal $variant:ident $fields:tt $(if $guard:expr)?,)* $(else $other:ident)? }) => {
-        impl $crate::wire::fields::Field for $type {
+        impl $crate::wire::fields::PeerField for $type {
             fn write(&self, out: &mut ::bytes::BytesMut) {
                 match self {
                     $(Self::$variant $fields => {
                         $crate::wire::fields::put(out, $word);
                         field!(write all out $fields);
                     })*
-                    $(Self::$other(other) => $crate::wire::fields::Field::write(other, out),)?
+                    $(Self::$other(other) => $crate::wire::fields::PeerField::write(other, out),)?
                 }
             }
 
             #[allow(unreachable_patterns, reason = "`else` takes all other words")]
-            fn read(from: &mut $crate::wire::fields::Fields<'_>) -> Option<Self> {
+            fn read(from: &mut $crate::wire::fields::PeerFields<'_>) -> Option<Self> {
                 Some(match from.peek()? {
                     $($word => {
                         from.word();

@@ -37,7 +37,7 @@ use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 use subtle::ConstantTimeEq;
 
-use super::fields::{Fields, hex, print};
+use super::fields::{PeerFields, hex, print};
 use crate::consensus::founding::Introduction;
 use crate::consensus::{FoundingState, Member, ReplicaId};
 
@@ -45,7 +45,7 @@ use crate::consensus::{FoundingState, Member, ReplicaId};
 pub const VERSION: u32 = 2;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Kind {
+pub enum LinkKind {
     /// Log, votes, reads, presence.
     Data,
     Heartbeat,
@@ -53,7 +53,7 @@ pub enum Kind {
     Probe,
 }
 
-variants!(Kind {
+variants!(LinkKind {
     "data" Data {},
     "heartbeat" Heartbeat {},
     "probe" Probe {},
@@ -72,12 +72,12 @@ pub const ENCRYPT: &str = "ENCRYPT|";
 #[derive(Clone)]
 pub struct Credentials {
     pub cluster_name: String,
-    key: Key,
+    key: MacKey,
     /// The key of the secret as it is written, if that differs.
-    as_written: Option<Key>,
+    as_written: Option<MacKey>,
 }
 
-type Key = [u8; 32];
+type MacKey = [u8; 32];
 
 impl Credentials {
     /// Takes some 20 ms: once a process.
@@ -98,10 +98,10 @@ impl Credentials {
     }
 }
 
-fn key(cluster_name: &str, secret: &str) -> Key {
+fn key(cluster_name: &str, secret: &str) -> MacKey {
     // The same secret in two clusters gives two keys. The prefix is there because a salt has 8 bytes or more.
     let salt = format!("plainsong|{cluster_name}");
-    let mut key = Key::default();
+    let mut key = MacKey::default();
     let hashed = Argon2::default().hash_password_into(secret.as_bytes(), salt.as_bytes(), &mut key);
     hashed.expect("lengths are in bounds");
     key
@@ -115,7 +115,7 @@ impl fmt::Debug for Credentials {
 
 /// Why a link is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refused {
+pub enum LinkRefusal {
     #[error("this is the internal port of a replica, for other replicas; clients use its `port`")]
     NotAReplica,
     #[error("replica speaks version {0} between replicas, this one {VERSION}: run the same release on both")]
@@ -148,7 +148,7 @@ pub enum Refused {
     WrongSecret,
 }
 
-impl Refused {
+impl LinkRefusal {
     /// Whether the process that is refused has to end.
     pub fn ends_the_process(&self) -> bool {
         matches!(self, Self::Twin(_) | Self::Gone(_))
@@ -163,7 +163,7 @@ impl Refused {
 
 /// The reason in a refusal, without its proof. `None`: the line is no refusal. A refusal that would end this process must
 /// have a proof.
-pub fn parse_refusal<'a>(line: &'a str, said: &mut Transcript) -> Result<Option<&'a str>, Refused> {
+pub fn parse_refusal<'a>(line: &'a str, said: &mut Transcript) -> Result<Option<&'a str>, LinkRefusal> {
     let Some(why) = line.strip_prefix("refuse|") else { return Ok(None) };
     if !why.starts_with(TWIN) && !why.starts_with(GONE) {
         return Ok(Some(why));
@@ -174,7 +174,7 @@ pub fn parse_refusal<'a>(line: &'a str, said: &mut Transcript) -> Result<Option<
 /// The content of a `hello` line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hello {
-    pub kind: Kind,
+    pub kind: LinkKind,
     pub cluster_name: String,
     /// The replica that the sender expects at the other end.
     pub to: ReplicaId,
@@ -202,43 +202,43 @@ impl Hello {
     }
 
     /// Reads a `hello` line, without a proof.
-    pub fn parse(line: &str) -> Result<Self, Refused> {
+    pub fn parse(line: &str) -> Result<Self, LinkRefusal> {
         let mut fields = after_version(line, "hello")?;
-        fields.read().filter(|_| fields.is_empty()).ok_or(Refused::NotAReplica)
+        fields.read().filter(|_| fields.is_empty()).ok_or(LinkRefusal::NotAReplica)
     }
 
     /// Whether `mine` can be linked with the other side's hello: of a replica in the address book, or of one that joins, about
     /// which the leader decides.
-    pub fn check(&self, mine: &Hello, knows: impl Fn(ReplicaId) -> bool) -> Result<(), Refused> {
+    pub fn check(&self, mine: &Hello, knows: impl Fn(ReplicaId) -> bool) -> Result<(), LinkRefusal> {
         let id = self.who.member.id;
         if self.cluster_name != mine.cluster_name {
-            return Err(Refused::OtherName(mine.cluster_name.clone()));
+            return Err(LinkRefusal::OtherName(mine.cluster_name.clone()));
         }
         if id == mine.who.member.id || !(knows(id) || self.who.joins) {
-            return Err(Refused::UnknownReplica(id));
+            return Err(LinkRefusal::UnknownReplica(id));
         }
         if self.to != mine.who.member.id {
-            return Err(Refused::OtherReplica(self.to));
+            return Err(LinkRefusal::OtherReplica(self.to));
         }
         match (self.who.cluster, mine.who.cluster) {
-            (Some(theirs), Some(ours)) if theirs != ours => Err(Refused::OtherCluster),
-            _ if !self.who.can_follow(&mine.who) => Err(Refused::Outdated(id)),
-            _ if !mine.who.can_follow(&self.who) => Err(Refused::Outdated(mine.who.member.id)),
+            (Some(theirs), Some(ours)) if theirs != ours => Err(LinkRefusal::OtherCluster),
+            _ if !self.who.can_follow(&mine.who) => Err(LinkRefusal::Outdated(id)),
+            _ if !mine.who.can_follow(&self.who) => Err(LinkRefusal::Outdated(mine.who.member.id)),
             _ => Ok(()),
         }
     }
 }
 
 /// The fields of a dialer's first line, behind the word that it begins with and the version.
-pub(super) fn after_version<'a>(line: &'a str, word: &str) -> Result<Fields<'a>, Refused> {
-    let mut fields = Fields::of(line);
+pub(super) fn after_version<'a>(line: &'a str, word: &str) -> Result<PeerFields<'a>, LinkRefusal> {
+    let mut fields = PeerFields::of(line);
     if fields.word() != Some(word) {
-        return Err(Refused::NotAReplica);
+        return Err(LinkRefusal::NotAReplica);
     }
     match fields.word() {
         Some(version) if version == VERSION.to_string() => Ok(fields),
-        Some(version) if !version.is_empty() => Err(Refused::Version(version.chars().take(20).collect())),
-        _ => Err(Refused::NotAReplica),
+        Some(version) if !version.is_empty() => Err(LinkRefusal::Version(version.chars().take(20).collect())),
+        _ => Err(LinkRefusal::NotAReplica),
     }
 }
 
@@ -269,7 +269,7 @@ pub struct Transcript {
 impl Transcript {
     /// `session`: the value that only the two ends of the TLS session know, if the connection is encrypted.
     pub fn new(credentials: &Credentials, session: Option<[u8; 32]>) -> Self {
-        let begin = |key: &Key| {
+        let begin = |key: &MacKey| {
             let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes a key of any length");
             if let Some(session) = session {
                 // No line begins like this.
@@ -297,8 +297,8 @@ impl Transcript {
     }
 
     /// Adds a line of the other side, if its proof is right. Returns it without the proof.
-    pub fn check<'a>(&mut self, side: Side, line: &'a str) -> Result<&'a str, Refused> {
-        let (text, given) = line.rsplit_once('|').ok_or(Refused::WrongSecret)?;
+    pub fn check<'a>(&mut self, side: Side, line: &'a str) -> Result<&'a str, LinkRefusal> {
+        let (text, given) = line.rsplit_once('|').ok_or(LinkRefusal::WrongSecret)?;
         self.add(text);
         let is_right = |mac: &Hmac<Sha256>| is_same_proof(given, &proof(mac, side));
         let as_written = self.as_written.take().filter(is_right);
@@ -306,7 +306,7 @@ impl Transcript {
             self.mac = mac;
             return Ok(text);
         }
-        if is_right(&self.mac) { Ok(text) } else { Err(Refused::WrongSecret) }
+        if is_right(&self.mac) { Ok(text) } else { Err(LinkRefusal::WrongSecret) }
     }
 }
 

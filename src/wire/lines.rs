@@ -3,10 +3,11 @@
 use bytes::{BufMut as _, Bytes, BytesMut};
 use chat::{FileHash, Name};
 
-use super::fields::{Field, Fields, put};
+use super::fields::{PeerField, PeerFields, put};
 use super::limits::PRESENCE_NAMES_PER_LINE;
 use crate::consensus::{
-    Base, Change, Checkpoint, Format, Frame, Index, Member, Refusal, ReplicaId, Run, Snapshot, Verdict, ViewFrame,
+    Base, ChangeRefusal, ChangeVerdict, Checkpoint, Format, Frame, Index, Member, MemberChange, ReplicaId, Run,
+    Snapshot, ViewFrame,
 };
 
 /// What one replica sends to another over a link.
@@ -20,7 +21,7 @@ pub enum PeerLine {
     /// This run was removed from the cluster.
     Removed(Member, Run),
     /// Asks for a chunk of a snapshot. So the receiver's disk sets the pace.
-    Fetch(Fetch),
+    Fetch(FetchChunk),
     Chunk(Chunk),
     /// The leader sends it with heartbeats, and a follower with its answers.
     News(Vec<PeerNews>),
@@ -52,7 +53,7 @@ pub enum FileLine {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Fetch {
+pub struct FetchChunk {
     /// The snapshot's checksum.
     pub copy: u64,
     /// The first byte.
@@ -146,19 +147,19 @@ variants!(ViewFrame {
     "views" News { installed, promised, warm },
 });
 
-variants!(Change {
+variants!(MemberChange {
     "join" Join(member, address) if member.id == address.id,
     "remove" Remove(id),
 });
 
-variants!(Verdict {
+variants!(ChangeVerdict {
     "done" Done(index),
     "noted" Noted {},
     "later" Later {},
     "no" Refused(refusal),
 });
 
-variants!(Refusal {
+variants!(ChangeRefusal {
     "underway" UnderWay {},
     "id" IdInUse(id),
     "address" AddressInUse(id),
@@ -181,18 +182,18 @@ records! {
     Base { index, term, time, digest: hex }
     Checkpoint { index, digest: hex }
     Chunk { copy: hex, offset, bytes }
-    Fetch { copy: hex, offset }
+    FetchChunk { copy: hex, offset }
     PeerNews { id, up, votes, full, applied, checkpoint }
     Run { boot, nonce: hex }
     Snapshot { base, bytes, checksum: hex, cluster, named }
 }
 
-impl Field for Vec<PeerNews> {
+impl PeerField for Vec<PeerNews> {
     fn write(&self, out: &mut BytesMut) {
         self.iter().for_each(|news| news.write(out));
     }
 
-    fn read(from: &mut Fields<'_>) -> Option<Self> {
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
         let mut news = Self::new();
         while !from.is_empty() {
             news.push(from.read()?);
@@ -202,7 +203,7 @@ impl Field for Vec<PeerNews> {
 }
 
 /// Names are cut into lines of a bounded length.
-impl Field for Presence {
+impl PeerField for Presence {
     fn write(&self, out: &mut BytesMut) {
         let full = self.full.then_some(("full", &[][..]));
         let names = [("online", &self.online), ("offline", &self.offline)];
@@ -218,7 +219,7 @@ impl Field for Presence {
         }
     }
 
-    fn read(from: &mut Fields<'_>) -> Option<Self> {
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
         let (word, mut names) = (from.word()?, Vec::new());
         while let Some(name) = from.word() {
             names.push(Name::fold(name).ok()?);

@@ -39,4 +39,4 @@ pub(crate) mod tests;
 pub use decode::{BadLine, Decoder};
 pub use encode::encode;
 pub(crate) use fields::{parse, print};
-pub use lines::{Chunk, Fetch, FileLine, PeerLine, PeerNews, Presence};
+pub use lines::{Chunk, FetchChunk, FileLine, PeerLine, PeerNews, Presence};

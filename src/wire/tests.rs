@@ -5,7 +5,7 @@
 use bytes::{Bytes, BytesMut};
 use chat::{FileHash, Name};
 
-use super::handshake::{Credentials, Hello, Kind, Refused, Side, Transcript, parse_refusal, print_nonce};
+use super::handshake::{Credentials, Hello, LinkKind, LinkRefusal, Side, Transcript, parse_refusal, print_nonce};
 use super::*;
 use crate::consensus::Checkpoint;
 use crate::consensus::founding::Introduction;
@@ -69,10 +69,10 @@ fn samples() -> Vec<PeerLine> {
         Frame::ReadIndexReply { term, id: 77, index: Index(u64::try_from(i64::MAX).expect("positive")) },
         Frame::Forward { term, payloads: vec![Bytes::from_static(b"-1.a0.7.41|x"), Bytes::from_static(b"y|z")] },
         Frame::Forward { term, payloads: vec![] },
-        Frame::Change { term, id: 7, change: Change::Join(member(6), address(6)) },
-        Frame::Change { term, id: 8, change: Change::Remove(ReplicaId(2)) },
-        Frame::ChangeReply { term, id: 7, verdict: Verdict::Noted },
-        Frame::ChangeReply { term, id: 8, verdict: Verdict::Refused(Refusal::Unknown(ReplicaId(2))) },
+        Frame::Change { term, id: 7, change: MemberChange::Join(member(6), address(6)) },
+        Frame::Change { term, id: 8, change: MemberChange::Remove(ReplicaId(2)) },
+        Frame::ChangeReply { term, id: 7, verdict: ChangeVerdict::Noted },
+        Frame::ChangeReply { term, id: 8, verdict: ChangeVerdict::Refused(ChangeRefusal::Unknown(ReplicaId(2))) },
         Frame::Heartbeat { term, round: Round(5), commit: Index(4) },
         Frame::HeartbeatReply { term, round: Round(5), received: Index(4) },
         Frame::Found(record),
@@ -101,7 +101,7 @@ fn samples() -> Vec<PeerLine> {
             PeerLine::Presence(Presence { offline: vec![name("carol")], ..Presence::default() }),
             PeerLine::Restored(member(2), Run { boot: Boot(3), nonce: 0xdead }),
             PeerLine::Removed(member(2), Run { boot: Boot(3), nonce: 0xdead }),
-            PeerLine::Fetch(Fetch { copy: 0xdead_beef, offset: 0 }),
+            PeerLine::Fetch(FetchChunk { copy: 0xdead_beef, offset: 0 }),
             PeerLine::Chunk(Chunk { copy: u64::MAX, offset: 7, bytes: Bytes::from_static(b"|\n\0news|\xff\n") }),
             PeerLine::Chunk(Chunk { copy: 1, offset: 0, bytes: Bytes::new() }),
             PeerLine::News(vec![]),
@@ -189,7 +189,7 @@ fn a_hello_has_no_number_that_the_store_could_not_keep() {
         [("|7|", "|18446744073709551615|"), ("|41|", "|9223372036854775808|"), ("|3|", "|+3|"), ("|7|", "|+7|")]
     {
         let bad = good.replacen(from, to, 1);
-        assert_eq!(Hello::parse(&bad), Err(Refused::NotAReplica), "{bad}");
+        assert_eq!(Hello::parse(&bad), Err(LinkRefusal::NotAReplica), "{bad}");
     }
 }
 
@@ -241,13 +241,13 @@ fn the_error_for_a_bad_line_does_not_quote_it() {
 #[test]
 fn a_change_and_its_answer_have_one_form() {
     for text in ["", "join", "join|6.a0|7 h:1 h:2", "join|6.a0|6 h:1", "remove|x", "remove|70000", "no|quorum|1|2"] {
-        assert_eq!((parse::<Change>(text), parse::<Verdict>(text)), (None, None), "{text}");
+        assert_eq!((parse::<MemberChange>(text), parse::<ChangeVerdict>(text)), (None, None), "{text}");
     }
 }
 
 pub(crate) fn hello(from: u16, to: u16) -> Hello {
     Hello {
-        kind: Kind::Data,
+        kind: LinkKind::Data,
         cluster_name: "plainsong".into(),
         to: ReplicaId(to),
         who: Introduction {
@@ -270,17 +270,17 @@ fn a_hello_survives_its_line_and_what_is_wrong_with_it_is_named() {
     let book = [ReplicaId(1), ReplicaId(2)];
     let (dialer, acceptor) = (hello(2, 1), hello(1, 2));
     assert_eq!(Hello::parse(&dialer.print()), Ok(dialer.clone()));
-    assert_eq!(Hello::parse(&format!("{}|abc", acceptor.print())), Err(Refused::NotAReplica), "one field too many");
+    assert_eq!(Hello::parse(&format!("{}|abc", acceptor.print())), Err(LinkRefusal::NotAReplica), "one field too many");
     assert_eq!(dialer.check(&acceptor, |id| book.contains(&id)), Ok(()));
-    assert_eq!(Hello::parse("1|bob"), Err(Refused::NotAReplica));
-    assert_eq!(Hello::parse("hello"), Err(Refused::NotAReplica));
-    assert_eq!(Hello::parse("hello|9|data"), Err(Refused::Version("9".into())));
-    assert_eq!(hello(3, 1).check(&acceptor, |id| book.contains(&id)), Err(Refused::UnknownReplica(ReplicaId(3))));
-    assert_eq!(hello(1, 1).check(&acceptor, |id| book.contains(&id)), Err(Refused::UnknownReplica(ReplicaId(1))));
-    assert_eq!(hello(2, 2).check(&acceptor, |id| book.contains(&id)), Err(Refused::OtherReplica(ReplicaId(2))));
+    assert_eq!(Hello::parse("1|bob"), Err(LinkRefusal::NotAReplica));
+    assert_eq!(Hello::parse("hello"), Err(LinkRefusal::NotAReplica));
+    assert_eq!(Hello::parse("hello|9|data"), Err(LinkRefusal::Version("9".into())));
+    assert_eq!(hello(3, 1).check(&acceptor, |id| book.contains(&id)), Err(LinkRefusal::UnknownReplica(ReplicaId(3))));
+    assert_eq!(hello(1, 1).check(&acceptor, |id| book.contains(&id)), Err(LinkRefusal::UnknownReplica(ReplicaId(1))));
+    assert_eq!(hello(2, 2).check(&acceptor, |id| book.contains(&id)), Err(LinkRefusal::OtherReplica(ReplicaId(2))));
     let mut other = dialer.clone();
     other.who.cluster = Some(ClusterId(8));
-    assert_eq!(other.check(&acceptor, |id| book.contains(&id)), Err(Refused::OtherCluster));
+    assert_eq!(other.check(&acceptor, |id| book.contains(&id)), Err(LinkRefusal::OtherCluster));
     other.who.cluster = None;
     assert_eq!(
         other.check(&acceptor, |id| book.contains(&id)),
@@ -288,13 +288,13 @@ fn a_hello_survives_its_line_and_what_is_wrong_with_it_is_named() {
         "a blank replica may meet any cluster of its name"
     );
     other.cluster_name = "other".into();
-    assert_eq!(other.check(&acceptor, |id| book.contains(&id)), Err(Refused::OtherName("plainsong".into())));
+    assert_eq!(other.check(&acceptor, |id| book.contains(&id)), Err(LinkRefusal::OtherName("plainsong".into())));
     let mut older = dialer.clone();
     older.who.reads = Format(0);
-    assert_eq!(older.check(&acceptor, |id| book.contains(&id)), Err(Refused::Outdated(ReplicaId(2))));
+    assert_eq!(older.check(&acceptor, |id| book.contains(&id)), Err(LinkRefusal::Outdated(ReplicaId(2))));
     assert_eq!(
         acceptor.check(&older, |id| book.contains(&id)),
-        Err(Refused::Outdated(ReplicaId(2))),
+        Err(LinkRefusal::Outdated(ReplicaId(2))),
         "nor is it dialed"
     );
     older.who.reads = acceptor.who.uses;
@@ -324,7 +324,7 @@ fn a_proof_is_of_one_side_one_secret_and_one_connection() {
         ("none", hears(said.clone(), Side::Dialer, "proof")),
         ("an empty one", hears(said.clone(), Side::Dialer, "proof|")),
     ] {
-        assert_eq!(heard, Err(Refused::WrongSecret), "{what}");
+        assert_eq!(heard, Err(LinkRefusal::WrongSecret), "{what}");
     }
     let mut other_cluster = Transcript::new(&Credentials::new("another", "friend"), None);
     assert_ne!(other_cluster.prove(Side::Dialer, "x"), {
@@ -338,14 +338,18 @@ fn nobody_ends_a_process_without_the_secret() {
     let (ours, theirs, earlier) =
         (conversation("friend", (1, 2)), conversation("mellon", (1, 2)), conversation("friend", (3, 2)));
     let hears = |line: &str| parse_refusal(line, &mut ours.clone()).map(|why| why.map(str::to_owned));
-    for refused in [Refused::Twin(ReplicaId(2)), Refused::Gone(member(2))] {
+    for refused in [LinkRefusal::Twin(ReplicaId(2)), LinkRefusal::Gone(member(2))] {
         assert_eq!(hears(&refused.print(&mut ours.clone())), Ok(Some(refused.to_string())));
-        assert_eq!(hears(&refused.print(&mut theirs.clone())), Err(Refused::WrongSecret));
-        assert_eq!(hears(&refused.print(&mut earlier.clone())), Err(Refused::WrongSecret), "said to an earlier hello");
-        assert_eq!(hears(&format!("refuse|{refused}")), Err(Refused::WrongSecret), "unproven");
+        assert_eq!(hears(&refused.print(&mut theirs.clone())), Err(LinkRefusal::WrongSecret));
+        assert_eq!(
+            hears(&refused.print(&mut earlier.clone())),
+            Err(LinkRefusal::WrongSecret),
+            "said to an earlier hello"
+        );
+        assert_eq!(hears(&format!("refuse|{refused}")), Err(LinkRefusal::WrongSecret), "unproven");
     }
     // What ends nothing needs no proof: the secrets may be what differs.
-    let why = Refused::OtherCluster;
+    let why = LinkRefusal::OtherCluster;
     assert_eq!(hears(&why.print(&mut theirs.clone())), Ok(Some(why.to_string())));
     assert_eq!(hears("nonce|1"), Ok(None));
 }

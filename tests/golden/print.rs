@@ -1,8 +1,8 @@
 //! How frames and outputs look in a script.
 
 use plainsong::consensus::{
-    Batch, Body, Change, Entry, FoundingState, Frame, Index, Member, Membership, Output, Reader, Snapshot, Term,
-    Verdict, View, ViewFrame,
+    Batch, Body, ChangeVerdict, Entry, FoundingState, Frame, Index, Member, MemberChange, Membership, Output, Reader,
+    Snapshot, Term, View, ViewFrame,
 };
 
 /// `4@2`: entry 4, of term 2.
@@ -97,19 +97,19 @@ fn copy(snapshot: &Snapshot) -> String {
     format!("the state after {}, with {}", at(snapshot.base.index, snapshot.base.term), named.join(", "))
 }
 
-fn asked(change: &Change) -> String {
+fn asked(change: &MemberChange) -> String {
     match change {
-        Change::Join(member, address) => format!("{member} joins, at {}", address.replicas),
-        Change::Remove(id) => format!("remove {id}"),
+        MemberChange::Join(member, address) => format!("{member} joins, at {}", address.replicas),
+        MemberChange::Remove(id) => format!("remove {id}"),
     }
 }
 
-fn said(verdict: Verdict) -> String {
+fn said(verdict: ChangeVerdict) -> String {
     match verdict {
-        Verdict::Done(index) => format!("done, by entry {index}"),
-        Verdict::Noted => "expected: it votes when it has caught up".to_owned(),
-        Verdict::Later => "ask again later".to_owned(),
-        Verdict::Refused(why) => format!("no, {why}"),
+        ChangeVerdict::Done(index) => format!("done, by entry {index}"),
+        ChangeVerdict::Noted => "expected: it votes when it has caught up".to_owned(),
+        ChangeVerdict::Later => "ask again later".to_owned(),
+        ChangeVerdict::Refused(why) => format!("no, {why}"),
     }
 }
 

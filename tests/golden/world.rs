@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use bytes::Bytes;
 use plainsong::consensus::mode::Core;
 use plainsong::consensus::{
-    Address, Batch, Boot, Change, Checkpoint, ClusterId, Format, Frame, Incarnation, Index, Input, Member, Mode,
-    Output, ReplicaId, Role, Run, Settings, Snapshot, Verdict, refound,
+    Address, Batch, Boot, ChangeVerdict, Checkpoint, ClusterId, Format, Frame, Incarnation, Index, Input, Member,
+    MemberChange, Mode, NodeRole, Output, ReplicaId, Run, Settings, Snapshot, refound,
 };
 
 use super::print;
@@ -93,12 +93,12 @@ impl World {
                 self.join(id(a), id(contact), at);
             }
             ["remove", a, contact] => {
-                self.step(id(contact), Input::Change(u64::from(id(a).0), Change::Remove(id(a))));
+                self.step(id(contact), Input::Change(u64::from(id(a).0), MemberChange::Remove(id(a))));
             }
             ["found", a] => {
                 let verdict = self.replica(id(a)).node.as_ref().expect("it runs").may_found();
                 self.said.push(match verdict {
-                    Verdict::Refused(why) => format!("{a} refuses: {why}"),
+                    ChangeVerdict::Refused(why) => format!("{a} refuses: {why}"),
                     _ => format!("{a} founds with those who are here"),
                 });
                 self.step(id(a), Input::Found);
@@ -189,7 +189,7 @@ impl World {
 
     /// `a`, which has that disk, wants to join, and asks `contact`.
     fn join(&mut self, a: ReplicaId, contact: ReplicaId, at: Address) {
-        let change = Change::Join(self.replica(a).disk.me, at);
+        let change = MemberChange::Join(self.replica(a).disk.me, at);
         self.step(contact, Input::Change(u64::from(a.0), change));
     }
 
@@ -451,10 +451,10 @@ impl World {
             };
             let status = node.status();
             let role = match status.role {
-                Role::Leader => "leader",
-                Role::Follower => "follower",
-                Role::Candidate => "candidate",
-                Role::Learner => "learner",
+                NodeRole::Leader => "leader",
+                NodeRole::Follower => "follower",
+                NodeRole::Candidate => "candidate",
+                NodeRole::Learner => "learner",
             };
             let base = node.log().base();
             let log: Vec<String> = (base.0.max(1)..=node.last().0)

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use bytes::Bytes;
-use plainsong::consensus::{Body, Frame, Index, Input, ReplicaId, Role, Term};
+use plainsong::consensus::{Body, Frame, Index, Input, NodeRole, ReplicaId, Term};
 use stateright::{Model, Property};
 
 use crate::replica::{Printed, REPLICAS, Replica, Turn, member};
@@ -89,7 +89,7 @@ impl World {
     }
 
     fn leads(&self, at: usize) -> bool {
-        self.replicas[at].node.status().role == Role::Leader
+        self.replicas[at].node.status().role == NodeRole::Leader
     }
 
     fn turn(&mut self, at: usize, inputs: Vec<Input>) {
@@ -109,7 +109,7 @@ impl World {
             self.links[at][usize::from(to.0) - 1].push(Printed::new(frame));
         }
         let node = &self.replicas[at].node;
-        self.history.observe(node.status().role == Role::Leader, at, node);
+        self.history.observe(node.status().role == NodeRole::Leader, at, node);
         self.history.truncated |= turn.truncated;
         for entry in turn.applied {
             let payload = if let Body::Command(payload) = entry.body { Some(payload) } else { None };

@@ -2,7 +2,7 @@
 
 use chat::{Answer, MessageId, Outcome, RetryCode, Speaker};
 use plainsong::consensus::Index;
-use plainsong::session::messages::{AsOf, Done, Keepers, News, Pushed, SessionId, What};
+use plainsong::session::messages::{AsOf, Keepers, News, PushKind, Resolved, SessionId, What};
 
 use super::checkers::{Fate, Law, broken, ensure};
 use super::clients::{ALL, Kind, Pending};
@@ -34,8 +34,8 @@ impl World {
                 }
                 self.leave_if_told(client);
             }
-            News::Push { kind: Pushed::Seen | Pushed::Own | Pushed::Event, .. } | News::EventsMissed(_) => {}
-            News::Push { account, id, line, kind: Pushed::Received } => {
+            News::Push { kind: PushKind::Seen | PushKind::Own | PushKind::Event, .. } | News::EventsMissed(_) => {}
+            News::Push { account, id, line, kind: PushKind::Received } => {
                 let speaks = self.clients[client].speaker.as_ref().is_some_and(|s| s.id == account);
                 if speaks {
                     self.pushed(client, account.0, id, &line);
@@ -139,15 +139,15 @@ impl World {
         }
     }
 
-    fn granted(&mut self, client: usize, pending: Pending, done: Done, at: Index) {
+    fn granted(&mut self, client: usize, pending: Pending, done: Resolved, at: Index) {
         self.clients[client].served += 1;
         match done {
-            Done::Outcome(outcome) => self.written(client, pending, &outcome, at),
-            Done::Answer(answer) => {
+            Resolved::Outcome(outcome) => self.written(client, pending, &outcome, at),
+            Resolved::Answer(answer) => {
                 self.is_current(&pending, at);
                 self.read(client, pending.kind, answer, at);
             }
-            Done::Entered(entered) => {
+            Resolved::Entered(entered) => {
                 self.is_current(&pending, at);
                 let Kind::Enter { name, account } = pending.kind else { panic!("asked to enter") };
                 let lives = self.judge.model.account(name.as_str(), at) == Some(account.0);
@@ -159,12 +159,12 @@ impl World {
                 self.clients[client].pushed = entered.pushes_after.0;
                 self.clients[client].speaker = Some(Speaker { name, id: account });
             }
-            Done::Kept => {
+            Resolved::Kept => {
                 let Kind::Keep { op, file, sent } = pending.kind else { panic!("asked to keep a file") };
                 self.kept(client, op, file, sent);
             }
-            Done::Left => self.clients[client].speaker = None,
-            Done::Status(_) | Done::Who(_) => panic!("{done:?} is no answer to {pending:?}"),
+            Resolved::Left => self.clients[client].speaker = None,
+            Resolved::Status(_) | Resolved::Who(_) => panic!("{done:?} is no answer to {pending:?}"),
         }
     }
 

@@ -1,7 +1,7 @@
 //! What a process asks to be done is done; the checkers look at all of it on the way.
 
 use bytes::BytesMut;
-use plainsong::consensus::Verdict;
+use plainsong::consensus::ChangeVerdict;
 use plainsong::replica::cluster::liveness::Finding;
 use plainsong::replica::events::{Action, Ending, Event as Told, StateNews, ToElection, ToHeartbeat};
 use plainsong::replica::people::away::CallEnd;
@@ -44,7 +44,7 @@ impl World {
             }
             Action::Answer(number, answer) => {
                 let asked = self.questions.extract_if(.., |question| question.number == number).next()?;
-                if let Verdict::Done(at) = answer.verdict {
+                if let ChangeVerdict::Done(at) = answer.verdict {
                     self.judge.ledger.change_is_done(&asked.change, at);
                 }
                 if let Some((joiner, life)) = asked.joiner {

@@ -6,7 +6,7 @@ use plainsong::consensus::{Checkpoint, Index, ReplicaId, Snapshot};
 use plainsong::machine::{self, MachineStorage as _, MapMachine};
 use plainsong::replica::events::{Event as Told, LogJob, TransferJob};
 use plainsong::replica::upkeep::log_retention::Surplus;
-use plainsong::wire::{Chunk, Fetch};
+use plainsong::wire::{Chunk, FetchChunk};
 
 use super::hosts::Host;
 use super::world::{Event, MS, World};
@@ -65,7 +65,7 @@ impl World {
     fn fetch(&mut self, host: usize, life: u64, from: ReplicaId, snapshot: Snapshot) {
         let here = self.hosts[host].fetching.take().filter(|(_, same, _)| *same == snapshot);
         let offset = here.map_or(0, |(_, _, offset)| offset);
-        let ask = Fetch { copy: snapshot.checksum, offset };
+        let ask = FetchChunk { copy: snapshot.checksum, offset };
         self.hosts[host].fetching = Some((from, snapshot, offset));
         self.courier_tells(host, life, Told::Fetch(from, vec![ask]));
     }
@@ -78,7 +78,7 @@ impl World {
         *offset += 1;
         let (snapshot, offset) = (snapshot.clone(), *offset);
         if offset < snapshot.bytes {
-            let ask = Fetch { copy: snapshot.checksum, offset };
+            let ask = FetchChunk { copy: snapshot.checksum, offset };
             self.courier_tells(host, life, Told::Fetch(from, vec![ask]));
             return;
         }

@@ -3,7 +3,7 @@
 //! Some of these faults have lost data or service in other replicated systems: power loss of a majority, a crash during
 //! the start, a paused leader, a hung disk, a rolling restart.
 
-use plainsong::consensus::{FoundingState, Mode, Role};
+use plainsong::consensus::{FoundingState, Mode, NodeRole};
 use plainsong::machine::MachineStorage as _;
 
 use super::connect::USER_TIMEOUT;
@@ -193,14 +193,14 @@ impl World {
     /// The leader of the highest term.
     pub fn leader(&self) -> Option<usize> {
         let status = |h: &usize| self.hosts[*h].replica.as_ref().map(|r| r.node().status());
-        let leads = |h: &usize| status(h).is_some_and(|s| s.role == Role::Leader);
+        let leads = |h: &usize| status(h).is_some_and(|s| s.role == NodeRole::Leader);
         (0..self.style.hosts).filter(leads).max_by_key(|h| status(h).map(|s| s.term))
     }
 
     /// A replica that runs, and does not know itself to vote.
     fn learner(&self) -> Option<usize> {
         let learns =
-            |h: &usize| self.hosts[*h].replica.as_ref().is_some_and(|r| r.node().status().role == Role::Learner);
+            |h: &usize| self.hosts[*h].replica.as_ref().is_some_and(|r| r.node().status().role == NodeRole::Learner);
         (0..self.style.hosts).find(learns)
     }
 

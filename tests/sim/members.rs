@@ -2,7 +2,7 @@
 //!
 //! Holds: Replicas join, move, leave and are replaced while the others serve.
 
-use plainsong::consensus::{Address, Change};
+use plainsong::consensus::{Address, MemberChange};
 use plainsong::replica::events::Event as Told;
 use plainsong::wire::admin as wire;
 
@@ -51,7 +51,7 @@ impl World {
         if self.wiped == 0 || self.now - self.wiped > UNNOTICED {
             self.note(|| format!("{} is asked to have {} removed", id(contact), id(gone)));
             self.removal_asked = self.now;
-            ask(self, contact, Change::Remove(id(gone)), None);
+            ask(self, contact, MemberChange::Remove(id(gone)), None);
         }
         let pause = self.rng.u64(500 * MS..PAUSE_MAX);
         self.after(pause, Event::Removal);
@@ -96,7 +96,7 @@ impl World {
         let asks = !replica.node().voters().contains(&me) || is_misplaced;
         let contact = self.rng.usize(0..self.style.hosts);
         if asks && (contact != host || is_misplaced) {
-            ask(self, contact, Change::Join(me, self.address(host)), Some((host, life)));
+            ask(self, contact, MemberChange::Join(me, self.address(host)), Some((host, life)));
         }
         self.after(ASK_AGAIN, Event::AskToJoin { host, life });
     }
@@ -105,7 +105,7 @@ impl World {
 /// A change that a process was asked for.
 #[derive(Clone, Debug)]
 pub struct Question {
-    pub change: Change,
+    pub change: MemberChange,
     pub host: usize,
     pub life: u64,
     pub number: u64,
@@ -114,7 +114,7 @@ pub struct Question {
 }
 
 /// Asks the process that runs there now for a change.
-fn ask(world: &mut World, contact: usize, change: Change, joiner: Option<(usize, u64)>) {
+fn ask(world: &mut World, contact: usize, change: MemberChange, joiner: Option<(usize, u64)>) {
     world.sessions += 1;
     let number = world.sessions;
     if world.hosts[contact].replica.is_some() {

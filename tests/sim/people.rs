@@ -12,7 +12,7 @@ use chat::{Name, PasswordHash};
 use plainsong::replica::events::Event as Told;
 use plainsong::replica::fair_use::user::User;
 use plainsong::session::SessionConfig;
-use plainsong::session::core::Core;
+use plainsong::session::core::SessionCore;
 use plainsong::session::delivery::backlog::Backlog;
 use plainsong::session::jobs::{Job, JobDone};
 use plainsong::session::messages::{News, SessionId, Slot};
@@ -72,7 +72,7 @@ struct Line {
     session: SessionId,
     backlog: Backlog,
     /// `None` once the process is dead.
-    core: Option<Box<Core>>,
+    core: Option<Box<SessionCore>>,
     conversation: Conversation,
     /// Apart from the events that take from it: what was put off twice could come out of order.
     inbox: VecDeque<Input>,
@@ -378,7 +378,7 @@ impl World {
         }
         self.sessions += 1;
         let (life, session) = (self.hosts[host].life, SessionId(SESSIONS_FROM + self.sessions));
-        let core = Core::new(Arc::new(config()), self.instant());
+        let core = SessionCore::new(Arc::new(config()), self.instant());
         let backlog = Backlog::default();
         let room = if self.rng.bool() { 1 << 20 } else { self.rng.u64(20..600) };
         self.post(host, life, Told::Opened { session, address: User::Replica, backlog: backlog.clone() });

@@ -10,7 +10,7 @@ use plainsong::machine::Formats;
 use plainsong::replica::cluster::election::Timers;
 use plainsong::replica::cluster::liveness::Liveness;
 use plainsong::replica::events::{Event, StateNews};
-use plainsong::replica::upkeep::expiry::Pace;
+use plainsong::replica::upkeep::expiry::ExpiryPace;
 use plainsong::replica::upkeep::log_retention::Keep;
 use plainsong::replica::{Now, Replica, ReplicaSettings};
 use plainsong::session::delivery::backlog::Backlog;
@@ -25,7 +25,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_millis(3_000);
 /// `heartbeat_interval_ms` times `max_missed_heartbeats`.
 const SILENCE_MAX: Duration = Duration::from_millis(250);
 /// Short, because the retentions in these runs are a few seconds.
-const EXPIRY: Pace = Pace {
+const EXPIRY: ExpiryPace = ExpiryPace {
     pause: Duration::from_millis(400),
     steady: Duration::from_millis(1_500),
     steady_alone: Duration::from_millis(3_000),

@@ -3,7 +3,7 @@
 //! Holds: The cluster survives the failures in the table above.
 
 use crate::tier::takes_its_time;
-use plainsong::consensus::{Mode, Role};
+use plainsong::consensus::{Mode, NodeRole};
 
 use super::hosts::Host;
 use super::style::Style;
@@ -164,6 +164,6 @@ fn a_leader_is_there_after_six_fsyncs_of_the_disks_that_it_needs_and_a_second() 
 }
 
 fn leader(world: &World) -> Option<usize> {
-    let leads = |there: &Host| there.replica.as_ref().is_some_and(|it| it.node().status().role == Role::Leader);
+    let leads = |there: &Host| there.replica.as_ref().is_some_and(|it| it.node().status().role == NodeRole::Leader);
     world.hosts.iter().position(leads)
 }

@@ -2,7 +2,7 @@
 
 use crate::source::{Source, blanked};
 use crate::{
-    FILE_LINES_MAX, SCRIPT_LINES_MAX, SHELL_LINES_MAX, circles, impurities, leftovers, long_lists, manual,
+    FILE_LINES_MAX, SCRIPT_LINES_MAX, SHELL_LINES_MAX, circles, impurities, leftovers, long_lists, manual, namesakes,
     numbers_of_requests, promises, shape, sleeps, strangers_to_actix, thick_shells, unbesieged, wrong_imports,
 };
 
@@ -169,4 +169,12 @@ fn a_request_without_an_attack_is_named() {
     let files = [("chat/src/requests/mod.rs", ops), ("scripts/lab/src/measure/siege/attacks/a.rs", attack)];
     let found = unbesieged(&files.map(|(path, text)| Source::new(path, text)));
     assert!(matches!(&found[..], [one] if one.contains("`erase`")), "{found:?}");
+}
+
+#[test]
+fn a_second_type_of_a_name_is_found_but_no_associated_one() {
+    let found =
+        |other: &str| namesakes(&[Source::new("src/a.rs", "pub struct Step;"), Source::new("chat/src/b.rs", other)]);
+    assert_eq!(found("pub(crate) enum Step {}").len(), 1);
+    assert!(found("impl A for B {\n    type Step = ();\n}\n#[cfg(test)]\nstruct Step;\nstruct Steps;").is_empty());
 }

@@ -14,12 +14,12 @@ const PAGES: [(&str, usize); 14] = [
     ("NOTEBOOK.md", 41),
     (CHANGELOG, 10),
     ("SECURITY.md", 1),
-    ("docs/PROTOCOL.md", 39),
+    ("docs/PROTOCOL.md", 40),
     ("docs/OPERATIONS.md", 25),
     ("docs/PERFORMANCE.md", 5),
     ("docs/SURVIVES.md", 8),
     ("docs/SECURITY.md", 9),
-    ("docs/GLOSSARY.md", 4),
+    ("docs/GLOSSARY.md", 5),
     ("docs/ALERTS.md", 7),
     ("docs/PRODUCTION.md", 9),
 ];
@@ -116,7 +116,7 @@ pub fn dead_links(sources: &[Source]) -> Vec<String> {
         let dead = links(&prose).into_iter().filter(|(_, to)| !to.contains(':') && !leads_somewhere(page, to, sources));
         dead.map(|(at, to)| format!("{}: `{to}` leads nowhere: correct the link", page.at(at))).collect()
     };
-    pages(sources).flat_map(dead).collect()
+    sources.iter().filter(|source| source.path.ends_with(".md")).flat_map(dead).collect()
 }
 
 fn leads_somewhere(page: &Source, to: &str, sources: &[Source]) -> bool {

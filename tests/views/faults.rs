@@ -1,6 +1,6 @@
 //! What happens next: drawn; and the calm in which everybody has to come back.
 
-use plainsong::consensus::{FoundingState, Index, Input, Role, View};
+use plainsong::consensus::{FoundingState, Index, Input, NodeRole, View};
 
 use super::world::{World, member, of_views};
 
@@ -71,7 +71,7 @@ impl World {
     }
 
     fn propose_somewhere(&mut self, at: usize) {
-        let leads = |host: usize| self.hosts[host].process.as_ref().is_some_and(|p| p.role == Role::Leader);
+        let leads = |host: usize| self.hosts[host].process.as_ref().is_some_and(|p| p.role == NodeRole::Leader);
         let leader = (0..self.size()).find(|host| leads(*host)).unwrap_or(at);
         self.propose(leader);
     }
@@ -92,7 +92,7 @@ impl World {
             self.hosts[host].process.as_ref().is_some_and(|p| {
                 let view = &of_views(&p.node).views().installed;
                 let committed = p.node.log().term_at(p.node.commit()).is_some_and(|term| term.0 == view.id.number);
-                p.role == Role::Leader && committed && !view.has(me) && self.all_live(view)
+                p.role == NodeRole::Leader && committed && !view.has(me) && self.all_live(view)
             })
         };
         let is_spare = self.hosts[at].process.is_none() && (0..self.size()).any(serves_without);
@@ -166,7 +166,7 @@ impl World {
             self.go_on(round % self.size());
             self.propose_somewhere(0);
             self.settle();
-            let leads = |at: &usize| self.hosts[*at].process.as_ref().is_some_and(|p| p.role == Role::Leader);
+            let leads = |at: &usize| self.hosts[*at].process.as_ref().is_some_and(|p| p.role == NodeRole::Leader);
             let leader = (0..self.size()).find(leads);
             if leader.is_some() && self.oracle.newest_payload > before {
                 return leader;
@@ -202,7 +202,7 @@ impl World {
     fn all_serve(&self, payload: u64) -> bool {
         let processes: Vec<_> = self.hosts.iter().filter_map(|host| host.process.as_ref()).collect();
         let serves = |p: &&super::world::Process| {
-            p.role == Role::Leader
+            p.role == NodeRole::Leader
                 && of_views(&p.node).views().installed.members.len() == self.size()
                 && p.node.commit() == p.node.last()
         };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use plainsong::consensus::mode::Core;
-use plainsong::consensus::{Body, Entry, Frame, Index, Role, Run, View, ViewFrame, ViewId};
+use plainsong::consensus::{Body, Entry, Frame, Index, NodeRole, Run, View, ViewFrame, ViewId};
 
 use super::world::of_views;
 use crate::disk::Disk;
@@ -43,7 +43,7 @@ impl Oracle {
     /// Looks at a replica after a turn.
     pub fn look(&mut self, node: &Core, disk: &Disk) {
         let (views, me) = (of_views(node).views(), node.me());
-        let leads = node.status().role == Role::Leader;
+        let leads = node.status().role == NodeRole::Leader;
         if leads && !self.led.contains_key(&views.installed.id.number) {
             self.views += 1;
             self.led.insert(views.installed.id.number, views.installed.id);

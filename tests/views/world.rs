@@ -6,10 +6,10 @@ use bytes::Bytes;
 use fastrand::Rng;
 use plainsong::consensus::founding::Introduction;
 use plainsong::consensus::mode::Core;
-use plainsong::consensus::primary_backup::Node;
+use plainsong::consensus::primary_backup::BackupNode;
 use plainsong::consensus::{
-    Batch, ClusterId, Entry, Format, Frame, Incarnation, Index, Input, Member, Mode, Output, Reader, ReplicaId, Role,
-    Run, Settings,
+    Batch, ClusterId, Entry, Format, Frame, Incarnation, Index, Input, Member, Mode, NodeRole, Output, Reader,
+    ReplicaId, Run, Settings,
 };
 
 use super::oracle::Oracle;
@@ -37,7 +37,7 @@ pub struct Process {
     pub attached: Vec<Option<u64>>,
     /// What was committed when each read was asked.
     pub reads: BTreeMap<u64, usize>,
-    pub role: Role,
+    pub role: NodeRole,
 }
 
 /// A machine.
@@ -121,7 +121,7 @@ pub fn id(host: usize) -> ReplicaId {
 }
 
 /// The core, as what it is in this mode.
-pub fn of_views(core: &Core) -> &Node {
+pub fn of_views(core: &Core) -> &BackupNode {
     match core {
         Core::PrimaryBackup(node) => node,
         Core::Quorum(_) => unreachable!("the world made it"),
@@ -319,7 +319,7 @@ impl World {
         self.oracle.look(&process.node, &self.hosts[at].disk);
         self.counts.views += self.oracle.views - views;
         let status = process.node.status();
-        if status.role == Role::Leader && process.role != Role::Leader {
+        if status.role == NodeRole::Leader && process.role != NodeRole::Leader {
             self.counts.alone += u64::from(of_views(&process.node).views().installed.members.len() == 1);
             let others: Vec<&Core> = self.hosts.iter().filter_map(|h| h.process.as_ref()).map(|p| &p.node).collect();
             self.oracle.leads(&process.node, &others);

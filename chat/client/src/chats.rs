@@ -23,11 +23,11 @@ use super::mailbox::PAGE_MESSAGES;
 /// All direct messages are one chat here, because `history` without a name prints them.
 const DIRECT: &str = "";
 
-/// Ids in `Place::beyond`. Of more, the oldest are forgotten, and their messages could be shown again.
+/// Ids in `Position::beyond`. Of more, the oldest are forgotten, and their messages could be shown again.
 const BEYOND_MAX: usize = 4096;
 
 #[derive(Debug, Default)]
-struct Place {
+struct Position {
     /// Messages up to this one need not be shown. `None`: this chat was in no list yet.
     from: Option<MessageId>,
     /// All messages from there to this one were shown.
@@ -37,7 +37,7 @@ struct Place {
 }
 
 #[derive(Debug, Default)]
-enum List {
+enum ChatList {
     #[default]
     Had,
     Wanted,
@@ -46,7 +46,7 @@ enum List {
 
 /// A history that was asked.
 #[derive(Debug)]
-struct Page {
+struct MissedPage {
     chat: String,
     after: MessageId,
     past: Vec<Message>,
@@ -54,7 +54,7 @@ struct Page {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
+pub(crate) enum Fetched {
     Chats(Vec<Chat>),
     Missed(Vec<Message>),
 }
@@ -63,18 +63,18 @@ pub(crate) enum Answer {
 #[derive(Debug, Default)]
 pub(crate) struct Chats {
     owner: String,
-    places: BTreeMap<String, Place>,
-    list: List,
+    places: BTreeMap<String, Position>,
+    list: ChatList,
     /// Whether the account's chats were listed before.
     is_listed: bool,
     /// The chats with a gap, and the id at which it begins.
     missed: BTreeMap<String, MessageId>,
-    page: Option<Page>,
+    page: Option<MissedPage>,
     /// Messages of this account that may come from a `send` without a reply, and those after them.
     pub(crate) doubtful: Vec<Message>,
 }
 
-impl Place {
+impl Position {
     /// The id after which messages may be missing; `otherwise` for an unknown chat.
     fn goes_on(&self, otherwise: MessageId) -> MessageId {
         match self.from {
@@ -113,7 +113,7 @@ impl Chats {
             *self = Chats { owner: owner.to_owned(), ..Chats::default() };
         }
         self.put_back();
-        self.list = List::Wanted;
+        self.list = ChatList::Wanted;
     }
 
     /// The question was not answered, and has to be repeated.
@@ -121,8 +121,8 @@ impl Chats {
         if let Some(page) = self.page.take() {
             self.missed.insert(page.chat, page.after);
         }
-        if let List::Asked(_) = self.list {
-            self.list = List::Wanted;
+        if let ChatList::Asked(_) = self.list {
+            self.list = ChatList::Wanted;
         }
     }
 
@@ -155,7 +155,7 @@ impl Chats {
 
     /// Whether pushes alone make this chat complete.
     fn follows(&self, chat: &str) -> bool {
-        matches!(self.list, List::Had)
+        matches!(self.list, ChatList::Had)
             && !self.missed.contains_key(chat)
             && self.page.as_ref().is_none_or(|page| page.chat != chat)
     }
@@ -185,12 +185,12 @@ impl Chats {
     /// The next request. `is_delivered`: all undelivered messages were fetched.
     pub(crate) fn question(&mut self, is_delivered: bool) -> Option<String> {
         match self.list {
-            List::Asked(_) => return None,
-            List::Wanted => {
-                self.list = List::Asked(Vec::new());
+            ChatList::Asked(_) => return None,
+            ChatList::Wanted => {
+                self.list = ChatList::Asked(Vec::new());
                 return Some(format!("chats|{CHATS_MAX}"));
             }
-            List::Had => {}
+            ChatList::Had => {}
         }
         if self.page.is_some() {
             return None;
@@ -198,13 +198,13 @@ impl Chats {
         let chat = self.missed.keys().find(|chat| is_delivered || chat.as_str() != DIRECT)?.clone();
         let after = self.missed.remove(&chat)?;
         let question = format!("history|{chat}|>{after}|{PAGE_MESSAGES}");
-        self.page = Some(Page { chat, after, past: Vec::new(), pushed: Vec::new() });
+        self.page = Some(MissedPage { chat, after, past: Vec::new(), pushed: Vec::new() });
         Some(question)
     }
 
     /// Handles a data line of the reply.
     pub(crate) fn line(&mut self, line: &str) {
-        if let (List::Asked(chats), Some(chat)) = (&mut self.list, Chat::parse(line)) {
+        if let (ChatList::Asked(chats), Some(chat)) = (&mut self.list, Chat::parse(line)) {
             chats.push(chat);
         } else if let (Some(page), Some(message)) = (&mut self.page, Message::parse(line)) {
             page.past.push(message);
@@ -212,22 +212,22 @@ impl Chats {
     }
 
     /// Handles an `ok`.
-    pub(crate) fn answered(&mut self) -> Answer {
+    pub(crate) fn answered(&mut self) -> Fetched {
         match std::mem::take(&mut self.list) {
-            List::Asked(chats) => {
+            ChatList::Asked(chats) => {
                 self.listed(&chats);
-                Answer::Chats(chats)
+                Fetched::Chats(chats)
             }
             other => {
                 self.list = other;
-                Answer::Missed(self.page_answered())
+                Fetched::Missed(self.page_answered())
             }
         }
     }
 
     /// Handles an `err`: the account has left the room, or the replica knows no rooms.
     pub(crate) fn refused(&mut self) -> Vec<Message> {
-        self.list = List::Had;
+        self.list = ChatList::Had;
         if let Some(page) = &mut self.page {
             page.past.clear();
         }
@@ -258,7 +258,7 @@ impl Chats {
     }
 
     fn page_answered(&mut self) -> Vec<Message> {
-        let Some(Page { chat, mut past, pushed, .. }) = self.page.take() else { return Vec::new() };
+        let Some(MissedPage { chat, mut past, pushed, .. }) = self.page.take() else { return Vec::new() };
         match past.last() {
             // There may be more, with smaller ids than the pushes.
             Some(last) if past.len() as u64 >= PAGE_MESSAGES => {
@@ -282,8 +282,8 @@ mod tests {
         Message { id: MessageId(id), from: "bob".to_owned(), to: to.to_owned(), time: Millis(0), text: "x".to_owned() }
     }
 
-    fn ids(answer: Answer) -> Vec<u64> {
-        let Answer::Missed(messages) = answer else { panic!("a history was asked") };
+    fn ids(answer: Fetched) -> Vec<u64> {
+        let Fetched::Missed(messages) = answer else { panic!("a history was asked") };
         messages.iter().map(|message| message.id.0).collect()
     }
 
@@ -294,7 +294,7 @@ mod tests {
         for (name, newest, read) in listed {
             chats.line(&format!("chat|{name}|{newest}|2026-11-21T14:40:00.000Z|{read}|0|"));
         }
-        assert!(matches!(chats.answered(), Answer::Chats(chats) if chats.len() == listed.len()));
+        assert!(matches!(chats.answered(), Fetched::Chats(chats) if chats.len() == listed.len()));
     }
 
     fn past(chats: &mut Chats, ids: &[u64], room: &str) {

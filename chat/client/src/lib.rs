@@ -58,7 +58,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use chat::MessageId;
 use chat::requests::numbers::SEND;
 pub use line::{Chat, ChatEvent, FinalLine, Message, Remark, Verdict};
-use link::{Ask, Link};
+use link::{ClientCall, Link};
 pub use options::{ClientOptions, ConnectError, Fetch, Remember, RequestError};
 pub use session::Reply;
 pub use wire::{Connection, Handshake, LineStream, Tls, connect};
@@ -126,7 +126,7 @@ pub enum End {
 /// [`Client::request`] takes any line of the protocol. The other requests are shorthands for some, and fail as it does.
 #[derive(Clone, Debug)]
 pub struct Client {
-    asks: mpsc::Sender<Ask>,
+    asks: mpsc::Sender<ClientCall>,
 }
 
 /// The events of a client. If this is dropped, messages stay undelivered.
@@ -189,7 +189,7 @@ impl Client {
         if line.is_empty() {
             return Err(RequestError::Empty);
         }
-        self.asks.send(Ask::Request { line: line.to_vec(), reply }).await.map_err(|_| RequestError::Ended)
+        self.asks.send(ClientCall::Request { line: line.to_vec(), reply }).await.map_err(|_| RequestError::Ended)
     }
 
     async fn final_line(&self, line: String) -> Result<FinalLine, RequestError> {
@@ -250,7 +250,7 @@ impl Client {
     /// [`Event::Ended`]: read the events until then.
     pub async fn close(&self) {
         // The client may have ended already.
-        let _ = self.asks.send(Ask::Close).await;
+        let _ = self.asks.send(ClientCall::Close).await;
     }
 }
 

@@ -6,7 +6,7 @@ use std::fmt;
 use chat::{Code, Done, ErrCode, MessageId, Millis, Reply, RetryCode, ServerLine};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Hello {
+pub(crate) struct ReplicaHello {
     pub(crate) replica: u64,
     /// Random: it differs also between clusters with the same name.
     pub(crate) cluster_id: String,

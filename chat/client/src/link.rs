@@ -19,7 +19,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until};
 
 use super::options::{ClientOptions, ConnectError, back_off};
-use super::session::{Output, Reply, RequestId, SERVERS_MAX, Session};
+use super::session::{ClientSession, LinkAction, Reply, RequestId, SERVERS_MAX};
 use super::wire::LineStream;
 use super::{End, Event};
 
@@ -38,7 +38,7 @@ const PROBE_WITHIN_MIN: Duration = Duration::from_millis(500);
 const STEADY_AFTER: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
-pub(crate) enum Ask {
+pub(crate) enum ClientCall {
     /// Without `reply`, the reply becomes an event.
     Request {
         line: Vec<u8>,
@@ -51,13 +51,13 @@ type Probe = Pin<Box<dyn Future<Output = bool> + Send>>;
 
 /// The last event about the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Told {
+enum Reported {
     Nothing,
     Served,
     Lost,
 }
 
-enum Wire {
+enum LinkState {
     /// After a pause.
     Dialing(Pin<Box<dyn Future<Output = io::Result<LineStream>> + Send>>),
     Open(LineStream),
@@ -65,21 +65,21 @@ enum Wire {
 
 pub(crate) struct Link {
     options: ClientOptions,
-    session: Session,
-    asks: mpsc::Receiver<Ask>,
+    session: ClientSession,
+    asks: mpsc::Receiver<ClientCall>,
     events: mpsc::Sender<Event>,
     done: watch::Receiver<u64>,
     /// For the caller that waits for the first connection.
     up: Option<oneshot::Sender<Result<(), ConnectError>>>,
     is_first: bool,
-    told: Told,
+    told: Reported,
     /// The event about a replica that has greeted, and may still refuse.
     greeted: Option<Event>,
     probe: Option<Probe>,
     probed_at: Instant,
     callers: HashMap<RequestId, oneshot::Sender<Reply>>,
     outbox: VecDeque<Event>,
-    wire: Wire,
+    wire: LinkState,
     /// The present, last or next replica, as a position in `options.servers`.
     server: usize,
     /// Consecutive failures: of connections, and `retry` replies.
@@ -101,11 +101,11 @@ pub(crate) struct Link {
     last_failure: String,
 }
 
-impl Wire {
-    fn dial(options: &ClientOptions, server: usize, at: Instant) -> Wire {
+impl LinkState {
+    fn dial(options: &ClientOptions, server: usize, at: Instant) -> LinkState {
         let ClientOptions { servers, tls, connect_timeout, .. } = options;
         let (server, tls, connect_timeout) = (servers[server].clone(), tls.clone(), *connect_timeout);
-        Wire::Dialing(Box::pin(async move {
+        LinkState::Dialing(Box::pin(async move {
             sleep_until(at).await;
             LineStream::dial(server, tls, connect_timeout, HELLO_TIMEOUT).await
         }))
@@ -114,8 +114,8 @@ impl Wire {
     /// Waits until something has happened. Returns a new connection. Cancel-safe.
     async fn next(&mut self, may_read: bool) -> io::Result<Option<LineStream>> {
         match self {
-            Wire::Dialing(dial) => dial.await.map(Some),
-            Wire::Open(open) => open.advance(may_read).await.map(|()| None),
+            LinkState::Dialing(dial) => dial.await.map(Some),
+            LinkState::Open(open) => open.advance(may_read).await.map(|()| None),
         }
     }
 }
@@ -123,7 +123,7 @@ impl Wire {
 impl Link {
     pub(crate) fn new(
         options: ClientOptions,
-        asks: mpsc::Receiver<Ask>,
+        asks: mpsc::Receiver<ClientCall>,
         events: mpsc::Sender<Event>,
         done: watch::Receiver<u64>,
         up: Option<oneshot::Sender<Result<(), ConnectError>>>,
@@ -131,14 +131,14 @@ impl Link {
         let key_prefix: String = std::iter::repeat_with(fastrand::alphanumeric).take(12).collect();
         let now = Instant::now();
         Link {
-            session: Session::new(key_prefix, &options),
-            wire: Wire::dial(&options, 0, now),
+            session: ClientSession::new(key_prefix, &options),
+            wire: LinkState::dial(&options, 0, now),
             options,
             asks,
             events,
             done,
             is_first: true,
-            told: if up.is_some() { Told::Lost } else { Told::Nothing },
+            told: if up.is_some() { Reported::Lost } else { Reported::Nothing },
             up,
             greeted: None,
             probe: None,
@@ -186,7 +186,7 @@ impl Link {
         let events = self.events.clone();
         tokio::select! {
             happened = self.wire.next(may_read) => self.happened(happened),
-            ask = self.asks.recv(), if may_ask => self.asked(ask.unwrap_or(Ask::Close)),
+            ask = self.asks.recv(), if may_ask => self.asked(ask.unwrap_or(ClientCall::Close)),
             permit = events.reserve(), if has_event => {
                 if let (Ok(permit), Some(event)) = (permit, self.outbox.pop_front()) {
                     permit.send(event);
@@ -211,7 +211,7 @@ impl Link {
     fn take_stock(&mut self) {
         self.carry_out();
         while self.may_read()
-            && let Wire::Open(open) = &mut self.wire
+            && let LinkState::Open(open) = &mut self.wire
             && let Some(line) = open.take_line()
         {
             self.heard_at = Instant::now();
@@ -246,10 +246,10 @@ impl Link {
     /// Reports a new replica once it serves. Without a majority, each replica greets and then refuses: that would be an event each time.
     fn tell_served(&mut self) {
         if !self.is_refused
-            && self.told != Told::Served
+            && self.told != Reported::Served
             && let Some(event) = self.greeted.take()
         {
-            self.told = Told::Served;
+            self.told = Reported::Served;
             self.tell(event);
         }
     }
@@ -264,13 +264,13 @@ impl Link {
         None
     }
 
-    fn asked(&mut self, ask: Ask) {
+    fn asked(&mut self, ask: ClientCall) {
         match ask {
-            Ask::Request { line, reply } => {
+            ClientCall::Request { line, reply } => {
                 let id = self.session.request(&line);
                 self.callers.extend(reply.map(|reply| (id, reply)));
             }
-            Ask::Close => self.is_closing = true,
+            ClientCall::Close => self.is_closing = true,
         }
     }
 
@@ -279,7 +279,7 @@ impl Link {
             Ok(None) => {}
             Ok(Some(open)) => {
                 self.heard_at = open.since;
-                self.wire = Wire::Open(open);
+                self.wire = LinkState::Open(open);
                 self.session.connected();
             }
             Err(error) => {
@@ -297,13 +297,13 @@ impl Link {
     fn carry_out(&mut self) {
         while let Some(output) = self.session.output() {
             match output {
-                Output::Line(line) => {
-                    if let Wire::Open(open) = &mut self.wire {
+                LinkAction::Line(line) => {
+                    if let LinkState::Open(open) = &mut self.wire {
                         open.output.extend_from_slice(&line);
                         open.output.extend_from_slice(b"\n");
                     }
                 }
-                Output::Up(hello) => {
+                LinkAction::Up(hello) => {
                     let again = !std::mem::take(&mut self.is_first);
                     if let Some(up) = self.up.take() {
                         // The caller may have gone. Then the channel of requests ends, too.
@@ -313,16 +313,16 @@ impl Link {
                     self.greeted = Some(Event::Connected { replica: hello.replica, server, again });
                     self.tell_served();
                 }
-                Output::Tell(event) => self.tell(event),
-                Output::Servers(addresses) => self.learn(addresses),
-                Output::Reply(id, reply) => match self.callers.remove(&id) {
+                LinkAction::Tell(event) => self.tell(event),
+                LinkAction::Servers(addresses) => self.learn(addresses),
+                LinkAction::Reply(id, reply) => match self.callers.remove(&id) {
                     // The caller may have gone.
                     Some(caller) => drop(caller.send(reply)),
                     None => self.tell(Event::Reply(reply)),
                 },
-                Output::Trouble { elsewhere } => self.trouble(elsewhere),
-                Output::Leave(why) => self.lost(why),
-                Output::Over => self.over = Some(End::Quit),
+                LinkAction::Trouble { elsewhere } => self.trouble(elsewhere),
+                LinkAction::Leave(why) => self.lost(why),
+                LinkAction::Over => self.over = Some(End::Quit),
             }
         }
     }
@@ -359,7 +359,7 @@ impl Link {
     /// The connection is lost: continues at the next replica.
     fn lost(&mut self, why: &str) {
         let now = Instant::now();
-        if let Wire::Open(open) = &self.wire
+        if let LinkState::Open(open) = &self.wire
             && open.since.elapsed() > STEADY_AFTER
             && !self.is_refused
         {
@@ -367,8 +367,8 @@ impl Link {
         }
         (self.greeted, self.probe) = (None, None);
         let is_last = self.server + 1 == self.options.servers.len();
-        if self.told == Told::Served || (self.told == Told::Nothing && is_last) {
-            self.told = Told::Lost;
+        if self.told == Reported::Served || (self.told == Reported::Nothing && is_last) {
+            self.told = Reported::Lost;
             let server = self.options.servers[self.server].clone();
             self.tell(Event::Disconnected { server, why: why.to_owned() });
         }
@@ -381,7 +381,7 @@ impl Link {
         let round = u32::try_from(self.options.servers.len()).unwrap_or(u32::MAX);
         let is_round = self.strikes.is_multiple_of(round);
         let wait = if is_round { back_off(self.strikes / round - 1) } else { Duration::ZERO };
-        self.wire = Wire::dial(&self.options, self.server, now + wait);
+        self.wire = LinkState::dial(&self.options, self.server, now + wait);
     }
 
     fn tick(&mut self, now: Instant) {
@@ -404,7 +404,7 @@ impl Link {
             }
         }
         if is_due(self.probe_at())
-            && let Wire::Open(open) = &self.wire
+            && let LinkState::Open(open) = &self.wire
         {
             let usual = open.greeted_in.unwrap_or_default() * PROBE_GREETINGS;
             let limit = usual.clamp(PROBE_WITHIN_MIN, HELLO_TIMEOUT);
@@ -461,7 +461,7 @@ impl Link {
 
     /// When a silent replica is left, or gets a `ping`.
     fn silence_ends_at(&self) -> Option<Instant> {
-        let Wire::Open(open) = &self.wire else { return None };
+        let LinkState::Open(open) = &self.wire else { return None };
         let limit = if self.session.is_greeting() {
             HELLO_TIMEOUT
         } else if self.session.is_owed() {

@@ -44,7 +44,7 @@ struct Handed {
 }
 
 #[derive(Debug)]
-pub(crate) struct Mailbox {
+pub(crate) struct Inbox {
     /// Shown, and not known to be acknowledged.
     handed: BTreeMap<MessageId, Handed>,
     /// The number of messages that were shown,
@@ -61,9 +61,9 @@ pub(crate) struct Mailbox {
     ack: Option<(MessageId, u64)>,
 }
 
-impl Mailbox {
-    pub(crate) fn new() -> Mailbox {
-        Mailbox {
+impl Inbox {
+    pub(crate) fn new() -> Inbox {
+        Inbox {
             handed: BTreeMap::new(),
             places: 0,
             received: 0,
@@ -216,7 +216,7 @@ mod tests {
 
     #[test]
     fn a_short_page_ends_the_catch_up_with_the_pushes_in_order() {
-        let mut mailbox = Mailbox::new();
+        let mut mailbox = Inbox::new();
         mailbox.hand_out(MessageId(4));
         mailbox.new_era("");
         mailbox.catch_up = CatchUp::Asked([6, 12, 4, 6].map(message).to_vec());
@@ -226,7 +226,7 @@ mod tests {
 
     #[test]
     fn a_full_page_leaves_the_pushes_to_the_next() {
-        let mut mailbox = Mailbox::new();
+        let mut mailbox = Inbox::new();
         let page: Vec<Message> = [900, 901].into_iter().chain(1..=PAGE_MESSAGES).map(message).collect();
         mailbox.catch_up = CatchUp::Asked(page);
         assert_eq!(ids(&mailbox.page(PAGE_MESSAGES)), (1..=PAGE_MESSAGES).collect::<Vec<_>>());

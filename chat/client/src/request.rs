@@ -4,15 +4,15 @@
 use chat::requests::name_of;
 
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Credentials {
+pub(crate) struct AccountLogin {
     pub(crate) name: String,
     pub(crate) password: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
-    Create(Credentials),
-    Login(Credentials),
+pub(crate) enum RequestKind {
+    Create(AccountLogin),
+    Login(AccountLogin),
     Logout,
     Delete,
     Send,
@@ -51,18 +51,18 @@ pub(crate) enum Class {
     Alone,
 }
 
-impl std::fmt::Debug for Credentials {
+impl std::fmt::Debug for AccountLogin {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let password = self.password.as_ref().map(|_| "…");
         f.debug_struct("Credentials").field("name", &self.name).field("password", &password).finish()
     }
 }
 
-impl Credentials {
-    fn parse(args: &str) -> Credentials {
+impl AccountLogin {
+    fn parse(args: &str) -> AccountLogin {
         let (name, password) = args.split_once('|').unwrap_or((args, ""));
         let password = (!password.is_empty()).then(|| password.to_owned());
-        Credentials { name: name.to_owned(), password }
+        AccountLogin { name: name.to_owned(), password }
     }
 
     pub(crate) fn login_line(&self) -> String {
@@ -73,52 +73,55 @@ impl Credentials {
     }
 }
 
-impl Kind {
-    fn parse(line: &str) -> Kind {
+impl RequestKind {
+    fn parse(line: &str) -> RequestKind {
         let (op, args) = line.split_once('|').unwrap_or((line, ""));
         match name_of(op).unwrap_or_default() {
-            "create" => Kind::Create(Credentials::parse(args)),
-            "login" => Kind::Login(Credentials::parse(args)),
-            "logout" => Kind::Logout,
-            "delete" => Kind::Delete,
-            "send" => Kind::Send,
-            "deliver" => Kind::Deliver,
-            "erase" => Kind::Erase,
-            "ack" if args == "0" => Kind::Manual,
-            "ack" => Kind::Ack,
-            "ping" => Kind::Ping,
-            "passwd" => Kind::Passwd(args.to_owned()),
-            "join" | "set" => Kind::Room { leaves: false },
+            "create" => RequestKind::Create(AccountLogin::parse(args)),
+            "login" => RequestKind::Login(AccountLogin::parse(args)),
+            "logout" => RequestKind::Logout,
+            "delete" => RequestKind::Delete,
+            "send" => RequestKind::Send,
+            "deliver" => RequestKind::Deliver,
+            "erase" => RequestKind::Erase,
+            "ack" if args == "0" => RequestKind::Manual,
+            "ack" => RequestKind::Ack,
+            "ping" => RequestKind::Ping,
+            "passwd" => RequestKind::Passwd(args.to_owned()),
+            "join" | "set" => RequestKind::Room { leaves: false },
             // With a name, another member has to leave.
-            "leave" => Kind::Room { leaves: args.split('|').nth(1).is_none_or(str::is_empty) },
-            "end" => Kind::Room { leaves: true },
-            "edit" | "unsend" | "react" | "unreact" | "reply" => Kind::About,
-            "push" => Kind::Push,
-            "quit" => Kind::Quit,
-            _ => Kind::Other,
+            "leave" => RequestKind::Room { leaves: args.split('|').nth(1).is_none_or(str::is_empty) },
+            "end" => RequestKind::Room { leaves: true },
+            "edit" | "unsend" | "react" | "unreact" | "reply" => RequestKind::About,
+            "push" => RequestKind::Push,
+            "quit" => RequestKind::Quit,
+            _ => RequestKind::Other,
         }
     }
 
     pub(crate) fn class(&self) -> Class {
         match self {
-            Kind::Send | Kind::Erase | Kind::Ack => Class::Keyed,
-            Kind::Ping | Kind::Other => Class::Read,
-            Kind::Create(_)
-            | Kind::Login(_)
-            | Kind::Logout
-            | Kind::Delete
-            | Kind::Deliver
-            | Kind::Manual
-            | Kind::Passwd(_)
-            | Kind::Room { .. }
-            | Kind::About
-            | Kind::Push
-            | Kind::Quit => Class::Alone,
+            RequestKind::Send | RequestKind::Erase | RequestKind::Ack => Class::Keyed,
+            RequestKind::Ping | RequestKind::Other => Class::Read,
+            RequestKind::Create(_)
+            | RequestKind::Login(_)
+            | RequestKind::Logout
+            | RequestKind::Delete
+            | RequestKind::Deliver
+            | RequestKind::Manual
+            | RequestKind::Passwd(_)
+            | RequestKind::Room { .. }
+            | RequestKind::About
+            | RequestKind::Push
+            | RequestKind::Quit => Class::Alone,
         }
     }
 
     pub(crate) fn takes_key(&self) -> bool {
-        matches!(self, Kind::Send | Kind::Erase | Kind::Ack | Kind::Room { .. } | Kind::About)
+        matches!(
+            self,
+            RequestKind::Send | RequestKind::Erase | RequestKind::Ack | RequestKind::Room { .. } | RequestKind::About
+        )
     }
 }
 
@@ -130,9 +133,9 @@ fn split_key(line: &str) -> (Option<&str>, &str) {
 }
 
 /// The key and the kind of a line.
-pub(crate) fn read(line: &str) -> (Option<&str>, Kind) {
+pub(crate) fn read(line: &str) -> (Option<&str>, RequestKind) {
     let (key, rest) = split_key(line);
-    (key, Kind::parse(rest))
+    (key, RequestKind::parse(rest))
 }
 
 #[cfg(test)]
@@ -142,29 +145,29 @@ mod tests {
     #[test]
     fn numbers_and_names_in_any_case_are_one_request() {
         for (line, kind) in [
-            ("5|bob|hi", Kind::Send),
-            ("SEND|bob|hi", Kind::Send),
-            ("@k|Send|bob|hi", Kind::Send),
-            ("9|0", Kind::Manual),
-            ("9|01", Kind::Ack),
-            ("6", Kind::Deliver),
-            ("6|", Kind::Deliver),
-            ("@k", Kind::Other),
-            ("", Kind::Other),
-            ("quit", Kind::Quit),
-            ("23|61|hi", Kind::About),
-            ("Reply|61|hi", Kind::About),
-            ("14|#ops|bob", Kind::Room { leaves: false }),
-            ("Leave|#ops", Kind::Room { leaves: true }),
-            ("15|#ops|", Kind::Room { leaves: true }),
-            ("15|#ops|bob", Kind::Room { leaves: false }),
+            ("5|bob|hi", RequestKind::Send),
+            ("SEND|bob|hi", RequestKind::Send),
+            ("@k|Send|bob|hi", RequestKind::Send),
+            ("9|0", RequestKind::Manual),
+            ("9|01", RequestKind::Ack),
+            ("6", RequestKind::Deliver),
+            ("6|", RequestKind::Deliver),
+            ("@k", RequestKind::Other),
+            ("", RequestKind::Other),
+            ("quit", RequestKind::Quit),
+            ("23|61|hi", RequestKind::About),
+            ("Reply|61|hi", RequestKind::About),
+            ("14|#ops|bob", RequestKind::Room { leaves: false }),
+            ("Leave|#ops", RequestKind::Room { leaves: true }),
+            ("15|#ops|", RequestKind::Room { leaves: true }),
+            ("15|#ops|bob", RequestKind::Room { leaves: false }),
         ] {
             assert_eq!(read(line).1, kind, "{line}");
         }
-        let who = Credentials { name: "bob".to_owned(), password: Some("a|b".to_owned()) };
-        assert_eq!(read("login|bob|a|b").1, Kind::Login(who.clone()));
+        let who = AccountLogin { name: "bob".to_owned(), password: Some("a|b".to_owned()) };
+        assert_eq!(read("login|bob|a|b").1, RequestKind::Login(who.clone()));
         assert_eq!(who.login_line(), "login|bob|a|b");
-        assert_eq!(Credentials::parse("bob|").password, None);
+        assert_eq!(AccountLogin::parse("bob|").password, None);
     }
 
     #[test]

@@ -1,7 +1,9 @@
 //! The sentences of [`Storage`] about rooms, members and read marks.
 
 use super::{ALL, Check, NEWEST, OLDEST, XorShift, enter, ids, name, numbers, ok, range, say};
-use crate::{Account, AccountId, Departure, Entry, MapStorage, Member, MessageId, Millis, Name, Room, Storage, Text};
+use crate::{
+    Account, AccountId, Departure, MailboxItem, MapStorage, MessageId, Millis, Name, Room, RoomMember, Storage, Text,
+};
 
 pub(super) fn checks<S: Storage>() -> Vec<(&'static str, Check<S>)> {
     vec![
@@ -27,9 +29,9 @@ fn found<S: Storage>(storage: &mut S, id: u64, word: &str) -> Room {
     room
 }
 
-fn place(account: &Account, joined: u64) -> Member {
+fn place(account: &Account, joined: u64) -> RoomMember {
     let brought = (joined % 2 == 1).then_some(AccountId(joined / 2));
-    Member { account: account.id, name: account.name.clone(), joined, brought, read: MessageId(0) }
+    RoomMember { account: account.id, name: account.name.clone(), joined, brought, read: MessageId(0) }
 }
 
 fn tell<S: Storage>(storage: &mut S, id: u64, from: &Account, room: &Room, text: &str) {
@@ -112,7 +114,7 @@ fn members_are_found<S: Storage>(storage: &mut S) {
     let dans = [(ops.id, place(&people[0], 40)), (dev.id, place(&people[0], 50))];
     assert_eq!(ok(storage.rooms_of(people[0].id, ALL)), dans);
     assert_eq!(ok(storage.rooms_of(people[0].id, 1)), dans[..1]);
-    let read = Member { read: MessageId(77), ..place(&people[2], 20) };
+    let read = RoomMember { read: MessageId(77), ..place(&people[2], 20) };
     ok(storage.set_member(ops.id, &read));
     assert_eq!(ok(storage.member(ops.id, people[2].id)), Some(read.clone()), "in place of what was there");
     ok(storage.remove_member(ops.id, &read));
@@ -190,11 +192,16 @@ fn departures_go_with_their_room<S: Storage>(storage: &mut S) {
     assert_eq!(known(storage), [false, false, true]);
 }
 
-fn entries<S: Storage>(storage: &S, mailbox: AccountId, stop_after: usize) -> Vec<Entry> {
+fn entries<S: Storage>(storage: &S, mailbox: AccountId, stop_after: usize) -> Vec<MailboxItem> {
     entries_with(storage, mailbox, None, stop_after)
 }
 
-fn entries_with<S: Storage>(storage: &S, mailbox: AccountId, with: Option<AccountId>, stop_after: usize) -> Vec<Entry> {
+fn entries_with<S: Storage>(
+    storage: &S,
+    mailbox: AccountId,
+    with: Option<AccountId>,
+    stop_after: usize,
+) -> Vec<MailboxItem> {
     let mut seen = Vec::new();
     ok(storage.entries(mailbox, with, &mut |entry| {
         seen.push(entry);
@@ -211,7 +218,7 @@ fn a_mailbox_is_walked_from_its_newest<S: Storage>(storage: &mut S) {
     let second = enter(storage, 6, "ann");
     say(storage, 7, &bob, &second, "x");
     tell(storage, 8, &second, &ops, "x");
-    let entry = |id, received, other: &Account| Entry { id: MessageId(id), received, other: other.id };
+    let entry = |id, received, other: &Account| MailboxItem { id: MessageId(id), received, other: other.id };
     let all = [entry(7, false, &ann), entry(5, true, &bob), entry(4, true, &ann)];
     assert_eq!(entries(storage, bob.id, ALL), all, "a name is given by the first who had it");
     assert_eq!(entries(storage, bob.id, 2), all[..2]);
@@ -265,7 +272,7 @@ fn a_walk_through_rooms_agrees_with_the_map<S: Storage>(storage: &mut S) {
                 ok(storage.remove_room(&room));
             }
             1..=4 => {
-                let member = Member { read: MessageId(index / 2), ..place(person, index) };
+                let member = RoomMember { read: MessageId(index / 2), ..place(person, index) };
                 ok(map.set_member(room.id, &member));
                 ok(storage.set_member(room.id, &member));
             }

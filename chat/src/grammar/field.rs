@@ -6,7 +6,7 @@ use std::fmt::{self, Formatter};
 use super::control::write_escaped;
 use super::number;
 use crate::limits::HUMAN_TEXT_BYTES_MAX;
-use crate::{ByeCode, Code, MessageId, Millis, NoteCode, Secret};
+use crate::{ByeCode, Code, MessageId, Millis, NoteCode, TicketText};
 
 /// The text before the first `|`, and the text behind it.
 ///
@@ -57,7 +57,7 @@ field! {
     u64: number => number, word => number::parse(word);
     MessageId: id => id, word => number::parse(word).map(MessageId);
     Millis: time => time, word => Millis::parse(word);
-    Secret<'a>: secret => secret.0, word => Some(Secret(word));
+    TicketText<'a>: secret => secret.0, word => Some(TicketText(word));
     Code<'a, NoteCode>: code => code.as_str(), word => Some(Code::<NoteCode>::from_token(word));
     Code<'a, ByeCode>: code => code.as_str(), word => Some(Code::<ByeCode>::from_token(word));
     // 0: there is none.

@@ -11,7 +11,7 @@ use bytes::BytesMut;
 use super::control::write_escaped;
 use super::field::lines;
 use crate::limits::HUMAN_TEXT_BYTES_MAX;
-use crate::{Code, ErrCode, Key, MessageId, Millis, Refusal, RetryCode, Secret};
+use crate::{Code, ErrCode, Key, MessageId, Millis, Refusal, RetryCode, TicketText};
 
 /// A final line, without its key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -83,7 +83,7 @@ pub enum Done<'a> {
     /// `ok|end|<#room>`
     End { room: &'a str },
     /// `ok|ticket|<ticket>`
-    Ticket { ticket: Secret<'a> },
+    Ticket { ticket: TicketText<'a> },
     /// `ok|help`
     Help,
     /// `ok|quit`
@@ -275,8 +275,8 @@ mod tests {
             ("ok|read|#ops|77", Reply::Ok(Done::Read { chat: "#ops", up_to: id })),
             ("ok|set|#ops", Reply::Ok(Done::Set { room: "#ops" })),
             ("ok|end|#ops", Reply::Ok(Done::End { room: "#ops" })),
-            ("ok|ticket|ticket-1", Reply::Ok(Done::Ticket { ticket: Secret("ticket-1") })),
-            ("ok|ticket|", Reply::Ok(Done::Ticket { ticket: Secret("") })),
+            ("ok|ticket|ticket-1", Reply::Ok(Done::Ticket { ticket: TicketText("ticket-1") })),
+            ("ok|ticket|", Reply::Ok(Done::Ticket { ticket: TicketText("") })),
             ("ok|deliver|2|0", Reply::Ok(Done::Deliver { count: 2, left: 0 })),
             ("ok|ack|77", Reply::Ok(Done::Ack { id })),
             ("ok|status|1|2|3|2", Reply::Ok(Done::Status { replica: 1, leader: Some(2), term: 3, survives: 2 })),

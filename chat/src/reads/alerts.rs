@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::limits::{CHATS_PEOPLE_MAX, UNREAD_MAX};
 use crate::requests::choices::{MENTIONS_OF_ROOMS_MAX, level_in, mentioned_in, own_mentions};
-use crate::{AccountId, Entry, Level, MessageId, Name, Storage};
+use crate::{AccountId, Level, MailboxItem, MessageId, Name, Storage};
 
 /// The entries that are read of all chats together. Beyond that, few are read of each further chat.
 const ENTRIES_MAX: usize = 4_000;
@@ -88,7 +88,7 @@ fn direct<S: Storage>(
         }
     }
     let mut by_sender = BTreeMap::<_, Vec<_>>::new();
-    for Entry { id, other, .. } in entries.into_iter().filter(|entry| entry.received) {
+    for MailboxItem { id, other, .. } in entries.into_iter().filter(|entry| entry.received) {
         by_sender.entry(other).or_default().push(id);
     }
     Ok(by_sender)
@@ -100,7 +100,7 @@ pub(super) fn newest<S: Storage>(
     (mailbox, with): (AccountId, Option<AccountId>),
     after: MessageId,
     left: &mut usize,
-) -> Result<Vec<Entry>, S::Error> {
+) -> Result<Vec<MailboxItem>, S::Error> {
     let (mut entries, limit) = (Vec::new(), (*left).clamp(ENTRIES_MIN, UNREAD_MAX as usize));
     storage.entries(mailbox, with, &mut |entry| {
         entries.extend((entry.id > after).then_some(entry));

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::alerts::{Alerts, alerts, name_of_active, newest};
-use crate::{AccountId, Entry, Message, MessageId, Millis, Name, Note, Notice, Storage};
+use crate::{AccountId, Fact, MailboxItem, Message, MessageId, Millis, Name, Notice, Storage};
 
 /// What waits for an account.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +27,7 @@ pub struct Waiting {
 
 /// A message, and the accounts for which it may wait.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Recent {
+pub struct RecentMessage {
     /// The message.
     pub id: MessageId,
     /// Its sender.
@@ -50,7 +50,7 @@ pub(super) fn waiting<S: Storage>(storage: &S, account: AccountId) -> Result<Opt
     for Alerts { chat, mailbox, personal, .. } in alerts(storage, (account, &name), called, called)? {
         let Some(first) = personal.first() else { continue };
         let with = (mailbox == account).then_some(chat);
-        let is_mine = |entry: &Entry| if with.is_some() { !entry.received } else { Some(entry.other) == mine };
+        let is_mine = |entry: &MailboxItem| if with.is_some() { !entry.received } else { Some(entry.other) == mine };
         let answer = newest(storage, (mailbox, with), *first, &mut left)?.into_iter().find(is_mine);
         for id in personal.into_iter().filter(|id| answer.is_none_or(|answer| *id > answer.id)) {
             found.insert((id, mailbox));
@@ -66,7 +66,7 @@ pub(super) fn waiting<S: Storage>(storage: &S, account: AccountId) -> Result<Opt
 }
 
 /// The messages among these ids, in their order.
-pub(super) fn recent<S: Storage>(storage: &S, ids: &[MessageId]) -> Result<Vec<Recent>, S::Error> {
+pub(super) fn recent<S: Storage>(storage: &S, ids: &[MessageId]) -> Result<Vec<RecentMessage>, S::Error> {
     let (mut found, mut members) = (Vec::new(), BTreeMap::<_, Vec<AccountId>>::new());
     for id in ids.iter().copied() {
         let Some((from, to)) = storage.ends_of(id)? else { continue };
@@ -75,16 +75,16 @@ pub(super) fn recent<S: Storage>(storage: &S, ids: &[MessageId]) -> Result<Vec<R
         if !is_room {
             meant.push(to);
         } else {
-            for note in storage.notes(id)?.facts() {
-                match *note {
-                    Note::Mentioned(all) if all == to => {
+            for fact in storage.facts(id)?.besides_reactions() {
+                match *fact {
+                    Fact::Mentioned(all) if all == to => {
                         if let std::collections::btree_map::Entry::Vacant(place) = members.entry(to) {
                             let all = storage.members(to, None, usize::MAX)?;
                             place.insert(all.iter().map(|member| member.account).collect());
                         }
                         meant.extend(&members[&to]);
                     }
-                    Note::Mentioned(one) => meant.push(one),
+                    Fact::Mentioned(one) => meant.push(one),
                     _ => {}
                 }
             }
@@ -93,7 +93,7 @@ pub(super) fn recent<S: Storage>(storage: &S, ids: &[MessageId]) -> Result<Vec<R
             None => storage.in_view(from, id)?,
             message => message,
         };
-        found.extend(message.map(|Message { time, .. }| Recent { id, from, to: meant, time }));
+        found.extend(message.map(|Message { time, .. }| RecentMessage { id, from, to: meant, time }));
     }
     Ok(found)
 }

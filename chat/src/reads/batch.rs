@@ -17,19 +17,19 @@ pub fn before_line(mut about: BytesMut, message: &Message) -> Bytes {
 }
 
 /// Takes rendered messages until a limit is reached.
-pub(crate) struct Batch {
+pub(crate) struct MessageBatch {
     pub(crate) messages: Vec<Rendered>,
     pub(crate) messages_left: usize,
     bytes_taken: usize,
-    notes_read: usize,
+    facts_read: usize,
     /// 0 when the lines have reached the size limit, or enough was read for them.
     pub(crate) bytes_left: usize,
 }
 
-impl Batch {
+impl MessageBatch {
     /// At least one message fits, so that the client makes progress.
     pub(crate) fn new(limit: usize, bytes_max: usize) -> Self {
-        Self { messages: Vec::new(), messages_left: limit, bytes_taken: 0, notes_read: 0, bytes_left: bytes_max.max(1) }
+        Self { messages: Vec::new(), messages_left: limit, bytes_taken: 0, facts_read: 0, bytes_left: bytes_max.max(1) }
     }
 
     pub(crate) fn is_open(&self) -> bool {
@@ -77,9 +77,9 @@ impl Batch {
         let line = before_line(about.lines, message);
         self.messages_left -= 1;
         self.bytes_taken += line.len();
-        self.notes_read += about.notes;
+        self.facts_read += about.facts;
         self.bytes_left =
-            if self.notes_read < QUERY_NOTES_MAX { self.bytes_left.saturating_sub(line.len()) } else { 0 };
+            if self.facts_read < QUERY_NOTES_MAX { self.bytes_left.saturating_sub(line.len()) } else { 0 };
         self.messages.push(Rendered { id: message.id, line, received });
     }
 }

@@ -14,8 +14,8 @@ use crate::{
     LevelShown, MemberShown, MessageId, Name, NamesNow, Notice, Outcome, PasswordHash, PasswordMark, Point, Quota,
     ReadMark, Room, RoomListed, Scope, Speaker, Storage, Subscribed, SubscriptionId, TicketHash, Wanted, foresee,
 };
-use away::{Recent, Waiting};
-use batch::Batch;
+use away::{RecentMessage, Waiting};
+use batch::MessageBatch;
 use unpushed::{Sent, Unpushed};
 
 /// The part of its mailbox that a connection has been shown: the backlog up to one id, and the pushes since its login.
@@ -225,7 +225,7 @@ pub enum Answer {
     /// To [`Query::Waiting`]: `None` if nothing does.
     Waiting(Option<Waiting>),
     /// To [`Query::Recent`], in the order of the question.
-    Recent(Vec<Recent>),
+    Recent(Vec<RecentMessage>),
     /// To [`Query::Noticed`].
     Noticed(Vec<AccountId>),
     /// To [`Query::Subscription`]: the public `key`, and the `device` of the login.
@@ -332,9 +332,14 @@ pub fn answer<S: Storage>(storage: &S, query: &Query) -> Result<Answer, S::Error
             Some(_) => Answer::Login(accounts::logged_in(storage, *id)?),
         }),
         Query::Foresee(asked) => Ok(Answer::Foreseen(foresee(storage, &asked.1, &asked.0)?)),
-        Query::Undelivered { account, shown, again_after, counts_left, limit, bytes_max } => {
-            messages::undelivered(storage, *account, shown, *again_after, *counts_left, Batch::new(*limit, *bytes_max))
-        }
+        Query::Undelivered { account, shown, again_after, counts_left, limit, bytes_max } => messages::undelivered(
+            storage,
+            *account,
+            shown,
+            *again_after,
+            *counts_left,
+            MessageBatch::new(*limit, *bytes_max),
+        ),
         Query::History { account, with, page, limit, bytes_max } => {
             history::history(storage, *account, with.as_ref(), *page, *limit, *bytes_max)
         }
@@ -395,7 +400,7 @@ pub fn answer<S: Storage>(storage: &S, query: &Query) -> Result<Answer, S::Error
         }
         Query::AckStep { account, shown, to, limit } => messages::ack_step(storage, *account, shown, *to, *limit),
         Query::Feed { account, after, limit, bytes_max } => {
-            history::feed(storage, *account, *after, Batch::new(*limit, *bytes_max))
+            history::feed(storage, *account, *after, MessageBatch::new(*limit, *bytes_max))
         }
     }
 }

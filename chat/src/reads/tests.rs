@@ -142,7 +142,7 @@ fn a_byte_limit_bounds_what_is_read_for_it() {
     for (bytes_max, pages, taken) in
         [(1, vec![4], 1), (10 * LINE_BYTES, vec![4, 7], 10), (100 * LINE_BYTES, vec![4, 64, 33], 100)]
     {
-        let (mut room, mut asked) = (Batch::new(ALL, bytes_max), Vec::new());
+        let (mut room, mut asked) = (MessageBatch::new(ALL, bytes_max), Vec::new());
         let read = |after, count| {
             asked.push(count);
             state.undelivered(BOB, after, count)

@@ -13,10 +13,10 @@ use super::{Op, Request};
 use crate::grammar::number;
 use crate::limits::{REACTIONS_MAX, REACTORS_NAMED_MAX};
 use crate::reads::batch::before_line;
-use crate::rules::{Entry, OrRefused};
+use crate::rules::{Application, OrRefused};
 use crate::{
-    AccountId, Effect, ErrCode, Event, EventKind, File, IdRange, Key, Message, MessageId, Name, Note, Notes, Outcome,
-    Quota, Reaction, Refusal, ServerLine, Speaker, Storage, Text, split_field,
+    AccountId, Effect, ErrCode, EventKind, Fact, Facts, File, Happening, IdRange, Key, Message, MessageId, Name,
+    Outcome, Quota, Reaction, Refusal, ServerLine, Speaker, Storage, Text, split_field,
 };
 
 pub(super) const EDIT: Op = Op {
@@ -144,8 +144,8 @@ impl MessageRequest {
                 if is_full { Err(ErrCode::MailboxFull) } else { Ok((seen, 0, false)) }
             }
             MessageChange::React(how) | MessageChange::Unreact(how) => {
-                let notes = storage.notes(self.id)?;
-                let mut kinds = notes.reactions();
+                let facts = storage.facts(self.id)?;
+                let mut kinds = facts.reactions();
                 let is_full = kinds.len() >= REACTIONS_MAX && matches!(self.change, MessageChange::React(_));
                 match kinds.find(|(known, _)| *known == how) {
                     None if is_full => Err(ErrCode::TooMany),
@@ -191,7 +191,7 @@ impl Rule for MessageRequest {
         storage: &mut S,
         quota: &Quota,
         me: &Speaker,
-        entry: &mut Entry<'_>,
+        entry: &mut Application<'_>,
     ) -> Result<Outcome, S::Error> {
         let ((seen, count, has_reacted), id) = match self.examine(storage, quota, me)? {
             Ok(found) => (found, self.id),
@@ -202,7 +202,7 @@ impl Rule for MessageRequest {
             MessageChange::Edit(text) if seen.message.text == *text => return Ok(Outcome::Noted),
             MessageChange::Edit(text) => {
                 storage.set_text(id, text)?;
-                storage.set_note(id, &Note::Edited(entry.time), true)?;
+                storage.set_fact(id, &Fact::Edited(entry.time), true)?;
                 (EventKind::Edited, format!("{id}|{text}"))
             }
             MessageChange::React(how) | MessageChange::Unreact(how) => {
@@ -210,8 +210,8 @@ impl Rule for MessageRequest {
                 if has_reacted == reacts {
                     return Ok(Outcome::Noted);
                 }
-                let note = Note::Reacted { at: MessageId(entry.index), by: me.id, how: how.clone() };
-                storage.set_note(id, &note, reacts)?;
+                let fact = Fact::Reacted { at: MessageId(entry.index), by: me.id, how: how.clone() };
+                storage.set_fact(id, &fact, reacts)?;
                 let count = if reacts { count + 1 } else { count - 1 };
                 (if reacts { EventKind::Reacted } else { EventKind::Unreacted }, format!("{id}|{how}|{count}"))
             }
@@ -255,7 +255,7 @@ impl Rule for MessageRequest {
     }
 }
 
-impl Entry<'_> {
+impl Application<'_> {
     /// Removes a message from its room, or from each mailbox that still has it.
     fn unsend<S: Storage>(&mut self, storage: &mut S, seen: &Seen, by: &Name) -> Result<(), S::Error> {
         let id = seen.message.id;
@@ -283,7 +283,7 @@ impl Entry<'_> {
         let Seen { message, from, to } = seen;
         let event = |chat: &Name| {
             let (at, chat, by, value) = (MessageId(self.index), chat.clone(), by.clone(), value.to_owned());
-            Event { at, chat, time: self.time, what, by, value }
+            Happening { at, chat, time: self.time, what, by, value }
         };
         if message.to.is_room() {
             self.effects.push(Effect::Event(event(&message.to)));
@@ -314,15 +314,15 @@ pub(crate) fn is_blocked<S: Storage>(storage: &S, me: AccountId, asked: &Message
 pub(crate) struct Known {
     pub(crate) lines: BytesMut,
     /// The facts that were read for them. Thousands of reactions make only a few lines.
-    pub(crate) notes: usize,
+    pub(crate) facts: usize,
 }
 
 pub(crate) fn lines<S: Storage>(storage: &S, reader: AccountId, message: &Message) -> Result<Known, S::Error> {
     if storage.steps() < ABOUT {
         return Ok(Known::default());
     }
-    let notes = storage.notes(message.id)?;
-    if notes.count() == 0 { Ok(Known::default()) } else { shown(storage, reader, message, &notes) }
+    let facts = storage.facts(message.id)?;
+    if facts.count() == 0 { Ok(Known::default()) } else { shown(storage, reader, message, &facts) }
 }
 
 /// A message in this mailbox, or in any that the account sees.
@@ -345,30 +345,30 @@ pub(crate) fn lines_in<S: Storage>(
     mailbox: Option<AccountId>,
     id: MessageId,
 ) -> Result<Option<Known>, S::Error> {
-    let notes = storage.notes(id)?;
-    if notes.count() == 0 {
+    let facts = storage.facts(id)?;
+    if facts.count() == 0 {
         return Ok(Some(Known::default()));
     }
-    in_mailbox(storage, reader, mailbox, id)?.map(|message| shown(storage, reader, &message, &notes)).transpose()
+    in_mailbox(storage, reader, mailbox, id)?.map(|message| shown(storage, reader, &message, &facts)).transpose()
 }
 
-fn shown<S: Storage>(storage: &S, reader: AccountId, message: &Message, notes: &Notes) -> Result<Known, S::Error> {
+fn shown<S: Storage>(storage: &S, reader: AccountId, message: &Message, facts: &Facts) -> Result<Known, S::Error> {
     let mut lines = BytesMut::new();
     let me = storage.name_of(reader)?;
     let is_mine = me.as_ref() == Some(&message.from);
     let chat = if message.to.is_room() || is_mine { &message.to } else { &message.from };
-    for note in notes.facts() {
-        let is_meant = match note {
-            Note::Mentioned(one) if *one != reader => {
+    for fact in facts.besides_reactions() {
+        let is_meant = match fact {
+            Fact::Mentioned(one) if *one != reader => {
                 !is_mine && storage.member(*one, reader)?.is_some_and(|member| member.joined < message.id.0)
             }
             _ => true,
         };
         if is_meant {
-            write_note(message, chat, note, &mut lines);
+            write_fact(message, chat, fact, &mut lines);
         }
     }
-    for (how, by) in notes.reactions() {
+    for (how, by) in facts.reactions() {
         let others = by.clone().filter(|by| *by != reader);
         let first = by.clone().find(|by| *by == reader);
         let mut names = String::new();
@@ -382,22 +382,22 @@ fn shown<S: Storage>(storage: &S, reader: AccountId, message: &Message, notes: &
         ServerLine::Event { chat: chat.as_str(), time: message.time, what, by: &names, value: &value }
             .write(&mut lines);
     }
-    Ok(Known { lines, notes: notes.count() })
+    Ok(Known { lines, facts: facts.count() })
 }
 
 impl Message {
     /// Its line, behind what is known about it. `chat`: the name of the chat for its reader. `is_reader`: whether this account, or this room,
     /// is the reader.
-    pub fn line_with(&self, chat: &Name, notes: &[Note], is_reader: impl Fn(AccountId) -> bool) -> Bytes {
+    pub fn line_with(&self, chat: &Name, facts: &[Fact], is_reader: impl Fn(AccountId) -> bool) -> Bytes {
         let (mut about, mut is_mentioned) = (BytesMut::new(), false);
-        for note in notes {
-            let is_meant = match note {
+        for fact in facts {
+            let is_meant = match fact {
                 // All members, and this one by name.
-                Note::Mentioned(account) => is_reader(*account) && !std::mem::replace(&mut is_mentioned, true),
+                Fact::Mentioned(account) => is_reader(*account) && !std::mem::replace(&mut is_mentioned, true),
                 _ => true,
             };
             if is_meant {
-                write_note(self, chat, note, &mut about);
+                write_fact(self, chat, fact, &mut about);
             }
         }
         before_line(about, self)
@@ -405,17 +405,17 @@ impl Message {
 }
 
 /// The line of a fact that names no other account.
-pub(crate) fn write_note(message: &Message, chat: &Name, note: &Note, out: &mut BytesMut) {
+pub(crate) fn write_fact(message: &Message, chat: &Name, fact: &Fact, out: &mut BytesMut) {
     let id = message.id;
-    let (what, time, value) = match note {
-        Note::Replied(to) => (EventKind::Replied, message.time, format!("{id}|{to}")),
-        Note::Mentioned(_) => (EventKind::Mentioned, message.time, id.to_string()),
-        Note::File(file) => {
+    let (what, time, value) = match fact {
+        Fact::Replied(to) => (EventKind::Replied, message.time, format!("{id}|{to}")),
+        Fact::Mentioned(_) => (EventKind::Mentioned, message.time, id.to_string()),
+        Fact::File(file) => {
             let (bytes, media_type, name) = (file.bytes, file.kind.media_type(), file.name.as_str());
             (EventKind::File, message.time, format!("{id}|{bytes}|{media_type}|{name}"))
         }
-        Note::Edited(time) => (EventKind::Edited, *time, id.to_string()),
-        Note::Reacted { .. } => return,
+        Fact::Edited(time) => (EventKind::Edited, *time, id.to_string()),
+        Fact::Reacted { .. } => return,
     };
     let (chat, by) = (chat.as_str(), message.from.as_str());
     ServerLine::Event { chat, time, what: what.as_str(), by, value: &value }.write(out);
@@ -442,7 +442,7 @@ pub(crate) fn file<S: Storage>(storage: &S, me: AccountId, id: MessageId) -> OrR
     if let Err(why) = seen(storage, me, id)? {
         return Ok(Err(why));
     }
-    Ok(storage.notes(id)?.file().cloned().ok_or(ErrCode::NoSuchMessage))
+    Ok(storage.facts(id)?.file().cloned().ok_or(ErrCode::NoSuchMessage))
 }
 
 /// From this step on, more is known about a message than its text.

@@ -3,7 +3,7 @@
 use super::arguments::{WRONG, no_args};
 use super::{Op, Request};
 use crate::requests::rooms::room;
-use crate::rules::{Entry, ORIGINS};
+use crate::rules::{Application, ORIGINS};
 use crate::{
     Account, AccountChange, AccountId, Effect, ErrCode, Grounds, LoggedIn, MessageId, Name, Outcome, Password,
     PasswordHash, PasswordMark, Quota, Refusal, Speaker, Storage, split_field,
@@ -86,7 +86,7 @@ pub(crate) fn why_not_sign_up<S: Storage>(
 pub(crate) fn delete<S: Storage>(
     storage: &mut S,
     speaker: &Speaker,
-    entry: &mut Entry<'_>,
+    entry: &mut Application<'_>,
 ) -> Result<Outcome, S::Error> {
     let Some(account) = storage.account(&speaker.name)?.filter(|account| account.id == speaker.id) else {
         return Ok(Outcome::refused(ErrCode::NoSuchUser));
@@ -114,7 +114,7 @@ pub(crate) fn set_password<S: Storage>(
 /// An operator's change of an account.
 pub(crate) fn operate<S: Storage>(
     storage: &mut S,
-    entry: &mut Entry<'_>,
+    entry: &mut Application<'_>,
     name: &Name,
     change: &AccountChange,
 ) -> Result<Outcome, S::Error> {

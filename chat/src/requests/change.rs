@@ -8,7 +8,7 @@ use super::choices::ChoiceRequest;
 use super::rooms::changes::RoomRequest;
 use super::tickets::push::PushChange;
 use super::tidying::Tidying;
-use crate::rules::Entry;
+use crate::rules::Application;
 use crate::{ErrCode, Name, Outcome, Quota, Refusal, Speaker, Storage};
 
 /// The rule of one type of change.
@@ -31,7 +31,7 @@ pub(crate) trait Rule: Sized {
         storage: &mut S,
         quota: &Quota,
         me: &Speaker,
-        entry: &mut Entry<'_>,
+        entry: &mut Application<'_>,
     ) -> Result<Outcome, S::Error>;
 
     /// The refusal with this code, for people.
@@ -78,7 +78,7 @@ macro_rules! changes {
                 storage: &mut S,
                 quota: &Quota,
                 me: &Speaker,
-                entry: &mut Entry<'_>,
+                entry: &mut Application<'_>,
             ) -> Result<Outcome, S::Error> {
                 match self { $(Self::$variant(change) => change.apply(storage, quota, me, entry),)* }
             }

@@ -13,8 +13,8 @@ use super::{Op, Request};
 use crate::limits::{CHATS_DEFAULT, CHATS_MAX, CHATS_MESSAGES_MAX, CHATS_PEOPLE_MAX, UNREAD_MAX};
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, Entry, ErrCode, MessageId, Millis, Name, Point, ReadMark, Room, ServerLine, Speaker, Storage, Text,
-    split_field,
+    AccountId, ErrCode, MailboxItem, MessageId, Millis, Name, Point, ReadMark, Room, ServerLine, Speaker, Storage,
+    Text, split_field,
 };
 
 pub(super) const CHATS: Op = Op {
@@ -73,24 +73,24 @@ pub(crate) fn chats<S: Storage>(
     after: Option<&Name>,
     limit: usize,
 ) -> Result<Vec<ChatShown>, S::Error> {
-    let mut chats: Vec<(MessageId, Chat)> = Vec::new();
+    let mut chats: Vec<(MessageId, ListedChat)> = Vec::new();
     for (id, member) in storage.rooms_of(me.id, usize::MAX)? {
         if let Some(room) = storage.room(id)? {
-            chats.push((room.newest, Chat::Room(room, member.read)));
+            chats.push((room.newest, ListedChat::Room(room, member.read)));
         }
     }
     let mine = storage.first_of_name(&me.name)?;
     let people = people(storage, me.id, mine)?;
-    chats.extend(people.into_iter().map(|(other, tally)| (tally.newest, Chat::Person(other, tally))));
+    chats.extend(people.into_iter().map(|(other, tally)| (tally.newest, ListedChat::Person(other, tally))));
     // Rooms without messages are sorted by name.
     chats.sort_by(|(one, one_chat), (other, other_chat)| {
         other.cmp(one).then_with(|| one_chat.room_name().cmp(&other_chat.room_name()))
     });
     if let Some(after) = after {
         let partner = storage.first_of_name(after)?;
-        let is_it = |chat: &Chat| match chat {
-            Chat::Room(room, _) => room.name == *after,
-            Chat::Person(other, _) => partner == Some(*other),
+        let is_it = |chat: &ListedChat| match chat {
+            ListedChat::Room(room, _) => room.name == *after,
+            ListedChat::Person(other, _) => partner == Some(*other),
         };
         let at = chats.iter().position(|(_, chat)| is_it(chat)).map_or(0, |at| at + 1);
         chats.drain(..at);
@@ -99,11 +99,13 @@ pub(crate) fn chats<S: Storage>(
     let mut shown = Vec::with_capacity(chats.len());
     for (newest, chat) in chats {
         let (mailbox, name, read, unread, topic) = match chat {
-            Chat::Room(room, read) => {
+            ListedChat::Room(room, read) => {
                 let unread = if room.newest > read { unread(storage, room.id, mine, read)? } else { 0 };
                 (room.id, Some(room.name), read, unread, room.topic)
             }
-            Chat::Person(other, Tally { read, unread, .. }) => (me.id, storage.name_of(other)?, read, unread, None),
+            ListedChat::Person(other, Exchanged { read, unread, .. }) => {
+                (me.id, storage.name_of(other)?, read, unread, None)
+            }
         };
         let newest = storage.in_view(mailbox, newest)?.map(|message| (message.id, message.time));
         shown.extend(name.map(|name| ChatShown { name, newest, read, unread, topic }));
@@ -111,22 +113,22 @@ pub(crate) fn chats<S: Storage>(
     Ok(shown)
 }
 
-enum Chat {
+enum ListedChat {
     Room(Room, MessageId),
-    Person(AccountId, Tally),
+    Person(AccountId, Exchanged),
 }
 
-impl Chat {
+impl ListedChat {
     fn room_name(&self) -> Option<&Name> {
         match self {
-            Chat::Room(room, _) => Some(&room.name),
-            Chat::Person(..) => None,
+            ListedChat::Room(room, _) => Some(&room.name),
+            ListedChat::Person(..) => None,
         }
     }
 }
 
 /// The messages exchanged with one name.
-struct Tally {
+struct Exchanged {
     newest: MessageId,
     read: MessageId,
     seen: u64,
@@ -139,14 +141,14 @@ fn people<S: Storage>(
     storage: &S,
     account: AccountId,
     mine: Option<AccountId>,
-) -> Result<BTreeMap<AccountId, Tally>, S::Error> {
-    let mut people: BTreeMap<AccountId, Tally> = BTreeMap::new();
+) -> Result<BTreeMap<AccountId, Exchanged>, S::Error> {
+    let mut people: BTreeMap<AccountId, Exchanged> = BTreeMap::new();
     let (mut left, mut failed) = (CHATS_MESSAGES_MAX, None);
-    storage.entries(account, None, &mut |Entry { id, received, other }| {
+    storage.entries(account, None, &mut |MailboxItem { id, received, other }| {
         let tally = match people.entry(other) {
             std::collections::btree_map::Entry::Occupied(tally) => tally.into_mut(),
             std::collections::btree_map::Entry::Vacant(place) => match storage.read_up_to(account, other) {
-                Ok(read) => place.insert(Tally { newest: id, read, seen: 0, unread: 0 }),
+                Ok(read) => place.insert(Exchanged { newest: id, read, seen: 0, unread: 0 }),
                 Err(error) => {
                     failed = Some(error);
                     return false;
@@ -173,9 +175,9 @@ fn people<S: Storage>(
 }
 
 /// The messages exchanged with one name, if some are unread.
-fn unread_of<S: Storage>(storage: &S, account: AccountId, other: AccountId) -> Result<Option<Tally>, S::Error> {
+fn unread_of<S: Storage>(storage: &S, account: AccountId, other: AccountId) -> Result<Option<Exchanged>, S::Error> {
     let read = storage.read_up_to(account, other)?;
-    let mut tally = Tally { newest: read, read, seen: 0, unread: 0 };
+    let mut tally = Exchanged { newest: read, read, seen: 0, unread: 0 };
     storage.entries(account, Some(other), &mut |entry| {
         let is_newer = entry.id > read;
         tally.newest = tally.newest.max(entry.id);

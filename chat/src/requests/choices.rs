@@ -10,10 +10,10 @@ use super::numbers::{BLOCK as BLOCKS, NOTIFY as NOTIFIES, UNBLOCK as UNBLOCKS};
 use super::rooms::{my_room, room};
 use super::{Op, Request};
 use crate::limits::CHOICES_MAX;
-use crate::rules::{Entry, OrRefused};
+use crate::rules::{Application, OrRefused};
 use crate::{
-    AccountId, Choice, Effect, ErrCode, Event, EventKind, Level, Member, MessageId, Name, Outcome, Quota, Refusal,
-    Speaker, Storage, split_field,
+    AccountId, Choice, Effect, ErrCode, EventKind, Happening, Level, MessageId, Name, Outcome, Quota, Refusal,
+    RoomMember, Speaker, Storage, split_field,
 };
 
 pub(super) const NOTIFY: Op = Op {
@@ -168,7 +168,7 @@ impl Rule for ChoiceRequest {
         storage: &mut S,
         quota: &Quota,
         me: &Speaker,
-        entry: &mut Entry<'_>,
+        entry: &mut Application<'_>,
     ) -> Result<Outcome, S::Error> {
         if let Some(why) = self.refused(storage, quota, me)? {
             return Ok(Outcome::refused(why));
@@ -192,7 +192,7 @@ impl Rule for ChoiceRequest {
                 if before.unwrap_or(default) != now {
                     let (at, chat) = (MessageId(entry.index), self.about.clone());
                     let (what, by, value) = (EventKind::Notify, me.name.clone(), now.as_str().to_owned());
-                    let event = Event { at, chat, time: entry.time, what, by, value };
+                    let event = Happening { at, chat, time: entry.time, what, by, value };
                     entry.effects.push(Effect::Told { account: me.id, event });
                 }
                 Ok(Outcome::Level(now))
@@ -317,7 +317,7 @@ pub(crate) fn mentioned_in<S: Storage>(
     me: AccountId,
     own: &BTreeMap<AccountId, Vec<MessageId>>,
     room: AccountId,
-    member: &Member,
+    member: &RoomMember,
     after: MessageId,
     left: &mut usize,
 ) -> Result<Vec<MessageId>, S::Error> {
@@ -353,7 +353,7 @@ pub(crate) fn blocked<S: Storage>(storage: &S, account: AccountId) -> Result<Vec
 /// The owner sets the default of a room. Accounts that have chosen a level keep it.
 pub(crate) fn set_default<S: Storage>(
     storage: &mut S,
-    entry: &mut Entry<'_>,
+    entry: &mut Application<'_>,
     by: &Name,
     name: &Name,
     wanted: Level,
@@ -364,7 +364,7 @@ pub(crate) fn set_default<S: Storage>(
     }
     storage.set_choice(found.id, found.id, Choice::Level(wanted), true)?;
     let (at, chat, value) = (MessageId(entry.index), name.clone(), wanted.as_str().to_owned());
-    let event = Event { at, chat, time: entry.time, what: EventKind::Notify, by: by.clone(), value };
+    let event = Happening { at, chat, time: entry.time, what: EventKind::Notify, by: by.clone(), value };
     let except = storage.choosers(found.id)?;
     entry.effects.push(Effect::TellRoom { event, except });
     Ok(())

@@ -14,7 +14,7 @@ use super::{Op, Request};
 use crate::rules::OrRefused;
 use crate::words::terms::{is_beginning, terms};
 use crate::{
-    AccountId, Answer, HistoryPage, Message, MessageId, Millis, Name, Notes, Point, Refusal, Speaker, Storage,
+    AccountId, Answer, Facts, HistoryPage, Message, MessageId, Millis, Name, Point, Refusal, Speaker, Storage,
 };
 
 pub(super) const FIND: Op = Op {
@@ -100,12 +100,12 @@ impl Wanted {
         Ok(wanted)
     }
 
-    /// `notes` are asked for what is known about the message, if its text does not decide.
+    /// `facts` are asked for what is known about the message, if its text does not decide.
     fn is_met_by<E>(
         &self,
         message: &Message,
         me: &Name,
-        notes: impl FnOnce() -> Result<Arc<Notes>, E>,
+        facts: impl FnOnce() -> Result<Arc<Facts>, E>,
     ) -> Result<bool, E> {
         let other = if message.to.is_room() || message.from == *me { &message.to } else { &message.from };
         let is_right = self.from.as_ref().is_none_or(|from| *from == message.from)
@@ -120,7 +120,7 @@ impl Wanted {
         if others.peek().is_none() {
             return Ok(true);
         }
-        let named = notes()?.file().map(|file| terms(file.name.as_str()));
+        let named = facts()?.file().map(|file| terms(file.name.as_str()));
         Ok(named.is_some_and(|named| others.all(|phrase| phrase.is_in(&named))))
     }
 }
@@ -229,8 +229,8 @@ pub(crate) fn among<S: Storage>(
         bytes += MESSAGE_BYTES;
         let Ok(seen) = seen(storage, me.id, id)? else { continue };
         bytes += seen.message.text.as_str().len();
-        let notes = || storage.notes(id).inspect(|notes| bytes += MESSAGE_BYTES * notes.count());
-        if wanted.is_met_by(&seen.message, &me.name, notes)? {
+        let facts = || storage.facts(id).inspect(|facts| bytes += MESSAGE_BYTES * facts.count());
+        if wanted.is_met_by(&seen.message, &me.name, facts)? {
             found.push(id);
         }
     }

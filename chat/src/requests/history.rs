@@ -12,10 +12,10 @@ use super::rooms::my_room;
 use super::{Op, Request};
 use crate::grammar::server_line::past_line;
 use crate::limits::{HISTORY_MESSAGES_DEFAULT, HISTORY_MESSAGES_MAX, QUERY_NOTES_MAX};
-use crate::reads::batch::Batch;
+use crate::reads::batch::MessageBatch;
 use crate::reads::{MAX, before, next, successors};
 use crate::{
-    AccountId, Answer, Event, HistoryPage, IdRange, MessageId, Millis, Name, Point, Refusal, Rendered, Storage,
+    AccountId, Answer, Happening, HistoryPage, IdRange, MessageId, Millis, Name, Point, Refusal, Rendered, Storage,
 };
 
 pub(super) const HISTORY: Op = Op {
@@ -74,18 +74,18 @@ pub(crate) fn render<S: Storage>(
     mailbox: Option<AccountId>,
     ids: &[MessageId],
     mut noted: usize,
-    successors: Vec<Event>,
+    successors: Vec<Happening>,
     bytes_max: usize,
 ) -> Result<Answer, S::Error> {
     let mut about = BytesMut::new();
     successors.iter().for_each(|event| about.extend_from_slice(&event.line()));
-    let mut notes_read = 0;
-    while noted < ids.len() && about.len() < bytes_max && notes_read < QUERY_NOTES_MAX {
-        let Some(Known { lines, notes }) = about::lines_in(storage, reader, mailbox, ids[noted])? else {
+    let mut facts_read = 0;
+    while noted < ids.len() && about.len() < bytes_max && facts_read < QUERY_NOTES_MAX {
+        let Some(Known { lines, facts }) = about::lines_in(storage, reader, mailbox, ids[noted])? else {
             return Ok(Answer::HistoryChanged);
         };
         about.extend_from_slice(&lines);
-        (noted, notes_read) = (noted + 1, notes_read + notes);
+        (noted, facts_read) = (noted + 1, facts_read + facts);
     }
     let (mut messages, mut bytes) = (Vec::new(), about.len());
     for (at, id) in ids.iter().enumerate() {
@@ -111,7 +111,7 @@ pub(crate) fn feed<S: Storage>(
     storage: &S,
     account: AccountId,
     after: MessageId,
-    mut batch: Batch,
+    mut batch: MessageBatch,
 ) -> Result<Answer, S::Error> {
     let own = storage.history(account, None, HistoryPage::Before(MAX), 1)?.pop().unwrap_or_default();
     let (mut mailboxes, mut newest) = (vec![(account, after)], own);

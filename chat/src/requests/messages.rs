@@ -5,10 +5,10 @@ use super::arguments::{WRONG, count, id};
 use super::choices::has_blocked;
 use super::{Op, Request};
 use crate::limits::{DELIVER_MESSAGES_MAX, ERASE_IDS_MAX};
-use crate::reads::batch::Batch;
+use crate::reads::batch::MessageBatch;
 use crate::reads::{MAX, before, next, successors};
 use crate::rules::retention::Noting;
-use crate::rules::{Entry, OrRefused};
+use crate::rules::{Application, OrRefused};
 use crate::{
     AccountId, Answer, Context, Effect, ErrCode, IdRange, Message, MessageId, MessageIds, Name, Outcome, Quota,
     Rendered, Shown, Speaker, Storage, Text, split_field,
@@ -60,14 +60,14 @@ pub(crate) fn send<S: Storage>(
     text: &Text,
     context: &Context,
     quota: &Quota,
-    entry: &mut Entry<'_>,
+    entry: &mut Application<'_>,
 ) -> Result<Outcome, S::Error> {
     let recipient = match recipient(storage, from.id, to, text, quota)? {
         Ok(recipient) => recipient,
         Err(why) => return Ok(Outcome::refused(why)),
     };
-    let notes = match context.notes(storage, from, recipient)? {
-        Ok(notes) => notes,
+    let facts = match context.facts(storage, from, recipient)? {
+        Ok(facts) => facts,
         Err(why) => return Ok(Outcome::refused(why)),
     };
     let (id, time) = (MessageId(entry.index), entry.time);
@@ -79,9 +79,9 @@ pub(crate) fn send<S: Storage>(
         }
     }
     storage.insert_message(id, from.id, recipient, time, text)?;
-    notes.iter().try_for_each(|note| storage.set_note(id, note, true))?;
+    facts.iter().try_for_each(|fact| storage.set_fact(id, fact, true))?;
     let message = Message { id, from: from.name.clone(), to: to.clone(), time, text: text.clone() };
-    entry.effects.push(Effect::Push { to: recipient, from: from.id, message, notes });
+    entry.effects.push(Effect::Push { to: recipient, from: from.id, message, facts });
     Ok(Outcome::Sent { id, online: entry.online, time })
 }
 
@@ -136,7 +136,7 @@ pub(crate) fn erase<S: Storage>(
     storage: &mut S,
     speaker: &Speaker,
     ids: &MessageIds,
-    entry: &mut Entry<'_>,
+    entry: &mut Application<'_>,
 ) -> Result<Outcome, S::Error> {
     let ToErase { mine, said } = match find_all(storage, speaker.id, ids)? {
         Ok(found) => found,
@@ -186,7 +186,7 @@ pub(crate) fn undelivered<S: Storage>(
     shown: &Shown,
     again_after: Option<MessageId>,
     counts_left: bool,
-    mut batch: Batch,
+    mut batch: MessageBatch,
 ) -> Result<Answer, S::Error> {
     let wanted = match again_after {
         Some(after) => vec![IdRange::new(next(after), MAX)],

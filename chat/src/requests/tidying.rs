@@ -7,7 +7,7 @@ use std::fmt::{self, Write};
 
 use super::change::{Change, Rule};
 use super::choices::{ChoiceRequest, Choosing};
-use crate::rules::Entry;
+use crate::rules::Application;
 use crate::{AccountId, Choice, ErrCode, Name, Outcome, Quota, Refusal, Speaker, Storage, split_field};
 
 /// Stands before the request in the log.
@@ -67,7 +67,7 @@ impl Rule for Tidying {
         storage: &mut S,
         quota: &Quota,
         me: &Speaker,
-        entry: &mut Entry<'_>,
+        entry: &mut Application<'_>,
     ) -> Result<Outcome, S::Error> {
         if let Some(why) = self.refused(storage, quota, me)? {
             return Ok(Outcome::refused(why));

@@ -34,8 +34,8 @@ use crate::rules::OrRefused;
 use crate::rules::notices::Sign;
 use crate::words::name::ALL;
 use crate::{
-    AccountChange, AccountId, Change, Date, ErrCode, File, IdRange, Key, Mentions, MessageId, MessageIds, Millis, Name,
-    Note, PasswordHash, PasswordMark, Pushed, ReadMark, Storage, SubscriptionId, Text, TicketHash, split_field,
+    AccountChange, AccountId, Change, Date, ErrCode, Fact, File, IdRange, Key, Mentions, MessageId, MessageIds, Millis,
+    Name, PasswordHash, PasswordMark, Pushed, ReadMark, Storage, SubscriptionId, Text, TicketHash, split_field,
 };
 
 /// Replaces the speaker in an operator's command. No speaker equals it, because it has no `#`.
@@ -73,7 +73,7 @@ pub struct Context {
 
 impl Context {
     /// What is known about a message of `me` to a room, or to another account.
-    pub(crate) fn notes<S: Storage>(&self, storage: &S, me: &Speaker, to: AccountId) -> OrRefused<Vec<Note>, S> {
+    pub(crate) fn facts<S: Storage>(&self, storage: &S, me: &Speaker, to: AccountId) -> OrRefused<Vec<Fact>, S> {
         let Self { mentions, replies_to, file } = self;
         if storage.steps() < ABOUT || mentions.is_empty() && replies_to.is_none() && file.is_none() {
             return Ok(Ok(Vec::new()));
@@ -102,16 +102,16 @@ impl Context {
                 }
             }
         }
-        let mut notes: Vec<Note> = replies_to.iter().map(|id| Note::Replied(*id)).collect();
-        notes.extend(file.as_deref().cloned().map(Note::File));
+        let mut facts: Vec<Fact> = replies_to.iter().map(|id| Fact::Replied(*id)).collect();
+        facts.extend(file.as_deref().cloned().map(Fact::File));
         for id in meant {
             let can_read = id == to || is_room && storage.member(to, id)?.is_some();
-            let note = Note::Mentioned(id);
-            if can_read && id != me.id && !notes.contains(&note) {
-                notes.push(note);
+            let fact = Fact::Mentioned(id);
+            if can_read && id != me.id && !facts.contains(&fact) {
+                facts.push(fact);
             }
         }
-        Ok(Ok(notes))
+        Ok(Ok(facts))
     }
 }
 

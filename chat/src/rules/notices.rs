@@ -1,6 +1,6 @@
 //! What replicas notice about accounts, and tell all others: logins, and which accounts were away when a program was run for them.
 
-use crate::rules::{Effect, Entry};
+use crate::rules::{Application, Effect};
 use crate::{AccountId, MessageId, Notice, Storage};
 
 /// What a replica has noticed.
@@ -30,7 +30,7 @@ impl Sign {
         self,
         storage: &mut S,
         accounts: &[(AccountId, u64)],
-        entry: &mut Entry<'_>,
+        entry: &mut Application<'_>,
     ) -> Result<(), S::Error> {
         for &(account, value) in accounts {
             let Some(name) = storage.name_of(account)? else { continue };

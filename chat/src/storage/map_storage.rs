@@ -8,19 +8,19 @@ use std::marker::PhantomData;
 use std::ops::Bound;
 use std::sync::Arc;
 
+mod facts;
 mod helpers;
 mod mailbox;
-mod notes;
 mod subscriptions;
 
-use self::mailbox::{Keys, Mailbox, ids};
-use self::notes::{AllNotes, Choices, Notices};
+use self::facts::{AllFacts, Choices, Notices};
+use self::mailbox::{Keys, MapMailbox, ids};
 use self::subscriptions::Subscriptions;
 use crate::limits::VIEW_READ_MAX;
 use crate::{
-    Account, AccountId, Choice, Date, Delivery, Departure, Entry, FileHash, HistoryPage, IdRange, Key, KeyMemory,
-    Member, Message, MessageId, Millis, Name, Note, Notice, OPERATOR, PasswordHash, PushKey, Received, Room, Storage,
-    Subscribed, Subscription, Text, TicketHash,
+    Account, AccountId, Choice, Date, Delivery, Departure, Fact, FileHash, HistoryPage, IdRange, Key, KeyMemory,
+    MailboxItem, Message, MessageId, Millis, Name, Notice, OPERATOR, PasswordHash, PushKey, Received, Room, RoomMember,
+    Storage, Subscribed, Subscription, Text, TicketHash,
 };
 
 /// A map does not fail.
@@ -36,7 +36,7 @@ pub struct Maps<T> {
     unused: PhantomData<T>,
     steps: u64,
     accounts: BTreeMap<Name, Account>,
-    mailboxes: BTreeMap<AccountId, Mailbox>,
+    mailboxes: BTreeMap<AccountId, MapMailbox>,
     deliveries: BTreeMap<(u64, u64), Delivery>,
     /// Of all accounts and rooms, existing or deleted.
     names: BTreeMap<AccountId, Name>,
@@ -45,11 +45,11 @@ pub struct Maps<T> {
     kept: BTreeSet<Name>,
     rooms: BTreeMap<Name, Room>,
     /// By room, then by account.
-    members: BTreeMap<(AccountId, AccountId), Member>,
+    members: BTreeMap<(AccountId, AccountId), RoomMember>,
     departures: BTreeSet<Departure>,
     /// The sender of each message, and the account or room to which it went.
     ends: BTreeMap<MessageId, (AccountId, AccountId)>,
-    notes: AllNotes,
+    facts: AllFacts,
     choices: Choices,
     notices: Notices,
     subscriptions: Subscriptions,
@@ -238,7 +238,7 @@ impl<T> Storage for Maps<T> {
     }
 
     fn undelivered_ids(&self, account: AccountId, after: MessageId, limit: usize) -> Sure<Vec<MessageId>> {
-        let newer = |mailbox: &Mailbox| {
+        let newer = |mailbox: &MapMailbox| {
             let ids = mailbox.undelivered.range((Bound::Excluded(after), Bound::Unbounded));
             ids.take(limit).copied().collect()
         };
@@ -359,12 +359,17 @@ impl<T> Storage for Maps<T> {
         Ok(self.names.get(&id).cloned())
     }
 
-    fn entries(&self, mailbox: AccountId, with: Option<AccountId>, visit: &mut dyn FnMut(Entry) -> bool) -> Sure<()> {
+    fn entries(
+        &self,
+        mailbox: AccountId,
+        with: Option<AccountId>,
+        visit: &mut dyn FnMut(MailboxItem) -> bool,
+    ) -> Sure<()> {
         let Some(mailbox) = self.mailboxes.get(&mailbox) else { return Ok(()) };
         for (id, message) in mailbox.view.iter().rev() {
             let received = message.to == mailbox.owner;
             let other = self.first_of_name[mailbox.other(message)];
-            if with.is_none_or(|with| with == other) && !visit(Entry { id: *id, received, other }) {
+            if with.is_none_or(|with| with == other) && !visit(MailboxItem { id: *id, received, other }) {
                 break;
             }
         }
@@ -472,25 +477,25 @@ impl<T> Storage for Maps<T> {
         Ok(())
     }
 
-    fn notes(&self, id: MessageId) -> Sure<std::sync::Arc<crate::Notes>> {
-        Ok(self.notes.of(id))
+    fn facts(&self, id: MessageId) -> Sure<std::sync::Arc<crate::Facts>> {
+        Ok(self.facts.of(id))
     }
 
-    fn set_note(&mut self, id: MessageId, note: &Note, exists: bool) -> Sure<()> {
-        self.notes.set(id, note, exists);
+    fn set_fact(&mut self, id: MessageId, fact: &Fact, exists: bool) -> Sure<()> {
+        self.facts.set(id, fact, exists);
         Ok(())
     }
 
     fn mentions(&self, account: AccountId, after: MessageId, limit: usize) -> Sure<Vec<MessageId>> {
-        Ok(self.notes.mentions(account, after).take(limit).collect())
+        Ok(self.facts.mentions(account, after).take(limit).collect())
     }
 
     fn files(&self, after: Option<FileHash>, limit: usize) -> Sure<Vec<(FileHash, u64)>> {
-        Ok(self.notes.files(after).take(limit).collect())
+        Ok(self.facts.files(after).take(limit).collect())
     }
 
     fn changed_after(&self, _: u64, limit: usize) -> Sure<Vec<MessageId>> {
-        Ok(self.notes.edited().take(limit).collect())
+        Ok(self.facts.edited().take(limit).collect())
     }
 
     fn choices(&self, account: AccountId) -> Sure<Vec<(AccountId, Choice)>> {
@@ -510,11 +515,11 @@ impl<T> Storage for Maps<T> {
         Ok(())
     }
 
-    fn member(&self, room: AccountId, account: AccountId) -> Sure<Option<Member>> {
+    fn member(&self, room: AccountId, account: AccountId) -> Sure<Option<RoomMember>> {
         Ok(self.members.get(&(room, account)).cloned())
     }
 
-    fn members(&self, room: AccountId, after: Option<&Name>, limit: usize) -> Sure<Vec<Member>> {
+    fn members(&self, room: AccountId, after: Option<&Name>, limit: usize) -> Sure<Vec<RoomMember>> {
         let mut members: Vec<_> =
             self.of_room(room).filter(|member| after.is_none_or(|after| member.name > *after)).cloned().collect();
         members.sort_unstable_by(|one, other| one.name.cmp(&other.name));
@@ -522,21 +527,21 @@ impl<T> Storage for Maps<T> {
         Ok(members)
     }
 
-    fn first_member(&self, room: AccountId) -> Sure<Option<Member>> {
+    fn first_member(&self, room: AccountId) -> Sure<Option<RoomMember>> {
         Ok(self.of_room(room).min_by_key(|member| member.joined).cloned())
     }
 
-    fn rooms_of(&self, account: AccountId, limit: usize) -> Sure<Vec<(AccountId, Member)>> {
+    fn rooms_of(&self, account: AccountId, limit: usize) -> Sure<Vec<(AccountId, RoomMember)>> {
         let rooms = self.members.iter().filter(|((_, of), _)| *of == account);
         Ok(rooms.map(|((room, _), member)| (*room, member.clone())).take(limit).collect())
     }
 
-    fn set_member(&mut self, room: AccountId, member: &Member) -> Sure<()> {
+    fn set_member(&mut self, room: AccountId, member: &RoomMember) -> Sure<()> {
         self.members.insert((room, member.account), member.clone());
         Ok(())
     }
 
-    fn remove_member(&mut self, room: AccountId, member: &Member) -> Sure<()> {
+    fn remove_member(&mut self, room: AccountId, member: &RoomMember) -> Sure<()> {
         self.members.remove(&(room, member.account));
         Ok(())
     }

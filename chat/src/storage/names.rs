@@ -56,9 +56,9 @@ impl LivingNames for NamesNow {
 
 /// Created and deleted names, in order. A clone shares them, so it takes constant time.
 #[derive(Clone, Default)]
-pub struct NameChanges(Option<Arc<Change>>);
+pub struct NameChanges(Option<Arc<NameChange>>);
 
-struct Change {
+struct NameChange {
     name: Name,
     lives: bool,
     before: NameChanges,
@@ -68,18 +68,18 @@ impl NameChanges {
     /// Records that an account with this name exists from now on, or none does.
     pub fn push(&mut self, name: Name, lives: bool) {
         let before = std::mem::take(self);
-        self.0 = Some(Arc::new(Change { name, lives, before }));
+        self.0 = Some(Arc::new(NameChange { name, lives, before }));
     }
 
     /// The newest first.
-    fn iter(&self) -> impl Iterator<Item = &Change> {
+    fn iter(&self) -> impl Iterator<Item = &NameChange> {
         std::iter::successors(self.0.as_deref(), |change| change.before.0.as_deref())
     }
 
     /// The changed names, and whether each now exists.
     pub fn outcome(&self) -> Changed<'_> {
         let mut changed = BTreeMap::new();
-        for Change { name, lives, .. } in self.iter() {
+        for NameChange { name, lives, .. } in self.iter() {
             changed.entry(name.as_str()).or_insert(*lives);
         }
         Changed(changed)

@@ -1,11 +1,11 @@
 //! The words of a line, each checked where it comes in.
 
+pub(super) mod fact;
 pub(super) mod file;
 pub(super) mod key;
 pub(super) mod mention;
 pub(super) mod message;
 pub(super) mod name;
-pub(super) mod note;
 pub(super) mod password;
 pub(super) mod push_hosts;
 pub(super) mod room;

@@ -98,9 +98,9 @@ impl fmt::Debug for Password {
 
 /// A ticket in an answer. `Debug` does not print it.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub struct Secret<'a>(pub &'a str);
+pub struct TicketText<'a>(pub &'a str);
 
-impl fmt::Debug for Secret<'_> {
+impl fmt::Debug for TicketText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Secret(…)")
     }
@@ -201,7 +201,7 @@ mod tests {
         let password = Password::new("hunter2").expect("not empty");
         let hash = PasswordHash::new("$argon2id$hunter2").expect("a PHC string");
         let ticket = TicketHash([0xab; 32]);
-        let printed = format!("{password:?} {:?} {hash:?} {ticket:?}", Secret("hunter2"));
+        let printed = format!("{password:?} {:?} {hash:?} {ticket:?}", TicketText("hunter2"));
         assert!(!printed.contains("hunter2") && !printed.contains("ab"), "{printed}");
     }
 

@@ -30,7 +30,7 @@ pub struct Room {
 
 /// The membership of an account in a room.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Member {
+pub struct RoomMember {
     /// The account.
     pub account: AccountId,
     /// Its name.
@@ -92,7 +92,7 @@ pub struct ReadMark {
 
 /// The content of an `event` line.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Event {
+pub struct Happening {
     /// The entry that caused it: orders events among messages.
     pub at: MessageId,
     /// The room, or the partner of the chat.

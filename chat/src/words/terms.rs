@@ -56,21 +56,21 @@ impl Set {
 
 /// What a character is to its neighbours.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum CharClass {
     Sign,
     Letter,
     Hangul,
     Single,
 }
 
-fn kind(char: char) -> Kind {
+fn kind(char: char) -> CharClass {
     match char {
-        _ if char.is_ascii_alphanumeric() => Kind::Letter,
-        _ if char.is_ascii() => Kind::Sign,
-        _ if SINGLE.has(char) => Kind::Single,
-        _ if !IN_WORD.has(char) => Kind::Sign,
-        _ if HANGUL.has(char) => Kind::Hangul,
-        _ => Kind::Letter,
+        _ if char.is_ascii_alphanumeric() => CharClass::Letter,
+        _ if char.is_ascii() => CharClass::Sign,
+        _ if SINGLE.has(char) => CharClass::Single,
+        _ if !IN_WORD.has(char) => CharClass::Sign,
+        _ if HANGUL.has(char) => CharClass::Hangul,
+        _ => CharClass::Letter,
     }
 }
 
@@ -110,14 +110,14 @@ pub fn each_term(text: &str, buffer: &mut String, mut visit: impl FnMut(&str)) {
         }
         return;
     }
-    let mut before = Kind::Sign;
+    let mut before = CharClass::Sign;
     let add = |char: char| {
         let kind = kind(char);
-        if !buffer.is_empty() && (kind != before || kind == Kind::Single) {
+        if !buffer.is_empty() && (kind != before || kind == CharClass::Single) {
             visit(buffer);
             buffer.clear();
         }
-        buffer.extend((kind != Kind::Sign).then_some(char));
+        buffer.extend((kind != CharClass::Sign).then_some(char));
         before = kind;
     };
     let bare = text.nfkd().filter(|char| char.is_ascii() || !OPTIONAL.has(*char));
@@ -131,7 +131,7 @@ pub fn each_term(text: &str, buffer: &mut String, mut visit: impl FnMut(&str)) {
 
 /// Whether a search for this word finds the longer ones that begin with it, also without a `*`.
 pub(crate) fn is_beginning(word: &str) -> bool {
-    word.chars().next().is_some_and(|first| kind(first) == Kind::Hangul)
+    word.chars().next().is_some_and(|first| kind(first) == CharClass::Hangul)
 }
 
 #[cfg(test)]

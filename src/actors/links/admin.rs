@@ -9,43 +9,44 @@ use tokio::time::timeout;
 
 use super::peer_stream::{Access, PeerStream};
 use super::{LinkError, challenge, connect, random_bits, receive_line, send_line};
-pub use crate::replica::cluster::admin::Answer;
+pub use crate::replica::cluster::admin::AdminAnswer;
 use crate::wire;
 use crate::wire::admin::{Addresses, Question, check_greeting, greeting};
-use crate::wire::handshake::{Refused, Side, Transcript};
+use crate::wire::handshake::{LinkRefusal, Side, Transcript};
 
 /// The time for an answer: the member's own limit, and the way there and back.
 const ASK_TIMEOUT: Duration = Duration::from_secs(13);
 
 /// Listener → Replicator: a question. There are at most [`super::peer_listener::ADMINS_MAX`] at a time.
-pub struct Asked {
+pub struct AdminCall {
     pub question: Question,
-    pub answer: oneshot::Sender<Answer>,
+    pub answer: oneshot::Sender<AdminAnswer>,
 }
 
-impl Message for Asked {
+impl Message for AdminCall {
     type Result = ();
 }
 
 /// Asks the member at an internal address.
-pub async fn ask(address: &str, access: &Access, question: &Question) -> Result<Answer, LinkError> {
+pub async fn ask(address: &str, access: &Access, question: &Question) -> Result<AdminAnswer, LinkError> {
     timeout(ASK_TIMEOUT, try_to_ask(address, access, question)).await.unwrap_or(Err(LinkError::Timeout))
 }
 
-async fn try_to_ask(address: &str, access: &Access, question: &Question) -> Result<Answer, LinkError> {
+async fn try_to_ask(address: &str, access: &Access, question: &Question) -> Result<AdminAnswer, LinkError> {
     let greeting = || greeting(&access.credentials.cluster_name, random_bits());
     let (mut stream, _) = connect(access, address, greeting, &question.print()).await?;
-    let verdict = wire::parse(&receive_line(&mut stream).await?).ok_or(Refused::NotAReplica)?;
-    let (mut places, count) = Addresses::parse_head(&receive_line(&mut stream).await?).ok_or(Refused::NotAReplica)?;
+    let verdict = wire::parse(&receive_line(&mut stream).await?).ok_or(LinkRefusal::NotAReplica)?;
+    let (mut places, count) =
+        Addresses::parse_head(&receive_line(&mut stream).await?).ok_or(LinkRefusal::NotAReplica)?;
     for _ in 0..count {
-        places.addresses.push(wire::parse(&receive_line(&mut stream).await?).ok_or(Refused::NotAReplica)?);
+        places.addresses.push(wire::parse(&receive_line(&mut stream).await?).ok_or(LinkRefusal::NotAReplica)?);
     }
     let said = match question {
         Question::Account(_) => Some(receive_line(&mut stream).await?),
         Question::Rooms(_) | Question::Accounts(_) => Some(receive_list(&mut stream).await?),
         _ => None,
     };
-    Ok(Answer { verdict, places, said })
+    Ok(AdminAnswer { verdict, places, said })
 }
 
 /// The lines of rooms or accounts, and the final one.
@@ -71,11 +72,11 @@ pub(crate) async fn listen_to(
     check_greeting(first, cluster_name)?;
     let question = challenge(stream, &mut said, random_bits()).await?;
     send_line(stream, &said.prove(Side::Acceptor, "proof")).await?;
-    Question::parse(&question).ok_or(Refused::NotAReplica.into())
+    Question::parse(&question).ok_or(LinkRefusal::NotAReplica.into())
 }
 
 /// The member's end: the answer.
-pub(crate) async fn reply(stream: &mut PeerStream, answer: &Answer) -> Result<(), LinkError> {
+pub(crate) async fn reply(stream: &mut PeerStream, answer: &AdminAnswer) -> Result<(), LinkError> {
     send_line(stream, &wire::print("", &answer.verdict)).await?;
     send_line(stream, &answer.places.print()).await?;
     if let Some(said) = &answer.said {

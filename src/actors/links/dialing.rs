@@ -12,7 +12,7 @@ use super::Identity;
 use crate::actors::directory::{LinkTable, Shared};
 use crate::actors::messages::Attach;
 use crate::consensus::{ReplicaId, Run};
-use crate::wire::handshake::Kind;
+use crate::wire::handshake::LinkKind;
 
 /// The first pause after a failed dial. It doubles up to the longest one.
 const REDIAL_MIN: Duration = Duration::from_millis(10);
@@ -42,8 +42,8 @@ pub async fn dial_everybody(
     loop {
         let named: Vec<ReplicaId> = book.borrow_and_update().places.keys().copied().collect();
         for id in named.into_iter().filter(|id| known.insert(*id)) {
-            actix_rt::spawn(keep_dialed(identity.clone(), me, id, Kind::Data, replicator.clone()));
-            heartbeat_arbiter.spawn(keep_dialed(identity.clone(), me, id, Kind::Heartbeat, heartbeat.clone()));
+            actix_rt::spawn(keep_dialed(identity.clone(), me, id, LinkKind::Data, replicator.clone()));
+            heartbeat_arbiter.spawn(keep_dialed(identity.clone(), me, id, LinkKind::Heartbeat, heartbeat.clone()));
             if id > me {
                 actix_rt::spawn(announce(identity.clone(), id));
             }
@@ -54,7 +54,7 @@ pub async fn dial_everybody(
 
 /// Waits until this replica should dial that one, and returns its addresses. The higher id dials, but as long as it does not know the
 /// address of the lower one, that one dials. While there is a link, neither does.
-async fn addresses_to_dial(shared: &Shared, me: ReplicaId, id: ReplicaId, kind: Kind) -> Vec<String> {
+async fn addresses_to_dial(shared: &Shared, me: ReplicaId, id: ReplicaId, kind: LinkKind) -> Vec<String> {
     let (links, mut book) = (&shared.links, shared.book.subscribe());
     loop {
         let (addresses, dials_all) = {
@@ -136,7 +136,7 @@ impl Pauses {
 }
 
 /// Keeps a link of one kind to one replica: dials, passes the connection on, waits for its end, and dials again.
-async fn keep_dialed(identity: Identity, me: ReplicaId, id: ReplicaId, kind: Kind, to: Recipient<Attach>) {
+async fn keep_dialed(identity: Identity, me: ReplicaId, id: ReplicaId, kind: LinkKind, to: Recipient<Attach>) {
     let mut pauses = Pauses::new(id);
     let mut last_error = String::new();
     let mut short_lived = 0;

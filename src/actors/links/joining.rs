@@ -10,11 +10,11 @@ use actix::Recipient;
 use tokio::sync::watch;
 
 use super::admin;
-use super::admin::Answer;
+use super::admin::AdminAnswer;
 use super::peer_stream::Access;
 use super::{Identity, LinkError};
 use crate::actors::directory::Book;
-use crate::consensus::{Address, Change, ClusterId, Member, Refusal, Verdict};
+use crate::consensus::{Address, ChangeRefusal, ChangeVerdict, ClusterId, Member, MemberChange};
 use crate::replica::events::Event;
 use crate::wire::admin::{Addresses, Question};
 
@@ -28,7 +28,7 @@ const CORRECTED_WITHIN: Duration = Duration::from_secs(5);
 pub enum NotLetIn {
     /// By the leader.
     #[error("{0}")]
-    Refused(Refusal),
+    Refused(ChangeRefusal),
     /// By the member or by this replica: their config files differ.
     #[error("{0}")]
     Differs(String),
@@ -47,22 +47,26 @@ pub async fn ask_to_join(
     (me, at): (Member, &Address),
     cluster: Option<ClusterId>,
 ) -> Result<Addresses, NotLetIn> {
-    let question = Question::Change(Change::Join(me, at.clone()));
+    let question = Question::Change(MemberChange::Join(me, at.clone()));
     let mut told = String::new();
     loop {
         let waits = match admin::ask(contact, access, &question).await {
-            Ok(Answer { places, .. }) if cluster.is_some() && places.cluster.is_some() && places.cluster != cluster => {
+            Ok(AdminAnswer { places, .. })
+                if cluster.is_some() && places.cluster.is_some() && places.cluster != cluster =>
+            {
                 return Err(NotLetIn::OtherCluster(contact.to_owned()));
             }
-            Ok(Answer { verdict: Verdict::Done(_) | Verdict::Noted, mut places, .. }) => {
+            Ok(AdminAnswer { verdict: ChangeVerdict::Done(_) | ChangeVerdict::Noted, mut places, .. }) => {
                 places.addresses.retain(|known| known.id != at.id);
                 places.addresses.push(at.clone());
                 return Ok(places);
             }
-            Ok(Answer { verdict: Verdict::Refused(Refusal::UnderWay) | Verdict::Later, .. }) => {
+            Ok(AdminAnswer {
+                verdict: ChangeVerdict::Refused(ChangeRefusal::UnderWay) | ChangeVerdict::Later, ..
+            }) => {
                 format!("{contact} has no leader to ask, or members are changing")
             }
-            Ok(Answer { verdict: Verdict::Refused(why), .. }) => return Err(NotLetIn::Refused(why)),
+            Ok(AdminAnswer { verdict: ChangeVerdict::Refused(why), .. }) => return Err(NotLetIn::Refused(why)),
             Err(error @ (LinkError::Refused(_) | LinkError::RefusedByPeer(_))) => {
                 return Err(NotLetIn::Differs(format!("{contact}: {error}")));
             }
@@ -84,7 +88,7 @@ pub async fn keep_asking(
     contact: Option<String>,
     replicator: Recipient<Event>,
 ) {
-    let question = Question::Change(Change::Join(me, at.clone()));
+    let question = Question::Change(MemberChange::Join(me, at.clone()));
     let (mut book, mut told) = (identity.shared.book.subscribe(), String::new());
     for turn in 0_usize.. {
         drop(book.wait_for(|book| book.is_misplaced).await.expect("`identity` holds the sender"));
@@ -101,9 +105,11 @@ pub async fn keep_asking(
         };
         let to = &members[turn % members.len()];
         let said = match admin::ask(to, &identity.access, &question).await {
-            Ok(Answer { verdict: Verdict::Refused(why), .. }) if why != Refusal::UnderWay => why.to_string(),
+            Ok(AdminAnswer { verdict: ChangeVerdict::Refused(why), .. }) if why != ChangeRefusal::UnderWay => {
+                why.to_string()
+            }
             Err(error) if error.is_grave() => format!("{to}: {error}"),
-            Ok(Answer { places, .. }) => {
+            Ok(AdminAnswer { places, .. }) => {
                 replicator.do_send(Event::Members(places));
                 continue;
             }

@@ -28,7 +28,8 @@ use crate::replica::events::Ending;
 use crate::wire;
 use crate::wire::admin::Question;
 use crate::wire::handshake::{
-    ENCRYPT, GONE, Hello, Kind, Refused, Side, TWIN, Transcript, WRONG_SECRET, is_nonce, parse_refusal, print_nonce,
+    ENCRYPT, GONE, Hello, LinkKind, LinkRefusal, Side, TWIN, Transcript, WRONG_SECRET, is_nonce, parse_refusal,
+    print_nonce,
 };
 use peer_stream::{Access, PeerStream};
 
@@ -46,7 +47,7 @@ pub enum LinkError {
     Io(#[from] io::Error),
     /// This side refuses the other.
     #[error(transparent)]
-    Refused(#[from] Refused),
+    Refused(#[from] LinkRefusal),
     /// The other side refuses this one.
     #[error("refused: {0}")]
     RefusedByPeer(String),
@@ -64,7 +65,9 @@ impl LinkError {
     pub(super) async fn tell(self, stream: &mut PeerStream) -> Self {
         let line = match &self {
             // This may be a client, which may also wait for a greeting. So the line is one of the client protocol.
-            Self::Refused(Refused::NotAReplica) | Self::Timeout => format!("err|BAD_REQUEST|{}", Refused::NotAReplica),
+            Self::Refused(LinkRefusal::NotAReplica) | Self::Timeout => {
+                format!("err|BAD_REQUEST|{}", LinkRefusal::NotAReplica)
+            }
             // It was told already, with a proof.
             Self::Refused(refused) if refused.ends_the_process() => return self,
             Self::Refused(refused) => format!("refuse|{refused}"),
@@ -87,13 +90,13 @@ pub struct Identity {
 pub enum Caller {
     Replica(Hello),
     /// A replica of a second cluster with this name. It was told why it is refused.
-    Stranger(ReplicaId, ClusterId, Refused),
+    Stranger(ReplicaId, ClusterId, LinkRefusal),
     /// A command of an operator, or a replica that joins.
     Admin(Question),
 }
 
 impl Identity {
-    fn hello(&self, kind: Kind, to: ReplicaId) -> Hello {
+    fn hello(&self, kind: LinkKind, to: ReplicaId) -> Hello {
         Hello {
             kind,
             cluster_name: self.access.credentials.cluster_name.clone(),
@@ -106,7 +109,7 @@ impl Identity {
     /// Probes all addresses of a replica at the same time. The answers come as they arrive.
     pub fn look_for(&self, id: ReplicaId) -> impl StreamExt<Item = (String, Result<Hello, LinkError>)> {
         let looks = self.shared.book.borrow().internal(id).into_iter().map(|address| async move {
-            let answer = self.dial(&address, id, Kind::Probe).await.map(|(_, hello)| hello);
+            let answer = self.dial(&address, id, LinkKind::Probe).await.map(|(_, hello)| hello);
             (address, answer)
         });
         looks.collect::<FuturesUnordered<_>>()
@@ -118,7 +121,7 @@ impl Identity {
         &self,
         addresses: &[String],
         to: ReplicaId,
-        kind: Kind,
+        kind: LinkKind,
     ) -> Result<(PeerStream, Hello), LinkError> {
         if let [address] = addresses {
             return self.dial(address, to, kind).await;
@@ -136,7 +139,7 @@ impl Identity {
     }
 
     /// Connects to a replica and shakes hands.
-    pub async fn dial(&self, address: &str, to: ReplicaId, kind: Kind) -> Result<(PeerStream, Hello), LinkError> {
+    pub async fn dial(&self, address: &str, to: ReplicaId, kind: LinkKind) -> Result<(PeerStream, Hello), LinkError> {
         let dialing = connect(&self.access, address, || self.hello(kind, to).print(), "proof");
         let dialed = timeout(HANDSHAKE_TIMEOUT, dialing).await.unwrap_or(Err(LinkError::Timeout));
         if let Err(LinkError::RefusedByPeer(why)) = &dialed {
@@ -150,7 +153,7 @@ impl Identity {
         let theirs = Hello::parse(&answer)?;
         theirs.check(&self.hello(kind, to), |id| self.knows(id))?;
         if theirs.who.member.id != to {
-            return Err(Refused::OtherReplica(to).into());
+            return Err(LinkRefusal::OtherReplica(to).into());
         }
         self.shared.links.answers(to, theirs.who.run, address);
         Ok((stream, theirs))
@@ -204,13 +207,13 @@ impl Identity {
         let line = match receive_line(stream).await {
             // `nc -N` has sent no whole line, but can still read.
             Err(LinkError::Io(error)) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                return Err(Refused::NotAReplica.into());
+                return Err(LinkRefusal::NotAReplica.into());
             }
             line => line?,
         };
         let asks = line.starts_with("admin|");
         if (asks || line.starts_with("hello|")) && !self.access.encryption.suffices(stream)? {
-            return Err(Refused::Plain.into());
+            return Err(LinkRefusal::Plain.into());
         }
         let mut said = self.access.transcript(stream)?;
         said.add(&line);
@@ -236,9 +239,9 @@ impl Identity {
         }
         challenge(stream, &mut said, mine.nonce).await?;
         let ends = if is_gone {
-            Some(Refused::Gone(member))
+            Some(LinkRefusal::Gone(member))
         } else {
-            self.has_twin(member.id, theirs.who.run).await.then_some(Refused::Twin(member.id))
+            self.has_twin(member.id, theirs.who.run).await.then_some(LinkRefusal::Twin(member.id))
         };
         if let Some(why) = ends {
             send_line(stream, &why.print(&mut said)).await?;
@@ -309,7 +312,7 @@ async fn try_to_connect(
     send_line(&mut stream, greeting).await?;
     let nonce = receive_answer(&mut stream, &mut said).await?;
     if !is_nonce(&nonce) {
-        return Err(Refused::NotAReplica.into());
+        return Err(LinkRefusal::NotAReplica.into());
     }
     said.add(&nonce);
     send_line(&mut stream, &said.prove(Side::Dialer, proven)).await?;
@@ -350,10 +353,10 @@ pub(super) async fn receive_line(stream: &mut PeerStream) -> Result<String, Link
     // It reads some more, because a refusal is lost if the connection has unread input.
     let mut line = stream.take_line(2 * limit).await?;
     if line.len() > limit {
-        return Err(Refused::NotAReplica.into());
+        return Err(LinkRefusal::NotAReplica.into());
     }
     match line.pop() {
-        Some(b'\n') => String::from_utf8(line).map_err(|_| Refused::NotAReplica.into()),
+        Some(b'\n') => String::from_utf8(line).map_err(|_| LinkRefusal::NotAReplica.into()),
         _ => Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()),
     }
 }

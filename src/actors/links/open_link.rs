@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 use super::peer_stream::{PeerReader, PeerWriter};
 use crate::actors::messages::Attach;
 use crate::consensus::Member;
-use crate::wire::handshake::Kind;
+use crate::wire::handshake::LinkKind;
 use crate::wire::{self, Decoder, PeerLine};
 
 /// A data link with so many unsent bytes is cut, because the peer does not read.
@@ -62,8 +62,8 @@ impl OpenLink {
         let Attach { hello, stream, alive } = attach;
         let (kind, member) = (hello.kind, hello.who.member);
         let (line_bytes_max, out_bytes_max, level) = match kind {
-            Kind::Data => (wire::limits::LINE_BYTES_MAX, LINK_OUT_BYTES_MAX, Level::Warn),
-            Kind::Heartbeat | Kind::Probe => (HEARTBEAT_LINE_BYTES_MAX, HEARTBEAT_OUT_BYTES_MAX, Level::Debug),
+            LinkKind::Data => (wire::limits::LINE_BYTES_MAX, LINK_OUT_BYTES_MAX, Level::Warn),
+            LinkKind::Heartbeat | LinkKind::Probe => (HEARTBEAT_LINE_BYTES_MAX, HEARTBEAT_OUT_BYTES_MAX, Level::Debug),
         };
         let outbox = Arc::new(Outbox::new(out_bytes_max));
         let news = {

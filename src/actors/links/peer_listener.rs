@@ -17,16 +17,16 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::timeout;
 
 use super::admin;
-use super::admin::{Answer, Asked};
+use super::admin::{AdminAnswer, AdminCall};
 use super::peer_stream::PeerStream;
 use super::{Caller, HANDSHAKE_TIMEOUT, Identity, LinkError};
 use crate::actors::clients::accept::accept;
 use crate::actors::messages::Attach;
-use crate::consensus::{Address, Change, Member, Refusal, Verdict};
+use crate::consensus::{Address, ChangeRefusal, ChangeVerdict, Member, MemberChange};
 use crate::replica::cluster::handshakes::{Handshakes, Number, PLACES};
 use crate::replica::events::Event;
 use crate::wire::admin::{Addresses, Question};
-use crate::wire::handshake::{Hello, Kind, Refused};
+use crate::wire::handshake::{Hello, LinkKind, LinkRefusal};
 
 /// Changes of members and accounts at a time. Further callers must ask again.
 pub const ADMINS_MAX: usize = 8;
@@ -40,12 +40,12 @@ const WARN_INTERVAL: Duration = Duration::from_secs(60);
 pub struct Owners {
     pub data: Recipient<Attach>,
     pub heartbeat: Recipient<Attach>,
-    pub questions: Recipient<Asked>,
+    pub questions: Recipient<AdminCall>,
     pub events: Recipient<Event>,
 }
 
 /// What the tasks of the internal port share.
-struct Desk {
+struct PeerDesk {
     identity: Identity,
     owners: Owners,
     /// Dropping a sender ends its handshake.
@@ -57,7 +57,7 @@ struct Desk {
 
 /// Accepts for as long as the process serves.
 pub async fn listen(listener: TcpListener, identity: Identity, owners: Owners) {
-    let desk = Rc::new(Desk {
+    let desk = Rc::new(PeerDesk {
         handshakes: RefCell::default(),
         admins: Semaphore::new(ADMINS_MAX),
         warned_of_refusal: Seldom::default(),
@@ -75,7 +75,7 @@ pub async fn listen(listener: TcpListener, identity: Identity, owners: Owners) {
 }
 
 /// Keeps the addresses of the members up to date. A name that cannot be resolved keeps its former addresses.
-async fn list_members(desk: Rc<Desk>) {
+async fn list_members(desk: Rc<PeerDesk>) {
     let mut book = desk.identity.shared.book.subscribe();
     let mut known: BTreeMap<String, Vec<IpAddr>> = BTreeMap::new();
     loop {
@@ -95,7 +95,7 @@ async fn list_members(desk: Rc<Desk>) {
     }
 }
 
-impl Desk {
+impl PeerDesk {
     fn receive(self: &Rc<Self>, stream: TcpStream, from: SocketAddr) {
         let (handle, given_up) = oneshot::channel();
         let (number, older) = self.handshakes.borrow_mut().begin(from.ip(), handle);
@@ -148,18 +148,17 @@ impl Desk {
     fn attach(&self, stream: PeerStream, hello: Hello) {
         let (alive, _) = oneshot::channel();
         match hello.kind {
-            Kind::Data => self.owners.data.do_send(Attach { hello, stream, alive }),
-            Kind::Heartbeat => self.owners.heartbeat.do_send(Attach { hello, stream, alive }),
+            LinkKind::Data => self.owners.data.do_send(Attach { hello, stream, alive }),
+            LinkKind::Heartbeat => self.owners.heartbeat.do_send(Attach { hello, stream, alive }),
             // Its answer was the handshake itself.
-            Kind::Probe => {}
+            LinkKind::Probe => {}
         }
     }
 
     /// Warns of a refused replica: two config files differ, or it is an attack. All other failures are logged at `debug`.
     fn tell(&self, from: SocketAddr, error: &LinkError) {
         // After the refusal of a plain link, the replica dials again over TLS.
-        let is_grave =
-            matches!(error, LinkError::Refused(refused) if !matches!(refused, Refused::NotAReplica | Refused::Plain));
+        let is_grave = matches!(error, LinkError::Refused(refused) if !matches!(refused, LinkRefusal::NotAReplica | LinkRefusal::Plain));
         if is_grave && self.warned_of_refusal.is_due() {
             log::warn!("a replica at {from} is refused: {error}");
         } else {
@@ -174,28 +173,28 @@ impl Desk {
             let voters = &self.identity.shared.book.borrow().voters;
             voters.len() > 1 && voters.contains(&member)
         };
-        let look = async || self.identity.dial(&at.replicas, member.id, Kind::Probe).await;
+        let look = async || self.identity.dial(&at.replicas, member.id, LinkKind::Probe).await;
         !is_due || look().await.is_ok_and(|(_, hello)| hello.who.member == member)
     }
 
     async fn converse(&self, mut stream: PeerStream, question: Question) -> Result<(), LinkError> {
-        let answer = |verdict, said| Answer { verdict, places: Addresses::default(), said };
+        let answer = |verdict, said| AdminAnswer { verdict, places: Addresses::default(), said };
         // Only a change takes time. The Replicator answers the rest in its next turn.
         let is_of_account = matches!(question, Question::Account(_));
         let place = (is_of_account || matches!(question, Question::Change(_))).then(|| self.admins.try_acquire());
         if let Some(Err(_)) = place {
             let said = is_of_account
                 .then(|| "retry|BUSY|this replica is busy with other operators; try again in a moment".to_owned());
-            return admin::reply(&mut stream, &answer(Verdict::Later, said)).await;
+            return admin::reply(&mut stream, &answer(ChangeVerdict::Later, said)).await;
         }
-        if let Question::Change(Change::Join(member, at)) = &question
+        if let Question::Change(MemberChange::Join(member, at)) = &question
             && !self.is_found_at(*member, at).await
         {
-            let verdict = Verdict::Refused(Refusal::NotFoundAt(member.id));
+            let verdict = ChangeVerdict::Refused(ChangeRefusal::NotFoundAt(member.id));
             return admin::reply(&mut stream, &answer(verdict, None)).await;
         }
         let (answer, answered) = oneshot::channel();
-        self.owners.questions.do_send(Asked { question, answer });
+        self.owners.questions.do_send(AdminCall { question, answer });
         // Dropped unanswered only when this replica ends.
         if let Ok(answer) = answered.await {
             admin::reply(&mut stream, &answer).await?;

@@ -5,7 +5,7 @@ use tokio::net::TcpListener;
 
 use super::stranger_tests::replica;
 use super::*;
-use crate::consensus::Verdict;
+use crate::consensus::ChangeVerdict;
 use crate::wire::admin::Addresses;
 use crate::wire::handshake::Credentials;
 
@@ -28,13 +28,14 @@ async fn reaches(dialer: &Identity, acceptor: &Identity) -> bool {
         loop {
             let accepted = acceptor.accept(listener.accept().await.expect("a connection comes").0).await;
             if let Ok((mut stream, Caller::Admin(_))) = accepted {
-                let answer = admin::Answer { verdict: Verdict::Later, places: Addresses::default(), said: None };
+                let answer =
+                    admin::AdminAnswer { verdict: ChangeVerdict::Later, places: Addresses::default(), said: None };
                 admin::reply(&mut stream, &answer).await.expect("it listens");
             }
         }
     };
     let dialing = async {
-        let linked = dialer.dial(&address, ReplicaId(1), Kind::Data).await.map(drop);
+        let linked = dialer.dial(&address, ReplicaId(1), LinkKind::Data).await.map(drop);
         let asked = admin::ask(&address, &dialer.access, &Question::Book).await.map(drop);
         for ended in [&linked, &asked] {
             assert!(matches!(ended, Ok(()) | Err(LinkError::RefusedByPeer(_))), "{ended:?}");

@@ -106,19 +106,19 @@ async fn dialed(replica: &Identity, answers: &[&str]) -> (Vec<String>, LinkError
         heard.extend(rest.lines().map(str::to_owned));
         heard
     };
-    let (ended, heard) = tokio::join!(replica.dial(&address, ReplicaId(2), Kind::Data), stranger);
+    let (ended, heard) = tokio::join!(replica.dial(&address, ReplicaId(2), LinkKind::Data), stranger);
     (heard, ended.expect_err("a stranger is taken for a replica"))
 }
 
 #[actix_rt::test]
 async fn a_stranger_that_is_dialed_gets_one_proof_and_ends_no_process() {
     let ours = replica(3, SECRETS[0]);
-    let twin = format!("refuse|{}", Refused::Twin(ReplicaId(3)));
-    let gone = format!("refuse|{}", Refused::Gone(member(3)));
+    let twin = format!("refuse|{}", LinkRefusal::Twin(ReplicaId(3)));
+    let gone = format!("refuse|{}", LinkRefusal::Gone(member(3)));
     for word in [twin, gone, hello(2, 3).print()] {
         let proven = format!("{word}|{}", "0".repeat(64));
         let (heard, why) = dialed(&ours, &["nonce|5", &proven]).await;
-        assert!(matches!(why, LinkError::Refused(Refused::WrongSecret)), "{why}");
+        assert!(matches!(why, LinkError::Refused(LinkRefusal::WrongSecret)), "{why}");
         assert!(heard.len() == 2 && heard[1].starts_with("proof|"), "{heard:?}");
         let (heard, _) = dialed(&ours, &[&proven]).await;
         assert_eq!(heard.len(), 1, "without a nonce there is no proof: {heard:?}");
@@ -133,7 +133,7 @@ async fn replicas_that_share_the_secret_are_linked_and_a_removed_one_is_told_so(
     let address = listener.local_addr().expect("bound").to_string();
     let meets = async |dialer: &Identity| {
         let accepting = async { acceptor.accept(listener.accept().await.expect("a connection comes").0).await };
-        tokio::join!(dialer.dial(&address, ReplicaId(1), Kind::Data), accepting)
+        tokio::join!(dialer.dial(&address, ReplicaId(1), LinkKind::Data), accepting)
     };
     let (dialed, accepted) = meets(&replica(3, SECRETS[0])).await;
     assert_eq!(dialed.expect("linked").1.who, hello(1, 3).who);
@@ -142,12 +142,12 @@ async fn replicas_that_share_the_secret_are_linked_and_a_removed_one_is_told_so(
     let removed = replica(4, SECRETS[0]);
     let (dialed, accepted) = meets(&removed).await;
     assert!(matches!(dialed, Err(LinkError::RefusedByPeer(why)) if why.starts_with(GONE)));
-    assert!(matches!(accepted, Err(LinkError::Refused(Refused::Gone(_)))));
+    assert!(matches!(accepted, Err(LinkError::Refused(LinkRefusal::Gone(_)))));
     assert_eq!(removed.shared.shutdown_signal.spoken().await, Ending::Removed);
 
     let (dialed, accepted) = meets(&replica(3, SECRETS[1])).await;
-    assert!(matches!(dialed, Err(LinkError::RefusedByPeer(why)) if why == Refused::WrongSecret.to_string()));
-    assert!(matches!(accepted, Err(LinkError::Refused(Refused::WrongSecret))));
+    assert!(matches!(dialed, Err(LinkError::RefusedByPeer(why)) if why == LinkRefusal::WrongSecret.to_string()));
+    assert!(matches!(accepted, Err(LinkError::Refused(LinkRefusal::WrongSecret))));
 }
 
 /// Dials `acceptor` through a relay. Returns whether the link is encrypted at the dialer.
@@ -170,7 +170,7 @@ async fn through(
         drop(accepted);
     };
     tokio::select! {
-        dialed = dialer.dial(&at, ReplicaId(1), Kind::Data) => {
+        dialed = dialer.dial(&at, ReplicaId(1), LinkKind::Data) => {
             dialed.map(|(stream, _)| matches!(stream, PeerStream::Encrypted(_)))
         }
         _ = async { tokio::join!(passing, accepting) } => unreachable!("the acceptor's end stands"),
@@ -194,7 +194,10 @@ async fn a_relay_that_ends_tls_on_both_sides_is_refused_and_one_that_does_not_is
         let _ = tokio::io::copy_bidirectional(&mut near.io(), &mut far.io()).await;
     };
     let refused = through(ends_tls, &three, &one).await.expect_err("a relay reads everything");
-    assert!(matches!(&refused, LinkError::RefusedByPeer(why) if *why == Refused::WrongSecret.to_string()), "{refused}");
+    assert!(
+        matches!(&refused, LinkError::RefusedByPeer(why) if *why == LinkRefusal::WrongSecret.to_string()),
+        "{refused}"
+    );
 }
 
 #[actix_rt::test]
@@ -210,9 +213,9 @@ async fn a_plain_dial_is_refused_and_repeated_over_tls_and_no_relay_can_strip_it
         }
         ended
     };
-    let (dialed, accepted) = tokio::join!(three.dial(&address, ReplicaId(1), Kind::Data), accepting);
+    let (dialed, accepted) = tokio::join!(three.dial(&address, ReplicaId(1), LinkKind::Data), accepting);
     assert!(matches!(dialed, Ok((PeerStream::Encrypted(_), _))), "{dialed:?}");
-    assert!(matches!(accepted[0], Err(LinkError::Refused(Refused::Plain))), "{:?}", accepted[0]);
+    assert!(matches!(accepted[0], Err(LinkError::Refused(LinkRefusal::Plain))), "{:?}", accepted[0]);
 
     // A relay that speaks TLS to the dialer and plain text to the acceptor, on whose machine it is.
     let (one, three) = (replica_with(1, SECRETS[0], usual), replica_with(3, SECRETS[0], always));
@@ -222,5 +225,8 @@ async fn a_plain_dial_is_refused_and_repeated_over_tls_and_no_relay_can_strip_it
         let _ = tokio::io::copy_bidirectional(&mut near.io(), &mut far).await;
     };
     let refused = through(strips, &three, &one).await.expect_err("a relay reads everything");
-    assert!(matches!(&refused, LinkError::RefusedByPeer(why) if *why == Refused::WrongSecret.to_string()), "{refused}");
+    assert!(
+        matches!(&refused, LinkError::RefusedByPeer(why) if *why == LinkRefusal::WrongSecret.to_string()),
+        "{refused}"
+    );
 }

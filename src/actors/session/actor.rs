@@ -1,4 +1,4 @@
-//! The actor around [`Core`]: carries its turns out. Its future [`Io`] moves the bytes.
+//! The actor around [`SessionCore`]: carries its turns out. Its future [`Io`] moves the bytes.
 
 use std::io;
 use std::net::IpAddr;
@@ -20,10 +20,10 @@ use crate::actors::push::keys;
 use crate::actors::stopwatch::Stopwatch;
 use crate::actors::threads::hasher::{HashJob, Work};
 use crate::replica::events::Event;
-use crate::replica::fair_use::hash_queue::{Hashed, Purpose, Request};
+use crate::replica::fair_use::hash_queue::{HashRequest, Hashed, Purpose};
 use crate::replica::fair_use::user::User;
 use crate::session::SessionConfig;
-use crate::session::core::{Core, Turn};
+use crate::session::core::{SessionCore, Turn};
 use crate::session::delivery::backlog::Backlog;
 use crate::session::jobs::{Job, JobDone};
 use crate::session::messages::{News, SessionId, Slot};
@@ -38,7 +38,7 @@ pub struct Peer {
 }
 
 pub struct Session {
-    pub(super) core: Core,
+    pub(super) core: SessionCore,
     pub(super) outgoing: Outgoing,
     /// News for the core. The kernel is offered the output of earlier ones first.
     news: std::vec::IntoIter<News>,
@@ -60,7 +60,7 @@ impl Session {
         Self::create(|ctx| {
             ctx.spawn(Io::new(reader, Writer::new(writer)));
             Self {
-                core: Core::new(config, Instant::now()),
+                core: SessionCore::new(config, Instant::now()),
                 outgoing: Outgoing::default(),
                 news: Vec::new().into_iter(),
                 backlog: Backlog::default(),
@@ -74,7 +74,7 @@ impl Session {
 
     /// Gives the core the time, the progress and one input, and carries out the turn. The user pays for the time that its requests take,
     /// but not for pushes.
-    pub(super) fn turn(&mut self, ctx: &mut Context<Self>, input: impl FnOnce(&mut Core)) {
+    pub(super) fn turn(&mut self, ctx: &mut Context<Self>, input: impl FnOnce(&mut SessionCore)) {
         self.paid_turn(ctx, false, input);
     }
 
@@ -83,7 +83,7 @@ impl Session {
         self.paid_turn(ctx, true, |core| core.heard(bytes));
     }
 
-    fn paid_turn(&mut self, ctx: &mut Context<Self>, has_heard: bool, input: impl FnOnce(&mut Core)) {
+    fn paid_turn(&mut self, ctx: &mut Context<Self>, has_heard: bool, input: impl FnOnce(&mut SessionCore)) {
         let mut stopwatch = Stopwatch::start(Instant::now());
         self.core.at(stopwatch.now());
         self.core.progress(self.outgoing.written(), self.outgoing.acknowledged());
@@ -150,7 +150,7 @@ impl Session {
             Job::Check { account, given, stored } => (Purpose::Login(account), Work::Verify(given, stored)),
         };
         let (origin, connection) = (self.peer.address.into(), self.peer.session.0);
-        let request = Request { origin, purpose, connection, before: self.hashed };
+        let request = HashRequest { origin, purpose, connection, before: self.hashed };
         self.links.hasher.do_send(HashJob { slot, request, work, to: ctx.address().recipient() });
     }
 
@@ -164,7 +164,7 @@ impl Session {
     pub(super) fn broken(&mut self, why: &io::Error, ctx: &mut Context<Self>) {
         log::debug!("session {}: the connection broke: {}", self.peer.session.0, why.kind());
         if !self.closed {
-            self.turn(ctx, Core::gone);
+            self.turn(ctx, SessionCore::gone);
         }
         ctx.stop();
     }

@@ -9,7 +9,7 @@
 //! wants: output to write, lines to read, a time to wake up. Reader, session and writer are one task, because three tasks that wake each
 //! other took more time, and a fifth more memory (NOTEBOOK, "The program").
 //!
-//! It reads no more than [`Core::readable`] allows. So TCP stops a peer that sends faster than it is served, or reads slower than it
+//! It reads no more than [`SessionCore::readable`] allows. So TCP stops a peer that sends faster than it is served, or reads slower than it
 //! asks. No buffer is held while nothing comes, because it reads onto the stack.
 
 use std::future::Future;
@@ -29,7 +29,7 @@ use super::actor::Session;
 use super::turns::Place;
 use super::writer::Writer;
 use crate::actors::clients::kernel::Kernel;
-use crate::session::core::{Core, Watch};
+use crate::session::core::{SessionCore, Watch};
 use crate::session::limits::READ_BYTES_MAX;
 
 /// An alarm that goes off within this time is put off, if it is not needed.
@@ -91,7 +91,7 @@ where
         let mut deadline = session.core.next_deadline();
         let is_due = deadline.is_some_and(|at| at <= now);
         if is_due {
-            session.turn(ctx, Core::meet_deadlines);
+            session.turn(ctx, SessionCore::meet_deadlines);
             deadline = session.core.next_deadline();
         }
         if is_due || turns == TURNS_MAX {
@@ -157,7 +157,7 @@ where
         }
         self.has_heard_all = heard.filled().is_empty();
         if self.has_heard_all {
-            session.turn(ctx, Core::eof);
+            session.turn(ctx, SessionCore::eof);
         } else {
             session.hear(ctx, heard.filled());
         }

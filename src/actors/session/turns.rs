@@ -12,16 +12,16 @@ use crate::replica::fair_use::passes::Passes;
 use crate::replica::fair_use::user::User;
 
 /// A connection that waits for a later pass. `false`: it was woken.
-type Waiting = Rc<(Waker, Cell<bool>)>;
+type Parked = Rc<(Waker, Cell<bool>)>;
 
 thread_local! {
     /// Of this thread.
-    static PASSES: RefCell<Passes<Waiting>> = RefCell::default();
+    static PASSES: RefCell<Passes<Parked>> = RefCell::default();
 }
 
 /// One connection's place among the others.
 #[derive(Debug, Default)]
-pub(in crate::actors) struct Place(Option<Waiting>);
+pub(in crate::actors) struct Place(Option<Parked>);
 
 impl Place {
     /// Whether the connection may go on in this pass. Otherwise it is woken in a later one.

@@ -108,18 +108,18 @@ impl Outgoing {
 
 pub(super) struct Writer<W> {
     socket: W,
-    question: Option<Question>,
+    question: Option<KernelQuestion>,
 }
 
 /// When to ask the kernel next.
 #[derive(Clone, Copy, Debug)]
-struct Question {
+struct KernelQuestion {
     watch: Watch,
     pause: Duration,
     at: Instant,
 }
 
-impl Question {
+impl KernelQuestion {
     fn early(&self) -> Duration {
         if self.watch == Watch::Close { Duration::ZERO } else { EARLY }
     }
@@ -147,11 +147,11 @@ impl<W: AsyncWrite + Kernel + Unpin> Writer<W> {
 
     /// Asks the kernel, if it is time to. Returns whether the peer has more than before.
     pub(super) fn ask(&mut self, outgoing: &mut Outgoing, watch: Watch, now: Instant) -> io::Result<bool> {
-        let is_due = |question: &&mut Question| question.at <= now + question.early();
+        let is_due = |question: &&mut KernelQuestion| question.at <= now + question.early();
         let Some(question) = self.question.as_mut().filter(is_due) else { return Ok(false) };
         let news = outgoing.set_unacknowledged(self.socket.unacknowledged()?);
         let pause = next_pause(watch, question.pause, news);
-        *question = Question { watch, pause, at: now + pause };
+        *question = KernelQuestion { watch, pause, at: now + pause };
         Ok(news)
     }
 
@@ -167,7 +167,7 @@ impl<W: AsyncWrite + Kernel + Unpin> Writer<W> {
             self.question = None;
         } else if self.question.is_none_or(|question| question.watch < watch) {
             let pause = first_pause(watch);
-            self.question = Some(Question { watch, pause, at: now + pause });
+            self.question = Some(KernelQuestion { watch, pause, at: now + pause });
         }
         self.question.map(|question| question.at)
     }

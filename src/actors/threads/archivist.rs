@@ -35,14 +35,14 @@ pub fn start(data: PathBuf, archive: Option<PathBuf>, to: Recipient<Event>) -> i
             log::warn!("the archivist cannot get a low priority, so compacting the log will delay clients: {error}");
         }
         // An error means that the replica stops.
-        let _ = run(&data, archive.as_deref(), &mut Desk { queue, next: None }, &to);
+        let _ = run(&data, archive.as_deref(), &mut ArchiveQueue { queue, next: None }, &to);
     })
 }
 
 /// The replica stops.
 struct Over;
 
-fn run(data: &Path, archive: Option<&Path>, desk: &mut Desk, to: &Recipient<Event>) -> Result<(), Over> {
+fn run(data: &Path, archive: Option<&Path>, desk: &mut ArchiveQueue, to: &Recipient<Event>) -> Result<(), Over> {
     let base = BaseState::of(data);
     // Where the log was cut without one: the sooner there is a base state, the more can be replayed.
     insist(&base, desk, |is_over| base.require(is_over))?;
@@ -67,7 +67,7 @@ fn prepare(
     archive: Option<&Path>,
     upto: Index,
     base: &BaseState,
-    desk: &mut Desk,
+    desk: &mut ArchiveQueue,
 ) -> Result<Option<Checkpoint>, Over> {
     let mark = insist(base, desk, |is_over| base.advance(upto, is_over))?;
     if let (Some(mark), Some(archive)) = (mark, archive) {
@@ -76,8 +76,8 @@ fn prepare(
     Ok(mark)
 }
 
-fn write_archive(data: &Path, archive: &Path, upto: Index, desk: &mut Desk) -> Result<(), Over> {
-    let mut trouble = Trouble::default();
+fn write_archive(data: &Path, archive: &Path, upto: Index, desk: &mut ArchiveQueue) -> Result<(), Over> {
+    let mut trouble = ArchiveTrouble::default();
     while let Err(error) = storage::archive(data, archive, upto) {
         trouble.tell("the archive cannot be written, so the log is not compacted, and grows", &error);
         desk.pause()?;
@@ -91,10 +91,10 @@ fn write_archive(data: &Path, archive: &Path, upto: Index, desk: &mut Desk) -> R
 /// Tries until it succeeds. A base state that cannot be written for too long is given up, so that the log can be compacted.
 fn insist<T>(
     base: &BaseState,
-    desk: &mut Desk,
+    desk: &mut ArchiveQueue,
     mut act: impl FnMut(IsOver<'_>) -> Result<T, StorageError>,
 ) -> Result<T, Over> {
-    let mut trouble = Trouble::default();
+    let mut trouble = ArchiveTrouble::default();
     loop {
         let error = match act(&mut || desk.is_over()) {
             Ok(done) => return Ok(done),
@@ -125,12 +125,12 @@ fn insist<T>(
 
 /// What goes wrong, each told once.
 #[derive(Default)]
-struct Trouble {
+struct ArchiveTrouble {
     since: Option<Instant>,
     told: String,
 }
 
-impl Trouble {
+impl ArchiveTrouble {
     /// Returns how long it lasts.
     fn tell(&mut self, what: &str, error: &impl Display) -> Duration {
         let error = error.to_string();
@@ -143,12 +143,12 @@ impl Trouble {
 }
 
 /// The queue. The next job comes only when the last one is done, or while the thread begins.
-struct Desk {
+struct ArchiveQueue {
     queue: Receiver<Surplus>,
     next: Option<Surplus>,
 }
 
-impl Desk {
+impl ArchiveQueue {
     fn next(&mut self) -> Result<Surplus, Over> {
         self.next.take().map_or_else(|| self.queue.recv().map_err(|_| Over), Ok)
     }

@@ -15,10 +15,10 @@ use crate::replica::fair_use::user::User;
 /// Below that of clients, and above that of searches and passwords: an alert must not wait for these.
 const NICENESS: i32 = 10;
 
-type Job = Box<dyn FnOnce() + Send>;
+type BodyJob = Box<dyn FnOnce() + Send>;
 
 /// The queue of the thread, which ends when this is dropped.
-pub struct BodyThread(Sender<(User, Job)>);
+pub struct BodyThread(Sender<(User, BodyJob)>);
 
 impl BodyThread {
     pub fn start() -> io::Result<Self> {
@@ -40,7 +40,7 @@ impl BodyThread {
     }
 }
 
-fn run(queue: &Receiver<(User, Job)>) {
+fn run(queue: &Receiver<(User, BodyJob)>) {
     // On Linux, this is the priority of the calling thread. Without it, the thread only gets more time.
     let _ = rustix::process::setpriority_process(None, NICENESS);
     let mut jobs = FairQueue::default();

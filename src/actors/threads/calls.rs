@@ -41,7 +41,7 @@ impl Calls {
     pub fn start(program: &Path, to: Recipient<Event>) -> io::Result<Self> {
         // Without a folder, it would be looked for among the system's programs.
         let program = std::path::absolute(program)?;
-        let shared = || (program, to, RefCell::new(Told::default()));
+        let shared = || (program, to, RefCell::new(LastFailure::default()));
         let calls = start_tasks("calls", shared, async |shared, waiting: Waiting| {
             let (program, to, told) = &*shared;
             let failure = run(program, &waiting, PROGRAM_MAX).await.err();
@@ -65,9 +65,9 @@ impl Calls {
 
 /// The last failure in the log, when it was told, and for which account.
 #[derive(Debug, Default)]
-struct Told(Option<(String, Instant, Name)>);
+struct LastFailure(Option<(String, Instant, Name)>);
 
-impl Told {
+impl LastFailure {
     /// What the log does not say yet. A program can fail for one account, and work for all others.
     fn news(&mut self, account: &Name, failure: Option<String>, now: Instant) -> Option<(Level, String)> {
         match (&self.0, failure) {
@@ -150,7 +150,7 @@ mod tests {
     #[test]
     fn a_failure_is_told_once_and_its_end_when_the_same_account_was_called() {
         let [ann, bob] = ["ann", "bob"].map(Name::from_stored);
-        let (mut told, now) = (Told::default(), Instant::now());
+        let (mut told, now) = (LastFailure::default(), Instant::now());
         let mut news = |account, failure: Option<&str>, at| {
             told.news(account, failure.map(str::to_owned), at).map(|(_, text)| text).unwrap_or_default()
         };

@@ -23,11 +23,11 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// For the threads that write. The thread that looks for space ends when all of these are dropped.
 #[derive(Clone)]
 pub struct DiskSpace {
-    space: Arc<Space>,
+    space: Arc<SpaceKeeper>,
     _jobs: Sender<()>,
 }
 
-struct Space {
+struct SpaceKeeper {
     reserve: Reserve,
     is_full: Mutex<bool>,
     to: Recipient<Event>,
@@ -36,7 +36,7 @@ struct Space {
 impl DiskSpace {
     /// Takes the reserve. If there is no space for it, the disk counts as full from the start.
     pub fn start(reserve: Reserve, to: Recipient<Event>) -> io::Result<(Self, JoinHandle<()>)> {
-        let space = Arc::new(Space { reserve, is_full: Mutex::new(false), to });
+        let space = Arc::new(SpaceKeeper { reserve, is_full: Mutex::new(false), to });
         space.look();
         let watched = Arc::clone(&space);
         let Worker { jobs, thread } = Worker::start("disk-space", move |queue: Receiver<()>| {
@@ -61,7 +61,7 @@ impl DiskSpace {
     }
 }
 
-impl Space {
+impl SpaceKeeper {
     fn ran_out(&self) -> bool {
         let Ok(mut is_full) = self.is_full.try_lock() else {
             // Another thread is releasing it.

@@ -41,26 +41,26 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(2);
 /// The pause after the folder could not be opened.
 const OPEN_PAUSE: Duration = Duration::from_secs(5);
 
-type Answer<T> = oneshot::Sender<Result<T, StorageError>>;
+type Responder<T> = oneshot::Sender<Result<T, StorageError>>;
 
-enum Write {
+enum FileWrite {
     Part { hash: FileHash, whole: u64, offset: u64, bytes: Bytes },
     Remove(FileHash),
-    Begin(Answer<FilePart>),
-    Add(FilePart, Vec<u8>, Answer<(FilePart, Vec<u8>)>),
-    Finish(FilePart, Answer<(FileHash, u64, FileKind)>),
+    Begin(Responder<FilePart>),
+    Add(FilePart, Vec<u8>, Responder<(FilePart, Vec<u8>)>),
+    Finish(FilePart, Responder<(FileHash, u64, FileKind)>),
 }
 
-enum Read {
+enum FileRead {
     For(ReplicaId, FileHash, u64),
-    Show(FileHash, u64, Answer<Bytes>),
+    Show(FileHash, u64, Responder<Bytes>),
 }
 
 /// The queues of both threads. They end when all of these are dropped.
 #[derive(Clone)]
 pub struct FileThreads {
-    writes: Sender<Write>,
-    reads: Sender<Read>,
+    writes: Sender<FileWrite>,
+    reads: Sender<FileRead>,
 }
 
 impl FileThreads {
@@ -70,11 +70,11 @@ impl FileThreads {
         let events = to.clone();
         let writes = Worker::start("file-writer", move |queue| {
             let (arriving, finished, durable, unknown) = Default::default();
-            Writer { store: writer, to: events, arriving, finished, durable, unknown, seen: None }.run(&queue)
+            FileWriter { store: writer, to: events, arriving, finished, durable, unknown, seen: None }.run(&queue)
         })?;
         let reads = Worker::start("file-reader", move |queue| {
             let (buffers, unchecked, sound) = Default::default();
-            Reader { store: reader, to, buffers, unchecked, sound }.run(&queue)
+            FileReader { store: reader, to, buffers, unchecked, sound }.run(&queue)
         })?;
         Ok((Self { writes: writes.jobs, reads: reads.jobs }, [writes.thread, reads.thread]))
     }
@@ -84,29 +84,29 @@ impl FileThreads {
         // A thread lives as long as its queue.
         let _ = match job {
             FileJob::Write { hash, whole, offset, bytes } => {
-                self.writes.send(Write::Part { hash, whole, offset, bytes }).is_ok()
+                self.writes.send(FileWrite::Part { hash, whole, offset, bytes }).is_ok()
             }
-            FileJob::Remove(hash) => self.writes.send(Write::Remove(hash)).is_ok(),
-            FileJob::Read { to, hash, offset } => self.reads.send(Read::For(to, hash, offset)).is_ok(),
+            FileJob::Remove(hash) => self.writes.send(FileWrite::Remove(hash)).is_ok(),
+            FileJob::Read { to, hash, offset } => self.reads.send(FileRead::For(to, hash, offset)).is_ok(),
         };
     }
 
     /// A client sends a file.
     pub async fn receive(&self) -> Result<FilePart, StorageError> {
-        self.write(Write::Begin).await
+        self.write(FileWrite::Begin).await
     }
 
     /// The next bytes of it. Returns when they are on the disk, so nothing queues. The buffer comes back empty.
     pub async fn add(&self, part: FilePart, bytes: Vec<u8>) -> Result<(FilePart, Vec<u8>), StorageError> {
-        self.write(|answer| Write::Add(part, bytes, answer)).await
+        self.write(|answer| FileWrite::Add(part, bytes, answer)).await
     }
 
     /// All has arrived. Returns when it is on stable storage, and the replica has been told.
     pub async fn finish(&self, part: FilePart) -> Result<(FileHash, u64, FileKind), StorageError> {
-        self.write(|answer| Write::Finish(part, answer)).await
+        self.write(|answer| FileWrite::Finish(part, answer)).await
     }
 
-    async fn write<T>(&self, job: impl FnOnce(Answer<T>) -> Write) -> Result<T, StorageError> {
+    async fn write<T>(&self, job: impl FnOnce(Responder<T>) -> FileWrite) -> Result<T, StorageError> {
         let (answer, answered) = oneshot::channel();
         self.writes.send(job(answer)).map_err(|_| StorageError::Stopping)?;
         answered.await.unwrap_or(Err(StorageError::Stopping))
@@ -115,12 +115,12 @@ impl FileThreads {
     /// The next bytes of a file from `offset` on. None: it is not here, or has no more.
     pub async fn show(&self, hash: FileHash, offset: u64) -> Result<Bytes, StorageError> {
         let (answer, answered) = oneshot::channel();
-        self.reads.send(Read::Show(hash, offset, answer)).map_err(|_| StorageError::Stopping)?;
+        self.reads.send(FileRead::Show(hash, offset, answer)).map_err(|_| StorageError::Stopping)?;
         answered.await.unwrap_or(Err(StorageError::Stopping))
     }
 }
 
-struct Writer {
+struct FileWriter {
     store: FileStore,
     to: Recipient<Event>,
     /// From other replicas.
@@ -135,8 +135,8 @@ struct Writer {
     seen: Option<(i64, i64)>,
 }
 
-impl Writer {
-    fn run(mut self, queue: &Receiver<Write>) {
+impl FileWriter {
+    fn run(mut self, queue: &Receiver<FileWrite>) {
         loop {
             match self.store.open() {
                 Ok(here) => {
@@ -190,17 +190,17 @@ impl Writer {
         Ok(())
     }
 
-    fn does(&mut self, job: Write) {
+    fn does(&mut self, job: FileWrite) {
         // The request may have ended.
         match job {
-            Write::Part { hash, whole, offset, bytes } => {
+            FileWrite::Part { hash, whole, offset, bytes } => {
                 let news = self.part_arrived(hash, whole, offset, &bytes).unwrap_or_else(|error| {
                     log::warn!("a file of a message cannot be stored here, and is fetched again: {error}");
                     FileNews::NotWritten { hash, is_full: matches!(error, StorageError::Full) }
                 });
                 self.to.do_send(Event::File(news));
             }
-            Write::Remove(hash) => {
+            FileWrite::Remove(hash) => {
                 self.arriving.remove(&hash);
                 // It has come again since the replica asked for this.
                 if self.finished.get(&hash).is_some_and(|at| at.elapsed() < REMOVED_AFTER) {
@@ -211,13 +211,13 @@ impl Writer {
                     log::error!("{error}");
                 }
             }
-            Write::Begin(answer) => drop(answer.send(self.store.begin())),
-            Write::Add(mut part, mut bytes, answer) => {
+            FileWrite::Begin(answer) => drop(answer.send(self.store.begin())),
+            FileWrite::Add(mut part, mut bytes, answer) => {
                 let added = part.add(&bytes);
                 bytes.clear();
                 let _ = answer.send(added.map(|()| (part, bytes)));
             }
-            Write::Finish(part, answer) => {
+            FileWrite::Finish(part, answer) => {
                 let finished = part.finish(None);
                 if let Ok((hash, bytes, _)) = &finished {
                     self.arriving.remove(hash);
@@ -264,7 +264,7 @@ impl Writer {
     }
 }
 
-struct Reader {
+struct FileReader {
     store: FileStore,
     to: Recipient<Event>,
     buffers: Buffers,
@@ -274,12 +274,12 @@ struct Reader {
     sound: HashMap<FileHash, (Instant, (i64, i64))>,
 }
 
-impl Reader {
-    fn run(mut self, queue: &Receiver<Read>) {
+impl FileReader {
+    fn run(mut self, queue: &Receiver<FileRead>) {
         let mut due = Instant::now() + CHECK_PAUSE;
         loop {
             match queue.recv_timeout(due.saturating_duration_since(Instant::now())) {
-                Ok(Read::For(to, hash, offset)) => {
+                Ok(FileRead::For(to, hash, offset)) => {
                     let bytes = self.read(hash, offset).unwrap_or_else(|error| {
                         log::error!("{error}");
                         Bytes::new()
@@ -287,7 +287,7 @@ impl Reader {
                     self.to.do_send(Event::File(FileNews::Read { to, hash, offset, bytes }));
                 }
                 // The request may have ended.
-                Ok(Read::Show(hash, offset, answer)) => drop(answer.send(self.read(hash, offset))),
+                Ok(FileRead::Show(hash, offset, answer)) => drop(answer.send(self.read(hash, offset))),
                 Err(RecvTimeoutError::Timeout) => due = Instant::now() + self.check_next(),
                 Err(RecvTimeoutError::Disconnected) => return,
             }

@@ -22,7 +22,7 @@ use chat::{Password, PasswordHash};
 use crate::actors::messages::JobEnded;
 use crate::actors::timer::Timer;
 use crate::memory;
-use crate::replica::fair_use::hash_queue::{HashQueue, Request, TICK};
+use crate::replica::fair_use::hash_queue::{HashQueue, HashRequest, TICK};
 use crate::session::jobs::JobDone;
 use crate::session::messages::Slot;
 
@@ -45,7 +45,7 @@ pub enum Work {
 pub struct HashJob {
     pub slot: Slot,
     /// Decides the order.
-    pub request: Request,
+    pub request: HashRequest,
     pub work: Work,
     pub to: Recipient<JobEnded>,
 }
@@ -56,7 +56,7 @@ impl Message for HashJob {
 
 /// A thread → Hasher: its job is done.
 struct Free {
-    request: Request,
+    request: HashRequest,
     to: Recipient<JobEnded>,
     answer: JobEnded,
 }

@@ -60,7 +60,7 @@ const JOBS_MAX: usize = 256;
 /// Jobs on their way to the thread, which receives them between two steps of a search.
 const INBOX_JOBS_MAX: usize = 4 * JOBS_MAX;
 
-struct Job {
+struct SearchJob {
     slot: Slot,
     search: Search,
     to: Recipient<JobEnded>,
@@ -69,8 +69,8 @@ struct Job {
 }
 
 /// To the thread.
-enum Told {
-    Job(Job),
+enum ToMatcher {
+    Job(SearchJob),
     /// The state has more messages than before.
     Grown,
 }
@@ -78,7 +78,7 @@ enum Told {
 /// Sends jobs to the thread, which ends when the last clone is dropped.
 #[derive(Clone)]
 pub struct Matcher {
-    jobs: SyncSender<Told>,
+    jobs: SyncSender<ToMatcher>,
 }
 
 impl Matcher {
@@ -92,7 +92,7 @@ impl Matcher {
         let (jobs, inbox) = sync_channel(INBOX_JOBS_MAX);
         let thread = std::thread::Builder::new()
             .name("matcher".to_owned())
-            .spawn(move || run(&names, index, require_password, &replicator, &mut Desk::new(inbox)))?;
+            .spawn(move || run(&names, index, require_password, &replicator, &mut SearchQueue::new(inbox)))?;
         Ok((Self { jobs }, thread))
     }
 
@@ -102,9 +102,9 @@ impl Matcher {
     }
 
     pub fn queue(&self, user: User, slot: Slot, search: Search, to: Recipient<JobEnded>) {
-        let job = Job { slot, search, to, user, queued: Instant::now() };
-        if let Err(TrySendError::Full(Told::Job(job)) | TrySendError::Disconnected(Told::Job(job))) =
-            self.jobs.try_send(Told::Job(job))
+        let job = SearchJob { slot, search, to, user, queued: Instant::now() };
+        if let Err(TrySendError::Full(ToMatcher::Job(job)) | TrySendError::Disconnected(ToMatcher::Job(job))) =
+            self.jobs.try_send(ToMatcher::Job(job))
         {
             refuse(job);
         }
@@ -113,7 +113,7 @@ impl Matcher {
     /// There are messages for the index.
     pub fn state_has_grown(&self) {
         // If the queue is full, the thread looks anyway before it rests.
-        let _ = self.jobs.try_send(Told::Grown);
+        let _ = self.jobs.try_send(ToMatcher::Grown);
     }
 }
 
@@ -122,7 +122,7 @@ fn run(
     mut index: WordIndex,
     require_password: bool,
     replicator: &Recipient<Event>,
-    desk: &mut Desk,
+    desk: &mut SearchQueue,
 ) {
     // On Linux, this is the priority of the calling thread.
     if let Err(error) = rustix::process::setpriority_process(None, NICENESS) {
@@ -137,9 +137,9 @@ fn run(
         }
         while desk.is_idle() && !names.is_held_up() && index.go_on() {}
         let job = match desk.next() {
-            Next::Job(job) => job,
-            Next::Grown => continue,
-            Next::End => return,
+            MatcherTask::Job(job) => job,
+            MatcherTask::Grown => continue,
+            MatcherTask::End => return,
         };
         if matches!(job.search, Search::Messages(..)) && !names.is_held_up() {
             (0..CATCH_UP_STEPS).all(|_| index.catch_up());
@@ -183,7 +183,12 @@ impl Census {
     }
 }
 
-fn perform(names: &NamesReader, index: &mut WordIndex, job: &Job, desk: &mut Desk) -> Result<Found, StorageError> {
+fn perform(
+    names: &NamesReader,
+    index: &mut WordIndex,
+    job: &SearchJob,
+    desk: &mut SearchQueue,
+) -> Result<Found, StorageError> {
     let (begun, end) = (cpu_time(), Instant::now() + SEARCH_MAX);
     let may_go_on = || {
         desk.take_in();
@@ -215,44 +220,44 @@ fn perform(names: &NamesReader, index: &mut WordIndex, job: &Job, desk: &mut Des
 }
 
 /// What the thread does next.
-enum Next {
-    Job(Job),
+enum MatcherTask {
+    Job(SearchJob),
     Grown,
     /// No more will come.
     End,
 }
 
-struct Desk {
-    inbox: Receiver<Told>,
+struct SearchQueue {
+    inbox: Receiver<ToMatcher>,
     /// Since the index was brought up to date.
     has_grown: bool,
-    jobs: FairQueue<Job>,
+    jobs: FairQueue<SearchJob>,
     /// The long searches of each user.
     long: Recent<User>,
 }
 
-impl Desk {
-    fn new(inbox: Receiver<Told>) -> Self {
+impl SearchQueue {
+    fn new(inbox: Receiver<ToMatcher>) -> Self {
         Self { inbox, has_grown: false, jobs: FairQueue::default(), long: Recent::default() }
     }
 
-    fn next(&mut self) -> Next {
+    fn next(&mut self) -> MatcherTask {
         loop {
             if self.jobs.is_empty() {
                 match self.inbox.recv() {
                     Ok(told) => self.told(told),
-                    Err(_) => return Next::End,
+                    Err(_) => return MatcherTask::End,
                 }
             }
             self.take_in();
             if self.jobs.is_empty() && std::mem::take(&mut self.has_grown) {
-                return Next::Grown;
+                return MatcherTask::Grown;
             }
             let Some((_, job)) = self.jobs.pop() else { continue };
             if job.queued.elapsed() > WAIT_MAX {
                 refuse(job);
             } else if job.to.connected() {
-                return Next::Job(job);
+                return MatcherTask::Job(job);
             }
         }
     }
@@ -276,14 +281,14 @@ impl Desk {
         }
     }
 
-    fn told(&mut self, told: Told) {
+    fn told(&mut self, told: ToMatcher) {
         match told {
-            Told::Job(job) => self.put(job),
-            Told::Grown => self.has_grown = true,
+            ToMatcher::Job(job) => self.put(job),
+            ToMatcher::Grown => self.has_grown = true,
         }
     }
 
-    fn put(&mut self, job: Job) {
+    fn put(&mut self, job: SearchJob) {
         self.jobs.push(job.user, 1, job);
         if self.jobs.len() > JOBS_MAX
             && let Some((_, job)) = self.jobs.pop_last()
@@ -307,7 +312,7 @@ impl Desk {
     }
 }
 
-fn refuse(job: Job) {
+fn refuse(job: SearchJob) {
     job.to.do_send(JobEnded { slot: job.slot, done: JobDone::Found(Found::Busy) });
 }
 
@@ -326,13 +331,13 @@ mod tests {
         let (to, mut heard) = listener(&Arbiter::current());
         let job = |user, slot| {
             let search = Search::Among(Pattern::new("a").expect("short"), vec![Name::from_stored("ann")]);
-            Job { slot: Slot(slot), search, to: to.clone(), user, queued: Instant::now() }
+            SearchJob { slot: Slot(slot), search, to: to.clone(), user, queued: Instant::now() }
         };
         let (_jobs, inbox) = sync_channel(1);
-        let mut desk = Desk::new(inbox);
+        let mut desk = SearchQueue::new(inbox);
         let many = JOBS_MAX as u64;
         (0..many).for_each(|slot| desk.put(job(greedy, slot)));
-        let Next::Job(first) = desk.next() else { panic!("jobs wait") };
+        let MatcherTask::Job(first) = desk.next() else { panic!("jobs wait") };
         desk.charge(first.user, Duration::from_secs(1), Instant::now());
         assert!(!desk.gives_way(greedy, Instant::now()), "no other user waits");
         desk.put(job(greedy, many));
@@ -345,7 +350,7 @@ mod tests {
             "the newest of the one with most"
         );
         assert!(
-            matches!(desk.next(), Next::Job(job) if job.slot == Slot(7_000)),
+            matches!(desk.next(), MatcherTask::Job(job) if job.slot == Slot(7_000)),
             "a search of a second is paid for first"
         );
         desk.charge(ann, Duration::from_secs(1), Instant::now());

@@ -19,17 +19,17 @@ const NICENESS: i32 = 10;
 
 /// The threads. They end when this is dropped.
 pub struct Prefetching {
-    idle: Arc<Mutex<Vec<Sender<Job>>>>,
+    idle: Arc<Mutex<Vec<Sender<PrefetchJob>>>>,
     started: usize,
     prefetcher: Prefetcher,
     to: Recipient<Event>,
 }
 
-struct Job {
+struct PrefetchJob {
     number: u64,
     query: Query,
     /// The way to the thread. It is among the idle ones again when the job is done.
-    thread: Sender<Job>,
+    thread: Sender<PrefetchJob>,
 }
 
 impl Prefetching {
@@ -43,18 +43,18 @@ impl Prefetching {
             // Then the state's thread reads from the disk.
             return self.to.do_send(Event::Prefetched(number, true));
         };
-        let job = Job { number, query, thread: thread.clone() };
+        let job = PrefetchJob { number, query, thread: thread.clone() };
         thread.send(job).expect("a thread lives as long as there is a way to it");
     }
 
-    fn start(&mut self) -> Option<Sender<Job>> {
-        let (jobs, queue) = channel::<Job>();
+    fn start(&mut self) -> Option<Sender<PrefetchJob>> {
+        let (jobs, queue) = channel::<PrefetchJob>();
         let (idle, to) = (Arc::downgrade(&self.idle), self.to.clone());
         let mut prefetcher = self.prefetcher.another();
         let thread = Builder::new().name(format!("prefetch-{}", self.started)).spawn(move || {
             let _ = rustix::process::setpriority_process(None, NICENESS);
             let mut disk_reads = DiskReads::default();
-            for Job { number, query, thread } in queue {
+            for PrefetchJob { number, query, thread } in queue {
                 if let Err(error) = prefetcher.prefetch(&query) {
                     // If something is wrong, the state's thread finds it.
                     log::debug!("a prefetch has ended early: {error}");
@@ -85,6 +85,6 @@ impl Drop for Prefetching {
     }
 }
 
-fn lock(idle: &Mutex<Vec<Sender<Job>>>) -> MutexGuard<'_, Vec<Sender<Job>>> {
+fn lock(idle: &Mutex<Vec<Sender<PrefetchJob>>>) -> MutexGuard<'_, Vec<Sender<PrefetchJob>>> {
     idle.lock().unwrap_or_else(PoisonError::into_inner)
 }

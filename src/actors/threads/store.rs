@@ -27,7 +27,7 @@ use crate::consensus::{Batch, Boot, Entry, Member};
 use crate::machine::{self, MachineStorage};
 use crate::memory;
 use crate::replica::applying;
-use crate::replica::events::{Asked, Event, LogJob, StateJob, StateNews};
+use crate::replica::events::{Event, LogJob, StateJob, StateNews, StateQuery};
 use crate::replica::fair_use::fair_queue::{FairQueue, micros};
 use crate::replica::fair_use::user::User;
 use crate::storage::{LogStore, StateStore, StorageError};
@@ -300,7 +300,7 @@ fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
 
 #[derive(Default)]
 struct Queries {
-    waiting: FairQueue<Asked>,
+    waiting: FairQueue<StateQuery>,
     /// The user of the last long query, and when its pause ends.
     pause: Option<(User, Instant)>,
 }
@@ -539,7 +539,7 @@ impl Applier {
         let (mut news, mut stopwatch) = (Vec::new(), Stopwatch::start(Instant::now()));
         let end = stopwatch.now() + QUERIES_TIME_MAX;
         while stopwatch.now() < end
-            && let Some((user, Asked { number, query, .. })) = queries.waiting.pop()
+            && let Some((user, StateQuery { number, query, .. })) = queries.waiting.pop()
         {
             let answer = self.until_there_is_room(|applier| {
                 if !applier.uncommitted.is_empty() {

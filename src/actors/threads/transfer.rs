@@ -13,9 +13,9 @@ use actix::Recipient;
 use super::worker::Worker;
 use crate::consensus::{Index, Member, ReplicaId, Snapshot};
 use crate::replica::events::{Event, TransferJob};
-use crate::storage::{Incoming, Outgoing};
+use crate::storage::{Incoming, OutgoingSnapshot};
 use crate::wire::limits::CHUNK_BYTES_MAX;
-use crate::wire::{Chunk, Fetch};
+use crate::wire::{Chunk, FetchChunk};
 
 /// Chunks that were requested and have not arrived: 4 MiB.
 const PIECES_ASKED: u64 = 16;
@@ -34,25 +34,36 @@ const TOLD_INTERVAL: Duration = Duration::from_secs(5);
 pub fn start(dir: PathBuf, me: Member, cluster: String, to: Recipient<Event>) -> std::io::Result<Worker<TransferJob>> {
     Worker::start("transfer", move |queue| {
         let left_over = Incoming::is_half_there(&dir).then(|| Instant::now() + LEFT_OVER_MAX);
-        Transfer { dir, me, cluster, to, queue, outgoing: None, used: Instant::now(), fetching: None, left_over }.run();
+        SnapshotTransfer {
+            dir,
+            me,
+            cluster,
+            to,
+            queue,
+            outgoing: None,
+            used: Instant::now(),
+            fetching: None,
+            left_over,
+        }
+        .run();
     })
 }
 
-struct Transfer {
+struct SnapshotTransfer {
     dir: PathBuf,
     me: Member,
     cluster: String,
     to: Recipient<Event>,
     queue: Receiver<TransferJob>,
-    outgoing: Option<Outgoing>,
+    outgoing: Option<OutgoingSnapshot>,
     /// The time of the last request for the outgoing snapshot.
     used: Instant,
-    fetching: Option<Fetching>,
+    fetching: Option<Receiving>,
     /// When the part from an earlier run is removed.
     left_over: Option<Instant>,
 }
 
-struct Fetching {
+struct Receiving {
     from: ReplicaId,
     incoming: Incoming,
     /// Asked for up to here.
@@ -63,7 +74,7 @@ struct Fetching {
     told_at: u64,
 }
 
-impl Transfer {
+impl SnapshotTransfer {
     fn run(mut self) {
         loop {
             let unused = self.outgoing.as_ref().map(|_| self.used + UNUSED_MAX);
@@ -122,7 +133,7 @@ impl Transfer {
             }
             self.outgoing = None;
             let began = Instant::now();
-            match Outgoing::make(&self.dir) {
+            match OutgoingSnapshot::make(&self.dir) {
                 Ok(Some(made)) => {
                     let (base, mib) = (made.snapshot.base.index, made.snapshot.bytes >> 20);
                     log::info!("made a snapshot of the state after entry {base}: {mib} MiB in {:?}", began.elapsed());
@@ -141,7 +152,7 @@ impl Transfer {
         }
     }
 
-    fn read(&mut self, to: ReplicaId, fetch: Fetch) {
+    fn read(&mut self, to: ReplicaId, fetch: FetchChunk) {
         // A newer snapshot was made since. The receiver is offered that one.
         let Some(outgoing) = self.outgoing.as_ref().filter(|o| o.snapshot.checksum == fetch.copy) else { return };
         self.used = Instant::now();
@@ -171,7 +182,7 @@ impl Transfer {
         let (base, mib) = (incoming.snapshot().base.index, incoming.snapshot().bytes >> 20);
         let at = incoming.offset();
         log::info!("fetching the state after entry {base} from replica {from}: {mib} MiB, from byte {at} on");
-        self.fetching = Some(Fetching { from, asked: at, incoming, tries, told: Instant::now(), told_at: at });
+        self.fetching = Some(Receiving { from, asked: at, incoming, tries, told: Instant::now(), told_at: at });
         self.ask();
         self.finish_if_whole();
     }
@@ -183,7 +194,7 @@ impl Transfer {
         let until = bytes.min(fetching.incoming.offset() + PIECES_ASKED * CHUNK_BYTES_MAX as u64);
         let mut asks = Vec::new();
         while fetching.asked < until {
-            asks.push(Fetch { copy, offset: fetching.asked });
+            asks.push(FetchChunk { copy, offset: fetching.asked });
             fetching.asked += CHUNK_BYTES_MAX as u64;
         }
         if !asks.is_empty() {
@@ -237,7 +248,7 @@ impl Transfer {
     }
 }
 
-impl Fetching {
+impl Receiving {
     fn tell(&mut self) {
         let passed = self.told.elapsed();
         if passed < TOLD_INTERVAL {

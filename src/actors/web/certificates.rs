@@ -25,17 +25,17 @@ const HANDSHAKE: u8 = 22;
 
 /// The certificate of the doors. Clones show the same.
 #[derive(Clone)]
-pub struct Certificates(watch::Receiver<Shown>);
+pub struct Certificates(watch::Receiver<Presented>);
 
 /// What clients are shown.
 #[derive(Clone)]
-struct Shown {
+struct Presented {
     config: Arc<ServerConfig>,
     /// How many days it is valid, from then on.
     days_left: Option<(f64, Instant)>,
 }
 
-impl Shown {
+impl Presented {
     fn new(files: &TlsConfig, pem: &Pem) -> Result<Self, TlsError> {
         let days_left = files.days_left(pem).map(|days| (days, Instant::now()));
         Ok(Self { config: files.server_config(pem)?, days_left })
@@ -60,7 +60,7 @@ impl Certificates {
     /// The files are no pair.
     pub fn watch(files: TlsConfig, hosts: Vec<String>) -> Result<Self, TlsError> {
         let pem = files.read()?;
-        let (sender, receiver) = watch::channel(Shown::new(&files, &pem)?);
+        let (sender, receiver) = watch::channel(Presented::new(&files, &pem)?);
         tokio::task::spawn_local(keep_reading(files, hosts, pem, sender));
         Ok(Self(receiver))
     }
@@ -94,7 +94,7 @@ impl Certificates {
     }
 }
 
-async fn keep_reading(files: TlsConfig, hosts: Vec<String>, first: Pem, sender: watch::Sender<Shown>) {
+async fn keep_reading(files: TlsConfig, hosts: Vec<String>, first: Pem, sender: watch::Sender<Presented>) {
     let mut looks = interval(LOOK_EVERY);
     looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut seen = Ok(first);
@@ -119,7 +119,7 @@ async fn keep_reading(files: TlsConfig, hosts: Vec<String>, first: Pem, sender: 
             continue;
         }
         let config = read.as_ref().map_err(Clone::clone);
-        match config.and_then(|pem| Shown::new(&files, pem).map_err(|error| error.to_string())) {
+        match config.and_then(|pem| Presented::new(&files, pem).map_err(|error| error.to_string())) {
             Ok(shown) => {
                 log::info!("new connections get the new certificate in {}", files.cert.display());
                 sender.send_replace(shown);

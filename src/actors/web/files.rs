@@ -20,14 +20,14 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::{sleep, timeout};
 
 use super::memory::Memory;
-use super::post::{Conversation, Posting, Refused, addressed, is_multipart, pass_over, random_key};
-use super::{Body, EXAMINE_MAX, WebDoor, whole};
+use super::post::{Posting, RefusedPost, SessionPipe, addressed, is_multipart, pass_over, random_key};
+use super::{EXAMINE_MAX, HttpBody, WebDoor, whole};
 use crate::actors::messages::Examine;
 use crate::actors::threads::files::FileThreads;
 use crate::session::messages::FileRequest;
 use crate::storage::{FilePart, StorageError};
 use crate::text::{one_line, size};
-use crate::web::posts::query::Query;
+use crate::web::posts::query::PostParameters;
 use crate::web::posts::status;
 use crate::web::text;
 
@@ -53,8 +53,8 @@ pub(super) async fn receive(
     request: Request<Incoming>,
 ) -> Response<Bytes> {
     let (head, mut body) = request.into_parts();
-    let Refused { line, status: known } =
-        take(door, client, to, &head, &mut body).await.map_or_else(|refused| refused, Refused::from);
+    let RefusedPost { line, status: known } =
+        take(door, client, to, &head, &mut body).await.map_or_else(|refused| refused, RefusedPost::from);
     pass_over(body, &head.headers, known);
     let reply = Reply::parse(&line).expect("it is the final line of a request");
     text(known.unwrap_or_else(|| status(&reply, false)), line)
@@ -66,8 +66,8 @@ async fn take(
     to: Result<Name, BadName>,
     head: &Parts,
     body: &mut Incoming,
-) -> Result<String, Refused> {
-    let query = Query::parse(head.uri.query());
+) -> Result<String, RefusedPost> {
+    let query = PostParameters::parse(head.uri.query());
     let (sender, own_key) = addressed(&head.headers, &query)?;
     if is_multipart(&head.headers) {
         let why = "the body is a form, and not the file alone; curl sends a file with --data-binary @FILE";
@@ -129,7 +129,7 @@ fn text_with(given: Option<&str>, name: &FileName) -> Result<Text, Refusal> {
 }
 
 /// Whether a file of at least so many bytes would be taken. `is_known`: it may be here.
-async fn may_take(door: &WebDoor, bytes: u64, is_known: bool) -> Result<(), Refused> {
+async fn may_take(door: &WebDoor, bytes: u64, is_known: bool) -> Result<(), RefusedPost> {
     let (most, total) = (door.settings.file_bytes, door.settings.files_total);
     if most == 0 || bytes > most {
         return Err(too_long(most));
@@ -141,13 +141,13 @@ async fn may_take(door: &WebDoor, bytes: u64, is_known: bool) -> Result<(), Refu
         if here.taken().saturating_add(bytes.max(1)) > total {
             let why = format!("all files together take at most {}; erase some, or ask the operator", size(total));
             let line = Reply::from(Refusal::new(ErrCode::TooMany, why)).to_string();
-            return Err(Refused { line, status: Some(StatusCode::INSUFFICIENT_STORAGE) });
+            return Err(RefusedPost { line, status: Some(StatusCode::INSUFFICIENT_STORAGE) });
         }
     }
     Ok(())
 }
 
-fn too_long(most: u64) -> Refused {
+fn too_long(most: u64) -> RefusedPost {
     let why = match most {
         0 => "this cluster takes no files".to_owned(),
         most => format!("a file has at most {} ({most} bytes)", size(most)),
@@ -156,15 +156,15 @@ fn too_long(most: u64) -> Refused {
 }
 
 /// Writes the body to the disk.
-async fn store(door: &WebDoor, body: &mut Incoming, memory: &Memory<'_>) -> Result<FilePart, Refused> {
+async fn store(door: &WebDoor, body: &mut Incoming, memory: &Memory<'_>) -> Result<FilePart, RefusedPost> {
     memory.take(UPLOAD_BYTES)?;
     let most = door.settings.file_bytes;
     let (mut part, mut arrived) = (door.files.receive().await.map_err(refused_by_disk)?, 0_u64);
     let mut step = Vec::with_capacity(STEP_BYTES);
     loop {
         let is_last = loop {
-            let broken = |why| Refused::from(Refusal::new(ErrCode::BadRequest, why));
-            let frame = timeout(SILENCE_MAX, body.frame()).await.map_err(|_| Refused {
+            let broken = |why| RefusedPost::from(Refusal::new(ErrCode::BadRequest, why));
+            let frame = timeout(SILENCE_MAX, body.frame()).await.map_err(|_| RefusedPost {
                 status: Some(StatusCode::REQUEST_TIMEOUT),
                 ..broken("the file did not arrive in time; send it again")
             })?;
@@ -193,7 +193,7 @@ async fn store(door: &WebDoor, body: &mut Incoming, memory: &Memory<'_>) -> Resu
     Ok(part)
 }
 
-fn refused_by_disk(error: StorageError) -> Refused {
+fn refused_by_disk(error: StorageError) -> RefusedPost {
     let reply = match error {
         StorageError::Full => {
             let text = "the disk of this replica has no space for files; nothing was done";
@@ -208,8 +208,8 @@ fn refused_by_disk(error: StorageError) -> Refused {
 }
 
 /// The file of a message, for an account that can see the message.
-pub(super) async fn show(door: &Rc<WebDoor>, client: IpAddr, id: MessageId, head: &Parts) -> Response<Body> {
-    let query = Query::parse(head.uri.query());
+pub(super) async fn show(door: &Rc<WebDoor>, client: IpAddr, id: MessageId, head: &Parts) -> Response<HttpBody> {
+    let query = PostParameters::parse(head.uri.query());
     let config = door.reception.limits().session;
     let finding = async {
         let (sender, _) = addressed(&head.headers, &query)?;
@@ -225,24 +225,24 @@ pub(super) async fn show(door: &Rc<WebDoor>, client: IpAddr, id: MessageId, head
             }
         }
         let text = "this replica does not have the file now; try another one, or try again later";
-        Err(Refused::from(Reply::retry(RetryCode::NotReady, text).to_string()))
+        Err(RefusedPost::from(Reply::retry(RetryCode::NotReady, text).to_string()))
     };
     match finding.await {
         Ok((file, first)) => response(&file, first, door.files.clone()),
-        Err(Refused { line, status: known }) => {
+        Err(RefusedPost { line, status: known }) => {
             let reply = Reply::parse(&line).expect("it is the final line of a request");
             text(known.unwrap_or_else(|| status(&reply, false)), line).map(whole)
         }
     }
 }
 
-async fn of(posting: &Posting<'_>, session: &mut Conversation, id: MessageId) -> Result<File, Refused> {
+async fn of(posting: &Posting<'_>, session: &mut SessionPipe, id: MessageId) -> Result<File, RefusedPost> {
     let answer = posting.ask(session, &FileRequest::Of(id).to_string()).await;
     answer.strip_prefix("ok|file|").and_then(File::parse).ok_or_else(|| answer.into())
 }
 
 /// The bytes are read as the client takes them.
-fn response(file: &File, first: Bytes, files: FileThreads) -> Response<Body> {
+fn response(file: &File, first: Bytes, files: FileThreads) -> Response<HttpBody> {
     let (hash, whole) = (file.hash, file.bytes);
     let steps = stream::try_unfold((Some(first), 0), move |(next, offset)| {
         let files = files.clone();

@@ -5,26 +5,26 @@ use std::cell::RefCell;
 use chat::{Reply, RetryCode};
 use tokio::sync::oneshot;
 
-use super::post::Refused;
+use super::post::RefusedPost;
 use crate::replica::fair_use::user::User;
 use crate::web::bodies::{Bodies, BodyId};
 
 /// Of all bodies.
-pub(super) type Shared = RefCell<Bodies<oneshot::Sender<()>>>;
+pub(super) type SharedBodies = RefCell<Bodies<oneshot::Sender<()>>>;
 
 /// Of one body. It is given back when this is dropped.
 pub(super) struct Memory<'b> {
-    bodies: &'b Shared,
+    bodies: &'b SharedBodies,
     id: BodyId,
 }
 
 impl Memory<'_> {
     /// Does work that takes memory, until it ends or is cut off.
     pub(super) async fn lend<T>(
-        bodies: &Shared,
+        bodies: &SharedBodies,
         user: User,
-        work: impl AsyncFnOnce(&Memory<'_>) -> Result<T, Refused>,
-    ) -> Result<T, Refused> {
+        work: impl AsyncFnOnce(&Memory<'_>) -> Result<T, RefusedPost>,
+    ) -> Result<T, RefusedPost> {
         let (holder, cut_off) = oneshot::channel();
         let memory = Memory { bodies, id: bodies.borrow_mut().begin(user, holder) };
         tokio::select! {
@@ -34,7 +34,7 @@ impl Memory<'_> {
         }
     }
 
-    pub(super) fn take(&self, bytes: usize) -> Result<(), Refused> {
+    pub(super) fn take(&self, bytes: usize) -> Result<(), RefusedPost> {
         if self.bodies.borrow_mut().take(self.id, bytes) { Ok(()) } else { Err(too_many()) }
     }
 }
@@ -45,7 +45,7 @@ impl Drop for Memory<'_> {
     }
 }
 
-fn too_many() -> Refused {
+fn too_many() -> RefusedPost {
     let text = "too many files and long texts arrive at this replica; nothing was done, send fewer at a time";
     Reply::retry(RetryCode::Busy, text).to_string().into()
 }

@@ -52,12 +52,12 @@ use crate::consensus::ReplicaId;
 use crate::replica::cluster::members::Book;
 use crate::storage::{Space, backup_age};
 use crate::web::origins::Origins;
-use crate::web::page::File;
+use crate::web::page::PageFile;
 use crate::web::posts::paces::Paces;
-use crate::web::posts::query::Query;
+use crate::web::posts::query::PostParameters;
 use crate::web::posts::reminders::Reminders;
 use crate::web::proxies::{FORWARDED_FOR, Network, client, is_listed};
-use crate::web::readers::{Asked, Readers};
+use crate::web::readers::{Readers, WebRequest};
 use crate::web::route::{NoRoute, Route, route};
 use crate::web::{complete, metrics, raw_response, text, upgrade};
 
@@ -73,7 +73,7 @@ const EXAMINE_MAX: Duration = Duration::from_secs(5);
 const PROXIES_TOLD_MAX: usize = 8;
 
 /// What an answer has besides its head. That of a file is read as it is sent.
-type Body = UnsyncBoxBody<Bytes, io::Error>;
+type HttpBody = UnsyncBoxBody<Bytes, io::Error>;
 
 /// The part of the config that concerns the web port.
 #[derive(Clone, Debug)]
@@ -109,7 +109,7 @@ pub struct WebDoor {
     files: FileThreads,
     paces: RefCell<Paces>,
     reminders: RefCell<Reminders>,
-    bodies: memory::Shared,
+    bodies: memory::SharedBodies,
     /// Started for the first long body.
     body_thread: OnceCell<BodyThread>,
     /// Held by the upload that is counted for `limits.files_total` and stored now.
@@ -242,7 +242,7 @@ impl Visit {
         Session::start(peer, reader, writer, config, self.door.reception.links());
     }
 
-    async fn answer(&self, request: Request<Incoming>) -> Response<Body> {
+    async fn answer(&self, request: Request<Incoming>) -> Response<HttpBody> {
         let client = self.client(request.headers());
         self.client.set(client);
         let route = route(request.method(), request.uri().path());
@@ -303,7 +303,7 @@ impl Visit {
                 }
                 response
             }
-            Route::Send(to) if Query::parse(request.uri().query()).file.is_some() => {
+            Route::Send(to) if PostParameters::parse(request.uri().query()).file.is_some() => {
                 files::receive(&self.door, client, to, request).await
             }
             Route::Send(to) => post::send(&self.door, client, to, request).await,
@@ -340,9 +340,9 @@ impl Visit {
         }
     }
 
-    fn asked<'a>(&'a self, client: IpAddr, headers: &'a HeaderMap) -> Asked<'a> {
+    fn asked<'a>(&'a self, client: IpAddr, headers: &'a HeaderMap) -> WebRequest<'a> {
         let (peer, own) = (self.address, self.door.settings.own.as_str());
-        Asked { peer, is_own: is_own(peer), here: self.here, own, client, headers }
+        WebRequest { peer, is_own: is_own(peer), here: self.here, own, client, headers }
     }
 
     /// The address of the client, also behind a proxy.
@@ -373,7 +373,7 @@ impl Visit {
         headers.get_all(ORIGIN).iter().all(|origin| origin.to_str().is_ok_and(|origin| allowed.admits(origin)))
     }
 
-    fn file(&self, file: &'static File, headers: &HeaderMap) -> Response<Bytes> {
+    fn file(&self, file: &'static PageFile, headers: &HeaderMap) -> Response<Bytes> {
         let host = headers.get(HOST).map(|host| host.to_str().unwrap_or_default());
         if let Some(host) = host.filter(|host| !self.door.allowed().admits_host(host)) {
             let (own, scheme) = (self.door.own_url(), if self.door.is_secure() { "https" } else { "http" });
@@ -394,7 +394,7 @@ fn share<B>(response: &mut Response<B>, origin: Option<HeaderValue>) {
 }
 
 /// What is sent in one piece.
-fn whole(bytes: Bytes) -> Body {
+fn whole(bytes: Bytes) -> HttpBody {
     Full::new(bytes).map_err(|never| match never {}).boxed_unsync()
 }
 

@@ -28,11 +28,11 @@ use crate::actors::session::{Peer, Session};
 use crate::actors::threads::bodies::BodyThread;
 use crate::replica::fair_use::user::User;
 use crate::session::SessionConfig;
-use crate::session::limits::pace::Verdict;
+use crate::session::limits::pace::PaceVerdict;
 use crate::text::{key_of, parts};
 use crate::web::posts;
-use crate::web::posts::query::{Form, Query};
-use crate::web::posts::sender::Sender;
+use crate::web::posts::query::{Form, PostParameters};
+use crate::web::posts::sender::Poster;
 use crate::web::posts::{Attempts, Said, status};
 use crate::web::text;
 
@@ -61,18 +61,18 @@ const LINE_BYTES_MIN: usize = 4 * 1024;
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
 /// The final line of a request, and its status where the line does not tell it.
-pub(super) struct Refused {
+pub(super) struct RefusedPost {
     pub(super) line: String,
     pub(super) status: Option<StatusCode>,
 }
 
-impl From<Refusal> for Refused {
+impl From<Refusal> for RefusedPost {
     fn from(refusal: Refusal) -> Self {
         Reply::from(refusal).to_string().into()
     }
 }
 
-impl From<String> for Refused {
+impl From<String> for RefusedPost {
     fn from(line: String) -> Self {
         Self { line, status: None }
     }
@@ -86,7 +86,7 @@ pub(super) async fn send(
     request: Request<Incoming>,
 ) -> Response<Bytes> {
     let (head, mut body) = request.into_parts();
-    let query = Query::parse(head.uri.query());
+    let query = PostParameters::parse(head.uri.query());
     let config = door.reception.limits().session;
     let is_notification = Cell::new(query.form == Form::Alertmanager);
     let sending = async {
@@ -116,9 +116,9 @@ pub(super) async fn send(
             (None, Some(first)) => posting.remind(&mut session, &first, lines).await?,
             (None, None) => posting.send(&mut session, &lines(&random_key()), true).await,
         };
-        Ok::<_, Refused>(last)
+        Ok::<_, RefusedPost>(last)
     };
-    let Refused { line, status: known } = sending.await.map_or_else(|refused| refused, Refused::from);
+    let RefusedPost { line, status: known } = sending.await.map_or_else(|refused| refused, RefusedPost::from);
     pass_over(body, &head.headers, known);
     let by_line = || status(&Reply::parse(&line).expect("it is the final line of a request"), is_notification.get());
     text(known.unwrap_or_else(by_line), line)
@@ -130,11 +130,11 @@ pub(super) fn random_key() -> Key {
 }
 
 /// The sender, and the key of the message.
-pub(super) fn addressed(headers: &HeaderMap, query: &Query<'_>) -> Result<(Sender, Option<Key>), Refusal> {
+pub(super) fn addressed(headers: &HeaderMap, query: &PostParameters<'_>) -> Result<(Poster, Option<Key>), Refusal> {
     let header = |name: HeaderName| headers.get(name).map(|value| str::from_utf8(value.as_bytes()).unwrap_or_default());
     let sender = match (header(AUTHORIZATION), query.sender()) {
         (None, Some(sender)) => sender?,
-        (header, _) => Sender::parse(header)?,
+        (header, _) => Poster::parse(header)?,
     };
     let key = match headers.get(IDEMPOTENCY_KEY) {
         Some(long) if long.len() > chat::limits::KEY_BYTES_MAX => Some(key_of(&[long])),
@@ -159,10 +159,10 @@ pub(super) fn pass_over(mut body: Incoming, headers: &HeaderMap, status: Option<
 }
 
 /// Waits for the whole body. One whose head says that it is too long is not read.
-async fn arrive(body: &mut Incoming, memory: &Memory<'_>) -> Result<Vec<u8>, Refused> {
+async fn arrive(body: &mut Incoming, memory: &Memory<'_>) -> Result<Vec<u8>, RefusedPost> {
     let too_long = || {
         let text = format!("a body has at most {BODY_BYTES_MAX} bytes; send less, or several");
-        Refused::from(Refusal::new(ErrCode::TooLong, text))
+        RefusedPost::from(Refusal::new(ErrCode::TooLong, text))
     };
     if body.size_hint().lower() > BODY_BYTES_MAX as u64 {
         return Err(too_long());
@@ -182,7 +182,7 @@ async fn arrive(body: &mut Incoming, memory: &Memory<'_>) -> Result<Vec<u8>, Ref
     };
     timeout(BODY_MAX, arriving).await.unwrap_or_else(|_| {
         let line = Reply::from(Refusal::new(ErrCode::BadRequest, "the body did not arrive in time; send it again"));
-        Err(Refused { line: line.to_string(), status: Some(StatusCode::REQUEST_TIMEOUT) })
+        Err(RefusedPost { line: line.to_string(), status: Some(StatusCode::REQUEST_TIMEOUT) })
     })
 }
 
@@ -191,14 +191,14 @@ pub(super) struct Posting<'a> {
     pub(super) door: &'a WebDoor,
     pub(super) client: IpAddr,
     pub(super) config: &'a SessionConfig,
-    pub(super) sender: Sender,
+    pub(super) sender: Poster,
     /// It may be stored.
     pub(super) is_begun: bool,
 }
 
 impl Posting<'_> {
     /// Logs in. An error is the final line.
-    pub(super) async fn enter(&self) -> Result<Conversation, String> {
+    pub(super) async fn enter(&self) -> Result<SessionPipe, String> {
         let entering = async {
             let mut session = self.open();
             let entered = session.ask(&self.sender.login()).await.unwrap_or_else(|| self.late());
@@ -217,7 +217,7 @@ impl Posting<'_> {
         &self,
         body: &mut Incoming,
         read: impl FnOnce(&[u8]) -> Result<T, Refusal> + Send + 'static,
-    ) -> Result<T, Refused> {
+    ) -> Result<T, RefusedPost> {
         let WebDoor { bodies, body_thread, .. } = self.door;
         Memory::lend(bodies, self.user(), async |memory| {
             let body = arrive(body, memory).await?;
@@ -238,7 +238,7 @@ impl Posting<'_> {
     /// Sends a notification: as a new message, or as the one that it already is.
     async fn remind(
         &mut self,
-        session: &mut Conversation,
+        session: &mut SessionPipe,
         first: &Key,
         lines: impl Fn(&Key) -> Vec<String>,
     ) -> Result<String, String> {
@@ -264,7 +264,7 @@ impl Posting<'_> {
     }
 
     /// Sends messages, each after the one before it is stored. Returns the last final line, or the first refusal.
-    async fn send(&mut self, session: &mut Conversation, lines: &[String], asks_again: bool) -> String {
+    async fn send(&mut self, session: &mut SessionPipe, lines: &[String], asks_again: bool) -> String {
         let mut last = String::new();
         for line in lines {
             if let Err(refused) = self.pace().await {
@@ -282,7 +282,7 @@ impl Posting<'_> {
     }
 
     /// Sends a message. Returns the final line.
-    pub(super) async fn store(&mut self, session: &mut Conversation, line: &str, asks_again: bool) -> String {
+    pub(super) async fn store(&mut self, session: &mut SessionPipe, line: &str, asks_again: bool) -> String {
         self.is_begun = true;
         let mut attempts = Attempts::default();
         loop {
@@ -296,11 +296,11 @@ impl Posting<'_> {
     }
 
     /// Asks what changes nothing.
-    pub(super) async fn ask(&self, session: &mut Conversation, line: &str) -> String {
+    pub(super) async fn ask(&self, session: &mut SessionPipe, line: &str) -> String {
         timeout(OUTCOME_MAX, session.ask(line)).await.ok().flatten().unwrap_or_else(|| self.late())
     }
 
-    fn open(&self) -> Conversation {
+    fn open(&self) -> SessionPipe {
         let (near, far) = tokio::io::duplex(PIPE_BYTES);
         let (reader, writer) = tokio::io::split(far);
         let peer = Peer { session: self.door.reception.next_session(), address: self.client, permit: None };
@@ -313,7 +313,7 @@ impl Posting<'_> {
         };
         Session::start(peer, reader, writer, Arc::new(config), self.door.reception.links());
         let (reader, writer) = tokio::io::split(near);
-        Conversation { reader: BufReader::new(reader), writer }
+        SessionPipe { reader: BufReader::new(reader), writer }
     }
 
     /// Waits for the account's turn.
@@ -323,9 +323,9 @@ impl Posting<'_> {
         loop {
             let verdict = self.door.paces.borrow_mut().next(&self.sender.name, rate, came, Instant::now());
             match verdict {
-                Verdict::Begin => return Ok(()),
-                Verdict::Wait(until) => sleep_until(until.into()).await,
-                Verdict::SlowDown | Verdict::Flood => {
+                PaceVerdict::Begin => return Ok(()),
+                PaceVerdict::Wait(until) => sleep_until(until.into()).await,
+                PaceVerdict::SlowDown | PaceVerdict::Flood => {
                     let text = format!("more than {rate} requests a second; wait a second, and send it again");
                     return Err(Reply::retry(RetryCode::SlowDown, text).to_string());
                 }
@@ -346,12 +346,12 @@ impl Posting<'_> {
 }
 
 /// The client's side of the pipe.
-pub(super) struct Conversation {
+pub(super) struct SessionPipe {
     reader: BufReader<ReadHalf<DuplexStream>>,
     writer: WriteHalf<DuplexStream>,
 }
 
-impl Conversation {
+impl SessionPipe {
     /// Sends a request. Gives its final line without the key. `None`: the session has ended without one.
     async fn ask(&mut self, line: &str) -> Option<String> {
         // If it has ended, reading says so.

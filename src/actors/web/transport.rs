@@ -41,11 +41,11 @@ struct Transport {
     /// How many bytes of the session it carries. They are the session's until all of it is taken.
     carries: usize,
     ledger: Ledger,
-    web: Option<Web>,
+    web: Option<WebSocket>,
 }
 
 /// What only a WebSocket has.
-struct Web {
+struct WebSocket {
     frames: Frames,
     /// Lines that the session has not read.
     lines: BytesMut,
@@ -69,11 +69,11 @@ pub fn web_socket(channel: Channel, heard: &[u8], line_bytes: usize) -> (Half, H
     let (mut frames, mut lines) = (Frames::new(line_bytes), BytesMut::new());
     frames.hear(heard, &mut lines);
     let pings_at = Instant::now() + PING_EVERY;
-    let web = Web { frames, lines, pings_at, asked_at: None, alarm: Alarm::default() };
+    let web = WebSocket { frames, lines, pings_at, asked_at: None, alarm: Alarm::default() };
     split(channel, Some(web))
 }
 
-fn split(channel: Channel, web: Option<Web>) -> (Half, Half) {
+fn split(channel: Channel, web: Option<WebSocket>) -> (Half, Half) {
     let transport = Transport { channel, out: BytesMut::new(), carries: 0, ledger: Ledger::default(), web };
     let half = Half(Rc::new(RefCell::new(transport)));
     (half.clone(), half)
@@ -161,7 +161,7 @@ impl Transport {
     }
 }
 
-impl Web {
+impl WebSocket {
     fn look_at_the_time(&mut self, may_ask: bool, cx: &mut Context<'_>) -> io::Result<()> {
         let now = Instant::now();
         if self.asked_at.is_some_and(|at| at + ANSWER_MAX <= now) {

@@ -23,7 +23,7 @@ use crate::config::{
 };
 use plainsong_client::{ClientOptions, ConnectError, Tls};
 use tls::ClientTls;
-use wire::Conversation;
+use wire::Greeted;
 
 /// The addresses of the replicas, separated by commas, instead of the config.
 const SERVERS_VARIABLE: &str = "PLAINSONG_SERVERS";
@@ -99,8 +99,8 @@ impl Servers {
     }
 
     /// Connects to one of them, to ask it something.
-    pub(super) async fn open(&self, address: &str) -> io::Result<Conversation> {
-        Conversation::open(address, self.tls.clone()).await
+    pub(super) async fn open(&self, address: &str) -> io::Result<Greeted> {
+        Greeted::open(address, self.tls.clone()).await
     }
 
     /// What to do when none of them answers. `plainsong cluster` is for replicas on this machine that no service runs: the files that it

@@ -63,12 +63,12 @@ pub(in crate::cli) async fn at_any_replica<T>(
 }
 
 /// A connection to a web port.
-pub(in crate::cli) struct Web {
+pub(in crate::cli) struct WebClient {
     pub sender: SendRequest<UnsyncBoxBody<Bytes, io::Error>>,
     host: String,
 }
 
-impl Web {
+impl WebClient {
     pub(in crate::cli) async fn connect(door: &str, tls: Option<Arc<dyn Tls>>) -> io::Result<Self> {
         let uri: Uri = door.parse().map_err(io::Error::other)?;
         let stream = connect(&uri, tls).await?;

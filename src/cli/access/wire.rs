@@ -16,7 +16,7 @@ pub(crate) const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
 const ANSWER_LINES_MAX: usize = 2048;
 
 /// A connection that has been greeted.
-pub(crate) struct Conversation {
+pub(crate) struct Greeted {
     pub stream: LineStream,
     /// The replica that greeted.
     pub replica: u16,
@@ -24,7 +24,7 @@ pub(crate) struct Conversation {
     pub cluster_id: String,
 }
 
-impl Conversation {
+impl Greeted {
     /// Connects, and waits for the greeting.
     pub(crate) async fn open(address: &str, tls: Option<Arc<dyn Tls>>) -> io::Result<Self> {
         bounded(async {
@@ -125,7 +125,7 @@ mod tests {
     fn an_answer_ends_at_its_final_line_and_leaves_out_what_came_unasked() {
         let address = says("hello|1|3|plainsong|00ff\nnote|NO_QUORUM|x\nreplica|1|a\nok|status|3|0|7|0\nok|other\n");
         let (replica, answer) = block_on(async {
-            let mut conversation = Conversation::open(&address, None).await.expect("greeted");
+            let mut conversation = Greeted::open(&address, None).await.expect("greeted");
             (conversation.replica, conversation.ask("status|").await.expect("answered"))
         });
         assert_eq!(replica, 3);
@@ -135,14 +135,14 @@ mod tests {
     #[test]
     fn a_stranger_is_called_one() {
         let address = says("SSH-2.0-OpenSSH\n");
-        let error = block_on(Conversation::open(&address, None)).map(|_| ()).expect_err("no greeting");
+        let error = block_on(Greeted::open(&address, None)).map(|_| ()).expect_err("no greeting");
         assert!(error.to_string().contains("SSH-2.0"), "{error}");
     }
 
     #[test]
     fn a_bye_is_an_error_with_its_reason() {
         let address = says("hello|1|3|plainsong|00ff\nbye|DRAINING|ends\n");
-        let error = block_on(async { Conversation::open(&address, None).await.expect("greeted").ask("status|").await });
+        let error = block_on(async { Greeted::open(&address, None).await.expect("greeted").ask("status|").await });
         assert!(error.expect_err("a bye").to_string().contains("DRAINING"));
     }
 }

@@ -27,8 +27,8 @@ use tokio::task::{JoinSet, LocalSet};
 use super::access::Servers;
 use super::{Exit, Failure, block_on, seconds};
 use crate::cli::terminal::output;
-use sender::{Sender, Start};
-use tally::Tally;
+use sender::{BenchSender, StartSignal};
+use tally::BenchTally;
 
 /// Accounts that are deleted at a time, at the end.
 const DELETIONS_AT_ONCE: usize = 50;
@@ -89,18 +89,18 @@ pub(super) fn run(args: &BenchArgs, file: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn measure(args: &BenchArgs, servers: Rc<Servers>) -> io::Result<Rc<RefCell<Tally>>> {
+async fn measure(args: &BenchArgs, servers: Rc<Servers>) -> io::Result<Rc<RefCell<BenchTally>>> {
     let run: String = std::iter::repeat_with(fastrand::alphanumeric).take(8).collect();
     let name = |n: usize| format!("bench-{run}-{n}").to_lowercase();
     let room = args.room.then(|| format!("#bench-{run}").to_lowercase());
     // All senders, and this function.
     let everybody = Rc::new(Barrier::new(args.connections + 1));
-    let (start, wait) = watch::channel::<Start>(None);
+    let (start, wait) = watch::channel::<StartSignal>(None);
     let mut senders = JoinSet::new();
     for n in 0..args.connections {
         let mut order: VecDeque<String> = servers.addresses.iter().cloned().collect();
         order.rotate_left(n % order.len());
-        let sender = Sender {
+        let sender = BenchSender {
             name: name(n),
             to: room.clone().unwrap_or_else(|| name((n + 1) % args.connections)),
             text: "x".repeat(args.size).into(),
@@ -116,7 +116,7 @@ async fn measure(args: &BenchArgs, servers: Rc<Servers>) -> io::Result<Rc<RefCel
         Some(ended) = senders.join_next() => ended.expect("a sender does not panic")?,
     }
     let begins = Instant::now() + args.warmup;
-    let tally = Rc::new(RefCell::new(Tally::new(begins, begins + args.duration)));
+    let tally = Rc::new(RefCell::new(BenchTally::new(begins, begins + args.duration)));
     // Without a receiver there would be no connection, which the arguments rule out.
     let _ = start.send(Some(Rc::clone(&tally)));
     let progress = tokio::task::spawn_local(show_progress(Rc::clone(&tally)));
@@ -133,7 +133,7 @@ async fn measure(args: &BenchArgs, servers: Rc<Servers>) -> io::Result<Rc<RefCel
 async fn delete_accounts(names: impl Iterator<Item = String>, room: Option<&str>, servers: &Servers) {
     let delete = async |name: String| {
         for server in &servers.addresses {
-            if Sender::delete(&name, room, servers, server).await.is_ok() {
+            if BenchSender::delete(&name, room, servers, server).await.is_ok() {
                 break;
             }
         }
@@ -142,9 +142,9 @@ async fn delete_accounts(names: impl Iterator<Item = String>, room: Option<&str>
 }
 
 /// Shows a row every second, if standard error is a terminal.
-async fn show_progress(tally: Rc<RefCell<Tally>>) {
+async fn show_progress(tally: Rc<RefCell<BenchTally>>) {
     output::overwrite("warming up");
-    let Tally { begins, ends, .. } = *tally.borrow();
+    let BenchTally { begins, ends, .. } = *tally.borrow();
     let mut every = tokio::time::interval_at((begins + Duration::from_secs(1)).into(), Duration::from_secs(1));
     for second in 1.. {
         every.tick().await;
@@ -158,7 +158,7 @@ fn millis(micros: u64) -> String {
     format!("{:.2} ms", micros as f64 / 1_000.0)
 }
 
-fn report(args: &BenchArgs, tally: &Tally) -> String {
+fn report(args: &BenchArgs, tally: &BenchTally) -> String {
     let seconds = args.duration.as_secs_f64();
     let (rate, pushes) = (tally.acked() as f64 / seconds, tally.pushed as f64 / seconds);
     let gap = tally.longest_gap(tally.ends);

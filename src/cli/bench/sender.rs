@@ -14,7 +14,7 @@ use plainsong_client::LineStream;
 use tokio::sync::{Barrier, watch};
 
 use super::super::access::Servers;
-use super::tally::Tally;
+use super::tally::BenchTally;
 
 /// How long to wait for answers after the end.
 const DRAIN_MAX: Duration = Duration::from_secs(10);
@@ -23,10 +23,10 @@ const LOOK_MAX: Duration = Duration::from_secs(30);
 const ROUND_PAUSE: Duration = Duration::from_millis(20);
 
 /// The start signal, with the tally. All connections begin when the last one is connected.
-pub(super) type Start = Option<Rc<RefCell<Tally>>>;
+pub(super) type StartSignal = Option<Rc<RefCell<BenchTally>>>;
 
 /// See the module's header.
-pub(super) struct Sender {
+pub(super) struct BenchSender {
     pub name: String,
     pub to: String,
     pub text: Rc<str>,
@@ -40,14 +40,18 @@ pub(super) struct Sender {
 
 /// A message in flight.
 #[derive(Clone, Copy)]
-struct Pending {
+struct InFlightSend {
     n: u64,
     asked: Instant,
 }
 
-impl Sender {
+impl BenchSender {
     /// Creates the account, waits until everybody is ready, and sends from the start to the end.
-    pub(super) async fn run(mut self, everybody: Rc<Barrier>, mut start: watch::Receiver<Start>) -> io::Result<()> {
+    pub(super) async fn run(
+        mut self,
+        everybody: Rc<Barrier>,
+        mut start: watch::Receiver<StartSignal>,
+    ) -> io::Result<()> {
         let mut stream = self.connect("create", Duration::ZERO).await?;
         everybody.wait().await;
         let Ok(started) = start.wait_for(Option::is_some).await.map(|start| start.clone()) else { return Ok(()) };
@@ -128,15 +132,15 @@ impl Sender {
     async fn pump(
         &self,
         stream: &mut LineStream,
-        pending: &mut VecDeque<Pending>,
+        pending: &mut VecDeque<InFlightSend>,
         next: &mut u64,
-        tally: &RefCell<Tally>,
+        tally: &RefCell<BenchTally>,
     ) -> io::Result<()> {
         let ends = tally.borrow().ends;
         loop {
             let now = Instant::now();
             while now < ends && pending.len() < self.in_flight {
-                pending.push_back(Pending { n: *next, asked: now });
+                pending.push_back(InFlightSend { n: *next, asked: now });
                 self.put(stream, *next);
                 *next += 1;
             }
@@ -154,7 +158,13 @@ impl Sender {
         }
     }
 
-    fn hear(&self, line: &[u8], pending: &mut VecDeque<Pending>, tally: &mut Tally, now: Instant) -> io::Result<()> {
+    fn hear(
+        &self,
+        line: &[u8],
+        pending: &mut VecDeque<InFlightSend>,
+        tally: &mut BenchTally,
+        now: Instant,
+    ) -> io::Result<()> {
         if line.starts_with(b"msg|") {
             tally.push(now);
             return Ok(());

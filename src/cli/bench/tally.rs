@@ -11,7 +11,7 @@ const LATENCY_US_MAX: u64 = 120_000_000;
 const DIGITS: u8 = 3;
 
 /// See the module's header.
-pub(super) struct Tally {
+pub(super) struct BenchTally {
     /// Earlier answers are warm-up, and not counted.
     pub begins: Instant,
     /// Later answers are not counted either.
@@ -29,7 +29,7 @@ pub(super) struct Tally {
     gap: Duration,
 }
 
-impl Tally {
+impl BenchTally {
     pub(super) fn new(begins: Instant, ends: Instant) -> Self {
         let empty = Histogram::new_with_max(LATENCY_US_MAX, DIGITS).expect("the bounds are constants");
         Self {
@@ -111,9 +111,9 @@ mod tests {
 
     const MS: Duration = Duration::from_millis(1);
 
-    fn tally() -> (Tally, Instant) {
+    fn tally() -> (BenchTally, Instant) {
         let start = Instant::now();
-        (Tally::new(start + 100 * MS, start + 1_100 * MS), start)
+        (BenchTally::new(start + 100 * MS, start + 1_100 * MS), start)
     }
 
     #[test]

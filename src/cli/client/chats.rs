@@ -20,15 +20,15 @@ const PROMPT_CHATS_MAX: usize = 2;
 const UNREAD_MAX: usize = 1000;
 
 #[derive(Debug, Default)]
-pub(super) struct Chats {
-    chats: BTreeMap<String, State>,
+pub(super) struct ChatStates {
+    chats: BTreeMap<String, ChatState>,
     marked_at: Option<Instant>,
     /// When the next read marks are due.
     due: Option<Instant>,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct ChatState {
     topic: String,
     /// The newest message in the list of chats, and the number of unread ones up to there.
     listed_to: MessageId,
@@ -37,7 +37,7 @@ struct State {
     later: BTreeSet<MessageId>,
     shown_to: MessageId,
     read_to: MessageId,
-    told: Option<News>,
+    told: Option<ChatNews>,
     /// Which messages alert the person, if not the usual ones.
     level: Option<Level>,
     /// For a conversation: where the present account of that name begins, if an earlier one was deleted.
@@ -47,14 +47,14 @@ struct State {
 
 /// News of a chat that is not open. Each kind is reported once, until the chat is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum News {
+pub(super) enum ChatNews {
     /// There is a message.
     Said,
     /// A message contains the person's name.
     Called,
 }
 
-impl State {
+impl ChatState {
     fn unread(&self) -> u64 {
         self.listed + self.later.len() as u64
     }
@@ -71,8 +71,8 @@ impl State {
     }
 }
 
-impl Chats {
-    fn chat(&mut self, name: &str) -> &mut State {
+impl ChatStates {
+    fn chat(&mut self, name: &str) -> &mut ChatState {
         self.chats.entry(name.to_owned()).or_default()
     }
 
@@ -84,7 +84,7 @@ impl Chats {
             (chat.listed, chat.listed_to) = (listed.unread, listed.newest_id());
             chat.later = chat.later.split_off(&MessageId(chat.listed_to.0.saturating_add(1)));
             chat.read_to = chat.read_to.max(listed.read);
-            chat.told = (chat.unread() > 0).then_some(News::Said).max(chat.told);
+            chat.told = (chat.unread() > 0).then_some(ChatNews::Said).max(chat.told);
             chat.seen(chat.shown_to);
         }
     }
@@ -118,7 +118,7 @@ impl Chats {
     }
 
     /// Handles a message in a chat that is not open. Returns what to report.
-    pub(super) fn came(&mut self, name: &str, id: MessageId, is_called: bool) -> Option<News> {
+    pub(super) fn came(&mut self, name: &str, id: MessageId, is_called: bool) -> Option<ChatNews> {
         let chat = self.chat(name);
         if id > chat.listed_to.max(chat.read_to) {
             chat.later.insert(id);
@@ -126,7 +126,7 @@ impl Chats {
                 chat.later.pop_first();
             }
         }
-        let news = Some(if is_called { News::Called } else { News::Said });
+        let news = Some(if is_called { ChatNews::Called } else { ChatNews::Said });
         let news = news.filter(|news| Some(*news) > chat.told && chat.level != Some(Level::Nothing));
         chat.told = news.or(chat.told);
         news
@@ -175,7 +175,7 @@ impl Chats {
         }
         self.marked_at = Some(now);
         let due = self.chats.iter_mut().filter(|(_, chat)| chat.shown_to > chat.read_to);
-        let mark = |(name, chat): (&String, &mut State)| {
+        let mark = |(name, chat): (&String, &mut ChatState)| {
             chat.read_to = chat.shown_to;
             format!("read|{name}|{}", chat.read_to)
         };
@@ -228,7 +228,7 @@ mod tests {
 
     #[test]
     fn a_message_counts_once_whoever_tells_of_it() {
-        let mut chats = Chats::default();
+        let mut chats = ChatStates::default();
         chats.listed(&[listed("#ops", 50, 40, 3)]);
         assert_eq!(chats.came("#ops", MessageId(50), false), None, "it is one of the three");
         assert_eq!(chats.came("#ops", MessageId(51), false), None, "that there is news is known");
@@ -244,15 +244,15 @@ mod tests {
 
     #[test]
     fn a_chat_that_is_not_open_is_one_line_and_one_more_for_a_call() {
-        let mut chats = Chats::default();
+        let mut chats = ChatStates::default();
         let now = Instant::now();
         let mut told = Vec::new();
         for (id, is_called) in [(1, false), (2, false), (3, true), (4, true), (5, false)] {
             told.extend(chats.came("#ops", MessageId(id), is_called));
         }
-        assert_eq!(told, [News::Said, News::Called]);
+        assert_eq!(told, [ChatNews::Said, ChatNews::Called]);
         chats.shown("#ops", MessageId(5), now);
-        assert_eq!(chats.came("#ops", MessageId(6), false), Some(News::Said));
+        assert_eq!(chats.came("#ops", MessageId(6), false), Some(ChatNews::Said));
         for room in ["#a", "#b", "#c"] {
             chats.came(room, MessageId(7), false);
         }
@@ -261,7 +261,7 @@ mod tests {
 
     #[test]
     fn what_was_shown_is_marked_once_a_second() {
-        let mut chats = Chats::default();
+        let mut chats = ChatStates::default();
         let start = Instant::now();
         let at = |millis| start + Duration::from_millis(millis);
         assert_eq!(chats.deadline(), None);

@@ -17,22 +17,22 @@ mod words;
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use super::chats::Chats;
+use super::chats::ChatStates;
 use super::commands::{login_at, secret_from};
-use super::editor::{Editor, Line};
-use super::keys::Key;
+use super::editor::{Editor, TypedLine};
+use super::keys::Keystroke;
 use super::look::harmless;
 use super::names::{Names, common_begin};
-use super::page::Page;
-use super::screen::{Draft, Screen};
+use super::page::Typesetter;
+use super::screen::{Prompt, Screen};
 use super::service::Service;
 use crate::text::{LINE_SEPARATOR, one_line, pieces};
 use chat::requests::{self, numbers::SEND};
 use chat::{Request, secretive};
 use plainsong_client::Message;
 
-use about::Recent;
-pub(super) use files::Transfer;
+use about::ShownMessages;
+pub(super) use files::FileTransfer;
 use files::Wish;
 
 /// How long to wait at the end for each of the missing replies.
@@ -48,7 +48,7 @@ const CANDIDATES_MAX: usize = 50;
 
 /// A request without a reply, to interpret the reply.
 #[derive(Debug, PartialEq, Eq)]
-enum What {
+enum Awaited {
     /// A message of a conversation.
     Message { to: String, text: String },
     /// A login.
@@ -89,7 +89,7 @@ struct Opening {
 
 /// A question that the next line answers.
 #[derive(Debug)]
-enum Question {
+enum OpenPrompt {
     /// The password of an account.
     Password { name: String },
     /// A new password, the last field of this request.
@@ -104,7 +104,7 @@ enum Question {
 pub(super) struct Console {
     is_raw: bool,
     screen: Screen,
-    page: Page,
+    page: Typesetter,
     editor: Editor,
     names: Names,
     service: Service,
@@ -112,13 +112,13 @@ pub(super) struct Console {
     /// The open room or conversation.
     to: Option<String>,
     opening: Option<Opening>,
-    chats: Chats,
-    recent: Recent,
+    chats: ChatStates,
+    recent: ShownMessages,
     /// After a login, unread messages are reported once. `true`: also those of conversations, which are not about to be shown.
     tells_unread: Option<bool>,
-    question: Option<Question>,
+    question: Option<OpenPrompt>,
     /// The unfinished line when the question came.
-    half_typed: Line,
+    half_typed: TypedLine,
     /// The line was begun while a password was being checked.
     is_early: bool,
     /// Lines that wait for the answer to a question, or for the check of a password.
@@ -129,14 +129,14 @@ pub(super) struct Console {
     are_pasted: bool,
     /// Requests that the client has not taken yet.
     requests: VecDeque<String>,
-    asked: VecDeque<(What, Instant)>,
+    asked: VecDeque<(Awaited, Instant)>,
     text_bytes_max: usize,
     /// Files that are to be sent or saved.
-    transfers: VecDeque<Transfer>,
+    transfers: VecDeque<FileTransfer>,
     /// With which this account sends files.
     ticket: Option<String>,
     /// A text that was not sent because its recipient does not exist, for the next conversation.
-    returned: Option<Line>,
+    returned: Option<TypedLine>,
     /// The recipient that was reported as offline.
     away: Option<String>,
     /// New lines for the history file.
@@ -148,9 +148,9 @@ pub(super) struct Console {
 
 impl Console {
     /// `is_raw`: only lines of the protocol are typed and shown.
-    pub(super) fn new(is_raw: bool, screen: Screen, page: Page, past: Vec<String>, now: Instant) -> Console {
+    pub(super) fn new(is_raw: bool, screen: Screen, page: Typesetter, past: Vec<String>, now: Instant) -> Console {
         let mut editor = Editor::default();
-        past.into_iter().for_each(|text| editor.remember(Line { text, is_pasted: false }));
+        past.into_iter().for_each(|text| editor.remember(TypedLine { text, is_pasted: false }));
         Console {
             is_raw,
             screen,
@@ -161,11 +161,11 @@ impl Console {
             account: None,
             to: None,
             opening: None,
-            chats: Chats::default(),
-            recent: Recent::default(),
+            chats: ChatStates::default(),
+            recent: ShownMessages::default(),
             tells_unread: None,
             question: None,
-            half_typed: Line::default(),
+            half_typed: TypedLine::default(),
             is_early: false,
             entered: VecDeque::new(),
             has_waited: false,
@@ -189,7 +189,7 @@ impl Console {
     pub(super) fn text(&mut self) -> String {
         let prompt = self.prompt();
         if self.leaving.is_none() && !self.is_suspended {
-            self.screen.draw(Draft { secret_from: self.secret_from(), ..draft(&prompt, &self.editor) });
+            self.screen.draw(Prompt { secret_from: self.secret_from(), ..draft(&prompt, &self.editor) });
         }
         self.screen.take()
     }
@@ -208,7 +208,7 @@ impl Console {
     }
 
     /// A file that is to be sent or saved now.
-    pub(super) fn take_transfer(&mut self) -> Option<Transfer> {
+    pub(super) fn take_transfer(&mut self) -> Option<FileTransfer> {
         self.transfers.pop_front()
     }
 
@@ -249,7 +249,7 @@ impl Console {
     /// The last text: messages without a reply.
     pub(super) fn farewell(&mut self) -> String {
         for (what, _) in std::mem::take(&mut self.asked) {
-            if let What::Message { to, text } = what {
+            if let Awaited::Message { to, text } = what {
                 self.say_aside(&format!("not known to be sent to {to}: {}", text.replace(LINE_SEPARATOR, " / ")));
             }
         }
@@ -262,25 +262,25 @@ impl Console {
 
     // ---- keys -----------------------------------------------------------------------------------------------------
 
-    pub(super) fn press(&mut self, key: Key, now: Instant) {
+    pub(super) fn press(&mut self, key: Keystroke, now: Instant) {
         match key {
             // Does not wait for the missing replies.
-            Key::Interrupt | Key::EndOfInput if self.leaving.is_some() => self.leaving = Some(now),
+            Keystroke::Interrupt | Keystroke::EndOfInput if self.leaving.is_some() => self.leaving = Some(now),
             _ if self.leaving.is_some() => {}
-            Key::Enter => self.enter(now),
-            Key::Interrupt => self.interrupt(),
-            Key::EndOfInput if self.editor.text().is_empty() => self.leave(now),
-            Key::EndOfInput => self.editor.press(Key::Delete),
-            Key::Tab => self.complete(),
-            Key::ClearScreen => self.screen.clear(),
-            Key::Suspend => {
+            Keystroke::Enter => self.enter(now),
+            Keystroke::Interrupt => self.interrupt(),
+            Keystroke::EndOfInput if self.editor.text().is_empty() => self.leave(now),
+            Keystroke::EndOfInput => self.editor.press(Keystroke::Delete),
+            Keystroke::Tab => self.complete(),
+            Keystroke::ClearScreen => self.screen.clear(),
+            Keystroke::Suspend => {
                 self.screen.erase();
                 self.is_suspended = true;
             }
             // A line of the past is no password.
-            Key::Up | Key::Down if self.question.is_some() => {}
+            Keystroke::Up | Keystroke::Down if self.question.is_some() => {}
             key => {
-                let cuts = matches!(key, Key::DeleteWord | Key::DeleteToStart | Key::DeleteToEnd);
+                let cuts = matches!(key, Keystroke::DeleteWord | Keystroke::DeleteToStart | Keystroke::DeleteToEnd);
                 let is_secret = cuts && self.secret_from().is_some();
                 self.editor.press(key);
                 if is_secret {
@@ -312,7 +312,7 @@ impl Console {
 
     fn let_stand(&mut self) {
         let prompt = self.prompt();
-        self.screen.leave(Draft { secret_from: self.secret_from(), ..draft(&prompt, &self.editor) });
+        self.screen.leave(Prompt { secret_from: self.secret_from(), ..draft(&prompt, &self.editor) });
     }
 
     fn enter(&mut self, now: Instant) {
@@ -356,7 +356,7 @@ impl Console {
         }
     }
 
-    fn remember(&mut self, line: &Line) {
+    fn remember(&mut self, line: &TypedLine) {
         let is_secret = secret_from(&line.text).is_some() || login_at(&line.text).is_some();
         // Without an account, it may be a password that was typed too late.
         let is_known = self.account.is_some() || self.to.is_some() || line.text.lines().all(|line| self.is_order(line));
@@ -411,12 +411,12 @@ impl Console {
 
     pub(super) fn log_in(&mut self, name: &str, password: Option<&str>, now: Instant) {
         let password_field = password.map_or(String::new(), |password| format!("|{password}"));
-        let what = What::Login { name: name.to_owned(), has_password: password.is_some() };
+        let what = Awaited::Login { name: name.to_owned(), has_password: password.is_some() };
         self.ask_for(format!("login|{name}{password_field}"), what, now);
     }
 
     /// Handles the answer to a question. On a slow connection, several typed lines arrive together.
-    fn settle(&mut self, question: Question, answer: &str, now: Instant) {
+    fn settle(&mut self, question: OpenPrompt, answer: &str, now: Instant) {
         let mut lines = answer.lines();
         let (answer, takes_password) = (lines.next().unwrap_or_default(), question.takes_password());
         self.answer(question, answer, now);
@@ -432,26 +432,28 @@ impl Console {
         }
     }
 
-    fn answer(&mut self, question: Question, answer: &str, now: Instant) {
+    fn answer(&mut self, question: OpenPrompt, answer: &str, now: Instant) {
         match question {
-            Question::Password { .. } if answer.is_empty() => {
+            OpenPrompt::Password { .. } if answer.is_empty() => {
                 let kept = self.account.as_ref().map(|name| format!("still logged in as {name}"));
                 self.say_aside(kept.as_deref().unwrap_or("not logged in"));
             }
-            Question::Password { name } => self.log_in(&name, Some(answer), now),
-            Question::NewPassword { request, is_optional: true } if answer.is_empty() => self.ask(request, now),
-            Question::NewPassword { .. } if answer.is_empty() => self.say_aside("nothing was changed"),
-            Question::NewPassword { request, .. } => {
-                self.question = Some(Question::Again { request, password: answer.to_owned() });
+            OpenPrompt::Password { name } => self.log_in(&name, Some(answer), now),
+            OpenPrompt::NewPassword { request, is_optional: true } if answer.is_empty() => self.ask(request, now),
+            OpenPrompt::NewPassword { .. } if answer.is_empty() => self.say_aside("nothing was changed"),
+            OpenPrompt::NewPassword { request, .. } => {
+                self.question = Some(OpenPrompt::Again { request, password: answer.to_owned() });
             }
-            Question::Again { request, password } if password == answer => {
+            OpenPrompt::Again { request, password } if password == answer => {
                 self.ask(format!("{request}|{password}"), now)
             }
-            Question::Again { .. } => self.say_aside("these were two different passwords: nothing was done, try again"),
-            Question::Confirm { request, .. } if ["y", "yes"].contains(&answer.trim().to_lowercase().as_str()) => {
+            OpenPrompt::Again { .. } => {
+                self.say_aside("these were two different passwords: nothing was done, try again")
+            }
+            OpenPrompt::Confirm { request, .. } if ["y", "yes"].contains(&answer.trim().to_lowercase().as_str()) => {
                 self.ask(request, now);
             }
-            Question::Confirm { .. } => self.say_aside("nothing was deleted"),
+            OpenPrompt::Confirm { .. } => self.say_aside("nothing was deleted"),
         }
     }
 
@@ -459,16 +461,16 @@ impl Console {
         // The client refuses an empty line.
         if !request.is_empty() {
             let what = match requests::parse(&request, true).request {
-                _ if secretive(&request).is_some() => What::Password,
-                Ok(Request::History { .. }) => What::Messages,
-                Ok(Request::Find(wanted)) => What::Search(wanted.to_string()),
-                _ => What::Other,
+                _ if secretive(&request).is_some() => Awaited::Password,
+                Ok(Request::History { .. }) => Awaited::Messages,
+                Ok(Request::Find(wanted)) => Awaited::Search(wanted.to_string()),
+                _ => Awaited::Other,
             };
             self.ask_for(request, what, now);
         }
     }
 
-    fn ask_for(&mut self, request: String, what: What, now: Instant) {
+    fn ask_for(&mut self, request: String, what: Awaited, now: Instant) {
         self.requests.push_back(request);
         self.asked.push_back((what, now));
     }
@@ -476,13 +478,13 @@ impl Console {
     /// Sends a text, unless it may hold a password.
     fn say(&mut self, to: &str, text: &str, now: Instant) {
         match login_at(text) {
-            Some(_) => self.refuse(Line { text: text.to_owned(), is_pasted: true }),
+            Some(_) => self.refuse(TypedLine { text: text.to_owned(), is_pasted: true }),
             None => self.send(to, text, now),
         }
     }
 
     /// Keeps a text that may hold a password in the line, and nowhere else.
-    fn refuse(&mut self, line: Line) {
+    fn refuse(&mut self, line: TypedLine) {
         self.editor.forget(&line.text);
         self.kept.retain(|kept| !kept.contains(&line.text));
         self.editor.put(line);
@@ -493,7 +495,7 @@ impl Console {
 
     fn send(&mut self, to: &str, text: &str, now: Instant) {
         for text in pieces(&one_line(text), self.text_bytes_max) {
-            let what = What::Message { to: to.to_owned(), text: text.to_owned() };
+            let what = Awaited::Message { to: to.to_owned(), text: text.to_owned() };
             self.ask_for(format!("{SEND}|{to}|{text}"), what, now);
         }
     }
@@ -535,11 +537,11 @@ impl Console {
     /// The question, or the replica, the account and the open chat.
     fn prompt(&self) -> String {
         let prompt = match &self.question {
-            Some(Question::Password { name }) => format!("Password of {name}: "),
-            Some(Question::NewPassword { is_optional: true, .. }) => "New password (empty for none): ".to_owned(),
-            Some(Question::NewPassword { .. }) => "New password: ".to_owned(),
-            Some(Question::Again { .. }) => "The same again: ".to_owned(),
-            Some(Question::Confirm { question, .. }) => format!("{question} [y/N] "),
+            Some(OpenPrompt::Password { name }) => format!("Password of {name}: "),
+            Some(OpenPrompt::NewPassword { is_optional: true, .. }) => "New password (empty for none): ".to_owned(),
+            Some(OpenPrompt::NewPassword { .. }) => "New password: ".to_owned(),
+            Some(OpenPrompt::Again { .. }) => "The same again: ".to_owned(),
+            Some(OpenPrompt::Confirm { question, .. }) => format!("{question} [y/N] "),
             None => {
                 let replica = self.service.replica().map_or("-".to_owned(), |id| id.to_string());
                 if self.is_checking() {
@@ -555,8 +557,8 @@ impl Console {
     }
 }
 
-fn draft<'a>(prompt: &'a str, editor: &'a Editor) -> Draft<'a> {
-    Draft { prompt, text: editor.text(), cursor: editor.cursor(), secret_from: None }
+fn draft<'a>(prompt: &'a str, editor: &'a Editor) -> Prompt<'a> {
+    Prompt { prompt, text: editor.text(), cursor: editor.cursor(), secret_from: None }
 }
 
 #[cfg(test)]

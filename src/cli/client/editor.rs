@@ -1,13 +1,13 @@
 //! The line that is being typed, and the previous ones. Pure. Pasted text is never a command, so a line knows how it begins.
 
-use super::keys::Key;
+use super::keys::Keystroke;
 
 /// Previous lines that are kept.
 pub(super) const PAST_LINES_MAX: usize = 1000;
 
 /// After a paste, it can contain line feeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Line {
+pub(super) struct TypedLine {
     pub text: String,
     /// Whether its first character was pasted.
     pub is_pasted: bool,
@@ -15,16 +15,16 @@ pub(super) struct Line {
 
 #[derive(Debug, Default)]
 pub(super) struct Editor {
-    line: Line,
+    line: TypedLine,
     /// In bytes.
     cursor: usize,
     /// The text that was deleted last.
     cut: String,
-    past: Vec<Line>,
+    past: Vec<TypedLine>,
     /// The position in `past` of the shown line; its length for a new line.
     place: usize,
     /// The new line, while a previous one is shown.
-    draft: Line,
+    draft: TypedLine,
 }
 
 impl Editor {
@@ -36,18 +36,18 @@ impl Editor {
         self.cursor
     }
 
-    pub(super) fn take(&mut self) -> Line {
+    pub(super) fn take(&mut self) -> TypedLine {
         self.place = self.past.len();
         self.cursor = 0;
         std::mem::take(&mut self.line)
     }
 
-    pub(super) fn put(&mut self, line: Line) {
+    pub(super) fn put(&mut self, line: TypedLine) {
         self.cursor = line.text.len();
         self.line = line;
     }
 
-    pub(super) fn remember(&mut self, line: Line) {
+    pub(super) fn remember(&mut self, line: TypedLine) {
         if !line.text.is_empty() && self.past.last() != Some(&line) {
             self.past.push(line);
             let surplus = self.past.len().saturating_sub(PAST_LINES_MAX);
@@ -68,32 +68,32 @@ impl Editor {
         self.cursor = start + text.len();
     }
 
-    pub(super) fn press(&mut self, key: Key) {
+    pub(super) fn press(&mut self, key: Keystroke) {
         match key {
-            Key::Char(char) => self.insert(char.encode_utf8(&mut [0; 4]), false),
-            Key::Paste(text) => self.insert(&text, true),
-            Key::Backspace => self.delete(self.left(), self.cursor),
-            Key::Delete => self.delete(self.cursor, self.right()),
-            Key::DeleteWord => self.cut(self.word_left(), self.cursor),
-            Key::DeleteToStart => self.cut(0, self.cursor),
-            Key::DeleteToEnd => self.cut(self.cursor, self.line.text.len()),
-            Key::Undelete => self.insert(&self.cut.clone(), true),
-            Key::Left => self.cursor = self.left(),
-            Key::Right => self.cursor = self.right(),
-            Key::WordLeft => self.cursor = self.word_left(),
-            Key::WordRight => self.cursor = self.word_right(),
-            Key::Home => self.cursor = 0,
-            Key::End => self.cursor = self.line.text.len(),
-            Key::Up if self.place > 0 => self.show_past(self.place - 1),
-            Key::Down if self.place < self.past.len() => self.show_past(self.place + 1),
-            Key::Up
-            | Key::Down
-            | Key::Enter
-            | Key::Tab
-            | Key::ClearScreen
-            | Key::Interrupt
-            | Key::EndOfInput
-            | Key::Suspend => {}
+            Keystroke::Char(char) => self.insert(char.encode_utf8(&mut [0; 4]), false),
+            Keystroke::Paste(text) => self.insert(&text, true),
+            Keystroke::Backspace => self.delete(self.left(), self.cursor),
+            Keystroke::Delete => self.delete(self.cursor, self.right()),
+            Keystroke::DeleteWord => self.cut(self.word_left(), self.cursor),
+            Keystroke::DeleteToStart => self.cut(0, self.cursor),
+            Keystroke::DeleteToEnd => self.cut(self.cursor, self.line.text.len()),
+            Keystroke::Undelete => self.insert(&self.cut.clone(), true),
+            Keystroke::Left => self.cursor = self.left(),
+            Keystroke::Right => self.cursor = self.right(),
+            Keystroke::WordLeft => self.cursor = self.word_left(),
+            Keystroke::WordRight => self.cursor = self.word_right(),
+            Keystroke::Home => self.cursor = 0,
+            Keystroke::End => self.cursor = self.line.text.len(),
+            Keystroke::Up if self.place > 0 => self.show_past(self.place - 1),
+            Keystroke::Down if self.place < self.past.len() => self.show_past(self.place + 1),
+            Keystroke::Up
+            | Keystroke::Down
+            | Keystroke::Enter
+            | Keystroke::Tab
+            | Keystroke::ClearScreen
+            | Keystroke::Interrupt
+            | Keystroke::EndOfInput
+            | Keystroke::Suspend => {}
         }
     }
 
@@ -169,10 +169,10 @@ fn joins(char: char) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::client::keys::Keys;
+    use crate::cli::client::keys::Keyboard;
 
     fn typed(editor: &mut Editor, bytes: &str) -> (String, usize) {
-        Keys::default().read(bytes.as_bytes()).into_iter().for_each(|key| editor.press(key));
+        Keyboard::default().read(bytes.as_bytes()).into_iter().for_each(|key| editor.press(key));
         (editor.text().to_owned(), editor.cursor())
     }
 
@@ -194,7 +194,7 @@ mod tests {
     fn the_draft_is_there_again_below_the_lines_of_the_past() {
         let mut editor = Editor::default();
         for text in ["one", "two", "two"] {
-            editor.remember(Line { text: text.to_owned(), is_pasted: false });
+            editor.remember(TypedLine { text: text.to_owned(), is_pasted: false });
         }
         assert_eq!(typed(&mut editor, "dra\x1b[A").0, "two");
         assert_eq!(typed(&mut editor, "\x1b[A\x1b[A").0, "one");

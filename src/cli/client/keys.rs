@@ -1,6 +1,6 @@
 //! Converts bytes from the terminal to keys and pastes. Pure.
 //!
-//! A paste is one [`Key::Paste`], with its tabs and empty lines. The terminal marks it (`ESC[200~ … ESC[201~`). Without marks, several lines
+//! A paste is one [`Keystroke::Paste`], with its tabs and empty lines. The terminal marks it (`ESC[200~ … ESC[201~`). Without marks, several lines
 //! that arrive together are a paste, and so is a text that contains a tab, unless it is a `/word` before a tab. A key may arrive in two
 //! parts.
 
@@ -17,7 +17,7 @@ const PASTE_ENDS: &[u8] = b"\x1b[201~";
 const PASTE_BYTES_MAX: usize = 1 << 20;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Key {
+pub(super) enum Keystroke {
     Char(char),
     /// Lines are separated by `\n`.
     Paste(String),
@@ -47,14 +47,14 @@ pub(super) enum Key {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Keys {
+pub(super) struct Keyboard {
     /// The begin of a key or of a marked paste.
     rest: Vec<u8>,
     is_pasting: bool,
 }
 
-impl Keys {
-    pub(super) fn read(&mut self, arrived: &[u8]) -> Vec<Key> {
+impl Keyboard {
+    pub(super) fn read(&mut self, arrived: &[u8]) -> Vec<Keystroke> {
         if !self.is_pasting && self.rest == [ESCAPE] && !matches!(arrived.first(), Some(b'[' | b'O')) {
             // The Escape key alone has no effect.
             self.rest.clear();
@@ -69,10 +69,10 @@ impl Keys {
             }
             let mut bytes: Vec<u8> = self.rest.drain(..marked.unwrap_or(self.rest.len())).collect();
             if self.is_pasting {
-                keys.push(Key::Paste(text(&bytes)));
+                keys.push(Keystroke::Paste(text(&bytes)));
             } else if let Some((pasted, is_ended)) = unmarked_paste(&bytes) {
-                keys.push(Key::Paste(pasted));
-                keys.extend(is_ended.then_some(Key::Enter));
+                keys.push(Keystroke::Paste(pasted));
+                keys.extend(is_ended.then_some(Keystroke::Enter));
             } else {
                 while let Some(length) = next_key(&bytes, &mut keys) {
                     bytes.drain(..length);
@@ -120,7 +120,7 @@ fn has_words(text: &str) -> bool {
 }
 
 /// Reads one key, and returns the number of its bytes; `None` if it is not complete.
-fn next_key(bytes: &[u8], keys: &mut Vec<Key>) -> Option<usize> {
+fn next_key(bytes: &[u8], keys: &mut Vec<Keystroke>) -> Option<usize> {
     let first = *bytes.first()?;
     if first == ESCAPE {
         return escaped(bytes, keys);
@@ -140,30 +140,30 @@ fn next_key(bytes: &[u8], keys: &mut Vec<Key>) -> Option<usize> {
         Err(_) => return Some(1),
     };
     let char = valid.chars().next()?;
-    keys.push(Key::Char(char));
+    keys.push(Keystroke::Char(char));
     Some(char.len_utf8())
 }
 
 /// The key for a control character; `Some(None)` for one without an effect.
-fn control(byte: u8) -> Option<Option<Key>> {
+fn control(byte: u8) -> Option<Option<Keystroke>> {
     let key = match byte {
-        b'\r' | b'\n' => Key::Enter,
-        b'\t' => Key::Tab,
-        0x08 | 0x7f => Key::Backspace,
-        0x01 => Key::Home,
-        0x02 => Key::Left,
-        0x03 => Key::Interrupt,
-        0x04 => Key::EndOfInput,
-        0x05 => Key::End,
-        0x06 => Key::Right,
-        0x0b => Key::DeleteToEnd,
-        0x0c => Key::ClearScreen,
-        0x0e => Key::Down,
-        0x10 => Key::Up,
-        0x15 => Key::DeleteToStart,
-        0x17 => Key::DeleteWord,
-        0x19 => Key::Undelete,
-        0x1a => Key::Suspend,
+        b'\r' | b'\n' => Keystroke::Enter,
+        b'\t' => Keystroke::Tab,
+        0x08 | 0x7f => Keystroke::Backspace,
+        0x01 => Keystroke::Home,
+        0x02 => Keystroke::Left,
+        0x03 => Keystroke::Interrupt,
+        0x04 => Keystroke::EndOfInput,
+        0x05 => Keystroke::End,
+        0x06 => Keystroke::Right,
+        0x0b => Keystroke::DeleteToEnd,
+        0x0c => Keystroke::ClearScreen,
+        0x0e => Keystroke::Down,
+        0x10 => Keystroke::Up,
+        0x15 => Keystroke::DeleteToStart,
+        0x17 => Keystroke::DeleteWord,
+        0x19 => Keystroke::Undelete,
+        0x1a => Keystroke::Suspend,
         0..0x20 => return Some(None),
         _ => return None,
     };
@@ -171,27 +171,27 @@ fn control(byte: u8) -> Option<Option<Key>> {
 }
 
 /// A key that begins with Escape: the arrows and similar keys, and Alt with a letter.
-fn escaped(bytes: &[u8], keys: &mut Vec<Key>) -> Option<usize> {
+fn escaped(bytes: &[u8], keys: &mut Vec<Keystroke>) -> Option<usize> {
     let (key, length) = match bytes.get(1)? {
         b'[' | b'O' => {
             let length = 3 + bytes[2..].iter().position(|byte| (0x40..=0x7e).contains(byte))?;
             let key = match &bytes[2..length] {
-                b"A" => Key::Up,
-                b"B" => Key::Down,
-                b"C" => Key::Right,
-                b"D" => Key::Left,
-                b"H" | b"1~" | b"7~" => Key::Home,
-                b"F" | b"4~" | b"8~" => Key::End,
-                b"3~" => Key::Delete,
-                b"1;3C" | b"1;5C" => Key::WordRight,
-                b"1;3D" | b"1;5D" => Key::WordLeft,
+                b"A" => Keystroke::Up,
+                b"B" => Keystroke::Down,
+                b"C" => Keystroke::Right,
+                b"D" => Keystroke::Left,
+                b"H" | b"1~" | b"7~" => Keystroke::Home,
+                b"F" | b"4~" | b"8~" => Keystroke::End,
+                b"3~" => Keystroke::Delete,
+                b"1;3C" | b"1;5C" => Keystroke::WordRight,
+                b"1;3D" | b"1;5D" => Keystroke::WordLeft,
                 _ => return Some(length),
             };
             (key, length)
         }
-        b'b' => (Key::WordLeft, 2),
-        b'f' => (Key::WordRight, 2),
-        0x08 | 0x7f => (Key::DeleteWord, 2),
+        b'b' => (Keystroke::WordLeft, 2),
+        b'f' => (Keystroke::WordRight, 2),
+        0x08 | 0x7f => (Keystroke::DeleteWord, 2),
         _ => return Some(1),
     };
     keys.push(key);
@@ -202,28 +202,28 @@ fn escaped(bytes: &[u8], keys: &mut Vec<Key>) -> Option<usize> {
 mod tests {
     use super::*;
 
-    fn read(bytes: &[u8]) -> Vec<Key> {
-        Keys::default().read(bytes)
+    fn read(bytes: &[u8]) -> Vec<Keystroke> {
+        Keyboard::default().read(bytes)
     }
 
-    fn paste(text: &str) -> Key {
-        Key::Paste(text.to_owned())
+    fn paste(text: &str) -> Keystroke {
+        Keystroke::Paste(text.to_owned())
     }
 
     #[test]
     fn a_typed_line_is_its_characters_and_enter() {
-        assert_eq!(read("hé\r".as_bytes()), [Key::Char('h'), Key::Char('é'), Key::Enter]);
-        assert_eq!(read(b"\t"), [Key::Tab]);
-        assert_eq!(read(b"\x1b[A\r\x1b[A\r"), [Key::Up, Key::Enter, Key::Up, Key::Enter]);
+        assert_eq!(read("hé\r".as_bytes()), [Keystroke::Char('h'), Keystroke::Char('é'), Keystroke::Enter]);
+        assert_eq!(read(b"\t"), [Keystroke::Tab]);
+        assert_eq!(read(b"\x1b[A\r\x1b[A\r"), [Keystroke::Up, Keystroke::Enter, Keystroke::Up, Keystroke::Enter]);
     }
 
     #[test]
     fn a_marked_paste_keeps_tabs_and_empty_lines_wherever_the_reads_end() {
         let bytes = b"a\x1b[200~13|x\r\n\r\n\tat f(\xc3\xa9)\r/quit\r\x1b[201~\r";
-        let keys = [Key::Char('a'), paste("13|x\n\n\tat f(é)\n/quit\n"), Key::Enter];
+        let keys = [Keystroke::Char('a'), paste("13|x\n\n\tat f(é)\n/quit\n"), Keystroke::Enter];
         assert_eq!(read(bytes), keys);
         for cut in 8..bytes.len() {
-            let mut reader = Keys::default();
+            let mut reader = Keyboard::default();
             let mut found = reader.read(&bytes[..cut]);
             found.extend(reader.read(&bytes[cut..]));
             assert_eq!(found, keys, "cut at {cut}");
@@ -232,25 +232,25 @@ mod tests {
 
     #[test]
     fn lines_that_arrive_together_are_a_paste_also_without_marks() {
-        assert_eq!(read(b"1|apples|3.20\r2|pears|1.10\r"), [paste("1|apples|3.20\n2|pears|1.10"), Key::Enter]);
+        assert_eq!(read(b"1|apples|3.20\r2|pears|1.10\r"), [paste("1|apples|3.20\n2|pears|1.10"), Keystroke::Enter]);
         assert_eq!(read(b"a\n\nb"), [paste("a\n\nb")]);
-        assert_eq!(read(b"\x1b[31mred\x1b[0m\r4\r"), [paste("\x1b[31mred\x1b[0m\n4"), Key::Enter]);
+        assert_eq!(read(b"\x1b[31mred\x1b[0m\r4\r"), [paste("\x1b[31mred\x1b[0m\n4"), Keystroke::Enter]);
     }
 
     #[test]
     fn a_cell_of_a_spreadsheet_completes_nothing() {
-        assert_eq!(read(b"pa\t4\r"), [paste("pa\t4"), Key::Enter]);
+        assert_eq!(read(b"pa\t4\r"), [paste("pa\t4"), Keystroke::Enter]);
         assert_eq!(read(b"delete\t"), [paste("delete\t")]);
-        assert_eq!(read(b"/t\t"), [Key::Char('/'), Key::Char('t'), Key::Tab]);
+        assert_eq!(read(b"/t\t"), [Keystroke::Char('/'), Keystroke::Char('t'), Keystroke::Tab]);
     }
 
     #[test]
     fn a_key_that_is_cut_in_two_is_one_and_escape_alone_is_none() {
-        let mut reader = Keys::default();
+        let mut reader = Keyboard::default();
         assert_eq!(reader.read(b"\x1b["), []);
-        assert_eq!(reader.read(b"1;5D\xc3"), [Key::WordLeft]);
-        assert_eq!(reader.read(b"\xa9\xff"), [Key::Char('é')]);
+        assert_eq!(reader.read(b"1;5D\xc3"), [Keystroke::WordLeft]);
+        assert_eq!(reader.read(b"\xa9\xff"), [Keystroke::Char('é')]);
         assert_eq!(reader.read(b"\x1b"), []);
-        assert_eq!(reader.read(b"b"), [Key::Char('b')]);
+        assert_eq!(reader.read(b"b"), [Keystroke::Char('b')]);
     }
 }

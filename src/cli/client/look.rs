@@ -53,8 +53,8 @@ pub(super) fn raw_lines(event: &Event) -> Vec<String> {
 }
 
 /// The text for an event that is no line of the protocol: it belongs on standard error.
-pub(super) fn notice(event: &Event) -> Option<String> {
-    let notice = match event {
+pub(super) fn status_line(event: &Event) -> Option<String> {
+    let status_line = match event {
         Event::Connected { replica, server, again: true } => format!("now on replica {replica} ({server})"),
         Event::Disconnected { server, why } => format!("lost {server}: {why}; looking for another replica"),
         Event::Bye(remark) => format!("the replica says goodbye: {} ({})", remark.text, remark.code),
@@ -65,7 +65,7 @@ pub(super) fn notice(event: &Event) -> Option<String> {
         },
         _ => return None,
     };
-    Some(harmless(&notice).into_owned())
+    Some(harmless(&status_line).into_owned())
 }
 
 #[cfg(test)]
@@ -88,7 +88,7 @@ mod tests {
             assert_eq!(harmless(text), safe);
         }
         let why = Event::Disconnected { server: "\x1b[2J".to_owned(), why: "x".to_owned() };
-        assert!(!notice(&why).expect("told").contains('\x1b'), "standard error may be a terminal");
+        assert!(!status_line(&why).expect("told").contains('\x1b'), "standard error may be a terminal");
     }
 
     #[test]

@@ -27,17 +27,17 @@ pub(super) const INDENT: &str = "      ";
 const TEXT_LINES_MAX: usize = 50;
 
 #[derive(Debug)]
-pub(super) struct Page {
+pub(super) struct Typesetter {
     has_colour: bool,
     zone: TimeZone,
     /// The day of the last message.
     day: Date,
 }
 
-impl Page {
-    pub(super) fn new(has_colour: bool, zone: TimeZone, now: Timestamp) -> Page {
+impl Typesetter {
+    pub(super) fn new(has_colour: bool, zone: TimeZone, now: Timestamp) -> Typesetter {
         let day = now.to_zoned_datetime(zone.clone()).date();
-        Page { has_colour, zone, day }
+        Typesetter { has_colour, zone, day }
     }
 
     /// A message, after the day if that has changed. `speaker`: the sender, with the recipient if necessary.
@@ -226,10 +226,10 @@ mod tests {
 
     use super::*;
 
-    fn page(has_colour: bool) -> Page {
+    fn page(has_colour: bool) -> Typesetter {
         let now = "2026-11-21T14:40:00Z".parse().expect("a time");
         // Two hours ahead of UTC.
-        Page::new(has_colour, TimeZone::fixed(jiff::tz::offset(2)), now)
+        Typesetter::new(has_colour, TimeZone::fixed(jiff::tz::offset(2)), now)
     }
 
     fn message(time: &str, text: &str) -> Message {

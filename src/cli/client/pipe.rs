@@ -10,7 +10,7 @@ use chat::requests;
 use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::watch;
 
-use super::look::{harmless, notice, raw_lines};
+use super::look::{harmless, raw_lines, status_line};
 use crate::cli::terminal::output::tell;
 use crate::cli::{Exit, Failure};
 use crate::config::LINE_BYTES_MAX;
@@ -23,7 +23,7 @@ const OUTPUT_BYTES: usize = 1 << 20;
 
 /// The replies so far.
 #[derive(Clone, Copy, Default)]
-struct Replies {
+struct ReplyCount {
     count: u64,
     /// Whether the last one is `ok`.
     is_ok: bool,
@@ -39,7 +39,7 @@ pub(super) async fn run(
     output: impl AsyncWrite + Unpin,
     is_read_by_person: bool,
 ) -> Result<(), Failure> {
-    let (sender, replies) = watch::channel(Replies::default());
+    let (sender, replies) = watch::channel(ReplyCount::default());
     let feeding = async {
         let fed = feed(&client, first, input, replies).await;
         client.close().await;
@@ -60,7 +60,7 @@ async fn feed(
     client: &Client,
     first: Option<String>,
     mut input: impl AsyncBufRead + Unpin,
-    mut replies: watch::Receiver<Replies>,
+    mut replies: watch::Receiver<ReplyCount>,
 ) -> io::Result<()> {
     let mut asked = 0;
     if let Some(first) = first
@@ -82,7 +82,7 @@ async fn feed(
 
 /// Sends a request, and waits for its reply if it is a `create` or a `login`. Returns whether the next one may be sent. `asked`: the number of
 /// requests.
-async fn submit(client: &Client, request: &[u8], asked: &mut u64, replies: &mut watch::Receiver<Replies>) -> bool {
+async fn submit(client: &Client, request: &[u8], asked: &mut u64, replies: &mut watch::Receiver<ReplyCount>) -> bool {
     match client.submit(request).await {
         Ok(()) => *asked += 1,
         // The events say how.
@@ -124,7 +124,7 @@ async fn read_line(input: &mut (impl AsyncBufRead + Unpin), line: &mut Vec<u8>) 
 
 async fn print(
     events: &mut Events,
-    replies: &watch::Sender<Replies>,
+    replies: &watch::Sender<ReplyCount>,
     mut output: impl AsyncWrite + Unpin,
     is_read_by_person: bool,
 ) -> Result<(), Failure> {
@@ -135,12 +135,12 @@ async fn print(
         let mut waiting = Some(first);
         while let Some(event) = waiting {
             // After a `LoginKept`, `feed` logs out.
-            if let Some(notice) = notice(&event).filter(|_| !matches!(event, Event::LoginKept(_))) {
-                tell(&notice);
+            if let Some(status_line) = status_line(&event).filter(|_| !matches!(event, Event::LoginKept(_))) {
+                tell(&status_line);
             }
             if let Event::Reply(reply) = &event {
                 let is_ok = reply.final_line.verdict() == Verdict::Ok;
-                replies.send_modify(|replies| *replies = Replies { count: replies.count + 1, is_ok });
+                replies.send_modify(|replies| *replies = ReplyCount { count: replies.count + 1, is_ok });
             }
             gave_up |= is_giving_up(&event);
             is_refused |= is_refusal(&event);

@@ -12,7 +12,7 @@ const CLEAR: &str = "\x1b[H\x1b[2J";
 const TAB_COLUMNS: usize = 8;
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Draft<'a> {
+pub(super) struct Prompt<'a> {
     pub prompt: &'a str,
     pub text: &'a str,
     /// In bytes of `text`.
@@ -72,14 +72,14 @@ impl Screen {
     }
 
     /// Continues below the draft, which stays.
-    pub(super) fn leave(&mut self, draft: Draft<'_>) {
-        self.draw(Draft { cursor: draft.text.len(), ..draft });
+    pub(super) fn leave(&mut self, draft: Prompt<'_>) {
+        self.draw(Prompt { cursor: draft.text.len(), ..draft });
         self.out.push('\n');
         self.drawn = None;
     }
 
     /// Replaces the draft.
-    pub(super) fn draw(&mut self, draft: Draft<'_>) {
+    pub(super) fn draw(&mut self, draft: Prompt<'_>) {
         let layout = lay_out(draft, self.columns).around_cursor((self.rows / 2).max(1));
         if self.drawn.as_ref() == Some(&layout) {
             return;
@@ -115,7 +115,7 @@ impl Screen {
 }
 
 /// Divides a draft into rows that are shorter than the width, so that the terminal breaks none of them.
-fn lay_out(draft: Draft<'_>, columns: usize) -> Layout {
+fn lay_out(draft: Prompt<'_>, columns: usize) -> Layout {
     let mut layout = Layout { rows: vec![String::new()], ..Layout::default() };
     let mut column = 0;
     let typed = draft.text.char_indices().map(|(at, char)| (Some(at), char));
@@ -171,8 +171,8 @@ impl Layout {
 mod tests {
     use super::*;
 
-    fn draft(text: &str) -> Draft<'_> {
-        Draft { prompt: "me> ", text, cursor: text.len(), secret_from: None }
+    fn draft(text: &str) -> Prompt<'_> {
+        Prompt { prompt: "me> ", text, cursor: text.len(), secret_from: None }
     }
 
     #[test]
@@ -193,7 +193,7 @@ mod tests {
     #[test]
     fn a_long_line_has_rows_and_the_cursor_its_place_in_them() {
         let mut screen = Screen::new(10, 24);
-        screen.draw(Draft { cursor: 1, ..draft("123456789") });
+        screen.draw(Prompt { cursor: 1, ..draft("123456789") });
         assert_eq!(screen.take(), "me> 12345\n6789\x1b[1A\r\x1b[5C");
         screen.draw(draft("123456789"));
         assert_eq!(screen.take(), "\r\x1b[Jme> 12345\n6789");
@@ -212,7 +212,7 @@ mod tests {
     #[test]
     fn of_a_very_long_line_the_rows_around_the_cursor_are_shown() {
         let text = "0\n1\n2\n3\n4\n5\n6";
-        let shown = |cursor| lay_out(Draft { cursor, ..draft(text) }, 80).around_cursor(3);
+        let shown = |cursor| lay_out(Prompt { cursor, ..draft(text) }, 80).around_cursor(3);
         assert_eq!(shown(text.len()).rows, ["(4 more rows)", "4", "5", "6"]);
         let first = shown(0);
         assert_eq!((first.rows, first.cursor_row), (["me> 0", "1", "2"].map(str::to_owned).to_vec(), 0));
@@ -220,7 +220,7 @@ mod tests {
 
     #[test]
     fn a_password_is_not_shown() {
-        let layout = lay_out(Draft { secret_from: Some(6), ..draft("2|bob|ge\theim") }, 80);
+        let layout = lay_out(Prompt { secret_from: Some(6), ..draft("2|bob|ge\theim") }, 80);
         assert_eq!(layout.rows, ["me> 2|bob|*******"]);
     }
 }

@@ -19,9 +19,9 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::{sleep_until, timeout};
 
-use super::console::{Console, Transfer};
-use super::keys::{ESCAPE, Keys, LEAVE_PASTES, MARK_PASTES};
-use super::page::Page;
+use super::console::{Console, FileTransfer};
+use super::keys::{ESCAPE, Keyboard, LEAVE_PASTES, MARK_PASTES};
+use super::page::Typesetter;
 use super::recall;
 use super::screen::Screen;
 use crate::cli::access::{Servers, variable};
@@ -81,7 +81,7 @@ pub(super) async fn run(
 ) -> io::Result<()> {
     let (past, history) = recall::open();
     let has_colour = !is_raw && variable("NO_COLOR").is_none();
-    let page = Page::new(has_colour, TimeZone::system(), Timestamp::now());
+    let page = Typesetter::new(has_colour, TimeZone::system(), Timestamp::now());
     let (columns, rows) = size();
     let now = Instant::now();
     let mut console = Console::new(is_raw, Screen::new(columns, rows), page, past, now);
@@ -109,7 +109,7 @@ async fn converse(
     tokio::spawn(read(sender));
     let mut resized = signal(SignalKind::window_change())?;
     let mut output = tokio::io::stdout();
-    let (mut keys, mut is_read, mut is_closing) = (Keys::default(), true, false);
+    let (mut keys, mut is_read, mut is_closing) = (Keyboard::default(), true, false);
     let mut transfers = FuturesUnordered::new();
     loop {
         while let Some(one) = console.take_transfer() {
@@ -171,10 +171,12 @@ async fn converse(
 }
 
 /// Sends or saves a file. Returns what is to be said of it.
-async fn transfer(one: Transfer, servers: Rc<Servers>) -> Option<String> {
+async fn transfer(one: FileTransfer, servers: Rc<Servers>) -> Option<String> {
     match one {
-        Transfer::Upload(upload) => upload.send(&servers, TRANSFER_MAX).await.err().map(|failure| failure.to_string()),
-        Transfer::Download(download) => {
+        FileTransfer::Upload(upload) => {
+            upload.send(&servers, TRANSFER_MAX).await.err().map(|failure| failure.to_string())
+        }
+        FileTransfer::Download(download) => {
             let saved = download.save(&servers, TRANSFER_MAX).await;
             Some(saved.map_or_else(|failure| failure.to_string(), |name| format!("saved: {name}")))
         }

@@ -8,7 +8,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
 use tokio::sync::{mpsc, watch};
 
-use super::story::Event;
+use super::story::ChildEvent;
 use crate::config::is_built_in;
 
 /// The default of `RUST_LOG` for replicas, because a person reads the terminal. If fewer clients fit than the config
@@ -59,7 +59,12 @@ impl Launcher {
 }
 
 /// Waits for the child's end, carries out orders meanwhile, and reports how it ended.
-pub(super) async fn mind(id: u16, mut child: Child, mut orders: watch::Receiver<Order>, events: mpsc::Sender<Event>) {
+pub(super) async fn mind(
+    id: u16,
+    mut child: Child,
+    mut orders: watch::Receiver<Order>,
+    events: mpsc::Sender<ChildEvent>,
+) {
     // Held open until the child has ended. `Child::wait` would close it, and the child would then shut down.
     let lifeline = child.stdin.take();
     let mut supervisor_is_there = true;
@@ -75,7 +80,7 @@ pub(super) async fn mind(id: u16, mut child: Child, mut orders: watch::Receiver<
     drop(lifeline);
     let status = status.map_err(|error| error.to_string());
     // If the supervisor has ended, nobody needs the report.
-    let _ = events.send(Event::Ended { id, status }).await;
+    let _ = events.send(ChildEvent::Ended { id, status }).await;
 }
 
 /// `Child::id` is `None` as soon as the child was reaped, so no other process with the same number is hit. If a signal

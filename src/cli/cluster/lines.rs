@@ -30,14 +30,14 @@ const PLAIN: &str = "\x1b[0m";
 const COLUMNS_MIN: usize = 40;
 
 /// Prints lines.
-pub(super) struct Lines {
+pub(super) struct LinePrinter {
     own: Sender<String>,
     /// Each thread has a copy until it ends.
     printing: Sender<()>,
 }
 
 /// Starts the thread for the supervisor's own lines. The receiver is for [`finish`].
-pub(super) fn start() -> io::Result<(Lines, Receiver<()>)> {
+pub(super) fn start() -> io::Result<(LinePrinter, Receiver<()>)> {
     let (own, lines) = mpsc::channel::<String>();
     let (printing, finished) = mpsc::channel();
     let copy = printing.clone();
@@ -48,16 +48,16 @@ pub(super) fn start() -> io::Result<(Lines, Receiver<()>)> {
             let _ = io::stdout().write_all(&printed(None, line.as_bytes(), columns(io::stdout())));
         }
     })?;
-    Ok((Lines { own, printing }, finished))
+    Ok((LinePrinter { own, printing }, finished))
 }
 
 /// Waits until everything is printed, or the reader is gone.
-pub(super) fn finish(lines: Lines, finished: &Receiver<()>) {
+pub(super) fn finish(lines: LinePrinter, finished: &Receiver<()>) {
     drop(lines);
     let _ = finished.recv_timeout(FINISH_WAIT_MAX);
 }
 
-impl Lines {
+impl LinePrinter {
     /// Prints a text of the supervisor.
     pub(super) fn say(&self, text: &str) {
         for line in follow_up::complete(text).lines() {

@@ -28,8 +28,8 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use self::child::{Launcher, Order};
-use self::lines::Lines;
-use self::story::{Event, Story};
+use self::lines::LinePrinter;
+use self::story::{ChildEvent, Story};
 use super::{Exit, Failure, block_on};
 use crate::config::{Config, ReplicaConfig};
 
@@ -53,8 +53,8 @@ pub fn run(file: &Path, config: &Config) -> Result<(), Failure> {
     result
 }
 
-async fn supervise(launcher: &Launcher, config: &Config, lines: &Lines) -> Result<(), Failure> {
-    let mut stop = Stop::listen()?;
+async fn supervise(launcher: &Launcher, config: &Config, lines: &LinePrinter) -> Result<(), Failure> {
+    let mut stop = StopSignals::listen()?;
     let (events_in, mut events) = mpsc::channel(EVENTS_MAX);
     let (orders, orders_out) = latest::channel(Order::Run);
     // Dropped at the end of this function, with all tasks: a child whose task is dropped is killed.
@@ -67,7 +67,7 @@ async fn supervise(launcher: &Launcher, config: &Config, lines: &Lines) -> Resul
     }
     for replica in &config.replicas {
         if let Some(address) = taken_address(replica) {
-            story.hear(Event::Taken { id: replica.id, address }).iter().for_each(|line| lines.say(line));
+            story.hear(ChildEvent::Taken { id: replica.id, address }).iter().for_each(|line| lines.say(line));
             continue;
         }
         let cannot = |error| {
@@ -117,10 +117,10 @@ fn taken_address(replica: &ReplicaConfig) -> Option<String> {
 /// Ends the replicas that still run: SIGTERM, then, after [`STOP_WAIT_MAX`] or when asked again, SIGKILL.
 async fn end_all(
     orders: &latest::Sender<Order>,
-    events: &mut mpsc::Receiver<Event>,
+    events: &mut mpsc::Receiver<ChildEvent>,
     story: &mut Story,
-    lines: &Lines,
-    stop: &mut Stop,
+    lines: &LinePrinter,
+    stop: &mut StopSignals,
 ) {
     orders.send_replace(Order::End);
     tokio::select! {
@@ -139,19 +139,19 @@ async fn end_all(
     }
 }
 
-async fn all_ended(events: &mut mpsc::Receiver<Event>, story: &mut Story, lines: &Lines) {
+async fn all_ended(events: &mut mpsc::Receiver<ChildEvent>, story: &mut Story, lines: &LinePrinter) {
     while !story.all_ended() {
         let Some(event) = events.recv().await else { return };
-        if let Event::Ended { .. } = event {
+        if let ChildEvent::Ended { .. } = event {
             story.hear(event).iter().for_each(|line| lines.say(line));
         }
     }
 }
 
 /// The signals that ask for the end: Ctrl-C, SIGTERM, and a terminal that was closed.
-struct Stop([Signal; 3]);
+struct StopSignals([Signal; 3]);
 
-impl Stop {
+impl StopSignals {
     fn listen() -> io::Result<Self> {
         Ok(Self([signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?, signal(SignalKind::hangup())?]))
     }

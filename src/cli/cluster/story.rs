@@ -11,7 +11,7 @@ use crate::config::Config;
 
 /// An event of a replica.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Event {
+pub(super) enum ChildEvent {
     /// Another program listens at one of its addresses, so it was not started.
     Taken { id: u16, address: String },
     /// It greets its clients.
@@ -27,15 +27,15 @@ pub(super) enum Event {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
+enum ChildPhase {
     Starting,
     Ready,
     Silent,
     Ended,
 }
 
-struct Replica {
-    phase: Phase,
+struct ChildReplica {
+    phase: ChildPhase,
     host: String,
     port: u16,
     /// The URL for browsers.
@@ -45,7 +45,7 @@ struct Replica {
 /// All replicas, and the first that failed.
 pub(super) struct Story {
     cluster: String,
-    replicas: BTreeMap<u16, Replica>,
+    replicas: BTreeMap<u16, ChildReplica>,
     first_failure: Option<(String, Exit)>,
     has_leader: bool,
     /// The guide is printed once.
@@ -57,7 +57,7 @@ impl Story {
     pub(super) fn new(config: &Config) -> Self {
         let replicas = config.replicas.iter().map(|replica| {
             let (host, port, web) = (replica.host.clone(), replica.port, config.web_url(replica));
-            (replica.id, Replica { phase: Phase::Starting, host, port, web })
+            (replica.id, ChildReplica { phase: ChildPhase::Starting, host, port, web })
         });
         Self {
             cluster: config.cluster.clone(),
@@ -74,31 +74,31 @@ impl Story {
     }
 
     /// Handles an event, and returns the line about it. Late events about a replica that has ended are ignored.
-    pub(super) fn hear(&mut self, event: Event) -> Vec<String> {
+    pub(super) fn hear(&mut self, event: ChildEvent) -> Vec<String> {
         match event {
-            Event::Leads { .. } => self.has_leader = true,
-            Event::NobodyLeads => self.has_leader = false,
+            ChildEvent::Leads { .. } => self.has_leader = true,
+            ChildEvent::NobodyLeads => self.has_leader = false,
             _ => {}
         }
         let news = match event {
-            Event::Taken { id, address } => self.taken(id, &address),
-            Event::Ready { id } => self
-                .enter(id, Phase::Ready)
+            ChildEvent::Taken { id, address } => self.taken(id, &address),
+            ChildEvent::Ready { id } => self
+                .enter(id, ChildPhase::Ready)
                 .map(|replica| format!("replica {id} is up: nc {} {}", replica.host, replica.port)),
-            Event::NotReady { id, why } => self
-                .enter(id, Phase::Silent)
+            ChildEvent::NotReady { id, why } => self
+                .enter(id, ChildPhase::Silent)
                 .map(|_| format!("replica {id} does not answer after {} s: {why}", READY_WAIT_MAX.as_secs())),
-            Event::Ended { id, status } => self.ended(id, status),
-            Event::Leads { id, term } => Some(format!("replica {id} leads (term {term})")),
-            Event::NobodyLeads => Some("no replica leads".to_owned()),
+            ChildEvent::Ended { id, status } => self.ended(id, status),
+            ChildEvent::Leads { id, term } => Some(format!("replica {id} leads (term {term})")),
+            ChildEvent::NobodyLeads => Some("no replica leads".to_owned()),
         };
         news.into_iter().chain(self.guide()).collect()
     }
 
     /// The next commands to type, when a replica leads and none is still starting.
     fn guide(&mut self) -> Option<String> {
-        let is_starting = self.replicas.values().any(|replica| replica.phase == Phase::Starting);
-        let mut ready = self.replicas.values().filter(|replica| replica.phase == Phase::Ready);
+        let is_starting = self.replicas.values().any(|replica| replica.phase == ChildPhase::Starting);
+        let mut ready = self.replicas.values().filter(|replica| replica.phase == ChildPhase::Ready);
         let first = ready.next().filter(|_| self.is_guide_due && self.has_leader && !is_starting)?;
         let second = ready.next().unwrap_or(first);
         self.is_guide_due = false;
@@ -113,26 +113,26 @@ impl Story {
         ))
     }
 
-    fn enter(&mut self, id: u16, phase: Phase) -> Option<&Replica> {
-        let replica = self.replicas.get_mut(&id).filter(|replica| replica.phase != Phase::Ended)?;
+    fn enter(&mut self, id: u16, phase: ChildPhase) -> Option<&ChildReplica> {
+        let replica = self.replicas.get_mut(&id).filter(|replica| replica.phase != ChildPhase::Ended)?;
         replica.phase = phase;
         Some(replica)
     }
 
     fn taken(&mut self, id: u16, address: &str) -> Option<String> {
         let how = format!("{address} is in use");
-        self.enter(id, Phase::Ended)?;
+        self.enter(id, ChildPhase::Ended)?;
         self.first_failure.get_or_insert((how.clone(), Exit::Unavailable));
         Some(format!("replica {id} is not started: {how}; `ss -ltnp` shows which process"))
     }
 
     fn ended(&mut self, id: u16, status: Result<ExitStatus, String>) -> Option<String> {
         let (how, failure) = described(&status);
-        self.enter(id, Phase::Ended)?;
+        self.enter(id, ChildPhase::Ended)?;
         if let Some(exit) = failure {
             self.first_failure.get_or_insert((how.clone(), exit));
         }
-        let left = self.replicas.values().filter(|replica| replica.phase != Phase::Ended).count();
+        let left = self.replicas.values().filter(|replica| replica.phase != ChildPhase::Ended).count();
         // A replica that ended by itself has said what to do.
         let is_killed = status.is_ok_and(|status| status.signal().is_some());
         let next = if is_killed && left > 0 {
@@ -145,12 +145,12 @@ impl Story {
 
     /// Whether all replicas have ended.
     pub(super) fn all_ended(&self) -> bool {
-        self.replicas.values().all(|replica| replica.phase == Phase::Ended)
+        self.replicas.values().all(|replica| replica.phase == ChildPhase::Ended)
     }
 
     /// The replicas that still run, as part of a sentence.
     pub(super) fn running(&self) -> String {
-        let running = self.replicas.iter().filter(|(_, replica)| replica.phase != Phase::Ended);
+        let running = self.replicas.iter().filter(|(_, replica)| replica.phase != ChildPhase::Ended);
         let names: Vec<_> = running.map(|(id, _)| format!("replica {id}")).collect();
         names.join(", ")
     }
@@ -166,7 +166,7 @@ impl Story {
                 None => Ok(()),
             });
         }
-        let lost = |replica: &Replica| matches!(replica.phase, Phase::Silent | Phase::Ended);
+        let lost = |replica: &ChildReplica| matches!(replica.phase, ChildPhase::Silent | ChildPhase::Ended);
         self.replicas.values().all(lost).then(|| {
             let next = "see their lines above; is `host` in the config this machine?";
             let said = format!("no replica answers after {} s: {next}", READY_WAIT_MAX.as_secs());
@@ -210,27 +210,27 @@ mod tests {
         Story::new(&Config::parse(text).expect("sound"))
     }
 
-    fn ended(id: u16, raw: i32) -> Event {
-        Event::Ended { id, status: Ok(ExitStatus::from_raw(raw)) }
+    fn ended(id: u16, raw: i32) -> ChildEvent {
+        ChildEvent::Ended { id, status: Ok(ExitStatus::from_raw(raw)) }
     }
 
     #[test]
     fn a_replica_that_is_up_says_how_to_speak_to_it() {
-        assert_eq!(story().hear(Event::Ready { id: 2 }), ["replica 2 is up: nc localhost 5002"]);
+        assert_eq!(story().hear(ChildEvent::Ready { id: 2 }), ["replica 2 is up: nc localhost 5002"]);
     }
 
     #[test]
     fn what_to_type_next_is_said_once_all_are_up_and_one_leads() {
         let mut story = story();
-        assert_eq!(story.hear(Event::Ready { id: 1 }).len(), 1);
-        assert_eq!(story.hear(Event::Leads { id: 1, term: 1 }).len(), 1, "replica 2 is still starting");
-        let said = story.hear(Event::Ready { id: 2 }).join("\n");
+        assert_eq!(story.hear(ChildEvent::Ready { id: 1 }).len(), 1);
+        assert_eq!(story.hear(ChildEvent::Leads { id: 1, term: 1 }).len(), 1, "replica 2 is still starting");
+        let said = story.hear(ChildEvent::Ready { id: 2 }).join("\n");
         assert!(said.contains("nc localhost 5001   and type   create|alice"), "{said}");
         assert!(said.contains("nc localhost 5002   and type   create|bob"), "{said}");
         assert!(said.contains("http://localhost:8001   in a browser"), "{said}");
         let columns = said.lines().map(|line| "[cluster] ".len() + line.len()).max();
         assert!(columns <= Some(80), "{said}");
-        assert_eq!(story.hear(Event::Leads { id: 2, term: 2 }), ["replica 2 leads (term 2)"], "once");
+        assert_eq!(story.hear(ChildEvent::Leads { id: 2, term: 2 }), ["replica 2 leads (term 2)"], "once");
     }
 
     #[test]
@@ -242,7 +242,7 @@ mod tests {
         );
         assert!(story.verdict().is_none());
         assert_eq!(story.running(), "replica 2");
-        assert!(story.hear(Event::Ready { id: 1 }).is_empty(), "it is not up again");
+        assert!(story.hear(ChildEvent::Ready { id: 1 }).is_empty(), "it is not up again");
     }
 
     #[test]
@@ -258,7 +258,7 @@ mod tests {
     #[test]
     fn a_replica_whose_port_is_taken_is_not_waited_for() {
         let mut story = story();
-        let taken = Event::Taken { id: 1, address: "localhost:5001".to_owned() };
+        let taken = ChildEvent::Taken { id: 1, address: "localhost:5001".to_owned() };
         assert_eq!(
             story.hear(taken),
             ["replica 1 is not started: localhost:5001 is in use; `ss -ltnp` shows which process"]
@@ -280,7 +280,7 @@ mod tests {
     #[test]
     fn a_cluster_that_nobody_can_reach_is_given_up() {
         let mut story = story();
-        let silent = |id| Event::NotReady { id, why: "connection refused".to_owned() };
+        let silent = |id| ChildEvent::NotReady { id, why: "connection refused".to_owned() };
         assert_eq!(story.hear(silent(1)), ["replica 1 does not answer after 30 s: connection refused"]);
         assert!(story.verdict().is_none(), "replica 2 may still come up");
         story.hear(silent(2));

@@ -9,8 +9,8 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::super::status;
-use super::story::Event;
-use crate::cli::access::wire::Conversation;
+use super::story::ChildEvent;
+use crate::cli::access::wire::Greeted;
 
 /// How long a replica may take from its start to its first greeting: it opens its files and checks their ends.
 pub(super) const READY_WAIT_MAX: Duration = Duration::from_secs(30);
@@ -22,19 +22,19 @@ const READY_LOOK_EVERY: Duration = Duration::from_millis(25);
 const LEADER_LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// Reports once whether the replica greets within [`READY_WAIT_MAX`].
-pub(super) async fn readiness(id: u16, address: String, events: mpsc::Sender<Event>) {
+pub(super) async fn readiness(id: u16, address: String, events: mpsc::Sender<ChildEvent>) {
     let deadline = Instant::now() + READY_WAIT_MAX;
     let mut ticks = interval(READY_LOOK_EVERY);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let event = loop {
         ticks.tick().await;
-        let why = match Conversation::open(&address, None).await {
-            Ok(conversation) if conversation.replica == id => break Event::Ready { id },
+        let why = match Greeted::open(&address, None).await {
+            Ok(conversation) if conversation.replica == id => break ChildEvent::Ready { id },
             Ok(stranger) => format!("replica {} of another cluster answers there", stranger.replica),
             Err(error) => error.to_string(),
         };
         if Instant::now() >= deadline {
-            break Event::NotReady { id, why };
+            break ChildEvent::NotReady { id, why };
         }
     };
     // If the supervisor has ended, nobody needs the report.
@@ -42,11 +42,11 @@ pub(super) async fn readiness(id: u16, address: String, events: mpsc::Sender<Eve
 }
 
 /// Reports each change of the leader, as long as the receiver listens.
-pub(super) async fn leadership(addresses: Vec<String>, events: mpsc::Sender<Event>) {
+pub(super) async fn leadership(addresses: Vec<String>, events: mpsc::Sender<ChildEvent>) {
     let mut ticks = interval(LEADER_LOOK_EVERY);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut sighting = Sighting::new(addresses.len());
-    let mut open: Option<Conversation> = None;
+    let mut open: Option<Greeted> = None;
     let mut asked = 0;
     loop {
         ticks.tick().await;
@@ -65,9 +65,9 @@ pub(super) async fn leadership(addresses: Vec<String>, events: mpsc::Sender<Even
     }
 }
 
-async fn look(open: &mut Option<Conversation>, address: &str) -> Option<status::Report> {
+async fn look(open: &mut Option<Greeted>, address: &str) -> Option<status::Report> {
     if open.is_none() {
-        *open = Some(Conversation::open(address, None).await.ok()?);
+        *open = Some(Greeted::open(address, None).await.ok()?);
     }
     status::ask(open.as_mut()?).await.ok()
 }
@@ -88,19 +88,19 @@ impl Sighting {
         Self { replicas, told: None, term: 0, blank_looks: 0 }
     }
 
-    fn see(&mut self, leader: Option<(u64, u64)>) -> Option<Event> {
+    fn see(&mut self, leader: Option<(u64, u64)>) -> Option<ChildEvent> {
         match leader.filter(|&(_, term)| term >= self.term) {
             Some((id, term)) => {
                 self.blank_looks = 0;
                 self.term = term;
                 let news = self.told.is_none_or(|told| told != (id, term));
                 self.told = Some((id, term));
-                news.then_some(Event::Leads { id, term })
+                news.then_some(ChildEvent::Leads { id, term })
             }
             None => {
                 self.blank_looks += 1;
                 let everybody_was_asked = self.blank_looks >= self.replicas;
-                (everybody_was_asked && self.told.take().is_some()).then_some(Event::NobodyLeads)
+                (everybody_was_asked && self.told.take().is_some()).then_some(ChildEvent::NobodyLeads)
             }
         }
     }
@@ -114,20 +114,20 @@ mod tests {
     fn only_a_change_of_leader_is_news() {
         let mut sighting = Sighting::new(3);
         assert_eq!(sighting.see(None), None, "nobody has led yet");
-        assert_eq!(sighting.see(Some((2, 5))), Some(Event::Leads { id: 2, term: 5 }));
+        assert_eq!(sighting.see(Some((2, 5))), Some(ChildEvent::Leads { id: 2, term: 5 }));
         assert_eq!(sighting.see(Some((2, 5))), None);
-        assert_eq!(sighting.see(Some((2, 6))), Some(Event::Leads { id: 2, term: 6 }), "elected again");
+        assert_eq!(sighting.see(Some((2, 6))), Some(ChildEvent::Leads { id: 2, term: 6 }), "elected again");
         assert_eq!(sighting.see(Some((1, 4))), None, "an old story");
-        assert_eq!(sighting.see(Some((3, 7))), Some(Event::Leads { id: 3, term: 7 }));
+        assert_eq!(sighting.see(Some((3, 7))), Some(ChildEvent::Leads { id: 3, term: 7 }));
     }
 
     #[test]
     fn nobody_leads_once_everybody_was_asked() {
         let mut sighting = Sighting::new(2);
-        assert_eq!(sighting.see(Some((2, 5))), Some(Event::Leads { id: 2, term: 5 }));
+        assert_eq!(sighting.see(Some((2, 5))), Some(ChildEvent::Leads { id: 2, term: 5 }));
         assert_eq!(sighting.see(None), None);
-        assert_eq!(sighting.see(None), Some(Event::NobodyLeads));
+        assert_eq!(sighting.see(None), Some(ChildEvent::NobodyLeads));
         assert_eq!(sighting.see(None), None, "told already");
-        assert_eq!(sighting.see(Some((2, 5))), Some(Event::Leads { id: 2, term: 5 }), "it was only slow");
+        assert_eq!(sighting.see(Some((2, 5))), Some(ChildEvent::Leads { id: 2, term: 5 }), "it was only slow");
     }
 }

@@ -12,9 +12,9 @@ use chat::Message;
 use clap::{Args, ValueHint};
 
 use super::Source;
-use crate::cli::access::wire::Conversation;
+use crate::cli::access::wire::Greeted;
 use crate::cli::terminal::output;
-use crate::cli::terminal::progress::Progress;
+use crate::cli::terminal::progress::ProgressLine;
 use crate::cli::{DataArg, Failure, block_on, load};
 use crate::config::Config;
 use crate::consensus::ReplicaId;
@@ -95,18 +95,20 @@ fn without(missing: &[Missing]) -> String {
 
 /// How much of the files of messages is copied.
 #[derive(Default)]
-struct Copying(Option<Progress>);
+struct Copying(Option<ProgressLine>);
 
 impl Copying {
     fn told(mut self) -> impl FnMut(u64, u64) {
-        move |done, all| self.0.get_or_insert_with(|| Progress::of("copying files", all >> 20, "MiB")).at(done >> 20)
+        move |done, all| {
+            self.0.get_or_insert_with(|| ProgressLine::of("copying files", all >> 20, "MiB")).at(done >> 20)
+        }
     }
 }
 
 /// Whether the replica has applied everything that was acknowledged before.
 async fn is_current(config: &Config, id: u16) -> bool {
     let Some(replica) = config.replica(id) else { return false };
-    match Conversation::open(&replica.client_address(), None).await {
+    match Greeted::open(&replica.client_address(), None).await {
         Ok(mut conversation) => conversation.reads().await.unwrap_or(false),
         Err(_) => false,
     }

@@ -10,16 +10,18 @@ use futures_util::future::join_all;
 
 use super::replay::cut;
 use super::{Archived, confirm, impossible};
-use crate::cli::access::wire::Conversation;
+use crate::cli::access::wire::Greeted;
 use crate::cli::status;
 use crate::cli::status::Report;
 use crate::cli::terminal::output;
-use crate::cli::terminal::progress::Progress;
+use crate::cli::terminal::progress::ProgressLine;
 use crate::cli::{Exit, Failure, block_on, load};
 use crate::config::Config;
 use crate::consensus::{Index, ReplicaId};
 use crate::machine::MachineStorage as _;
-use crate::storage::{DataDir, Goal, History, LogReader, Origin, Scratch, Sources, StateView, StorageError, replay};
+use crate::storage::{
+    DataDir, Goal, History, LogReader, Scratch, Sources, StateSource, StateView, StorageError, replay,
+};
 
 /// `plainsong rebuild`
 #[derive(Args, Debug)]
@@ -64,7 +66,7 @@ fn state(args: &RebuildArgs, from: Sources<'_>) -> Result<(), Failure> {
     let known = known.filter(|(applied, _)| *applied > Index(0) && *applied <= log.last().unwrap_or_default());
     // Otherwise the replica derives the state at its start, and so without the archive.
     let used = if known.is_some() { &history } else { &History::open(dir, None)? };
-    let Some(origin) = Origin::find(used, dir)? else {
+    let Some(origin) = StateSource::find(used, dir)? else {
         let why = format!("{}; `plainsong rebuild --from-others -i ID` has the others send a copy of it", cut(used));
         return Err(impossible(why));
     };
@@ -76,7 +78,7 @@ fn state(args: &RebuildArgs, from: Sources<'_>) -> Result<(), Failure> {
         Some((applied, digest)) => {
             let folder = Scratch::new_in(dir)?;
             let mut state = origin.state(folder.path(), &owner)?;
-            let mut progress = Progress::new("rebuilding", applied.0 - origin.at.0);
+            let mut progress = ProgressLine::new("rebuilding", applied.0 - origin.at.0);
             replay(from, &mut state, Goal::index(applied), &mut |index| progress.at(index.0 - origin.at.0))?;
             let found = state.digest();
             state.finish(folder.path())?;
@@ -111,7 +113,7 @@ fn from_others(args: &RebuildArgs, dir: &Path, config: &Path) -> Result<(), Fail
     let mut files = DataDir::open(dir, ReplicaId(id))?;
     // A damaged log may not contain them.
     let log = LogReader::open(dir);
-    let held = Held {
+    let held = OwnFiles {
         cluster: log.as_ref().ok().and_then(|log| log.cluster().ok().flatten()).map(|cluster| cluster.to_string()),
         applied: StateView::open(dir).ok().flatten().map_or(Index(0), |view| view.store().applied()),
     };
@@ -132,13 +134,13 @@ fn from_others(args: &RebuildArgs, dir: &Path, config: &Path) -> Result<(), Fail
 
 /// The facts in this replica's own files.
 #[derive(Debug)]
-struct Held {
+struct OwnFiles {
     cluster: Option<String>,
     applied: Index,
 }
 
 /// Whether the others serve without this one: a sentence that says so, or the reason why not.
-async fn ask(config: &Config, id: u16, held: &Held) -> Result<String, String> {
+async fn ask(config: &Config, id: u16, held: &OwnFiles) -> Result<String, String> {
     let others: Vec<_> = config.replicas.iter().filter(|replica| replica.id != id).collect();
     let reports = join_all(others.iter().map(|replica| report_of_server(replica.client_address()))).await;
     judge(id, held, reports.into_iter().flatten().max_by_key(|report| report.term))
@@ -146,13 +148,13 @@ async fn ask(config: &Config, id: u16, held: &Held) -> Result<String, String> {
 
 /// The report of a replica that serves.
 async fn report_of_server(address: String) -> Option<Report> {
-    let mut conversation = Conversation::open(&address, None).await.ok()?;
+    let mut conversation = Greeted::open(&address, None).await.ok()?;
     let serves = conversation.reads().await.ok()?;
     status::ask(&mut conversation).await.ok().filter(|_| serves)
 }
 
 /// The pure half of [`ask`]. `best`: the report of the newest term, of the replicas that have answered a read.
-fn judge(id: u16, held: &Held, best: Option<Report>) -> Result<String, String> {
+fn judge(id: u16, held: &OwnFiles, best: Option<Report>) -> Result<String, String> {
     let Some(report) = best else {
         return Err("none of the other replicas serves: without a majority of them this one's files may be the last \
                     copy of something"
@@ -181,8 +183,8 @@ fn judge(id: u16, held: &Held, best: Option<Report>) -> Result<String, String> {
 mod tests {
     use super::*;
 
-    fn held() -> Held {
-        Held { cluster: Some("00ff".to_owned()), applied: Index(40) }
+    fn held() -> OwnFiles {
+        OwnFiles { cluster: Some("00ff".to_owned()), applied: Index(40) }
     }
 
     fn said(leader: u64, applied: u64, survives: u64, cluster: &str) -> Option<Report> {
@@ -208,7 +210,7 @@ mod tests {
             let refused = judge(2, &held(), said).expect_err(why);
             assert!(refused.contains(why), "{refused}");
         }
-        let unreadable = Held { cluster: None, applied: Index(0) };
+        let unreadable = OwnFiles { cluster: None, applied: Index(0) };
         assert!(judge(2, &unreadable, said(1, 40, 1, "00ff")).is_ok());
     }
 }

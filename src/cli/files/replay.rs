@@ -12,12 +12,12 @@ use clap::{Args, ValueHint};
 
 use super::{Archived, impossible};
 use crate::cli::terminal::output;
-use crate::cli::terminal::progress::Progress;
+use crate::cli::terminal::progress::ProgressLine;
 use crate::cli::terminal::time::past;
 use crate::cli::{Exit, Failure};
 use crate::consensus::Index;
 use crate::machine::MachineStorage as _;
-use crate::storage::{Goal, History, LogReader, Origin, Scratch, Sources, StateStore, StateView, replay};
+use crate::storage::{Goal, History, LogReader, Scratch, Sources, StateSource, StateStore, StateView, replay};
 
 /// Messages of a mailbox that are read at a time.
 const PAGE_MESSAGES: usize = 1_000;
@@ -72,9 +72,9 @@ fn shown_again(args: &ReplayArgs, view: StateView) -> Result<StateView, Failure>
 
 fn fill(from: Sources<'_>, args: &ReplayArgs) -> Result<(), Failure> {
     let history = History::open(from.log, from.archive)?;
-    let origin = Origin::find(&history, from.log)?.ok_or_else(|| impossible(cut(&history)))?;
+    let origin = StateSource::find(&history, from.log)?.ok_or_else(|| impossible(cut(&history)))?;
     let goal = goal(&history, &origin, from.log, args)?;
-    let mut progress = Progress::new("replaying", goal.apply_to.0 - origin.at.0);
+    let mut progress = ProgressLine::new("replaying", goal.apply_to.0 - origin.at.0);
     // A state under its final name is complete: the next run shows it, and does not replay again.
     fs::create_dir_all(&args.into)?;
     let folder = Scratch::new_in(&args.into)?;
@@ -87,7 +87,7 @@ fn fill(from: Sources<'_>, args: &ReplayArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-fn goal(history: &History, origin: &Origin, dir: &Path, args: &ReplayArgs) -> Result<Goal, Failure> {
+fn goal(history: &History, origin: &StateSource, dir: &Path, args: &ReplayArgs) -> Result<Goal, Failure> {
     let last = history.last()?;
     // The entries that the replica has applied are committed. Later ones may be committed or replaced.
     let committed = StateView::open(dir).ok().flatten().map(|view| view.store().applied());

@@ -15,12 +15,12 @@ use clap::{Args, ValueHint};
 
 use super::{Archived, impossible};
 use crate::cli::terminal::output;
-use crate::cli::terminal::progress::Progress;
+use crate::cli::terminal::progress::ProgressLine;
 use crate::cli::{Exit, Failure};
 use crate::consensus::Index;
 use crate::machine::MachineStorage as _;
 use crate::storage::{
-    self, FileStore, Goal, History, LogReader, Origin, Scratch, Sources, StateView, StorageError, replay,
+    self, FileStore, Goal, History, LogReader, Scratch, Sources, StateSource, StateView, StorageError, replay,
 };
 use crate::text::size;
 
@@ -81,7 +81,7 @@ fn verify(from: Sources<'_>, scratch: Option<&Path>) -> Result<String, Box<dyn E
     if applied < first.prev() {
         return Err(StorageError::StateLost { base: first.prev(), applied }.into());
     }
-    let (checked, state) = match Origin::find(&history, dir)?.filter(|origin| origin.at <= applied) {
+    let (checked, state) = match StateSource::find(&history, dir)?.filter(|origin| origin.at <= applied) {
         _ if applied == Index(0) => (first.prev(), "state  none yet: the replica derives it at its start\n".to_owned()),
         Some(origin) => compare(from, log, applied, origin, scratch)?,
         None => (first.prev(), own_rows(dir, reaches)?),
@@ -104,7 +104,7 @@ fn files(dir: &Path) -> Result<String, Box<dyn Error>> {
         return Ok(String::new());
     }
     let all: u64 = wanted.iter().map(|(_, bytes)| bytes).sum();
-    let mut progress = Progress::of("checking the files of messages", all >> 20, "MiB");
+    let mut progress = ProgressLine::of("checking the files of messages", all >> 20, "MiB");
     let (mut checked, mut bad) = (0, Vec::new());
     for (hash, bytes) in &wanted {
         if store.is_sound(*hash)? != Some(true) {
@@ -131,13 +131,13 @@ fn compare(
     from: Sources<'_>,
     log: &LogReader,
     applied: Index,
-    origin: Origin,
+    origin: StateSource,
     scratch: Option<&Path>,
 ) -> Result<(Index, String), Box<dyn Error>> {
     let (dir, begin) = (from.log, origin.at);
     let folder = Scratch::new_in(scratch.unwrap_or(beside(dir)))?;
     let mut state = origin.state(folder.path(), &log.owner()?)?;
-    let mut progress = Progress::new("verifying", applied.0 - begin.0);
+    let mut progress = ProgressLine::new("verifying", applied.0 - begin.0);
     replay(from, &mut state, Goal::index(applied), &mut |index| progress.at(index.0 - begin.0))?;
     drop(progress);
     let view = StateView::open(dir)?.ok_or("the state was moved away just now")?;
@@ -180,7 +180,7 @@ fn scrub(log: &LogReader, from: Index) -> Result<Index, Box<dyn Error>> {
     let mut end = from.prev();
     // A scrub also reads the entry before.
     let mut next = Some(from.max(log.first()?.min(log.last()?).next()));
-    let mut progress = Progress::new("checking the log", log.last()?.0);
+    let mut progress = ProgressLine::new("checking the log", log.last()?.0);
     while let Some(from) = next {
         let scrubbed = log.scrub(from, SCRUB_ROWS)?;
         end = Index(from.0 + scrubbed.rows - 1).max(end);

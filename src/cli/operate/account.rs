@@ -49,7 +49,7 @@ Exit codes: 0 done, 1 refused, 66 no password file, 69 no replica answers, 74 th
 
 /// The change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Action {
+pub enum AccountVerb {
     /// Create the account
     Create,
     /// Set another password. This revokes the account's tickets and logs out its sessions
@@ -69,7 +69,7 @@ pub enum Action {
 #[derive(Args, Debug)]
 pub struct AccountArgs {
     /// What to do
-    pub action: Action,
+    pub action: AccountVerb,
     /// The account; not for `list`
     #[arg(value_parser = Name::fold)]
     pub name: Option<Name>,
@@ -95,13 +95,14 @@ pub struct AccountArgs {
 
 /// Changes the account. `file`: the config, in which clients find the replicas.
 pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failure> {
-    let is_plain = matches!(args.action, Action::List | Action::Suspend | Action::Resume | Action::Close);
+    let is_plain =
+        matches!(args.action, AccountVerb::List | AccountVerb::Suspend | AccountVerb::Resume | AccountVerb::Close);
     if is_plain && (args.generate || args.password_file.is_some() || args.ticket || !args.rooms.is_empty()) {
         return Err(Failure::new(Exit::Usage, "this needs no password, ticket or room"));
     }
     let name = match (&args.name, args.action) {
-        (None, Action::List) => return list::run(&args.operator, config),
-        (Some(_), Action::List) => {
+        (None, AccountVerb::List) => return list::run(&args.operator, config),
+        (Some(_), AccountVerb::List) => {
             return Err(Failure::new(Exit::Usage, "`list` prints all accounts, and takes no name"));
         }
         (None, _) => return Err(Failure::new(Exit::Usage, "name the account")),
@@ -109,18 +110,18 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
     };
     let access = access(config)?;
     let (mut made, mut known) = (None, String::new());
-    let change = if args.action == Action::Close {
+    let change = if args.action == AccountVerb::Close {
         if !args.operator.yes {
             output::tell(&format!("this deletes {name} and its mailbox; recipients keep the messages that it sent"));
         }
         args.operator.confirm()?;
         AccountChange::Close
-    } else if args.action == Action::Suspend {
+    } else if args.action == AccountVerb::Suspend {
         AccountChange::Suspend
-    } else if args.action == Action::Resume {
+    } else if args.action == AccountVerb::Resume {
         AccountChange::Resume
     } else {
-        let is_new = args.action == Action::Create;
+        let is_new = args.action == AccountVerb::Create;
         if is_new {
             name.may_be_chosen().map_err(|bad| refused(bad.to_string()))?;
         }
@@ -152,11 +153,11 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
         return Err(failure);
     }
     output::tell(&match args.action {
-        Action::Create => format!("the account {name} is made"),
-        Action::Password => format!("{name} has a new password, and is logged out everywhere"),
-        Action::Suspend => format!("{name} is suspended: `plainsong account resume {name}` ends that"),
-        Action::Resume => format!("{name} can log in again"),
-        Action::Close | Action::List => format!("{name} is deleted"),
+        AccountVerb::Create => format!("the account {name} is made"),
+        AccountVerb::Password => format!("{name} has a new password, and is logged out everywhere"),
+        AccountVerb::Suspend => format!("{name} is suspended: `plainsong account resume {name}` ends that"),
+        AccountVerb::Resume => format!("{name} can log in again"),
+        AccountVerb::Close | AccountVerb::List => format!("{name} is deleted"),
     });
     match (&args.to, made) {
         (Some(file), _) => output::tell(&format!("its password is in {}", file.display())),

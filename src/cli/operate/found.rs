@@ -14,7 +14,7 @@ use crate::cli::files::confirm;
 use crate::cli::terminal::output;
 use crate::cli::{DataArg, Failure, block_on};
 use crate::config::{Config, ReplicaConfig};
-use crate::consensus::{Refusal, ReplicaId, Verdict};
+use crate::consensus::{ChangeRefusal, ChangeVerdict, ReplicaId};
 use crate::wire::admin::Question;
 
 /// A founding takes some fsyncs and messages after the request.
@@ -48,23 +48,23 @@ async fn found(args: &FoundArgs, config: &Config) -> Result<(), Failure> {
     confirm("yes", args.yes)?;
     let contacts: Vec<String> = here.iter().map(|replica| replica.internal_address()).collect();
     let (mut contact, mut answer) = ask(&contacts, &access, &Question::Found).await?;
-    if let Verdict::Refused(Refusal::AskLower(ReplicaId(id))) = answer.verdict
+    if let ChangeVerdict::Refused(ChangeRefusal::AskLower(ReplicaId(id))) = answer.verdict
         && let Some(lower) = config.replica(id)
     {
         (contact, answer) = ask(&[lower.internal_address()], &access, &Question::Found).await?;
     }
-    if answer.verdict != Verdict::Noted {
+    if answer.verdict != ChangeVerdict::Noted {
         return Err(not_done(answer.verdict));
     }
     let until = Instant::now() + FOUNDED_WITHIN;
     while Instant::now() < until {
         let asked = admin::ask(&contact, &access, &Question::Found).await;
-        if asked.is_ok_and(|answer| answer.verdict == Verdict::Refused(Refusal::Founded)) {
+        if asked.is_ok_and(|answer| answer.verdict == ChangeVerdict::Refused(ChangeRefusal::Founded)) {
             return Ok(output::advise(&done(&contact, &missing))?);
         }
         tokio::time::sleep(ASK_AGAIN).await;
     }
-    Err(not_done(Verdict::Later))
+    Err(not_done(ChangeVerdict::Later))
 }
 
 fn warning(here: &[&ReplicaConfig], missing: &[&ReplicaConfig]) -> String {

@@ -8,13 +8,13 @@ use std::io::{self, IsTerminal as _};
 use clap::Args;
 
 use crate::actors::links::admin;
-use crate::actors::links::admin::Answer;
+use crate::actors::links::admin::AdminAnswer;
 use crate::actors::links::peer_stream::Access;
 use crate::cli::terminal::output;
 use crate::cli::{DataArg, Exit, Failure, block_on};
 use crate::config::{Config, ConfigError, ReplicaConfig};
 use crate::consensus::majority::{majority, spare};
-use crate::consensus::{Change, Refusal, ReplicaId, Verdict};
+use crate::consensus::{ChangeRefusal, ChangeVerdict, MemberChange, ReplicaId};
 use crate::wire::admin::{Addresses, Question};
 
 /// `plainsong leave`, `plainsong remove`
@@ -90,9 +90,9 @@ pub fn remove(args: &MemberArgs, config: &Config, runs: bool) -> Result<(), Fail
         // The replica to be removed is asked last, because it may end before it has answered.
         let others = members.iter().filter(|place| place.id != id).map(|place| place.replicas.clone());
         let others: Vec<String> = others.chain(contacts).collect();
-        let (contact, answer) = ask(&others, &access, &Question::Change(Change::Remove(id))).await?;
+        let (contact, answer) = ask(&others, &access, &Question::Change(MemberChange::Remove(id))).await?;
         match answer.verdict {
-            Verdict::Done(_) => Ok(output::print(&done(args.id, &answer.places, &contact))?),
+            ChangeVerdict::Done(_) => Ok(output::print(&done(args.id, &answer.places, &contact))?),
             verdict => Err(not_done(verdict)),
         }
     })?
@@ -103,13 +103,13 @@ pub(crate) async fn ask(
     contacts: &[String],
     access: &Access,
     question: &Question,
-) -> Result<(String, Answer), Failure> {
+) -> Result<(String, AdminAnswer), Failure> {
     let (mut later, mut failures) = (None, String::new());
     for contact in contacts {
         match admin::ask(contact, access, question).await {
             // Another member may reach the leader. For a change of members, this one has tried that for ten seconds.
             Ok(answer)
-                if answer.verdict == Verdict::Later
+                if answer.verdict == ChangeVerdict::Later
                     && matches!(question, Question::Account(_) | Question::Rooms(_) | Question::Accounts(_)) =>
             {
                 later = Some((contact.clone(), answer));
@@ -123,14 +123,14 @@ pub(crate) async fn ask(
 }
 
 /// Why a change of members was not made.
-pub(crate) fn not_done(verdict: Verdict) -> Failure {
+pub(crate) fn not_done(verdict: ChangeVerdict) -> Failure {
     match verdict {
-        Verdict::Refused(why) => {
-            let is_soon_over = matches!(why, Refusal::UnderWay | Refusal::FoundingUnderWay);
+        ChangeVerdict::Refused(why) => {
+            let is_soon_over = matches!(why, ChangeRefusal::UnderWay | ChangeRefusal::FoundingUnderWay);
             let exit = if is_soon_over { Exit::Temporary } else { Exit::Failed };
             Failure::new(exit, format!("refused: {why}"))
         }
-        Verdict::Done(_) | Verdict::Noted | Verdict::Later => {
+        ChangeVerdict::Done(_) | ChangeVerdict::Noted | ChangeVerdict::Later => {
             let why = "there is no leader, or a majority does not answer";
             let next = "it may still take effect: check `plainsong status`";
             Failure::new(Exit::Temporary, format!("not done: {why}; {next}"))

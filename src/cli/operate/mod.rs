@@ -17,7 +17,7 @@ use super::send::random_key;
 use super::{Exit, Failure, block_on};
 use crate::cli::terminal::output;
 use crate::config::Config;
-use crate::consensus::Verdict;
+use crate::consensus::ChangeVerdict;
 use crate::wire::admin::Question;
 use members::{OperatorArgs, access, ask};
 
@@ -37,7 +37,7 @@ fn print_all(
     loop {
         let (_, answer) = block_on(ask(&operator.contacts(config), &access, &question(after)))??;
         let said = answer.said.unwrap_or_default();
-        if !matches!(answer.verdict, Verdict::Done(_)) {
+        if !matches!(answer.verdict, ChangeVerdict::Done(_)) {
             return Err(Failure::new(Exit::Temporary, format!("the list cannot be read now ({said})")));
         }
         let (rows, names): (Vec<String>, Vec<String>) = said.lines().filter_map(&row).unzip();

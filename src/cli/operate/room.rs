@@ -24,11 +24,11 @@ Exit codes: 0 done, 1 refused, 69 no replica answers, 75 not now, 78 bad config.
 #[derive(Args, Debug)]
 pub struct RoomArgs {
     #[command(subcommand)]
-    action: Action,
+    action: RoomVerb,
 }
 
 #[derive(Debug, Subcommand)]
-enum Action {
+enum RoomVerb {
     /// Print all rooms, also closed ones: name, members, access, maker, time of the newest message, topic
     List(OperatorArgs),
     /// Delete a room and its messages
@@ -44,7 +44,7 @@ enum Action {
 impl RoomArgs {
     pub(crate) fn operator(&self) -> &OperatorArgs {
         match &self.action {
-            Action::List(operator) | Action::End { operator, .. } => operator,
+            RoomVerb::List(operator) | RoomVerb::End { operator, .. } => operator,
         }
     }
 }
@@ -52,8 +52,8 @@ impl RoomArgs {
 /// Carries out `plainsong room`.
 pub fn run(args: &RoomArgs, config: &Config) -> Result<(), Failure> {
     match &args.action {
-        Action::List(operator) => list(operator, config),
-        Action::End { name, operator } => {
+        RoomVerb::List(operator) => list(operator, config),
+        RoomVerb::End { name, operator } => {
             if !operator.yes {
                 output::tell(&format!("this deletes {name} and its messages for all members"));
             }

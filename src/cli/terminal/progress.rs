@@ -10,7 +10,7 @@ const ROW_INTERVAL: Duration = Duration::from_millis(100);
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// See the module's header.
-pub(crate) struct Progress {
+pub(crate) struct ProgressLine {
     what: &'static str,
     /// What is counted.
     unit: &'static str,
@@ -20,7 +20,7 @@ pub(crate) struct Progress {
     next: Instant,
 }
 
-impl Progress {
+impl ProgressLine {
     /// Nothing of so many entries is done.
     pub(crate) fn new(what: &'static str, entries: u64) -> Self {
         Self::of(what, entries, "entries")
@@ -47,7 +47,7 @@ impl Progress {
     }
 }
 
-impl Drop for Progress {
+impl Drop for ProgressLine {
     fn drop(&mut self) {
         output::overwrite("");
     }

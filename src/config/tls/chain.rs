@@ -71,24 +71,24 @@ fn date(time: UnixTime) -> String {
 }
 
 /// The names in a certificate, as they stand there.
-struct Names {
+struct SubjectNames {
     subject: Vec<u8>,
     issuer: Vec<u8>,
 }
 
-fn names(certs: &[CertificateDer<'_>]) -> Vec<Names> {
+fn names(certs: &[CertificateDer<'_>]) -> Vec<SubjectNames> {
     let parsed = certs.iter().filter_map(|cert| EndEntityCert::try_from(cert).ok());
-    parsed.map(|cert| Names { subject: cert.subject().to_vec(), issuer: cert.issuer().to_vec() }).collect()
+    parsed.map(|cert| SubjectNames { subject: cert.subject().to_vec(), issuer: cert.issuer().to_vec() }).collect()
 }
 
 /// Whether the certificate that signed the first one is neither in the file nor known to this machine.
 pub(crate) fn lacks_issuer(chain: &[CertificateDer<'_>], authorities: &[CertificateDer<'_>]) -> bool {
     let (chain, authorities) = (names(chain), names(authorities));
-    let has_no_issuer = |first: &Names| !has_issuer(&chain, first) && !has_issuer(&authorities, first);
+    let has_no_issuer = |first: &SubjectNames| !has_issuer(&chain, first) && !has_issuer(&authorities, first);
     chain.first().is_some_and(has_no_issuer)
 }
 
-fn has_issuer(certs: &[Names], of: &Names) -> bool {
+fn has_issuer(certs: &[SubjectNames], of: &SubjectNames) -> bool {
     certs.iter().any(|cert| cert.subject == of.issuer)
 }
 
@@ -100,7 +100,7 @@ fn remark_on_issuers(chain: &[CertificateDer<'_>], authorities: &[CertificateDer
         );
     }
     let chain = names(chain);
-    let signed = |cert: &Names| cert.subject != cert.issuer;
+    let signed = |cert: &SubjectNames| cert.subject != cert.issuer;
     let is_before_issuer = |at: usize| has_issuer(chain.get(at + 1..=at + 1).unwrap_or_default(), &chain[at]);
     let is_misplaced = |at: usize| signed(&chain[at]) && has_issuer(&chain, &chain[at]) && !is_before_issuer(at);
     (0..chain.len()).any(is_misplaced).then_some(

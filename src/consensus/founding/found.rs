@@ -1,7 +1,7 @@
 //! The founding of this replica's cluster: its messages, and what is durable of it. It is the same in both modes.
 //! [`super`] decides what may be founded, and when.
 
-use super::{Founder, Step};
+use super::{Founder, FoundingStep};
 use crate::consensus::contract::Output;
 use crate::consensus::frame::Frame;
 use crate::consensus::local::Local;
@@ -13,12 +13,12 @@ impl Local {
     /// One step of the founding, if one is due. Returns whether this replica has made the record.
     pub(crate) fn found(&mut self) -> bool {
         match self.founding.step(&self.peers) {
-            Step::Wait => false,
-            Step::Make(record) => {
+            FoundingStep::Wait => false,
+            FoundingStep::Make(record) => {
                 self.take_record(record);
                 true
             }
-            Step::Seal => {
+            FoundingStep::Seal => {
                 self.set_founding(FoundingState::Sealed);
                 false
             }

@@ -25,7 +25,7 @@ pub(super) mod refounding;
 
 use std::collections::BTreeMap;
 
-use super::change::Refusal;
+use super::change::ChangeRefusal;
 use super::majority::majority;
 use super::types::{ClusterId, Format, Founding, FoundingState, Index, Member, Mode, ReplicaId, Run, Ticket};
 use crate::consensus::log::stored::Recovered;
@@ -65,7 +65,7 @@ impl Introduction {
 
 /// What to do about the founding.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum FoundingStep {
     /// Nothing yet.
     Wait,
     /// All are here and blank, and this is the lowest id: make this record durable.
@@ -140,12 +140,12 @@ impl Founder {
     }
 
     /// What to do now.
-    pub(super) fn step(&self, peers: &Peers) -> Step {
+    pub(super) fn step(&self, peers: &Peers) -> FoundingStep {
         match (self.state, &self.record) {
-            _ if self.state != self.durable => Step::Wait, // for the disk
-            (FoundingState::Blank, _) => self.make(peers).map_or(Step::Wait, Step::Make),
-            (FoundingState::Copied, Some(record)) if self.all_copied(peers, record) => Step::Seal,
-            (FoundingState::Copied | FoundingState::Sealed, _) => Step::Wait,
+            _ if self.state != self.durable => FoundingStep::Wait, // for the disk
+            (FoundingState::Blank, _) => self.make(peers).map_or(FoundingStep::Wait, FoundingStep::Make),
+            (FoundingState::Copied, Some(record)) if self.all_copied(peers, record) => FoundingStep::Seal,
+            (FoundingState::Copied | FoundingState::Sealed, _) => FoundingStep::Wait,
         }
     }
 
@@ -192,34 +192,34 @@ impl Founder {
     }
 
     /// The record of the linked replicas, for an operator that does not want to wait for the others.
-    pub(super) fn without_missing(&self, peers: &Peers) -> Result<Founding, Refusal> {
+    pub(super) fn without_missing(&self, peers: &Peers) -> Result<Founding, ChangeRefusal> {
         match self.state {
             FoundingState::Blank => {}
-            FoundingState::Copied => return Err(Refusal::FoundingUnderWay),
-            FoundingState::Sealed => return Err(Refusal::Founded),
+            FoundingState::Copied => return Err(ChangeRefusal::FoundingUnderWay),
+            FoundingState::Sealed => return Err(ChangeRefusal::Founded),
         }
         if self.joins {
-            return Err(Refusal::OtherBook(self.me.id));
+            return Err(ChangeRefusal::OtherBook(self.me.id));
         }
         let mut founders = Vec::new();
         for peer in peers.values() {
             let id = peer.member.id;
             if peer.founding != FoundingState::Blank || peer.cluster.is_some() {
-                return Err(Refusal::NotBlank(id));
+                return Err(ChangeRefusal::NotBlank(id));
             }
             if peer.book != self.book || peer.joins || !self.ids.contains(&id) {
-                return Err(Refusal::OtherBook(id));
+                return Err(ChangeRefusal::OtherBook(id));
             }
             founders.push(peer);
         }
         let record = self.record_with(&founders);
         if record.members[0] != self.me {
-            return Err(Refusal::AskLower(record.members[0].id));
+            return Err(ChangeRefusal::AskLower(record.members[0].id));
         }
         let needed = majority(self.ids.len());
         if record.members.len() < needed {
             let count = |n: usize| u16::try_from(n).unwrap_or(u16::MAX);
-            return Err(Refusal::TooFewToFound { here: count(record.members.len()), needed: count(needed) });
+            return Err(ChangeRefusal::TooFewToFound { here: count(record.members.len()), needed: count(needed) });
         }
         Ok(record)
     }
@@ -263,7 +263,7 @@ mod tests {
         };
         let record = |reads: [u64; 3]| {
             let show = |id: u16| (ReplicaId(id), founder(id, reads[usize::from(id) - 1]).introduction(run, Index(0)));
-            let Step::Make(record) = founder(1, reads[0]).step(&[2, 3].map(show).into()) else {
+            let FoundingStep::Make(record) = founder(1, reads[0]).step(&[2, 3].map(show).into()) else {
                 panic!("all are blank")
             };
             record.format.0

@@ -39,7 +39,7 @@ impl DurableIndex {
 
 /// One batch on its way to the disk.
 #[derive(Clone, Debug)]
-struct Pending {
+struct PendingBatch {
     ticket: Ticket,
     /// The log's last index once the batch is durable; lowered by truncations that were ordered after it.
     last: Index,
@@ -50,7 +50,7 @@ struct Pending {
 pub struct Tickets {
     issued: Ticket,
     redeemed: Ticket,
-    pending: VecDeque<Pending>,
+    pending: VecDeque<PendingBatch>,
     durable: DurableIndex,
     /// The newest ticket whose batch writes term or vote.
     last_hard: Ticket,
@@ -65,7 +65,7 @@ impl Tickets {
     /// A ticket for a batch that leaves the log ending at `last`.
     pub fn issue(&mut self, last: Index, hard: bool) -> Ticket {
         self.issued = self.issued.next();
-        self.pending.push_back(Pending { ticket: self.issued, last });
+        self.pending.push_back(PendingBatch { ticket: self.issued, last });
         if hard {
             self.last_hard = self.issued;
         }

@@ -2,10 +2,10 @@
 
 use crate::consensus::{Body, Entry, Frame, Index, Member, Mode, Output, Round, Term, ViewId};
 
-use super::node::Node;
-use super::part::Part;
+use super::node::BackupNode;
+use super::part::BackupPart;
 
-impl Node {
+impl BackupNode {
     pub(super) fn append_asked(
         &mut self,
         from: Member,
@@ -14,7 +14,7 @@ impl Node {
         commit: Index,
         entries: Vec<Entry>,
     ) {
-        let Part::Follower { leader } = &self.part else {
+        let BackupPart::Follower { leader } = &self.part else {
             self.say_news(from.id, self.news());
             return;
         };
@@ -36,14 +36,14 @@ impl Node {
     }
 
     pub(super) fn acknowledge(&mut self) {
-        if matches!(self.part, Part::Follower { .. }) {
+        if matches!(self.part, BackupPart::Follower { .. }) {
             self.local.acknowledge(self.following.proposer.id, self.term());
         }
     }
 
     /// Only a follower of that very view answers: for the leader's reads, an answer means that nothing newer is promised here.
     pub(super) fn heartbeat_asked(&mut self, from: Member, view: ViewId, round: Round, commit: Index) {
-        if view != self.following || !matches!(self.part, Part::Follower { leader: Some(_) }) {
+        if view != self.following || !matches!(self.part, BackupPart::Follower { leader: Some(_) }) {
             self.say_news(from.id, self.news());
             return;
         }

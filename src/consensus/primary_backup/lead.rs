@@ -2,10 +2,10 @@
 
 use crate::consensus::{Asker, Entry, Frame, Index, Member, ReplicaId, Round, Term};
 
-use super::node::Node;
-use super::part::Part;
+use super::node::BackupNode;
+use super::part::BackupPart;
 
-impl Node {
+impl BackupNode {
     // --- replicating -----------------------------------------------------------------------------------------
 
     /// Begins to replicate to a linked peer, where the logs are likely to meet: at the end of this one. Not where the peer
@@ -50,7 +50,7 @@ impl Node {
 
     /// Commits what all members hold.
     pub(super) fn advance_commit(&mut self) {
-        if let Part::Leader(lead) = &mut self.part {
+        if let BackupPart::Leader(lead) = &mut self.part {
             lead.followers.advance_commit(&mut self.local);
         }
     }
@@ -59,14 +59,14 @@ impl Node {
 
     /// Begins a round of heartbeats: a member that answers it has promised nothing newer, after everything asked before.
     pub(super) fn begin_round(&mut self) {
-        if let Part::Leader(lead) = &mut self.part {
+        if let BackupPart::Leader(lead) = &mut self.part {
             lead.followers.begin_round(&mut self.local);
         }
     }
 
     pub(super) fn heartbeat_answered(&mut self, from: Member, term: Term, round: Round) {
         let is_own = term == self.term();
-        let Part::Leader(lead) = &mut self.part else { return };
+        let BackupPart::Leader(lead) = &mut self.part else { return };
         let newest = lead.followers.rounds.newest();
         if let Some(progress) = lead.followers.of_mut(from).filter(|_| is_own) {
             progress.round = progress.round.max(round.min(newest));
@@ -79,16 +79,16 @@ impl Node {
         let term = self.term();
         for id in std::mem::take(&mut self.local.reads_asked) {
             match &mut self.part {
-                Part::Leader(lead) => lead.followers.queue_read(&mut self.local, Asker::Own, id),
-                Part::Follower { leader: Some(leader) } => self.local.say(*leader, Frame::ReadIndex { term, id }),
-                Part::Follower { leader: None } | Part::Proposer(_) => {}
+                BackupPart::Leader(lead) => lead.followers.queue_read(&mut self.local, Asker::Own, id),
+                BackupPart::Follower { leader: Some(leader) } => self.local.say(*leader, Frame::ReadIndex { term, id }),
+                BackupPart::Follower { leader: None } | BackupPart::Proposer(_) => {}
             }
         }
     }
 
     pub(super) fn read_asked(&mut self, from: Member, term: Term, id: u64) {
         let is_own = term == self.term();
-        if let Part::Leader(lead) = &mut self.part
+        if let BackupPart::Leader(lead) = &mut self.part
             && is_own
         {
             lead.followers.queue_read(&mut self.local, Asker::Peer(from), id);

@@ -55,7 +55,7 @@
 //!
 //! # How to read it
 //!
-//! [`Node`] (the contract), `propose` (views), `follow` (a member's side), `lead` (replication, commit, reads). What it shares
+//! [`BackupNode`] (the contract), `propose` (views), `follow` (a member's side), `lead` (replication, commit, reads). What it shares
 //! with the other mode's node is `Local`, in `src/consensus/local.rs`. What no single replica can assert is checked from
 //! outside, in `tests/views`.
 
@@ -65,4 +65,4 @@ mod node;
 mod part;
 mod propose;
 
-pub use node::Node;
+pub use node::BackupNode;

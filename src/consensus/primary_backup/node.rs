@@ -7,15 +7,16 @@ use std::collections::BTreeMap;
 
 use crate::consensus::founding::Introduction;
 use crate::consensus::{
-    Body, Boot, Followers, Founding, Frame, Input, Local, Member, Membership, Mode, NodeStatus, Output, Reader,
-    Recovered, Refusal, ReplicaId, Role, Run, Settings, Term, Ticket, Verdict, View, ViewFrame, ViewId, Views,
+    Body, Boot, ChangeRefusal, ChangeVerdict, Followers, Founding, Frame, Input, Local, Member, Membership, Mode,
+    NodeRole, NodeStatus, Output, Reader, Recovered, ReplicaId, Run, Settings, Term, Ticket, View, ViewFrame, ViewId,
+    Views,
 };
 
-use super::part::{News, Part};
+use super::part::{BackupPart, ViewReport};
 
 /// See the module's header.
 #[derive(Clone, Debug)]
-pub struct Node {
+pub struct BackupNode {
     pub(super) local: Local,
     /// As on the disk, or on its way there.
     pub(super) views: Views,
@@ -25,16 +26,16 @@ pub struct Node {
     pub(super) following: ViewId,
     /// The newest view known to be installed, whether this replica is in it or learns from it.
     pub(super) known: View,
-    pub(super) part: Part,
+    pub(super) part: BackupPart,
     /// The newest run of each disk that is proven to have ended, and with it all before.
     pub(super) dead: BTreeMap<Member, Run>,
     /// What each linked peer said of its views over this link.
-    pub(super) heard: BTreeMap<ReplicaId, News>,
+    pub(super) heard: BTreeMap<ReplicaId, ViewReport>,
     announced_members: Option<Vec<(Member, Run)>>,
-    told_news: Option<News>,
+    told_news: Option<ViewReport>,
 }
 
-impl Node {
+impl BackupNode {
     /// A node as its disk remembers it.
     pub fn new(recovered: &Recovered, settings: Settings) -> Self {
         let views =
@@ -45,7 +46,7 @@ impl Node {
             known: views.installed.clone(),
             views,
             warm: false,
-            part: Part::Follower { leader: None },
+            part: BackupPart::Follower { leader: None },
             dead: BTreeMap::new(),
             heard: BTreeMap::new(),
             announced_members: None,
@@ -77,7 +78,7 @@ impl Node {
             // No other replica could join later: see [`crate::consensus::mode::Core::may_found`].
             Input::Found => {}
             Input::Change(id, _) => {
-                self.local.outputs.push(Output::ChangeAnswered(id, Verdict::Refused(Refusal::FixedMembers)))
+                self.local.outputs.push(Output::ChangeAnswered(id, ChangeVerdict::Refused(ChangeRefusal::FixedMembers)))
             }
             // The log is kept whole: see the module's header.
             Input::StateDurable(_) | Input::Cut(_) | Input::SnapshotMade(_) | Input::SnapshotFetched(_) => {}
@@ -107,10 +108,10 @@ impl Node {
     /// Its place in the cluster.
     pub fn status(&self) -> NodeStatus {
         let (role, leader) = match &self.part {
-            Part::Leader(_) => (Role::Leader, Some(self.local.me.id)),
-            Part::Proposer(_) => (Role::Candidate, None),
-            Part::Follower { leader } if self.may_stand() => (Role::Follower, *leader),
-            Part::Follower { leader } => (Role::Learner, *leader),
+            BackupPart::Leader(_) => (NodeRole::Leader, Some(self.local.me.id)),
+            BackupPart::Proposer(_) => (NodeRole::Candidate, None),
+            BackupPart::Follower { leader } if self.may_stand() => (NodeRole::Follower, *leader),
+            BackupPart::Follower { leader } => (NodeRole::Learner, *leader),
         };
         NodeStatus { role, term: self.term(), leader }
     }
@@ -143,8 +144,8 @@ impl Node {
     /// The followers of this replica, if it leads.
     pub(crate) fn followers(&self) -> Option<&Followers> {
         match &self.part {
-            Part::Leader(lead) => Some(&lead.followers),
-            Part::Proposer(_) | Part::Follower { .. } => None,
+            BackupPart::Leader(lead) => Some(&lead.followers),
+            BackupPart::Proposer(_) | BackupPart::Follower { .. } => None,
         }
     }
 
@@ -171,7 +172,7 @@ impl Node {
 
     /// Appends an entry, if this replica leads.
     pub(super) fn append_own(&mut self, body: Body) {
-        if matches!(self.part, Part::Leader(_)) {
+        if matches!(self.part, BackupPart::Leader(_)) {
             self.local.append_own(self.term(), body);
         }
     }
@@ -217,7 +218,7 @@ impl Node {
     fn link_down(&mut self, id: ReplicaId) {
         self.local.link_down(id);
         self.heard.remove(&id);
-        if let Part::Proposer(lead) | Part::Leader(lead) = &mut self.part {
+        if let BackupPart::Proposer(lead) | BackupPart::Leader(lead) = &mut self.part {
             lead.followers.lost(id);
         }
     }
@@ -231,7 +232,7 @@ impl Node {
             Frame::View(ViewFrame::Accepted(id)) => self.accepted(from, run, id),
             Frame::View(ViewFrame::Installed(view)) => self.told_installed(from, run, view),
             Frame::View(ViewFrame::News { installed, promised, warm }) => {
-                self.heard_news(from, News { installed, promised, warm });
+                self.heard_news(from, ViewReport { installed, promised, warm });
             }
             Frame::Append { term, prev, prev_term, commit, entries } => {
                 self.append_asked(from, of(term), (prev, prev_term), commit, entries);
@@ -261,12 +262,12 @@ impl Node {
 
     // --- news ---------------------------------------------------------------------------------------------
 
-    pub(super) fn news(&self) -> News {
-        News { installed: self.views.installed.id, promised: self.views.promised.id, warm: self.warm }
+    pub(super) fn news(&self) -> ViewReport {
+        ViewReport { installed: self.views.installed.id, promised: self.views.promised.id, warm: self.warm }
     }
 
-    pub(super) fn say_news(&mut self, to: ReplicaId, news: News) {
-        let News { installed, promised, warm } = news;
+    pub(super) fn say_news(&mut self, to: ReplicaId, news: ViewReport) {
+        let ViewReport { installed, promised, warm } = news;
         self.say_view(to, ViewFrame::News { installed, promised, warm });
     }
 

@@ -6,7 +6,7 @@ use crate::consensus::{Followers, Index, Member, Needed, ReplicaId, Run, Term, T
 
 /// What the node does about leadership.
 #[derive(Clone, Debug)]
-pub(super) enum Part {
+pub(super) enum BackupPart {
     /// Takes the log of the proposer of `following`, if it has one; `leader` is known once the view is installed.
     Follower { leader: Option<ReplicaId> },
     /// Its own view is promised here, and not yet installed.
@@ -17,7 +17,7 @@ pub(super) enum Part {
 
 /// What a replica reported of its views.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct News {
+pub(super) struct ViewReport {
     pub(super) installed: ViewId,
     pub(super) promised: ViewId,
     pub(super) warm: bool,
@@ -42,7 +42,7 @@ impl Lead {
     }
 }
 
-impl Part {
+impl BackupPart {
     /// The followers of a proposer or a leader: both replicate.
     pub(super) fn followers(&mut self) -> Option<&mut Followers> {
         match self {

@@ -4,18 +4,18 @@ use crate::consensus::{
     Body, Frame, Index, Member, Output, ReplicaId, Run, Term, Ticket, VIEW_NUMBER_MAX, View, ViewFrame, ViewId, Views,
 };
 
-use super::node::Node;
-use super::part::{Lead, News, Part};
+use super::node::BackupNode;
+use super::part::{BackupPart, Lead, ViewReport};
 
-impl Node {
+impl BackupNode {
     // --- when to propose -------------------------------------------------------------------------------------
 
     /// The leader has been silent for a while, or is certainly gone. Silence is no reason: only a dead leader is replaced.
     pub(super) fn campaign(&mut self) {
         let stands = match self.part {
-            Part::Follower { .. } => self.head_is_gone(),
-            Part::Proposer(_) => self.is_outbid(),
-            Part::Leader(_) => false,
+            BackupPart::Follower { .. } => self.head_is_gone(),
+            BackupPart::Proposer(_) => self.is_outbid(),
+            BackupPart::Leader(_) => false,
         };
         if stands {
             self.propose(None);
@@ -25,7 +25,7 @@ impl Node {
     /// A leader from whose view a member can take nothing, because it promised a newer one that came to nothing, proposes
     /// above that: now and then, in case that one does come to something.
     pub(super) fn outbid_again(&mut self) {
-        if matches!(self.part, Part::Leader(_)) && self.is_outbid() {
+        if matches!(self.part, BackupPart::Leader(_)) && self.is_outbid() {
             self.propose(None);
         }
     }
@@ -33,10 +33,10 @@ impl Node {
     /// A proposer or leader leaves out dead members, and takes in a replica that has caught up.
     pub(super) fn change_view(&mut self) {
         let newcomer = match &self.part {
-            Part::Leader(lead) if self.local.commit >= lead.followers.noop => self.newcomer(lead),
-            Part::Proposer(lead) if lead.installing.is_some() => return,
-            Part::Proposer(_) | Part::Leader(_) => None,
-            Part::Follower { .. } => return,
+            BackupPart::Leader(lead) if self.local.commit >= lead.followers.noop => self.newcomer(lead),
+            BackupPart::Proposer(lead) if lead.installing.is_some() => return,
+            BackupPart::Proposer(_) | BackupPart::Leader(_) => None,
+            BackupPart::Follower { .. } => return,
         };
         let somebody_died = self.views.promised.members.iter().any(|(member, run)| self.is_dead(*member, *run));
         if somebody_died || newcomer.is_some() {
@@ -47,7 +47,7 @@ impl Node {
     /// A leader that stops names a successor, which proposes a view of all: no replica has to find out that it is gone.
     pub(super) fn hand_over(&mut self) {
         let term = self.term();
-        let Part::Leader(lead) = &self.part else { return };
+        let BackupPart::Leader(lead) = &self.part else { return };
         let members = self.views.installed.members.iter();
         let me = self.local.me.id;
         let successor = members.map(|(m, _)| m.id).find(|id| *id != me && lead.followers.progress.contains_key(id));
@@ -57,7 +57,7 @@ impl Node {
     }
 
     pub(super) fn take_over_now(&mut self, from: Member, term: Term) {
-        let follows = matches!(self.part, Part::Follower { leader: Some(leader) } if leader == from.id);
+        let follows = matches!(self.part, BackupPart::Follower { leader: Some(leader) } if leader == from.id);
         if follows && self.following.number == term.0 && self.warm {
             self.propose(None);
         }
@@ -96,10 +96,10 @@ impl Node {
 
     /// If the head is gone, a replica should campaign: soon, the lowest id first.
     pub(super) fn look_for_the_head(&mut self) {
-        if let Part::Follower { leader } = &self.part {
+        if let BackupPart::Follower { leader } = &self.part {
             let head = self.known.leader().filter(|(member, _)| Some(member.id) == *leader);
             if head.is_some_and(|(member, run)| self.is_dead(member, run)) {
-                self.part = Part::Follower { leader: None };
+                self.part = BackupPart::Follower { leader: None };
             }
             if self.local.founding.is_sealed() && self.head_is_gone() {
                 self.local.outputs.push(Output::CampaignSoon);
@@ -122,7 +122,7 @@ impl Node {
         }
         let id = ViewId { number, proposer: self.local.me, boot: self.local.run.boot };
         self.promise(View { id, base: self.views.installed.id, members: members.clone() });
-        self.part = Part::Proposer(Box::new(Lead::new(self.term(), members)));
+        self.part = BackupPart::Proposer(Box::new(Lead::new(self.term(), members)));
         for id in self.local.peers.keys().copied().collect::<Vec<_>>() {
             self.meet(id);
         }
@@ -155,7 +155,7 @@ impl Node {
         if self.is_dead(member, peer.run) {
             return None;
         }
-        let News { installed, warm, .. } = *self.heard.get(&member.id)?;
+        let ViewReport { installed, warm, .. } = *self.heard.get(&member.id)?;
         (!warm && installed <= self.views.installed.id).then_some((member, peer.run))
     }
 
@@ -189,7 +189,7 @@ impl Node {
         } else if view.id > promised.id.max(self.following) && installed.id <= view.base {
             let id = view.id;
             self.promise(view);
-            self.part = Part::Follower { leader: None };
+            self.part = BackupPart::Follower { leader: None };
             self.say_view(from.id, ViewFrame::Accepted(id));
             self.look_for_the_head();
         } else {
@@ -197,10 +197,10 @@ impl Node {
         }
     }
 
-    pub(super) fn heard_news(&mut self, from: Member, news: News) {
+    pub(super) fn heard_news(&mut self, from: Member, news: ViewReport) {
         self.heard.insert(from.id, news);
         // A cold replica may have heard all now.
-        if !self.warm && matches!(self.part, Part::Follower { leader: None }) {
+        if !self.warm && matches!(self.part, BackupPart::Follower { leader: None }) {
             self.look_for_the_head();
         }
     }
@@ -209,7 +209,7 @@ impl Node {
 
     pub(super) fn accepted(&mut self, from: Member, run: Run, id: ViewId) {
         let named = self.views.promised.names(from, run);
-        if let Part::Proposer(lead) = &mut self.part
+        if let BackupPart::Proposer(lead) = &mut self.part
             && id == self.following
             && named
         {
@@ -224,7 +224,7 @@ impl Node {
     /// All have accepted, and hold this log as it stood when the view was proposed: the view is to be installed. That a
     /// newcomer holds it, and not only nearly all, is what makes it safe to go on with the newcomer alone.
     pub(super) fn install(&mut self) {
-        let Part::Proposer(lead) = &self.part else { return };
+        let BackupPart::Proposer(lead) = &self.part else { return };
         let last = self.local.log.last();
         let holds = |(member, run): &(Member, Run)| {
             let holds_log = || lead.followers.of(*member).is_some_and(|p| p.run == *run && p.matched == last);
@@ -236,7 +236,7 @@ impl Node {
             let promised = self.views.promised.clone();
             self.set_views(Views { installed: promised.clone(), promised });
             let ticket = self.local.close_batch();
-            if let Part::Proposer(lead) = &mut self.part {
+            if let BackupPart::Proposer(lead) = &mut self.part {
                 lead.installing = ticket;
             }
         }
@@ -245,13 +245,13 @@ impl Node {
     /// The members learn of it only now: before, a crash could have made this replica forget a view that others go on from.
     pub(super) fn install_is_durable(&mut self, redeemed: Ticket) {
         let mut lead = match &self.part {
-            Part::Proposer(lead) if lead.installing.is_some_and(|ticket| ticket <= redeemed) => lead.clone(),
-            Part::Proposer(_) | Part::Leader(_) | Part::Follower { .. } => return,
+            BackupPart::Proposer(lead) if lead.installing.is_some_and(|ticket| ticket <= redeemed) => lead.clone(),
+            BackupPart::Proposer(_) | BackupPart::Leader(_) | BackupPart::Follower { .. } => return,
         };
         self.warm = true;
         self.known = self.views.installed.clone();
         lead.followers.noop = self.local.log.last().next();
-        self.part = Part::Leader(lead);
+        self.part = BackupPart::Leader(lead);
         self.append_own(Body::Noop);
         for id in self.local.peers.keys().copied().collect::<Vec<_>>() {
             self.meet(id);
@@ -265,18 +265,18 @@ impl Node {
         let (member, run) = (peer.member, peer.run);
         let is_ours = peer.cluster.is_none() || peer.cluster == self.local.founding.cluster;
         match &self.part {
-            Part::Proposer(_) if self.views.promised.names(member, run) => {
+            BackupPart::Proposer(_) if self.views.promised.names(member, run) => {
                 let view = self.views.promised.clone();
                 self.say_view(id, ViewFrame::Propose(view));
             }
-            Part::Leader(lead) if is_ours => {
+            BackupPart::Leader(lead) if is_ours => {
                 let known = lead.followers.progress.contains_key(&id);
                 self.say_view(id, ViewFrame::Installed(self.views.installed.clone()));
                 if !known {
                     self.track(id);
                 }
             }
-            Part::Proposer(_) | Part::Leader(_) | Part::Follower { .. } => {}
+            BackupPart::Proposer(_) | BackupPart::Leader(_) | BackupPart::Follower { .. } => {}
         }
     }
 
@@ -304,7 +304,7 @@ impl Node {
         }
         self.following = view.id;
         self.known = view;
-        self.part = Part::Follower { leader: Some(from.id) };
+        self.part = BackupPart::Follower { leader: Some(from.id) };
         self.local.outputs.push(Output::HeardLeader);
         // Its last words, perhaps.
         self.look_for_the_head();

@@ -3,7 +3,7 @@
 
 use super::node::Node;
 use super::part::Part;
-use crate::consensus::change::Verdict;
+use crate::consensus::change::ChangeVerdict;
 use crate::consensus::contract::Output;
 use crate::consensus::frame::Frame;
 use crate::consensus::types::{Entry, Index, Member, Round, Term};
@@ -85,10 +85,10 @@ impl Node {
     // --- founding --------------------------------------------------------------------------------------------
 
     /// What [`crate::consensus::Input::Found`] would come to.
-    pub fn may_found(&self) -> Verdict {
+    pub fn may_found(&self) -> ChangeVerdict {
         match self.local.founding.without_missing(&self.local.peers) {
-            Ok(_) => Verdict::Noted,
-            Err(why) => Verdict::Refused(why),
+            Ok(_) => ChangeVerdict::Noted,
+            Err(why) => ChangeVerdict::Refused(why),
         }
     }
 

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::node::Node;
-use super::part::{Leader, Part, Transfer};
+use super::part::{HandOver, Leader, Part};
 use crate::consensus::frame::Frame;
 use crate::consensus::majority;
 use crate::consensus::progress::Flow;
@@ -149,7 +149,7 @@ impl Node {
             .max_by_key(|p| (p.matched, std::cmp::Reverse(p.member.id)))
             .map(|p| p.member.id);
         if let (Some(to), None) = (best, &leader.transfer) {
-            leader.transfer = Some(Transfer { to, told: false, held: Vec::new(), checks: 0 });
+            leader.transfer = Some(HandOver { to, told: false, held: Vec::new(), checks: 0 });
         }
     }
 

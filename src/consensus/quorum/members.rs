@@ -11,8 +11,8 @@
 //!   3. 1 is elected by 4 and 5, because its voters are 1 to 5, and overwrites what was committed.
 
 use super::node::Node;
-use super::part::{Leader, Part, Pending};
-use crate::consensus::change::{Change, Refusal, Verdict};
+use super::part::{Leader, Part, PendingChange};
+use crate::consensus::change::{ChangeRefusal, ChangeVerdict, MemberChange};
 use crate::consensus::contract::Output;
 use crate::consensus::frame::Frame;
 use crate::consensus::limits;
@@ -22,7 +22,7 @@ use crate::consensus::rounds::Asker;
 use crate::consensus::types::{Address, Body, Index, Member, Membership, ReplicaId, Term};
 
 /// What a leader does about a change that it admits.
-enum Step {
+enum MemberStep {
     /// Nothing: it is so already.
     Nothing,
     /// Expects a replica that joins.
@@ -62,19 +62,19 @@ impl Node {
         }
     }
 
-    pub(crate) fn change_asked(&mut self, from: Member, term: Term, id: u64, change: Change) {
+    pub(crate) fn change_asked(&mut self, from: Member, term: Term, id: u64, change: MemberChange) {
         self.adopt_term(term);
         if term == self.hard.term && matches!(self.part, Part::Leader(_)) {
             self.decide_change(Asker::Peer(from), id, change);
         }
     }
 
-    pub(crate) fn change_answered(&mut self, term: Term, id: u64, verdict: Verdict) {
+    pub(crate) fn change_answered(&mut self, term: Term, id: u64, verdict: ChangeVerdict) {
         self.adopt_term(term);
         self.local.outputs.push(Output::ChangeAnswered(id, verdict));
     }
 
-    fn decide_change(&mut self, asker: Asker, id: u64, change: Change) {
+    fn decide_change(&mut self, asker: Asker, id: u64, change: MemberChange) {
         let Part::Leader(leader) = &mut self.part else { return };
         // Asked again, after its link or its leader was lost, while the change is on its way.
         if let Some(pending) = leader.pending.as_mut().filter(|p| p.change == change) {
@@ -86,23 +86,23 @@ impl Node {
         let verdict = match self.admit(&change) {
             Err(verdict) => verdict,
             // What makes it so may still be lost.
-            Ok(Step::Nothing) if !self.is_settled() => Verdict::Later,
-            Ok(Step::Nothing) => Verdict::Done(self.local.commit),
-            Ok(Step::Expect(member, address)) => {
+            Ok(MemberStep::Nothing) if !self.is_settled() => ChangeVerdict::Later,
+            Ok(MemberStep::Nothing) => ChangeVerdict::Done(self.local.commit),
+            Ok(MemberStep::Expect(member, address)) => {
                 if let Some(leader) = self.leader() {
                     leader.joining.insert(member.id, (member, address));
                 }
-                Verdict::Noted
+                ChangeVerdict::Noted
             }
-            Ok(Step::HandOver) => {
+            Ok(MemberStep::HandOver) => {
                 self.hand_over(None);
-                Verdict::Later
+                ChangeVerdict::Later
             }
-            Ok(Step::Append(membership)) => {
+            Ok(MemberStep::Append(membership)) => {
                 let index = self.local.log.last().next();
                 self.local.append_own(self.hard.term, Body::Membership(membership));
                 if let Some(leader) = self.leader() {
-                    leader.pending = Some(Pending { change, index, askers: vec![(asker, id)] });
+                    leader.pending = Some(PendingChange { change, index, askers: vec![(asker, id)] });
                 }
                 return;
             }
@@ -110,7 +110,7 @@ impl Node {
         self.tell_asker(asker, id, verdict);
     }
 
-    fn tell_asker(&mut self, asker: Asker, id: u64, verdict: Verdict) {
+    fn tell_asker(&mut self, asker: Asker, id: u64, verdict: ChangeVerdict) {
         match asker {
             Asker::Own => self.local.outputs.push(Output::ChangeAnswered(id, verdict)),
             Asker::Peer(peer) => self.local.say(peer.id, Frame::ChangeReply { term: self.hard.term, id, verdict }),
@@ -122,42 +122,48 @@ impl Node {
         let commit = self.local.commit;
         let Some(leader) = self.leader() else { return };
         if let Some(done) = leader.pending.take_if(|p| p.index <= commit) {
-            done.askers.into_iter().for_each(|(asker, id)| self.tell_asker(asker, id, Verdict::Done(done.index)));
+            done.askers.into_iter().for_each(|(asker, id)| self.tell_asker(asker, id, ChangeVerdict::Done(done.index)));
         }
     }
 
-    fn admit(&self, change: &Change) -> Result<Step, Verdict> {
-        let Part::Leader(leader) = &self.part else { return Err(Verdict::Later) };
-        let Some((_, membership)) = self.local.log.membership() else { return Err(Verdict::Later) };
+    fn admit(&self, change: &MemberChange) -> Result<MemberStep, ChangeVerdict> {
+        let Part::Leader(leader) = &self.part else { return Err(ChangeVerdict::Later) };
+        let Some((_, membership)) = self.local.log.membership() else { return Err(ChangeVerdict::Later) };
         match change {
-            Change::Join(member, address) => self.admit_join(leader, membership, *member, address),
-            Change::Remove(id) => self.admit_removal(leader, membership, *id),
+            MemberChange::Join(member, address) => self.admit_join(leader, membership, *member, address),
+            MemberChange::Remove(id) => self.admit_removal(leader, membership, *id),
         }
     }
 
-    fn admit_join(&self, leader: &Leader, now: &Membership, joins: Member, at: &Address) -> Result<Step, Verdict> {
+    fn admit_join(
+        &self,
+        leader: &Leader,
+        now: &Membership,
+        joins: Member,
+        at: &Address,
+    ) -> Result<MemberStep, ChangeVerdict> {
         let id = joins.id;
-        let refuse = |why| Err(Verdict::Refused(why));
+        let refuse = |why| Err(ChangeVerdict::Refused(why));
         if now.removed.contains(&joins) {
-            return refuse(Refusal::Removed);
+            return refuse(ChangeRefusal::Removed);
         }
         if now.voter(id) == Some(joins) {
             return self.admit_move(leader, now, at);
         }
         if let Some(other) = self.local.book().iter().find(|known| known.id != id && known.collides(at)) {
-            return refuse(Refusal::AddressInUse(other.id));
+            return refuse(ChangeRefusal::AddressInUse(other.id));
         }
         let known = self.local.book().iter().find(|known| known.id == id);
         match now.voter(id) {
             // The same id at another place is another replica, until an operator says that it is not: with a removal, or in the
             // leader's config.
-            Some(_) if known != Some(at) && !self.local.addresses.contains(at) => refuse(Refusal::IdInUse(id)),
-            Some(voter) if self.is_alive(leader, voter) => refuse(Refusal::IdInUse(id)),
-            Some(_) => Ok(Step::Expect(joins, at.clone())),
+            Some(_) if known != Some(at) && !self.local.addresses.contains(at) => refuse(ChangeRefusal::IdInUse(id)),
+            Some(voter) if self.is_alive(leader, voter) => refuse(ChangeRefusal::IdInUse(id)),
+            Some(_) => Ok(MemberStep::Expect(joins, at.clone())),
             None => {
                 let expected = leader.joining.get(&id).map(|(member, _)| *member);
                 let taken = expected.is_some_and(|member| member != joins && self.is_alive(leader, member));
-                if taken { refuse(Refusal::IdInUse(id)) } else { Ok(Step::Expect(joins, at.clone())) }
+                if taken { refuse(ChangeRefusal::IdInUse(id)) } else { Ok(MemberStep::Expect(joins, at.clone())) }
             }
         }
     }
@@ -166,19 +172,19 @@ impl Node {
     ///   1. 3 moves, and its new address stands in the files of 3 and of 1, which leads; 2 has the old file;
     ///   2. 3 asks, and is answered that it is done;
     ///   3. 2 looks for 3 where it was, for ever.
-    fn admit_move(&self, leader: &Leader, now: &Membership, at: &Address) -> Result<Step, Verdict> {
+    fn admit_move(&self, leader: &Leader, now: &Membership, at: &Address) -> Result<MemberStep, ChangeVerdict> {
         if now.addresses.contains(at) {
-            return Ok(Step::Nothing);
+            return Ok(MemberStep::Nothing);
         }
         let book = self.make_room(at)?;
         self.all_have_addresses(now.voters.iter().filter(|voter| voter.id != at.id))?;
         self.may_change(leader)?;
-        Ok(Step::Append(with_addresses(now.clone(), book)))
+        Ok(MemberStep::Append(with_addresses(now.clone(), book)))
     }
 
     /// The address book with a voter at `at`. By the log another replica may be there. If this replica's config has that one
     /// elsewhere, it has moved as well: two replicas may have changed places, and neither could be corrected before the other.
-    fn make_room(&self, at: &Address) -> Result<Vec<Address>, Verdict> {
+    fn make_room(&self, at: &Address) -> Result<Vec<Address>, ChangeVerdict> {
         let mut book = self.book_with(Some(at));
         let mut settled = vec![at.clone()];
         let is_free =
@@ -187,33 +193,35 @@ impl Node {
         while let Some(outdated) = book.iter_mut().find(|known| !is_free(known, &settled)) {
             let id = outdated.id;
             let moved = self.local.addresses.iter().find(|known| known.id == id && is_free(known, &settled));
-            *outdated = moved.ok_or(Verdict::Refused(Refusal::AddressInUse(id)))?.clone();
+            *outdated = moved.ok_or(ChangeVerdict::Refused(ChangeRefusal::AddressInUse(id)))?.clone();
             settled.push(outdated.clone());
         }
         Ok(book)
     }
 
     /// An entry with addresses has those of all voters.
-    fn all_have_addresses<'a>(&self, mut voters: impl Iterator<Item = &'a Member>) -> Result<(), Verdict> {
+    fn all_have_addresses<'a>(&self, mut voters: impl Iterator<Item = &'a Member>) -> Result<(), ChangeVerdict> {
         match voters.find(|voter| !self.local.book().iter().any(|known| known.id == voter.id)) {
-            Some(lost) => Err(Verdict::Refused(Refusal::NoAddress(lost.id))),
+            Some(lost) => Err(ChangeVerdict::Refused(ChangeRefusal::NoAddress(lost.id))),
             None => Ok(()),
         }
     }
 
-    fn admit_removal(&self, leader: &Leader, now: &Membership, id: ReplicaId) -> Result<Step, Verdict> {
-        let refuse = |why| Err(Verdict::Refused(why));
+    fn admit_removal(&self, leader: &Leader, now: &Membership, id: ReplicaId) -> Result<MemberStep, ChangeVerdict> {
+        let refuse = |why| Err(ChangeVerdict::Refused(why));
         let Some(voter) = now.voter(id) else {
             // Asked again after it was done. One that was wiped, and is between removal and addition, is let go.
             return match now.removed.iter().any(|m| m.id == id) {
-                true if now.belongs(id) => self.may_change(leader).map(|()| Step::Append(self.dismissed(now, id))),
-                true => Ok(Step::Nothing),
-                false => refuse(Refusal::Unknown(id)),
+                true if now.belongs(id) => {
+                    self.may_change(leader).map(|()| MemberStep::Append(self.dismissed(now, id)))
+                }
+                true => Ok(MemberStep::Nothing),
+                false => refuse(ChangeRefusal::Unknown(id)),
             };
         };
         let rest: Vec<Member> = now.voters.iter().copied().filter(|m| *m != voter).collect();
         if rest.is_empty() {
-            return refuse(Refusal::LastVoter);
+            return refuse(ChangeRefusal::LastVoter);
         }
         // Without addresses the entry would mean that the replica is replaced.
         self.all_have_addresses(rest.iter())?;
@@ -223,17 +231,17 @@ impl Node {
         if alive < needed {
             let count = |n: usize| u16::try_from(n).unwrap_or(u16::MAX);
             let (voters, alive, needed) = (count(rest.len()), count(alive), count(needed));
-            return refuse(Refusal::WouldLoseQuorum { voters, alive, needed });
+            return refuse(ChangeRefusal::WouldLoseQuorum { voters, alive, needed });
         }
-        Ok(if voter == self.local.me { Step::HandOver } else { Step::Append(self.dismissed(now, id)) })
+        Ok(if voter == self.local.me { MemberStep::HandOver } else { MemberStep::Append(self.dismissed(now, id)) })
     }
 
     /// See the module's header. While leadership is handed over nothing is appended at all.
-    fn may_change(&self, leader: &Leader) -> Result<(), Verdict> {
+    fn may_change(&self, leader: &Leader) -> Result<(), ChangeVerdict> {
         if self.local.commit < leader.followers.noop || leader.transfer.is_some() {
-            Err(Verdict::Later)
+            Err(ChangeVerdict::Later)
         } else if !self.is_settled() {
-            Err(Verdict::Refused(Refusal::UnderWay))
+            Err(ChangeVerdict::Refused(ChangeRefusal::UnderWay))
         } else {
             Ok(())
         }

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 
 use super::part::Part;
-use crate::consensus::change::Change;
-use crate::consensus::contract::{Input, NodeStatus, Output, Reader, Role, Settings};
+use crate::consensus::change::MemberChange;
+use crate::consensus::contract::{Input, NodeRole, NodeStatus, Output, Reader, Settings};
 use crate::consensus::followers::Followers;
 use crate::consensus::founding::Introduction;
 use crate::consensus::frame::Frame;
@@ -33,7 +33,7 @@ pub struct Node {
     /// What a member acknowledged of what was committed: if its log ends earlier later, it lost its disk's tail.
     pub(crate) acknowledged: BTreeMap<Member, Index>,
     /// Changes of members asked for in this turn.
-    pub(crate) changes_asked: Vec<(u64, Change)>,
+    pub(crate) changes_asked: Vec<(u64, MemberChange)>,
     announced_voters: Option<Membership>,
     told_dismissed: bool,
 }
@@ -111,10 +111,10 @@ impl Node {
     /// Its place in the cluster.
     pub fn status(&self) -> NodeStatus {
         let (role, leader) = match &self.part {
-            Part::Leader(_) => (Role::Leader, Some(self.local.me.id)),
-            Part::PreCandidate(_) | Part::Candidate(_) => (Role::Candidate, None),
-            Part::Follower { leader } if self.may_stand() => (Role::Follower, *leader),
-            Part::Follower { leader } => (Role::Learner, *leader),
+            Part::Leader(_) => (NodeRole::Leader, Some(self.local.me.id)),
+            Part::PreCandidate(_) | Part::Candidate(_) => (NodeRole::Candidate, None),
+            Part::Follower { leader } if self.may_stand() => (NodeRole::Follower, *leader),
+            Part::Follower { leader } => (NodeRole::Learner, *leader),
         };
         NodeStatus { role, term: self.hard.term, leader }
     }

@@ -117,11 +117,11 @@ fn a_candidate_that_hears_from_the_leader_of_its_term_follows_it() {
     node.step(0, Input::Campaign);
     answer(&mut node);
     hears(&mut node, 2, Frame::PreVoteReply { term: Term(1), granted: true });
-    assert_eq!((node.status().role, node.status().term), (Role::Candidate, Term(1)));
+    assert_eq!((node.status().role, node.status().term), (NodeRole::Candidate, Term(1)));
     hears(&mut node, 3, append(1, (1, 0), 1, vec![entry(2, 1)]));
-    assert_eq!((node.status().role, node.status().leader), (Role::Follower, Some(ReplicaId(3))));
+    assert_eq!((node.status().role, node.status().leader), (NodeRole::Follower, Some(ReplicaId(3))));
     hears(&mut node, 2, Frame::VoteReply { term: Term(1), granted: true });
-    assert_eq!(node.status().role, Role::Follower, "a late vote makes nobody a leader");
+    assert_eq!(node.status().role, NodeRole::Follower, "a late vote makes nobody a leader");
 }
 
 #[test]
@@ -153,7 +153,7 @@ fn what_was_read_before_it_was_truncated_is_not_sent() {
     answer(&mut node);
     node.step(0, Input::Propose(vec![Bytes::from_static(b"a")]));
     answer(&mut node);
-    assert_eq!((node.status().role, node.local.commit), (Role::Leader, Index(3)));
+    assert_eq!((node.status().role, node.local.commit), (NodeRole::Leader, Index(3)));
     // A blank replica needs the log from 1, which is not in memory. What comes back says that entry 2 is of term 0, as
     // this disk did before this replica led term 1.
     node.step(0, Input::LinkUp(introduction(2, None)));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use crate::consensus::change::Change;
+use crate::consensus::change::MemberChange;
 use crate::consensus::followers::{Followers, Needed};
 use crate::consensus::majority;
 use crate::consensus::rounds::Asker;
@@ -54,14 +54,14 @@ pub(crate) struct Leader {
     /// Replicas that asked to join, with their addresses. Each votes when it has caught up.
     pub(crate) joining: BTreeMap<ReplicaId, (Member, Address)>,
     /// The change of members that was asked for and is not committed.
-    pub(crate) pending: Option<Pending>,
+    pub(crate) pending: Option<PendingChange>,
     /// The hand-over that is under way.
-    pub(crate) transfer: Option<Transfer>,
+    pub(crate) transfer: Option<HandOver>,
 }
 
 /// Leadership on its way to another replica.
 #[derive(Clone, Debug)]
-pub(crate) struct Transfer {
+pub(crate) struct HandOver {
     pub(crate) to: ReplicaId,
     pub(crate) told: bool,
     /// What was proposed meanwhile.
@@ -72,8 +72,8 @@ pub(crate) struct Transfer {
 
 /// A change of members on its way, and the questions that are answered when it is committed.
 #[derive(Clone, Debug)]
-pub(crate) struct Pending {
-    pub(crate) change: Change,
+pub(crate) struct PendingChange {
+    pub(crate) change: MemberChange,
     pub(crate) index: Index,
     pub(crate) askers: Vec<(Asker, u64)>,
 }

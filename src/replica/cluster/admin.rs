@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::consensus::{Change, Refusal, Verdict};
+use crate::consensus::{ChangeRefusal, ChangeVerdict, MemberChange};
 use crate::wire::admin::Addresses;
 
 /// A change that takes longer is answered with "later".
@@ -13,9 +13,9 @@ const ASK_AGAIN: Duration = Duration::from_millis(100);
 
 /// The answer of a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct AdminAnswer {
     /// The answer to the change.
-    pub verdict: Verdict,
+    pub verdict: ChangeVerdict,
     /// The present address of each replica.
     pub places: Addresses,
     /// For a change of an account or a room: the line that a client would get. For a list of rooms: its lines, and a final
@@ -31,7 +31,7 @@ pub struct Admin {
 
 #[derive(Debug)]
 struct Open {
-    change: Change,
+    change: MemberChange,
     deadline: Instant,
     /// When it is asked, or asked again; `None` while its answer is awaited.
     due: Option<Instant>,
@@ -40,7 +40,7 @@ struct Open {
 
 impl Admin {
     /// Adds a change that this replica was asked for.
-    pub fn open(&mut self, number: u64, change: Change, now: Instant) {
+    pub fn open(&mut self, number: u64, change: MemberChange, now: Instant) {
         self.open.insert(number, Open { change, deadline: now + CHANGE_TIMEOUT, due: Some(now), asked: 0 });
     }
 
@@ -49,7 +49,7 @@ impl Admin {
         self.open.values_mut().for_each(|open| open.due = Some(now));
     }
 
-    pub fn due(&mut self, now: Instant) -> Vec<(u64, Change)> {
+    pub fn due(&mut self, now: Instant) -> Vec<(u64, MemberChange)> {
         let mut changes = Vec::new();
         for (number, open) in &mut self.open {
             if open.due.is_some_and(|at| at <= now) {
@@ -62,12 +62,12 @@ impl Admin {
     }
 
     /// Handles the leader's answer. Returns the question that it answers.
-    pub fn answered(&mut self, number: u64, verdict: Verdict, now: Instant) -> Option<u64> {
+    pub fn answered(&mut self, number: u64, verdict: ChangeVerdict, now: Instant) -> Option<u64> {
         let open = self.open.get_mut(&number)?;
         // 1. The change is requested, and appended. 2. The leader changes before it is committed. 3. The next leader is
         // asked again, and finds a change in progress: this very one.
-        let own = open.asked > 1 && verdict == Verdict::Refused(Refusal::UnderWay);
-        if own || verdict == Verdict::Later {
+        let own = open.asked > 1 && verdict == ChangeVerdict::Refused(ChangeRefusal::UnderWay);
+        if own || verdict == ChangeVerdict::Later {
             open.due = Some(now + ASK_AGAIN);
             return None;
         }
@@ -92,25 +92,25 @@ mod tests {
     #[test]
     fn a_change_is_asked_again_until_it_is_answered() {
         let (mut admin, start) = (Admin::default(), Instant::now());
-        admin.open(1, Change::Remove(ReplicaId(3)), start);
+        admin.open(1, MemberChange::Remove(ReplicaId(3)), start);
         assert_eq!(admin.due(start).len(), 1);
         assert_eq!(admin.due(start + CHANGE_TIMEOUT), [], "its answer is awaited");
-        assert_eq!(admin.answered(1, Verdict::Later, start), None);
+        assert_eq!(admin.answered(1, ChangeVerdict::Later, start), None);
         assert_eq!(admin.due(start), []);
         assert_eq!(admin.due(start + ASK_AGAIN).len(), 1);
-        let under_way = admin.answered(1, Verdict::Refused(Refusal::UnderWay), start);
+        let under_way = admin.answered(1, ChangeVerdict::Refused(ChangeRefusal::UnderWay), start);
         assert_eq!(under_way, None, "the change under way may be this one");
-        assert_eq!(admin.answered(1, Verdict::Done(Index(4)), start), Some(1));
+        assert_eq!(admin.answered(1, ChangeVerdict::Done(Index(4)), start), Some(1));
         assert!(admin.is_empty());
     }
 
     #[test]
     fn another_change_under_way_is_told_and_patience_ends() {
         let (mut admin, start) = (Admin::default(), Instant::now());
-        admin.open(1, Change::Remove(ReplicaId(3)), start);
+        admin.open(1, MemberChange::Remove(ReplicaId(3)), start);
         admin.due(start);
-        assert_eq!(admin.answered(1, Verdict::Refused(Refusal::UnderWay), start), Some(1), "another one");
-        admin.open(2, Change::Remove(ReplicaId(3)), start);
+        assert_eq!(admin.answered(1, ChangeVerdict::Refused(ChangeRefusal::UnderWay), start), Some(1), "another one");
+        admin.open(2, MemberChange::Remove(ReplicaId(3)), start);
         assert_eq!(admin.expire(start + CHANGE_TIMEOUT), [2]);
         assert!(admin.expire(start + CHANGE_TIMEOUT).is_empty());
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use crate::consensus::{
-    Address, Checkpoint, Incarnation, Index, Member, Mode, NodeStatus, ReplicaId, Role, Term, majority as quorum,
+    Address, Checkpoint, Incarnation, Index, Member, Mode, NodeRole, NodeStatus, ReplicaId, Term, majority as quorum,
 };
 use crate::machine::audit::{Audit, Comparison};
 use crate::session::messages::{ClusterStatus, DetailStatus, DoorStatus, ReplicaStatus};
@@ -22,7 +22,7 @@ pub struct Cluster {
     addresses: BTreeMap<ReplicaId, Address>,
     status: Option<NodeStatus>,
     pub voters: Vec<Member>,
-    links: BTreeMap<ReplicaId, Link>,
+    links: BTreeMap<ReplicaId, HeardPeer>,
     /// The replicas that answer heartbeats, according to this replica's own Heartbeat.
     living: BTreeSet<ReplicaId>,
     /// The news that the leader spread last (on a follower), or that the followers reported (on the leader).
@@ -44,7 +44,7 @@ pub struct Cluster {
 }
 
 #[derive(Debug)]
-struct Link {
+struct HeardPeer {
     incarnation: Incarnation,
     heard: Instant,
     /// The replica has answered heartbeats, and no longer does.
@@ -142,7 +142,7 @@ impl Cluster {
     }
 
     pub fn link_up(&mut self, peer: Member, now: Instant) {
-        self.links.insert(peer.id, Link { incarnation: peer.incarnation, heard: now, is_silent: false });
+        self.links.insert(peer.id, HeardPeer { incarnation: peer.incarnation, heard: now, is_silent: false });
         self.contact_changed(now);
     }
 
@@ -268,7 +268,7 @@ impl Cluster {
     }
 
     fn is_in_reach(&self, id: ReplicaId, now: Instant) -> bool {
-        let spoke = |link: &Link| now.duration_since(link.heard) <= self.patience;
+        let spoke = |link: &HeardPeer| now.duration_since(link.heard) <= self.patience;
         id == self.me.id || self.links.get(&id).is_some_and(spoke)
     }
 
@@ -388,7 +388,7 @@ impl Cluster {
     }
 
     fn role(&self, news: &PeerNews, leader: Option<ReplicaId>) -> &'static str {
-        let candidate = self.status.is_some_and(|s| s.role == Role::Candidate);
+        let candidate = self.status.is_some_and(|s| s.role == NodeRole::Candidate);
         if Some(news.id) == leader {
             "leader"
         } else if news.id == self.me.id && candidate {
@@ -423,7 +423,7 @@ mod tests {
     }
 
     fn status(leader: Option<u16>) -> NodeStatus {
-        let role = if leader == Some(2) { Role::Leader } else { Role::Follower };
+        let role = if leader == Some(2) { NodeRole::Leader } else { NodeRole::Follower };
         NodeStatus { role, term: Term(4), leader: leader.map(ReplicaId) }
     }
 

@@ -14,7 +14,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use crate::consensus::{NodeStatus, ReplicaId, Role};
+use crate::consensus::{NodeRole, NodeStatus, ReplicaId};
 use crate::replica::events::{Event, ToElection};
 
 /// The delay for each living replica with a lower id.
@@ -96,7 +96,7 @@ impl Timers {
     /// What a candidate hears changes its status, or nothing. It hears of its own vote after the status, which has set the time
     /// of the next campaign. If the vote restarted the timers, a tie would last for half a second.
     fn heard(&mut self, now: Instant, random: f64) {
-        let is_deaf = |status: NodeStatus| matches!(status.role, Role::Leader | Role::Candidate);
+        let is_deaf = |status: NodeStatus| matches!(status.role, NodeRole::Leader | NodeRole::Candidate);
         if self.evidence == 0 && !self.status.is_none_or(is_deaf) {
             self.start(now, random);
         }
@@ -112,7 +112,7 @@ impl Timers {
     /// Role, term or leader changed.
     fn set_status(&mut self, now: Instant, status: NodeStatus, random: f64) {
         let before = self.status.replace(status);
-        if matches!(status.role, Role::Leader | Role::Learner) {
+        if matches!(status.role, NodeRole::Leader | NodeRole::Learner) {
             // The evidence has served. If it were kept, a leader that steps down in the same term would be deaf to the next one, and
             // campaign against it.
             (self.evidence, self.gone) = (0, None);
@@ -121,13 +121,13 @@ impl Timers {
             self.backoff = 1;
         }
         match status.role {
-            Role::Leader => {
+            NodeRole::Leader => {
                 (self.lost_at, self.campaign_at) = (None, None);
-                if before.map(|s| s.role) != Some(Role::Leader) {
+                if before.map(|s| s.role) != Some(NodeRole::Leader) {
                     self.check_at = Some(now + self.max);
                 }
             }
-            Role::Learner => {
+            NodeRole::Learner => {
                 // A newer log than its own may name it a voter:
                 //   1. replica 1 is wiped, and comes back; 2 and 3 remove its old life and commit the new one;
                 //   2. before 1 hears of that, its leader, 3, is lost for good: 1 and 2 are a majority of the voters;
@@ -137,10 +137,10 @@ impl Timers {
                     self.start(now, random);
                 }
             }
-            Role::Follower | Role::Candidate => {
+            NodeRole::Follower | NodeRole::Candidate => {
                 self.check_at = None;
                 let later = before.is_none_or(|before| before.term < status.term);
-                if later && status.role == Role::Candidate {
+                if later && status.role == NodeRole::Candidate {
                     // Its votes have to be on disks. If it campaigned again before, a new term would void them, and with slow disks
                     // no vote would ever be counted. The random part separates two candidates whose slow disks keep them in step.
                     let apart = (VOTING_TIME * (self.backoff - 1)).mul_f64(random.clamp(0.0, 1.0));
@@ -148,13 +148,13 @@ impl Timers {
                 } else if later || status.leader.is_some_and(|leader| Some(leader) != self.gone) {
                     self.evidence = 0;
                 }
-                if self.campaign_at.is_none() || self.evidence == 0 && status.role == Role::Follower {
+                if self.campaign_at.is_none() || self.evidence == 0 && status.role == NodeRole::Follower {
                     self.start(now, random);
                 }
                 if later && status.leader.is_none() {
                     self.backoff = BACKOFF_MAX.min(self.backoff * 2);
                 }
-                if before.map(|s| s.role) == Some(Role::Learner) && status.leader.is_none() {
+                if before.map(|s| s.role) == Some(NodeRole::Learner) && status.leader.is_none() {
                     // The cluster was founded a moment ago: there is no leader to wait for.
                     self.campaign_at = Some(now + EVIDENCE_RETRY + self.rank_delay());
                 }
@@ -195,7 +195,7 @@ impl Timers {
     }
 
     fn may_campaign(&self) -> bool {
-        self.status.is_some_and(|s| matches!(s.role, Role::Follower | Role::Candidate))
+        self.status.is_some_and(|s| matches!(s.role, NodeRole::Follower | NodeRole::Candidate))
     }
 
     fn random_timeout(&self, random: f64) -> Duration {
@@ -217,7 +217,7 @@ mod tests {
     const MIN: Duration = Duration::from_millis(250);
     const MAX: Duration = Duration::from_millis(500);
 
-    fn status(role: Role, term: u64, leader: Option<u16>) -> NodeStatus {
+    fn status(role: NodeRole, term: u64, leader: Option<u16>) -> NodeStatus {
         NodeStatus { role, term: Term(term), leader: leader.map(ReplicaId) }
     }
 
@@ -225,7 +225,7 @@ mod tests {
     fn follower(me: u16, now: Instant) -> Timers {
         let mut timers = Timers::new(ReplicaId(me), MIN, MAX);
         timers.living = (1..=5).map(ReplicaId).collect();
-        timers.set_status(now, status(Role::Follower, 3, Some(1)), 0.5);
+        timers.set_status(now, status(NodeRole::Follower, 3, Some(1)), 0.5);
         timers
     }
 
@@ -274,11 +274,11 @@ mod tests {
     fn a_leader_checks_its_quorum_and_does_not_campaign() {
         let start = Instant::now();
         let mut timers = follower(1, start);
-        timers.set_status(start, status(Role::Leader, 3, Some(1)), 0.5);
+        timers.set_status(start, status(NodeRole::Leader, 3, Some(1)), 0.5);
         timers.handle(start, ToElection::CampaignSoon, 0.5);
         assert_eq!(timers.next(), Some(start + MAX));
         assert_eq!(due(&mut timers, start + MAX, 0.5), "[QuorumCheckDue]");
-        timers.set_status(start + MAX, status(Role::Leader, 3, Some(1)), 0.5);
+        timers.set_status(start + MAX, status(NodeRole::Leader, 3, Some(1)), 0.5);
         assert_eq!(timers.next(), Some(start + 2 * MAX));
     }
 
@@ -291,13 +291,13 @@ mod tests {
         let soon = Some(start + RANK_STEP);
         timers.heard(start, 0.5);
         assert_eq!(timers.next(), soon);
-        timers.set_status(start, status(Role::Candidate, 3, None), 0.5);
+        timers.set_status(start, status(NodeRole::Candidate, 3, None), 0.5);
         assert_eq!(timers.next(), soon, "a pre-vote changes nothing");
-        timers.set_status(start, status(Role::Follower, 3, Some(1)), 0.5);
+        timers.set_status(start, status(NodeRole::Follower, 3, Some(1)), 0.5);
         assert_eq!(timers.next(), soon, "nor does a late append");
-        timers.set_status(start, status(Role::Candidate, 4, None), 0.5);
+        timers.set_status(start, status(NodeRole::Candidate, 4, None), 0.5);
         assert_eq!(timers.next(), Some(start + VOTING_TIME + RANK_STEP), "votes are being counted");
-        timers.set_status(start, status(Role::Follower, 4, Some(3)), 0.0);
+        timers.set_status(start, status(NodeRole::Follower, 4, Some(3)), 0.0);
         timers.due(start + MIN, 0.0);
         assert_eq!(timers.next(), Some(start + MIN + RANK_STEP), "there is a leader");
     }
@@ -309,7 +309,7 @@ mod tests {
         let (mut now, mut pauses) = (start + MIN, Vec::new());
         timers.due(now, 0.0);
         for term in 4..12 {
-            timers.set_status(now, status(Role::Candidate, term, None), 0.0);
+            timers.set_status(now, status(NodeRole::Candidate, term, None), 0.0);
             let next = timers.next().expect("it campaigns again");
             pauses.push(next - now);
             now = next;
@@ -317,7 +317,7 @@ mod tests {
         }
         assert_eq!(pauses[..4], [1, 2, 4, 8].map(|factor| VOTING_TIME * factor));
         assert_eq!(pauses.last(), Some(&(VOTING_TIME * BACKOFF_MAX)));
-        timers.set_status(now, status(Role::Follower, 11, Some(2)), 0.0);
+        timers.set_status(now, status(NodeRole::Follower, 11, Some(2)), 0.0);
         assert_eq!(timers.next(), Some(now + MIN), "there is a leader");
     }
 
@@ -326,7 +326,7 @@ mod tests {
         let start = Instant::now();
         let [first, second] = [0.1, 0.9].map(|random| {
             let mut timers = follower(1, start);
-            (4..12).for_each(|term| timers.set_status(start, status(Role::Candidate, term, None), random));
+            (4..12).for_each(|term| timers.set_status(start, status(NodeRole::Candidate, term, None), random));
             timers.campaign_at.expect("it campaigns again")
         });
         assert!(second - first > VOTING_TIME * BACKOFF_MAX / 2, "an fsync of 0.4 s lies between them");
@@ -337,7 +337,7 @@ mod tests {
         let start = Instant::now();
         let mut timers = follower(2, start);
         timers.due(start + 2 * MAX, 0.5);
-        timers.set_status(start + 2 * MAX, status(Role::Candidate, 4, None), 0.5);
+        timers.set_status(start + 2 * MAX, status(NodeRole::Candidate, 4, None), 0.5);
         timers.heard(start + 2 * MAX, 0.5);
         assert_eq!(timers.next(), Some(start + 2 * MAX + VOTING_TIME + RANK_STEP));
     }
@@ -347,8 +347,8 @@ mod tests {
         let start = Instant::now();
         let mut timers = follower(2, start);
         is_gone(&mut timers, 1, start);
-        timers.set_status(start, status(Role::Leader, 3, Some(2)), 0.5);
-        timers.set_status(start + MAX, status(Role::Follower, 3, None), 0.0);
+        timers.set_status(start, status(NodeRole::Leader, 3, Some(2)), 0.5);
+        timers.set_status(start + MAX, status(NodeRole::Follower, 3, None), 0.0);
         assert_eq!(timers.next(), Some(start + MAX + MIN), "the leader is lost, and then it campaigns");
         timers.heard(start + MAX + MIN / 2, 0.0);
         assert_eq!(timers.next(), Some(start + MAX + MIN / 2 + MIN), "a vote that it gives counts again");
@@ -358,14 +358,14 @@ mod tests {
     fn a_learner_grants_votes_and_does_not_campaign_until_it_votes_itself() {
         let start = Instant::now();
         let mut timers = Timers::new(ReplicaId(2), MIN, MAX);
-        timers.set_status(start, status(Role::Learner, 3, Some(1)), 0.5);
+        timers.set_status(start, status(NodeRole::Learner, 3, Some(1)), 0.5);
         timers.heard(start + MIN, 0.5);
         is_gone(&mut timers, 1, start + MIN);
         timers.handle(start + MIN, ToElection::CampaignSoon, 0.5);
         assert!(timers.due(start + MIN, 0.5).is_empty());
         assert_eq!(due(&mut timers, start + 2 * MIN, 0.5), "[LeaderLost]");
         assert_eq!(timers.next(), None);
-        timers.set_status(start, status(Role::Follower, 3, None), 0.5);
+        timers.set_status(start, status(NodeRole::Follower, 3, None), 0.5);
         assert_eq!(timers.next(), Some(start + EVIDENCE_RETRY), "there is no leader to wait for");
     }
 }

@@ -22,11 +22,11 @@ use std::collections::BTreeMap;
 
 use chat::Command;
 
-use crate::consensus::{Entry, Format, Member, NodeStatus, ReplicaId, Role, Term};
+use crate::consensus::{Entry, Format, Member, NodeRole, NodeStatus, ReplicaId, Term};
 use crate::machine;
 
 #[derive(Debug)]
-pub struct Formats {
+pub struct ClusterFormats {
     /// What this build reads.
     known: machine::Formats,
     /// The newest format that a committed entry allows.
@@ -37,7 +37,7 @@ pub struct Formats {
     written: Option<(Term, Format)>,
 }
 
-impl Formats {
+impl ClusterFormats {
     /// Of a replica whose state has applied an entry that allows this format.
     pub fn new(me: ReplicaId, known: machine::Formats, allowed: Format) -> Self {
         Self { known, allowed, reads: [(me, known.newest())].into(), written: None }
@@ -81,7 +81,7 @@ impl Formats {
     /// A request needs that format. Returns whether to allow it now: as the leader, once all voters read it.
     pub fn may_allow(&mut self, format: Format, status: NodeStatus, voters: &[Member]) -> bool {
         let news = Some((status.term, format));
-        let is_due = status.role == Role::Leader && format > self.allowed && self.written != news;
+        let is_due = status.role == NodeRole::Leader && format > self.allowed && self.written != news;
         let allows = is_due && self.missing(format, voters).is_empty();
         if allows {
             self.written = news;
@@ -108,13 +108,13 @@ mod tests {
 
     use super::*;
     use crate::consensus::{Body, Incarnation, Input};
-    use crate::machine::formats::Step;
+    use crate::machine::formats::FormatStep;
     use crate::replica::events::{Action, Ending};
     use crate::replica::testkit::{leader, rests};
     use crate::replica::{Now, Replica};
 
     const EXPIRE: Command = Command::Expire(Date { time: Millis(0), upto: 0 });
-    const STEPS: [Step; 1] = [Step { tables: "" }];
+    const STEPS: [FormatStep; 1] = [FormatStep { tables: "" }];
     const NEWER: machine::Formats = machine::Formats { steps: &STEPS, needs, wants: needs };
 
     fn needs(command: &Command) -> Format {
@@ -124,8 +124,8 @@ mod tests {
     #[test]
     fn a_voter_that_is_down_or_old_is_missing_until_it_says_that_it_reads_the_format() {
         let voters = [1, 2, 3].map(|id| Member { id: ReplicaId(id), incarnation: Incarnation(7) });
-        let mut formats = Formats::new(ReplicaId(1), NEWER, Format(0));
-        let missing = |formats: &Formats, format| {
+        let mut formats = ClusterFormats::new(ReplicaId(1), NEWER, Format(0));
+        let missing = |formats: &ClusterFormats, format| {
             formats.missing(Format(format), &voters).iter().map(|id| id.0).collect::<Vec<_>>()
         };
         assert_eq!(missing(&formats, 1), [2, 3], "nobody is linked");
@@ -176,7 +176,7 @@ mod tests {
 
     #[test]
     fn only_what_is_not_allowed_yet_is_lacking() {
-        let mut formats = Formats::new(ReplicaId(1), NEWER, Format(0));
+        let mut formats = ClusterFormats::new(ReplicaId(1), NEWER, Format(0));
         let old = Command::Mark { marks: Vec::new(), reads: Vec::new() };
         assert_eq!((formats.lacks(&EXPIRE), formats.lacks(&old)), (Some(Format(1)), None));
         formats.allowed = Format(1);

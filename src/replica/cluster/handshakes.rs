@@ -32,7 +32,7 @@ pub struct Number(u64);
 /// The handshakes in progress. `Handle` ends one of them; the caller uses it on those that are dropped.
 #[derive(Debug)]
 pub struct Handshakes<Handle> {
-    under_way: BTreeMap<Number, Handshake<Handle>>,
+    under_way: BTreeMap<Number, OpenHandshake<Handle>>,
     /// Counts connections and first bytes, which is all the time that matters here.
     steps: u64,
     listed: BTreeSet<IpAddr>,
@@ -40,16 +40,16 @@ pub struct Handshakes<Handle> {
 }
 
 #[derive(Debug)]
-struct Handshake<Handle> {
+struct OpenHandshake<Handle> {
     from: IpAddr,
-    group: Group,
+    group: HandshakeGroup,
     /// When it entered its group.
     since: u64,
     handle: Handle,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Group {
+struct HandshakeGroup {
     is_member: bool,
     has_spoken: bool,
 }
@@ -70,11 +70,11 @@ impl<Handle> Handshakes<Handle> {
     pub fn begin(&mut self, from: IpAddr, handle: Handle) -> (Number, Option<Handle>) {
         let from = from.to_canonical();
         let is_member = self.listed.contains(&from) || self.proven.contains(&from);
-        let group = Group { is_member, has_spoken: false };
+        let group = HandshakeGroup { is_member, has_spoken: false };
         let given_up = self.make_room(group);
         self.steps += 1;
         let number = Number(self.steps);
-        self.under_way.insert(number, Handshake { from, group, since: self.steps, handle });
+        self.under_way.insert(number, OpenHandshake { from, group, since: self.steps, handle });
         (number, given_up)
     }
 
@@ -91,7 +91,7 @@ impl<Handle> Handshakes<Handle> {
 
     /// The handshake has ended. `is_proven`: the other end has proved the secret.
     pub fn end(&mut self, number: Number, is_proven: bool) {
-        let Some(Handshake { from, .. }) = self.under_way.remove(&number) else { return };
+        let Some(OpenHandshake { from, .. }) = self.under_way.remove(&number) else { return };
         if is_proven {
             self.proven.retain(|known| *known != from);
             self.proven.truncate(PROVEN_MAX - 1);
@@ -99,7 +99,7 @@ impl<Handle> Handshakes<Handle> {
         }
     }
 
-    fn make_room(&mut self, group: Group) -> Option<Handle> {
+    fn make_room(&mut self, group: HandshakeGroup) -> Option<Handle> {
         let inside = || self.under_way.iter().filter(|(_, handshake)| handshake.group == group);
         if inside().count() < PLACES {
             return None;

@@ -134,7 +134,7 @@ fn is_behind(replica: &ReplicaStatus) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::consensus::{Address, Checkpoint, Index, NodeStatus, ReplicaId, Role, Term};
+    use crate::consensus::{Address, Checkpoint, Index, NodeRole, NodeStatus, ReplicaId, Term};
     use crate::machine::Formats;
     use crate::replica::testkit::{leader, member, voter};
     use crate::wire::PeerNews;
@@ -177,7 +177,9 @@ mod tests {
         let (replica, now) = voter(3, Formats::of_this_process());
         let (mut replica, now) = (with_addresses(replica, 3), now.at);
         replica.cluster.link_up(member(2), now);
-        replica.cluster.set_status(NodeStatus { role: Role::Follower, term: Term(4), leader: Some(ReplicaId(2)) }, now);
+        replica
+            .cluster
+            .set_status(NodeStatus { role: NodeRole::Follower, term: Term(4), leader: Some(ReplicaId(2)) }, now);
         assert_eq!(start(&replica, now), (false, "this replica is catching up".to_owned()), "no heartbeat has come");
         let mut heartbeat = |applied| {
             let (id, applied) = (ReplicaId(2), Index(applied));

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use crate::consensus::{Frame, Member, NodeStatus, ReplicaId, Role, Run};
+use crate::consensus::{Frame, Member, NodeRole, NodeStatus, ReplicaId, Run};
 use crate::replica::events::{Event, ToElection, ToHeartbeat};
 use crate::wire::PeerLine;
 
@@ -94,7 +94,7 @@ pub struct Liveness {
     me: ReplicaId,
     /// For a leader, a replica that has been silent for longer is not alive.
     silence_max: Duration,
-    links: BTreeMap<ReplicaId, Link>,
+    links: BTreeMap<ReplicaId, WatchedPeer>,
     leads: bool,
     /// A round was requested and not yet handled: if the replica hangs, it sends no heartbeats, and collects no ticks.
     tick_is_out: bool,
@@ -110,7 +110,7 @@ pub struct Liveness {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Link {
+struct WatchedPeer {
     member: Member,
     run: Run,
     heard: Instant,
@@ -147,7 +147,7 @@ impl Liveness {
     /// A heartbeat link is up.
     pub fn link_up(&mut self, member: Member, run: Run, now: Instant) {
         self.hand_over_answers();
-        let before = self.links.insert(member.id, Link { member, run, heard: now });
+        let before = self.links.insert(member.id, WatchedPeer { member, run, heard: now });
         if let Some(before) = before.filter(|before| before.run != run) {
             // A newer run of that replica is here before the end of the old link.
             self.findings.push(Finding::Election(ToElection::Gone(member.id, before.run)));
@@ -197,7 +197,7 @@ impl Liveness {
     }
 
     fn update_living(&mut self, now: Instant) {
-        let answers = |link: &Link| !self.leads || now.duration_since(link.heard) <= self.silence_max;
+        let answers = |link: &WatchedPeer| !self.leads || now.duration_since(link.heard) <= self.silence_max;
         let mut living: BTreeSet<ReplicaId> =
             self.links.iter().filter(|(_, link)| answers(link)).map(|(id, _)| *id).collect();
         living.insert(self.me);
@@ -221,7 +221,7 @@ impl Liveness {
     }
 
     fn set_status(&mut self, status: NodeStatus, now: Instant) {
-        let leads = status.role == Role::Leader;
+        let leads = status.role == NodeRole::Leader;
         if leads && !self.leads {
             // Before this, there was no heartbeat to answer.
             self.links.values_mut().for_each(|link| link.heard = now);
@@ -295,7 +295,7 @@ mod tests {
     fn leader(now: Instant) -> Liveness {
         let mut liveness = Liveness::new(ReplicaId(1), SILENCE_MAX);
         liveness.link_up(member(2), RUN, now);
-        liveness.set_status(NodeStatus { role: Role::Leader, term: Term(1), leader: Some(ReplicaId(1)) }, now);
+        liveness.set_status(NodeStatus { role: NodeRole::Leader, term: Term(1), leader: Some(ReplicaId(1)) }, now);
         liveness.findings();
         liveness
     }

@@ -5,12 +5,12 @@ use chat::{Answer, Command, Name, Outcome, Query};
 use super::admin;
 use super::members;
 use super::members::Book;
-use crate::consensus::{Index, Input, Mode, Verdict};
+use crate::consensus::{ChangeVerdict, Index, Input, Mode};
 use crate::machine::formats::NOTICES;
 use crate::replica::Replica;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
-use crate::replica::requests::read_queue::{Asker, Read};
+use crate::replica::requests::read_queue::{QueuedRead, ReadWaiter};
 use crate::replica::requests::write_queue::Waiter;
 use crate::wire::admin::{Addresses, Question};
 
@@ -22,11 +22,11 @@ impl Replica {
         match question {
             Question::Book => {
                 let at = members::addresses(&self.node, &self.settings.given).at;
-                self.answer_operator(number, Verdict::Done(at), None);
+                self.answer_operator(number, ChangeVerdict::Done(at), None);
             }
             Question::Found => {
                 let verdict = self.node.may_found();
-                if verdict == Verdict::Noted {
+                if verdict == ChangeVerdict::Noted {
                     log::warn!("the cluster is founded without the missing replicas, as the operator requested");
                     self.step(Input::Found);
                 }
@@ -48,9 +48,9 @@ impl Replica {
     }
 
     /// `said`: where it was about an account or a room.
-    pub(crate) fn answer_operator(&mut self, number: u64, verdict: Verdict, said: Option<String>) {
+    pub(crate) fn answer_operator(&mut self, number: u64, verdict: ChangeVerdict, said: Option<String>) {
         let places = members::addresses(&self.node, &self.settings.given);
-        self.act(Action::Answer(number, admin::Answer { verdict, places, said }));
+        self.act(Action::Answer(number, admin::AdminAnswer { verdict, places, said }));
     }
 
     // --- accounts ----------------------------------------------------------------------------------------------
@@ -68,12 +68,12 @@ impl Replica {
             return self.change_account(number, command);
         }
         let said = outcome.reply(&command).map(|reply| reply.to_string());
-        self.answer_operator(number, Verdict::Done(index), Some(said.unwrap_or_default()));
+        self.answer_operator(number, ChangeVerdict::Done(index), Some(said.unwrap_or_default()));
     }
 
     fn list(&mut self, number: u64, query: Query) {
-        let (asker, arrived) = (Asker::Operator(number), self.now.at);
-        self.read(Read { asker, arrived, query, user: User::Replica });
+        let (asker, arrived) = (ReadWaiter::Operator(number), self.now.at);
+        self.read(QueuedRead { asker, arrived, query, user: User::Replica });
     }
 
     /// The lines of a list, and a final line.
@@ -84,7 +84,7 @@ impl Replica {
             _ => unreachable!("operators ask for nothing else"),
         };
         let said = lines.iter().map(|line| format!("{line}\n")).chain([format!("ok|{}", lines.len())]).collect();
-        self.answer_operator(number, Verdict::Done(applied), Some(said));
+        self.answer_operator(number, ChangeVerdict::Done(applied), Some(said));
     }
 
     // --- members -----------------------------------------------------------------------------------------------
@@ -101,7 +101,7 @@ impl Replica {
         }
     }
 
-    pub(crate) fn change_answered(&mut self, change: u64, verdict: Verdict) {
+    pub(crate) fn change_answered(&mut self, change: u64, verdict: ChangeVerdict) {
         if let Some(number) = self.admin.answered(change, verdict, self.now.at) {
             self.answer_operator(number, verdict, None);
         }

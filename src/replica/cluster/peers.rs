@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::consensus::founding::Introduction;
-use crate::consensus::{Frame, Input, Member, ReplicaId, Role, Run};
+use crate::consensus::{Frame, Input, Member, NodeRole, ReplicaId, Run};
 use crate::machine::formats::NOTICES;
 use crate::replica::Replica;
 use crate::replica::cluster::releases::RELEASE;
@@ -69,7 +69,7 @@ impl Replica {
                 PeerLine::Frame(Frame::Forward { term, payloads }) => {
                     let status = self.node.status();
                     // Meant for another leader: its sender has sent, or will send, everything to that one.
-                    if status.role == Role::Leader && status.term == term {
+                    if status.role == NodeRole::Leader && status.term == term {
                         self.gathering.add(term, payloads, self.now.at);
                     }
                 }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use chat::{AccountId, MessageId};
 
-use crate::session::messages::{Pushed, SessionId};
+use crate::session::messages::{PushKind, SessionId};
 
 /// An account with this many connections here is a crowd.
 pub const CROWD: usize = 64;
@@ -30,14 +30,14 @@ pub struct Push {
     pub id: MessageId,
     /// The line with its LF; shared by all connections.
     pub line: Bytes,
-    pub kind: Pushed,
+    pub kind: PushKind,
     /// The connection that made the request: it gets the answer instead.
     pub asker: Option<SessionId>,
 }
 
 /// The content of a wave.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Shown {
+pub enum WaveContent {
     Lines(Vec<Push>),
     /// There are messages up to this one, and maybe there were events.
     Missed(MessageId),
@@ -55,11 +55,11 @@ pub struct Crowds {
 #[derive(Debug, Default)]
 struct Crowd {
     /// The content of the present wave, if there is one.
-    shown: Option<Shown>,
+    shown: Option<WaveContent>,
     /// The number of connections that got it: the first ones of the account.
     told: usize,
     /// For the next wave.
-    next: Option<Shown>,
+    next: Option<WaveContent>,
 }
 
 impl Crowds {
@@ -81,17 +81,18 @@ impl Crowds {
             order.push_back(account);
             Crowd::default()
         });
-        match crowd.next.get_or_insert_with(|| Shown::Lines(Vec::new())) {
-            Shown::Lines(lines) if lines.len() < WAITING_MAX => lines.push(push),
+        match crowd.next.get_or_insert_with(|| WaveContent::Lines(Vec::new())) {
+            WaveContent::Lines(lines) if lines.len() < WAITING_MAX => lines.push(push),
             // No message has the id of an event.
-            Shown::Missed(_) if push.kind == Pushed::Event => {}
+            WaveContent::Missed(_) if push.kind == PushKind::Event => {}
             shown => {
-                let newest = |lines: &[Push]| lines.iter().rfind(|push| push.kind != Pushed::Event).map(|push| push.id);
+                let newest =
+                    |lines: &[Push]| lines.iter().rfind(|push| push.kind != PushKind::Event).map(|push| push.id);
                 let to = match shown {
-                    Shown::Lines(lines) if push.kind == Pushed::Event => newest(lines).unwrap_or_default(),
+                    WaveContent::Lines(lines) if push.kind == PushKind::Event => newest(lines).unwrap_or_default(),
                     _ => push.id,
                 };
-                *shown = Shown::Missed(to);
+                *shown = WaveContent::Missed(to);
             }
         }
     }
@@ -109,7 +110,7 @@ impl Crowds {
         &mut self,
         now: Instant,
         count: impl Fn(AccountId) -> usize,
-        mut show: impl FnMut(AccountId, Range<usize>, &Shown),
+        mut show: impl FnMut(AccountId, Range<usize>, &WaveContent),
     ) {
         if self.order.is_empty() || self.paused_until.is_some_and(|until| now < until) {
             return;
@@ -149,7 +150,7 @@ mod tests {
     const BOB: AccountId = AccountId(1);
 
     fn push(id: u64) -> Push {
-        Push { id: MessageId(id), line: Bytes::new(), kind: Pushed::Received, asker: None }
+        Push { id: MessageId(id), line: Bytes::new(), kind: PushKind::Received, asker: None }
     }
 
     /// Each connection is a list of what it was shown.
@@ -179,7 +180,7 @@ mod tests {
                             now,
                             |_| count,
                             |_, places, shown| {
-                                let Shown::Lines(lines) = shown else { panic!("few came") };
+                                let WaveContent::Lines(lines) = shown else { panic!("few came") };
                                 told += places.len();
                                 let ids = || lines.iter().map(|push| push.id.0);
                                 connections[places].iter_mut().for_each(|(_, seen)| seen.extend(ids()));
@@ -211,8 +212,11 @@ mod tests {
                 now,
                 |_| 150,
                 |account, places, shown| {
-                    assert_eq!(matches!(shown, Shown::Lines(lines) if lines.len() == WAITING_MAX), account.0 == 0);
-                    assert!(account.0 == 0 || *shown == Shown::Missed(MessageId(WAITING_MAX as u64 + account.0)));
+                    assert_eq!(
+                        matches!(shown, WaveContent::Lines(lines) if lines.len() == WAITING_MAX),
+                        account.0 == 0
+                    );
+                    assert!(account.0 == 0 || *shown == WaveContent::Missed(MessageId(WAITING_MAX as u64 + account.0)));
                     order.push((account.0, places.len()));
                 },
             );

@@ -4,57 +4,57 @@
 //! Pushes to a connection that waits for the answer to a write are *held* until that answer, for [`HELD_MAX`] at most:
 //! one write to its socket instead of two, and writes to sockets are most of the cost of a message. The answer to marks is
 //! held in the same way, unless the session waits for it. A connection that only listens gets pushes at once, but the
-//! members of a large room get them in [`Rounds`].
+//! members of a large room get them in [`Rota`].
 //!
 //! For accounts with a connection, the registry knows the members of their rooms: from the login on, and then from
 //! applied entries. So a message in a room needs a look-up of its connected members, never of all.
 //!
-//! A session that is far behind only gets a note that there are pushes: see [`crate::session::delivery::backlog`].
+//! A session that is far behind only gets a hint that there are pushes: see [`crate::session::delivery::backlog`].
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use chat::{AccountId, ByeCode, Effect, Event, MessageId, Name, Note, Outcome, ReadMark};
+use chat::{AccountId, ByeCode, Effect, Fact, Happening, MessageId, Name, Outcome, ReadMark};
 use foldhash::HashMap;
 
-use super::crowds::{CROWD, Crowds, Push, Shown};
+use super::crowds::{CROWD, Crowds, Push, WaveContent};
 use super::receipts::Marker;
 use super::roster::Roster;
-use super::rounds::{MEMBERS_AT_ONCE, Rounds};
+use super::rounds::{MEMBERS_AT_ONCE, Rota};
 use crate::replica::fair_use::user::User;
 use crate::session::delivery::backlog::{Backlog, Missed};
-use crate::session::messages::{AsOf, Done, News, Pushed, RetryLater, SessionId, Slot};
+use crate::session::messages::{AsOf, News, PushKind, Resolved, RetryLater, SessionId, Slot};
 
 /// Pushes are held no longer than this. With 1,000 requests in flight an answer takes as long.
 pub const HELD_MAX: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Default)]
 pub struct Registry {
-    sessions: HashMap<SessionId, Session>,
+    sessions: HashMap<SessionId, Registered>,
     by_account: HashMap<AccountId, Vec<SessionId>>,
     roster: Roster,
     /// The last write that was answered, and the session that requested it.
     answered: Option<(MessageId, SessionId)>,
     crowds: Crowds,
-    due: Due,
+    due: DueSessions,
     /// Sessions whose pushes are held since then. For some of them, the pushes have gone out meanwhile.
     held: VecDeque<(Instant, SessionId)>,
 }
 
 /// Sessions with news.
 #[derive(Debug, Default)]
-struct Due {
+struct DueSessions {
     /// Their news go out at the end of this turn.
     at_once: Vec<SessionId>,
     /// Their pushes are held since this turn.
     newly_held: Vec<SessionId>,
     /// They are among many that get the same pushes: a few at a time.
-    gradual: Rounds,
+    gradual: Rota,
 }
 
 #[derive(Debug)]
-struct Session {
+struct Registered {
     address: User,
     backlog: Backlog,
     speaks_for: Option<(Name, AccountId)>,
@@ -67,7 +67,7 @@ struct Session {
     news: Vec<News>,
     /// Writes without an answer.
     writes: usize,
-    queue: Queue,
+    queue: DueList,
     /// Since when its pushes are held, or were.
     held_at: Option<Instant>,
 }
@@ -83,9 +83,9 @@ enum When {
     Gradually,
 }
 
-/// The list of [`Due`] in which a session with news is.
+/// The list of [`DueSessions`] in which a session with news is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Queue {
+enum DueList {
     None,
     AtOnce,
     Held,
@@ -95,9 +95,9 @@ enum Queue {
 impl Registry {
     pub fn open(&mut self, id: SessionId, address: User, backlog: Backlog) {
         let (speaks_for, missed, held_at, read, misses_events) = (None, None, None, None, false);
-        let (news, writes, queue) = (Vec::new(), 0, Queue::None);
+        let (news, writes, queue) = (Vec::new(), 0, DueList::None);
         let session =
-            Session { address, backlog, speaks_for, missed, misses_events, read, news, writes, queue, held_at };
+            Registered { address, backlog, speaks_for, missed, misses_events, read, news, writes, queue, held_at };
         self.sessions.insert(id, session);
     }
 
@@ -180,12 +180,12 @@ impl Registry {
     }
 
     /// Answers a write that took effect with this entry, before its effects are shown.
-    pub fn answer_applied(&mut self, session: SessionId, slot: Slot, at: MessageId, outcome: Done, as_of: AsOf) {
+    pub fn answer_applied(&mut self, session: SessionId, slot: Slot, at: MessageId, outcome: Resolved, as_of: AsOf) {
         self.answered = Some((at, session));
         self.answer_write(session, slot, Ok(outcome), as_of);
     }
 
-    pub fn answer_write(&mut self, session: SessionId, slot: Slot, answer: Result<Done, RetryLater>, as_of: AsOf) {
+    pub fn answer_write(&mut self, session: SessionId, slot: Slot, answer: Result<Resolved, RetryLater>, as_of: AsOf) {
         if let Some(entry) = self.sessions.get_mut(&session) {
             entry.writes = entry.writes.saturating_sub(1);
             entry.tell(session, News::Answered(slot, answer, as_of), When::AtOnce, &mut self.due);
@@ -196,12 +196,12 @@ impl Registry {
     pub fn marked(&mut self, Marker { session, slot, awaited }: Marker, outcome: Outcome, as_of: AsOf) {
         if let Some(entry) = self.sessions.get_mut(&session) {
             let when = if awaited { When::AtOnce } else { When::Later };
-            entry.tell(session, News::Answered(slot, Ok(Done::Outcome(outcome)), as_of), when, &mut self.due);
+            entry.tell(session, News::Answered(slot, Ok(Resolved::Outcome(outcome)), as_of), when, &mut self.due);
         }
     }
 
     /// Answers a request that is no write.
-    pub fn answer(&mut self, session: SessionId, slot: Slot, answer: Result<Done, RetryLater>, as_of: AsOf) {
+    pub fn answer(&mut self, session: SessionId, slot: Slot, answer: Result<Resolved, RetryLater>, as_of: AsOf) {
         self.tell(session, News::Answered(slot, answer, as_of));
     }
 
@@ -223,37 +223,37 @@ impl Registry {
     /// here.
     pub fn effect(&mut self, effect: Effect) -> Vec<Name> {
         match effect {
-            Effect::Push { to, from, message, notes } => {
+            Effect::Push { to, from, message, facts } => {
                 let asker = self.asker(message.id);
                 let is_alone = |sessions: &Vec<SessionId>| sessions.iter().all(|session| Some(*session) == asker);
                 let is_shown = self.by_account.contains_key(&to) || !self.by_account.get(&from).is_none_or(is_alone);
                 let line = if is_shown {
-                    message.line_with(&message.from, &notes, |account| account == to)
+                    message.line_with(&message.from, &facts, |account| account == to)
                 } else {
                     Bytes::new()
                 };
-                let push = Push { id: message.id, line, kind: Pushed::Received, asker: None };
+                let push = Push { id: message.id, line, kind: PushKind::Received, asker: None };
                 if from != to {
-                    let line = match notes[..] {
+                    let line = match facts[..] {
                         [] => push.line.clone(),
-                        _ => message.line_with(&message.to, &notes, |account| account == from),
+                        _ => message.line_with(&message.to, &facts, |account| account == from),
                     };
-                    self.show_all(&[from], Push { id: message.id, line, kind: Pushed::Seen, asker });
+                    self.show_all(&[from], Push { id: message.id, line, kind: PushKind::Seen, asker });
                 }
                 self.show_all(&[to], push);
             }
-            Effect::Said { message, notes, room, from } => {
+            Effect::Said { message, facts, room, from } => {
                 let members = self.roster.members(&message.to);
                 if !members.is_empty() {
-                    let (id, kind, asker) = (message.id, Pushed::Seen, self.asker(message.id));
+                    let (id, kind, asker) = (message.id, PushKind::Seen, self.asker(message.id));
                     let is_mentioned = |account: &AccountId| {
-                        let mentions = |one: AccountId| notes.contains(&Note::Mentioned(one));
+                        let mentions = |one: AccountId| facts.contains(&Fact::Mentioned(one));
                         *account != from && (mentions(*account) || mentions(room))
                     };
                     let (mentioned, others): (Vec<_>, Vec<_>) = members.into_iter().partition(is_mentioned);
                     for (members, is_mentioned) in [(mentioned, true), (others, false)] {
                         if !members.is_empty() {
-                            let line = message.line_with(&message.to, &notes, |_| is_mentioned);
+                            let line = message.line_with(&message.to, &facts, |_| is_mentioned);
                             self.show_all(&members, Push { id, line, kind, asker });
                         }
                     }
@@ -261,13 +261,13 @@ impl Registry {
             }
             Effect::Told { account, event } => {
                 let (id, asker) = (event.at, self.asker(event.at));
-                self.show_all(&[account], Push { id, line: event.line(), kind: Pushed::Event, asker });
+                self.show_all(&[account], Push { id, line: event.line(), kind: PushKind::Event, asker });
             }
             Effect::TellRoom { event, except } => {
                 let (mut members, except) = (self.roster.members(&event.chat), BTreeSet::from_iter(except));
                 members.retain(|member| !except.contains(member));
                 let (id, asker) = (event.at, self.asker(event.at));
-                self.show_all(&members, Push { id, line: event.line(), kind: Pushed::Event, asker });
+                self.show_all(&members, Push { id, line: event.line(), kind: PushKind::Event, asker });
             }
             Effect::Joined { account, event } => {
                 if self.by_account.contains_key(&account) {
@@ -290,10 +290,10 @@ impl Registry {
             Effect::Read { mark, event } => {
                 let asks = |session: &&SessionId| self.sessions.get(*session).is_some_and(|it| it.read == Some(mark));
                 let asker = self.by_account.get(&mark.account).and_then(|of| of.iter().find(asks)).copied();
-                self.show_all(&[mark.account], Push { id: event.at, line: event.line(), kind: Pushed::Event, asker });
+                self.show_all(&[mark.account], Push { id: event.at, line: event.line(), kind: PushKind::Event, asker });
             }
             Effect::Successor { reader, event } => {
-                self.show_all(&[reader], Push { id: event.at, line: event.line(), kind: Pushed::Event, asker: None });
+                self.show_all(&[reader], Push { id: event.at, line: event.line(), kind: PushKind::Event, asker: None });
             }
             Effect::Noticed { .. } | Effect::Subscribed { .. } => {}
             Effect::Suspended { account, .. } => {
@@ -336,11 +336,11 @@ impl Registry {
     }
 
     /// Sends an event to the members of a room.
-    fn happened(&mut self, event: &Event) {
+    fn happened(&mut self, event: &Happening) {
         let members = self.roster.members(&event.chat);
         if !members.is_empty() {
             let (id, asker) = (event.at, self.asker(event.at));
-            self.show_all(&members, Push { id, line: event.line(), kind: Pushed::Event, asker });
+            self.show_all(&members, Push { id, line: event.line(), kind: PushKind::Event, asker });
         }
     }
 
@@ -348,12 +348,12 @@ impl Registry {
     fn show_all(&mut self, accounts: &[AccountId], push: Push) {
         let Self { sessions, by_account, crowds, due, .. } = self;
         let (shown, when) =
-            (Shown::Lines(vec![push]), if accounts.len() >= CROWD { When::Gradually } else { When::AtOnce });
+            (WaveContent::Lines(vec![push]), if accounts.len() >= CROWD { When::Gradually } else { When::AtOnce });
         for account in accounts {
             let Some(of_account) = by_account.get(account) else { continue };
             // Also if the crowd has become small since then: a push never overtakes another.
             if of_account.len() >= CROWD || crowds.is_under_way(*account) {
-                if let Shown::Lines(lines) = &shown {
+                if let WaveContent::Lines(lines) = &shown {
                     crowds.add(*account, lines[0].clone());
                 }
             } else {
@@ -379,7 +379,7 @@ impl Registry {
         }
         self.tell_gradually(now, &mut told);
         for session in self.due.newly_held.drain(..) {
-            if let Some(entry) = self.sessions.get_mut(&session).filter(|entry| entry.queue == Queue::Held) {
+            if let Some(entry) = self.sessions.get_mut(&session).filter(|entry| entry.queue == DueList::Held) {
                 entry.held_at = Some(now);
                 self.held.push_back((now, session));
             }
@@ -387,7 +387,7 @@ impl Registry {
         // Each waits for its own time. If all went with the oldest, most would go before the answer for which they
         // wait.
         while let Some(&(at, session)) = self.held.front() {
-            let is_held = |entry: &&mut Session| entry.queue == Queue::Held && entry.held_at == Some(at);
+            let is_held = |entry: &&mut Registered| entry.queue == DueList::Held && entry.held_at == Some(at);
             if let Some(entry) = self.sessions.get_mut(&session).filter(is_held) {
                 if now < at + HELD_MAX {
                     break;
@@ -406,7 +406,7 @@ impl Registry {
             && let Some(session) = self.due.gradual.next(now)
         {
             // Others have ended, or got their news with an answer.
-            if let Some(entry) = self.sessions.get_mut(&session).filter(|entry| entry.queue == Queue::Gradual) {
+            if let Some(entry) = self.sessions.get_mut(&session).filter(|entry| entry.queue == DueList::Gradual) {
                 self.due.gradual.told(entry.news.len());
                 told.push((session, entry.take_news()));
                 count += 1;
@@ -423,23 +423,23 @@ impl Registry {
 
 /// Shows messages to some sessions of an account.
 fn show(
-    entries: &mut HashMap<SessionId, Session>,
+    entries: &mut HashMap<SessionId, Registered>,
     sessions: &[SessionId],
     account: AccountId,
-    shown: &Shown,
+    shown: &WaveContent,
     when: When,
-    due: &mut Due,
+    due: &mut DueSessions,
 ) {
     for session in sessions {
         let Some(entry) = entries.get_mut(session) else { continue };
         match shown {
-            Shown::Lines(lines) => {
+            WaveContent::Lines(lines) => {
                 for push in lines {
                     let news = entry.push(*session, account, push);
                     news.into_iter().for_each(|news| entry.tell(*session, news, when, due));
                 }
             }
-            Shown::Missed(newest) => {
+            WaveContent::Missed(newest) => {
                 let news = [entry.miss(account, *newest), entry.miss_event(account)];
                 news.into_iter().flatten().for_each(|news| entry.tell(*session, news, when, due));
             }
@@ -447,17 +447,17 @@ fn show(
     }
 }
 
-impl Session {
+impl Registered {
     /// The news about a message or an event: the line itself, or only that there are some, or nothing more.
     fn push(&mut self, session: SessionId, account: AccountId, push: &Push) -> Option<News> {
         let Push { id, ref line, kind, asker } = *push;
         let (kind, line) = match kind {
             _ if asker != Some(session) => (kind, line.clone()),
-            Pushed::Event => return None,
+            PushKind::Event => return None,
             // However many wait: there are no more of these than requests.
-            _ => return Some(News::Push { account, id, line: Bytes::new(), kind: Pushed::Own }),
+            _ => return Some(News::Push { account, id, line: Bytes::new(), kind: PushKind::Own }),
         };
-        if kind == Pushed::Event {
+        if kind == PushKind::Event {
             if self.backlog.is_long() {
                 return self.miss_event(account);
             }
@@ -487,22 +487,22 @@ impl Session {
     }
 
     /// `session`: its own id.
-    fn tell(&mut self, session: SessionId, news: News, when: When, due: &mut Due) {
+    fn tell(&mut self, session: SessionId, news: News, when: When, due: &mut DueSessions) {
         let is_push = matches!(news, News::Push { .. } | News::Missed { .. } | News::EventsMissed(_));
         let when = if is_push && self.writes > 0 { When::Later } else { when };
         self.news.push(news);
         self.backlog.told();
         match (when, self.queue) {
-            (When::Later, Queue::None) => {
-                self.queue = Queue::Held;
+            (When::Later, DueList::None) => {
+                self.queue = DueList::Held;
                 due.newly_held.push(session);
             }
-            (When::Gradually, Queue::None | Queue::Held) => {
-                self.queue = Queue::Gradual;
+            (When::Gradually, DueList::None | DueList::Held) => {
+                self.queue = DueList::Gradual;
                 due.gradual.add(session);
             }
-            (When::AtOnce, Queue::None | Queue::Held | Queue::Gradual) => {
-                self.queue = Queue::AtOnce;
+            (When::AtOnce, DueList::None | DueList::Held | DueList::Gradual) => {
+                self.queue = DueList::AtOnce;
                 due.at_once.push(session);
             }
             _ => {}
@@ -510,7 +510,7 @@ impl Session {
     }
 
     fn take_news(&mut self) -> Vec<News> {
-        self.queue = Queue::None;
+        self.queue = DueList::None;
         std::mem::take(&mut self.news)
     }
 }

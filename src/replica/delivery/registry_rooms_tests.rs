@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, Effect, Event, EventKind, Message, MessageId, Millis, Name, Outcome, ReadMark, Text};
+use chat::{AccountId, Effect, EventKind, Happening, Message, MessageId, Millis, Name, Outcome, ReadMark, Text};
 
 use super::registry::Registry;
 use super::rounds::MEMBERS_AT_ONCE;
 use crate::replica::fair_use::user::User;
 use crate::session::delivery::backlog::Backlog;
-use crate::session::messages::{AsOf, Done, News, Pushed, SessionId, Slot};
+use crate::session::messages::{AsOf, News, PushKind, Resolved, SessionId, Slot};
 
 const ANN: AccountId = AccountId(1);
 const BOB: AccountId = AccountId(2);
@@ -36,28 +36,28 @@ fn message(id: u64, to: &str) -> Message {
     Message { id: MessageId(id), from: name("ann"), to: name(to), time: Millis(0), text: Text::from_stored("x") }
 }
 
-fn event(at: u64, what: EventKind) -> Event {
+fn event(at: u64, what: EventKind) -> Happening {
     let (chat, by, value) = (name("#ops"), name("ann"), String::new());
-    Event { at: MessageId(at), chat, time: Millis(0), what, by, value }
+    Happening { at: MessageId(at), chat, time: Millis(0), what, by, value }
 }
 
 fn said(id: u64) -> Effect {
-    Effect::Said { room: ROOM, from: ANN, message: message(id, "#ops"), notes: Vec::new() }
+    Effect::Said { room: ROOM, from: ANN, message: message(id, "#ops"), facts: Vec::new() }
 }
 
 /// The session that asked for what this entry does is answered.
 fn answer(registry: &mut Registry, session: SessionId, id: u64) {
-    let sent = Done::Outcome(Outcome::Sent { id: MessageId(id), online: true, time: Millis(0) });
+    let sent = Resolved::Outcome(Outcome::Sent { id: MessageId(id), online: true, time: Millis(0) });
     registry.answer_applied(session, Slot(1), MessageId(id), sent, AsOf(id));
 }
 
 /// What each session was told, as letters: a message, one of its own, an event, an answer, the logout.
 fn told(registry: &mut Registry) -> Vec<(SessionId, String)> {
     let letter = |news: &News| match news {
-        News::Push { kind: Pushed::Received, .. } => 'm',
-        News::Push { kind: Pushed::Seen, .. } => 's',
-        News::Push { kind: Pushed::Own, .. } => 'o',
-        News::Push { kind: Pushed::Event, .. } => 'e',
+        News::Push { kind: PushKind::Received, .. } => 'm',
+        News::Push { kind: PushKind::Seen, .. } => 's',
+        News::Push { kind: PushKind::Own, .. } => 'o',
+        News::Push { kind: PushKind::Event, .. } => 'e',
         News::Answered(..) => 'a',
         News::LoggedOut(_) => 'l',
         _ => '?',
@@ -88,10 +88,10 @@ fn every_device_of_every_member_is_shown_what_is_said_but_the_one_that_said_it()
 fn what_an_account_sends_comes_to_its_other_devices_and_is_received_only_by_the_other() {
     let mut registry = registry(&[]);
     answer(&mut registry, LAPTOP, 5);
-    registry.effect(Effect::Push { to: BOB, from: ANN, message: message(5, "bob"), notes: Vec::new() });
+    registry.effect(Effect::Push { to: BOB, from: ANN, message: message(5, "bob"), facts: Vec::new() });
     assert_eq!(told(&mut registry), all("ao", "s", "m"));
     answer(&mut registry, LAPTOP, 6);
-    registry.effect(Effect::Push { to: ANN, from: ANN, message: message(6, "ann"), notes: Vec::new() });
+    registry.effect(Effect::Push { to: ANN, from: ANN, message: message(6, "ann"), facts: Vec::new() });
     assert_eq!(told(&mut registry), all("am", "m", ""), "a message to oneself is a received one");
 }
 
@@ -195,7 +195,7 @@ fn crowd(registry: &mut Registry, connections: u64) -> BTreeMap<SessionId, usize
 fn a_connection_that_ends_while_a_message_goes_out_to_150_costs_the_others_nothing() {
     let (mut registry, mut now) = (registry(&[]), Instant::now());
     let mut shown = crowd(&mut registry, 150);
-    registry.effect(Effect::Push { to: ANN, from: BOB, message: message(5, "ann"), notes: Vec::new() });
+    registry.effect(Effect::Push { to: ANN, from: BOB, message: message(5, "ann"), facts: Vec::new() });
     let mut flush = |registry: &mut Registry, now: Instant| {
         registry.flush(now).iter().for_each(|(session, news)| {
             shown.entry(*session).and_modify(|count| *count += news.len());

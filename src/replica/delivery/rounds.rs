@@ -16,7 +16,7 @@ const PAUSE_PER_LINE: Duration = Duration::from_micros(400);
 const PAUSE_MAX: Duration = Duration::from_millis(10);
 
 #[derive(Debug, Default)]
-pub struct Rounds {
+pub struct Rota {
     /// Members that this round has not reached yet.
     now: VecDeque<SessionId>,
     next: VecDeque<SessionId>,
@@ -25,7 +25,7 @@ pub struct Rounds {
     most: u32,
 }
 
-impl Rounds {
+impl Rota {
     /// There are pushes for this member.
     pub fn add(&mut self, member: SessionId) {
         self.next.push_back(member);

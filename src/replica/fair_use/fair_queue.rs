@@ -28,16 +28,16 @@ pub fn micros(time: Duration) -> u32 {
 /// See the module's header.
 #[derive(Debug)]
 pub struct FairQueue<Job> {
-    addresses: Level<Option<ClientAddress>, Users<Job>>,
+    addresses: Shares<Option<ClientAddress>, Users<Job>>,
     len: usize,
 }
 
 /// The jobs of each user, with their costs.
-type Users<Job> = Level<User, VecDeque<(u32, Job)>>;
+type Users<Job> = Shares<User, VecDeque<(u32, Job)>>;
 
 impl<Job> Default for FairQueue<Job> {
     fn default() -> Self {
-        Self { addresses: Level::default(), len: 0 }
+        Self { addresses: Shares::default(), len: 0 }
     }
 }
 
@@ -91,7 +91,7 @@ impl<Job> FairQueue<Job> {
 
     /// The users with a job that waits.
     pub fn users(&self) -> impl Iterator<Item = User> {
-        let Level { order, shares, .. } = &self.addresses;
+        let Shares { order, shares, .. } = &self.addresses;
         order.values().flat_map(|address| shares[address].inner.order.values().copied())
     }
 
@@ -117,7 +117,7 @@ type Rank = (u64, bool, u64);
 
 /// Equal shares. Each has its jobs in an `Inner`.
 #[derive(Debug)]
-struct Level<Key, Inner> {
+struct Shares<Key, Inner> {
     /// The shares with jobs.
     order: BTreeMap<Rank, Key>,
     /// These, and idle ones with debts.
@@ -134,13 +134,13 @@ struct Share<Inner> {
     inner: Inner,
 }
 
-impl<Key, Inner> Default for Level<Key, Inner> {
+impl<Key, Inner> Default for Shares<Key, Inner> {
     fn default() -> Self {
         Self { order: BTreeMap::new(), shares: HashMap::default(), now: 0, ranked: 0, fades_in: FADES_AFTER }
     }
 }
 
-impl<Key: Copy + Eq + Hash, Inner: Default> Level<Key, Inner> {
+impl<Key: Copy + Eq + Hash, Inner: Default> Shares<Key, Inner> {
     fn of(&mut self, key: Key) -> &mut Inner {
         &mut self.shares.entry(key).or_default().inner
     }

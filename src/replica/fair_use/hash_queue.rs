@@ -40,7 +40,7 @@ pub const HEAVY: u32 = 8;
 
 /// A hash that a connection asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Request {
+pub struct HashRequest {
     pub origin: ClientAddress,
     pub purpose: Purpose,
     /// The number of the connection. Newer ones have higher numbers.
@@ -81,7 +81,7 @@ pub enum Purpose {
 
 /// What shares the threads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-enum Share {
+enum HashShare {
     Address(ClientAddress),
     /// An account that has logged in from this address before.
     Pair(Pair),
@@ -97,8 +97,8 @@ struct Usage {
 }
 
 #[derive(Debug)]
-struct Row<Job> {
-    request: Request,
+struct QueuedHash<Job> {
+    request: HashRequest,
     arrived: Instant,
     /// [`HashQueue::vain`] as it was then.
     vain: u64,
@@ -107,21 +107,21 @@ struct Row<Job> {
 }
 
 #[derive(Debug)]
-struct Group<Job> {
+struct HashGroup<Job> {
     /// Hashes that the share caused lately, as of its last turn or the last tick.
     hashes: u32,
     /// Since when it waits for its turn, in steps.
     since: u64,
     /// Next time a connection that was refused goes first.
     prefers_refused: bool,
-    rows: Vec<Row<Job>>,
+    rows: Vec<QueuedHash<Job>>,
 }
 
 #[derive(Debug)]
 pub struct HashQueue<Job> {
     is_live: fn(&Job) -> bool,
     guesses: Guesses,
-    shares: BTreeMap<Share, Group<Job>>,
+    shares: BTreeMap<HashShare, HashGroup<Job>>,
     usage: Usage,
     /// Hashes that ended no login: wrong passwords, and new ones.
     vain: u64,
@@ -129,7 +129,7 @@ pub struct HashQueue<Job> {
     steps: u64,
 }
 
-impl Request {
+impl HashRequest {
     fn pair(&self) -> Option<Pair> {
         match self.purpose {
             Purpose::Login(account) | Purpose::Change(account) => Some((account, self.origin)),
@@ -144,24 +144,24 @@ impl Request {
 }
 
 impl Usage {
-    fn share(&self, request: &Request, now: Instant) -> Share {
+    fn share(&self, request: &HashRequest, now: Instant) -> HashShare {
         match request.pair() {
-            Some(pair) if self.logins.count(pair, now).is_some() => Share::Pair(pair),
-            _ => Share::Address(request.origin),
+            Some(pair) if self.logins.count(pair, now).is_some() => HashShare::Pair(pair),
+            _ => HashShare::Address(request.origin),
         }
     }
 
     /// How many hashes a share caused lately.
-    fn hashes(&self, share: Share, now: Instant) -> u32 {
+    fn hashes(&self, share: HashShare, now: Instant) -> u32 {
         let hashes = match share {
-            Share::Address(address) => self.others.count(address, now),
-            Share::Pair(pair) => self.logins.count(pair, now),
+            HashShare::Address(address) => self.others.count(address, now),
+            HashShare::Pair(pair) => self.logins.count(pair, now),
         };
         // Rounded, so that one hash is not forgotten at once.
         HEAVY.min(hashes.unwrap_or(0.0).round() as u32)
     }
 
-    fn add(&mut self, request: &Request, was_right: bool, now: Instant) {
+    fn add(&mut self, request: &HashRequest, was_right: bool, now: Instant) {
         match request.pair() {
             Some(pair) if was_right || self.logins.count(pair, now).is_some() => self.logins.add(pair, now),
             _ => self.others.add(request.origin, now),
@@ -169,9 +169,9 @@ impl Usage {
     }
 }
 
-impl<Job> Group<Job> {
+impl<Job> HashGroup<Job> {
     /// The least is first.
-    fn rank(&self, Row { request, step, .. }: &Row<Job>) -> impl Ord + use<Job> {
+    fn rank(&self, QueuedHash { request, step, .. }: &QueuedHash<Job>) -> impl Ord + use<Job> {
         let creates = request.purpose == Purpose::Create;
         let overtakes = self.prefers_refused && request.before.was_refused;
         (creates, request.before.times, !overtakes, Reverse(request.connection), *step)
@@ -186,22 +186,22 @@ impl<Job> HashQueue<Job> {
     }
 
     /// Adds a job. Returns the job that a full queue gives up: it is [`JobDone::Busy`].
-    pub fn push(&mut self, request: Request, job: Job, now: Instant) -> Option<Job> {
+    pub fn push(&mut self, request: HashRequest, job: Job, now: Instant) -> Option<Job> {
         self.steps += 1;
         let share = self.usage.share(&request, now);
         let (hashes, since) = (self.usage.hashes(share, now), self.steps);
-        let row = Row { request, arrived: now, vain: self.vain, step: self.steps, job };
-        let new = || Group { hashes, since, prefers_refused: false, rows: Vec::new() };
+        let row = QueuedHash { request, arrived: now, vain: self.vain, step: self.steps, job };
+        let new = || HashGroup { hashes, since, prefers_refused: false, rows: Vec::new() };
         self.shares.entry(share).or_insert_with(new).rows.push(row);
         if self.len() > JOBS_MAX { self.give_up() } else { None }
     }
 
     /// The next job to do. [`HashQueue::end`] must follow once it is done.
-    pub fn next(&mut self, now: Instant) -> Option<(Request, Job)> {
+    pub fn next(&mut self, now: Instant) -> Option<(HashRequest, Job)> {
         let (guesses, is_live) = (&self.guesses, self.is_live);
         // In a flood, most jobs are guesses of one pair: it is looked up once.
         let last = Cell::new(None);
-        let may_begin = |row: &Row<Job>| {
+        let may_begin = |row: &QueuedHash<Job>| {
             let guess = row.request.guess();
             let is_held = match last.get() {
                 Some((known, is_held)) if known == guess => is_held,
@@ -214,7 +214,7 @@ impl<Job> HashQueue<Job> {
         let (&share, group) = ready.min_by_key(|(_, group)| (group.hashes, group.since))?;
         let rows = group.rows.iter().enumerate().filter(|(_, row)| may_begin(row));
         let (first, _) = rows.min_by_key(|(_, row)| group.rank(row))?;
-        let Row { request, job, .. } = group.rows.swap_remove(first);
+        let QueuedHash { request, job, .. } = group.rows.swap_remove(first);
         self.steps += 1;
         (group.hashes, group.since) = (self.usage.hashes(share, now), self.steps);
         group.prefers_refused = !group.prefers_refused;
@@ -226,7 +226,7 @@ impl<Job> HashQueue<Job> {
     }
 
     /// A job is done. `was_right`: whether the password was that of the account, if that was the question.
-    pub fn end(&mut self, request: Request, was_right: Option<bool>, now: Instant) {
+    pub fn end(&mut self, request: HashRequest, was_right: Option<bool>, now: Instant) {
         let is_login = was_right == Some(true);
         self.vain += u64::from(!is_login);
         self.usage.add(&request, is_login, now);
@@ -240,12 +240,12 @@ impl<Job> HashQueue<Job> {
         let Self { is_live, guesses, usage, vain, .. } = self;
         for (share, group) in &mut self.shares {
             group.rows.retain(|row| is_live(&row.job));
-            let is_late = |row: &mut Row<Job>| {
+            let is_late = |row: &mut QueuedHash<Job>| {
                 row.arrived + TURN_WAIT_MAX <= now
                     && row.request.guess().is_some_and(|pair| guesses.is_slowed(pair, now))
             };
             refused.extend(group.rows.extract_if(.., is_late).map(|row| (JobDone::SlowDown, row.job)));
-            let is_overtaken = |row: &mut Row<Job>| *vain - row.vain >= FLOOD_MAX;
+            let is_overtaken = |row: &mut QueuedHash<Job>| *vain - row.vain >= FLOOD_MAX;
             refused.extend(group.rows.extract_if(.., is_overtaken).map(|row| (JobDone::Busy, row.job)));
             group.hashes = usage.hashes(*share, now);
         }

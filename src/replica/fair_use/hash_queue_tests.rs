@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use chat::AccountId;
 
 use super::guesses::{FREE_FAILURES, PAUSE};
-use super::hash_queue::{HashQueue, Hashed, JOBS_MAX, Purpose, Request, TICK, TURN_WAIT_MAX};
+use super::hash_queue::{HashQueue, HashRequest, Hashed, JOBS_MAX, Purpose, TICK, TURN_WAIT_MAX};
 use super::user::ClientAddress;
 use crate::session::jobs::JobDone;
 
@@ -36,7 +36,7 @@ struct Client {
 struct World {
     now: Instant,
     queue: HashQueue<Job>,
-    threads: Vec<(Instant, Request, Job)>,
+    threads: Vec<(Instant, HashRequest, Job)>,
     clients: Vec<Client>,
     connections: u64,
     hashes: u32,
@@ -71,7 +71,7 @@ impl World {
 
     fn ask(&mut self, client: usize, purpose: Purpose, is_right: bool) {
         let Client { origin, connection, hashed: before, ref is_gone, .. } = self.clients[client];
-        let request = Request { origin, purpose, connection, before };
+        let request = HashRequest { origin, purpose, connection, before };
         let job = Job { client, is_right, is_gone: Rc::clone(is_gone) };
         self.clients[client].asked = self.now;
         if let Some(job) = self.queue.push(request, job, self.now) {

@@ -29,19 +29,19 @@ pub(crate) mod table;
 
 use std::time::Instant;
 
-use chat::{Answer, Effect, FileHash, Note, Query, RetryCode};
+use chat::{Answer, Effect, Fact, FileHash, Query, RetryCode};
 
 use super::Replica;
 use super::events::{Action, FileJob, FileNews};
 use super::fair_use::user::User;
-use super::requests::read_queue::{Asker, Read};
+use super::requests::read_queue::{QueuedRead, ReadWaiter};
 use super::requests::refusals::retry;
 use crate::consensus::{Mode, ReplicaId, majority};
 use crate::machine::formats::FILES;
-use crate::session::messages::{AsOf, ClusterStatus, DetailStatus, Done, Keepers, RetryLater, SessionId, Slot};
+use crate::session::messages::{AsOf, ClusterStatus, DetailStatus, Keepers, Resolved, RetryLater, SessionId, Slot};
 use crate::wire::{FileLine, PeerLine};
 pub use table::FilesHere;
-use table::{Due, Waiter};
+use table::{FileWaiter, Removable};
 
 impl Replica {
     /// A session wants to know when this file is kept.
@@ -52,7 +52,7 @@ impl Replica {
             return self.registry.answer(session, slot, Err(why), AsOf::default());
         }
         let (upto, now) = (self.node.applied(), self.now.at);
-        self.files.keep(hash, bytes, upto, Waiter::Session(session, slot, by), None, now);
+        self.files.keep(hash, bytes, upto, FileWaiter::Session(session, slot, by), None, now);
         if by == Keepers::Enough {
             for id in self.cluster.linked() {
                 self.say(id, PeerLine::File(FileLine::Keep { hash, bytes, upto }));
@@ -64,7 +64,7 @@ impl Replica {
         let now = self.now.at;
         match line {
             FileLine::Keep { hash, bytes, upto } => {
-                self.files.keep(hash, bytes, upto, Waiter::Replica(from), Some(from), now);
+                self.files.keep(hash, bytes, upto, FileWaiter::Replica(from), Some(from), now);
             }
             FileLine::Kept { hash, upto } => self.files.kept_by(from, hash, upto, now),
             FileLine::Behind(is_behind) => self.cluster.lacks_files(from, is_behind),
@@ -98,9 +98,9 @@ impl Replica {
     /// A message was applied. What it has must be here.
     pub(crate) fn note_files(&mut self, effects: &[Effect]) {
         for effect in effects {
-            let (Effect::Push { notes, .. } | Effect::Said { notes, .. }) = effect else { continue };
-            for note in notes {
-                if let Note::File(file) = note {
+            let (Effect::Push { facts, .. } | Effect::Said { facts, .. }) = effect else { continue };
+            for note in facts {
+                if let Fact::File(file) = note {
                     self.files.needs(file.hash, file.bytes, self.now.at);
                 }
             }
@@ -134,10 +134,10 @@ impl Replica {
         };
         for (waiter, hash, upto) in self.files.kept(self.settings.me.id, applied, &voters, needed) {
             match waiter {
-                Waiter::Session(session, slot, _) => {
-                    self.registry.answer(session, slot, Ok(Done::Kept), AsOf::default());
+                FileWaiter::Session(session, slot, _) => {
+                    self.registry.answer(session, slot, Ok(Resolved::Kept), AsOf::default());
                 }
-                Waiter::Replica(id) => self.say(id, PeerLine::File(FileLine::Kept { hash, upto })),
+                FileWaiter::Replica(id) => self.say(id, PeerLine::File(FileLine::Kept { hash, upto })),
             }
         }
         let linked = self.cluster.linked();
@@ -167,13 +167,13 @@ impl Replica {
             && let Some(after) = self.files.sweep(self.node.applied(), now)
         {
             let query = Query::Files { after, limit: table::PAGE };
-            self.read(Read { asker: Asker::Files, arrived: now, query, user: User::Replica });
+            self.read(QueuedRead { asker: ReadWaiter::Files, arrived: now, query, user: User::Replica });
         }
     }
 
     pub(crate) fn files_listed(&mut self, answer: &Answer) {
         if let Answer::Files(listed) = answer {
-            for Due(hash) in self.files.listed(listed, self.now.at) {
+            for Removable(hash) in self.files.listed(listed, self.now.at) {
                 self.act(Action::File(FileJob::Remove(hash)));
             }
         }

@@ -21,7 +21,7 @@ const SWEEP_PAUSE: Duration = Duration::from_secs(5);
 const BEHIND_AFTER: Duration = Duration::from_secs(3);
 /// What waits until a file is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Waiter {
+pub enum FileWaiter {
     Session(SessionId, Slot, Keepers),
     /// Until this replica has the file, and has applied enough.
     Replica(ReplicaId),
@@ -44,14 +44,14 @@ pub struct FilesHere {
 
 /// To be removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Due(pub FileHash);
+pub struct Removable(pub FileHash);
 
 #[derive(Debug)]
 struct Wait {
     hash: FileHash,
     bytes: u64,
     upto: Index,
-    waiter: Waiter,
+    waiter: FileWaiter,
     /// Other replicas that keep it.
     keepers: BTreeSet<ReplicaId>,
     /// When something was last done for it.
@@ -166,7 +166,7 @@ impl Files {
         hash: FileHash,
         bytes: u64,
         upto: Index,
-        waiter: Waiter,
+        waiter: FileWaiter,
         hint: Option<ReplicaId>,
         now: Instant,
     ) {
@@ -222,7 +222,7 @@ impl Files {
 
     /// What a replica that was linked just now does not know.
     pub fn asked_of_others(&self) -> Vec<(FileHash, u64, Index)> {
-        let asks = self.waits.iter().filter(|wait| matches!(wait.waiter, Waiter::Session(.., Keepers::Enough)));
+        let asks = self.waits.iter().filter(|wait| matches!(wait.waiter, FileWaiter::Session(.., Keepers::Enough)));
         asks.map(|wait| (wait.hash, wait.bytes, wait.upto)).collect()
     }
 
@@ -233,16 +233,16 @@ impl Files {
         applied: Index,
         voters: &[ReplicaId],
         needed: usize,
-    ) -> Vec<(Waiter, FileHash, Index)> {
+    ) -> Vec<(FileWaiter, FileHash, Index)> {
         let held = &self.held;
         let is_kept = |wait: &mut Wait| {
             let is_here = held.contains_key(&wait.hash) && applied >= wait.upto;
             match wait.waiter {
-                Waiter::Session(.., Keepers::Enough) => {
+                FileWaiter::Session(.., Keepers::Enough) => {
                     let keeps = |id: &&ReplicaId| wait.keepers.contains(id) || **id == me;
                     is_here && needed > 0 && voters.iter().filter(keeps).count() >= needed
                 }
-                Waiter::Session(.., Keepers::This) | Waiter::Replica(_) => is_here,
+                FileWaiter::Session(.., Keepers::This) | FileWaiter::Replica(_) => is_here,
             }
         };
         self.waits.extract_if(.., is_kept).map(|wait| (wait.waiter, wait.hash, wait.upto)).collect()
@@ -250,7 +250,7 @@ impl Files {
 
     /// The link is gone, and with it what was asked over it.
     pub fn lost(&mut self, id: ReplicaId) {
-        self.waits.retain(|wait| wait.waiter != Waiter::Replica(id));
+        self.waits.retain(|wait| wait.waiter != FileWaiter::Replica(id));
         // It may come back with another disk.
         self.waits.iter_mut().for_each(|wait| wait.keepers.retain(|keeper| *keeper != id));
         self.fetching.cut(id);
@@ -259,12 +259,13 @@ impl Files {
 
     /// Takes out the sessions for which nothing was done for so long.
     pub fn expire(&mut self, now: Instant, patience: Duration) -> Vec<(SessionId, Slot, Keepers)> {
-        let is_over =
-            |wait: &mut Wait| matches!(wait.waiter, Waiter::Session(..)) && now.duration_since(wait.moved) >= patience;
+        let is_over = |wait: &mut Wait| {
+            matches!(wait.waiter, FileWaiter::Session(..)) && now.duration_since(wait.moved) >= patience
+        };
         let over = self.waits.extract_if(.., is_over);
         over.filter_map(|wait| match wait.waiter {
-            Waiter::Session(session, slot, by) => Some((session, slot, by)),
-            Waiter::Replica(_) => None,
+            FileWaiter::Session(session, slot, by) => Some((session, slot, by)),
+            FileWaiter::Replica(_) => None,
         })
         .collect()
     }
@@ -342,7 +343,7 @@ impl Files {
     }
 
     /// The next files that messages have. Returns those that are here for nothing.
-    pub fn listed(&mut self, listed: &[(FileHash, u64)], now: Instant) -> Vec<Due> {
+    pub fn listed(&mut self, listed: &[(FileHash, u64)], now: Instant) -> Vec<Removable> {
         let is_last = listed.len() < PAGE;
         let (after, last) = (self.sweep.after, listed.last().map(|(hash, _)| *hash).filter(|_| !is_last));
         let wanted: BTreeSet<FileHash> = listed.iter().map(|(hash, _)| *hash).collect();
@@ -361,7 +362,7 @@ impl Files {
         for hash in &given_up {
             self.fetching.remove(*hash);
         }
-        self.waits.retain(|wait| !matches!(wait.waiter, Waiter::Replica(_)) || !given_up.contains(&wait.hash));
+        self.waits.retain(|wait| !matches!(wait.waiter, FileWaiter::Replica(_)) || !given_up.contains(&wait.hash));
         for hash in &due {
             self.forget(*hash);
         }
@@ -375,7 +376,7 @@ impl Files {
             // Their time will come, though nothing is applied.
             sweep.began_at = None;
         }
-        due.into_iter().chain(given_up).map(Due).collect()
+        due.into_iter().chain(given_up).map(Removable).collect()
     }
 
     // --- looking -----------------------------------------------------------------------------------------------
@@ -405,11 +406,11 @@ mod tests {
         FileHash([byte; 32])
     }
 
-    fn session(by: Keepers) -> Waiter {
-        Waiter::Session(SessionId(7), Slot(1), by)
+    fn session(by: Keepers) -> FileWaiter {
+        FileWaiter::Session(SessionId(7), Slot(1), by)
     }
 
-    fn kept(files: &mut Files, applied: Index) -> Vec<Waiter> {
+    fn kept(files: &mut Files, applied: Index) -> Vec<FileWaiter> {
         files.kept(ME, applied, &ALL, 2).into_iter().map(|(waiter, ..)| waiter).collect()
     }
 
@@ -464,7 +465,7 @@ mod tests {
         let mut files = Files::default();
         files.here(Vec::new(), now);
         (1..50).for_each(|byte| files.needs(hash(byte), 9, now));
-        files.keep(hash(60), 9, NONE, Waiter::Replica(ReplicaId(3)), Some(ReplicaId(3)), now);
+        files.keep(hash(60), 9, NONE, FileWaiter::Replica(ReplicaId(3)), Some(ReplicaId(3)), now);
         let asked = files.fetches(&[ReplicaId(2), ReplicaId(3)], false, now);
         assert_eq!((asked.len(), asked[0]), (FETCHES_MAX, (ReplicaId(3), hash(60), 0)));
     }
@@ -481,7 +482,7 @@ mod tests {
         let later = now + CLAIMED_FOR;
         assert_eq!(files.sweep(Index(5), later), Some(None), "though nothing was applied");
         let due = files.listed(&[(hash(2), 1), (hash(4), 1)], later);
-        assert_eq!((due, files.figures().count), (vec![Due(hash(1)), Due(hash(3))], 1));
+        assert_eq!((due, files.figures().count), (vec![Removable(hash(1)), Removable(hash(3))], 1));
         let last = later + SWEEP_PAUSE;
         assert_eq!(files.sweep(Index(5), last), None, "nothing can have changed");
         assert_eq!(files.sweep(Index(6), last), Some(None));
@@ -546,7 +547,7 @@ mod tests {
     #[test]
     fn a_file_for_which_somebody_waits_stays_while_others_are_on_their_way() {
         let start = Instant::now();
-        let waiters = [session(Keepers::Enough), Waiter::Replica(ReplicaId(3))];
+        let waiters = [session(Keepers::Enough), FileWaiter::Replica(ReplicaId(3))];
         for (waiter, held) in waiters.into_iter().zip([vec![(hash(1), 9)], Vec::new()]) {
             let mut files = Files::default();
             files.here(held, start);
@@ -559,7 +560,7 @@ mod tests {
             }
             let later = start + CLAIMED_FOR * 4;
             assert!(files.sweep(Index(5), later).is_some());
-            assert_eq!(files.listed(&[], later), [Due(hash(1))], "nothing goes on");
+            assert_eq!(files.listed(&[], later), [Removable(hash(1))], "nothing goes on");
         }
     }
 

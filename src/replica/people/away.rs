@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, Effect, MessageId, Note, Recent, Sign};
+use chat::{AccountId, Effect, Fact, MessageId, RecentMessage, Sign};
 
 use super::activity::{Activity, actor};
 use super::agenda::Agenda;
@@ -42,7 +42,7 @@ pub struct Away {
     to_all: VecDeque<(Instant, MessageId)>,
     past: Past,
     /// The open question to the state.
-    asked: Option<Next>,
+    asked: Option<AwayQuestion>,
     /// Programs that run, each with the newest message that it was told of.
     calls: BTreeMap<AccountId, MessageId>,
     /// How often one has failed for the account.
@@ -73,7 +73,7 @@ enum Past {
 
 /// A question to the state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Next {
+pub enum AwayQuestion {
     /// Which accounts have been called.
     Called,
     /// The messages among so many entries before this one.
@@ -118,11 +118,11 @@ impl Away {
         }
         match effect {
             Effect::Push { to, .. } => self.gets(*to, now),
-            Effect::Said { room, message, notes, .. } => {
-                for note in notes {
-                    match note {
-                        Note::Mentioned(all) if all == room => self.to_all.push_back((now, message.id)),
-                        Note::Mentioned(one) => self.gets(*one, now),
+            Effect::Said { room, message, facts, .. } => {
+                for fact in facts {
+                    match fact {
+                        Fact::Mentioned(all) if all == room => self.to_all.push_back((now, message.id)),
+                        Fact::Mentioned(one) => self.gets(*one, now),
                         _ => {}
                     }
                 }
@@ -218,20 +218,20 @@ impl Away {
     // --- questions to the state --------------------------------------------------------------------------------
 
     /// What the leader asks next. `applied`: the last entry that the state has.
-    pub fn next(&mut self, applied: u64, activity: &Activity, now: Instant) -> Option<Next> {
+    pub fn next(&mut self, applied: u64, activity: &Activity, now: Instant) -> Option<AwayQuestion> {
         if self.asked.is_some() {
             return None;
         }
         self.asked = match self.past {
-            Past::Unknown => Some(Next::Called),
-            Past::Until(before, _) => Some(Next::Before(before, STEP)),
+            Past::Unknown => Some(AwayQuestion::Called),
+            Past::Until(before, _) => Some(AwayQuestion::Before(before, STEP)),
             Past::Known => match self.to_all.pop_front() {
-                Some((_, id)) => Some(Next::Message(id)),
+                Some((_, id)) => Some(AwayQuestion::Message(id)),
                 None if self.calls.len() >= CALLS_MAX => None,
-                None => self.next_due(activity, now).map(Next::Waiting),
+                None => self.next_due(activity, now).map(AwayQuestion::Waiting),
             },
         };
-        if self.asked == Some(Next::Called) {
+        if self.asked == Some(AwayQuestion::Called) {
             self.past = Past::Until(applied + 1, 0);
         }
         self.asked
@@ -262,10 +262,10 @@ impl Away {
     /// The question was refused, and must be asked again.
     pub fn is_refused(&mut self, now: Instant) {
         match self.asked.take() {
-            Some(Next::Called) => self.past = Past::Unknown,
-            Some(Next::Message(id)) => self.to_all.push_front((now, id)),
-            Some(Next::Waiting(account)) => self.due.add(account, now),
-            Some(Next::Before(..)) | None => {}
+            Some(AwayQuestion::Called) => self.past = Past::Unknown,
+            Some(AwayQuestion::Message(id)) => self.to_all.push_front((now, id)),
+            Some(AwayQuestion::Waiting(account)) => self.due.add(account, now),
+            Some(AwayQuestion::Before(..)) | None => {}
         }
     }
 
@@ -278,9 +278,14 @@ impl Away {
     }
 
     /// Messages, each with its age, the newest first.
-    pub fn hear_of(&mut self, said: impl Iterator<Item = (Duration, Recent)>, activity: &mut Activity, now: Instant) {
+    pub fn hear_of(
+        &mut self,
+        said: impl Iterator<Item = (Duration, RecentMessage)>,
+        activity: &mut Activity,
+        now: Instant,
+    ) {
         let (mut oldest, horizon) = (Duration::ZERO, self.after + OUTAGE_MAX);
-        for (age, Recent { id, from, to, .. }) in said {
+        for (age, RecentMessage { id, from, to, .. }) in said {
             oldest = age;
             let Some(at) = now.checked_sub(age) else { continue };
             activity.add(from, id, at);
@@ -288,7 +293,7 @@ impl Away {
                 to.into_iter().filter(|account| *account != from).for_each(|account| self.gets(account, at));
             }
         }
-        if let (Past::Until(before, steps), Some(Next::Before(..))) = (&self.past, self.asked) {
+        if let (Past::Until(before, steps), Some(AwayQuestion::Before(..))) = (&self.past, self.asked) {
             let is_known = *before <= STEP || *steps >= STEPS_MAX || oldest > horizon;
             self.past = if is_known { Past::Known } else { Past::Until(before - STEP, steps + 1) };
         }
@@ -319,11 +324,11 @@ mod tests {
             self.0.see(effect, now);
         }
 
-        fn next(&mut self, applied: u64, now: Instant) -> Option<Next> {
+        fn next(&mut self, applied: u64, now: Instant) -> Option<AwayQuestion> {
             self.0.next(applied, &self.1, now)
         }
 
-        fn hear_of(&mut self, said: impl Iterator<Item = (Duration, Recent)>, now: Instant) {
+        fn hear_of(&mut self, said: impl Iterator<Item = (Duration, RecentMessage)>, now: Instant) {
             self.0.hear_of(said, &mut self.1, now);
         }
     }
@@ -334,28 +339,28 @@ mod tests {
     }
 
     fn sent(id: u64, from: AccountId, to: AccountId) -> Effect {
-        Effect::Push { to, from, message: message(id), notes: Vec::new() }
+        Effect::Push { to, from, message: message(id), facts: Vec::new() }
     }
 
     fn read(account: AccountId) -> Effect {
         let mark = ReadMark { account, chat: ANN, up_to: MessageId(1) };
         let (at, chat, time) = (MessageId(1), Name::from_stored("ann"), Millis(0));
         let (what, by, value) = (chat::EventKind::Read, Name::from_stored("bob"), String::new());
-        Effect::Read { mark, event: chat::Event { at, chat, time, what, by, value } }
+        Effect::Read { mark, event: chat::Happening { at, chat, time, what, by, value } }
     }
 
     fn noticed(sign: Sign) -> Effect {
         Effect::Noticed { at: MessageId(7), sign, accounts: vec![BOB] }
     }
 
-    fn recent(id: u64, from: AccountId, to: &[AccountId]) -> Recent {
-        Recent { id: MessageId(id), from, to: to.to_vec(), time: Millis(0) }
+    fn recent(id: u64, from: AccountId, to: &[AccountId]) -> RecentMessage {
+        RecentMessage { id: MessageId(id), from, to: to.to_vec(), time: Millis(0) }
     }
 
     /// The next question, which is answered without news.
-    fn asks(away: &mut Watched, now: Instant) -> Option<Next> {
+    fn asks(away: &mut Watched, now: Instant) -> Option<AwayQuestion> {
         let next = away.next(0, now);
-        if let Some(Next::Before(..)) = next {
+        if let Some(AwayQuestion::Before(..)) = next {
             away.hear_of(std::iter::empty(), now);
         }
         away.0.is_answered();
@@ -365,10 +370,10 @@ mod tests {
     /// One that knows the past, in which there was nothing.
     fn away(now: Instant) -> Watched {
         let mut away = Watched::new();
-        assert_eq!(away.next(0, now), Some(Next::Called));
+        assert_eq!(away.next(0, now), Some(AwayQuestion::Called));
         assert_eq!(away.next(0, now), None, "one question at a time");
         away.0.is_answered();
-        assert_eq!(asks(&mut away, now), Some(Next::Before(1, STEP)));
+        assert_eq!(asks(&mut away, now), Some(AwayQuestion::Before(1, STEP)));
         away
     }
 
@@ -381,7 +386,7 @@ mod tests {
         assert_eq!(asks(&mut away, start + 9 * MINUTE), None);
         away.see(&read(BOB), start + 9 * MINUTE);
         assert_eq!(asks(&mut away, start + 18 * MINUTE), None, "it was there 9 minutes ago");
-        assert_eq!(asks(&mut away, start + 19 * MINUTE), Some(Next::Waiting(BOB)));
+        assert_eq!(asks(&mut away, start + 19 * MINUTE), Some(AwayQuestion::Waiting(BOB)));
         assert_eq!(asks(&mut away, start + 60 * MINUTE), None, "until there is another message");
     }
 
@@ -392,10 +397,10 @@ mod tests {
         let mut away = away(start);
         away.see(&sent(5, ANN, BOB), start);
         let now = start + 10 * MINUTE;
-        assert_eq!(asks(&mut away, now), Some(Next::Waiting(BOB)));
+        assert_eq!(asks(&mut away, now), Some(AwayQuestion::Waiting(BOB)));
         assert!(!away.0.calls(BOB, MINUTE, MessageId(9), now));
         assert_eq!(asks(&mut away, now + 8 * MINUTE), None);
-        assert_eq!(asks(&mut away, now + 9 * MINUTE), Some(Next::Waiting(BOB)));
+        assert_eq!(asks(&mut away, now + 9 * MINUTE), Some(AwayQuestion::Waiting(BOB)));
         assert!(away.0.calls(BOB, 10 * MINUTE, MessageId(9), now + 9 * MINUTE));
     }
 
@@ -403,14 +408,14 @@ mod tests {
     fn what_mentions_a_room_waits_for_its_members() {
         let start = Instant::now();
         let mut away = away(start);
-        let notes = vec![Note::Mentioned(OPS)];
-        away.see(&Effect::Said { room: OPS, from: ANN, message: message(5), notes }, start);
-        assert_eq!(away.next(5, start), Some(Next::Message(MessageId(5))));
+        let facts = vec![Fact::Mentioned(OPS)];
+        away.see(&Effect::Said { room: OPS, from: ANN, message: message(5), facts }, start);
+        assert_eq!(away.next(5, start), Some(AwayQuestion::Message(MessageId(5))));
         away.0.is_refused(start);
-        assert_eq!(away.next(5, start), Some(Next::Message(MessageId(5))), "it is asked again");
+        assert_eq!(away.next(5, start), Some(AwayQuestion::Message(MessageId(5))), "it is asked again");
         away.hear_of([(Duration::ZERO, recent(5, ANN, &[ANN, BOB]))].into_iter(), start);
         away.0.is_answered();
-        assert_eq!(asks(&mut away, start + 10 * MINUTE), Some(Next::Waiting(BOB)));
+        assert_eq!(asks(&mut away, start + 10 * MINUTE), Some(AwayQuestion::Waiting(BOB)));
         assert_eq!(asks(&mut away, start + 60 * MINUTE), None, "its sender knows it");
     }
 
@@ -418,12 +423,12 @@ mod tests {
     fn a_new_leader_that_has_just_started_finds_what_waits() {
         let start = Instant::now() + 60 * MINUTE;
         let mut away = Watched::new();
-        assert_eq!(away.next(1_000, start), Some(Next::Called));
+        assert_eq!(away.next(1_000, start), Some(AwayQuestion::Called));
         away.0.is_refused(start);
-        assert_eq!(away.next(1_000, start), Some(Next::Called), "it is asked again");
+        assert_eq!(away.next(1_000, start), Some(AwayQuestion::Called), "it is asked again");
         away.0.is_answered();
         let mut asked = Vec::new();
-        while let Some(Next::Before(before, _)) = away.next(1_000, start) {
+        while let Some(AwayQuestion::Before(before, _)) = away.next(1_000, start) {
             asked.push(before);
             let said = match before {
                 1_001 => vec![(MINUTE, recent(900, BOB, &[OPS])), (2 * MINUTE, recent(899, ANN, &[BOB]))],
@@ -434,9 +439,9 @@ mod tests {
             away.0.is_answered();
         }
         assert_eq!(asked, [1_001, 745, 489], "no further than an earlier leader cares for");
-        assert_eq!(asks(&mut away, start + MINUTE), Some(Next::Waiting(OPS)));
+        assert_eq!(asks(&mut away, start + MINUTE), Some(AwayQuestion::Waiting(OPS)));
         assert_eq!(asks(&mut away, start + 8 * MINUTE), None, "bob wrote a minute after it");
-        assert_eq!(asks(&mut away, start + 9 * MINUTE), Some(Next::Waiting(BOB)));
+        assert_eq!(asks(&mut away, start + 9 * MINUTE), Some(AwayQuestion::Waiting(BOB)));
     }
 
     #[test]
@@ -455,7 +460,7 @@ mod tests {
         away.see(&sent(8, OPS, BOB), start);
         away.see(&noticed(Sign::Back), start + MINUTE);
         assert_eq!(away.0.back(start + MINUTE), []);
-        assert_eq!(asks(&mut away, start + 10 * MINUTE), Some(Next::Waiting(BOB)), "what came meanwhile");
+        assert_eq!(asks(&mut away, start + 10 * MINUTE), Some(AwayQuestion::Waiting(BOB)), "what came meanwhile");
     }
 
     #[test]
@@ -467,7 +472,7 @@ mod tests {
             assert_eq!(away.0.call_ended(BOB, end, now), None, "{end:?}");
             assert_eq!(asks(&mut away, now + AGAIN / 2), None);
             now += AGAIN;
-            assert_eq!(asks(&mut away, now), Some(Next::Waiting(BOB)));
+            assert_eq!(asks(&mut away, now), Some(AwayQuestion::Waiting(BOB)));
         }
         assert!(away.0.calls(BOB, 10 * MINUTE, MessageId(5), now));
         assert_eq!(away.0.call_ended(BOB, CallEnd::Failed, now), Some(MessageId(5)), "enough");
@@ -478,8 +483,8 @@ mod tests {
         let start = Instant::now();
         let mut away = away(start);
         away.see(&sent(5, ANN, BOB), start);
-        let notes = vec![Note::Mentioned(OPS)];
-        away.see(&Effect::Said { room: OPS, from: ANN, message: message(6), notes }, start);
+        let facts = vec![Fact::Mentioned(OPS)];
+        away.see(&Effect::Said { room: OPS, from: ANN, message: message(6), facts }, start);
         away.0.trim(false, start + 19 * MINUTE);
         assert_eq!((away.0.due.by_key.len(), away.0.to_all.len()), (1, 1));
         away.0.trim(false, start + 21 * MINUTE);

@@ -21,14 +21,14 @@ use std::time::Duration;
 
 use chat::{AccountId, Answer, Command, Effect, MessageId, Millis, Notice, Query, Sign};
 
-use crate::consensus::{Index, Role};
+use crate::consensus::{Index, NodeRole};
 use crate::machine::formats::NOTICES;
 use crate::replica::Replica;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
-use crate::replica::requests::read_queue::{Asker, Read};
+use crate::replica::requests::read_queue::{QueuedRead, ReadWaiter};
 use crate::replica::requests::write_queue::Waiter;
-use away::{CallEnd, Next};
+use away::{AwayQuestion, CallEnd};
 use logins::Logins;
 
 impl Replica {
@@ -82,22 +82,22 @@ impl Replica {
     }
 
     fn leads_on(&self) -> bool {
-        self.stopping.is_none() && self.node.status().role == Role::Leader
+        self.stopping.is_none() && self.node.status().role == NodeRole::Leader
     }
 
     fn ask_who_is_away(&mut self) {
         let (now, applied) = (self.now.at, self.node.applied());
         let Some(next) = self.away.as_mut().and_then(|away| away.next(applied.0, &self.activity, now)) else { return };
         let query = match next {
-            Next::Called => Query::Noticed(Notice::Away),
-            Next::Before(before, entries) => {
+            AwayQuestion::Called => Query::Noticed(Notice::Away),
+            AwayQuestion::Before(before, entries) => {
                 let indexes = before.saturating_sub(entries)..before;
                 Query::Recent(indexes.rev().map(|index| MessageId(self.node.id_at(Index(index)))).collect())
             }
-            Next::Message(id) => Query::Recent(vec![id]),
-            Next::Waiting(account) => Query::Waiting(account),
+            AwayQuestion::Message(id) => Query::Recent(vec![id]),
+            AwayQuestion::Waiting(account) => Query::Waiting(account),
         };
-        self.reads.push_local(Read { asker: Asker::Away, arrived: now, query, user: User::Replica });
+        self.reads.push_local(QueuedRead { asker: ReadWaiter::Away, arrived: now, query, user: User::Replica });
         self.has_news = true;
     }
 

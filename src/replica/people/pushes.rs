@@ -15,7 +15,7 @@ use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
 use chat::{
-    AccountId, Answer, Effect, FreshChat, MessageId, Millis, Note, Pushed, Query, Sent, SubscriptionId, Unpushed,
+    AccountId, Answer, Effect, Fact, FreshChat, MessageId, Millis, Pushed, Query, Sent, SubscriptionId, Unpushed,
 };
 
 use super::activity::Activity;
@@ -122,11 +122,11 @@ impl Pushes {
             }
             _ if self.browsers.is_empty() => {}
             Effect::Push { to, from, .. } => self.alert(*to, *from, now + READ_WITHIN),
-            Effect::Said { room, notes, .. } => {
-                let to_all = notes.contains(&Note::Mentioned(*room));
+            Effect::Said { room, facts, .. } => {
+                let to_all = facts.contains(&Fact::Mentioned(*room));
                 self.due.add(PushQuestion::Listeners(*room, to_all), now + READ_WITHIN);
                 let named =
-                    notes.iter().filter_map(|note| if let Note::Mentioned(id) = note { Some(*id) } else { None });
+                    facts.iter().filter_map(|fact| if let Fact::Mentioned(id) = fact { Some(*id) } else { None });
                 named.for_each(|account| self.alert(account, *room, now + READ_WITHIN));
             }
             _ => {}

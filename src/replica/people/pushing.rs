@@ -8,7 +8,7 @@ use crate::machine::formats::PUSHES;
 use crate::replica::Replica;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
-use crate::replica::requests::read_queue::{Asker, Read};
+use crate::replica::requests::read_queue::{QueuedRead, ReadWaiter};
 use crate::replica::requests::write_queue::Waiter;
 
 impl Replica {
@@ -22,7 +22,7 @@ impl Replica {
             self.write(Waiter::Nobody, &Command::Pushed(pushed), now, User::Replica);
         }
         for (question, query) in questions {
-            let read = Read { asker: Asker::Push(question), arrived: now, query, user: User::Pushes };
+            let read = QueuedRead { asker: ReadWaiter::Push(question), arrived: now, query, user: User::Pushes };
             // A majority confirms the read before a push, so a leader that was replaced sends nothing.
             if matches!(question, PushQuestion::Unpushed(_)) {
                 self.read(read)

@@ -18,11 +18,11 @@ const PAUSE: Duration = Duration::from_secs(10);
 const WAITING_MAX: usize = 10_000;
 
 /// A write, and when it came from whom.
-type Write = (Waiter, Command, Instant, User);
+type PostponedWrite = (Waiter, Command, Instant, User);
 
 #[derive(Debug)]
 pub struct Postponed {
-    writes: Vec<Write>,
+    writes: Vec<PostponedWrite>,
     /// When the first one came.
     since: Instant,
     paused_until: Instant,
@@ -43,7 +43,7 @@ impl Postponed {
     }
 
     /// `false`: too many wait.
-    pub fn push(&mut self, write: Write, now: Instant) -> bool {
+    pub fn push(&mut self, write: PostponedWrite, now: Instant) -> bool {
         if self.writes.is_empty() {
             self.since = now;
         }
@@ -54,7 +54,7 @@ impl Postponed {
         has_room
     }
 
-    pub fn take(&mut self) -> Vec<Write> {
+    pub fn take(&mut self) -> Vec<PostponedWrite> {
         std::mem::take(&mut self.writes)
     }
 

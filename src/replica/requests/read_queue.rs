@@ -13,7 +13,7 @@ use chat::{AccountId, Name, Query};
 use super::admission::{Admission, take_out};
 use super::prefetches::Prefetches;
 use crate::consensus::Index;
-use crate::replica::events::Asked;
+use crate::replica::events::StateQuery;
 use crate::replica::fair_use::user::User;
 use crate::replica::people::pushes::PushQuestion;
 use crate::session::messages::{SessionId, Slot};
@@ -23,7 +23,7 @@ const QUERIES_IN_FLIGHT_MAX: u32 = 512;
 
 /// The receiver of a read's answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Asker {
+pub enum ReadWaiter {
     Session {
         session: SessionId,
         slot: Slot,
@@ -41,8 +41,8 @@ pub enum Asker {
 }
 
 #[derive(Clone, Debug)]
-pub struct Read {
-    pub asker: Asker,
+pub struct QueuedRead {
+    pub asker: ReadWaiter,
     pub arrived: Instant,
     pub query: Query,
     /// The user to whose share of the state's time it belongs.
@@ -62,17 +62,17 @@ pub enum WaitsFor {
 
 #[derive(Debug)]
 pub struct ReadQueue {
-    waiting: Vec<Read>,
+    waiting: Vec<QueuedRead>,
     /// The reads that were asked for together, and the number of that question.
-    asked: Option<(u64, Vec<Read>)>,
+    asked: Option<(u64, Vec<QueuedRead>)>,
     questions: u64,
-    confirmed: VecDeque<(Index, Read)>,
+    confirmed: VecDeque<(Index, QueuedRead)>,
     /// Reads for which the state has received enough of the log, but may have to read from the disk.
-    pub prefetches: Prefetches<Read>,
+    pub prefetches: Prefetches<QueuedRead>,
     /// Reads that the state can answer.
-    ready: Admission<Read>,
+    ready: Admission<QueuedRead>,
     /// Queries that the state has, by their numbers.
-    queries: BTreeMap<u64, Asker>,
+    queries: BTreeMap<u64, ReadWaiter>,
     last_query: u64,
 }
 
@@ -92,12 +92,12 @@ impl Default for ReadQueue {
 }
 
 impl ReadQueue {
-    pub fn push(&mut self, read: Read) {
+    pub fn push(&mut self, read: QueuedRead) {
         self.waiting.push(read);
     }
 
     /// Queues a read of the present state, which needs no confirmation.
-    pub fn push_local(&mut self, read: Read) {
+    pub fn push_local(&mut self, read: QueuedRead) {
         if self.prefetches.is_needed(&read.query) {
             self.prefetches.push(read.user, read.query.clone(), read);
         } else {
@@ -111,7 +111,7 @@ impl ReadQueue {
         self.push_ready(read);
     }
 
-    fn push_ready(&mut self, read: Read) {
+    fn push_ready(&mut self, read: QueuedRead) {
         self.ready.push(read.user, 1, read);
     }
 
@@ -153,24 +153,24 @@ impl ReadQueue {
     }
 
     /// The next query for the state.
-    pub fn next_query(&mut self) -> Option<Asked> {
-        let (_, Read { asker, query, user, .. }) = self.ready.admit()?;
+    pub fn next_query(&mut self) -> Option<StateQuery> {
+        let (_, QueuedRead { asker, query, user, .. }) = self.ready.admit()?;
         self.last_query += 1;
         self.queries.insert(self.last_query, asker);
-        Some(Asked { number: self.last_query, user, query })
+        Some(StateQuery { number: self.last_query, user, query })
     }
 
     /// The state has answered a query. Returns the receiver of the answer.
-    pub fn answered(&mut self, number: u64) -> Asker {
+    pub fn answered(&mut self, number: u64) -> ReadWaiter {
         self.ready.done(1);
         self.queries.remove(&number).expect("the state answers each query once")
     }
 
     /// Takes out the reads that have waited for longer than `timeout`, and for what.
-    pub fn expire(&mut self, now: Instant, timeout: Duration) -> Vec<(Asker, WaitsFor)> {
-        let late = |read: &Read| read.arrived + timeout <= now;
+    pub fn expire(&mut self, now: Instant, timeout: Duration) -> Vec<(ReadWaiter, WaitsFor)> {
+        let late = |read: &QueuedRead| read.arrived + timeout <= now;
         let mut expired = Vec::new();
-        let mut expire = |read: Read, waits_for| expired.push((read.asker, waits_for));
+        let mut expire = |read: QueuedRead, waits_for| expired.push((read.asker, waits_for));
         let asked = self.asked.iter_mut().flat_map(|(_, reads)| reads.extract_if(.., |read| late(read)));
         asked.for_each(|read| expire(read, WaitsFor::Leader));
         // No request waits for the answer to that question, so it must not delay others.
@@ -198,16 +198,16 @@ impl ReadQueue {
 mod tests {
     use super::*;
 
-    fn read(slot: u64, arrived: Instant) -> Read {
-        let asker = Asker::Session { session: SessionId(1), slot: Slot(slot), enters: None };
-        Read { asker, arrived, query: Query::Barrier, user: User::Replica }
+    fn read(slot: u64, arrived: Instant) -> QueuedRead {
+        let asker = ReadWaiter::Session { session: SessionId(1), slot: Slot(slot), enters: None };
+        QueuedRead { asker, arrived, query: Query::Barrier, user: User::Replica }
     }
 
-    fn slot(asker: &Asker) -> u64 {
+    fn slot(asker: &ReadWaiter) -> u64 {
         match asker {
-            Asker::Session { slot, .. } => slot.0,
-            Asker::Operator(number) => *number,
-            Asker::Files | Asker::Away | Asker::Push(_) => 0,
+            ReadWaiter::Session { slot, .. } => slot.0,
+            ReadWaiter::Operator(number) => *number,
+            ReadWaiter::Files | ReadWaiter::Away | ReadWaiter::Push(_) => 0,
         }
     }
 
@@ -249,12 +249,12 @@ mod tests {
         let answered =
             |reads: &mut ReadQueue| -> Vec<u64> { (0..query(reads, Index(0))).map(|_| oldest(reads)).collect() };
         let look_up = Query::Account(Name::from_stored("ann"));
-        (1..=3).for_each(|slot| reads.push_local(Read { query: look_up.clone(), ..read(slot, now) }));
+        (1..=3).for_each(|slot| reads.push_local(QueuedRead { query: look_up.clone(), ..read(slot, now) }));
         assert!(answered(&mut reads).is_empty(), "none before its prefetch");
         let numbers: Vec<u64> = std::iter::from_fn(|| reads.prefetches.next()).map(|(number, _)| number).collect();
         reads.prefetched(numbers[1], false);
         assert_eq!(answered(&mut reads), [2]);
-        reads.push_local(Read { query: look_up, ..read(4, now) });
+        reads.push_local(QueuedRead { query: look_up, ..read(4, now) });
         assert_eq!(reads.expire(now, Duration::ZERO).len(), 1, "what the disk is at work for is answered");
         numbers.iter().step_by(2).for_each(|number| reads.prefetched(*number, true));
         assert_eq!(answered(&mut reads), [1, 3]);
@@ -266,7 +266,7 @@ mod tests {
         let now = Instant::now();
         let mut reads = ReadQueue::default();
         let eve = User::from(core::net::IpAddr::from([10, 0, 0, 1]));
-        (0..10_000).for_each(|slot| reads.push_local(Read { user: eve, ..read(slot, now) }));
+        (0..10_000).for_each(|slot| reads.push_local(QueuedRead { user: eve, ..read(slot, now) }));
         let at_a_time = query(&mut reads, Index(0));
         assert!((100..1_000).contains(&at_a_time), "{at_a_time}");
         reads.push_local(read(20_000, now));

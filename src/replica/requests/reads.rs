@@ -2,14 +2,14 @@
 
 use chat::{Answer, ErrCode, LoggedIn, MessageId, Outcome};
 
-use super::read_queue::{Asker, Read};
+use super::read_queue::{QueuedRead, ReadWaiter};
 use crate::consensus::{Index, Input};
 use crate::replica::Replica;
 use crate::replica::events::{Action, StateJob};
-use crate::session::messages::{AsOf, Done, Entered};
+use crate::session::messages::{AsOf, Entered, Resolved};
 
 impl Replica {
-    pub(crate) fn read(&mut self, read: Read) {
+    pub(crate) fn read(&mut self, read: QueuedRead) {
         match self.falls_behind().or_else(|| self.is_too_slow()).or_else(|| self.long_out_of_contact()) {
             Some(why) => self.refuse_read(read.asker, why),
             None => self.reads.push(read),
@@ -39,19 +39,19 @@ impl Replica {
     /// The state has answered a query, when it had applied this much.
     pub(crate) fn answered(&mut self, number: u64, mut answer: Answer, applied: Index) {
         let (session, slot, enters) = match self.reads.answered(number) {
-            Asker::Session { session, slot, enters } => (session, slot, enters),
-            Asker::Operator(number) => return self.listed(number, answer, applied),
-            Asker::Files => return self.files_listed(&answer),
-            Asker::Away => return self.heard_who_is_away(answer),
-            Asker::Push(question) => return self.heard_of_pushes(question, answer, applied),
+            ReadWaiter::Session { session, slot, enters } => (session, slot, enters),
+            ReadWaiter::Operator(number) => return self.listed(number, answer, applied),
+            ReadWaiter::Files => return self.files_listed(&answer),
+            ReadWaiter::Away => return self.heard_who_is_away(answer),
+            ReadWaiter::Push(question) => return self.heard_of_pushes(question, answer, applied),
         };
         if let Answer::Foreseen(Some(Outcome::Refused(_))) = answer {
             self.meter.refused += 1;
         }
         self.complete(&mut answer, applied);
         let done = match enters {
-            None => Done::Answer(answer),
-            Some((name, account)) => Done::Entered(match answer {
+            None => Resolved::Answer(answer),
+            Some((name, account)) => Resolved::Entered(match answer {
                 Answer::Login(LoggedIn { undelivered, rooms }) if self.registry.knows(session) => {
                     if let Some(before) = self.registry.enter(session, name, account, rooms) {
                         self.logged_out(&before);

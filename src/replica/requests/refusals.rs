@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use chat::RetryCode;
 
-use super::read_queue::{Asker, WaitsFor};
+use super::read_queue::{ReadWaiter, WaitsFor};
 use super::write_queue::Waiter;
-use crate::consensus::Verdict;
+use crate::consensus::ChangeVerdict;
 use crate::replica::Replica;
 use crate::replica::delivery::receipts::Marker;
 use crate::session::messages::{AsOf, RetryLater};
@@ -31,16 +31,18 @@ impl Replica {
 
     fn refuse_operator(&mut self, number: u64, why: &RetryLater) {
         let said = chat::Reply::retry(why.code, &*why.text).to_string();
-        self.answer_operator(number, Verdict::Later, Some(said));
+        self.answer_operator(number, ChangeVerdict::Later, Some(said));
     }
 
-    pub(crate) fn refuse_read(&mut self, asker: Asker, why: RetryLater) {
+    pub(crate) fn refuse_read(&mut self, asker: ReadWaiter, why: RetryLater) {
         let (session, slot, enters) = match asker {
-            Asker::Session { session, slot, enters } => (session, slot, enters),
-            Asker::Operator(number) => return self.refuse_operator(number, &why),
-            Asker::Files => return self.files.not_listed(self.now.at),
-            Asker::Away => return self.away.iter_mut().for_each(|away| away.is_refused(self.now.at)),
-            Asker::Push(question) => return self.pushes.iter_mut().for_each(|it| it.is_refused(question, self.now.at)),
+            ReadWaiter::Session { session, slot, enters } => (session, slot, enters),
+            ReadWaiter::Operator(number) => return self.refuse_operator(number, &why),
+            ReadWaiter::Files => return self.files.not_listed(self.now.at),
+            ReadWaiter::Away => return self.away.iter_mut().for_each(|away| away.is_refused(self.now.at)),
+            ReadWaiter::Push(question) => {
+                return self.pushes.iter_mut().for_each(|it| it.is_refused(question, self.now.at));
+            }
         };
         if let Some((name, _)) = enters {
             // No account is online because of a login that is refused.

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use chat::{Command, Name, Query};
 
-use super::read_queue::{Asker, Read};
+use super::read_queue::{QueuedRead, ReadWaiter};
 use super::write_queue::Waiter;
 use crate::replica::Replica;
 use crate::replica::delivery::receipts::Marker;
 use crate::replica::fair_use::user::User;
 use crate::session::delivery::backlog::Backlog;
-use crate::session::messages::{AsOf, Ask, Done, News, SessionId, What};
+use crate::session::messages::{AsOf, Ask, News, Resolved, SessionId, What};
 
 impl Replica {
     pub(crate) fn session_opened(&mut self, session: SessionId, address: User, backlog: Backlog) {
@@ -34,7 +34,8 @@ impl Replica {
     }
 
     fn asked(&mut self, session: SessionId, user: User, Ask { slot, arrived, what }: Ask) {
-        let read = |query, enters| Read { asker: Asker::Session { session, slot, enters }, arrived, query, user };
+        let read =
+            |query, enters| QueuedRead { asker: ReadWaiter::Session { session, slot, enters }, arrived, query, user };
         let done = match what {
             What::Write(command) => {
                 self.registry.await_write(session);
@@ -68,10 +69,10 @@ impl Replica {
                 if let Some(name) = self.registry.leave(session) {
                     self.logged_out(&name);
                 }
-                Done::Left
+                Resolved::Left
             }
-            What::Status => Done::Status(Arc::new(self.status(self.now.at))),
-            What::Who { after, limit } => Done::Who(self.online(after.as_ref(), limit)),
+            What::Status => Resolved::Status(Arc::new(self.status(self.now.at))),
+            What::Who { after, limit } => Resolved::Who(self.online(after.as_ref(), limit)),
         };
         self.registry.answer(session, slot, Ok(done), AsOf::default());
     }

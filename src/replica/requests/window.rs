@@ -17,7 +17,7 @@ const MEASURED_EVERY: Duration = Duration::from_secs(5);
 
 /// See the module's header.
 #[derive(Debug)]
-pub struct Window {
+pub struct WriteWindow {
     /// The amount of work that may be on its way, by the time of answers.
     size: u32,
     /// The same by the time that work took. After a fall it doubles with each round trip, so that one cheap round lets no flood in.
@@ -35,7 +35,7 @@ pub struct Window {
     after: Option<u32>,
 }
 
-impl Window {
+impl WriteWindow {
     pub fn new(min: u32, max: u32) -> Self {
         Self { size: max, affordable: max, guessed: 0, worked: 0, min, max, decided: None, shortest: None, after: None }
     }
@@ -94,7 +94,7 @@ mod tests {
 
     /// There is always work. The cluster does `per_ms`, and an answer takes `base_ms` at least. Returns the longest answer of the
     /// last half of a minute.
-    fn works(window: &mut Window, now: &mut Instant, per_ms: u32, base_ms: u32) -> Duration {
+    fn works(window: &mut WriteWindow, now: &mut Instant, per_ms: u32, base_ms: u32) -> Duration {
         let (begin, mut longest) = (*now, Duration::ZERO);
         while *now < begin + 60_000 * MS {
             let took = MS * base_ms.max(window.size / per_ms);
@@ -110,7 +110,7 @@ mod tests {
     #[test]
     fn a_cluster_that_is_fast_or_only_far_away_gets_all() {
         for base_ms in [1, 80] {
-            let mut window = Window::new(MIN, MAX);
+            let mut window = WriteWindow::new(MIN, MAX);
             works(&mut window, &mut Instant::now(), 1_000, base_ms);
             assert!(window.size == MAX || window.after == Some(MAX), "{window:?}");
         }
@@ -118,14 +118,14 @@ mod tests {
 
     #[test]
     fn a_cluster_that_has_too_much_to_do_gets_less_until_it_answers_soon() {
-        let mut window = Window::new(MIN, MAX);
+        let mut window = WriteWindow::new(MIN, MAX);
         let longest = works(&mut window, &mut Instant::now(), 20, 1);
         assert!(longest < 30 * MS, "{longest:?}");
     }
 
     #[test]
     fn the_window_opens_again_when_there_is_less_to_do() {
-        let (mut window, mut now) = (Window::new(MIN, MAX), Instant::now());
+        let (mut window, mut now) = (WriteWindow::new(MIN, MAX), Instant::now());
         works(&mut window, &mut now, 5, 1);
         assert!(window.size < MAX / 2 && window.after.is_none_or(|size| size < MAX / 2));
         works(&mut window, &mut now, 1_000, 1);
@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn work_that_takes_a_thousand_times_its_guess_is_let_in_a_few_at_a_time() {
-        let (mut window, mut now) = (Window::new(MIN, MAX), Instant::now());
+        let (mut window, mut now) = (WriteWindow::new(MIN, MAX), Instant::now());
         let mut round = |guess, cost| {
             now += MS;
             window.worked(guess, cost);

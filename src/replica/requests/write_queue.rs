@@ -18,7 +18,7 @@ use bytes::Bytes;
 use chat::Command;
 
 use super::admission::Admission;
-use super::window::Window;
+use super::window::WriteWindow;
 use crate::consensus::{Boot, Member};
 use crate::machine::{Origin, payload};
 use crate::replica::delivery::receipts::Marker;
@@ -28,7 +28,7 @@ use crate::session::messages::{SessionId, Slot};
 /// The cost of own writes that are proposed and not applied yet: 600 sends of 100 bytes. With that many from all replicas, a state has about 10
 /// ms of work, which is longer than an entry takes to arrive. So nothing is idle, and a single client waits no longer.
 const WRITES_IN_FLIGHT_MAX: u32 = 3_072;
-/// The same while all replicas together have more to do than they can ([`Window`]): 128 sends. Fewer would make batches small, and so
+/// The same while all replicas together have more to do than they can ([`WriteWindow`]): 128 sends. Fewer would make batches small, and so
 /// each message dearer.
 const WRITES_IN_FLIGHT_MIN: u32 = 640;
 /// Bytes of writes that are held at once. Beyond that, the user that has queued most gets `BUSY`.
@@ -54,7 +54,7 @@ pub enum Waiter {
 
 /// A write that is not sent yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Held {
+pub struct HeldWrite {
     pub waiter: Waiter,
     pub arrived: Instant,
     /// The printed command.
@@ -65,14 +65,14 @@ pub struct Held {
     pub cost: u32,
 }
 
-impl Held {
+impl HeldWrite {
     fn bytes(&self) -> usize {
         HELD_OVERHEAD_BYTES + self.command.len()
     }
 }
 
 #[derive(Debug)]
-struct Sent {
+struct SentWrite {
     payload: Bytes,
     /// With the time when the request began. `None` after the answer.
     waiter: Option<(Waiter, Instant)>,
@@ -85,11 +85,11 @@ struct Sent {
 pub struct WriteQueue {
     me: Member,
     boot: Boot,
-    held: Admission<Held>,
+    held: Admission<HeldWrite>,
     held_bytes: usize,
-    window: Window,
+    window: WriteWindow,
     /// The unresolved numbers of the stream, from `first` on.
-    sent: VecDeque<Sent>,
+    sent: VecDeque<SentWrite>,
     sent_bytes: usize,
     first: u64,
     /// The next number to send to the present leader.
@@ -106,7 +106,7 @@ impl WriteQueue {
             boot,
             held: Admission::new(WRITES_IN_FLIGHT_MAX),
             held_bytes: 0,
-            window: Window::new(WRITES_IN_FLIGHT_MIN, WRITES_IN_FLIGHT_MAX),
+            window: WriteWindow::new(WRITES_IN_FLIGHT_MIN, WRITES_IN_FLIGHT_MAX),
             sent: VecDeque::new(),
             sent_bytes: 0,
             first: 1,
@@ -117,7 +117,7 @@ impl WriteQueue {
 
     /// Holds a write. Returns the waiters of writes that are dropped for it, of the users that have queued most.
     #[must_use]
-    pub fn hold(&mut self, held: Held) -> Vec<Waiter> {
+    pub fn hold(&mut self, held: HeldWrite) -> Vec<Waiter> {
         self.held_bytes += held.bytes();
         self.held.push(held.user, held.cost, held);
         let mut given_up = Vec::new();
@@ -141,11 +141,11 @@ impl WriteQueue {
             let payload = payload::encode(origin, &held.command).freeze();
             self.sent_bytes += payload.len();
             let waiter = Some((held.waiter, held.arrived));
-            self.sent.push_back(Sent { payload, waiter, user: held.user, cost, at: now });
+            self.sent.push_back(SentWrite { payload, waiter, user: held.user, cost, at: now });
         }
         let from = usize::try_from(self.unsent - self.first).expect("the queue fits memory");
         let mut bytes = 0;
-        let fits = |sent: &&Sent| {
+        let fits = |sent: &&SentWrite| {
             let fits = bytes == 0 || bytes + sent.payload.len() <= bytes_max;
             bytes += sent.payload.len();
             fits
@@ -235,8 +235,8 @@ mod tests {
         Waiter::Session(SessionId(1), Slot(slot))
     }
 
-    fn held(slot: u64, arrived: Instant) -> Held {
-        Held { waiter: waiter(slot), arrived, command: slot.to_string(), user: User::Replica, cost: 1 }
+    fn held(slot: u64, arrived: Instant) -> HeldWrite {
+        HeldWrite { waiter: waiter(slot), arrived, command: slot.to_string(), user: User::Replica, cost: 1 }
     }
 
     /// A queue that holds these writes.
@@ -304,7 +304,7 @@ mod tests {
         let user = User::from(core::net::IpAddr::from([10, 0, 0, 1]));
         for slot in 1..=4 {
             let command = "x".repeat(HELD_BYTES_MAX / 4 - HELD_OVERHEAD_BYTES);
-            assert!(queue.hold(Held { command, user, ..held(slot, now) }).is_empty(), "just fits");
+            assert!(queue.hold(HeldWrite { command, user, ..held(slot, now) }).is_empty(), "just fits");
         }
         assert_eq!(queue.hold(held(5, now)), [waiter(4)]);
         assert_eq!(queue.hold(held(6, now)), []);
@@ -315,7 +315,7 @@ mod tests {
         let (now, mut queue) = (Instant::now(), queue([]));
         let [eve, ann] = [1, 2].map(|host| User::from(core::net::IpAddr::from([10, 0, 0, host])));
         for (user, command) in [(eve, "e"), (ann, "a")].into_iter().cycle().take(4_000) {
-            assert!(queue.hold(Held { user, command: command.to_owned(), cost: 4, ..held(0, now) }).is_empty());
+            assert!(queue.hold(HeldWrite { user, command: command.to_owned(), cost: 4, ..held(0, now) }).is_empty());
         }
         let (mut n, mut order) = (0, String::new());
         while order.len() < 1_500 {

@@ -8,8 +8,8 @@ use bytes::{Bytes, BytesMut};
 use chat::{Command, Date, MessageId, Name, Outcome, RetryCode};
 
 use super::refusals::retry;
-use super::write_queue::{Held, Waiter};
-use crate::consensus::{Format, Frame, Input, ReplicaId, Role};
+use super::write_queue::{HeldWrite, Waiter};
+use crate::consensus::{Format, Frame, Input, NodeRole, ReplicaId};
 use crate::machine;
 use crate::replica::Replica;
 use crate::replica::delivery::receipts::Gathered;
@@ -17,7 +17,7 @@ use crate::replica::events::Own;
 use crate::replica::fair_use::cost;
 use crate::replica::fair_use::fair_queue::micros;
 use crate::replica::fair_use::user::User;
-use crate::session::messages::{AsOf, Done, RetryLater};
+use crate::session::messages::{AsOf, Resolved, RetryLater};
 use crate::wire::PeerLine;
 
 /// Room for a printed command, so that most are printed without growing.
@@ -87,7 +87,7 @@ impl Replica {
             false => self.online.sessions(name),
         };
         let cost = cost::first_guess(command, line.len(), shown_to);
-        for waiter in self.writes.hold(Held { waiter, arrived, command: line, user, cost }) {
+        for waiter in self.writes.hold(HeldWrite { waiter, arrived, command: line, user, cost }) {
             let text = "too many requests are waiting on this replica; nothing was done";
             self.refuse(waiter, retry(RetryCode::Busy, text));
         }
@@ -99,7 +99,7 @@ impl Replica {
 
     /// The leader begins a step of the retention, where there is one.
     pub(crate) fn expire_messages(&mut self) {
-        let expires = self.node.status().role == Role::Leader && self.settings.quota.retention.is_some();
+        let expires = self.node.status().role == NodeRole::Leader && self.settings.quota.retention.is_some();
         let (me, voters) = (self.settings.me.id, self.node.log().voters());
         let clocks = expires.then(|| self.clocks.majority(me, voters, self.now.wall, self.now.at)).flatten();
         if let Some(time) = self.expiry.due(clocks, self.now.at) {
@@ -179,7 +179,7 @@ impl Replica {
                     _ => {}
                 }
                 let at = MessageId(self.node.id_at(index));
-                self.registry.answer_applied(session, slot, at, Done::Outcome(outcome), as_of);
+                self.registry.answer_applied(session, slot, at, Resolved::Outcome(outcome), as_of);
             }
             Waiter::Marks(markers) => {
                 for marker in markers {

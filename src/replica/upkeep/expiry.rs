@@ -17,7 +17,7 @@ use super::clocks::{AGREE_MS, Majority};
 
 /// The waiting times of the leader.
 #[derive(Clone, Copy, Debug)]
-pub struct Pace {
+pub struct ExpiryPace {
     /// Between a step that found nothing more and the next.
     pub pause: Duration,
     /// How long the clocks must have agreed before the first step.
@@ -26,7 +26,7 @@ pub struct Pace {
     pub steady_alone: Duration,
 }
 
-impl Pace {
+impl ExpiryPace {
     /// Retentions are days. So this is soon enough, and an idle cluster writes few entries for it.
     pub const USUAL: Self = Self {
         pause: Duration::from_secs(600),
@@ -38,7 +38,7 @@ impl Pace {
 /// See the module's header.
 #[derive(Debug)]
 pub struct Expiry {
-    pace: Pace,
+    pace: ExpiryPace,
     /// Since when the clocks agree, and their time then.
     steady: Option<(Instant, u64)>,
     next: Option<Instant>,
@@ -47,7 +47,7 @@ pub struct Expiry {
 
 impl Expiry {
     /// No clock was looked at.
-    pub fn new(pace: Pace) -> Self {
+    pub fn new(pace: ExpiryPace) -> Self {
         Self { pace, steady: None, next: None, under_way: false }
     }
 
@@ -101,7 +101,7 @@ mod tests {
     impl World {
         fn new() -> Self {
             let start = Instant::now();
-            Self { expiry: Expiry::new(Pace::USUAL), start, now: start, ahead: 0, alone: false }
+            Self { expiry: Expiry::new(ExpiryPace::USUAL), start, now: start, ahead: 0, alone: false }
         }
 
         fn time(&self) -> u64 {

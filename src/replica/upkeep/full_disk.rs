@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use chat::ByeCode;
 
-use crate::consensus::{Input, Role};
+use crate::consensus::{Input, NodeRole};
 use crate::replica::Replica;
 use crate::replica::requests::refusals::no_room_to_follow;
 use crate::session::messages::{News, RetryLater};
@@ -30,7 +30,7 @@ impl Replica {
     /// A leader whose disk is full, or too slow, hands over to a replica with a working one, if there is one.
     pub(crate) fn lead_no_more(&mut self) {
         if (self.cluster.disk_is_full || self.cluster.steps_aside())
-            && self.node.status().role == Role::Leader
+            && self.node.status().role == NodeRole::Leader
             && let Some(successor) = self.cluster.successor(self.node.applied())
         {
             self.step(Input::HandOverTo(successor));
@@ -112,7 +112,7 @@ mod tests {
         rests(&mut replica, now);
         hears(&mut replica, now, 2, Frame::PreVoteReply { term: Term(1), granted: true });
         hears(&mut replica, now, 2, Frame::VoteReply { term: Term(1), granted: true });
-        assert_eq!(replica.node().status().role, Role::Leader);
+        assert_eq!(replica.node().status().role, NodeRole::Leader);
         for (id, full) in [(2, true), (3, false)] {
             replica.handle(now, Event::Lines(member(id), vec![PeerLine::News(vec![news(id, full)])]));
             let last = replica.node().last();

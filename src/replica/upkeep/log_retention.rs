@@ -74,7 +74,7 @@ pub enum Compaction {
 
 /// The present log.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Log {
+pub struct LogExtent {
     /// It begins behind this.
     pub base: Index,
     /// It ends here.
@@ -145,12 +145,12 @@ impl LogRetention {
     }
 
     /// What to do about the present log.
-    pub fn next(&mut self, log: Log, now: Instant) -> Option<Compaction> {
+    pub fn next(&mut self, log: LogExtent, now: Instant) -> Option<Compaction> {
         let Keep { entries, time, step, pause, margin } = self.keep;
         if self.preparing || !self.keep.has_limit() {
             return None;
         }
-        let Log { base, last, applied, followed } = log;
+        let LogExtent { base, last, applied, followed } = log;
         let held = self.held(last, followed, now);
         if self.prepared.is_some() {
             // Meanwhile, another replica may have begun to need them.
@@ -187,8 +187,8 @@ mod tests {
     const PAUSE: Duration = Duration::from_secs(5);
     const KEEP: Keep = Keep { entries: Some(1_000), time: None, step: 250, pause: PAUSE, margin: CUT_MARGIN };
 
-    fn log() -> Log {
-        Log { base: Index(0), last: Index(6_400), applied: Index(6_400), followed: None }
+    fn log() -> LogExtent {
+        LogExtent { base: Index(0), last: Index(6_400), applied: Index(6_400), followed: None }
     }
 
     /// The state is on stable storage.
@@ -209,14 +209,18 @@ mod tests {
     #[test]
     fn for_ever_is_for_ever() {
         let mut retention = retention(Keep::default());
-        assert_eq!(retention.next(Log { last: Index(u64::MAX), ..log() }, Instant::now()), None);
+        assert_eq!(retention.next(LogExtent { last: Index(u64::MAX), ..log() }, Instant::now()), None);
     }
 
     #[test]
     fn nothing_goes_before_the_state_is_durable_beyond_it() {
         let now = Instant::now();
         let mut retention = LogRetention::new(KEEP);
-        assert_eq!(retention.next(Log { applied: Index(250 + CUT_MARGIN - 1), ..log() }, now), None, "not applied far");
+        assert_eq!(
+            retention.next(LogExtent { applied: Index(250 + CUT_MARGIN - 1), ..log() }, now),
+            None,
+            "not applied far"
+        );
         assert_eq!(retention.next(log(), now), Some(Compaction::Sync));
         assert_eq!(retention.next(log(), now), None, "asked once");
         retention.synced(Index(250 + CUT_MARGIN - 1));
@@ -230,9 +234,13 @@ mod tests {
         let now = Instant::now();
         for _ in 0..3 {
             // Each run is shorter than what is kept.
-            let at = Log { base: Index(5_400 - 250), ..log() };
+            let at = LogExtent { base: Index(5_400 - 250), ..log() };
             assert_eq!(retention(KEEP).next(at, now), surplus(5_400));
-            assert_eq!(retention(KEEP).next(Log { base: Index(5_400 - 249), ..log() }, now), None, "not for so few");
+            assert_eq!(
+                retention(KEEP).next(LogExtent { base: Index(5_400 - 249), ..log() }, now),
+                None,
+                "not for so few"
+            );
         }
     }
 
@@ -244,7 +252,7 @@ mod tests {
         assert_eq!(retention.next(log(), now), None, "it is under way");
         retention.prepared(Some(mark(5_400)));
         assert_eq!(retention.next(log(), now), Some(Compaction::Cut(mark(5_400))));
-        let cut = Log { base: Index(5_400), ..log() };
+        let cut = LogExtent { base: Index(5_400), ..log() };
         assert_eq!(retention.next(cut, now), None, "the next are too young");
     }
 
@@ -255,7 +263,7 @@ mod tests {
         assert_eq!(retention.next(log(), now), surplus(5_400));
         retention.prepared(None);
         retention.synced(Index(6_650));
-        let more = |last| Log { last: Index(last), applied: Index(6_650), ..log() };
+        let more = |last| LogExtent { last: Index(last), applied: Index(6_650), ..log() };
         assert_eq!(retention.next(more(6_649), now + PAUSE), None);
         assert_eq!(retention.next(more(6_650), now + PAUSE - Duration::from_millis(1)), None, "not so often");
         assert_eq!(retention.next(more(6_650), now + PAUSE), surplus(5_650));
@@ -268,7 +276,7 @@ mod tests {
         assert_eq!(retention.next(log(), now), surplus(5_400));
         retention.prepared(Some(mark(5_400)));
         assert_eq!(retention.next(log(), now), Some(Compaction::Cut(mark(5_400))));
-        let grown = Log { base: Index(5_400), last: Index(20_000), applied: Index(20_000), followed: None };
+        let grown = LogExtent { base: Index(5_400), last: Index(20_000), applied: Index(20_000), followed: None };
         assert_eq!(retention.next(grown, now + PAUSE), Some(Compaction::Sync), "6,144 would be a small step");
         retention.synced(Index(20_000));
         assert_eq!(retention.next(grown, now + PAUSE), surplus(19_000));
@@ -302,12 +310,12 @@ mod tests {
         for at in 0..LENT_MAX.as_secs() {
             offered.lend(Index(5_000), start + Duration::from_secs(at));
         }
-        let cut = Log { base: Index(5_000), ..log() };
+        let cut = LogExtent { base: Index(5_000), ..log() };
         assert_eq!(offered.next(cut, start + LENT_MAX - ms), None);
         assert_eq!(offered.next(cut, start + LENT_MAX), surplus(5_400));
         // So is a follower that is sent entries; beyond four times what is kept the log waits for none.
-        assert_eq!(retention(KEEP).next(Log { followed: Some(Index(3_000)), ..log() }, start), surplus(3_000));
-        assert_eq!(retention(KEEP).next(Log { followed: Some(Index(7)), ..log() }, start), surplus(2_400));
+        assert_eq!(retention(KEEP).next(LogExtent { followed: Some(Index(3_000)), ..log() }, start), surplus(3_000));
+        assert_eq!(retention(KEEP).next(LogExtent { followed: Some(Index(7)), ..log() }, start), surplus(2_400));
     }
 
     #[test]

@@ -5,7 +5,7 @@ pub(super) mod disks;
 pub mod expiry;
 pub(super) mod full_disk;
 pub mod log_retention;
-pub(super) mod notices;
 pub(super) mod slow_disk;
 pub(super) mod snapshots;
 pub(super) mod ticks;
+pub(super) mod warnings;

@@ -12,7 +12,7 @@ use std::time::Duration;
 use chat::RetryCode;
 
 use super::disks::{Slowness, Write};
-use crate::consensus::{Batch, Input, Mode, ReplicaId, Role, Term, Ticket, majority};
+use crate::consensus::{Batch, Input, Mode, NodeRole, ReplicaId, Term, Ticket, majority};
 use crate::machine::formats::TIDYING;
 use crate::replica::Replica;
 use crate::replica::events::{Action, LogJob};
@@ -56,7 +56,7 @@ impl Replica {
         }
         self.report_disk();
         self.judge_disks();
-        if self.cluster.steps_aside() && self.node.status().role == Role::Leader {
+        if self.cluster.steps_aside() && self.node.status().role == NodeRole::Leader {
             // An orderly change of leader would wait for this disk.
             let hangs = self.disks.outstanding() > self.settings.election_timeout_max;
             if hangs { self.step(Input::Gray) } else { self.lead_no_more() }

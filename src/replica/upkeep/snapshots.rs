@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::log_retention::{Compaction, Log};
+use super::log_retention::{Compaction, LogExtent};
 use crate::consensus::{Input, ReplicaId, Snapshot};
 use crate::replica::events::{Action, StateJob, TransferJob};
 use crate::replica::{Replica, Stopping};
@@ -30,7 +30,7 @@ impl Replica {
     pub(crate) fn compact_log(&mut self) {
         let (node, now) = (&self.node, self.now.at);
         let (base, last) = (node.log().base(), node.last());
-        let log = Log { base, last, applied: node.applied(), followed: node.slowest_followed() };
+        let log = LogExtent { base, last, applied: node.applied(), followed: node.slowest_followed() };
         match self.log_retention.next(log, now) {
             None => {}
             Some(Compaction::Sync) => self.ask_state(StateJob::Sync),

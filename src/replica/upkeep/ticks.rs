@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chat::{ByeCode, NoteCode};
 
-use crate::consensus::{Input, Role, Verdict};
+use crate::consensus::{ChangeVerdict, Input, NodeRole};
 use crate::replica::events::{Action, Ending};
 use crate::replica::{Replica, Stopping};
 use crate::session::messages::News;
@@ -63,7 +63,7 @@ impl Replica {
         self.compare_clocks();
         self.expire_messages();
         for number in self.admin.expire(self.now.at) {
-            self.answer_operator(number, Verdict::Later, None);
+            self.answer_operator(number, ChangeVerdict::Later, None);
         }
         self.end_sessions_that_miss_messages();
         self.go_on_stopping();
@@ -92,18 +92,18 @@ impl Replica {
 
     /// Writes into the log what is new about the condition of the cluster.
     fn tell_operator(&mut self) {
-        let Self { node, cluster, notices, settings, now, stopping, .. } = self;
+        let Self { node, cluster, warnings, settings, now, stopping, .. } = self;
         let now = now.at;
-        let leads = node.status().role == Role::Leader && stopping.is_none();
-        let mut remarks = vec![
-            notices.founding(node.awaited_founders(), node.mode(), now),
-            notices.margin(leads.then(|| cluster.margin(node.applied())), now, cluster.patience),
+        let leads = node.status().role == NodeRole::Leader && stopping.is_none();
+        let mut due = vec![
+            warnings.founding(node.awaited_founders(), node.mode(), now),
+            warnings.margin(leads.then(|| cluster.margin(node.applied())), now, cluster.patience),
             // After a start with an old state or none, which may take a while.
-            notices.progress(settings.me.id, Some(node.applied()), node.commit(), now),
+            warnings.progress(settings.me.id, Some(node.applied()), node.commit(), now),
         ];
         let others = node.book().iter().map(|address| address.id).filter(|id| *id != settings.me.id);
-        remarks.extend(others.map(|id| notices.progress(id, node.matched(id), node.last(), now)));
-        for (level, text) in remarks.into_iter().flatten() {
+        due.extend(others.map(|id| warnings.progress(id, node.matched(id), node.last(), now)));
+        for (level, text) in due.into_iter().flatten() {
             log::log!(level, "{text}");
         }
     }
@@ -149,7 +149,7 @@ impl Replica {
         match &mut self.stopping {
             None => {}
             Some(Stopping::HandingOver(since)) => {
-                let leads = self.node.status().role == Role::Leader;
+                let leads = self.node.status().role == NodeRole::Leader;
                 let waits = leads && !self.cluster.is_alone() && now.duration_since(*since) < HAND_OVER_MAX;
                 if !waits {
                     self.registry.tell_all(&News::Drain(self.farewell));

@@ -5,7 +5,7 @@ use chat::{AccountId, Answer, Command, Outcome, Password, PasswordHash, Query, R
 
 use super::talk::Me;
 use crate::session::jobs::{Job, JobDone};
-use crate::session::messages::{Done, What, unknown};
+use crate::session::messages::{Resolved, What, unknown};
 use crate::session::search::{Found, Search};
 
 impl Me {
@@ -16,7 +16,7 @@ impl Me {
 
     pub(super) async fn answer(&self, what: What) -> Result<Answer, Reply<'static>> {
         match self.ask(what).await? {
-            Done::Answer(answer) => Ok(answer),
+            Resolved::Answer(answer) => Ok(answer),
             other => Err(wrong(&other)),
         }
     }
@@ -31,7 +31,7 @@ impl Me {
 
     pub(super) async fn write(&self, command: Command) -> Result<Outcome, Reply<'static>> {
         match self.ask(What::Write(command)).await? {
-            Done::Outcome(outcome) => Ok(outcome),
+            Resolved::Outcome(outcome) => Ok(outcome),
             other => Err(wrong(&other)),
         }
     }

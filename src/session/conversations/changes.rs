@@ -3,16 +3,16 @@
 
 use bytes::BytesMut;
 use chat::{
-    AccountId, Answer, Change, Command, Context, Done as Granted, ErrCode, Key, Mentions, MessageId, Outcome, Query,
-    Refusal, Reply, RoomChange, RoomRequest, ServerLine, Speaker, Text,
+    AccountId, Answer, Change, Command, Context, Done, ErrCode, Key, Mentions, MessageId, Outcome, Query, Refusal,
+    Reply, RoomChange, RoomRequest, ServerLine, Speaker, Text,
 };
 
 use super::asking::{refused, written, wrong};
 use super::lines::LinesOf;
-use super::talk::{End, Ending, Me};
+use super::talk::{Conclusion, Finish, Me};
 use crate::session::messages::What;
 
-pub async fn make_change(me: Me, speaker: Speaker, key: Option<Key>, change: Change) -> Ending {
+pub async fn make_change(me: Me, speaker: Speaker, key: Option<Key>, change: Change) -> Conclusion {
     let asking = |change| Command::Change { speaker: speaker.clone(), key: key.clone(), change };
     let mut command = asking(change.clone());
     let mut foreseen = me.foresee(command.clone()).await?;
@@ -31,7 +31,7 @@ pub async fn make_change(me: Me, speaker: Speaker, key: Option<Key>, change: Cha
     };
     match (&outcome, change.answer(&outcome)) {
         (Outcome::Refused(refusal), _) => Err(change.refusal(refusal.code).into()),
-        (_, Some(answer)) => Ok(me.done(Granted::Later(&answer))),
+        (_, Some(answer)) => Ok(me.done(Done::Later(&answer))),
         _ => Err(wrong(&outcome)),
     }
 }
@@ -52,7 +52,7 @@ async fn refuse_misnamed(me: &Me, command: &Command) -> Result<(), Reply<'static
 }
 
 /// A `send` to the chat of another message.
-pub async fn reply(me: Me, speaker: Speaker, key: Option<Key>, id: MessageId, text: Text) -> Ending {
+pub async fn reply(me: Me, speaker: Speaker, key: Option<Key>, id: MessageId, text: Text) -> Conclusion {
     let to = match me.read(Query::Partner { account: speaker.id, id, key: key.clone() }).await? {
         Answer::Partner(to) => to,
         other => return Err(refused(&other)),
@@ -63,21 +63,21 @@ pub async fn reply(me: Me, speaker: Speaker, key: Option<Key>, id: MessageId, te
     outcome.reply(&command).map(|reply| me.reply(&reply)).ok_or_else(|| wrong(&outcome))
 }
 
-pub async fn levels(me: Me, speaker: Speaker) -> Ending {
+pub async fn levels(me: Me, speaker: Speaker) -> Conclusion {
     match me.read(Query::Levels(speaker)).await? {
         Answer::Levels(levels) => {
             let lines: String = levels.iter().map(|level| format!("{level}\n")).collect();
-            Ok(End::Lines(BytesMut::from(lines.as_str()), LinesOf::Choices("notify")))
+            Ok(Finish::Lines(BytesMut::from(lines.as_str()), LinesOf::Choices("notify")))
         }
         other => Err(refused(&other)),
     }
 }
 
-pub async fn blocked(me: Me, account: AccountId) -> Ending {
+pub async fn blocked(me: Me, account: AccountId) -> Conclusion {
     match me.read(Query::Blocked(account)).await? {
         Answer::Blocked(names) => {
             let lines = written(names.iter().map(|name| ServerLine::User(name.as_str())));
-            Ok(End::Lines(lines, LinesOf::Choices("block")))
+            Ok(Finish::Lines(lines, LinesOf::Choices("block")))
         }
         other => Err(refused(&other)),
     }

@@ -4,9 +4,9 @@ use chat::{Command, Name, Outcome, Password, PasswordMark, Refusal, Reply, Retry
 
 use super::asking::wrong;
 use super::login::enter;
-use super::talk::{End, Ending, Entry, Me};
+use super::talk::{Conclusion, EnteredBy, Finish, Me};
 
-pub async fn create(me: Me, name: Name, password: Option<Password>) -> Ending {
+pub async fn create(me: Me, name: Name, password: Option<Password>) -> Conclusion {
     if password.is_none() && me.config.require_password {
         return Err(Refusal::password_required().into());
     }
@@ -23,7 +23,7 @@ pub async fn create(me: Me, name: Name, password: Option<Password>) -> Ending {
         Outcome::Created(id) => id,
         other => return Err(not_created(&other)),
     };
-    enter(&me, Speaker { name: name.clone(), id }, Entry::Create(mark)).await.map_err(|_| {
+    enter(&me, Speaker { name: name.clone(), id }, EnteredBy::Create(mark)).await.map_err(|_| {
         // The account exists: only `UNKNOWN` allows for that.
         Reply::retry(RetryCode::Unknown, format!("{name} was created, but you are not logged in; log in"))
     })
@@ -37,12 +37,12 @@ fn not_created(outcome: &Outcome) -> Reply<'static> {
 }
 
 /// A new password. It logs out all other connections of the account. `under`: the password with which the connection has logged in.
-pub async fn passwd(me: Me, speaker: Speaker, under: Option<PasswordMark>, new: Password) -> Ending {
+pub async fn passwd(me: Me, speaker: Speaker, under: Option<PasswordMark>, new: Password) -> Conclusion {
     let password = me.hash(Some(speaker.id), new).await?;
     let mark = PasswordMark::of(Some(&password));
     let command = Command::Passwd { speaker, under, password };
     let outcome = me.write(command.clone()).await?;
     let Some(reply) = outcome.reply(&command) else { return Err(wrong(&outcome)) };
     let end = me.reply(&reply);
-    Ok(if outcome == Outcome::PasswordSet { End::Password(mark) } else { end })
+    Ok(if outcome == Outcome::PasswordSet { Finish::Password(mark) } else { end })
 }

@@ -4,15 +4,14 @@
 //! [`SessionConfig::only_sends`]: crate::session::SessionConfig::only_sends
 
 use chat::{
-    Answer, Command, Context, Done as Granted, ErrCode, File, Key, Mentions, Name, Outcome, Query, Refusal, Speaker,
-    Text,
+    Answer, Command, Context, Done, ErrCode, File, Key, Mentions, Name, Outcome, Query, Refusal, Speaker, Text,
 };
 
 use super::asking::{refused, wrong};
-use super::talk::{Ending, Me};
-use crate::session::messages::{Done, FileRequest, Keepers, What, unknown};
+use super::talk::{Conclusion, Me};
+use crate::session::messages::{FileRequest, Keepers, Resolved, What, unknown};
 
-pub async fn file(me: Me, speaker: Speaker, asked: FileRequest) -> Ending {
+pub async fn file(me: Me, speaker: Speaker, asked: FileRequest) -> Conclusion {
     match asked {
         FileRequest::Of(id) => {
             me.needs_login();
@@ -24,16 +23,16 @@ pub async fn file(me: Me, speaker: Speaker, asked: FileRequest) -> Ending {
                 other => return Err(refused(&other)),
             };
             me.keep(&file, Keepers::This).await?;
-            Ok(me.done(Granted::Later(&format!("file|{file}"))))
+            Ok(me.done(Done::Later(&format!("file|{file}"))))
         }
         FileRequest::May { to, text } => {
             let command = message(speaker, me.key.clone(), (to, text), None);
             match me.foresee(command.clone()).await? {
-                None => Ok(me.done(Granted::Later("file"))),
+                None => Ok(me.done(Done::Later("file"))),
                 // There was a request with this key. `Send` compares the two, because the file is not known yet.
-                Some(Outcome::Sent { .. }) => Ok(me.done(Granted::Later("file|known"))),
+                Some(Outcome::Sent { .. }) => Ok(me.done(Done::Later("file|known"))),
                 Some(Outcome::Refused(Refusal { code: ErrCode::KeyReused, .. })) => {
-                    Ok(me.done(Granted::Later("file|known")))
+                    Ok(me.done(Done::Later("file|known")))
                 }
                 Some(outcome) => outcome.reply(&command).map(|reply| me.reply(&reply)).ok_or_else(|| wrong(&outcome)),
             }
@@ -59,7 +58,7 @@ fn message(speaker: Speaker, key: Option<Key>, (to, text): (Name, Text), file: O
 impl Me {
     async fn keep(&self, file: &File, by: Keepers) -> Result<(), chat::Reply<'static>> {
         match self.ask(What::KeepFile(file.hash, file.bytes, by)).await? {
-            Done::Kept => Ok(()),
+            Resolved::Kept => Ok(()),
             other => Err(wrong(&other)),
         }
     }

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
-use chat::{Done as Granted, Name};
+use chat::{Done, Name};
 
 /// The lines of an answer that are not printed yet.
 #[derive(Debug)]
@@ -46,16 +46,16 @@ impl LinesLeft {
     }
 
     /// `words`: for an answer that has no type.
-    pub(crate) fn done<'a>(&'a self, words: &'a mut String) -> Granted<'a> {
+    pub(crate) fn done<'a>(&'a self, words: &'a mut String) -> Done<'a> {
         let shown = self.shown;
         match &self.of {
-            LinesOf::List(matching) => Granted::List { shown, matching: *matching },
-            LinesOf::Rooms(matching) => Granted::Rooms { shown, matching: *matching },
-            LinesOf::Members(room, all) => Granted::Members { room: room.as_str(), shown, all: *all },
-            LinesOf::Chats => Granted::Chats { count: shown },
+            LinesOf::List(matching) => Done::List { shown, matching: *matching },
+            LinesOf::Rooms(matching) => Done::Rooms { shown, matching: *matching },
+            LinesOf::Members(room, all) => Done::Members { room: room.as_str(), shown, all: *all },
+            LinesOf::Chats => Done::Chats { count: shown },
             LinesOf::Choices(request) => {
                 *words = format!("{request}|{shown}");
-                Granted::Later(words)
+                Done::Later(words)
             }
         }
     }

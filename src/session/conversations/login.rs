@@ -11,14 +11,14 @@ use chat::{
 use sha2::{Digest, Sha256};
 
 use super::asking::{refused, wrong};
-use super::talk::{End, Ending, Entrance, Entry, Me};
+use super::talk::{Conclusion, EnteredBy, Entrance, Finish, Me};
 use super::tickets;
-use crate::session::messages::{Done, What};
+use crate::session::messages::{Resolved, What};
 
 /// Ids of accounts are smaller.
 const STANDS_IN: u64 = 1 << 63;
 
-pub async fn login(me: Me, name: Name, given: Option<Password>) -> Ending {
+pub async fn login(me: Me, name: Name, given: Option<Password>) -> Conclusion {
     // A ticket needs no slow hash, so it does not wait in that queue, behind the guesses of others.
     let given = match given {
         Some(ticket) if ticket.is_ticket() => return by_ticket(&me, name, ticket).await,
@@ -51,10 +51,10 @@ pub async fn login(me: Me, name: Name, given: Option<Password>) -> Ending {
         // Only who has the password is told.
         return Err(Refusal::suspended().into());
     }
-    enter(&me, Speaker { name, id }, Entry::Password(mark)).await
+    enter(&me, Speaker { name, id }, EnteredBy::Password(mark)).await
 }
 
-async fn by_ticket(me: &Me, name: Name, ticket: Password) -> Ending {
+async fn by_ticket(me: &Me, name: Name, ticket: Password) -> Conclusion {
     let speaker = match me.read(Query::Ticket(name.clone(), tickets::hash(&ticket))).await? {
         Answer::Speaker(speaker) => speaker,
         Answer::Refused(code) => return refuse(me, Refusal::of(code), stand_in(&name, "ticket"), None).await,
@@ -73,36 +73,36 @@ async fn by_ticket(me: &Me, name: Name, ticket: Password) -> Ending {
             return refuse(me, Refusal::has_no_password(), stand_in(&speaker.name, "ticket"), None).await;
         }
     }
-    enter(me, speaker, Entry::Ticket(ticket)).await
+    enter(me, speaker, EnteredBy::Ticket(ticket)).await
 }
 
 /// The connection speaks for the account from now on.
-pub async fn enter(me: &Me, speaker: Speaker, by: Entry) -> Ending {
+pub async fn enter(me: &Me, speaker: Speaker, by: EnteredBy) -> Conclusion {
     if me.config.only_sends {
-        return Ok(End::Entered(Entrance { speaker, entered: None, by }));
+        return Ok(Finish::Entered(Entrance { speaker, entered: None, by }));
     }
     let grounds = match &by {
-        Entry::Create(mark) | Entry::Password(mark) => Grounds::Password(*mark),
-        Entry::Ticket(ticket) => Grounds::Ticket(tickets::hash(ticket)),
+        EnteredBy::Create(mark) | EnteredBy::Password(mark) => Grounds::Password(*mark),
+        EnteredBy::Ticket(ticket) => Grounds::Ticket(tickets::hash(ticket)),
     };
     match me.ask(What::Enter { name: speaker.name.clone(), account: speaker.id, grounds: Some(grounds) }).await? {
-        Done::Entered(Ok(entered)) => Ok(End::Entered(Entrance { speaker, entered: Some(entered), by })),
-        Done::Entered(Err(ErrCode::Forbidden)) => Err(Refusal::suspended().into()),
-        Done::Entered(Err(_)) if me.config.hides_names => Err(wrong_password(me)),
-        Done::Entered(Err(why)) => Err(Reply::err(why)),
+        Resolved::Entered(Ok(entered)) => Ok(Finish::Entered(Entrance { speaker, entered: Some(entered), by })),
+        Resolved::Entered(Err(ErrCode::Forbidden)) => Err(Refusal::suspended().into()),
+        Resolved::Entered(Err(_)) if me.config.hides_names => Err(wrong_password(me)),
+        Resolved::Entered(Err(why)) => Err(Reply::err(why)),
         other => Err(wrong(&other)),
     }
 }
 
-pub async fn logout(me: Me, name: Name) -> Ending {
+pub async fn logout(me: Me, name: Name) -> Conclusion {
     match me.ask(What::Leave).await? {
-        Done::Left => Ok(End::Left(name)),
+        Resolved::Left => Ok(Finish::Left(name)),
         other => Err(wrong(&other)),
     }
 }
 
 /// `account` counts the failure where names are hidden. `given` is the password: how long a check takes depends on it.
-async fn refuse(me: &Me, why: Refusal, account: AccountId, given: Option<Password>) -> Ending {
+async fn refuse(me: &Me, why: Refusal, account: AccountId, given: Option<Password>) -> Conclusion {
     if me.config.hides_names {
         let given = given.or_else(|| Password::new("-")).expect("it is not empty");
         me.check(account, given, PasswordHash::of_no_password()).await?;

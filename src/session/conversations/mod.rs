@@ -2,7 +2,7 @@
 //!
 //! The core polls a function when the answer to its question has come ([`talk`]). So it reads like a blocking one, and the
 //! simulator runs it as it is. A `retry` to any question ends it, and changes nothing more. What the connection is changes at the
-//! end only: see [`talk::End`].
+//! end only: see [`talk::Finish`].
 //!
 //! Requests that many wait for at once, or that are told from outside how to go on, have explicit steps instead: `send`, `deliver`,
 //! `delete`, and an `ack` of many messages.

@@ -1,16 +1,16 @@
 //! `list` and `who`: names of accounts. A regex is searched by another thread.
 
-use chat::{Answer, Done as Granted, Name, Pattern, Query, ServerLine};
+use chat::{Answer, Done, Name, Pattern, Query, ServerLine};
 
 use super::asking::{refused, written, wrong};
 use super::lines::LinesOf;
-use super::talk::{End, Ending, Me};
+use super::talk::{Conclusion, Finish, Me};
 use crate::session::limits::WHO_PAGE_NAMES;
-use crate::session::messages::{Done, What};
+use crate::session::messages::{Resolved, What};
 use crate::session::search::{Found, Search};
 
 /// All accounts.
-pub async fn list(me: Me, pattern: Option<Pattern>, after: Option<Name>) -> Ending {
+pub async fn list(me: Me, pattern: Option<Pattern>, after: Option<Name>) -> Conclusion {
     // The file of the state does not contain these yet.
     let now = match me.read(Query::Names).await? {
         Answer::Names(now) => now,
@@ -19,18 +19,18 @@ pub async fn list(me: Me, pattern: Option<Pattern>, after: Option<Name>) -> Endi
     match me.search(Search::All { pattern, after, limit: me.config.list, now }).await? {
         Found::Names { names, matching } => {
             let lines = written(names.iter().map(|name| ServerLine::User(name.as_str())));
-            Ok(End::Lines(lines, LinesOf::List(matching)))
+            Ok(Finish::Lines(lines, LinesOf::List(matching)))
         }
         other => Err(wrong(&other)),
     }
 }
 
 /// Those that are online. Each page is what this replica knows when it is asked.
-pub async fn who(me: Me, pattern: Option<Pattern>) -> Ending {
+pub async fn who(me: Me, pattern: Option<Pattern>) -> Conclusion {
     let (mut count, mut after) = (0, None);
     loop {
         let mut names = match me.ask(What::Who { after, limit: WHO_PAGE_NAMES }).await? {
-            Done::Who(names) => names,
+            Resolved::Who(names) => names,
             other => return Err(wrong(&other)),
         };
         after = if names.len() < WHO_PAGE_NAMES { None } else { names.last().cloned() };
@@ -43,7 +43,7 @@ pub async fn who(me: Me, pattern: Option<Pattern>) -> Ending {
         count += names.len() as u64;
         names.into_iter().for_each(|name| me.print(&ServerLine::User(name.as_str())));
         if after.is_none() {
-            return Ok(me.done(Granted::Who { count }));
+            return Ok(me.done(Done::Who { count }));
         }
         me.room().await?;
     }

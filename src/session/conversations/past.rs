@@ -8,12 +8,12 @@
 use std::cmp::Reverse;
 
 use chat::{
-    AccountId, Answer, Change, ChoiceRequest, Choosing, Command, Done as Granted, FOUND_MAX, MessageId, Query, Reply,
-    RetryCode, Scope, Speaker, Wanted,
+    AccountId, Answer, Change, ChoiceRequest, Choosing, Command, Done, FOUND_MAX, MessageId, Query, Reply, RetryCode,
+    Scope, Speaker, Wanted,
 };
 
 use super::asking::{refused, wrong};
-use super::talk::{Ending, Me};
+use super::talk::{Conclusion, Me};
 use crate::session::messages::What;
 use crate::session::search::{Found, Search};
 
@@ -22,10 +22,10 @@ const UNINDEXED_MAX: usize = 10_000;
 /// Changed messages that are named at a time.
 const CHANGED_STEP: usize = 1_000;
 
-pub async fn history(me: Me, account: AccountId, query: Query) -> Ending {
+pub async fn history(me: Me, account: AccountId, query: Query) -> Conclusion {
     me.needs_login();
     let count = print(&me, account, What::Read(query)).await?;
-    Ok(me.done(Granted::History { count }))
+    Ok(me.done(Done::History { count }))
 }
 
 /// First what is known about the messages, then the messages. Returns how many they are.
@@ -53,7 +53,7 @@ async fn print(me: &Me, account: AccountId, mut next: What) -> Result<u64, Reply
     }
 }
 
-pub async fn find(me: Me, speaker: Speaker, wanted: Wanted) -> Ending {
+pub async fn find(me: Me, speaker: Speaker, wanted: Wanted) -> Conclusion {
     me.needs_login();
     let mut scope = scope(&me, &speaker, &wanted).await?;
     if !scope.is_followed {
@@ -82,7 +82,7 @@ pub async fn find(me: Me, speaker: Speaker, wanted: Wanted) -> Ending {
     ids.drain(..ids.len().saturating_sub(FOUND_MAX));
     let next = Query::HistoryRest { account: speaker.id, mailbox: None, ids, noted: 0, bytes_max: me.room().await? };
     let count = print(&me, speaker.id, What::ReadLocal(next)).await?;
-    Ok(me.done(Granted::Later(&format!("find|{count}"))))
+    Ok(me.done(Done::Later(&format!("find|{count}"))))
 }
 
 async fn scope(me: &Me, speaker: &Speaker, wanted: &Wanted) -> Result<Scope, Reply<'static>> {

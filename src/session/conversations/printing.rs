@@ -5,10 +5,10 @@
 use chat::Reply;
 
 use crate::session::barrier::Step;
-use crate::session::core::Core;
+use crate::session::core::SessionCore;
 use crate::session::limits::RETRY_PAUSE;
 
-impl Core {
+impl SessionCore {
     /// Prints as many of the lines that are left as there is room for.
     pub(crate) fn print_lines(&mut self) {
         if !matches!(self.step(), Some(Step::PrintLines(_))) {

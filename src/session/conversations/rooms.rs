@@ -1,27 +1,25 @@
 //! `rooms` and `members`; `chats` and `read`: what an account has not read yet.
 
-use chat::{
-    AccountId, Answer, ChatShown, Done as Granted, MemberShown, Name, Outcome, Pattern, Point, Query, ReadMark, Room,
-};
+use chat::{AccountId, Answer, ChatShown, Done, MemberShown, Name, Outcome, Pattern, Point, Query, ReadMark, Room};
 
 use super::asking::{refused, written, wrong};
 use super::lines::LinesOf;
-use super::talk::{End, Ending, Me};
+use super::talk::{Conclusion, Finish, Me};
 use crate::session::limits::ROOMS_PER_LOOK;
-use crate::session::messages::{Done, What};
+use crate::session::messages::{Resolved, What};
 use crate::session::search::{Found, Search};
 
-pub async fn members(me: Me, account: AccountId, room: Name, after: Option<Name>) -> Ending {
+pub async fn members(me: Me, account: AccountId, room: Name, after: Option<Name>) -> Conclusion {
     match me.read(Query::Members { account, room: room.clone(), after, limit: me.config.list }).await? {
         Answer::Members { members, all } => {
-            Ok(End::Lines(written(members.iter().map(MemberShown::line)), LinesOf::Members(room, all)))
+            Ok(Finish::Lines(written(members.iter().map(MemberShown::line)), LinesOf::Members(room, all)))
         }
         other => Err(refused(&other)),
     }
 }
 
 /// Looks at some rooms at a time, so that all of them hold up neither the state nor the matcher.
-pub async fn rooms(me: Me, account: AccountId, pattern: Option<Pattern>, after: Option<Name>) -> Ending {
+pub async fn rooms(me: Me, account: AccountId, pattern: Option<Pattern>, after: Option<Name>) -> Conclusion {
     me.needs_login();
     let (mut found, mut matching) = (Vec::new(), 0);
     let mut next = What::Read(Query::Rooms { account, after, limit: ROOMS_PER_LOOK });
@@ -41,21 +39,21 @@ pub async fn rooms(me: Me, account: AccountId, pattern: Option<Pattern>, after: 
         matching += page.len() as u64;
         found.extend(page.into_iter().take(me.config.list.saturating_sub(found.len())));
         if after.is_none() {
-            return Ok(End::Lines(written(found.iter().map(Room::line)), LinesOf::Rooms(matching)));
+            return Ok(Finish::Lines(written(found.iter().map(Room::line)), LinesOf::Rooms(matching)));
         }
         next = What::ReadLocal(Query::Rooms { account, after, limit: ROOMS_PER_LOOK });
     }
 }
 
-pub async fn chats(me: Me, query: Query) -> Ending {
+pub async fn chats(me: Me, query: Query) -> Conclusion {
     match me.read(query).await? {
-        Answer::Chats(chats) => Ok(End::Lines(written(chats.iter().map(ChatShown::line)), LinesOf::Chats)),
+        Answer::Chats(chats) => Ok(Finish::Lines(written(chats.iter().map(ChatShown::line)), LinesOf::Chats)),
         other => Err(refused(&other)),
     }
 }
 
 /// A mark never moves back, and one that stays costs no entry.
-pub async fn read(me: Me, account: AccountId, chat: Name, up_to: Point) -> Ending {
+pub async fn read(me: Me, account: AccountId, chat: Name, up_to: Point) -> Conclusion {
     me.needs_login();
     let (stands, up_to) = match me.read(Query::Read { account, chat: chat.clone(), up_to }).await? {
         Answer::Read { stands, up_to } => (stands, up_to),
@@ -63,9 +61,9 @@ pub async fn read(me: Me, account: AccountId, chat: Name, up_to: Point) -> Endin
     };
     if up_to > stands.up_to {
         match me.ask(What::MarkRead(ReadMark { up_to, ..stands })).await? {
-            Done::Outcome(Outcome::Marked) => {}
+            Resolved::Outcome(Outcome::Marked) => {}
             other => return Err(wrong(&other)),
         }
     }
-    Ok(me.done(Granted::Read { chat: chat.as_str(), up_to }))
+    Ok(me.done(Done::Read { chat: chat.as_str(), up_to }))
 }

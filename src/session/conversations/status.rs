@@ -1,14 +1,14 @@
 //! `status`: the replicas, as this one knows them.
 
-use chat::{Done as Granted, ReplicaLine, Role, ServerLine};
+use chat::{Done, ReplicaLine, Role, ServerLine};
 
 use super::asking::wrong;
-use super::talk::{Ending, Me};
-use crate::session::messages::{DetailStatus, Done, DoorStatus, What};
+use super::talk::{Conclusion, Me};
+use crate::session::messages::{DetailStatus, DoorStatus, Resolved, What};
 
-pub async fn status(me: Me) -> Ending {
+pub async fn status(me: Me) -> Conclusion {
     let status = match me.ask(What::Status).await? {
-        Done::Status(status) => status,
+        Resolved::Status(status) => status,
         other => return Err(wrong(&other)),
     };
     for replica in &status.replicas {
@@ -27,7 +27,7 @@ pub async fn status(me: Me) -> Ending {
     for DetailStatus { id, what, value } in &status.details {
         me.print(&ServerLine::Detail { replica: (*id).into(), what, value });
     }
-    Ok(me.done(Granted::Status {
+    Ok(me.done(Done::Status {
         replica: status.this.into(),
         leader: Some(status.leader.into()).filter(|leader| *leader != 0),
         term: status.term,

@@ -11,12 +11,12 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use bytes::BytesMut;
-use chat::{Done as Granted, Key, Name, Password, PasswordMark, Reply, ServerLine, Speaker};
+use chat::{Done, Key, Name, Password, PasswordMark, Reply, ServerLine, Speaker};
 
 use super::lines::LinesOf;
 use crate::session::SessionConfig;
 use crate::session::jobs::{Job, JobDone};
-use crate::session::messages::{Done, Entered, RetryLater, What, unknown};
+use crate::session::messages::{Entered, Resolved, RetryLater, What, unknown};
 
 /// One thing at a time: first the question, then its answer.
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ pub(crate) enum Exchange {
     Free,
     Asks(What),
     Starts(Job),
-    Answered(Result<Done, RetryLater>),
+    Answered(Result<Resolved, RetryLater>),
     Worked(JobDone),
     WantsRoom,
     /// For a page of so many bytes.
@@ -34,7 +34,7 @@ pub(crate) enum Exchange {
 
 /// Between [`Me`] and [`Talk`].
 #[derive(Default)]
-struct Wire {
+struct TalkCells {
     line: Cell<Exchange>,
     /// The output of the connection. The core lends it for the time of a poll.
     output: RefCell<BytesMut>,
@@ -45,7 +45,7 @@ struct Wire {
 
 /// The end that a conversation has.
 pub(crate) struct Me {
-    wire: Rc<Wire>,
+    wire: Rc<TalkCells>,
     pub(crate) config: Arc<SessionConfig>,
     /// Of the request.
     pub(crate) key: Option<Key>,
@@ -53,7 +53,7 @@ pub(crate) struct Me {
 
 impl Me {
     /// Asks the Replicator. With `?`, a `retry` ends the conversation.
-    pub(crate) fn ask(&self, what: What) -> impl Future<Output = Result<Done, Reply<'static>>> {
+    pub(crate) fn ask(&self, what: What) -> impl Future<Output = Result<Resolved, Reply<'static>>> {
         let answer = self.exchange(Exchange::Asks(what));
         async {
             match answer.await {
@@ -101,14 +101,14 @@ impl Me {
     }
 
     /// Prints the final line.
-    pub(crate) fn done(&self, done: Granted<'_>) -> End {
+    pub(crate) fn done(&self, done: Done<'_>) -> Finish {
         self.reply(&Reply::Ok(done))
     }
 
     /// The same for any reply.
-    pub(crate) fn reply(&self, reply: &Reply<'_>) -> End {
+    pub(crate) fn reply(&self, reply: &Reply<'_>) -> Finish {
         reply.write(self.key.as_ref(), &mut self.wire.output.borrow_mut());
-        End::Answered
+        Finish::Answered
     }
 
     /// The question is on the line when this returns, so the conversation does not keep it while it waits.
@@ -132,11 +132,11 @@ fn not_asked() -> Reply<'static> {
 }
 
 /// What a conversation comes to. An error is its final line.
-pub(crate) type Ending = Result<End, Reply<'static>>;
+pub(crate) type Conclusion = Result<Finish, Reply<'static>>;
 
 /// What the core does at the end, besides the final line.
 #[derive(Debug)]
-pub(crate) enum End {
+pub(crate) enum Finish {
     /// The final line is printed.
     Answered,
     /// The same, and the connection can revoke this ticket.
@@ -156,12 +156,12 @@ pub(crate) struct Entrance {
     pub(crate) speaker: Speaker,
     /// `None`: the connection only sends.
     pub(crate) entered: Option<Entered>,
-    pub(crate) by: Entry,
+    pub(crate) by: EnteredBy,
 }
 
 /// The way in which a connection came to speak for an account.
 #[derive(Debug)]
-pub(crate) enum Entry {
+pub(crate) enum EnteredBy {
     Create(PasswordMark),
     /// Also without a password, if the account has none.
     Password(PasswordMark),
@@ -170,26 +170,26 @@ pub(crate) enum Entry {
 
 /// The end that the core has. If it is dropped, the conversation is over.
 pub(crate) struct Talk {
-    wire: Rc<Wire>,
+    wire: Rc<TalkCells>,
     /// Some of its lines are in the output: nothing may come between them.
     pub(crate) prints: bool,
     /// Of the function.
     name: &'static str,
-    rest: Pin<Box<dyn Future<Output = Ending>>>,
+    rest: Pin<Box<dyn Future<Output = Conclusion>>>,
 }
 
 impl Talk {
     pub(crate) fn new<F>(config: &Arc<SessionConfig>, key: Option<Key>, conversation: impl FnOnce(Me) -> F) -> Self
     where
-        F: Future<Output = Ending> + 'static,
+        F: Future<Output = Conclusion> + 'static,
     {
-        let wire = Rc::<Wire>::default();
+        let wire = Rc::<TalkCells>::default();
         let me = Me { wire: wire.clone(), config: config.clone(), key };
         Self { wire, prints: false, name: std::any::type_name::<F>(), rest: Box::pin(conversation(me)) }
     }
 
     /// Gives it the answer to its last question; [`Exchange::Free`] at first.
-    pub(crate) fn go_on(&mut self, answer: Exchange, output: &mut BytesMut) -> Poll<Ending> {
+    pub(crate) fn go_on(&mut self, answer: Exchange, output: &mut BytesMut) -> Poll<Conclusion> {
         let before = output.len();
         self.wire.line.set(answer);
         self.wire.output.replace(std::mem::take(output));
@@ -201,7 +201,7 @@ impl Talk {
 
     /// Bytes of memory.
     pub(crate) fn held(&self) -> usize {
-        size_of::<Wire>() + size_of_val(&*self.rest) + self.wire.holds.get()
+        size_of::<TalkCells>() + size_of_val(&*self.rest) + self.wire.holds.get()
     }
 
     pub(crate) fn needs_login(&self) -> bool {
@@ -244,7 +244,7 @@ mod tests {
         let rest = (2..102).map(MessageId).collect();
         let page =
             Answer::History { about: bytes::Bytes::new(), messages, rest, noted: 0, mailbox: Some(AccountId(1)) };
-        let answer = Exchange::Answered(Ok(Done::Answer(page)));
+        let answer = Exchange::Answered(Ok(Resolved::Answer(page)));
         assert!(talk.go_on(answer, &mut output).is_pending() && matches!(talk.question(), Exchange::WantsRoom));
         assert_eq!((&output[..], talk.held() - before), (&line[..], 100 * size_of::<MessageId>()));
         assert!(line.is_unique(), "the page is still in memory");

@@ -2,18 +2,18 @@
 
 use std::task::Poll;
 
-use chat::{Done as Granted, NoteCode, Reply};
+use chat::{Done, NoteCode, Reply};
 
 use super::lines::LinesLeft;
-use super::talk::{End, Ending, Entrance, Entry, Exchange, Me, Talk};
+use super::talk::{Conclusion, EnteredBy, Entrance, Exchange, Finish, Me, Talk};
 use crate::session::barrier::Step;
-use crate::session::core::{Core, Ticket};
+use crate::session::core::{SessionCore, Ticket};
 
-impl Core {
+impl SessionCore {
     /// Begins a conversation, for the barrier that was just opened.
     pub(crate) fn begin_talk<F>(&mut self, conversation: impl FnOnce(Me) -> F)
     where
-        F: Future<Output = Ending> + 'static,
+        F: Future<Output = Conclusion> + 'static,
     {
         let key = self.barrier().key.clone();
         let talk = Talk::new(&self.config, key, conversation);
@@ -53,23 +53,23 @@ impl Core {
         self.barrier.is_none()
     }
 
-    fn end_talk(&mut self, end: End) {
+    fn end_talk(&mut self, end: Finish) {
         match end {
-            End::Answered => self.close_barrier(),
-            End::Ticket(text) => {
+            Finish::Answered => self.close_barrier(),
+            Finish::Ticket(text) => {
                 self.close_barrier();
                 self.holds_ticket(text);
             }
-            End::Password(mark) => {
+            Finish::Password(mark) => {
                 self.close_barrier();
                 self.under = Some(mark);
             }
-            End::Entered(entrance) => self.entered(entrance),
-            End::Left(name) => {
+            Finish::Entered(entrance) => self.entered(entrance),
+            Finish::Left(name) => {
                 self.left();
-                self.finish(&Reply::Ok(Granted::Logout { name: name.as_str() }));
+                self.finish(&Reply::Ok(Done::Logout { name: name.as_str() }));
             }
-            End::Lines(lines, of) => {
+            Finish::Lines(lines, of) => {
                 self.barrier().step = Step::PrintLines(LinesLeft::new(lines, of, self.now));
                 self.print_lines();
             }
@@ -78,7 +78,7 @@ impl Core {
 
     fn entered(&mut self, Entrance { speaker, entered, by }: Entrance) {
         let Some(entered) = entered else {
-            self.finish(&Reply::Ok(Granted::Login { name: speaker.name.as_str(), undelivered: 0 }));
+            self.finish(&Reply::Ok(Done::Login { name: speaker.name.as_str(), undelivered: 0 }));
             self.speaker = Some(speaker);
             return;
         };
@@ -90,13 +90,13 @@ impl Core {
         self.notes.retain(|(code, _)| *code != NoteCode::LoggedOut);
         let (name, undelivered) = (speaker.name.as_str(), entered.undelivered);
         let done = match by {
-            Entry::Create(_) => Granted::Create { name },
-            Entry::Password(_) | Entry::Ticket(_) => Granted::Login { name, undelivered },
+            EnteredBy::Create(_) => Done::Create { name },
+            EnteredBy::Password(_) | EnteredBy::Ticket(_) => Done::Login { name, undelivered },
         };
         self.finish(&Reply::Ok(done));
         (self.ticket, self.under) = match by {
-            Entry::Ticket(text) => (Some(Ticket { text, is_login: true }), None),
-            Entry::Create(mark) | Entry::Password(mark) => (None, Some(mark)),
+            EnteredBy::Ticket(text) => (Some(Ticket { text, is_login: true }), None),
+            EnteredBy::Create(mark) | EnteredBy::Password(mark) => (None, Some(mark)),
         };
         (self.speaker, self.has_logged_in) = (Some(speaker), true);
     }

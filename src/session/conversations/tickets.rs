@@ -7,18 +7,18 @@
 pub(super) mod push;
 
 use chat::{
-    Answer, Command, Done as Granted, Name, Outcome, Password, PasswordMark, Query, Refusal, Reply, Secret, Speaker,
-    TicketHash,
+    Answer, Command, Done, Name, Outcome, Password, PasswordMark, Query, Refusal, Reply, Speaker, TicketHash,
+    TicketText,
 };
 use sha2::{Digest, Sha256};
 
 use super::asking::{refused, wrong};
-use super::talk::{End, Ending, Me};
+use super::talk::{Conclusion, Finish, Me};
 use crate::session::jobs::{Job, JobDone};
-use crate::session::messages::{Done, What, unknown};
+use crate::session::messages::{Resolved, What, unknown};
 
 /// The ticket that a request is about.
-pub enum Wanted {
+pub enum WhichTicket {
     /// A new one. `under`: the password with which the connection has logged in.
     New { under: Option<PasswordMark> },
     /// The one with which the connection has logged in.
@@ -32,9 +32,9 @@ pub fn hash(ticket: &Password) -> TicketHash {
     TicketHash(Sha256::digest(ticket.as_str()).into())
 }
 
-pub async fn ticket(me: Me, speaker: Speaker, wanted: Wanted) -> Ending {
+pub async fn ticket(me: Me, speaker: Speaker, wanted: WhichTicket) -> Conclusion {
     let under = match wanted {
-        Wanted::Ended(ticket) => {
+        WhichTicket::Ended(ticket) => {
             let command = Command::Ticket { speaker, under: None, ticket, ends: true };
             return match me.write(command).await? {
                 Outcome::Ticket => Ok(show(&me, None)),
@@ -42,13 +42,13 @@ pub async fn ticket(me: Me, speaker: Speaker, wanted: Wanted) -> Ending {
             };
         }
         // The same ticket again, if it is still valid.
-        Wanted::Same(ticket) => {
+        WhichTicket::Same(ticket) => {
             return match me.read(Query::Ticket(speaker.name, hash(&ticket))).await? {
                 Answer::Speaker(_) => Ok(show(&me, Some(ticket))),
                 other => Err(refused(&other)),
             };
         }
-        Wanted::New { under } => under,
+        WhichTicket::New { under } => under,
     };
     let ticket = match me.start(Job::Draw).await? {
         JobDone::Drawn(bits) => Password::ticket(bits),
@@ -62,17 +62,17 @@ pub async fn ticket(me: Me, speaker: Speaker, wanted: Wanted) -> Ending {
 }
 
 /// Revokes a ticket of which the client has only the hash. The answer is the same if there is none, and costs no entry.
-pub async fn revoke(me: Me, name: Name, ticket: TicketHash) -> Ending {
-    if let Done::Answer(Answer::Speaker(speaker)) = me.ask(What::Read(Query::Ticket(name, ticket))).await? {
+pub async fn revoke(me: Me, name: Name, ticket: TicketHash) -> Conclusion {
+    if let Resolved::Answer(Answer::Speaker(speaker)) = me.ask(What::Read(Query::Ticket(name, ticket))).await? {
         me.write(Command::Ticket { speaker, under: None, ticket, ends: true }).await?;
     }
     Ok(show(&me, None))
 }
 
 /// `None`: one was revoked.
-fn show(me: &Me, ticket: Option<Password>) -> End {
-    let end = me.done(Granted::Ticket { ticket: Secret(ticket.as_ref().map_or("", Password::as_str)) });
-    ticket.map_or(end, End::Ticket)
+fn show(me: &Me, ticket: Option<Password>) -> Finish {
+    let end = me.done(Done::Ticket { ticket: TicketText(ticket.as_ref().map_or("", Password::as_str)) });
+    ticket.map_or(end, Finish::Ticket)
 }
 
 fn not_given(outcome: Outcome) -> Reply<'static> {

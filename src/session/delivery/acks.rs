@@ -9,10 +9,10 @@ use chat::{Answer, Key, MessageId, Outcome, Query, Reply, RetryCode, Speaker};
 
 use super::unacked::ACK_MESSAGES_MAX;
 use crate::session::barrier::{Acking, Step};
-use crate::session::core::Core;
-use crate::session::messages::{Done, RetryLater, What, unknown};
+use crate::session::core::SessionCore;
+use crate::session::messages::{Resolved, RetryLater, What, unknown};
 
-impl Core {
+impl SessionCore {
     /// `false`: it must wait until earlier requests are answered.
     pub(crate) fn begin_ack(&mut self, key: Option<Key>, cost: usize, speaker: Speaker, id: MessageId) -> bool {
         let is_long = self.mailbox.unacked.are_many();
@@ -44,22 +44,24 @@ impl Core {
         self.ask_next(What::ReadLocal(query), Step::Ack(acking));
     }
 
-    pub(crate) fn ack_answered(&mut self, mut acking: Acking, result: Result<Done, RetryLater>) {
+    pub(crate) fn ack_answered(&mut self, mut acking: Acking, result: Result<Resolved, RetryLater>) {
         // Each step has the whole time of a request.
         self.barrier().arrived = self.now;
         match result {
-            Ok(Done::Answer(Answer::Foreseen(None)) | Done::Outcome(Outcome::Acked(_))) => self.continue_ack(acking),
-            Ok(Done::Answer(Answer::AckStep(Some(to)))) => {
+            Ok(Resolved::Answer(Answer::Foreseen(None)) | Resolved::Outcome(Outcome::Acked(_))) => {
+                self.continue_ack(acking)
+            }
+            Ok(Resolved::Answer(Answer::AckStep(Some(to)))) => {
                 acking.is_begun = true;
                 self.ask_next(What::Write(acking.command(None, to)), Step::Ack(acking));
             }
-            Ok(Done::Answer(Answer::AckStep(None))) => {
+            Ok(Resolved::Answer(Answer::AckStep(None))) => {
                 if let Some(barrier) = self.barrier.take() {
                     let key = barrier.key.as_ref();
                     self.write(key, barrier.cost, acking.command(key, acking.id));
                 }
             }
-            Ok(Done::Answer(Answer::Foreseen(Some(outcome))) | Done::Outcome(outcome)) => {
+            Ok(Resolved::Answer(Answer::Foreseen(Some(outcome))) | Resolved::Outcome(outcome)) => {
                 let command = acking.command(None, acking.id);
                 self.finish(&outcome.reply(&command).unwrap_or(unknown()));
             }

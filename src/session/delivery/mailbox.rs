@@ -8,7 +8,7 @@ use crate::session::messages::Slot;
 
 /// Of the account that the connection speaks for.
 #[derive(Debug, Default)]
-pub(crate) struct Mailbox {
+pub(crate) struct SessionMailbox {
     pub(crate) account: AccountId,
     pub(crate) shown: Shown,
     /// All pushes up to this one are marked, or will be.
@@ -19,7 +19,7 @@ pub(crate) struct Mailbox {
     pub(crate) missed_to: MessageId,
     /// The last page was not the end of the mailbox.
     pub(crate) has_more: bool,
-    pub(crate) feed: Option<Feed>,
+    pub(crate) feed: Option<Refetch>,
     /// How often in a row the missed messages were not in the mailbox.
     pub(crate) vain_feeds: u8,
     /// The messages that an `ack` could mark.
@@ -35,7 +35,7 @@ pub(crate) struct Mailbox {
 
 /// The missed messages were asked for.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Feed {
+pub(crate) struct Refetch {
     pub(crate) slot: Slot,
     /// The newest that was known to be missed then.
     pub(crate) missed_to: MessageId,
@@ -49,7 +49,7 @@ pub(crate) struct Marking {
     pub(crate) marks: Ready,
 }
 
-impl Mailbox {
+impl SessionMailbox {
     /// The connection speaks for the account from now on.
     pub(crate) fn enter(&mut self, account: AccountId, pushes_after: MessageId) {
         self.leave();

@@ -26,16 +26,16 @@ const GROWTH: usize = 64;
 const KEPT_CAPACITY: usize = GROWTH;
 
 const _: () = {
-    let ranges = RANGES_MAX * (size_of::<Run>() + size_of::<IdRange>());
-    assert!(UNACKNOWLEDGED_MAX * size_of::<Waiting>() + ranges <= MARKS_BYTES_MAX);
+    let ranges = RANGES_MAX * (size_of::<IdRun>() + size_of::<IdRange>());
+    assert!(UNACKNOWLEDGED_MAX * size_of::<IdStep>() + ranges <= MARKS_BYTES_MAX);
 };
 
 /// The marks of one connection, in the order of its output.
 #[derive(Debug, Default)]
 pub struct Marks {
     /// All but the first of each run.
-    waiting: VecDeque<Waiting>,
-    runs: VecDeque<Run>,
+    waiting: VecDeque<IdStep>,
+    runs: VecDeque<IdRun>,
     ready: Vec<(AccountId, IdRange)>,
     /// The number of messages in `ready`, at most.
     ready_messages: usize,
@@ -64,14 +64,14 @@ impl Ready {
 
 /// A message, by its distances to the one before.
 #[derive(Clone, Copy, Debug)]
-struct Waiting {
+struct IdStep {
     output_bytes: u16,
     ids: u16,
 }
 
 /// A message, and those that follow it at small distances.
 #[derive(Debug)]
-struct Run {
+struct IdRun {
     account: AccountId,
     /// The end of its line in the output.
     end: u64,
@@ -96,9 +96,9 @@ impl Marks {
             if self.waiting.len() == self.waiting.capacity() {
                 self.waiting.reserve_exact(GROWTH);
             }
-            self.waiting.push_back(Waiting { output_bytes, ids: ids_past });
+            self.waiting.push_back(IdStep { output_bytes, ids: ids_past });
         } else {
-            self.runs.push_back(Run { account, end, ids, more: 0, last: (end, ids.to) });
+            self.runs.push_back(IdRun { account, end, ids, more: 0, last: (end, ids.to) });
         }
     }
 
@@ -116,8 +116,8 @@ impl Marks {
     /// Bytes of memory.
     #[cfg(test)]
     pub fn held(&self) -> usize {
-        self.waiting.capacity() * size_of::<Waiting>()
-            + self.runs.capacity() * size_of::<Run>()
+        self.waiting.capacity() * size_of::<IdStep>()
+            + self.runs.capacity() * size_of::<IdRun>()
             + self.ready.capacity() * size_of::<(AccountId, IdRange)>()
     }
 

@@ -32,39 +32,39 @@ pub(super) mod tests;
 pub(super) mod unacked;
 
 use bytes::Bytes;
-use chat::{AccountId, Answer, Done as Granted, IdRange, MessageId, NoteCode, Query, Rendered, Reply};
+use chat::{AccountId, Answer, Done, IdRange, MessageId, NoteCode, Query, Rendered, Reply};
 
 use super::barrier::{Deliver, DeliverStep, Step};
-use super::core::{Core, Phase};
+use super::core::{SessionCore, SessionPhase};
 use super::limits::PAGE_MESSAGES;
-use super::messages::{Done, Pushed, RetryLater, What};
-use mailbox::{Feed, Marking};
+use super::messages::{PushKind, Resolved, RetryLater, What};
+use mailbox::{Marking, Refetch};
 
 /// After so many tries, [`super::limits::RETRY_PAUSE`] apart, a missed message that is not in the mailbox counts as removed.
 const VAIN_FEEDS_MAX: u8 = 8;
 
-impl Core {
+impl SessionCore {
     // ---- pushes
 
-    pub(super) fn push(&mut self, account: AccountId, id: MessageId, line: &Bytes, kind: Pushed) {
+    pub(super) fn push(&mut self, account: AccountId, id: MessageId, line: &Bytes, kind: PushKind) {
         if self.speaker.as_ref().is_none_or(|speaker| speaker.id != account) {
             return;
         }
         let is_late = id <= self.mailbox.shown.pushed_to;
         let is_behind = self.mailbox.is_behind();
         match kind {
-            Pushed::Event if id <= self.mailbox.shown.pushes_after => {}
-            _ if is_late && kind != Pushed::Event => {}
-            Pushed::Own if is_behind => self.mailbox.own.push(id),
-            Pushed::Own => self.mailbox.shown.pushed_to = id,
+            PushKind::Event if id <= self.mailbox.shown.pushes_after => {}
+            _ if is_late && kind != PushKind::Event => {}
+            PushKind::Own if is_behind => self.mailbox.own.push(id),
+            PushKind::Own => self.mailbox.shown.pushed_to = id,
             _ => {
                 let has_room = self.mailbox.marks.has_room() && self.window.may_push(&self.held(), line.len());
                 let is_shown = !is_behind && !self.is_printing() && !self.owes_reply() && has_room;
                 match kind {
-                    Pushed::Event if is_shown && !is_late => self.output.bytes.extend_from_slice(line),
-                    Pushed::Event => self.miss_events(account),
+                    PushKind::Event if is_shown && !is_late => self.output.bytes.extend_from_slice(line),
+                    PushKind::Event => self.miss_events(account),
                     _ if !is_shown => self.mailbox.miss(id),
-                    Pushed::Received => self.show_push(id, line),
+                    PushKind::Received => self.show_push(id, line),
                     _ => self.show_seen(id, line),
                 }
             }
@@ -122,7 +122,7 @@ impl Core {
             let query = self.received(bytes_max);
             let slot = self.ask(self.now, What::ReadLocal(query));
             let expected = self.window.page_takes(bytes_max);
-            self.mailbox.feed = Some(Feed { slot, missed_to: self.mailbox.missed_to, expected });
+            self.mailbox.feed = Some(Refetch { slot, missed_to: self.mailbox.missed_to, expected });
         }
     }
 
@@ -131,10 +131,10 @@ impl Core {
         Query::Feed { account, after, limit: PAGE_MESSAGES, bytes_max }
     }
 
-    pub(super) fn fed(&mut self, result: Result<Done, RetryLater>) {
+    pub(super) fn fed(&mut self, result: Result<Resolved, RetryLater>) {
         let Some(feed) = self.mailbox.feed.take() else { return };
         match result {
-            Ok(Done::Answer(Answer::Received { messages, rest })) => {
+            Ok(Resolved::Answer(Answer::Received { messages, rest })) => {
                 self.take_received(&messages, rest, feed.missed_to);
             }
             Ok(other) => debug_assert!(false, "{other:?} is no feed"),
@@ -321,7 +321,7 @@ impl Core {
     fn finish_deliver(&mut self, left: u64) {
         if let Some(Deliver { count, .. }) = self.deliver() {
             let count = *count;
-            self.finish(&Reply::Ok(Granted::Deliver { count, left }));
+            self.finish(&Reply::Ok(Done::Deliver { count, left }));
         }
     }
 
@@ -329,7 +329,7 @@ impl Core {
 
     /// Submits marks that are ready: one submission at a time, for one account.
     pub(super) fn submit_marks(&mut self) {
-        if self.phase == Phase::Ending {
+        if self.phase == SessionPhase::Ending {
             self.submit_last_marks();
         } else if self.mailbox.marking.is_none()
             && !self.paused
@@ -347,7 +347,7 @@ impl Core {
         }
     }
 
-    pub(super) fn marked(&mut self, result: Result<Done, RetryLater>) {
+    pub(super) fn marked(&mut self, result: Result<Resolved, RetryLater>) {
         let Some(marking) = self.mailbox.marking.take() else { return };
         let Err(later) = result else { return };
         if self.mailbox.manual {

@@ -12,7 +12,7 @@ use super::backlog::Missed;
 use super::marks::UNACKNOWLEDGED_MAX;
 use crate::session::core::Watch;
 use crate::session::limits::PAGE_MESSAGES;
-use crate::session::messages::{News, Pushed, What};
+use crate::session::messages::{News, PushKind, What};
 use crate::session::tests::testkit::{World, assert_lines, ids, last};
 use crate::tier::runs;
 
@@ -154,7 +154,7 @@ fn what_is_missed_and_not_in_the_mailbox_is_looked_for_and_then_given_up() {
     world.conns[1].drains = false;
     world.conns[1].send("help\n".repeat(100).as_bytes());
     let line = bytes::Bytes::from(format!("msg|1000|eve|x|{}\n", "removed ".repeat(1000)));
-    world.conns[1].core.news(vec![News::Push { account, id: MessageId(1000), line, kind: Pushed::Received }]);
+    world.conns[1].core.news(vec![News::Push { account, id: MessageId(1000), line, kind: PushKind::Received }]);
     world.conns[1].drains = true;
     world.conns[1].move_on(u64::MAX / 2, u64::MAX / 2);
     world.replica.asked.clear();
@@ -328,7 +328,7 @@ fn after_logout_or_a_switch_no_push_for_the_account_before_comes() {
     world.serve(0);
     let Some(News::Push { account, line, .. }) = world.conns[1].news.pop_back() else { panic!("the push") };
     world.say(1, "2|eve");
-    world.conns[1].news.push_back(News::Push { account, id: MessageId(1000), line, kind: Pushed::Received });
+    world.conns[1].news.push_back(News::Push { account, id: MessageId(1000), line, kind: PushKind::Received });
     world.run();
     assert_eq!(ids(&world.conns[1].hear()), [0; 0], "its account decides, not its age");
 }

@@ -11,13 +11,13 @@ pub const ACK_MESSAGES_MAX: usize = 512;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Unacked {
-    older: Shown,
-    newer: Shown,
+    older: ShownSpan,
+    newer: ShownSpan,
 }
 
 /// Messages that a connection was shown.
 #[derive(Clone, Copy, Debug, Default)]
-struct Shown {
+struct ShownSpan {
     count: usize,
     /// No id among them is greater.
     to: MessageId,
@@ -25,7 +25,7 @@ struct Shown {
 
 impl Unacked {
     pub fn shown(&mut self, id: MessageId) {
-        self.newer = Shown { count: self.newer.count + 1, to: self.newer.to.max(id) };
+        self.newer = ShownSpan { count: self.newer.count + 1, to: self.newer.to.max(id) };
     }
 
     pub fn acked(&mut self, id: MessageId) {
@@ -33,7 +33,7 @@ impl Unacked {
             self.older = std::mem::take(&mut self.newer);
         }
         if id >= self.older.to {
-            self.older = Shown::default();
+            self.older = ShownSpan::default();
         }
     }
 

@@ -20,7 +20,7 @@ pub struct Credit(u64);
 
 /// What to do with the next write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum CreditVerdict {
     Go,
     /// Until the others are answered.
     Wait,
@@ -35,13 +35,13 @@ impl Default for Credit {
 }
 
 impl Credit {
-    pub fn verdict(&self, under_way_bytes: u64, entry_bytes: u64) -> Verdict {
+    pub fn verdict(&self, under_way_bytes: u64, entry_bytes: u64) -> CreditVerdict {
         if under_way_bytes + entry_bytes <= self.0 {
-            Verdict::Go
+            CreditVerdict::Go
         } else if under_way_bytes > 0 {
-            Verdict::Wait
+            CreditVerdict::Wait
         } else {
-            Verdict::Examine
+            CreditVerdict::Examine
         }
     }
 
@@ -68,7 +68,7 @@ mod tests {
         let mut sum = 0;
         for _ in 0..rounds {
             let mut under_way = 0;
-            while credit.verdict(under_way, line) == Verdict::Go && under_way < UNDER_WAY_BYTES_MAX {
+            while credit.verdict(under_way, line) == CreditVerdict::Go && under_way < UNDER_WAY_BYTES_MAX {
                 under_way += line;
             }
             sum += under_way;
@@ -82,10 +82,10 @@ mod tests {
     fn what_is_accepted_is_soon_pipelined_and_one_refusal_ends_that() {
         let mut credit = Credit::default();
         rounds(&mut credit, 60, 7, true);
-        assert_eq!(credit.verdict(200 * 1024, 60), Verdict::Go);
+        assert_eq!(credit.verdict(200 * 1024, 60), CreditVerdict::Go);
         credit.refused();
-        assert_eq!(credit.verdict(0, 60), Verdict::Examine);
-        assert_eq!(credit.verdict(60, 60), Verdict::Wait);
+        assert_eq!(credit.verdict(0, 60), CreditVerdict::Examine);
+        assert_eq!(credit.verdict(60, 60), CreditVerdict::Wait);
     }
 
     #[test]

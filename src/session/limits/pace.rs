@@ -17,7 +17,7 @@ const REFUSALS_MIN: u32 = 100;
 
 /// What to do with the next request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum PaceVerdict {
     /// Begin it, and call [`Pace::begun`].
     Begin,
     /// Until then.
@@ -42,19 +42,19 @@ impl Pace {
         Self { rate, full_at: now, refusals: 0 }
     }
 
-    pub fn verdict(&mut self, now: Instant, arrived: Instant) -> Verdict {
+    pub fn verdict(&mut self, now: Instant, arrived: Instant) -> PaceVerdict {
         let begins = (self.full_at.max(now) + self.token()).checked_sub(BURST.max(self.token())).unwrap_or(now);
         if begins <= now {
-            return Verdict::Begin;
+            return PaceVerdict::Begin;
         }
         if begins.saturating_duration_since(arrived) <= DELAY_MAX {
-            return Verdict::Wait(begins);
+            return PaceVerdict::Wait(begins);
         }
         self.refusals = self.refusals.saturating_add(1);
         if self.refusals > self.rate.get().saturating_mul(REFUSALS_MAX_SECONDS).max(REFUSALS_MIN) {
-            Verdict::Flood
+            PaceVerdict::Flood
         } else {
-            Verdict::SlowDown
+            PaceVerdict::SlowDown
         }
     }
 
@@ -92,7 +92,7 @@ mod tests {
     /// Takes what is allowed at once.
     fn burst(pace: &mut Pace, now: Instant) -> u32 {
         let mut count = 0;
-        while pace.verdict(now, now) == Verdict::Begin {
+        while pace.verdict(now, now) == PaceVerdict::Begin {
             pace.begun(now);
             count += 1;
         }
@@ -104,7 +104,7 @@ mod tests {
         let start = Instant::now();
         let mut pace = pace(10, start);
         assert_eq!(burst(&mut pace, start), 10);
-        assert_eq!(pace.verdict(start, start), Verdict::Wait(start + 100 * MS));
+        assert_eq!(pace.verdict(start, start), PaceVerdict::Wait(start + 100 * MS));
         assert_eq!(burst(&mut pace, start + 100 * MS), 1);
         assert_eq!(burst(&mut pace, start + 5_000 * MS), 10, "no more is saved up than a second's worth");
     }
@@ -115,7 +115,7 @@ mod tests {
         let mut pace = pace(10, start);
         for n in 0..1_000 {
             let now = start + n * 100 * MS;
-            assert_eq!(pace.verdict(now, now), Verdict::Begin, "request {n}");
+            assert_eq!(pace.verdict(now, now), PaceVerdict::Begin, "request {n}");
             pace.begun(now);
         }
     }
@@ -128,7 +128,7 @@ mod tests {
         for _ in 0..50 {
             burst(&mut pace, now);
             for _ in 0..REFUSALS_MIN {
-                assert_eq!(pace.verdict(now, now.checked_sub(DELAY_MAX).unwrap_or(start)), Verdict::SlowDown);
+                assert_eq!(pace.verdict(now, now.checked_sub(DELAY_MAX).unwrap_or(start)), PaceVerdict::SlowDown);
             }
             now += 3 * BURST;
         }
@@ -139,10 +139,10 @@ mod tests {
         let start = Instant::now();
         let mut slowest = pace(1, start);
         assert_eq!(burst(&mut slowest, start), 1);
-        assert_eq!(slowest.verdict(start, start), Verdict::Wait(start + 1_000 * MS));
+        assert_eq!(slowest.verdict(start, start), PaceVerdict::Wait(start + 1_000 * MS));
         let mut fastest = pace(u32::MAX, start);
         for n in 0..10_000 {
-            assert_eq!(fastest.verdict(start, start), Verdict::Begin, "request {n}");
+            assert_eq!(fastest.verdict(start, start), PaceVerdict::Begin, "request {n}");
             fastest.begun(start);
         }
     }

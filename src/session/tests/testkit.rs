@@ -10,11 +10,11 @@ use chat::{
 };
 
 use crate::session::SessionConfig;
-use crate::session::core::Core;
+use crate::session::core::SessionCore;
 use crate::session::jobs::{Job, JobDone};
 use crate::session::limits::window::Window;
 use crate::session::messages::{
-    AsOf, Ask, ClusterStatus, Done, Entered, News, Pushed, ReplicaStatus, RetryLater, SessionId, What,
+    AsOf, Ask, ClusterStatus, Entered, News, PushKind, ReplicaStatus, Resolved, RetryLater, SessionId, What,
 };
 
 const ALL: usize = usize::MAX;
@@ -64,19 +64,19 @@ impl Replica {
         news
     }
 
-    fn perform(&mut self, session: SessionId, what: What, news: &mut Vec<(SessionId, News)>) -> Done {
+    fn perform(&mut self, session: SessionId, what: What, news: &mut Vec<(SessionId, News)>) -> Resolved {
         self.asker = Some(session);
         match what {
-            What::Write(command) => Done::Outcome(self.apply(&command, news)),
+            What::Write(command) => Resolved::Outcome(self.apply(&command, news)),
             What::Mark { account, ranges, .. } => {
-                Done::Outcome(self.apply(&Command::Mark { marks: vec![(account, ranges)], reads: vec![] }, news))
+                Resolved::Outcome(self.apply(&Command::Mark { marks: vec![(account, ranges)], reads: vec![] }, news))
             }
             What::MarkRead(mark) => {
-                Done::Outcome(self.apply(&Command::Mark { marks: vec![], reads: vec![mark] }, news))
+                Resolved::Outcome(self.apply(&Command::Mark { marks: vec![], reads: vec![mark] }, news))
             }
-            What::Read(query) | What::ReadLocal(query) => Done::Answer(self.answer(&query)),
+            What::Read(query) | What::ReadLocal(query) => Resolved::Answer(self.answer(&query)),
             What::Enter { name, account, grounds } => {
-                Done::Entered(match self.answer(&Query::Login(name, account, grounds)) {
+                Resolved::Entered(match self.answer(&Query::Login(name, account, grounds)) {
                     Answer::Login(LoggedIn { undelivered, .. }) => {
                         self.speakers.insert(session, account);
                         Ok(Entered { pushes_after: MessageId(self.index), undelivered })
@@ -87,11 +87,11 @@ impl Replica {
             }
             What::Leave => {
                 self.speakers.remove(&session);
-                Done::Left
+                Resolved::Left
             }
-            What::KeepFile(..) => Done::Kept,
-            What::Who { after, limit } => Done::Who(self.online(after.as_ref(), limit)),
-            What::Status => Done::Status(Arc::new(ClusterStatus {
+            What::KeepFile(..) => Resolved::Kept,
+            What::Who { after, limit } => Resolved::Who(self.online(after.as_ref(), limit)),
+            What::Status => Resolved::Status(Arc::new(ClusterStatus {
                 replicas: vec![ReplicaStatus {
                     id: 1,
                     role: "leader",
@@ -149,17 +149,17 @@ impl Replica {
         let Ok(outcome) = apply(&mut self.storage, self.index, Millis(0), online, &Quota::NONE, command, &mut effects);
         for effect in effects {
             match effect {
-                Effect::Push { to, from, message, notes: _ } => {
-                    let (id, line, kind) = (message.id, message.line(), Pushed::Received);
+                Effect::Push { to, from, message, facts: _ } => {
+                    let (id, line, kind) = (message.id, message.line(), PushKind::Received);
                     self.tell(to, &News::Push { account: to, id, line: line.clone(), kind }, news);
                     if from != to {
-                        self.tell(from, &News::Push { account: from, id, line, kind: Pushed::Seen }, news);
+                        self.tell(from, &News::Push { account: from, id, line, kind: PushKind::Seen }, news);
                     }
                 }
                 Effect::Said { room, message, .. } => {
                     let Ok(members) = self.storage.members(room, None, ALL);
                     for account in members.into_iter().map(|member| member.account) {
-                        let (id, line, kind) = (message.id, message.line(), Pushed::Seen);
+                        let (id, line, kind) = (message.id, message.line(), PushKind::Seen);
                         self.tell(account, &News::Push { account, id, line, kind }, news);
                     }
                 }
@@ -179,10 +179,10 @@ impl Replica {
         for (session, _) in self.speakers.iter().filter(|(_, id)| **id == account) {
             let mut piece = piece.clone();
             if let News::Push { kind, .. } = &mut piece
-                && *kind == Pushed::Seen
+                && *kind == PushKind::Seen
                 && self.asker == Some(*session)
             {
-                *kind = Pushed::Own;
+                *kind = PushKind::Own;
             }
             news.push((*session, piece));
         }
@@ -221,7 +221,7 @@ pub(crate) fn word(what: &What) -> &'static str {
 
 /// One connection: its core, and a socket that takes as much as the test says.
 pub(crate) struct Conn {
-    pub(crate) core: Core,
+    pub(crate) core: SessionCore,
     /// Sent by the peer, but not read.
     unread: VecDeque<u8>,
     has_ended: bool,
@@ -246,7 +246,7 @@ impl Conn {
     pub(crate) fn new(config: SessionConfig) -> Self {
         Self {
             held_max: Window::new(config.line_bytes).bytes_max(),
-            core: Core::new(Arc::new(config), Instant::now()),
+            core: SessionCore::new(Arc::new(config), Instant::now()),
             unread: VecDeque::new(),
             has_ended: false,
             output: Vec::new(),
@@ -356,7 +356,7 @@ impl Conn {
     }
 }
 
-impl Core {
+impl SessionCore {
     /// Bytes of memory that it holds, apart from the output that is not taken yet.
     pub(crate) fn held_beside_output(&self) -> usize {
         let held = self.held();

@@ -24,7 +24,7 @@ pub struct History {
     log: LogReader,
     archive: Option<PathBuf>,
     /// Where the last read ended: reading on costs nothing.
-    rows: RefCell<Option<Rows>>,
+    rows: RefCell<Option<ArchiveRows>>,
 }
 
 impl History {
@@ -62,7 +62,7 @@ impl History {
         for stretch in
             self.stretches()?.into_iter().rev().filter(|stretch| first <= stretch.first && stretch.first <= upto)
         {
-            let (mut rows, mut found) = (Rows::open(dir, stretch)?, None);
+            let (mut rows, mut found) = (ArchiveRows::open(dir, stretch)?, None);
             while let Some(entry) = rows.next()?.filter(|entry| entry.index <= upto) {
                 found = if entry.time <= time { Some(entry.index) } else { found };
             }
@@ -95,7 +95,7 @@ impl History {
             let mut rows = match kept.take().filter(|rows| rows.next == next) {
                 Some(rows) => rows,
                 None => match self.stretches()?.into_iter().rev().find(|stretch| stretch.holds(next)) {
-                    Some(stretch) => Rows::open_at(dir, stretch, next)?,
+                    Some(stretch) => ArchiveRows::open_at(dir, stretch, next)?,
                     None => break,
                 },
             };
@@ -118,7 +118,7 @@ impl History {
 }
 
 /// The rows of one file, in order.
-pub(super) struct Rows {
+pub(super) struct ArchiveRows {
     path: PathBuf,
     from: BufReader<GzDecoder<File>>,
     cluster: ClusterId,
@@ -126,13 +126,13 @@ pub(super) struct Rows {
     last: Index,
 }
 
-impl std::fmt::Debug for Rows {
+impl std::fmt::Debug for ArchiveRows {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Rows({}, at {})", self.path.display(), self.next)
     }
 }
 
-impl Rows {
+impl ArchiveRows {
     pub fn open(dir: &Path, stretch: Stretch) -> Result<Self, StorageError> {
         let path = stretch.path(dir);
         let fail = |error| StorageError::io("read", &path)(error);

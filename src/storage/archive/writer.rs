@@ -7,7 +7,7 @@ use std::path::Path;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
-use super::reader::Rows;
+use super::reader::ArchiveRows;
 use super::{END, FILE_ENTRIES_MAX, HEAD, PART, Stretch, stretches};
 use crate::consensus::{ClusterId, Entry, Index};
 use crate::storage::db;
@@ -85,7 +85,7 @@ fn write_row(out: &mut impl Write, entry: &Entry) -> std::io::Result<()> {
 /// Refuses to add to the archive of another history: of another cluster, or of one that was left behind by `recover`.
 fn continues(log: &LogReader, dir: &Path, newest: Stretch, cluster: ClusterId) -> Result<(), StorageError> {
     let other = || StorageError::OtherArchive(dir.to_owned());
-    let mut rows = Rows::open(dir, newest)?;
+    let mut rows = ArchiveRows::open(dir, newest)?;
     if rows.cluster() != cluster {
         return Err(other());
     }

@@ -48,7 +48,7 @@ fn digest_at(index: u64) -> u64 {
 /// The state after an entry, as the tools derive it.
 fn derived(dir: &Path, to: u64) -> u64 {
     let history = History::open(dir, None).expect("there is a log");
-    let origin = Origin::find(&history, dir).expect("it reads").expect("there is a base state");
+    let origin = StateSource::find(&history, dir).expect("it reads").expect("there is a base state");
     let into = self::dir();
     let mut state = origin.state(into.path(), &history.log().owner().expect("one")).expect("a scratch state");
     let from = Sources { log: dir, archive: None };
@@ -58,7 +58,7 @@ fn derived(dir: &Path, to: u64) -> u64 {
 
 fn first(dir: &Path) -> Option<(u64, u64)> {
     let history = History::open(dir, None).expect("there is a log");
-    Origin::find(&history, dir).expect("it reads").map(|origin| (origin.at.0, origin.time))
+    StateSource::find(&history, dir).expect("it reads").map(|origin| (origin.at.0, origin.time))
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn the_log_waits_for_a_tool_that_reads_an_earlier_base_state() {
     let mark = advance(dir.path(), 200).expect("it can go");
     cut(&mut opened, mark);
     let history = History::open(dir.path(), None).expect("there is a log");
-    let origin = Origin::find(&history, dir.path()).expect("it reads").expect("there is a base state");
+    let origin = StateSource::find(&history, dir.path()).expect("it reads").expect("there is a base state");
     let held = BaseState::of(dir.path()).advance(Index(300), &mut || false);
     assert!(matches!(held, Err(StorageError::BeingRead)), "{held:?}");
     drop(origin);

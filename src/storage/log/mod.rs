@@ -32,7 +32,7 @@ use std::path::Path;
 use rusqlite::{Connection, TransactionBehavior, params};
 
 use crate::consensus::{Base, Batch, Body, Entry, Format, Index, Member, Run, Term};
-use crate::machine::body::Kind;
+use crate::machine::body::BodyKind;
 use crate::storage::db;
 use crate::storage::error::StorageError;
 use crate::storage::number::{Bits, Num};
@@ -186,7 +186,7 @@ impl LogStore {
     pub(super) fn allowed_behind(&self, index: Index) -> Result<Format, StorageError> {
         let sql = "SELECT idx FROM entries WHERE idx > ?1 AND kind IN (?2, ?3)";
         let mut statement = self.conn.prepare(sql)?;
-        let kinds = params![Num(index.0), Kind::Allow as u8, Kind::Founding as u8];
+        let kinds = params![Num(index.0), BodyKind::Allow as u8, BodyKind::Founding as u8];
         let found = statement.query_map(kinds, |row| row.get::<_, Num>(0))?;
         let mut newest = Format(0);
         for Num(index) in found.collect::<Result<Vec<_>, _>>()? {

@@ -10,7 +10,7 @@ use rusqlite::types::ValueRef;
 use rusqlite::{Connection, Row, params};
 
 use crate::consensus::{Entry, Index, Term};
-use crate::machine::body::{self, Kind};
+use crate::machine::body::{self, BodyKind};
 use crate::storage::db::inserts::Inserts;
 use crate::storage::error::StorageError;
 use crate::storage::number::Num;
@@ -32,7 +32,7 @@ pub struct Cells {
 #[doc(hidden)]
 impl Cells {
     pub fn of(entry: &Entry) -> Self {
-        let kind = Kind::of(&entry.body) as u8;
+        let kind = BodyKind::of(&entry.body) as u8;
         let line = match body::line(&entry.body) {
             Cow::Borrowed(line) => Bytes::copy_from_slice(line),
             Cow::Owned(line) => Bytes::from(line),
@@ -50,7 +50,7 @@ impl Cells {
             return Err(damaged("its checksum does not match"));
         }
         // It is what was written: by a later release.
-        let kind = Kind::from_number(kind).ok_or(StorageError::Newer)?;
+        let kind = BodyKind::from_number(kind).ok_or(StorageError::Newer)?;
         let body = body::parse(kind, line).map_err(|_| damaged("its line cannot be read"))?;
         Ok(Entry { index, term: Term(term), time, body })
     }
@@ -70,7 +70,7 @@ fn crc(index: Index, term: Term, time: u64, kind: u8, line: &[u8]) -> u32 {
 /// Adds entries, in the caller's transaction.
 pub(super) fn insert(conn: &Connection, entries: &[Entry]) -> Result<(), StorageError> {
     INSERTS.run(conn, entries.iter(), |Entry { index, term, time, body }, values| {
-        let (kind, line) = (Kind::of(body) as u8, body::line(body));
+        let (kind, line) = (BodyKind::of(body) as u8, body::line(body));
         let crc = crc(*index, *term, *time, kind, &line);
         // Text where it is text, so that it can be read with any tool; what is not stays the bytes it is.
         let value = if line.is_ascii() || str::from_utf8(&line).is_ok() {

@@ -174,7 +174,7 @@ fn a_copy_is_the_state_after_some_commit_while_its_writer_goes_on() {
         });
         let mut copies = 0;
         while !done.load(Ordering::Acquire) || copies == 0 {
-            let copy = Outgoing::make(dir.path()).expect("a copy").expect("nothing is cut").snapshot.clone();
+            let copy = OutgoingSnapshot::make(dir.path()).expect("a copy").expect("nothing is cut").snapshot.clone();
             if copy.base.index > Index(0) {
                 let known = known.lock().expect("nobody panics with it");
                 assert_eq!(known.get(&copy.base.index), Some(&copy.base.digest));
@@ -185,7 +185,7 @@ fn a_copy_is_the_state_after_some_commit_while_its_writer_goes_on() {
 }
 
 /// Sends a copy in pieces. Returns what is fetched.
-fn send(outgoing: &Outgoing, to: &Path) -> Incoming {
+fn send(outgoing: &OutgoingSnapshot, to: &Path) -> Incoming {
     const PIECE: usize = 7_000;
     let mut incoming = Incoming::begin(to, outgoing.snapshot.clone()).expect("it begins");
     while !incoming.is_whole() {
@@ -203,7 +203,7 @@ fn fetched(source: &Opened, from: &Path, to: &Path) -> Snapshot {
     let me = opened.recovered.me;
     log(&mut opened, 10);
     apply_to(&mut opened.state, 5);
-    let copy = Outgoing::make(from).expect("a copy").expect("nothing is cut meanwhile");
+    let copy = OutgoingSnapshot::make(from).expect("a copy").expect("nothing is cut meanwhile");
     assert_eq!(copy.snapshot.base.index, source.state.applied());
     assert_eq!(copy.snapshot.named, [entry(1), entry(NAMED)]);
     send(&copy, to).finish(me, CLUSTER).expect("it is whole")
@@ -292,7 +292,7 @@ fn another_copy_is_not_taken_for_the_one_that_the_log_names() {
     install(to.path(), TARGET, CLUSTER, &copy).expect("the log begins again");
     log(&mut source, LAST + 9);
     apply_to(&mut source.state, LAST + 9);
-    let other = Outgoing::make(from.path()).expect("a copy").expect("nothing is cut meanwhile");
+    let other = OutgoingSnapshot::make(from.path()).expect("a copy").expect("nothing is cut meanwhile");
     send(&other, to.path()).finish(member(2), CLUSTER).expect("it is whole");
     let error = open(to.path(), TARGET, CLUSTER).map(drop).expect_err("it is refused");
     assert!(matches!(error, StorageError::StateLost { base: Index(LAST), applied: Index(5) }), "{error}");
@@ -302,7 +302,7 @@ fn another_copy_is_not_taken_for_the_one_that_the_log_names() {
 fn a_copy_that_is_not_what_was_offered_is_refused() {
     let (from, to) = (dir(), dir());
     let _source = source(from.path());
-    let copy = Outgoing::make(from.path()).expect("a copy").expect("nothing is cut meanwhile");
+    let copy = OutgoingSnapshot::make(from.path()).expect("a copy").expect("nothing is cut meanwhile");
     let incoming = send(&copy, to.path());
     let part = to.path().join(INCOMING_PART);
     let mut bytes = fs::read(&part).expect("it reads");
@@ -324,8 +324,8 @@ fn a_copy_is_gone_on_with_after_a_start_from_what_was_synced() {
     const PIECE: usize = 7_000;
     let (from, to) = (dir(), dir());
     let mut source = source(from.path());
-    let copy = Outgoing::make(from.path()).expect("a copy").expect("nothing is cut meanwhile");
-    let begin = |copy: &Outgoing| Incoming::begin(to.path(), copy.snapshot.clone()).expect("it begins");
+    let copy = OutgoingSnapshot::make(from.path()).expect("a copy").expect("nothing is cut meanwhile");
+    let begin = |copy: &OutgoingSnapshot| Incoming::begin(to.path(), copy.snapshot.clone()).expect("it begins");
     let write = |incoming: &mut Incoming| {
         let piece = copy.read(incoming.offset(), PIECE).expect("it reads");
         incoming.write(incoming.offset(), &piece).expect("it is written")
@@ -357,7 +357,7 @@ fn a_copy_is_gone_on_with_after_a_start_from_what_was_synced() {
     log(&mut source, LAST + 9);
     apply_to(&mut source.state, LAST + 9);
     drop(copy);
-    let other = Outgoing::make(from.path()).expect("a copy").expect("nothing is cut meanwhile");
+    let other = OutgoingSnapshot::make(from.path()).expect("a copy").expect("nothing is cut meanwhile");
     assert_eq!(begin(&other).offset(), 0);
 }
 
@@ -369,7 +369,7 @@ fn a_log_does_not_begin_behind_a_copy_that_is_not_there() {
     let copy = fetched(&source, from.path(), to.path());
     log(&mut source, LAST + 9);
     apply_to(&mut source.state, LAST + 9);
-    let other = Outgoing::make(from.path()).expect("a copy").expect("nothing is cut meanwhile");
+    let other = OutgoingSnapshot::make(from.path()).expect("a copy").expect("nothing is cut meanwhile");
     send(&other, to.path()).finish(member(2), CLUSTER).expect("it is whole");
     assert!(!install(to.path(), TARGET, CLUSTER, &copy).expect("it looks"));
     Incoming::discard_whole(to.path()).expect("removed");
@@ -397,9 +397,9 @@ fn a_copy_that_cannot_be_made_leaves_nothing() {
     let fresh = self::dir();
     drop(at(fresh.path(), SOURCE));
     fs::copy(fresh.path().join("state.db"), dir.path().join("state.db")).expect("copied");
-    assert!(Outgoing::make(dir.path()).expect("it is tried").is_none());
+    assert!(OutgoingSnapshot::make(dir.path()).expect("it is tried").is_none());
     fs::write(dir.path().join("state.db"), &old[..old.len() / 2]).expect("written");
-    Outgoing::make(dir.path()).expect_err("it is damaged");
+    OutgoingSnapshot::make(dir.path()).expect_err("it is damaged");
     assert!(!dir.path().join(OUTGOING_PART).exists());
     assert!(matches!(require_room(dir.path(), u64::MAX / 2), Err(StorageError::NoRoom { .. })));
 }

@@ -2,13 +2,13 @@
 
 use chat::limits::VIEW_READ_MAX;
 use chat::{
-    Account, AccountId, Choice, Date, Delivery, Departure, Entry, FileHash, HistoryPage, IdRange, Key, KeyMemory,
-    Member, Message, MessageId, Millis, Name, NamesNow, Note, Notice, OPERATOR, PasswordHash, PushKey, Received, Room,
-    Storage, Subscribed, Subscription, Text, TicketHash,
+    Account, AccountId, Choice, Date, Delivery, Departure, Fact, FileHash, HistoryPage, IdRange, Key, KeyMemory,
+    MailboxItem, Message, MessageId, Millis, Name, NamesNow, Notice, OPERATOR, PasswordHash, PushKey, Received, Room,
+    RoomMember, Storage, Subscribed, Subscription, Text, TicketHash,
 };
 use rusqlite::params;
 
-use super::{Progress, StateStore};
+use super::{Extent, StateStore};
 use crate::storage::error::StorageError;
 use crate::storage::number::Num;
 use crate::storage::state::tables::pages;
@@ -53,7 +53,7 @@ impl Storage for StateStore {
     }
 
     fn names_now(&self) -> Result<NamesNow, StorageError> {
-        let Progress { applied, accounts, .. } = self.progress;
+        let Extent { applied, accounts, .. } = self.progress;
         Ok(NamesNow { applied: applied.0, accounts, changes: self.names.clone() })
     }
 
@@ -238,7 +238,7 @@ impl Storage for StateStore {
         time: Millis,
         text: &Text,
     ) -> Result<(), StorageError> {
-        self.add_message(rows::Message { id, from, to, time, text: text.clone(), waiting: true, erased: 0 }, false)
+        self.add_message(rows::MessageRow { id, from, to, time, text: text.clone(), waiting: true, erased: 0 }, false)
     }
 
     fn undelivered_count(&self, account: AccountId) -> Result<u64, StorageError> {
@@ -335,7 +335,7 @@ impl Storage for StateStore {
         &self,
         mailbox: AccountId,
         with: Option<AccountId>,
-        visit: &mut dyn FnMut(Entry) -> bool,
+        visit: &mut dyn FnMut(MailboxItem) -> bool,
     ) -> Result<(), StorageError> {
         let with = with.map(|first| NameId(first.0));
         self.view(mailbox, with, HistoryPage::Before(MessageId(u64::MAX)), visit)
@@ -470,7 +470,7 @@ impl Storage for StateStore {
         text: &Text,
     ) -> Result<(), StorageError> {
         let (text, erased) = (text.clone(), FROM_SENDER);
-        self.add_message(rows::Message { id, from, to: room, time, text, waiting: false, erased }, true)
+        self.add_message(rows::MessageRow { id, from, to: room, time, text, waiting: false, erased }, true)
     }
 
     fn erase_said(&mut self, room: AccountId, ids: &[MessageId]) -> Result<(), StorageError> {
@@ -491,12 +491,12 @@ impl Storage for StateStore {
         self.replace_text(id, text)
     }
 
-    fn notes(&self, id: MessageId) -> Result<std::sync::Arc<chat::Notes>, StorageError> {
-        self.notes_of(id)
+    fn facts(&self, id: MessageId) -> Result<std::sync::Arc<chat::Facts>, StorageError> {
+        self.facts_of(id)
     }
 
-    fn set_note(&mut self, id: MessageId, note: &Note, exists: bool) -> Result<(), StorageError> {
-        self.put_note(id, note, exists)
+    fn set_fact(&mut self, id: MessageId, fact: &Fact, exists: bool) -> Result<(), StorageError> {
+        self.put_fact(id, fact, exists)
     }
 
     fn mentions(&self, account: AccountId, after: MessageId, limit: usize) -> Result<Vec<MessageId>, StorageError> {
@@ -535,34 +535,34 @@ impl Storage for StateStore {
         self.put_choice(account, about, choice, exists)
     }
 
-    fn member(&self, room: AccountId, account: AccountId) -> Result<Option<Member>, StorageError> {
+    fn member(&self, room: AccountId, account: AccountId) -> Result<Option<RoomMember>, StorageError> {
         let within = params![Num::bound(room.0), Num::bound(account.0)];
         Ok(self.members_of(room, "WHERE room = ?1 AND account = ?2", within)?.pop())
     }
 
-    fn members(&self, room: AccountId, after: Option<&Name>, limit: usize) -> Result<Vec<Member>, StorageError> {
+    fn members(&self, room: AccountId, after: Option<&Name>, limit: usize) -> Result<Vec<RoomMember>, StorageError> {
         let within = params![Num::bound(room.0), after.map_or("", Name::as_str), Num::bound(limit as u64)];
         self.members_of(room, "WHERE room = ?1 AND name > ?2 ORDER BY name LIMIT ?3", within)
     }
 
-    fn first_member(&self, room: AccountId) -> Result<Option<Member>, StorageError> {
+    fn first_member(&self, room: AccountId) -> Result<Option<RoomMember>, StorageError> {
         let within = params![Num::bound(room.0)];
         Ok(self.members_of(room, "WHERE room = ?1 ORDER BY joined LIMIT 1", within)?.pop())
     }
 
-    fn rooms_of(&self, account: AccountId, limit: usize) -> Result<Vec<(AccountId, Member)>, StorageError> {
+    fn rooms_of(&self, account: AccountId, limit: usize) -> Result<Vec<(AccountId, RoomMember)>, StorageError> {
         // Members of rooms that ended can be there still.
         let which = "WHERE account = ?1 AND EXISTS (SELECT 1 FROM rooms WHERE id = members.room)
                      ORDER BY room LIMIT ?2";
         rooms::members(&self.conn, which, [Num::bound(account.0), Num::bound(limit as u64)])
     }
 
-    fn set_member(&mut self, room: AccountId, member: &Member) -> Result<(), StorageError> {
+    fn set_member(&mut self, room: AccountId, member: &RoomMember) -> Result<(), StorageError> {
         self.assert_open();
         rooms::put_member(&self.conn, room, member)
     }
 
-    fn remove_member(&mut self, room: AccountId, member: &Member) -> Result<(), StorageError> {
+    fn remove_member(&mut self, room: AccountId, member: &RoomMember) -> Result<(), StorageError> {
         self.assert_open();
         let sql = "DELETE FROM members WHERE account = ?1 AND room = ?2";
         self.conn.prepare_cached(sql)?.execute([Num(member.account.0), Num(room.0)])?;

@@ -57,14 +57,14 @@ impl fmt::Display for Difference {
 
 /// `left` is judged by `right`.
 pub(super) fn first_difference(left: &StateStore, right: &StateStore) -> Result<Option<Difference>, StorageError> {
-    let sides = Sides { left: Side::new(left)?, right: Side::new(right)? };
+    let sides = Sides { left: ComparedState::new(left)?, right: ComparedState::new(right)? };
     let name = |id| sides.name(id);
-    let any = |_: &Side<'_>, _: &mut [u64]| true;
-    let lives = |side: &Side<'_>, row: &mut [u64]| side.lives(row[0]);
+    let any = |_: &ComparedState<'_>, _: &mut [u64]| true;
+    let lives = |side: &ComparedState<'_>, row: &mut [u64]| side.lives(row[0]);
     let checks: [&dyn Fn() -> Compared; 18] = [
         &|| {
             // What is undelivered is counted in the table or in memory.
-            let counted = |_: &Side<'_>, row: &mut [u64]| {
+            let counted = |_: &ComparedState<'_>, row: &mut [u64]| {
                 row[2..4].fill(0);
                 true
             };
@@ -72,7 +72,7 @@ pub(super) fn first_difference(left: &StateStore, right: &StateStore) -> Result<
         },
         &|| sides.table(&ROOMS, 1, any, |row, _| format!("room {}", name(row[0]))),
         &|| {
-            let lives = |side: &Side<'_>, row: &mut [u64]| side.lives(row[1]);
+            let lives = |side: &ComparedState<'_>, row: &mut [u64]| side.lives(row[1]);
             sides.table(&MEMBERS, 2, lives, |row, texts| format!("{} in {}", texts[0], name(row[1])))
         },
         &|| {
@@ -86,7 +86,7 @@ pub(super) fn first_difference(left: &StateStore, right: &StateStore) -> Result<
                 return Ok(None);
             }
             // What is known about a message goes with it, perhaps later.
-            let is_there = |side: &Side<'_>, row: &mut [u64]| side.has_message(MessageId(row[0]));
+            let is_there = |side: &ComparedState<'_>, row: &mut [u64]| side.has_message(MessageId(row[0]));
             sides.table(&NOTES, 4, is_there, |row, _| format!("what is known about message {}", row[0]))
         },
         &|| {
@@ -114,7 +114,7 @@ pub(super) fn first_difference(left: &StateStore, right: &StateStore) -> Result<
         &|| sides.conversations(),
         &|| sides.inbox(),
         &|| {
-            let counts = |side: &Side<'_>, row: &mut [u64]| side.lives(row[0]) || row[0] == OPERATOR.0;
+            let counts = |side: &ComparedState<'_>, row: &mut [u64]| side.lives(row[0]) || row[0] == OPERATOR.0;
             sides.table(&KEYS, 2, counts, |row, texts| format!("key {} of {}", texts[0], name(row[0])))
         },
         &|| sides.table(&TICKETS, 2, lives, |row, _| format!("the ticket of {} from entry {}", name(row[0]), row[1])),
@@ -128,19 +128,19 @@ pub(super) fn first_difference(left: &StateStore, right: &StateStore) -> Result<
         }
     }
     let (left, right) = (&left.progress, &right.progress);
-    let said = |progress: &super::Progress| (progress.streams.clone(), progress.accounts, progress.time);
+    let said = |progress: &super::Extent| (progress.streams.clone(), progress.accounts, progress.time);
     let changed = said(left) != said(right) || left.digest != right.digest;
     let row = format!("the progress after entry {}", left.applied);
     Ok(changed.then_some(Difference { table: "meta", row, how: How::Changed }))
 }
 
-struct Side<'a> {
+struct ComparedState<'a> {
     state: &'a StateStore,
     living: HashSet<u64>,
-    memtable: memtable::Rows,
+    memtable: memtable::RecentRows,
 }
 
-impl<'a> Side<'a> {
+impl<'a> ComparedState<'a> {
     fn new(state: &'a StateStore) -> Result<Self, StorageError> {
         let mut statement = state.conn.prepare("SELECT id FROM accounts WHERE living IN (1, 2)")?;
         let living = statement.query_map([], |row| row.get::<_, Num>(0).map(|id| id.0))?;
@@ -160,8 +160,8 @@ impl<'a> Side<'a> {
 }
 
 struct Sides<'a> {
-    left: Side<'a>,
-    right: Side<'a>,
+    left: ComparedState<'a>,
+    right: ComparedState<'a>,
 }
 
 type Compared = Result<Option<Difference>, StorageError>;
@@ -176,10 +176,10 @@ impl Sides<'_> {
         &self,
         table: &Table<N, T>,
         key: usize,
-        counts: impl Fn(&Side<'_>, &mut [u64]) -> bool,
+        counts: impl Fn(&ComparedState<'_>, &mut [u64]) -> bool,
         words: impl Fn(&[u64; N], &[String]) -> String,
     ) -> Compared {
-        let read = |side: &Side<'_>, row: &Row<'_>| {
+        let read = |side: &ComparedState<'_>, row: &Row<'_>| {
             let (mut numbers, texts) = table.read(row)?;
             let counts = counts(side, &mut numbers);
             Ok(counts.then(|| (numbers, Vec::from(texts.map(str::to_owned)))).into_iter().collect())
@@ -190,8 +190,8 @@ impl Sides<'_> {
 
     fn messages(&self) -> Compared {
         // What no view holds may have been taken away already, or not yet.
-        let read = |side: &Side<'_>, row: &Row<'_>| {
-            let rows::Message { id, from, to, time, text, erased, .. } = rows::message(row)?;
+        let read = |side: &ComparedState<'_>, row: &Row<'_>| {
+            let rows::MessageRow { id, from, to, time, text, erased, .. } = rows::message(row)?;
             let sent = side.lives(from.0) && erased & FROM_SENDER == 0;
             let received = side.lives(to.0) && erased & FROM_RECIPIENT == 0;
             let content = ([id.0, from.0, to.0, time.0, erased.into()], vec![text.as_str().to_owned()]);
@@ -208,10 +208,10 @@ impl Sides<'_> {
     }
 
     fn views(&self) -> Compared {
-        let read = |side: &Side<'_>, row: &Row<'_>| {
+        let read = |side: &ComparedState<'_>, row: &Row<'_>| {
             let account = row.get::<_, Num>(3)?.0;
             let entries = pages::read(account, row)?.entries.into_iter().filter(|_| side.lives(account));
-            let content = |entry: pages::Entry| [account, entry.id, entry.received.into(), entry.other.0];
+            let content = |entry: pages::PageItem| [account, entry.id, entry.received.into(), entry.other.0];
             Ok(entries.map(|entry| (content(entry), Vec::new())).collect())
         };
         let sql = "SELECT first, body, crc, account FROM pages ORDER BY account, first";
@@ -225,7 +225,7 @@ impl Sides<'_> {
     }
 
     fn inbox(&self) -> Compared {
-        let read = |side: &Side<'_>, row: &Row<'_>| {
+        let read = |side: &ComparedState<'_>, row: &Row<'_>| {
             let [account, id] = numbers::<2>(row)?;
             Ok(side.lives(account).then_some(([account, id], Vec::new())).into_iter().collect())
         };
@@ -272,7 +272,7 @@ impl Sides<'_> {
 
     /// The name of an account, by whichever side knows it.
     fn name(&self, account: u64) -> String {
-        let of = |side: &Side<'_>| rows::account_by_id(&side.state.conn, AccountId(account)).ok().flatten();
+        let of = |side: &ComparedState<'_>| rows::account_by_id(&side.state.conn, AccountId(account)).ok().flatten();
         let row = of(&self.right).or_else(|| of(&self.left));
         row.map_or_else(|| format!("account {account}"), |row| row.account.name.as_str().to_owned())
     }
@@ -282,8 +282,8 @@ impl Sides<'_> {
         &self,
         (table, sql): (&'static str, &str),
         key: usize,
-        read: impl Fn(&Side<'_>, &Row<'_>) -> Result<Vec<Content<N>>, StorageError>,
-        recent: impl Fn(&Side<'_>) -> Vec<Content<N>>,
+        read: impl Fn(&ComparedState<'_>, &Row<'_>) -> Result<Vec<Content<N>>, StorageError>,
+        recent: impl Fn(&ComparedState<'_>) -> Vec<Content<N>>,
         words: impl Fn(&[u64; N], &[String]) -> String,
     ) -> Compared {
         let (mut left, mut right) = (self.left.state.conn.prepare(sql)?, self.right.state.conn.prepare(sql)?);
@@ -316,7 +316,7 @@ fn numbers<const N: usize>(row: &Row<'_>) -> Result<[u64; N], StorageError> {
 
 /// The rows of a table and those that are not in it yet, in one order.
 struct Merged<'r, T, R> {
-    side: &'r Side<'r>,
+    side: &'r ComparedState<'r>,
     table: Rows<'r>,
     /// Read from the table, and not given out.
     ahead: std::vec::IntoIter<T>,
@@ -324,8 +324,8 @@ struct Merged<'r, T, R> {
     read: R,
 }
 
-impl<'r, T: Ord, R: Fn(&Side<'_>, &Row<'_>) -> Result<Vec<T>, StorageError>> Merged<'r, T, R> {
-    fn new(side: &'r Side<'r>, table: Rows<'r>, memtable: Vec<T>, read: R) -> Self {
+impl<'r, T: Ord, R: Fn(&ComparedState<'_>, &Row<'_>) -> Result<Vec<T>, StorageError>> Merged<'r, T, R> {
+    fn new(side: &'r ComparedState<'r>, table: Rows<'r>, memtable: Vec<T>, read: R) -> Self {
         Self { side, table, ahead: Vec::new().into_iter(), memtable: memtable.into_iter().peekable(), read }
     }
 
@@ -351,7 +351,7 @@ mod tests {
     use super::*;
     use crate::consensus::{Body, Boot, Entry, Incarnation, Index, Member, ReplicaId, Term};
     use crate::machine::{self, Origin, payload};
-    use crate::storage::state::recent::memtable::Pace;
+    use crate::storage::state::recent::memtable::FilingPace;
 
     const ME: Member = Member { id: ReplicaId(1), incarnation: Incarnation(0xa) };
 
@@ -385,7 +385,7 @@ mod tests {
     fn state(dir: &Path, per_commit: usize, memtable: usize) -> StateStore {
         std::fs::create_dir_all(dir).expect("a folder");
         let mut state = StateStore::open(dir, ME, "choir").expect("a new state");
-        state.memtable.write().pace = Pace { messages_max: memtable, rows_min: 3, ..Pace::default() };
+        state.memtable.write().pace = FilingPace { messages_max: memtable, rows_min: 3, ..FilingPace::default() };
         for entries in entries().chunks(per_commit) {
             state.begin().expect("begins");
             for entry in entries {

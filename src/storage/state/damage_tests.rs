@@ -15,7 +15,7 @@ use super::StateStore;
 use crate::consensus::{Boot, Incarnation, Index, Member, ReplicaId};
 use crate::machine::MachineStorage as _;
 use crate::storage::StorageError;
-use crate::storage::state::recent::memtable::Pace;
+use crate::storage::state::recent::memtable::FilingPace;
 
 const ME: Member = Member { id: ReplicaId(3), incarnation: Incarnation(u64::MAX) };
 const ALL: IdRange = IdRange { from: MessageId(0), to: MessageId(u64::MAX) };
@@ -66,7 +66,7 @@ fn lived(is_filed: bool) -> TempDir {
     state.set_stream(ME, Boot(1), 5);
     state.advance(Index(12), 99);
     if is_filed {
-        state.memtable.write().pace = Pace { messages_max: 1, rows_min: 100, ..Pace::default() };
+        state.memtable.write().pace = FilingPace { messages_max: 1, rows_min: 100, ..FilingPace::default() };
     }
     state.commit().expect("it commits");
     assert!(!is_filed || state.memtable.read().filed().to == 12, "all is in the tables");
@@ -205,7 +205,7 @@ fn no_message_is_read_to_mark_all_that_wait() {
     for (range, is_read) in [(ALL, false), (everything_after(12), false), (everything_after(13), true)] {
         let dir = lived(true);
         let mut state = open(dir.path()).expect("it opens");
-        state.memtable.write().pace = Pace { messages_max: 1, rows_min: 100, ..Pace::default() };
+        state.memtable.write().pace = FilingPace { messages_max: 1, rows_min: 100, ..FilingPace::default() };
         state.begin().expect("it begins");
         for id in [13, 14] {
             let text = Text::new("never forget").expect("a text");

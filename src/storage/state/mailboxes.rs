@@ -12,11 +12,11 @@
 use std::collections::BTreeSet;
 
 use chat::limits::MESSAGE_ID_MAX;
-use chat::{Account, AccountId, Entry, HistoryPage, IdRange, Member, Message, MessageId, Name};
+use chat::{Account, AccountId, HistoryPage, IdRange, MailboxItem, Message, MessageId, Name, RoomMember};
 use rusqlite::Params;
 
 use super::StateStore;
-use super::finder::Said;
+use super::finder::Indexable;
 use crate::storage::error::StorageError;
 use crate::storage::number::Num;
 use crate::storage::state::tables::rows;
@@ -25,8 +25,8 @@ use crate::storage::state::tables::{pages, rooms};
 
 impl StateStore {
     /// A message that is newer than all others, for an account or for a room.
-    pub(super) fn add_message(&mut self, message: rows::Message, is_in_room: bool) -> Result<(), StorageError> {
-        let rows::Message { id, from, to, time, .. } = message;
+    pub(super) fn add_message(&mut self, message: rows::MessageRow, is_in_room: bool) -> Result<(), StorageError> {
+        let rows::MessageRow { id, from, to, time, .. } = message;
         self.stamped(id, time)?;
         let accounts = self.accounts.get_mut();
         let sender = accounts.name_id(&self.conn, from)?;
@@ -36,7 +36,7 @@ impl StateStore {
             None => self.memtable.write().add_to_room(id, to, sender),
         }
         let (from, to) = ((from, sender.0), (to, recipient.map(|name| name.0)));
-        self.feed.add(|| Said { id, text: message.text.clone(), file: None, from, to });
+        self.feed.add(|| Indexable { id, text: message.text.clone(), file: None, from, to });
         self.buffer.get_mut().add(&self.conn, message)
     }
 
@@ -117,7 +117,7 @@ impl StateStore {
         room: AccountId,
         which: &str,
         params: impl Params,
-    ) -> Result<Vec<Member>, StorageError> {
+    ) -> Result<Vec<RoomMember>, StorageError> {
         if !self.lives(room)? {
             return Ok(Vec::new());
         }
@@ -133,13 +133,13 @@ impl StateStore {
         account: AccountId,
         with: Option<NameId>,
         page: HistoryPage,
-        visit: &mut dyn FnMut(Entry) -> bool,
+        visit: &mut dyn FnMut(MailboxItem) -> bool,
     ) -> Result<(), StorageError> {
         if !self.lives(account)? {
             return Ok(());
         }
-        let mut visit = |entry: pages::Entry| {
-            visit(Entry { id: MessageId(entry.id), received: entry.received, other: AccountId(entry.other.0) })
+        let mut visit = |entry: pages::PageItem| {
+            visit(MailboxItem { id: MessageId(entry.id), received: entry.received, other: AccountId(entry.other.0) })
         };
         match page {
             HistoryPage::After(id) => {
@@ -163,7 +163,7 @@ impl StateStore {
         account: AccountId,
         with: Option<NameId>,
         page: HistoryPage,
-        mut visit: impl FnMut(pages::Entry) -> bool,
+        mut visit: impl FnMut(pages::PageItem) -> bool,
     ) -> bool {
         let mut next = Some(page);
         while let Some(page) = next {
@@ -202,7 +202,7 @@ impl StateStore {
     }
 
     /// The message with an id.
-    pub(super) fn any_message(&self, id: MessageId) -> Result<Option<rows::Message>, StorageError> {
+    pub(super) fn any_message(&self, id: MessageId) -> Result<Option<rows::MessageRow>, StorageError> {
         match self.buffer.borrow().get(id) {
             Some(message) => Ok(Some(message.clone())),
             None => rows::message_by_id(&self.conn, id),
@@ -210,7 +210,7 @@ impl StateStore {
     }
 
     /// A message in the mailbox of an account.
-    pub(super) fn message(&self, account: AccountId, id: MessageId) -> Result<rows::Message, StorageError> {
+    pub(super) fn message(&self, account: AccountId, id: MessageId) -> Result<rows::MessageRow, StorageError> {
         let found = self.any_message(id)?.filter(|found| [found.from, found.to].contains(&account));
         let found = found.or_else(|| self.unseen(account, id));
         found.ok_or_else(|| damaged(format!("message {id} is missing in the history of account {account}")))
@@ -235,7 +235,7 @@ impl StateStore {
     }
 
     /// Takes a message that is in the tables out of a mailbox, and out of the inbox.
-    pub(super) fn unfile(&mut self, account: AccountId, message: &rows::Message) -> Result<(), StorageError> {
+    pub(super) fn unfile(&mut self, account: AccountId, message: &rows::MessageRow) -> Result<(), StorageError> {
         let id = message.id;
         let accounts = self.accounts.get_mut();
         let other = accounts.name_id(&self.conn, message.other(account))?;

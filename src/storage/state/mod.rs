@@ -18,10 +18,10 @@ mod chat;
 mod compare;
 #[cfg(test)]
 mod damage_tests;
+mod facts;
 mod finder;
 mod mailboxes;
 mod names;
-mod notes;
 mod prefetch;
 mod recent;
 mod subscriptions;
@@ -47,7 +47,7 @@ use crate::storage::number::Num;
 
 use recent::account_cache::AccountCache;
 use recent::crowded::Crowded;
-use recent::memtable::{Memtable, Pace, SharedMemtable};
+use recent::memtable::{FilingPace, Memtable, SharedMemtable};
 use recent::tally::Tallies;
 use recent::write_buffer::WriteBuffer;
 use tables::rows::FALLS;
@@ -70,9 +70,9 @@ pub struct StateStore {
     conn: Connection,
     owner: tables::schema::Owner,
     /// As of now, with the running transaction.
-    progress: Progress,
+    progress: Extent,
     /// As of the last commit.
-    committed: Progress,
+    committed: Extent,
     // What is kept in memory of the file and the running transaction. Reads fill it, too.
     accounts: RefCell<AccountCache>,
     buffer: RefCell<WriteBuffer>,
@@ -94,7 +94,7 @@ pub struct StateStore {
 
 /// How far the state is.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Progress {
+struct Extent {
     applied: Index,
     digest: u64,
     filed: recent::memtable::Filed,
@@ -133,14 +133,14 @@ impl StateStore {
         if progress.format > formats.newest() {
             return Err(StorageError::Newer);
         }
-        let memtable = SharedMemtable::new(Memtable::load(&conn, progress.filed, Pace::default())?);
+        let memtable = SharedMemtable::new(Memtable::load(&conn, progress.filed, FilingPace::default())?);
         Ok(Self::with(conn, owner, progress, memtable, formats))
     }
 
     fn with(
         conn: Connection,
         owner: tables::schema::Owner,
-        progress: Progress,
+        progress: Extent,
         memtable: SharedMemtable,
         formats: Formats,
     ) -> Self {

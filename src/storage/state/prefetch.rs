@@ -54,9 +54,9 @@ impl StateStore {
     }
 
     /// For a prefetch, a message that the file does not contain yet. As the newest of all, it ends no search by time.
-    pub(super) fn unseen(&self, account: AccountId, id: MessageId) -> Option<rows::Message> {
+    pub(super) fn unseen(&self, account: AccountId, id: MessageId) -> Option<rows::MessageRow> {
         let (time, text) = (Millis(u64::MAX), Text::from_stored("?"));
-        let message = rows::Message { id, from: account, to: account, time, text, waiting: false, erased: 0 };
+        let message = rows::MessageRow { id, from: account, to: account, time, text, waiting: false, erased: 0 };
         self.is_behind.then_some(message)
     }
 }

@@ -25,10 +25,10 @@ use super::chat::FORGET_KEYS;
 use crate::consensus::{
     Body, Boot, ClusterId, Entry, Format, Founding, Incarnation, Index, Member, Mode, ReplicaId, Term,
 };
-use crate::machine::formats::Step;
+use crate::machine::formats::FormatStep;
 use crate::machine::{Applied, Formats, MachineStorage, MapMachine, Origin, apply, payload};
 use crate::storage::StorageError;
-use crate::storage::state::recent::memtable::Pace;
+use crate::storage::state::recent::memtable::FilingPace;
 use crate::storage::state::tables::rows;
 use crate::tier::runs;
 
@@ -43,7 +43,7 @@ fn dir() -> TempDir {
 /// Files so early and so slowly that a short test sees every stage of it.
 fn open(dir: &Path) -> StateStore {
     let mut state = StateStore::open(dir, ME, "plainsong").expect("the state opens");
-    state.memtable.write().pace = Pace { messages_max: 40, rows_min: 3, page_max: 4 };
+    state.memtable.write().pace = FilingPace { messages_max: 40, rows_min: 3, page_max: 4 };
     state
 }
 
@@ -248,7 +248,7 @@ fn is_filing(state: &StateStore) -> bool {
 
 /// Files and purges all there is.
 fn settle(state: &mut StateStore) {
-    state.memtable.write().pace = Pace { messages_max: 1, rows_min: 10_000, ..Pace::default() };
+    state.memtable.write().pace = FilingPace { messages_max: 1, rows_min: 10_000, ..FilingPace::default() };
     for _ in 0..20 {
         state.begin().expect("it begins");
         state.commit().expect("it commits");
@@ -439,7 +439,7 @@ fn what_was_erased_while_it_was_young_stays_erased() {
         state.erase(account.id, MessageId(id)).expect("it erases");
     }
     state.commit().expect("it commits");
-    for pace in [Pace::default(), Pace { messages_max: 1, rows_min: 100, ..Pace::default() }] {
+    for pace in [FilingPace::default(), FilingPace { messages_max: 1, rows_min: 100, ..FilingPace::default() }] {
         drop(state);
         state = StateStore::open(dir.path(), ME, "plainsong").expect("the state opens");
         let newest = HistoryPage::Before(MessageId(u64::MAX));
@@ -505,8 +505,8 @@ fn a_store_can_move_to_its_thread() {
 /// A build that knows two steps more; the second fills its table from what is there.
 const LATER: Formats = Formats {
     steps: &[
-        Step { tables: "CREATE TABLE first (id INTEGER PRIMARY KEY) STRICT;" },
-        Step { tables: "CREATE TABLE texts AS SELECT text FROM messages;" },
+        FormatStep { tables: "CREATE TABLE first (id INTEGER PRIMARY KEY) STRICT;" },
+        FormatStep { tables: "CREATE TABLE texts AS SELECT text FROM messages;" },
     ],
     ..Formats::RELEASED
 };

@@ -12,7 +12,7 @@ use crate::storage::db;
 use crate::storage::dir::{sync_dir, sync_file};
 use crate::storage::error::StorageError;
 use crate::storage::log::LogOwner;
-use crate::storage::state::recent::memtable::Pace;
+use crate::storage::state::recent::memtable::FilingPace;
 use crate::storage::state::tables::schema;
 
 /// Messages that stay in the memtable of a state from which no replica serves. Their rows are written once, together,
@@ -72,7 +72,7 @@ impl StateStore {
         let path = dir.join(schema::FILE);
         let (conn, formats) = (db::create_scratch(&path)?, Formats::of_this_process());
         let mut scratch = Self::prepare(conn, owner.member, &owner.cluster, formats)?;
-        scratch.memtable.write().pace = Pace { messages_max: SCRATCH_MEMTABLE_MAX, ..Pace::default() };
+        scratch.memtable.write().pace = FilingPace { messages_max: SCRATCH_MEMTABLE_MAX, ..FilingPace::default() };
         Ok(scratch)
     }
 

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use chat::Name;
 
-use crate::session::limits::pace::{Pace, Verdict};
+use crate::session::limits::pace::{Pace, PaceVerdict};
 
 /// At this size, accounts that have not posted for a second are removed from the table.
 const ACCOUNTS_MAX: usize = 1024;
@@ -18,7 +18,7 @@ pub struct Paces(HashMap<Name, Pace>);
 
 impl Paces {
     /// Decides about a request that arrived at `came`. If it may begin, it counts as begun.
-    pub fn next(&mut self, account: &Name, rate: NonZeroU32, came: Instant, now: Instant) -> Verdict {
+    pub fn next(&mut self, account: &Name, rate: NonZeroU32, came: Instant, now: Instant) -> PaceVerdict {
         if self.0.len() >= ACCOUNTS_MAX {
             self.0.retain(|_, pace| !pace.is_full(now));
         }
@@ -27,7 +27,7 @@ impl Paces {
             *pace = Pace::new(rate, now);
         }
         let verdict = pace.verdict(now, came);
-        if verdict == Verdict::Begin {
+        if verdict == PaceVerdict::Begin {
             pace.begun(now);
         }
         verdict
@@ -46,8 +46,8 @@ mod tests {
         let rate = NonZeroU32::new(2).expect("not zero");
         let name = |n: u32| Name::fold(&format!("bot{n}")).expect("a name");
         let mut next = |n, now| paces.next(&name(n), rate, now, now);
-        assert_eq!([next(1, start), next(1, start), next(2, start)], [Verdict::Begin; 3]);
-        assert!(matches!(next(1, start), Verdict::Wait(_)));
+        assert_eq!([next(1, start), next(1, start), next(2, start)], [PaceVerdict::Begin; 3]);
+        assert!(matches!(next(1, start), PaceVerdict::Wait(_)));
         for n in 0..100_000 {
             next(n, start + Duration::from_secs(u64::from(n)));
         }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use chat::{ErrCode, Name, Refusal};
 
-use super::sender::Sender;
+use super::sender::Poster;
 
 /// The form of a body.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub enum Form {
 
 /// The known parameters. Their order and unknown ones do not matter.
 #[derive(Debug, Default)]
-pub struct Query<'q> {
+pub struct PostParameters<'q> {
     /// `alertmanager` or `slack`, with any value.
     pub form: Form,
     /// The body is a file with this name.
@@ -31,7 +31,7 @@ pub struct Query<'q> {
     ticket: Option<Cow<'q, str>>,
 }
 
-impl<'q> Query<'q> {
+impl<'q> PostParameters<'q> {
     /// Reads the query of a request.
     pub fn parse(query: Option<&'q str>) -> Self {
         let mut found = Self::default();
@@ -50,12 +50,12 @@ impl<'q> Query<'q> {
     }
 
     /// The sender, for programs that can send no header. A password has no place in an address, which programs and proxies log.
-    pub fn sender(&self) -> Option<Result<Sender, Refusal>> {
+    pub fn sender(&self) -> Option<Result<Poster, Refusal>> {
         let refused = |text: &'static str| Some(Err(Refusal::new(ErrCode::NotLoggedIn, text)));
         match (&self.name, &self.ticket) {
             (None, None) => None,
             (Some(name), Some(ticket)) if ticket.starts_with("ticket-") => {
-                Some(Name::fold(name).map_err(Refusal::from).and_then(|name| Sender::new(name, ticket)))
+                Some(Name::fold(name).map_err(Refusal::from).and_then(|name| Poster::new(name, ticket)))
             }
             (Some(_), Some(_)) => refused("the address takes a ticket, not a password: ticket=ticket-…"),
             _ => refused("the address names a sender with both: as=NAME&ticket=ticket-…"),
@@ -79,14 +79,14 @@ mod tests {
             (Some("from=prometheus&alertmanager&x"), Form::Alertmanager),
             (Some("slack&as=alerts&ticket=ticket-1"), Form::Slack),
         ] {
-            assert_eq!(Query::parse(query).form, form, "{query:?}");
+            assert_eq!(PostParameters::parse(query).form, form, "{query:?}");
         }
     }
 
     #[test]
     fn an_address_names_a_sender_and_its_ticket() {
         let login = |query| {
-            let sender = Query::parse(Some(query)).sender()?;
+            let sender = PostParameters::parse(Some(query)).sender()?;
             Some(sender.map(|sender| sender.login()).map_err(|refusal| refusal.code))
         };
         assert_eq!(login("slack"), None);

@@ -30,7 +30,7 @@ pub fn text(body: &[u8]) -> Result<String, Refusal> {
     let payload = serde_json::from_slice::<Map<_, _>>(json)
         .map(Value::Object)
         .map_err(|error| Refusal::new(ErrCode::BadRequest, format!("this is no message in Slack's form: {error}")))?;
-    let mut lines = Lines::default();
+    let mut lines = SlackLines::default();
     lines.block(&payload["blocks"]);
     // Beside blocks, `text` is for notifications, and often a copy of the first.
     let text = plain(&payload["text"]);
@@ -45,9 +45,9 @@ pub fn text(body: &[u8]) -> Result<String, Refusal> {
 }
 
 #[derive(Default)]
-struct Lines(Vec<String>);
+struct SlackLines(Vec<String>);
 
-impl Lines {
+impl SlackLines {
     fn add(&mut self, line: &str) {
         self.0.extend(Some(line.trim()).filter(|line| !line.is_empty()).map(str::to_owned));
     }
@@ -105,7 +105,7 @@ impl Lines {
 
 /// All words of a block, in one line.
 fn words(block: &Value) -> String {
-    let mut lines = Lines::default();
+    let mut lines = SlackLines::default();
     lines.block(block);
     lines.0.join(" ")
 }

@@ -5,7 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plainsong::consensus::mode::Core;
-use plainsong::consensus::{Body, Boot, Change, ClusterId, Entry, Index, Log, Member, Membership, Mode, Role, Term};
+use plainsong::consensus::{
+    Body, Boot, ClusterId, Entry, Index, Log, Member, MemberChange, Membership, Mode, NodeRole, Term,
+};
 
 use super::ensure;
 use crate::sim::disk::Disk;
@@ -114,12 +116,12 @@ impl Ledger {
 
     /// An operator is notified that this entry has changed the members. A repeated join was once confirmed by an entry that was
     /// not committed, and then lost.
-    pub fn change_is_done(&self, change: &Change, at: Index) {
+    pub fn change_is_done(&self, change: &MemberChange, at: Index) {
         let since = self.memberships.partition_point(|(since, _)| *since <= at);
         let now = since.checked_sub(1).map(|last| &self.memberships[last].1);
         let is_done = |now: &Membership| match change {
-            Change::Join(member, address) => now.votes(*member) && now.addresses.contains(address),
-            Change::Remove(id) => now.voter(*id).is_none(),
+            MemberChange::Join(member, address) => now.votes(*member) && now.addresses.contains(address),
+            MemberChange::Remove(id) => now.voter(*id).is_none(),
         };
         let done = at <= self.committed() && now.is_some_and(is_done);
         ensure!(OneVoter, done, "{change:?} is said to be done by {at}, but the members there are {now:?}");
@@ -163,7 +165,7 @@ impl Ledger {
     pub fn is_held_by_leader(&self, hosts: &[Host], index: Index) {
         let term = self.entry(index).map(|entry| entry.term);
         let nodes = hosts.iter().filter_map(|h| h.replica.as_ref()).map(|r| r.node());
-        let leads = |node: &&Core| node.status().role == Role::Leader;
+        let leads = |node: &&Core| node.status().role == NodeRole::Leader;
         let newest = nodes.filter(leads).max_by_key(|node| node.status().term).map(Core::me);
         let held = newest.is_none_or(|leader| self.holders(&[leader], hosts, index, term) == 1);
         ensure!(MajorityHolds, term.is_some() && held, "a client is told of {index}, which {newest:?} lacks");

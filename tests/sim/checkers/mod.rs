@@ -27,7 +27,7 @@ mod tickets;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use plainsong::consensus::{Index, Mode, NodeStatus, Role, Round, Term};
+use plainsong::consensus::{Index, Mode, NodeRole, NodeStatus, Round, Term};
 use plainsong::machine::Applied;
 
 pub use conversation::{Asked, Book, Conversation, Speaker};
@@ -145,7 +145,7 @@ impl Judge {
         let node = replica.node();
         let status = node.status();
         self.led.resize(hosts.len(), None);
-        let leads = (status.role == Role::Leader).then_some(status.term);
+        let leads = (status.role == NodeRole::Leader).then_some(status.term);
         let led = std::mem::replace(&mut self.led[host], leads);
         if node.commit() == before {
             return;
@@ -167,7 +167,7 @@ impl Judge {
                 self.retention.expires(id, seconds);
             }
         }
-        if status.role == Role::Leader {
+        if status.role == NodeRole::Leader {
             self.ledger.commit_is_durable(node, hosts);
         }
     }
@@ -175,9 +175,9 @@ impl Judge {
     /// A replica's role, term or leader changed.
     pub fn stands(&mut self, hosts: &[Host], host: usize, status: NodeStatus) {
         self.service.term(status.term);
-        if status.role == Role::Leader
+        if status.role == NodeRole::Leader
             && let Some(replica) = &hosts[host].replica
-            && replica.node().status().role == Role::Leader
+            && replica.node().status().role == NodeRole::Leader
         {
             self.ledger.leads(replica.node(), replica.run.boot, hosts);
         }

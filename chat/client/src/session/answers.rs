@@ -2,15 +2,15 @@
 
 use chat::{Done, ErrCode};
 
-use super::slot::{RequestId, Slot, State};
-use super::{Flight, Output, Phase, Session};
+use super::slot::{RequestId, RequestSlot, SlotState};
+use super::{ClientSession, Flight, LinkAction, LinkPhase};
 use crate::Event;
 use crate::line::{FinalLine, Verdict};
 use crate::mailbox::CatchUp;
 use crate::options::Fetch;
-use crate::request::{Credentials, Kind};
+use crate::request::{AccountLogin, RequestKind};
 
-impl Session {
+impl ClientSession {
     /// The replica answers in the order of the lines.
     pub(super) fn final_line(&mut self, echo: Option<&str>, last: FinalLine) {
         let Some(flight) = self.flights.pop_front() else {
@@ -28,7 +28,7 @@ impl Session {
         }
         match flight {
             Flight::Ping => {}
-            Flight::Learn => self.outputs.push_back(Output::Servers(std::mem::take(&mut self.learned))),
+            Flight::Learn => self.outputs.push_back(LinkAction::Servers(std::mem::take(&mut self.learned))),
             Flight::Manual if self.credentials.is_none() => self.ready(),
             Flight::Manual => {}
             Flight::Restore => self.restored(last),
@@ -112,7 +112,7 @@ impl Session {
     fn answered(&mut self, id: RequestId, echo: Option<&str>, last: FinalLine) {
         let received = self.mailbox.received();
         let Some(slot) = self.slot(id) else { return };
-        if last.verdict() != Verdict::Ok && matches!(slot.kind, Kind::Create(_) | Kind::Login(_)) {
+        if last.verdict() != Verdict::Ok && matches!(slot.kind, RequestKind::Create(_) | RequestKind::Login(_)) {
             self.entry_refused();
         }
         let Some(slot) = self.slot(id) else { return };
@@ -148,15 +148,15 @@ impl Session {
                 slot.refuse(last);
                 return self.trouble(code);
             }
-            (Kind::Create(_), _, Some(Done::Login { name, .. })) => Some(Done::Create { name }),
-            (Kind::Passwd(_), Verdict::Ok, _) => Some(Done::Passwd { name: &name }),
-            (Kind::Delete, Verdict::Err(Some(ErrCode::NoSuchUser)), _) => Some(Done::Delete { name: &name }),
+            (RequestKind::Create(_), _, Some(Done::Login { name, .. })) => Some(Done::Create { name }),
+            (RequestKind::Passwd(_), Verdict::Ok, _) => Some(Done::Passwd { name: &name }),
+            (RequestKind::Delete, Verdict::Err(Some(ErrCode::NoSuchUser)), _) => Some(Done::Delete { name: &name }),
             _ => None,
         };
         if done.is_none() {
             // It was not done, so it is sent again.
             slot.maybe_done = false;
-            slot.state = State::Waiting;
+            slot.state = SlotState::Waiting;
         }
         self.careful = false;
         if let Some(done) = done {
@@ -170,27 +170,27 @@ impl Session {
     }
 
     /// Handles the effects of a request. The reply contains the folded name.
-    fn took_effect(&mut self, kind: &Kind, done: Done<'_>) {
+    fn took_effect(&mut self, kind: &RequestKind, done: Done<'_>) {
         match (kind, done) {
-            (Kind::Create(who) | Kind::Login(who), Done::Create { name } | Done::Login { name, .. }) => {
-                self.speak_for(Some(Credentials { name: name.to_owned(), password: who.password.clone() }));
+            (RequestKind::Create(who) | RequestKind::Login(who), Done::Create { name } | Done::Login { name, .. }) => {
+                self.speak_for(Some(AccountLogin { name: name.to_owned(), password: who.password.clone() }));
                 self.ask_for_ticket();
                 if self.fetch == Fetch::Waiting && matches!(done, Done::Login { undelivered: 1.., .. }) {
                     self.mailbox.catch_up = CatchUp::Wanted;
                 }
                 self.follow_chats();
             }
-            (Kind::Send, Done::Sent { to, id, .. }) => self.chats.sent(to, id),
-            (Kind::Room { leaves: true }, Done::Leave { room } | Done::End { room }) => self.chats.left(room),
-            (Kind::Logout | Kind::Delete, _) => self.speak_for(None),
-            (Kind::Passwd(new), _) => {
+            (RequestKind::Send, Done::Sent { to, id, .. }) => self.chats.sent(to, id),
+            (RequestKind::Room { leaves: true }, Done::Leave { room } | Done::End { room }) => self.chats.left(room),
+            (RequestKind::Logout | RequestKind::Delete, _) => self.speak_for(None),
+            (RequestKind::Passwd(new), _) => {
                 if let Some(who) = &mut self.credentials {
                     who.password = Some(new.clone());
                 }
                 self.ticket = None;
                 self.ask_for_ticket();
             }
-            (Kind::Quit, _) => self.phase = Phase::Down,
+            (RequestKind::Quit, _) => self.phase = LinkPhase::Down,
             _ => {}
         }
     }
@@ -198,7 +198,7 @@ impl Session {
     /// If the connection ended after a `quit`, that is done.
     pub(super) fn quit_is_done(&mut self) {
         if let Some(slot) = self.slots.front()
-            && slot.kind == Kind::Quit
+            && slot.kind == RequestKind::Quit
             && slot.was_lost
         {
             let key = slot.shown_key();
@@ -214,8 +214,8 @@ impl Session {
     }
 
     /// Ends some requests that were not sent, or may have been done.
-    pub(super) fn settle_where(&mut self, is_meant: impl Fn(&Slot) -> bool) {
-        for slot in self.slots.iter_mut().filter(|slot| slot.state == State::Waiting && is_meant(slot)) {
+    pub(super) fn settle_where(&mut self, is_meant: impl Fn(&RequestSlot) -> bool) {
+        for slot in self.slots.iter_mut().filter(|slot| slot.state == SlotState::Waiting && is_meant(slot)) {
             let (key, last) = (slot.shown_key(), slot.gave_up());
             slot.settle(key, last);
         }
@@ -224,14 +224,14 @@ impl Session {
 
     /// Delivers the replies that are next in order.
     fn release(&mut self) {
-        while let Some(slot) = self.slots.pop_front_if(|slot| matches!(slot.state, State::Done(_))) {
+        while let Some(slot) = self.slots.pop_front_if(|slot| matches!(slot.state, SlotState::Done(_))) {
             let id = RequestId(self.first);
             self.first += 1;
-            if let State::Done(reply) = slot.state {
-                let is_over = slot.kind == Kind::Quit && reply.final_line.verdict() == Verdict::Ok;
-                self.outputs.push_back(Output::Reply(id, reply));
+            if let SlotState::Done(reply) = slot.state {
+                let is_over = slot.kind == RequestKind::Quit && reply.final_line.verdict() == Verdict::Ok;
+                self.outputs.push_back(LinkAction::Reply(id, reply));
                 if is_over {
-                    self.outputs.push_back(Output::Over);
+                    self.outputs.push_back(LinkAction::Over);
                 }
             }
         }

@@ -1,5 +1,5 @@
 //! The client's side of the protocol: lines in, lines and events out. Pure: [`crate::link`] reports connections, lines and the end of
-//! pauses, and carries out the [`Output`]s in their order.
+//! pauses, and carries out the [`LinkAction`]s in their order.
 //!
 //! Promises
 //! - **Every request gets one reply, in the order of the requests.**
@@ -25,12 +25,12 @@ use chat::{NoteCode, RetryCode, ServerLine};
 
 use super::Event;
 use super::chats::Chats;
-use super::line::{Chat, ChatEvent, FinalLine, Hello, Message, Remark};
-use super::mailbox::{CatchUp, Mailbox, PAGE_MESSAGES};
+use super::line::{Chat, ChatEvent, FinalLine, Message, Remark, ReplicaHello};
+use super::mailbox::{CatchUp, Inbox, PAGE_MESSAGES};
 use super::options::{ClientOptions, Fetch, Remember};
-use super::request::{Class, Credentials, Kind};
+use super::request::{AccountLogin, Class, RequestKind};
 pub(crate) use slot::RequestId;
-use slot::{Slot, State};
+use slot::{RequestSlot, SlotState};
 
 /// Requests without a reply, sent or not. Further callers wait.
 pub(crate) const REQUESTS_MAX: usize = 1024;
@@ -72,7 +72,7 @@ enum Flight {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
+enum LinkPhase {
     /// No connection.
     Down,
     Greeting,
@@ -106,11 +106,11 @@ impl Reply {
 
 /// An action for the link.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Output {
+pub(crate) enum LinkAction {
     /// Write this line and an LF.
     Line(Vec<u8>),
     /// The connection is ready.
-    Up(Hello),
+    Up(ReplicaHello),
     Tell(Event),
     Servers(Vec<String>),
     Reply(RequestId, Reply),
@@ -125,21 +125,21 @@ pub(crate) enum Output {
 }
 
 #[derive(Debug)]
-pub(crate) struct Session {
-    phase: Phase,
+pub(crate) struct ClientSession {
+    phase: LinkPhase,
     /// The account.
-    credentials: Option<Credentials>,
+    credentials: Option<AccountLogin>,
     /// Replaces the password.
     ticket: Option<String>,
     remember: Remember,
     /// The account is not logged in on this connection, because a `create` or a `login` was refused.
     is_away: bool,
-    hello: Option<Hello>,
+    hello: Option<ReplicaHello>,
     /// The requests without a reply. The id of the front one is `first`.
-    slots: VecDeque<Slot>,
+    slots: VecDeque<RequestSlot>,
     first: u64,
     flights: VecDeque<Flight>,
-    mailbox: Mailbox,
+    mailbox: Inbox,
     chats: Chats,
     paused: bool,
     /// After a failure: one request at a time, until one is answered.
@@ -155,14 +155,14 @@ pub(crate) struct Session {
     keys: u64,
     /// Counts replies other than `retry`.
     progress: u64,
-    outputs: VecDeque<Output>,
+    outputs: VecDeque<LinkAction>,
 }
 
-impl Session {
+impl ClientSession {
     /// `key_prefix`: random, so that no other client uses the same keys.
-    pub(crate) fn new(key_prefix: String, options: &ClientOptions) -> Session {
-        Session {
-            phase: Phase::Down,
+    pub(crate) fn new(key_prefix: String, options: &ClientOptions) -> ClientSession {
+        ClientSession {
+            phase: LinkPhase::Down,
             credentials: None,
             ticket: None,
             remember: options.remember,
@@ -171,7 +171,7 @@ impl Session {
             slots: VecDeque::new(),
             first: 0,
             flights: VecDeque::new(),
-            mailbox: Mailbox::new(),
+            mailbox: Inbox::new(),
             chats: Chats::default(),
             paused: false,
             careful: false,
@@ -190,12 +190,12 @@ impl Session {
     // ---- what the link tells --------------------------------------------------------------------------------------
 
     pub(crate) fn connected(&mut self) {
-        self.phase = Phase::Greeting;
+        self.phase = LinkPhase::Greeting;
     }
 
     /// The requests without a reply may have been done.
     pub(crate) fn lost(&mut self) {
-        self.phase = Phase::Down;
+        self.phase = LinkPhase::Down;
         self.is_away = false;
         self.paused = false;
         self.careful = true;
@@ -219,15 +219,15 @@ impl Session {
     pub(crate) fn line(&mut self, line: &str) {
         let owned = str::to_owned;
         match (self.phase, ServerLine::parse(line)) {
-            (Phase::Down, _) => {}
+            (LinkPhase::Down, _) => {}
             (_, ServerLine::Bye { code, text }) => {
                 self.tell(Event::Bye(Remark { code: owned(code.as_str()), text: text.into_owned() }));
                 self.leave("the replica closed the connection");
             }
-            (Phase::Greeting, ServerLine::Hello { version: VERSION, replica, cluster: _, cluster_id }) => {
-                self.greeted(Hello { replica, cluster_id: owned(cluster_id) });
+            (LinkPhase::Greeting, ServerLine::Hello { version: VERSION, replica, cluster: _, cluster_id }) => {
+                self.greeted(ReplicaHello { replica, cluster_id: owned(cluster_id) });
             }
-            (Phase::Greeting, _) => self.leave("it does not greet like a Plainsong replica"),
+            (LinkPhase::Greeting, _) => self.leave("it does not greet like a Plainsong replica"),
             (_, ServerLine::Final { key, reply: _ }) => self.final_line(key, FinalLine::from_wire(line, key)),
             (_, ServerLine::Msg { id, from, to, time, text }) => {
                 self.message(Message { id, from: owned(from), to: owned(to), time, text: owned(text) });
@@ -268,7 +268,7 @@ impl Session {
     pub(crate) fn request(&mut self, line: &[u8]) -> RequestId {
         let id = RequestId(self.first + self.slots.len() as u64);
         let (keys, prefix) = (&mut self.keys, &self.key_prefix);
-        let slot = Slot::new(line, || {
+        let slot = RequestSlot::new(line, || {
             *keys += 1;
             format!("{prefix}.{keys}")
         });
@@ -283,10 +283,10 @@ impl Session {
         self.pump();
     }
 
-    /// The pause after `Output::Trouble` is over.
+    /// The pause after `LinkAction::Trouble` is over.
     pub(crate) fn resume(&mut self) {
         self.paused = false;
-        if self.phase == Phase::Restoring && self.flights.is_empty() {
+        if self.phase == LinkPhase::Restoring && self.flights.is_empty() {
             self.restore();
         }
         self.pump();
@@ -294,7 +294,7 @@ impl Session {
 
     /// Checks whether a silent replica is there.
     pub(crate) fn ping(&mut self) {
-        if self.phase == Phase::Ready {
+        if self.phase == LinkPhase::Ready {
             self.fly("ping|".as_bytes().to_vec(), Flight::Ping);
         }
     }
@@ -306,7 +306,7 @@ impl Session {
 
     // ---- what the link asks ---------------------------------------------------------------------------------------
 
-    pub(crate) fn output(&mut self) -> Option<Output> {
+    pub(crate) fn output(&mut self) -> Option<LinkAction> {
         self.outputs.pop_front()
     }
 
@@ -315,11 +315,11 @@ impl Session {
     }
 
     pub(crate) fn is_owed(&self) -> bool {
-        !self.flights.is_empty() || self.phase == Phase::Greeting
+        !self.flights.is_empty() || self.phase == LinkPhase::Greeting
     }
 
     pub(crate) fn is_greeting(&self) -> bool {
-        self.phase == Phase::Greeting
+        self.phase == LinkPhase::Greeting
     }
 
     pub(crate) fn has_requests(&self) -> bool {
@@ -327,7 +327,7 @@ impl Session {
     }
 
     pub(crate) fn is_serving(&self) -> bool {
-        self.phase == Phase::Ready && !self.paused
+        self.phase == LinkPhase::Ready && !self.paused
     }
 
     pub(crate) fn progress(&self) -> u64 {
@@ -336,19 +336,19 @@ impl Session {
 
     /// Whether every request is answered, and every message that was handled is acknowledged.
     pub(crate) fn is_settled(&self) -> bool {
-        let mailbox_rests = self.phase == Phase::Ready && self.mailbox.rests();
+        let mailbox_rests = self.phase == LinkPhase::Ready && self.mailbox.rests();
         self.slots.is_empty() && (self.credentials.is_none() || self.mailbox.is_empty() || mailbox_rests)
     }
 
     // ---- the connection -------------------------------------------------------------------------------------------
 
-    fn greeted(&mut self, hello: Hello) {
+    fn greeted(&mut self, hello: ReplicaHello) {
         // Keys and ids belong to one cluster.
         if self.hello.as_ref().is_some_and(|known| known.cluster_id != hello.cluster_id) {
             return self.leave("it belongs to another cluster");
         }
         self.hello = Some(hello);
-        self.phase = Phase::Restoring;
+        self.phase = LinkPhase::Restoring;
         self.fly(b"ack|0".to_vec(), Flight::Manual);
         if self.learns {
             self.learned.clear();
@@ -358,7 +358,7 @@ impl Session {
     }
 
     /// The account has changed.
-    fn speak_for(&mut self, who: Option<Credentials>) {
+    fn speak_for(&mut self, who: Option<AccountLogin>) {
         self.mailbox.new_era(who.as_ref().map_or("", |who| &who.name));
         if who.is_none() {
             self.chats = Chats::default();
@@ -379,25 +379,26 @@ impl Session {
     /// Whether a `passwd` of this client may have been done on a connection that was lost.
     fn may_have_new_password(&self) -> bool {
         let mut slots = self.slots.iter();
-        slots.any(|slot| matches!(slot.kind, Kind::Passwd(_)) && slot.probe(self.credentials.as_ref()).is_some())
+        slots.any(|slot| matches!(slot.kind, RequestKind::Passwd(_)) && slot.probe(self.credentials.as_ref()).is_some())
     }
 
     fn is_about_to_enter(&self) -> bool {
-        self.slots.iter().find(|slot| slot.state == State::Waiting).is_some_and(|slot| {
-            matches!(slot.kind, Kind::Create(_) | Kind::Login(_)) || slot.probe(self.credentials.as_ref()).is_some()
+        self.slots.iter().find(|slot| slot.state == SlotState::Waiting).is_some_and(|slot| {
+            matches!(slot.kind, RequestKind::Create(_) | RequestKind::Login(_))
+                || slot.probe(self.credentials.as_ref()).is_some()
         })
     }
 
     fn ready(&mut self) {
-        self.phase = Phase::Ready;
+        self.phase = LinkPhase::Ready;
         if !std::mem::take(&mut self.is_away) {
-            self.outputs.extend(self.hello.clone().map(Output::Up));
+            self.outputs.extend(self.hello.clone().map(LinkAction::Up));
         }
     }
 
     fn leave(&mut self, why: &'static str) {
-        self.phase = Phase::Down;
-        self.outputs.push_back(Output::Leave(why));
+        self.phase = LinkPhase::Down;
+        self.outputs.push_back(LinkAction::Leave(why));
     }
 
     /// A request got a `retry`. Some codes mean that another replica may serve.
@@ -411,7 +412,7 @@ impl Session {
             )
             | None => false,
         };
-        self.outputs.push_back(Output::Trouble { elsewhere });
+        self.outputs.push_back(LinkAction::Trouble { elsewhere });
     }
 
     // ---- sending --------------------------------------------------------------------------------------------------
@@ -423,7 +424,7 @@ impl Session {
         }
         if self.is_away {
             if !self.is_about_to_enter() {
-                self.phase = Phase::Restoring;
+                self.phase = LinkPhase::Restoring;
                 return self.restore();
             }
         } else {
@@ -456,7 +457,7 @@ impl Session {
     }
 
     /// The kinds of the requests that were sent and not answered.
-    fn flying(&self) -> impl Iterator<Item = &Kind> {
+    fn flying(&self) -> impl Iterator<Item = &RequestKind> {
         self.flights.iter().filter_map(|flight| match *flight {
             Flight::Request(id) | Flight::Probe(id) => Some(&self.slots.get(self.place(id)?)?.kind),
             _ => None,
@@ -465,10 +466,10 @@ impl Session {
 
     /// The first request that was not sent, if it may be sent now.
     fn next_to_send(&self) -> Option<RequestId> {
-        let place = self.slots.iter().position(|slot| slot.state == State::Waiting)?;
+        let place = self.slots.iter().position(|slot| slot.state == SlotState::Waiting)?;
         let kind = &self.slots[place].kind;
         let is_apart = self.flying().any(|other| other.class() == Class::Alone || other.class() != kind.class());
-        let catching_up = *kind == Kind::Deliver && self.mailbox.catch_up != CatchUp::Done;
+        let catching_up = *kind == RequestKind::Deliver && self.mailbox.catch_up != CatchUp::Done;
         let in_flight_max = if self.careful { 1 } else { self.in_flight_max };
         let fits = !is_apart && !catching_up && self.flying().count() < in_flight_max;
         fits.then_some(RequestId(self.first + place as u64))
@@ -477,11 +478,11 @@ impl Session {
     fn send(&mut self, id: RequestId) {
         let (places, received) = (self.mailbox.places(), self.mailbox.received());
         let credentials = self.credentials.clone();
-        if self.slot(id).is_some_and(|slot| matches!(slot.kind, Kind::Logout | Kind::Quit)) {
+        if self.slot(id).is_some_and(|slot| matches!(slot.kind, RequestKind::Logout | RequestKind::Quit)) {
             self.end_ticket();
         }
         let Some(slot) = self.slot(id) else { return };
-        slot.state = State::Flying;
+        slot.state = SlotState::Flying;
         if slot.begun_at.is_none() {
             (slot.begun_at, slot.received_before) = (Some(places), received);
         }
@@ -497,24 +498,24 @@ impl Session {
     }
 
     fn tell(&mut self, event: Event) {
-        self.outputs.push_back(Output::Tell(event));
+        self.outputs.push_back(LinkAction::Tell(event));
     }
 
     fn fly(&mut self, line: Vec<u8>, flight: Flight) {
-        self.outputs.push_back(Output::Line(line));
+        self.outputs.push_back(LinkAction::Line(line));
         self.flights.push_back(flight);
     }
 
     /// Whether messages may follow that are older than some that came.
     fn is_delivering(&self) -> bool {
-        self.flights.contains(&Flight::Page) || self.flying().any(|kind| *kind == Kind::Deliver)
+        self.flights.contains(&Flight::Page) || self.flying().any(|kind| *kind == RequestKind::Deliver)
     }
 
     fn place(&self, id: RequestId) -> Option<usize> {
         usize::try_from(id.0.checked_sub(self.first)?).ok()
     }
 
-    fn slot(&mut self, id: RequestId) -> Option<&mut Slot> {
+    fn slot(&mut self, id: RequestId) -> Option<&mut RequestSlot> {
         let place = self.place(id)?;
         self.slots.get_mut(place)
     }

@@ -2,14 +2,14 @@
 
 use chat::ServerLine;
 
-use super::{Class, Flight, Kind, SERVERS_MAX, Session};
+use super::{Class, ClientSession, Flight, RequestKind, SERVERS_MAX};
 use crate::Event;
-use crate::chats::Answer;
+use crate::chats::Fetched;
 use crate::line::{ChatEvent, FinalLine, Message, Verdict};
 use crate::mailbox::CatchUp;
 use crate::options::Fetch;
 
-impl Session {
+impl ClientSession {
     /// A message was pushed, or printed by `deliver`.
     pub(super) fn message(&mut self, message: Message) {
         if !self.is_received(&message) {
@@ -30,7 +30,7 @@ impl Session {
                 let mut is_push = true;
                 if let Some(&Flight::Request(id)) = self.flights.front()
                     && let Some(slot) = self.slot(id)
-                    && slot.kind == Kind::Deliver
+                    && slot.kind == RequestKind::Deliver
                 {
                     slot.shown.push(place);
                     is_push = false;
@@ -114,8 +114,8 @@ impl Session {
             }
             Verdict::Err(_) => self.chats.refused(),
             Verdict::Ok => match self.chats.answered() {
-                Answer::Chats(chats) => return self.tell(Event::Chats(chats)),
-                Answer::Missed(missed) => missed,
+                Fetched::Chats(chats) => return self.tell(Event::Chats(chats)),
+                Fetched::Missed(missed) => missed,
             },
         };
         for message in missed {

@@ -4,14 +4,14 @@ use chat::RetryCode;
 
 use super::Reply;
 use crate::line::{FinalLine, Verdict};
-use crate::request::{self, Class, Credentials, Kind};
+use crate::request::{self, AccountLogin, Class, RequestKind};
 
 /// Ids ascend by one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct RequestId(pub(super) u64);
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum SlotState {
     /// Not sent on this connection.
     Waiting,
     /// Sent, without a reply.
@@ -25,10 +25,10 @@ fn own_retry(code: RetryCode, text: &'static str) -> FinalLine {
 }
 
 #[derive(Debug)]
-pub(super) struct Slot {
+pub(super) struct RequestSlot {
     pub(super) line: Vec<u8>,
-    pub(super) kind: Kind,
-    pub(super) state: State,
+    pub(super) kind: RequestKind,
+    pub(super) state: SlotState,
     /// It may have been done.
     pub(super) maybe_done: bool,
     /// It was sent on a connection that was lost.
@@ -46,9 +46,9 @@ pub(super) struct Slot {
     key_is_ours: bool,
 }
 
-impl Slot {
+impl RequestSlot {
     /// `make_key` is used if the request needs a key and has none.
-    pub(super) fn new(line: &[u8], make_key: impl FnOnce() -> String) -> Slot {
+    pub(super) fn new(line: &[u8], make_key: impl FnOnce() -> String) -> RequestSlot {
         let text = String::from_utf8_lossy(line);
         let (key, kind) = request::read(&text);
         let key_is_ours = key.is_none() && kind.takes_key();
@@ -58,10 +58,10 @@ impl Slot {
             sent.extend_from_slice(format!("@{key}|").as_bytes());
         }
         sent.extend_from_slice(line);
-        Slot {
+        RequestSlot {
             line: sent,
             kind,
-            state: State::Waiting,
+            state: SlotState::Waiting,
             maybe_done: false,
             was_lost: false,
             data: Vec::new(),
@@ -76,16 +76,16 @@ impl Slot {
 
     /// Whether it is a `send` with this text, and without a reply.
     pub(super) fn may_have_said(&self, text: &str) -> bool {
-        let is_unanswered = self.begun_at.is_some() && !matches!(self.state, State::Done(_));
+        let is_unanswered = self.begun_at.is_some() && !matches!(self.state, SlotState::Done(_));
         let said = self.line.strip_suffix(text.as_bytes());
-        matches!(self.kind, Kind::Send | Kind::About)
+        matches!(self.kind, RequestKind::Send | RequestKind::About)
             && is_unanswered
             && said.is_some_and(|before| before.ends_with(b"|"))
     }
 
     /// It has to be sent again. `lost`: the connection was.
     pub(super) fn land(&mut self, lost: bool) {
-        self.state = State::Waiting;
+        self.state = SlotState::Waiting;
         self.maybe_done |= lost;
         self.was_lost |= lost;
         self.data.clear();
@@ -101,7 +101,7 @@ impl Slot {
 
     pub(super) fn settle(&mut self, key: Option<String>, final_line: FinalLine) {
         let data = std::mem::take(&mut self.data);
-        self.state = State::Done(Reply { data, key, final_line });
+        self.state = SlotState::Done(Reply { data, key, final_line });
     }
 
     /// Whether a reply with this key can belong to it. A replica that cannot read the line refuses it without the key.
@@ -114,21 +114,23 @@ impl Slot {
     }
 
     /// The login that finds out whether a change without a key was done.
-    pub(super) fn probe(&self, now: Option<&Credentials>) -> Option<Credentials> {
+    pub(super) fn probe(&self, now: Option<&AccountLogin>) -> Option<AccountLogin> {
         if !self.maybe_done {
             return None;
         }
         match &self.kind {
-            Kind::Create(who) => Some(who.clone()),
-            Kind::Delete => now.cloned(),
-            Kind::Passwd(new) => now.map(|who| Credentials { name: who.name.clone(), password: Some(new.clone()) }),
+            RequestKind::Create(who) => Some(who.clone()),
+            RequestKind::Delete => now.cloned(),
+            RequestKind::Passwd(new) => {
+                now.map(|who| AccountLogin { name: who.name.clone(), password: Some(new.clone()) })
+            }
             _ => None,
         }
     }
 
     /// The reply when the time is up.
     pub(super) fn gave_up(&self) -> FinalLine {
-        let is_change = !matches!(self.kind.class(), Class::Read) && self.kind != Kind::Deliver;
+        let is_change = !matches!(self.kind.class(), Class::Read) && self.kind != RequestKind::Deliver;
         match &self.refusal {
             _ if self.maybe_done && is_change => {
                 own_retry(RetryCode::Unknown, "no replica told in time if it was done")

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use chat::MessageId;
 use fastrand::Rng;
 
-use super::{Output, Session};
+use super::{ClientSession, LinkAction};
 use crate::line::{Message, Verdict};
 use crate::{ClientOptions, Event};
 
@@ -47,7 +47,7 @@ struct Connection {
 
 struct World {
     rng: Rng,
-    session: Session,
+    session: ClientSession,
     cluster: Cluster,
     connection: Option<Connection>,
     /// Sends on a connection that was cut.
@@ -186,8 +186,8 @@ impl Connection {
     }
 }
 
-fn session(in_flight_max: usize) -> Session {
-    Session::new("k".to_owned(), &ClientOptions { in_flight_max, ..ClientOptions::new(Vec::new()) })
+fn session(in_flight_max: usize) -> ClientSession {
+    ClientSession::new("k".to_owned(), &ClientOptions { in_flight_max, ..ClientOptions::new(Vec::new()) })
 }
 
 fn split_key(line: &str) -> (Option<&str>, &str) {
@@ -315,21 +315,21 @@ impl World {
     fn carry_out(&mut self) {
         while let Some(output) = self.session.output() {
             match output {
-                Output::Line(line) => {
+                LinkAction::Line(line) => {
                     let line = String::from_utf8(line).expect("UTF-8");
                     self.connection.iter_mut().for_each(|connection| connection.requests.push_back(line.clone()));
                 }
-                Output::Tell(Event::Message(message)) => self.shown.push(message),
-                Output::Tell(Event::Chats(chats)) => {
+                LinkAction::Tell(Event::Message(message)) => self.shown.push(message),
+                LinkAction::Tell(Event::Chats(chats)) => {
                     self.told_to.get_or_insert(chats.iter().map(|chat| chat.newest_id().0).max().unwrap_or(0));
                 }
-                Output::Reply(_, reply) => {
+                LinkAction::Reply(_, reply) => {
                     assert_eq!(reply.final_line.verdict(), Verdict::Ok, "{}", reply.final_line);
                     self.replies.push(reply.final_line.to_string());
                 }
-                Output::Trouble { elsewhere: true } if self.rng.bool() => self.cut(),
-                Output::Trouble { .. } => self.is_paused = true,
-                Output::Up(_) | Output::Servers(_) => {}
+                LinkAction::Trouble { elsewhere: true } if self.rng.bool() => self.cut(),
+                LinkAction::Trouble { .. } => self.is_paused = true,
+                LinkAction::Up(_) | LinkAction::Servers(_) => {}
                 other => panic!("not in this world: {other:?}"),
             }
         }
@@ -430,10 +430,10 @@ fn replies_come_in_the_order_of_the_requests() {
 fn a_line_from_another_device_is_told_although_the_same_was_just_said_here() {
     let mut session = session(8);
     let mut told = Vec::new();
-    let mut say = |session: &mut Session, line: &str| {
+    let mut say = |session: &mut ClientSession, line: &str| {
         session.line(line);
         while let Some(output) = session.output() {
-            if let Output::Tell(Event::Message(message)) = output {
+            if let LinkAction::Tell(Event::Message(message)) = output {
                 told.push(message.id);
             }
         }
@@ -475,6 +475,6 @@ fn a_client_with_tls_learns_no_address_for_plain_text() {
             session.line(line);
         }
         let mut outputs = std::iter::from_fn(|| session.output());
-        assert!(outputs.any(|output| output == Output::Servers(vec![expected.to_owned()])), "TLS: {has_tls}");
+        assert!(outputs.any(|output| output == LinkAction::Servers(vec![expected.to_owned()])), "TLS: {has_tls}");
     }
 }

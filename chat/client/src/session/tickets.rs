@@ -3,21 +3,21 @@
 
 use chat::Done;
 
-use super::{Flight, Phase, Session};
+use super::{ClientSession, Flight, LinkPhase};
 use crate::line::FinalLine;
 use crate::options::Remember;
-use crate::request::{Credentials, Kind};
+use crate::request::{AccountLogin, RequestKind};
 
-impl Session {
+impl ClientSession {
     pub(super) fn restore(&mut self) {
         if let Some(who) = &self.credentials {
             // These are refused after a login with a ticket.
             let needs_password = who.password.is_some()
-                && self.slots.iter().any(|slot| matches!(slot.kind, Kind::Passwd(_) | Kind::Delete));
+                && self.slots.iter().any(|slot| matches!(slot.kind, RequestKind::Passwd(_) | RequestKind::Delete));
             let ticket = self.ticket.clone().filter(|_| !needs_password);
             let line = match ticket {
                 None => who.login_line(),
-                ticket => Credentials { name: who.name.clone(), password: ticket }.login_line(),
+                ticket => AccountLogin { name: who.name.clone(), password: ticket }.login_line(),
             };
             self.fly(line.into_bytes(), Flight::Restore);
         }
@@ -32,7 +32,7 @@ impl Session {
 
     /// Revokes the ticket, because the number of tickets of an account is limited.
     pub(crate) fn end_ticket(&mut self) {
-        if self.ticket.take().is_some() && self.phase == Phase::Ready && !self.is_away {
+        if self.ticket.take().is_some() && self.phase == LinkPhase::Ready && !self.is_away {
             self.fly(b"ticket|end".to_vec(), Flight::TicketEnd);
         }
     }

@@ -10,11 +10,11 @@ use crate::limits::{BROUGHT_ROOMS_MAX, EVENT_IDS_MAX, PART_ROOMS_MAX, TOPIC_BYTE
 use crate::requests::change::Rule;
 use crate::requests::choices;
 use crate::requests::numbers::{END, JOIN, LEAVE, SET};
-use crate::rules::{Entry, ORIGINS, OrRefused};
+use crate::rules::{Application, ORIGINS, OrRefused};
 use crate::words::room::{access_word, parse_access};
 use crate::{
-    AccountId, Choice, Context, Departure, Done, Effect, ErrCode, Event, EventKind, HistoryPage, Level, Member,
-    Message, MessageId, Name, Outcome, Quota, ReadMark, Refusal, Room, RoomChange, SOMEBODY, Speaker, Storage, Text,
+    AccountId, Choice, Context, Departure, Done, Effect, ErrCode, EventKind, Happening, HistoryPage, Level, Message,
+    MessageId, Name, Outcome, Quota, ReadMark, Refusal, Room, RoomChange, RoomMember, SOMEBODY, Speaker, Storage, Text,
     split_field,
 };
 
@@ -87,7 +87,7 @@ impl Rule for RoomRequest {
         storage: &mut S,
         quota: &Quota,
         me: &Speaker,
-        entry: &mut Entry<'_>,
+        entry: &mut Application<'_>,
     ) -> Result<Outcome, S::Error> {
         match plan(storage, quota, me, &self.room, &self.change)? {
             Ok(plan) => entry.change(storage, me, &self.room, plan),
@@ -149,7 +149,7 @@ enum Plan {
     /// The account is a member already.
     Stay(Room),
     /// Remove the member. If it is not the speaker, the owner removes it.
-    Leave(Room, Member),
+    Leave(Room, RoomMember),
     /// Set the topic, the access or the owner.
     Set(Room, EventKind, String),
     /// Let the next member own the room.
@@ -272,15 +272,15 @@ fn has_room_for_another<S: Storage>(
     Ok(if is_full || by_this_one >= BROUGHT_ROOMS_MAX { Err(ErrCode::TooMany) } else { Ok(()) })
 }
 
-fn other_member<S: Storage>(storage: &S, room: &Room, name: &Name) -> OrRefused<Member, S> {
+fn other_member<S: Storage>(storage: &S, room: &Room, name: &Name) -> OrRefused<RoomMember, S> {
     let Some(id) = storage.account_id(name)? else { return Ok(Err(ErrCode::NoSuchUser)) };
     Ok(storage.member(room.id, id)?.ok_or(ErrCode::NotAMember))
 }
 
-impl Entry<'_> {
-    fn event(&self, room: &Room, what: EventKind, by: &Name, value: impl Into<String>) -> Event {
+impl Application<'_> {
+    fn event(&self, room: &Room, what: EventKind, by: &Name, value: impl Into<String>) -> Happening {
         let (at, time) = (MessageId(self.index), self.time);
-        Event { at, chat: room.name.clone(), time, what, by: by.clone(), value: value.into() }
+        Happening { at, chat: room.name.clone(), time, what, by: by.clone(), value: value.into() }
     }
 
     /// Carries out a plan.
@@ -355,7 +355,7 @@ impl Entry<'_> {
         if knows_origins {
             storage.set_departure(&Departure { room: room.id, account, brought: None }, false)?;
         }
-        storage.set_member(room.id, &Member { account, name, joined: self.index, brought, read })?;
+        storage.set_member(room.id, &RoomMember { account, name, joined: self.index, brought, read })?;
         room.members += 1;
         let giver = if take_offer(storage, &room)? { room.owner.take() } else { None };
         room.owner = room.owner.or(Some(who.id));
@@ -376,7 +376,7 @@ impl Entry<'_> {
         storage: &mut S,
         by: &Name,
         mut room: Room,
-        member: &Member,
+        member: &RoomMember,
     ) -> Result<(), S::Error> {
         let leaves = *by == member.name;
         let event = if leaves {
@@ -449,19 +449,19 @@ impl Entry<'_> {
             Ok((room, _)) => room,
             Err(why) => return Ok(Outcome::refused(why)),
         };
-        let notes = match context.notes(storage, me, room.id)? {
-            Ok(notes) => notes,
+        let facts = match context.facts(storage, me, room.id)? {
+            Ok(facts) => facts,
             Err(why) => return Ok(Outcome::refused(why)),
         };
         storage.insert_room_message(id, me.id, room.id, time, text)?;
-        notes.iter().try_for_each(|note| storage.set_note(id, note, true))?;
+        facts.iter().try_for_each(|fact| storage.set_fact(id, fact, true))?;
         room.newest = id;
         if room.oldest == MessageId(0) {
             room.oldest = id;
         }
         storage.set_room(&room)?;
         let message = Message { id, from: me.name.clone(), to: to.clone(), time, text: text.clone() };
-        self.effects.push(Effect::Said { room: room.id, from: me.id, message, notes });
+        self.effects.push(Effect::Said { room: room.id, from: me.id, message, facts });
         Ok(Outcome::Sent { id, online: true, time })
     }
 
@@ -497,7 +497,7 @@ impl Entry<'_> {
             let Some(member) = storage.member(chat, account)?.filter(|member| member.read < up_to) else {
                 return Ok(());
             };
-            storage.set_member(chat, &Member { read: up_to, ..member })?;
+            storage.set_member(chat, &RoomMember { read: up_to, ..member })?;
         } else {
             // Only the first account of a name identifies a chat.
             if storage.first_of_name(&name)? != Some(chat) || storage.read_up_to(account, chat)? >= up_to {
@@ -506,7 +506,7 @@ impl Entry<'_> {
             storage.set_read(account, chat, up_to)?;
         }
         let (at, value) = (MessageId(self.index), up_to.to_string());
-        let event = Event { at, chat: name, time: self.time, what: EventKind::Read, by, value };
+        let event = Happening { at, chat: name, time: self.time, what: EventKind::Read, by, value };
         self.effects.push(Effect::Read { mark: ReadMark { account, chat, up_to }, event });
         Ok(())
     }

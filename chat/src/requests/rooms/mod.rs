@@ -7,7 +7,7 @@ use crate::limits::TOPIC_BYTES_MAX;
 use crate::rules::OrRefused;
 use crate::words::room::parse_access;
 use crate::{
-    AccountId, ErrCode, Level, Member, Name, Refusal, Room, RoomChange, ServerLine, Storage, Text, split_field,
+    AccountId, ErrCode, Level, Name, Refusal, Room, RoomChange, RoomMember, ServerLine, Storage, Text, split_field,
 };
 use changes::RoomRequest;
 
@@ -150,7 +150,7 @@ pub(crate) fn rooms<S: Storage>(
 }
 
 /// The room with this name, if the account is a member.
-pub(crate) fn my_room<S: Storage>(storage: &S, account: AccountId, name: &Name) -> OrRefused<(Room, Member), S> {
+pub(crate) fn my_room<S: Storage>(storage: &S, account: AccountId, name: &Name) -> OrRefused<(Room, RoomMember), S> {
     let Some(room) = room(storage, name)? else { return Ok(Err(ErrCode::NoSuchRoom)) };
     Ok(storage.member(room.id, account)?.map(|me| (room, me)).ok_or(ErrCode::NotAMember))
 }
@@ -179,7 +179,7 @@ pub(crate) fn members<S: Storage>(
         Some(owner) => storage.member(room.id, owner)?,
         None => None,
     };
-    let shown = |owner| move |member: Member| MemberShown { name: member.name, owner, online: false };
+    let shown = |owner| move |member: RoomMember| MemberShown { name: member.name, owner, online: false };
     let mut page: Vec<_> = owner.iter().filter(|_| after.is_none()).cloned().map(shown(true)).collect();
     // All others come after the owner, whatever their names.
     let after = after.filter(|after| owner.as_ref().is_none_or(|owner| owner.name != **after));

@@ -12,7 +12,7 @@ use crate::requests::arguments::WRONG;
 use crate::requests::change::Rule;
 use crate::requests::numbers::PUSH as PUSHES;
 use crate::requests::{Op, Request};
-use crate::rules::Entry;
+use crate::rules::Application;
 use crate::{
     AccountId, Answer, Device, Effect, ErrCode, MessageId, Name, Outcome, PushKey, Quota, Refusal, Speaker, Storage,
     Subscribed, Subscription, SubscriptionId, TicketHash, split_field,
@@ -86,7 +86,7 @@ impl Rule for PushChange {
         storage: &mut S,
         quota: &Quota,
         me: &Speaker,
-        entry: &mut Entry<'_>,
+        entry: &mut Application<'_>,
     ) -> Result<Outcome, S::Error> {
         if let Some(why) = self.refused(storage, quota, me)? {
             return Ok(Outcome::refused(why));
@@ -122,7 +122,7 @@ fn subscribe<S: Storage>(
     storage: &mut S,
     (account, ticket): (AccountId, TicketHash),
     device: Option<&Device>,
-    entry: &mut Entry<'_>,
+    entry: &mut Application<'_>,
 ) -> Result<(), S::Error> {
     let before = storage.subscriptions(Subscribed::Login(account, ticket))?.pop();
     // A repeat must not drop what waits for a push.

@@ -1,7 +1,7 @@
 //! Edits, reactions, replies and mentions; and what an account chooses. Each test is named after a sentence of the protocol.
 
 use super::*;
-use crate::{Answer, Effect, Note, Query, answer};
+use crate::{Answer, Effect, Fact, Query, answer};
 
 /// Accounts ann#2, bob#3 and cyd#4, and #ops with the first two in it. The next entry is 7.
 fn world() -> World {
@@ -138,9 +138,9 @@ fn there_are_at_most_twenty_kinds_of_reactions() {
 #[test]
 fn a_message_mentions_who_can_read_it_and_never_its_sender() {
     let mut world = world();
-    let notes = |world: &World| {
-        let (Effect::Said { notes, .. } | Effect::Push { notes, .. }) = &world.effects[0] else { panic!("no message") };
-        notes.clone()
+    let facts = |world: &World| {
+        let (Effect::Said { facts, .. } | Effect::Push { facts, .. }) = &world.effects[0] else { panic!("no message") };
+        facts.clone()
     };
     for (line, mentioned) in [
         ("ann#2|&bob cyd ann nobody|5|#ops|x", &[3][..]),
@@ -151,8 +151,8 @@ fn a_message_mentions_who_can_read_it_and_never_its_sender() {
     ] {
         world.say(line);
         assert_eq!(
-            notes(&world),
-            mentioned.iter().map(|id| Note::Mentioned(AccountId(*id))).collect::<Vec<_>>(),
+            facts(&world),
+            mentioned.iter().map(|id| Fact::Mentioned(AccountId(*id))).collect::<Vec<_>>(),
             "{line}"
         );
     }
@@ -338,8 +338,8 @@ fn a_page_of_messages_with_many_reactions_ends_early_and_says_where_to_go_on() {
     play(&mut world, &[("ann#2|5|#ops|one", "ok|sent|7"), ("ann#2|5|#ops|two", "ok|sent|8")]);
     let how = crate::Reaction::new("x").expect("a reaction");
     for by in (100..).take(crate::limits::QUERY_NOTES_MAX).map(AccountId) {
-        let note = crate::Note::Reacted { at: MessageId(by.0), by, how: how.clone() };
-        let Ok(()) = world.state.set_note(MessageId(7), &note, true);
+        let fact = crate::Fact::Reacted { at: MessageId(by.0), by, how: how.clone() };
+        let Ok(()) = world.state.set_fact(MessageId(7), &fact, true);
     }
     let (account, ids, bytes_max) = (AccountId(3), vec![MessageId(7), MessageId(8)], usize::MAX);
     let Ok(page) = answer(&world.state, &Query::HistoryRest { account, mailbox: None, ids, noted: 0, bytes_max });

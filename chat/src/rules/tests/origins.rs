@@ -158,7 +158,7 @@ fn told(world: &World, reader: u64, page: HistoryPage) -> (Vec<String>, Vec<Stri
     let (account, with, page) = (AccountId(reader), Some(Name::from_stored("ann")), HistoryPage::<Point>::from(page));
     let Ok(answer) = answer(&world.state, &Query::History { account, with, page, limit: 2, bytes_max: 1 << 16 });
     let Answer::History { about, .. } = answer else { panic!("{answer:?}") };
-    let line = |event: &crate::Event| String::from_utf8_lossy(&event.line()).trim_end().to_owned();
+    let line = |event: &crate::Happening| String::from_utf8_lossy(&event.line()).trim_end().to_owned();
     let pushed = world.effects.iter().filter_map(|effect| match effect {
         Effect::Successor { reader: of, event } if of.0 == reader => Some(line(event)),
         _ => None,

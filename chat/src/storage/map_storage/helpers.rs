@@ -1,19 +1,19 @@
 //! What several methods of the storage share.
 
 use super::Maps;
-use super::mailbox::Mailbox;
+use super::mailbox::MapMailbox;
 use crate::limits::TIME_FALLS_MAX;
-use crate::{AccountId, Member, MessageId, Millis, Name};
+use crate::{AccountId, MessageId, Millis, Name, RoomMember};
 
 impl<T> Maps<T> {
     /// Adds an empty mailbox for a new account or room.
     pub(super) fn born(&mut self, id: AccountId, name: &Name) {
-        self.mailboxes.insert(id, Mailbox::of(name));
+        self.mailboxes.insert(id, MapMailbox::of(name));
         self.names.insert(id, name.clone());
         self.first_of_name.entry(name.clone()).or_insert(id);
     }
 
-    pub(super) fn of_room(&self, room: AccountId) -> impl Iterator<Item = &Member> {
+    pub(super) fn of_room(&self, room: AccountId) -> impl Iterator<Item = &RoomMember> {
         self.members.range((room, AccountId(0))..=(room, AccountId(u64::MAX))).map(|(_, member)| member)
     }
 
@@ -37,12 +37,12 @@ impl<T> Maps<T> {
         for id in ids {
             if !self.has(id) {
                 self.ends.remove(&id);
-                self.notes.forget(id);
+                self.facts.forget(id);
             }
         }
     }
 
-    pub(super) fn living(&mut self, account: AccountId) -> &mut Mailbox {
+    pub(super) fn living(&mut self, account: AccountId) -> &mut MapMailbox {
         self.mailboxes.get_mut(&account).expect("the rules write for living accounts only")
     }
 }

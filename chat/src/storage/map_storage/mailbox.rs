@@ -16,7 +16,7 @@ pub(super) struct Keys {
 
 /// The data of one existing account or room.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Mailbox {
+pub(super) struct MapMailbox {
     pub(super) owner: Name,
     /// Sent and received messages. One that is in two mailboxes is stored once.
     pub(super) view: BTreeMap<MessageId, Arc<Message>>,
@@ -34,7 +34,7 @@ pub(super) fn ids(range: IdRange) -> Option<RangeInclusive<MessageId>> {
     if range.is_empty() { None } else { Some(range.from..=range.to) }
 }
 
-impl Mailbox {
+impl MapMailbox {
     /// An empty one.
     pub(super) fn of(owner: &Name) -> Self {
         Self {

@@ -127,7 +127,7 @@ async fn neither_entries_nor_other_users_wait_behind_all_queries() {
     let (access, _thread) = start(dir.path(), opened.state, me, to).expect("a thread");
     let held = access.applier.lock().expect("no panic");
     let [eve, ann] = [1, 2].map(|host| User::from(core::net::IpAddr::from([10, 0, 0, host])));
-    let ask = |user, number, query| access.send(StateJob::Query(Asked { number, user, query }));
+    let ask = |user, number, query| access.send(StateJob::Query(StateQuery { number, user, query }));
     // A hundred look-ups each.
     (0..MANY).for_each(|number| ask(eve, number, chat::Query::Recent((0..100).map(chat::MessageId).collect())));
     (MANY..MANY + 10).for_each(|number| ask(ann, number, chat::Query::Barrier));

@@ -6,7 +6,7 @@ use std::time::Instant;
 use chat::MessageId;
 use plainsong_client::Message;
 
-use super::{Console, What};
+use super::{Awaited, Console};
 use crate::cli::client::page::INDENT;
 use crate::cli::client::rooms::chat_of;
 use crate::text::{LINE_SEPARATOR, one_line, size};
@@ -18,7 +18,7 @@ const QUOTE_CHARS: usize = 60;
 
 /// The newest messages that were shown or sent.
 #[derive(Debug, Default)]
-pub(super) struct Recent {
+pub(super) struct ShownMessages {
     messages: VecDeque<(String, Message)>,
     /// What was said about messages that come next.
     ahead: BTreeMap<MessageId, Ahead>,
@@ -36,7 +36,7 @@ struct Ahead {
     reactions: BTreeMap<String, String>,
 }
 
-impl Recent {
+impl ShownMessages {
     fn find(&self, id: MessageId) -> Option<&Message> {
         self.messages.iter().map(|(_, message)| message).find(|message| message.id == id)
     }
@@ -46,15 +46,15 @@ impl Recent {
     }
 
     /// What was said about a message of an answer, as lines below it.
-    pub(super) fn notes(&mut self, id: MessageId) -> Vec<String> {
+    pub(super) fn facts(&mut self, id: MessageId) -> Vec<String> {
         let Ahead { replies_to, file, reactions, .. } = self.ahead.remove(&id).unwrap_or_default();
         let reactions = reactions.into_values().collect::<Vec<_>>().join("  ");
-        let notes = [
+        let facts = [
             replies_to.map(|original| format!("replies to {original}")),
             file.map(|file| format!("file: {file}")),
             Some(reactions).filter(|reactions| !reactions.is_empty()),
         ];
-        notes.into_iter().flatten().map(|note| format!("{INDENT}{note}")).collect()
+        facts.into_iter().flatten().map(|fact| format!("{INDENT}{fact}")).collect()
     }
 
     /// The newest message of a chat, or an older one, that is mine or not. `back`: 1 is the newest.
@@ -97,7 +97,7 @@ fn counted(rest: &str) -> (usize, &str) {
 
 impl Console {
     /// A message was shown, or sent from here.
-    pub(super) fn note_message(&mut self, message: &Message) {
+    pub(super) fn remember_message(&mut self, message: &Message) {
         let chat = chat_of(message, self.account.as_deref().unwrap_or_default()).to_owned();
         self.recent.messages.push_back((chat, message.clone()));
         if self.recent.messages.len() > RECENT_MAX {
@@ -134,21 +134,21 @@ impl Console {
         match word {
             "/edit" => {
                 self.say_aside(&format!("replaces {line}"));
-                self.ask_for(format!("edit|{id}|{text}"), What::About, now);
+                self.ask_for(format!("edit|{id}|{text}"), Awaited::About, now);
             }
             "/unsend" => {
                 self.say_aside(&format!("takes back {line}; the log of the servers keeps the text"));
-                self.ask_for(format!("unsend|{id}"), What::About, now);
+                self.ask_for(format!("unsend|{id}"), Awaited::About, now);
                 self.forget_messages(&id.to_string());
             }
             "/react" | "/unreact" => {
                 let no_longer = if word == "/react" { "" } else { "no longer " };
                 self.say_aside(&format!("{no_longer}{value} for {line}"));
-                self.ask_for(format!("{}|{id}|{value}", &word[1..]), What::About, now);
+                self.ask_for(format!("{}|{id}|{value}", &word[1..]), Awaited::About, now);
             }
             _ => {
                 self.say_aside(&format!("replies to {line}"));
-                self.ask_for(format!("reply|{id}|{text}"), What::Message { to: chat, text }, now);
+                self.ask_for(format!("reply|{id}|{text}"), Awaited::Message { to: chat, text }, now);
             }
         }
     }
@@ -159,7 +159,7 @@ impl Console {
         let id = MessageId(id.parse().unwrap_or(0));
         let (how, count) = value.split_once('|').unwrap_or((value, ""));
         let is_opening = self.opening.as_ref().is_some_and(|opening| opening.chat == chat);
-        let is_answer = matches!(self.asked.front(), Some((What::Messages | What::Search(_), _)));
+        let is_answer = matches!(self.asked.front(), Some((Awaited::Messages | Awaited::Search(_), _)));
         let is_change = !matches!(what, "replied" | "mentioned" | "file") && !is_opening && !is_answer;
         let Some(message) = self.recent.find(id).map(quoted).filter(|_| is_change) else {
             let ahead = self.recent.ahead.entry(id).or_default();

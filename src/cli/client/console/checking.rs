@@ -5,15 +5,15 @@
 
 use std::time::Instant;
 
-use super::{Console, Question, What};
+use super::{Awaited, Console, OpenPrompt};
 use crate::cli::client::commands::{full_word, names_op};
-use crate::cli::client::editor::Line;
+use crate::cli::client::editor::TypedLine;
 
-impl Question {
+impl OpenPrompt {
     pub(super) fn takes_password(&self) -> bool {
         match self {
-            Question::Password { .. } | Question::NewPassword { .. } | Question::Again { .. } => true,
-            Question::Confirm { .. } => false,
+            OpenPrompt::Password { .. } | OpenPrompt::NewPassword { .. } | OpenPrompt::Again { .. } => true,
+            OpenPrompt::Confirm { .. } => false,
         }
     }
 }
@@ -37,7 +37,7 @@ impl Console {
     }
 
     /// Handles a line that was entered during the check.
-    pub(super) fn entered_early(&mut self, line: &Line, now: Instant) {
+    pub(super) fn entered_early(&mut self, line: &TypedLine, now: Instant) {
         let word = line.text.split(' ').next().unwrap_or_default().to_lowercase();
         match full_word(&word) {
             // These do not need the account.
@@ -73,7 +73,7 @@ impl Console {
         if self.question.is_none() && !is_begun {
             self.half_typed = self.editor.take();
         }
-        self.question = Some(Question::Password { name });
+        self.question = Some(OpenPrompt::Password { name });
     }
 
     /// Puts the lines that waited into the line again, before what is half typed.
@@ -83,13 +83,13 @@ impl Console {
         }
         let mut lines: Vec<String> = self.entered.drain(..).collect();
         lines.extend(Some(self.editor.take().text).filter(|text| !text.is_empty()));
-        self.editor.put(Line { text: lines.join("\n"), is_pasted: std::mem::take(&mut self.are_pasted) });
+        self.editor.put(TypedLine { text: lines.join("\n"), is_pasted: std::mem::take(&mut self.are_pasted) });
         (self.is_early, self.has_waited) = (true, false);
     }
 }
 
-impl What {
+impl Awaited {
     fn takes_password(&self) -> bool {
-        matches!(self, What::Login { .. } | What::Password)
+        matches!(self, Awaited::Login { .. } | Awaited::Password)
     }
 }

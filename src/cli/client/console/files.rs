@@ -7,7 +7,7 @@ use std::time::Instant;
 use chat::{Done, Key, MessageId, Name};
 use plainsong_client::Reply;
 
-use super::{Console, What};
+use super::{Awaited, Console};
 use crate::cli::client::page::refusal;
 use crate::cli::download::Download;
 use crate::cli::send::random_key;
@@ -22,7 +22,7 @@ pub(super) enum Wish {
 
 /// What happens while the conversation goes on.
 #[derive(Debug)]
-pub(in crate::cli::client) enum Transfer {
+pub(in crate::cli::client) enum FileTransfer {
     Upload(Upload),
     Download(Download),
 }
@@ -51,7 +51,7 @@ impl Console {
     fn wish(&mut self, wish: Wish, now: Instant) {
         match self.ticket.clone() {
             Some(ticket) => self.begin(wish, &ticket),
-            None => self.ask_for("ticket".to_owned(), What::Ticket(wish), now),
+            None => self.ask_for("ticket".to_owned(), Awaited::Ticket(wish), now),
         }
     }
 
@@ -70,12 +70,12 @@ impl Console {
     fn begin(&mut self, wish: Wish, ticket: &str) {
         let (Some(account), secret) = (self.account.clone(), ticket.to_owned()) else { return };
         let transfer = match wish {
-            Wish::Save(id) => Transfer::Download(Download { id, account, secret }),
+            Wish::Save(id) => FileTransfer::Download(Download { id, account, secret }),
             Wish::Send(path, text) => {
                 let Some(Ok(to)) = self.to.as_deref().map(Name::fold_either) else { return };
                 self.say_aside(&format!("sending {} to {to}", path.display()));
                 let key = Key::new(&random_key()).expect("letters and digits");
-                Transfer::Upload(Upload { path, text, to, key, sender: account, secret })
+                FileTransfer::Upload(Upload { path, text, to, key, sender: account, secret })
             }
         };
         self.transfers.push_back(transfer);

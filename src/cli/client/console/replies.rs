@@ -6,11 +6,11 @@ use chat::limits::CHATS_MAX;
 use chat::{Done, ErrCode, NoteCode};
 use plainsong_client::{ChatEvent, Event, Message, Reply, Verdict};
 
-use super::about::Recent;
-use super::{Console, LEAVE_AFTER, TEXT_BYTES_MIN, What};
-use crate::cli::client::chats::Chats;
-use crate::cli::client::editor::Line;
-use crate::cli::client::look::{harmless, notice, raw_lines};
+use super::about::ShownMessages;
+use super::{Awaited, Console, LEAVE_AFTER, TEXT_BYTES_MIN};
+use crate::cli::client::chats::ChatStates;
+use crate::cli::client::editor::TypedLine;
+use crate::cli::client::look::{harmless, raw_lines, status_line};
 use crate::cli::client::page::refusal;
 use crate::cli::client::rooms::who_is_there;
 use crate::text::LINE_SEPARATOR;
@@ -25,7 +25,7 @@ impl Console {
             Event::Happened(ChatEvent { chat, what, by, value, .. }) => self.happened(chat, what, by, value),
             Event::Chats(chats) => {
                 self.listed(chats);
-                self.ask_for("notify".to_owned(), What::Mark, now);
+                self.ask_for("notify".to_owned(), Awaited::Mark, now);
             }
             Event::Reply(reply) => self.reply(reply, now),
             Event::Connected { replica, again, .. } => {
@@ -42,13 +42,13 @@ impl Console {
             Event::Note(remark) if remark.code == NoteCode::NoQuorum.as_str() => self.service.fails(&remark.text, now),
             Event::Note(remark) if remark.code == NoteCode::QuorumBack.as_str() => self.answered(now),
             Event::Note(remark) if remark.code == NoteCode::EventsMissed.as_str() && !self.is_raw => {
-                self.ask_for(format!("chats|{CHATS_MAX}"), What::Mark, now);
+                self.ask_for(format!("chats|{CHATS_MAX}"), Awaited::Mark, now);
             }
             Event::Note(remark) if remark.code == NoteCode::LoggedOut.as_str() => self.logged_out(&remark.text),
             Event::Note(remark) => self.say_aside(&remark.text),
             Event::LoginLost(last) => self.logged_out(&refusal(last)),
             Event::LoginKept(_) if self.question.is_some() || self.is_checking() => {}
-            Event::LoginKept(_) => self.say_aside(&notice(event).unwrap_or_default()),
+            Event::LoginKept(_) => self.say_aside(&status_line(event).unwrap_or_default()),
             Event::Other(line) => self.screen.print(&harmless(line)),
             Event::Ended(_) => self.leaving = Some(now),
         }
@@ -79,8 +79,8 @@ impl Console {
     fn speak_for(&mut self, name: Option<&str>) {
         if self.account.as_deref().is_some_and(|account| name != Some(account)) {
             (self.to, self.opening) = (None, None);
-            self.chats = Chats::default();
-            self.recent = Recent::default();
+            self.chats = ChatStates::default();
+            self.recent = ShownMessages::default();
             self.ticket = None;
         }
         self.account = name.map(str::to_owned);
@@ -89,13 +89,13 @@ impl Console {
     fn reply(&mut self, reply: &Reply, now: Instant) {
         let was_checking = self.is_checking();
         let asked = self.asked.pop_front();
-        self.replied(asked.map_or(What::Other, |(what, _)| what), reply, now);
+        self.replied(asked.map_or(Awaited::Other, |(what, _)| what), reply, now);
         if was_checking && !self.is_checking() {
             self.checked(reply.final_line.verdict() == Verdict::Ok, now);
         }
     }
 
-    fn replied(&mut self, asked: What, reply: &Reply, now: Instant) {
+    fn replied(&mut self, asked: Awaited, reply: &Reply, now: Instant) {
         // A replica without a majority answers these, too.
         let is_its_own = matches!(reply.final_line.done(), Some(Done::Status { .. } | Done::Ping { .. } | Done::Help));
         if !is_its_own && !matches!(reply.final_line.verdict(), Verdict::Retry(_)) {
@@ -118,9 +118,9 @@ impl Console {
         }
         let last = &reply.final_line;
         match (asked, last.done()) {
-            (What::Message { to, text }, Some(Done::Sent { online, id, time, .. })) => {
+            (Awaited::Message { to, text }, Some(Done::Sent { online, id, time, .. })) => {
                 let from = self.account.clone().unwrap_or_default();
-                self.note_message(&Message { id, from, to: to.clone(), time, text });
+                self.remember_message(&Message { id, from, to: to.clone(), time, text });
                 self.tell_new_account(&to, id);
                 let was_away = self.away.as_ref() == Some(&to);
                 self.away = Some(to.clone()).filter(|_| !online);
@@ -128,8 +128,8 @@ impl Console {
                     self.say_aside(&format!("{to} is not online, and gets this at the next login"));
                 }
             }
-            (What::Message { to, text }, _) => self.not_sent(&to, &text, reply),
-            (What::Login { name, has_password }, None) => match last.verdict() {
+            (Awaited::Message { to, text }, _) => self.not_sent(&to, &text, reply),
+            (Awaited::Login { name, has_password }, None) => match last.verdict() {
                 Verdict::Err(Some(ErrCode::WrongPassword)) => {
                     if has_password {
                         self.say_aside(&format!("{}: try again, or Enter gives up", refusal(last)));
@@ -141,7 +141,7 @@ impl Console {
                 }
                 _ => self.say_aside(&format!("not logged in: {}", refusal(last))),
             },
-            (What::Join(room), None) => {
+            (Awaited::Join(room), None) => {
                 self.is_out_of(&room);
                 let why = match last.verdict() {
                     Verdict::Err(Some(ErrCode::Forbidden)) => {
@@ -152,39 +152,39 @@ impl Console {
                 self.say_aside(&format!("not in {room}: {why}"));
             }
             // An account that left the room or blocks this one cannot be invited, by its owner either.
-            (What::Change { what, .. }, None)
+            (Awaited::Change { what, .. }, None)
                 if what != "joined" && last.verdict() == Verdict::Err(Some(ErrCode::Forbidden)) =>
             {
                 self.say_aside("not done: only the owner of the room may do that");
             }
-            (What::Change { room, what, value }, Some(_)) => {
+            (Awaited::Change { room, what, value }, Some(_)) => {
                 let me = self.account.clone().unwrap_or_default();
                 self.happened(&room, what, &me, &value);
             }
-            (What::Account(name), Some(Done::List { matching: 0, .. })) if self.to.as_ref() == Some(&name) => {
+            (Awaited::Account(name), Some(Done::List { matching: 0, .. })) if self.to.as_ref() == Some(&name) => {
                 self.is_out_of(&name);
                 self.say_aside(&format!("there is no account {name}: /list shows all. /join #{name} enters a room"));
             }
-            (What::Past(chat), _) => self.opened(&chat, reply, now),
-            (What::Members(room), Some(Done::Members { all, .. })) if self.to.as_ref() == Some(&room) => {
+            (Awaited::Past(chat), _) => self.opened(&chat, reply, now),
+            (Awaited::Members(room), Some(Done::Members { all, .. })) if self.to.as_ref() == Some(&room) => {
                 self.say_aside(&who_is_there(&reply.data, all));
             }
-            (What::Search(wanted), Some(Done::Later("find|0"))) => {
+            (Awaited::Search(wanted), Some(Done::Later("find|0"))) => {
                 self.say_aside(&format!("no message of yours has all of this: {wanted}"))
             }
-            (What::Ticket(wish), _) => self.ticket_came(wish, reply),
-            (What::About, None) => self.say_aside(&format!("not done: {}", refusal(last))),
-            (What::About | What::Join(_) | What::Members(_) | What::Account(_) | What::Mark, _) => {}
+            (Awaited::Ticket(wish), _) => self.ticket_came(wish, reply),
+            (Awaited::About, None) => self.say_aside(&format!("not done: {}", refusal(last))),
+            (Awaited::About | Awaited::Join(_) | Awaited::Members(_) | Awaited::Account(_) | Awaited::Mark, _) => {}
             (
-                What::Login { .. }
-                | What::Password
-                | What::Change { .. }
-                | What::Messages
-                | What::Search(_)
-                | What::Other,
+                Awaited::Login { .. }
+                | Awaited::Password
+                | Awaited::Change { .. }
+                | Awaited::Messages
+                | Awaited::Search(_)
+                | Awaited::Other,
                 _,
             ) => {
-                let reply = self.with_notes(reply);
+                let reply = self.with_facts(reply);
                 self.page.reply(&reply).iter().for_each(|line| self.screen.print(line));
             }
         }
@@ -194,7 +194,7 @@ impl Console {
     fn not_sent(&mut self, to: &str, text: &str, reply: &Reply) {
         let verdict = reply.final_line.verdict();
         let needs_login = verdict == Verdict::Err(Some(ErrCode::NotLoggedIn));
-        let line = Line { text: text.replace(LINE_SEPARATOR, "\n"), is_pasted: true };
+        let line = TypedLine { text: text.replace(LINE_SEPARATOR, "\n"), is_pasted: true };
         let is_elsewhere = matches!(
             verdict,
             Verdict::Err(Some(ErrCode::NoSuchUser | ErrCode::NoSuchRoom | ErrCode::NotAMember | ErrCode::BadName))

@@ -5,8 +5,8 @@ use std::time::Instant;
 use chat::{ErrCode, MessageId};
 use plainsong_client::{Chat, Message, Reply, Verdict};
 
-use super::{Console, Opening, What};
-use crate::cli::client::chats::News;
+use super::{Awaited, Console, Opening};
+use crate::cli::client::chats::ChatNews;
 use crate::cli::client::page::refusal;
 use crate::cli::client::rooms::{began, calls, chat_of, in_words, is_room, list, speaker};
 
@@ -40,12 +40,12 @@ impl Console {
         self.opening = Some(Opening { chat: name.to_owned(), waiting: Vec::new() });
         self.forget_ahead();
         if !is_room(name) {
-            self.ask_for(format!("list|{}", exactly(name)), What::Account(name.to_owned()), now);
+            self.ask_for(format!("list|{}", exactly(name)), Awaited::Account(name.to_owned()), now);
         }
         let count = (self.chats.unread(name).0 + CONTEXT).min(OPENED_MAX);
-        self.ask_for(format!("history|{name}||{count}"), What::Past(name.to_owned()), now);
+        self.ask_for(format!("history|{name}||{count}"), Awaited::Past(name.to_owned()), now);
         if is_room(name) {
-            self.ask_for(format!("members|{name}"), What::Members(name.to_owned()), now);
+            self.ask_for(format!("members|{name}"), Awaited::Members(name.to_owned()), now);
         }
         if let Some(line) = self.returned.take() {
             self.editor.put(line);
@@ -118,8 +118,8 @@ impl Console {
             return;
         }
         match self.chats.came(chat, message.id, is_call) {
-            Some(News::Said) => self.say_aside(&format!("new in {chat}: /to {chat} shows it")),
-            Some(News::Called) => self.say_aside(&format!("{} calls you in {chat}: /to {chat}", message.from)),
+            Some(ChatNews::Said) => self.say_aside(&format!("new in {chat}: /to {chat} shows it")),
+            Some(ChatNews::Called) => self.say_aside(&format!("{} calls you in {chat}: /to {chat}", message.from)),
             None => {}
         }
     }
@@ -127,7 +127,7 @@ impl Console {
     fn show(&mut self, message: &Message, now: Instant) {
         let me = self.account.clone().unwrap_or_default();
         self.tell_new_account(chat_of(message, &me), message.id);
-        self.note_message(message);
+        self.remember_message(message);
         let speaker = speaker(message, &me, self.to.as_deref());
         self.show_with(message.id, |console| {
             console.page.message(message, &speaker).iter().for_each(|line| console.screen.print(line));
@@ -143,7 +143,7 @@ impl Console {
     }
 
     /// The same in the answer to a `history`, where it becomes a line of its own. Below each message stands what is known about it.
-    pub(super) fn with_notes(&mut self, reply: &Reply) -> Reply {
+    pub(super) fn with_facts(&mut self, reply: &Reply) -> Reply {
         let me = self.account.clone().unwrap_or_default();
         let mut data = Vec::with_capacity(reply.data.len());
         for line in &reply.data {
@@ -155,7 +155,7 @@ impl Console {
                 data.push(began(name));
             }
             data.push(line.clone());
-            data.extend(message.into_iter().flat_map(|message| self.recent.notes(message.id)));
+            data.extend(message.into_iter().flat_map(|message| self.recent.facts(message.id)));
         }
         Reply { data, ..reply.clone() }
     }
@@ -209,7 +209,7 @@ impl Console {
 
     pub(super) fn mark_as_read(&mut self, now: Instant) {
         for mark in self.chats.marks(now) {
-            self.ask_for(mark, What::Mark, now);
+            self.ask_for(mark, Awaited::Mark, now);
         }
     }
 }

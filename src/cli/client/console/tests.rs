@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::*;
-use crate::cli::client::keys::Keys;
+use crate::cli::client::keys::Keyboard;
 use plainsong_client::{Chat, ChatEvent, Event, FinalLine, Remark, Reply};
 
 struct Person {
@@ -21,7 +21,7 @@ impl Person {
     /// A person at a terminal that replica 1 serves.
     fn sits_down() -> Person {
         let (now, day) = (Instant::now(), "2026-12-17T12:00:00Z".parse::<Timestamp>().expect("a time"));
-        let page = Page::new(false, TimeZone::UTC, day);
+        let page = Typesetter::new(false, TimeZone::UTC, day);
         let mut person = Person { console: Console::new(false, Screen::new(200, 24), page, Vec::new(), now), now };
         person.hears(&Event::Connected { replica: 1, server: "a:1".to_owned(), again: false });
         person
@@ -29,7 +29,7 @@ impl Person {
 
     /// Returns the requests for the client.
     fn types(&mut self, bytes: &str) -> Vec<String> {
-        for key in Keys::default().read(bytes.as_bytes()) {
+        for key in Keyboard::default().read(bytes.as_bytes()) {
             self.console.press(key, self.now);
         }
         let mut requests = Vec::new();

@@ -5,9 +5,9 @@ use std::time::Instant;
 use chat::requests;
 use chat::{Change, Level, Name, Password, Request, RoomChange, RoomRequest, secretive};
 
-use super::{Console, Question, What};
+use super::{Awaited, Console, OpenPrompt};
 use crate::cli::client::commands::{LAST_OF_FIRST, WORDS, full_word, names_op, nearest};
-use crate::cli::client::editor::Line;
+use crate::cli::client::editor::TypedLine;
 use crate::cli::client::page::LOG_IN_FIRST;
 use crate::cli::client::rooms::is_room;
 
@@ -23,12 +23,12 @@ impl Console {
             "/create" | "/login" if rest.is_empty() => self.say_aside(&format!("which account? {word} NAME")),
             "/create" | "/login" if name.contains('|') => self.say_aside("a name has no |"),
             "/create" if text.is_empty() => {
-                self.question = Some(Question::NewPassword { request: format!("create|{name}"), is_optional: true });
+                self.question = Some(OpenPrompt::NewPassword { request: format!("create|{name}"), is_optional: true });
             }
             "/create" => self.ask(format!("create|{name}|{text}"), now),
             "/login" => self.log_in(name, Some(text).filter(|text| !text.is_empty()), now),
             "/passwd" if rest.is_empty() => {
-                self.question = Some(Question::NewPassword { request: "passwd".to_owned(), is_optional: false });
+                self.question = Some(OpenPrompt::NewPassword { request: "passwd".to_owned(), is_optional: false });
             }
             "/passwd" => self.ask(format!("passwd|{rest}"), now),
             "/to" if rest.is_empty() => self.close(now),
@@ -44,7 +44,7 @@ impl Console {
             }
             "/join" => match Name::fold_room(&format!("#{}", rest.trim_start_matches('#'))) {
                 Ok(room) => {
-                    self.ask_for(format!("join|{room}"), What::Join(room.to_string()), now);
+                    self.ask_for(format!("join|{room}"), Awaited::Join(room.to_string()), now);
                     self.open(room.as_str(), now);
                 }
                 Err(bad) => self.say_aside(&bad.to_string()),
@@ -149,7 +149,7 @@ impl Console {
             "left" => format!("leave|{room}"),
             _ => format!("set|{room}|{what}|{value}"),
         };
-        self.ask_for(request, What::Change { room: room.to_owned(), what, value: value.to_owned() }, now);
+        self.ask_for(request, Awaited::Change { room: room.to_owned(), what, value: value.to_owned() }, now);
     }
 
     /// Carries out a line of the protocol.
@@ -161,7 +161,7 @@ impl Console {
                 return self.log_in(name.as_str(), password.as_ref().map(Password::as_str), now);
             }
             Ok(Request::Send { text, .. }) if secretive(text.as_str()).is_some() => {
-                return self.refuse(Line { text: line.to_owned(), is_pasted: true });
+                return self.refuse(TypedLine { text: line.to_owned(), is_pasted: true });
             }
             Ok(Request::Delete) => "Delete your account, and all that it received?".to_owned(),
             Ok(Request::Erase { .. }) => {
@@ -182,12 +182,12 @@ impl Console {
                     // It may be a name or a password, and must not become a message.
                     return self.say_aside(LOG_IN_FIRST);
                 }
-                self.returned = Some(Line { text: line.to_owned(), is_pasted: true });
+                self.returned = Some(TypedLine { text: line.to_owned(), is_pasted: true });
                 return self.say_aside("to whom? /to NAME or /join #ROOM puts the text into the line again");
             }
         };
         let question = format!("{deletes} It cannot be undone.");
-        self.question = Some(Question::Confirm { request: line.to_owned(), question });
+        self.question = Some(OpenPrompt::Confirm { request: line.to_owned(), question });
     }
 
     fn help(&mut self, more: bool) {

@@ -16,7 +16,7 @@ use std::io;
 
 use futures_util::future::join_all;
 
-use crate::cli::access::wire::Conversation;
+use crate::cli::access::wire::Greeted;
 use crate::cli::status::{self, Report};
 use crate::config::{Config, ReplicaConfig};
 use crate::consensus::Recovered;
@@ -54,7 +54,7 @@ impl Here {
 
 /// The report of one replica, or the error.
 #[derive(Debug)]
-pub(super) struct Asked {
+pub(super) struct OtherReport {
     id: u16,
     address: String,
     answer: io::Result<Report>,
@@ -74,19 +74,19 @@ pub(super) fn addresses(disk: &Recovered, config: Option<&Config>) -> Vec<(u16, 
 }
 
 /// Asks all of them at the same time.
-pub(super) async fn ask(addresses: Vec<(u16, String)>) -> Vec<Asked> {
+pub(super) async fn ask(addresses: Vec<(u16, String)>) -> Vec<OtherReport> {
     join_all(addresses.into_iter().map(async |(id, address)| {
-        let answer = async { status::ask(&mut Conversation::open(&address, None).await?).await }.await;
-        Asked { id, address, answer }
+        let answer = async { status::ask(&mut Greeted::open(&address, None).await?).await }.await;
+        OtherReport { id, address, answer }
     }))
     .await
 }
 
 /// Decides whether the cluster of this disk is lost. Returns the lines to print about the others, or the reason why the
 /// cluster is not lost, or may not be. `lost` are the replicas that the operator has named.
-pub(super) fn judge(here: &Here, asked: &[Asked], lost: &[u16]) -> Result<String, String> {
+pub(super) fn judge(here: &Here, asked: &[OtherReport], lost: &[u16]) -> Result<String, String> {
     let mut told = String::new();
-    for Asked { id, address, answer } in asked {
+    for OtherReport { id, address, answer } in asked {
         match answer {
             Ok(_) if *id == here.id => {
                 return Err(format!("a process still runs as this replica, at {address}: end it first"));
@@ -166,7 +166,7 @@ mod tests {
     }
 
     /// What replica `id` of so many says, if these are up.
-    fn says(id: u16, cluster: &str, leader: u16, voters: u16, up: &[u16]) -> Asked {
+    fn says(id: u16, cluster: &str, leader: u16, voters: u16, up: &[u16]) -> OtherReport {
         let row = |of: u16| {
             let (role, state) = (if of == leader { "leader" } else { "follower" }, up.contains(&of));
             format!("replica|{of}|{role}|h:{of}|{}|4|0", if state { "up" } else { "down" })
@@ -174,11 +174,11 @@ mod tests {
         let mut lines: Vec<String> = (1..=voters).map(row).collect();
         lines.push(format!("ok|status|{id}|{leader}|7|0"));
         let report = Report::parse(cluster, &lines).expect("a status");
-        Asked { id, address: format!("h:{id}"), answer: Ok(report) }
+        OtherReport { id, address: format!("h:{id}"), answer: Ok(report) }
     }
 
-    fn silent(id: u16, kind: io::ErrorKind) -> Asked {
-        Asked { id, address: format!("h:{id}"), answer: Err(kind.into()) }
+    fn silent(id: u16, kind: io::ErrorKind) -> OtherReport {
+        OtherReport { id, address: format!("h:{id}"), answer: Err(kind.into()) }
     }
 
     #[test]
@@ -233,7 +233,7 @@ mod tests {
             assert!(why.ends_with(silent), "{why}");
         }
         assert!(judge(&here(), &[silent(2, refused), silent(3, refused)], &[2, 3]).is_ok());
-        let elsewhere = Asked { id: 3, ..says(2, CLUSTER, 0, 5, &[2]) };
+        let elsewhere = OtherReport { id: 3, ..says(2, CLUSTER, 0, 5, &[2]) };
         assert!(judge(&here(), &[elsewhere], &[2]).is_err(), "replica 2 answers where 3 should be");
     }
 }

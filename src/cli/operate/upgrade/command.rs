@@ -20,13 +20,13 @@ const LAST_LINE_WITHIN: Duration = Duration::from_millis(300);
 
 /// Where a replica is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct Whereabouts {
     pub id: u64,
     /// Its address for clients.
     pub address: String,
 }
 
-impl Place {
+impl Whereabouts {
     /// Its host, without a port.
     pub(super) fn host(&self) -> &str {
         let host = self.address.rsplit_once(':').map_or(&*self.address, |(host, _)| host);
@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn a_command_is_completed_for_a_replica() {
-        let place = Place { id: 3, address: "10.0.0.3:5001".to_owned() };
+        let place = Whereabouts { id: 3, address: "10.0.0.3:5001".to_owned() };
         let command = "ssh {host} sudo systemctl restart plainsong@{id}";
         assert_eq!(place.fill_in(command), "ssh 10.0.0.3 sudo systemctl restart plainsong@3");
         assert_eq!(place.fill_in("restart {address} ${x}"), "restart 10.0.0.3:5001 ${x}");
@@ -148,7 +148,7 @@ mod tests {
             ("[[a]:5001", "a", false),
             ("", "", false),
         ] {
-            let place = Place { id: 1, address: address.to_owned() };
+            let place = Whereabouts { id: 1, address: address.to_owned() };
             assert_eq!((place.host(), place.is_plain()), (host, is_plain), "{address}");
         }
     }

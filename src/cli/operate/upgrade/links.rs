@@ -6,8 +6,8 @@ use plainsong_client::LineStream;
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
 
-use super::Event;
-use super::view::News;
+use super::UpgradeEvent;
+use super::view::LinkNews;
 use crate::cli::access::Servers;
 use crate::cli::status::Report;
 
@@ -17,7 +17,7 @@ const ASK_EVERY: Duration = Duration::from_millis(100);
 const ANSWER_LINES_MAX: usize = 4096;
 
 /// Connects to the replica at this address, again and again, and passes on what it says.
-pub(super) async fn watch(servers: Servers, id: u64, address: String, events: mpsc::Sender<Event>) {
+pub(super) async fn watch(servers: Servers, id: u64, address: String, events: mpsc::Sender<UpgradeEvent>) {
     let mut ticks = interval(ASK_EVERY);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -25,21 +25,21 @@ pub(super) async fn watch(servers: Servers, id: u64, address: String, events: mp
         let why = match servers.open(&address).await {
             Ok(open) if u64::from(open.replica) != id => format!("replica {} answers at {address}", open.replica),
             Ok(mut open) => {
-                if events.send(Event::News(id, News::Connected)).await.is_err() {
+                if events.send(UpgradeEvent::News(id, LinkNews::Connected)).await.is_err() {
                     return;
                 }
                 pass_on(&mut open.stream, id, &events).await
             }
             Err(error) => error.to_string(),
         };
-        if events.send(Event::News(id, News::Lost(why))).await.is_err() {
+        if events.send(UpgradeEvent::News(id, LinkNews::Lost(why))).await.is_err() {
             return;
         }
     }
 }
 
 /// Passes on the reports until the connection ends. Returns why it did.
-async fn pass_on(stream: &mut LineStream, id: u64, events: &mpsc::Sender<Event>) -> String {
+async fn pass_on(stream: &mut LineStream, id: u64, events: &mpsc::Sender<UpgradeEvent>) -> String {
     let mut ticks = interval(ASK_EVERY);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut answer, mut is_owed) = (Vec::new(), false);
@@ -54,7 +54,7 @@ async fn pass_on(stream: &mut LineStream, id: u64, events: &mpsc::Sender<Event>)
                     // A refusal is no report. Then the last one gets too old.
                     if let Some(report) = Report::parse("", &std::mem::take(&mut answer)) {
                         // The receiver lives until this task is dropped.
-                        let _ = events.send(Event::News(id, News::Report(report))).await;
+                        let _ = events.send(UpgradeEvent::News(id, LinkNews::Report(report))).await;
                     }
                 }
                 _ if answer.len() == ANSWER_LINES_MAX => return "its answer has no end".to_owned(),

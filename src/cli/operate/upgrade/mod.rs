@@ -23,14 +23,14 @@ use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::interval;
 
-use self::command::Place;
-use self::plan::{Plan, Step, Times};
-use self::view::{News, View};
+use self::command::Whereabouts;
+use self::plan::{UpgradePlan, UpgradeStep, UpgradeTimes};
+use self::view::{ClusterView, LinkNews};
 use crate::cli::access::Servers;
 use crate::cli::files::confirm;
 use crate::cli::status::{self, Report};
 use crate::cli::terminal::output;
-use crate::cli::terminal::progress::Progress;
+use crate::cli::terminal::progress::ProgressLine;
 use crate::cli::{Exit, Failure, block_on, seconds};
 
 /// The help text.
@@ -73,8 +73,8 @@ pub struct UpgradeArgs {
 
 /// What has happened.
 #[derive(Debug)]
-enum Event {
-    News(u64, News),
+enum UpgradeEvent {
+    News(u64, LinkNews),
     CommandEnded(Result<(), String>),
 }
 
@@ -95,8 +95,8 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
         }
         let ids = report.replicas().map(|replica| replica.id);
         let left = places.iter().map(|place| (place.id, place.host().to_owned())).collect();
-        let times = Times { pause: args.pause, timeout: args.timeout };
-        let plan = Plan::new(View::new(ids, is_small), left, times, fastrand::u64(..), Instant::now());
+        let times = UpgradeTimes { pause: args.pause, timeout: args.timeout };
+        let plan = UpgradePlan::new(ClusterView::new(ids, is_small), left, times, fastrand::u64(..), Instant::now());
         let (events_in, events) = mpsc::channel(EVENTS_MAX);
         // Dropped at the end, with all tasks.
         let mut tasks = JoinSet::new();
@@ -129,9 +129,9 @@ async fn look(servers: &Servers, file: &Path) -> Result<(Report, BTreeMap<u64, S
 }
 
 /// The replicas to restart.
-fn places(report: &Report, args: &UpgradeArgs) -> Result<Vec<Place>, Failure> {
-    let all = report.replicas().map(|replica| Place { id: replica.id, address: replica.address.to_owned() });
-    let mut places: Vec<Place> = all.collect();
+fn places(report: &Report, args: &UpgradeArgs) -> Result<Vec<Whereabouts>, Failure> {
+    let all = report.replicas().map(|replica| Whereabouts { id: replica.id, address: replica.address.to_owned() });
+    let mut places: Vec<Whereabouts> = all.collect();
     places.sort_by_key(|place| place.id);
     if let Some(unknown) = args.only.iter().find(|id| places.iter().all(|place| place.id != **id)) {
         let known = places.iter().map(|place| place.id.to_string()).collect::<Vec<_>>().join(", ");
@@ -139,7 +139,7 @@ fn places(report: &Report, args: &UpgradeArgs) -> Result<Vec<Place>, Failure> {
     }
     places.retain(|place| args.only.is_empty() || args.only.contains(&place.id));
     match places.iter().find(|place| !place.is_plain()) {
-        Some(Place { id, address }) => {
+        Some(Whereabouts { id, address }) => {
             let next = "correct `host` in its config, and restart it by hand";
             Err(Failure::new(Exit::Failed, format!("replica {id} has the address {address:?}: {next}")))
         }
@@ -148,47 +148,47 @@ fn places(report: &Report, args: &UpgradeArgs) -> Result<Vec<Place>, Failure> {
 }
 
 async fn carry_out(
-    mut plan: Plan,
-    places: &[Place],
+    mut plan: UpgradePlan,
+    places: &[Whereabouts],
     run: &str,
-    mut events: mpsc::Receiver<Event>,
-    events_in: &mpsc::Sender<Event>,
+    mut events: mpsc::Receiver<UpgradeEvent>,
+    events_in: &mpsc::Sender<UpgradeEvent>,
     tasks: &mut JoinSet<()>,
 ) -> Result<(), Failure> {
     let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
     let mut ticks = interval(LOOK_EVERY);
     let end = Arc::new(Notify::new());
-    let mut shown: Option<Progress> = None;
+    let mut shown: Option<ProgressLine> = None;
     loop {
         for step in plan.steps(Instant::now()) {
             match step {
-                Step::Restart(id) => {
+                UpgradeStep::Restart(id) => {
                     let place = places.iter().find(|place| place.id == id).expect("the plan has these replicas");
                     let (command, end, events) = (place.fill_in(run), Arc::clone(&end), events_in.clone());
                     tasks.spawn(async move {
                         let result = command::run(id, command, end).await;
                         // The receiver lives until this task is dropped.
-                        let _ = events.send(Event::CommandEnded(result)).await;
+                        let _ = events.send(UpgradeEvent::CommandEnded(result)).await;
                     });
                 }
-                Step::EndCommand => end.notify_one(),
-                Step::Tell(text) => output::tell(&text),
-                Step::Print(text) => output::print(&text)?,
-                Step::Finish => {
+                UpgradeStep::EndCommand => end.notify_one(),
+                UpgradeStep::Tell(text) => output::tell(&text),
+                UpgradeStep::Print(text) => output::print(&text)?,
+                UpgradeStep::Finish => {
                     plan.view.mixed_releases().iter().for_each(|warning| output::tell(warning));
                     return Ok(());
                 }
-                Step::Stop(why, exit) => return Err(Failure::new(exit, why)),
+                UpgradeStep::Stop(why, exit) => return Err(Failure::new(exit, why)),
             }
         }
         match plan.progress() {
-            Some((most, got)) => shown.get_or_insert_with(|| Progress::new("catching up", most)).at(got),
+            Some((most, got)) => shown.get_or_insert_with(|| ProgressLine::new("catching up", most)).at(got),
             None => shown = None,
         }
         tokio::select! {
             Some(event) = events.recv() => match event {
-                Event::News(id, news) => plan.hear(id, news, Instant::now()),
-                Event::CommandEnded(result) => plan.command_ended(result, Instant::now()),
+                UpgradeEvent::News(id, news) => plan.hear(id, news, Instant::now()),
+                UpgradeEvent::CommandEnded(result) => plan.command_ended(result, Instant::now()),
             },
             _ = ticks.tick() => {}
             _ = interrupt.recv() => plan.interrupted(),

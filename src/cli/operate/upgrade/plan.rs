@@ -9,7 +9,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::view::{News, View};
+use super::view::{ClusterView, LinkNews};
 use crate::cli::Exit;
 
 /// How long the cluster may be unwell between two restarts. On a busy machine, a healthy replica is shown as down for a moment.
@@ -26,7 +26,7 @@ const WATCH_BETWEEN: [f64; 2] = [1.0, 1.25];
 
 /// What to do next.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum UpgradeStep {
     /// Run the command for this replica.
     Restart(u64),
     /// End the command that runs.
@@ -43,14 +43,14 @@ pub(super) enum Step {
 
 /// The times that the operator may choose.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Times {
+pub(super) struct UpgradeTimes {
     /// Between two restarts.
     pub pause: Duration,
     /// For the command, and then for each sign of progress.
     pub timeout: Duration,
 }
 
-impl Times {
+impl UpgradeTimes {
     fn watch(&self, [least, most]: [f64; 2], random: &mut fastrand::Rng) -> Duration {
         self.pause.mul_f64(least + random.f64() * (most - least))
     }
@@ -58,22 +58,22 @@ impl Times {
 
 /// See the module's header.
 #[derive(Debug)]
-pub(super) struct Plan {
-    pub view: View,
-    times: Times,
+pub(super) struct UpgradePlan {
+    pub view: ClusterView,
+    times: UpgradeTimes,
     random: fastrand::Rng,
     /// The replicas that are left, by id, with their hosts.
     left: Vec<(u64, String)>,
     done: Vec<u64>,
     has_begun: bool,
-    phase: Phase,
+    phase: UpgradePhase,
     /// Why to stop, with the exit code.
     trouble: Option<(String, Exit)>,
-    steps: Vec<Step>,
+    steps: Vec<UpgradeStep>,
 }
 
 #[derive(Debug)]
-enum Phase {
+enum UpgradePhase {
     /// Until nothing has happened for the time `pause`.
     Watching {
         pause: Duration,
@@ -89,7 +89,7 @@ struct Restart {
     id: u64,
     host: String,
     release: Option<String>,
-    command: Command,
+    command: CommandState,
     /// When its connection ended.
     gone_at: Option<Instant>,
     /// The largest and the smallest number of entries that it lacked.
@@ -100,33 +100,39 @@ struct Restart {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Command {
+enum CommandState {
     Runs { since: Instant },
     IsEnded,
     Succeeded { at: Instant },
 }
 
-impl Plan {
+impl UpgradePlan {
     /// Restarts these replicas, each with its host.
-    pub(super) fn new(view: View, mut replicas: Vec<(u64, String)>, times: Times, seed: u64, now: Instant) -> Self {
+    pub(super) fn new(
+        view: ClusterView,
+        mut replicas: Vec<(u64, String)>,
+        times: UpgradeTimes,
+        seed: u64,
+        now: Instant,
+    ) -> Self {
         replicas.sort();
         let mut random = fastrand::Rng::with_seed(seed);
         let pause = times.watch(WATCH, &mut random);
-        let phase = Phase::Watching { pause, leader: None, well_since: None, well_at: now };
+        let phase = UpgradePhase::Watching { pause, leader: None, well_since: None, well_at: now };
         let why = format!("watching the cluster for {:.0} s, in case another upgrade runs", pause.as_secs_f64().ceil());
-        let steps = vec![Step::Tell(why)];
+        let steps = vec![UpgradeStep::Tell(why)];
         Self { view, times, random, left: replicas, done: vec![], has_begun: false, phase, trouble: None, steps }
     }
 
     /// Takes in the news of a connection.
-    pub(super) fn hear(&mut self, id: u64, news: News, now: Instant) {
+    pub(super) fn hear(&mut self, id: u64, news: LinkNews, now: Instant) {
         let Some(why) = self.view.hear(id, news, now) else { return };
         let again = format!(
             "replica {id} went down again after its restart ({why}): does another upgrade run? If not, look at its log"
         );
         let exit = if self.has_begun { Exit::Failed } else { Exit::Temporary };
         let said = match &mut self.phase {
-            Phase::Restarting(restart) if restart.id == id => {
+            UpgradePhase::Restarting(restart) if restart.id == id => {
                 if restart.gone_at.is_none() {
                     restart.gone_at = Some(now);
                     restart.progress_at = now;
@@ -134,12 +140,12 @@ impl Plan {
                 }
                 again
             }
-            Phase::Restarting(Restart { id: asked, .. }) => format!(
+            UpgradePhase::Restarting(Restart { id: asked, .. }) => format!(
                 "replica {id} went down ({why}), and replica {asked} was to be restarted: does the command restart the wrong \
                  replica, or does another upgrade run?"
             ),
-            Phase::Watching { .. } if self.done.last() == Some(&id) => again,
-            Phase::Watching { .. } => {
+            UpgradePhase::Watching { .. } if self.done.last() == Some(&id) => again,
+            UpgradePhase::Watching { .. } => {
                 format!(
                     "replica {id} went down ({why}), but not by this upgrade: another one runs, or the replica crashed"
                 )
@@ -150,8 +156,8 @@ impl Plan {
 
     /// The command has ended, or could not be started.
     pub(super) fn command_ended(&mut self, result: Result<(), String>, now: Instant) {
-        let Phase::Restarting(restart) = &mut self.phase else { return };
-        restart.command = Command::Succeeded { at: now };
+        let UpgradePhase::Restarting(restart) = &mut self.phase else { return };
+        restart.command = CommandState::Succeeded { at: now };
         restart.progress_at = now;
         if let Err(why) = result {
             let said = format!("the command for replica {} failed: {why}", restart.id);
@@ -173,39 +179,39 @@ impl Plan {
         if self.trouble.is_some() {
             return;
         }
-        if let Phase::Restarting(Restart { id, command: Command::Runs { .. }, .. }) = self.phase {
+        if let UpgradePhase::Restarting(Restart { id, command: CommandState::Runs { .. }, .. }) = self.phase {
             let next = format!("waiting for the command for replica {id} to end; Ctrl-C ends it");
-            self.steps.push(Step::Tell(format!("{why}\n{next}")));
+            self.steps.push(UpgradeStep::Tell(format!("{why}\n{next}")));
         }
         self.trouble = Some((why, exit));
     }
 
     fn end_command(&mut self) {
-        if let Phase::Restarting(restart) = &mut self.phase
-            && let Command::Runs { .. } = restart.command
+        if let UpgradePhase::Restarting(restart) = &mut self.phase
+            && let CommandState::Runs { .. } = restart.command
         {
-            restart.command = Command::IsEnded;
-            self.steps.push(Step::EndCommand);
+            restart.command = CommandState::IsEnded;
+            self.steps.push(UpgradeStep::EndCommand);
         }
     }
 
     /// How many entries the restarted replica lacked, and how many of them it has got.
     pub(super) fn progress(&self) -> Option<(u64, u64)> {
-        let Phase::Restarting(Restart { lag: Some((most, least)), .. }) = self.phase else { return None };
+        let UpgradePhase::Restarting(Restart { lag: Some((most, least)), .. }) = self.phase else { return None };
         (most > 0).then_some((most, most - least))
     }
 
     /// What to do now, in this order.
-    pub(super) fn steps(&mut self, now: Instant) -> Vec<Step> {
+    pub(super) fn steps(&mut self, now: Instant) -> Vec<UpgradeStep> {
         match self.phase {
-            Phase::Restarting(_) => self.go_on_restarting(now),
-            Phase::Watching { .. } => self.watch(now),
+            UpgradePhase::Restarting(_) => self.go_on_restarting(now),
+            UpgradePhase::Watching { .. } => self.watch(now),
         }
         std::mem::take(&mut self.steps)
     }
 
     fn watch(&mut self, now: Instant) {
-        let Phase::Watching { pause, leader, well_since, well_at } = &mut self.phase else { return };
+        let UpgradePhase::Watching { pause, leader, well_since, well_at } = &mut self.phase else { return };
         let (pause, fault, leads) = (*pause, self.view.fault(now), self.view.leader(now));
         if fault.is_some() || *leader != leads {
             (*leader, *well_since) = (leads, None);
@@ -230,11 +236,11 @@ impl Plan {
     fn restart_next(&mut self, leader: Option<u64>, now: Instant) {
         let follower = self.left.iter().position(|(id, _)| Some(*id) != leader);
         let (id, host) = self.left.remove(follower.unwrap_or(0));
-        self.steps.push(Step::Tell(format!("restarting replica {id} ({host})")));
-        self.steps.push(Step::Restart(id));
+        self.steps.push(UpgradeStep::Tell(format!("restarting replica {id} ({host})")));
+        self.steps.push(UpgradeStep::Restart(id));
         let release = self.view.release(id).map(str::to_owned);
-        let command = Command::Runs { since: now };
-        self.phase = Phase::Restarting(Restart {
+        let command = CommandState::Runs { since: now };
+        self.phase = UpgradePhase::Restarting(Restart {
             id,
             host,
             release,
@@ -248,20 +254,20 @@ impl Plan {
     }
 
     fn go_on_restarting(&mut self, now: Instant) {
-        let Phase::Restarting(restart) = &mut self.phase else { return };
+        let UpgradePhase::Restarting(restart) = &mut self.phase else { return };
         let (id, timeout) = (restart.id, self.times.timeout);
         let seconds = timeout.as_secs_f64();
         let ended_at = match restart.command {
-            Command::IsEnded => return,
-            Command::Runs { since } if now.duration_since(since) > timeout => {
+            CommandState::IsEnded => return,
+            CommandState::Runs { since } if now.duration_since(since) > timeout => {
                 self.trouble.get_or_insert((
                     format!("the command for replica {id} did not end within {seconds} s"),
                     Exit::Failed,
                 ));
                 return self.end_command();
             }
-            Command::Runs { .. } => return,
-            Command::Succeeded { at } => at,
+            CommandState::Runs { .. } => return,
+            CommandState::Succeeded { at } => at,
         };
         if let Some((why, exit)) = self.trouble.take() {
             return self.finish_with(why, exit);
@@ -290,7 +296,7 @@ impl Plan {
             }
             Some(fault) if !restart.is_told && now.duration_since(gone_at) > TELL_AFTER => {
                 restart.is_told = true;
-                self.steps.push(Step::Tell(format!("still waiting: {fault}")));
+                self.steps.push(UpgradeStep::Tell(format!("still waiting: {fault}")));
             }
             Some(_) => {}
         }
@@ -298,8 +304,9 @@ impl Plan {
 
     fn restarted(&mut self, took: Duration, now: Instant) {
         let pause = self.times.watch(WATCH_BETWEEN, &mut self.random);
-        let watching = Phase::Watching { pause, leader: None, well_since: None, well_at: now };
-        let Phase::Restarting(Restart { id, host, release, .. }) = std::mem::replace(&mut self.phase, watching) else {
+        let watching = UpgradePhase::Watching { pause, leader: None, well_since: None, well_at: now };
+        let UpgradePhase::Restarting(Restart { id, host, release, .. }) = std::mem::replace(&mut self.phase, watching)
+        else {
             return;
         };
         let release = match (release, self.view.release(id)) {
@@ -309,11 +316,12 @@ impl Plan {
             (_, None) => String::new(),
         };
         let took = took.as_secs_f64();
-        self.steps
-            .push(Step::Print(format!("replica {id} ({host}): restarted{release}, caught up after {took:.1} s\n")));
+        self.steps.push(UpgradeStep::Print(format!(
+            "replica {id} ({host}): restarted{release}, caught up after {took:.1} s\n"
+        )));
         self.done.push(id);
         if self.left.is_empty() {
-            self.steps.push(Step::Finish);
+            self.steps.push(UpgradeStep::Finish);
         }
     }
 
@@ -322,7 +330,7 @@ impl Plan {
         let list = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(",");
         let mut left: Vec<u64> = self.left.iter().map(|(id, _)| *id).collect();
         let mut said = why;
-        if let Phase::Restarting(Restart { id, gone_at, .. }) = self.phase {
+        if let UpgradePhase::Restarting(Restart { id, gone_at, .. }) = self.phase {
             left.push(id);
             left.sort_unstable();
             if gone_at.is_some() {
@@ -336,6 +344,6 @@ impl Plan {
                 format!("\ndone: {}; not done: {}\n{next}, with `--only {1}` for the rest", list(done), list(&left))
             }
         };
-        self.steps.push(Step::Stop(said, exit));
+        self.steps.push(UpgradeStep::Stop(said, exit));
     }
 }

@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use super::plan::{Plan, Step, Times};
-use super::view::{News, View};
+use super::plan::{UpgradePlan, UpgradeStep, UpgradeTimes};
+use super::view::{ClusterView, LinkNews};
 use crate::cli::Exit;
 use crate::cli::status::Report;
 
 const STEP: Duration = Duration::from_millis(100);
-const TIMES: Times = Times { pause: Duration::from_secs(5), timeout: Duration::from_secs(60) };
+const TIMES: UpgradeTimes = UpgradeTimes { pause: Duration::from_secs(5), timeout: Duration::from_secs(60) };
 /// Longer than any upgrade of three replicas.
 const END: Duration = Duration::from_secs(600);
 
@@ -28,7 +28,7 @@ enum Done {
 }
 
 struct Operator {
-    plan: Plan,
+    plan: UpgradePlan,
     begins: Duration,
     command: Command,
     /// The command takes effect after so long.
@@ -47,7 +47,7 @@ impl Operator {
 
     fn only(ids: &[u64], begins: Duration, latency: Duration, seed: u64, command: Command) -> Self {
         let places = ids.iter().map(|id| (*id, format!("10.0.0.{id}"))).collect();
-        let plan = Plan::new(View::new([1, 2, 3], false), places, TIMES, seed, Instant::now());
+        let plan = UpgradePlan::new(ClusterView::new([1, 2, 3], false), places, TIMES, seed, Instant::now());
         Self {
             plan,
             begins,
@@ -114,7 +114,7 @@ impl World {
         }
         for operator in operators {
             if std::mem::take(&mut operator.connected[at(id)]) {
-                operator.plan.hear(id, News::Lost("closed".to_owned()), self.zero + self.now);
+                operator.plan.hear(id, LinkNews::Lost("closed".to_owned()), self.zero + self.now);
             }
         }
     }
@@ -169,9 +169,9 @@ impl World {
             {
                 for id in (1..=3).filter(|id| self.is_up(*id)) {
                     if !std::mem::replace(&mut operator.connected[at(id)], true) {
-                        operator.plan.hear(id, News::Connected, now);
+                        operator.plan.hear(id, LinkNews::Connected, now);
                     }
-                    operator.plan.hear(id, News::Report(self.report(id)), now);
+                    operator.plan.hear(id, LinkNews::Report(self.report(id)), now);
                 }
                 self.carry_out(operator);
             }
@@ -181,17 +181,17 @@ impl World {
     fn carry_out(&self, operator: &mut Operator) {
         for step in operator.plan.steps(self.zero + self.now) {
             match step {
-                Step::Restart(id) => {
+                UpgradeStep::Restart(id) => {
                     operator.restarted.push(id);
                     operator.runs = Some((self.now + operator.latency, id));
                 }
-                Step::EndCommand => {
+                UpgradeStep::EndCommand => {
                     operator.runs = None;
                     operator.plan.command_ended(Err("signal: 15 (SIGTERM)".to_owned()), self.zero + self.now);
                 }
-                Step::Tell(text) | Step::Print(text) => operator.said += &text,
-                Step::Finish => operator.end = Some(Ok(())),
-                Step::Stop(why, exit) => {
+                UpgradeStep::Tell(text) | UpgradeStep::Print(text) => operator.said += &text,
+                UpgradeStep::Finish => operator.end = Some(Ok(())),
+                UpgradeStep::Stop(why, exit) => {
                     operator.said += &why;
                     operator.end = Some(Err(exit));
                 }

@@ -14,7 +14,7 @@ const REPORT_AGE_MAX: Duration = Duration::from_secs(2);
 
 /// The news of a connection.
 #[derive(Debug)]
-pub(super) enum News {
+pub(super) enum LinkNews {
     /// The replica has greeted.
     Connected,
     /// The connection has ended, or could not be opened.
@@ -25,8 +25,8 @@ pub(super) enum News {
 
 /// See the module's header.
 #[derive(Debug)]
-pub(super) struct View {
-    replicas: BTreeMap<u64, Seen>,
+pub(super) struct ClusterView {
+    replicas: BTreeMap<u64, SeenReplica>,
     /// The end of the log, as of two moments that are [`LAG_MAX`] apart.
     ends: Option<[(Instant, u64); 2]>,
     /// The cluster is too small to survive a failure.
@@ -34,29 +34,29 @@ pub(super) struct View {
 }
 
 #[derive(Debug)]
-struct Seen {
+struct SeenReplica {
     /// Why there is no connection.
     lost: Option<String>,
     report: Option<(Instant, Report)>,
 }
 
-impl View {
+impl ClusterView {
     /// Of these replicas, without any connection.
     pub(super) fn new(ids: impl IntoIterator<Item = u64>, is_small: bool) -> Self {
-        let unseen = || Seen { lost: Some("it was not asked yet".to_owned()), report: None };
+        let unseen = || SeenReplica { lost: Some("it was not asked yet".to_owned()), report: None };
         Self { replicas: ids.into_iter().map(|id| (id, unseen())).collect(), ends: None, is_small }
     }
 
     /// Takes in the news. Returns why an open connection ended.
-    pub(super) fn hear(&mut self, id: u64, news: News, now: Instant) -> Option<String> {
+    pub(super) fn hear(&mut self, id: u64, news: LinkNews, now: Instant) -> Option<String> {
         let seen = self.replicas.get_mut(&id)?;
         match news {
-            News::Connected => seen.lost = None,
-            News::Lost(why) => {
+            LinkNews::Connected => seen.lost = None,
+            LinkNews::Lost(why) => {
                 seen.report = None;
                 return seen.lost.replace(why.clone()).is_none().then_some(why);
             }
-            News::Report(report) => {
+            LinkNews::Report(report) => {
                 let end = report.replicas().map(|replica| replica.applied + replica.lag).max().unwrap_or_default();
                 seen.report = Some((now, report));
                 let [_, newer] = *self.ends.get_or_insert([(now, end); 2]);
@@ -108,7 +108,7 @@ impl View {
 
     fn best(&self, now: Instant) -> Option<&Report> {
         let recent =
-            |seen: &Seen| seen.report.as_ref().is_some_and(|(at, _)| now.duration_since(*at) <= REPORT_AGE_MAX);
+            |seen: &SeenReplica| seen.report.as_ref().is_some_and(|(at, _)| now.duration_since(*at) <= REPORT_AGE_MAX);
         let reports = self.replicas.values().filter(|seen| recent(seen)).filter_map(|seen| seen.report.as_ref());
         reports.map(|(_, report)| report).max_by_key(|report| report.rank())
     }

@@ -21,7 +21,7 @@ fn registry() -> Registry {
 fn push(registry: &mut Registry, id: u64) {
     let text = Text::new("hi").expect("a text");
     let message = Message { id: MessageId(id), from: name(), to: name(), time: Millis(0), text };
-    registry.effect(Effect::Push { to: BOB, from: BOB, message, notes: Vec::new() });
+    registry.effect(Effect::Push { to: BOB, from: BOB, message, facts: Vec::new() });
 }
 
 /// How many pieces of news the first session is told together.
@@ -41,7 +41,7 @@ fn a_push_waits_for_the_answer_to_a_write_but_not_for_long() {
     push(&mut registry, 2);
     assert!(told(&mut registry, start).is_empty());
     assert_eq!(registry.flushes_at(), Some(start + HELD_MAX));
-    registry.answer_write(SESSION, Slot(1), Ok(Done::Outcome(Outcome::Marked)), AsOf(2));
+    registry.answer_write(SESSION, Slot(1), Ok(Resolved::Outcome(Outcome::Marked)), AsOf(2));
     push(&mut registry, 3);
     assert_eq!(told(&mut registry, start), [3], "together with the answer, in order");
 

@@ -1,17 +1,16 @@
 //! `push`: the cluster's key, and the subscription of a login. A page repeats it after each login, so a repeat costs no entry.
 
 use chat::{
-    Answer, Change, Command, Device, Done as Granted, Outcome, PushChange, PushRequest, Query, Refusal, Reply, Speaker,
-    TicketHash,
+    Answer, Change, Command, Device, Done, Outcome, PushChange, PushRequest, Query, Refusal, Reply, Speaker, TicketHash,
 };
 
 use crate::session::conversations::asking::refused;
-use crate::session::conversations::talk::{Ending, Me};
+use crate::session::conversations::talk::{Conclusion, Me};
 use crate::session::jobs::{Job, JobDone};
 use crate::session::messages::unknown;
 
 /// `ticket`: that of the connection, if it has one.
-pub async fn push(me: Me, speaker: Speaker, ticket: Option<TicketHash>, request: PushRequest) -> Ending {
+pub async fn push(me: Me, speaker: Speaker, ticket: Option<TicketHash>, request: PushRequest) -> Conclusion {
     if let PushRequest::Subscribe(device) = &request
         && me.start(Job::CheckPoint(device.clone())).await? != JobDone::Right
     {
@@ -42,7 +41,7 @@ pub async fn push(me: Me, speaker: Speaker, ticket: Option<TicketHash>, request:
     if let Some((ticket, device)) = wanted.filter(|(_, device)| *device != present) {
         change(&me, &speaker, PushChange::Login(ticket, device)).await?;
     }
-    Ok(me.done(Granted::Later(&format!("push|{}", key.unwrap_or_default()))))
+    Ok(me.done(Done::Later(&format!("push|{}", key.unwrap_or_default()))))
 }
 
 async fn change(me: &Me, speaker: &Speaker, change: PushChange) -> Result<(), Reply<'static>> {

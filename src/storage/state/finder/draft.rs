@@ -2,25 +2,26 @@
 
 use chat::each_term;
 
-use super::feed::Said;
-use super::file::Part;
+use super::feed::Indexable;
+use super::file::Segment;
 use super::lists::{Lists, Word};
 
 #[derive(Debug)]
 pub(super) struct Draft {
-    pub part: Part,
+    pub part: Segment,
     pub lists: Lists,
     buffer: String,
 }
 
 impl Draft {
     pub fn new(number: u64, after: u64) -> Self {
-        let part = Part { number, after, upto: after, oldest: after + 1, messages: 0, size: 0, stale: 0 };
+        let part = Segment { number, after, upto: after, oldest: after + 1, messages: 0, size: 0, stale: 0 };
         Self { part, lists: Lists::new(after), buffer: String::new() }
     }
 
-    pub fn add(&mut self, said: &Said) {
-        let (Self { part, lists, buffer }, &Said { id, from: (from, sender), to: (to, recipient), .. }) = (self, said);
+    pub fn add(&mut self, said: &Indexable) {
+        let (Self { part, lists, buffer }, &Indexable { id, from: (from, sender), to: (to, recipient), .. }) =
+            (self, said);
         let (before, mut position) = (lists.bytes(), 0_u16);
         for text in [said.text.as_str()].into_iter().chain(said.file.as_ref().map(|name| name.as_str())) {
             each_term(text, buffer, |word| {

@@ -9,14 +9,14 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use chat::{AccountId, FileName, MessageId, Text};
 
-/// The oldest messages are dropped beyond this [`Said::bytes`].
+/// The oldest messages are dropped beyond this [`Indexable::bytes`].
 const BYTES_MAX: u64 = 4 << 20;
 /// So many are worth waking the index's thread before the next commit.
 const MESSAGES_DUE: usize = 2_048;
 
 /// What the index needs of a message.
 #[derive(Debug)]
-pub(in crate::storage) struct Said {
+pub(in crate::storage) struct Indexable {
     pub id: MessageId,
     pub text: Text,
     pub file: Option<FileName>,
@@ -25,7 +25,7 @@ pub(in crate::storage) struct Said {
     pub to: (AccountId, Option<u64>),
 }
 
-impl Said {
+impl Indexable {
     /// Roughly its memory.
     pub fn bytes(&self) -> u64 {
         (self.text.as_str().len() + size_of::<Self>()) as u64
@@ -34,15 +34,15 @@ impl Said {
 
 /// All messages of the state after one id, up to some other.
 #[derive(Debug, Default)]
-pub(super) struct Queue {
+pub(super) struct FeedQueue {
     /// `None`: none has come yet.
     after: Option<u64>,
-    messages: VecDeque<Said>,
+    messages: VecDeque<Indexable>,
     bytes: u64,
 }
 
-impl Queue {
-    fn push(&mut self, said: Said) {
+impl FeedQueue {
+    fn push(&mut self, said: Indexable) {
         // Earlier ones may be anywhere below it. Older ones come again after a rollback.
         let newest = self.messages.back().map_or(*self.after.get_or_insert(said.id.0), |last| last.id.0);
         if said.id.0 > newest {
@@ -54,7 +54,7 @@ impl Queue {
         }
     }
 
-    fn pop(&mut self) -> Option<Said> {
+    fn pop(&mut self) -> Option<Indexable> {
         let said = self.messages.pop_front()?;
         (self.after, self.bytes) = (Some(said.id.0), self.bytes - said.bytes());
         Some(said)
@@ -69,7 +69,7 @@ impl Queue {
     }
 
     /// The next messages after one, until they have so many bytes. `None`: it does not have them.
-    pub fn take(&mut self, after: u64, bytes: u64) -> Option<Vec<Said>> {
+    pub fn take(&mut self, after: u64, bytes: u64) -> Option<Vec<Indexable>> {
         self.drop_upto(after);
         let left = self.bytes.saturating_sub(bytes);
         (self.after? == after).then(|| std::iter::from_fn(|| (self.bytes > left).then(|| self.pop())?).collect())
@@ -77,10 +77,10 @@ impl Queue {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct SharedQueue(Arc<Mutex<Queue>>);
+pub(super) struct SharedQueue(Arc<Mutex<FeedQueue>>);
 
 impl SharedQueue {
-    pub fn lock(&self) -> MutexGuard<'_, Queue> {
+    pub fn lock(&self) -> MutexGuard<'_, FeedQueue> {
         self.0.lock().expect("no thread panics while it holds this: a panic aborts")
     }
 }
@@ -90,18 +90,18 @@ impl SharedQueue {
 pub(in crate::storage) struct Feed {
     queue: SharedQueue,
     /// Of entries that may not be applied completely.
-    pending: Queue,
+    pending: FeedQueue,
 }
 
 impl Feed {
     pub(super) fn connect(&self) -> SharedQueue {
-        *self.queue.lock() = Queue::default();
+        *self.queue.lock() = FeedQueue::default();
         self.queue.clone()
     }
 
-    pub fn add(&mut self, said: impl FnOnce() -> Said) {
+    pub fn add(&mut self, said: impl FnOnce() -> Indexable) {
         let has_index = Arc::strong_count(&self.queue.0) > 1;
-        if has_index { self.pending.push(said()) } else { self.pending = Queue::default() }
+        if has_index { self.pending.push(said()) } else { self.pending = FeedQueue::default() }
     }
 
     /// It comes in the same entry as its message.
@@ -118,7 +118,7 @@ impl Feed {
         if let Some(after) = self.pending.after {
             // Unless some were dropped, it is the id of the newest one there.
             if queue.messages.back().map_or(queue.after, |last| Some(last.id.0)).is_none_or(|newest| newest < after) {
-                *queue = Queue { after: Some(after), ..Queue::default() };
+                *queue = FeedQueue { after: Some(after), ..FeedQueue::default() };
             }
             std::iter::from_fn(|| self.pending.pop()).for_each(|said| queue.push(said));
         }

@@ -6,7 +6,7 @@ use std::path::Path;
 use chat::MessageId;
 use rusqlite::{Connection, Params, params};
 
-use super::lists::{Lists, Word, Words, overlaps, unpack};
+use super::lists::{Lists, Word, WordRanges, overlaps, unpack};
 use crate::storage::db;
 use crate::storage::error::StorageError;
 use crate::storage::number::Num;
@@ -28,7 +28,7 @@ const TABLES: &str = "
 
 /// Some messages that are indexed together.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Part {
+pub(super) struct Segment {
     pub number: u64,
     /// It is the home of the messages after this id,
     pub after: u64,
@@ -94,8 +94,8 @@ impl IndexFile {
     }
 
     /// The oldest first.
-    pub fn parts(&self) -> Result<Vec<Part>, StorageError> {
-        let part = |[number, after, upto, oldest, messages, size, stale]: [u64; 7]| Part {
+    pub fn parts(&self) -> Result<Vec<Segment>, StorageError> {
+        let part = |[number, after, upto, oldest, messages, size, stale]: [u64; 7]| Segment {
             number,
             after,
             upto,
@@ -108,8 +108,8 @@ impl IndexFile {
     }
 
     /// Writes a part, in place of those with the numbers from `first` to its own.
-    pub fn put(&self, first: u64, part: &Part, lists: &Lists) -> Result<(), StorageError> {
-        let Part { number, after, upto, oldest, messages, size, stale } = *part;
+    pub fn put(&self, first: u64, part: &Segment, lists: &Lists) -> Result<(), StorageError> {
+        let Segment { number, after, upto, oldest, messages, size, stale } = *part;
         for sql in [
             "DELETE FROM blocks WHERE part BETWEEN ?1 AND ?2",
             "DELETE FROM parts WHERE number BETWEEN ?1 AND ?2",
@@ -128,7 +128,7 @@ impl IndexFile {
     }
 
     /// The lists of these words in a part.
-    pub fn lists(&self, part: &Part, wanted: &[Words]) -> Result<Vec<Vec<u8>>, StorageError> {
+    pub fn lists(&self, part: &Segment, wanted: &[WordRanges]) -> Result<Vec<Vec<u8>>, StorageError> {
         let (mut lists, Some(least), Some(most)) = (Vec::new(), wanted.first(), wanted.last()) else {
             return Ok(Vec::new());
         };
@@ -153,7 +153,7 @@ impl IndexFile {
         Ok(lists)
     }
 
-    pub fn set_stale(&self, part: &Part) -> Result<(), StorageError> {
+    pub fn set_stale(&self, part: &Segment) -> Result<(), StorageError> {
         self.execute("UPDATE parts SET stale = ?2 WHERE number = ?1", [part.number, part.stale].map(Num))
     }
 
@@ -163,7 +163,7 @@ impl IndexFile {
         Ok(hosts.first().map(|[host]| *host))
     }
 
-    pub fn put_guest(&self, id: MessageId, part: &Part) -> Result<(), StorageError> {
+    pub fn put_guest(&self, id: MessageId, part: &Segment) -> Result<(), StorageError> {
         self.execute("INSERT INTO guests VALUES (?1, ?2)", [id.0, part.number].map(Num))
     }
 

@@ -15,7 +15,7 @@ const WORD_BYTES: usize = 64;
 pub(super) struct Word(pub u128);
 
 /// Some words. Where there are several ranges, they are sorted and do not overlap.
-pub(super) type Words = RangeInclusive<Word>;
+pub(super) type WordRanges = RangeInclusive<Word>;
 
 impl Word {
     const BYTES: usize = size_of::<u128>();
@@ -37,7 +37,7 @@ impl Word {
     }
 
     /// All words that begin so. For a long beginning, they are some more.
-    pub fn beginning(text: &str) -> Words {
+    pub fn beginning(text: &str) -> WordRanges {
         let rest = u128::MAX >> (8 * text.len().min(Self::KEPT_BYTES));
         let Self(word) = Self::of(text);
         Self(word & !rest)..=Self(word | rest)
@@ -53,13 +53,13 @@ impl Word {
         Self(Self::SENDER | u128::from(first))
     }
 
-    pub fn only(self) -> Words {
+    pub fn only(self) -> WordRanges {
         self..=self
     }
 }
 
 /// Whether one of the wanted words is from `first` to `last`.
-pub(super) fn overlaps(wanted: &[Words], first: Word, last: Word) -> bool {
+pub(super) fn overlaps(wanted: &[WordRanges], first: Word, last: Word) -> bool {
     wanted.get(wanted.partition_point(|words| *words.end() < first)).is_some_and(|words| *words.start() <= last)
 }
 
@@ -68,13 +68,13 @@ pub(super) fn overlaps(wanted: &[Words], first: Word, last: Word) -> bool {
 pub(super) struct Lists {
     /// Each list begins with the distance from this id.
     base: u64,
-    lists: HashMap<Word, List>,
+    lists: HashMap<Word, PlaceList>,
     bytes: usize,
 }
 
 /// For each place, the distance from the id before, and the position. An edited message comes late, so a distance can be negative.
 #[derive(Debug)]
-struct List {
+struct PlaceList {
     last: u64,
     bytes: Vec<u8>,
 }
@@ -97,7 +97,7 @@ impl Lists {
     }
 
     pub fn add(&mut self, word: Word, id: MessageId, position: u16) {
-        let list = self.lists.entry(word).or_insert_with(|| List { last: self.base, bytes: Vec::new() });
+        let list = self.lists.entry(word).or_insert_with(|| PlaceList { last: self.base, bytes: Vec::new() });
         let (distance, before) = (id.0.wrapping_sub(list.last).cast_signed(), list.bytes.len());
         put(&mut list.bytes, (distance << 1 ^ distance >> 63).cast_unsigned());
         put(&mut list.bytes, position.into());
@@ -106,8 +106,8 @@ impl Lists {
     }
 
     /// The lists of these words.
-    pub fn of(&self, wanted: &[Words]) -> Vec<Vec<u8>> {
-        let bytes = |list: &List| list.bytes.clone();
+    pub fn of(&self, wanted: &[WordRanges]) -> Vec<Vec<u8>> {
+        let bytes = |list: &PlaceList| list.bytes.clone();
         match wanted {
             [one] if one.start() == one.end() => self.lists.get(one.start()).map(bytes).into_iter().collect(),
             _ => self
@@ -151,7 +151,7 @@ impl Block {
 }
 
 /// Adds the lists of the wanted words in the bytes of a [`Block`]. `None`: they are no block.
-pub(super) fn unpack(mut block: &[u8], wanted: &[Words], lists: &mut Vec<Vec<u8>>) -> Option<()> {
+pub(super) fn unpack(mut block: &[u8], wanted: &[WordRanges], lists: &mut Vec<Vec<u8>>) -> Option<()> {
     let mut bytes = [0; Word::BYTES];
     while let Some(lengths) = block.split_off_first() {
         let (shared, own) = (usize::from(lengths >> 4), block.split_off(..=usize::from(lengths & 15))?);
@@ -166,12 +166,12 @@ pub(super) fn unpack(mut block: &[u8], wanted: &[Words], lists: &mut Vec<Vec<u8>
 
 /// Where a word stands: its message, and its number there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
+pub(super) struct WordPlace {
     pub message: MessageId,
     position: u64,
 }
 
-impl Place {
+impl WordPlace {
     /// That of the next word.
     pub fn next(self) -> Self {
         Self { position: self.position + 1, ..self }
@@ -179,13 +179,13 @@ impl Place {
 }
 
 /// The places in lists that begin at `base`, sorted.
-pub(super) fn places(lists: &[Vec<u8>], base: u64) -> Vec<Place> {
+pub(super) fn places(lists: &[Vec<u8>], base: u64) -> Vec<WordPlace> {
     let mut places = Vec::with_capacity(lists.iter().map(Vec::len).sum::<usize>() / 2);
     for list in lists {
         let (mut rest, mut id) = (&list[..], base);
         while let (Some(distance), Some(position)) = (take(&mut rest), take(&mut rest)) {
             id = id.wrapping_add(distance >> 1 ^ (distance & 1).wrapping_neg());
-            places.push(Place { message: MessageId(id), position });
+            places.push(WordPlace { message: MessageId(id), position });
         }
     }
     // It is quick for long runs that are sorted already.

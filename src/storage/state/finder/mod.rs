@@ -26,14 +26,14 @@ use super::StateStore;
 use crate::storage::error::StorageError;
 use draft::Draft;
 use feed::SharedQueue;
-pub(super) use feed::{Feed, Said};
+pub(super) use feed::{Feed, Indexable};
 pub(in crate::storage) use file::FILE;
-use file::{IndexFile, Part, Reached, damaged};
-use question::Question;
-use source::{STEP_BYTES, Source};
+use file::{IndexFile, Reached, Segment, damaged};
+use question::IndexQuery;
+use source::{IndexSource, STEP_BYTES};
 pub(super) use source::{changed, changes};
 
-/// The [`Part::size`] at which a part is full. To make it again takes some 50 ms.
+/// The [`Segment::size`] at which a part is full. To make it again takes some 50 ms.
 const PART_SIZE: u64 = 6 << 20;
 /// A part is made again when one of so many of its messages is stale.
 const STALE_SHARE: u64 = 10;
@@ -49,7 +49,7 @@ pub struct WordIndex {
     state: PathBuf,
     feed: SharedQueue,
     pub(super) part_size: u64,
-    open: Option<(Source, Finder)>,
+    open: Option<(IndexSource, Finder)>,
     /// This was said in the log.
     is_failing: bool,
 }
@@ -58,7 +58,7 @@ pub struct WordIndex {
 struct Finder {
     file: IndexFile,
     /// Those in the file, the oldest first.
-    parts: Vec<Part>,
+    parts: Vec<Segment>,
     newest: Draft,
     /// The parts follow the changes of messages up to this one.
     changes: u64,
@@ -109,13 +109,13 @@ impl WordIndex {
         may_go_on: impl FnMut() -> Result<(), E>,
     ) -> Result<Proposed, E> {
         let Some((_, finder)) = &self.open else { return Ok(Proposed::default()) };
-        finder.propose(&Question::new(scope, wanted), (scope.after, before), may_go_on).unwrap_or_else(|error| {
+        finder.propose(&IndexQuery::new(scope, wanted), (scope.after, before), may_go_on).unwrap_or_else(|error| {
             self.fails(&error);
             Ok(Proposed::default())
         })
     }
 
-    fn step(&mut self, work: impl FnOnce(&mut Finder, &mut Source) -> Result<bool, StorageError>) -> bool {
+    fn step(&mut self, work: impl FnOnce(&mut Finder, &mut IndexSource) -> Result<bool, StorageError>) -> bool {
         let done = self.open.take().map_or_else(|| self.opened(), Ok).and_then(|(mut source, mut finder)| {
             let more = source.at_once(|source| work(&mut finder, source))?;
             self.open = Some((source, finder));
@@ -128,8 +128,8 @@ impl WordIndex {
         })
     }
 
-    fn opened(&self) -> Result<(Source, Finder), StorageError> {
-        let (mut source, path) = (Source::open(&self.state, self.feed.clone())?, self.state.with_file_name(FILE));
+    fn opened(&self) -> Result<(IndexSource, Finder), StorageError> {
+        let (mut source, path) = (IndexSource::open(&self.state, self.feed.clone())?, self.state.with_file_name(FILE));
         let finder = source.at_once(|source| {
             Finder::open(&path, source, self.part_size).or_else(|_| {
                 // Whatever is wrong with it.
@@ -158,7 +158,7 @@ pub(in crate::storage) fn forget(dir: &Path) {
 }
 
 impl Finder {
-    fn open(path: &Path, source: &mut Source, part_size: u64) -> Result<Self, StorageError> {
+    fn open(path: &Path, source: &mut IndexSource, part_size: u64) -> Result<Self, StorageError> {
         let file = IndexFile::open(path)?;
         let now = Reached { applied: source.applied()?, changes: source.last_change()? };
         // For a new index, earlier changes concern no message that it has.
@@ -175,7 +175,7 @@ impl Finder {
         Ok(Self { file, parts, newest, changes, part_size })
     }
 
-    fn catch_up(&mut self, source: &mut Source) -> Result<bool, StorageError> {
+    fn catch_up(&mut self, source: &mut IndexSource) -> Result<bool, StorageError> {
         let (messages, more) = source.newest(self.newest.part.upto)?;
         messages.iter().for_each(|said| self.newest.add(said));
         let more = more | self.follow_changes(source)?;
@@ -191,7 +191,7 @@ impl Finder {
     }
 
     /// Adds edited messages again, and counts what is stale. Returns whether there may be more.
-    fn follow_changes(&mut self, source: &mut Source) -> Result<bool, StorageError> {
+    fn follow_changes(&mut self, source: &mut IndexSource) -> Result<bool, StorageError> {
         let changes = next_changes(source, self.changes, STEP_CHANGES)?;
         if changes.is_empty() {
             return Ok(false);
@@ -214,7 +214,7 @@ impl Finder {
         Ok(true)
     }
 
-    fn follow(&mut self, source: &mut Source, id: MessageId) -> Result<(), StorageError> {
+    fn follow(&mut self, source: &mut IndexSource, id: MessageId) -> Result<(), StorageError> {
         let at = match self.file.take_guest(id)? {
             Some(host) => self.parts.partition_point(|part| part.number < host),
             None => self.parts.partition_point(|part| part.upto < id.0),
@@ -233,19 +233,19 @@ impl Finder {
     }
 
     /// Makes a stale part again, with as many of the parts before it as fit. Returns whether there was one.
-    fn renew(&mut self, source: &mut Source) -> Result<bool, StorageError> {
-        let is_stale = |part: &Part| part.stale > 0 && part.stale * STALE_SHARE >= part.messages;
+    fn renew(&mut self, source: &mut IndexSource) -> Result<bool, StorageError> {
+        let is_stale = |part: &Segment| part.stale > 0 && part.stale * STALE_SHARE >= part.messages;
         let Some(last) = self.parts.iter().position(is_stale) else { return Ok(false) };
         if !source.reaches(self.parts[last].upto)? {
             return Ok(false);
         }
-        let left = |part: &Part| part.size * part.messages.saturating_sub(part.stale) / part.messages.max(1);
+        let left = |part: &Segment| part.size * part.messages.saturating_sub(part.stale) / part.messages.max(1);
         let (mut first, mut size) = (last, left(&self.parts[last]));
         while first > 0 && size + left(&self.parts[first - 1]) <= self.part_size {
             first -= 1;
             size += left(&self.parts[first]);
         }
-        let (Part { number: from, after, .. }, Part { number, upto, .. }) = (self.parts[first], self.parts[last]);
+        let (Segment { number: from, after, .. }, Segment { number, upto, .. }) = (self.parts[first], self.parts[last]);
         let (mut draft, elsewhere) = (Draft::new(number, after), self.file.guests_from(after, upto)?);
         while let messages @ [.., last] = &*source.stored(draft.part.upto, upto)? {
             messages.iter().filter(|said| elsewhere.binary_search(&said.id).is_err()).for_each(|said| draft.add(said));
@@ -262,14 +262,14 @@ impl Finder {
         Ok(true)
     }
 
-    fn commit(&self, source: &Source) -> Result<(), StorageError> {
+    fn commit(&self, source: &IndexSource) -> Result<(), StorageError> {
         self.file.commit(Reached { applied: source.applied()?, changes: self.changes })
     }
 
     /// The inner error is that of `may_go_on`.
     fn propose<E>(
         &self,
-        question: &Question,
+        question: &IndexQuery,
         (after, before): (MessageId, MessageId),
         mut may_go_on: impl FnMut() -> Result<(), E>,
     ) -> Result<Result<Proposed, E>, StorageError> {
@@ -299,7 +299,7 @@ impl Finder {
 }
 
 /// The state forgets old changes. An index that has missed one is of no use.
-fn next_changes(source: &Source, after: u64, limit: usize) -> Result<Vec<[u64; 2]>, StorageError> {
+fn next_changes(source: &IndexSource, after: u64, limit: usize) -> Result<Vec<[u64; 2]>, StorageError> {
     let changes = source.changes(after, limit)?;
     let has_gap = changes.first().is_some_and(|[first, _]| *first != after + 1);
     if has_gap { Err(damaged("it has missed too many changes")) } else { Ok(changes) }

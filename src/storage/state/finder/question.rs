@@ -2,22 +2,22 @@
 
 use chat::{MessageId, Scope, Wanted};
 
-use super::lists::{Place, Word, Words, places};
+use super::lists::{Word, WordPlace, WordRanges, places};
 use crate::storage::error::StorageError;
 
 /// A search in the words of the index. A message must meet all phrases. It meets one if a word of each set follows a word of the set before.
-pub(super) struct Question {
-    phrases: Vec<Vec<Vec<Words>>>,
+pub(super) struct IndexQuery {
+    phrases: Vec<Vec<Vec<WordRanges>>>,
 }
 
-impl Question {
+impl IndexQuery {
     /// Whole words come first, because one step shows that a part lacks one. Beginnings come last, because they can be most of a part.
     pub fn new(scope: &Scope, wanted: &Wanted) -> Self {
         let set = |(word, is_open)| vec![if is_open { Word::beginning(word) } else { Word::of(word).only() }];
         let (open, whole): (Vec<_>, Vec<_>) =
             wanted.phrases.iter().partition(|phrase| phrase.parts().any(|(_, is_open)| is_open));
         let (first, last) = scope.with.map_or((0, u64::MAX), |with| (with.0, with.0));
-        let mut mailboxes: Vec<Words> =
+        let mut mailboxes: Vec<WordRanges> =
             scope.mailboxes.iter().map(|of| Word::mailbox(of.0, first)..=Word::mailbox(of.0, last)).collect();
         mailboxes.sort_unstable_by_key(|words| *words.start());
         let mut phrases: Vec<Vec<_>> = whole.iter().map(|phrase| phrase.parts().map(set).collect()).collect();
@@ -31,7 +31,7 @@ impl Question {
     pub fn answer(
         &self,
         base: u64,
-        mut lists: impl FnMut(&[Words]) -> Result<Vec<Vec<u8>>, StorageError>,
+        mut lists: impl FnMut(&[WordRanges]) -> Result<Vec<Vec<u8>>, StorageError>,
     ) -> Result<Vec<MessageId>, StorageError> {
         // Nothing is decoded unless the part has all words.
         let mut read = Vec::new();
@@ -44,7 +44,7 @@ impl Question {
         let (mut read, mut found) = (read.iter().map(|lists| places(lists, base)), None::<Vec<MessageId>>);
         for phrase in &self.phrases {
             let ends = read.by_ref().take(phrase.len()).reduce(|before, mut next| {
-                keep_among(&mut next, before.into_iter().map(Place::next));
+                keep_among(&mut next, before.into_iter().map(WordPlace::next));
                 next
             });
             let mut messages: Vec<MessageId> = ends.into_iter().flatten().map(|place| place.message).collect();

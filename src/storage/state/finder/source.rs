@@ -6,7 +6,7 @@ use chat::{AccountId, File, MessageId};
 use foldhash::HashMap;
 use rusqlite::Connection;
 
-use super::feed::{Said, SharedQueue};
+use super::feed::{Indexable, SharedQueue};
 use super::file::numbers;
 use crate::storage::db;
 use crate::storage::error::StorageError;
@@ -24,7 +24,7 @@ const NAMES_MAX: usize = 10_000;
 const CACHE_KIB: u32 = 256;
 
 #[derive(Debug)]
-pub(super) struct Source {
+pub(super) struct IndexSource {
     conn: Connection,
     /// The first account of the name of each, and whether it is a room.
     names: HashMap<AccountId, (u64, bool)>,
@@ -33,7 +33,7 @@ pub(super) struct Source {
     has_changes: bool,
 }
 
-impl Source {
+impl IndexSource {
     pub fn open(state: &Path, feed: SharedQueue) -> Result<Self, StorageError> {
         let conn = db::open_reader(state)?;
         conn.execute_batch(&format!("PRAGMA cache_size = -{CACHE_KIB}"))?;
@@ -65,19 +65,19 @@ impl Source {
     }
 
     /// The next messages after one, from the feed if it has them. With whether there may be more.
-    pub fn newest(&mut self, after: u64) -> Result<(Vec<Said>, bool), StorageError> {
+    pub fn newest(&mut self, after: u64) -> Result<(Vec<Indexable>, bool), StorageError> {
         let Some(fed) = self.feed.lock().take(after, STEP_BYTES) else {
             // The feed may go on where the file ends.
             let stored = self.stored(after, u64::MAX)?;
             let more = !stored.is_empty();
             return Ok((stored, more));
         };
-        let more = fed.iter().map(Said::bytes).sum::<u64>() >= STEP_BYTES;
+        let more = fed.iter().map(Indexable::bytes).sum::<u64>() >= STEP_BYTES;
         Ok((fed, more))
     }
 
     /// The next messages in the file after one, up to another.
-    pub fn stored(&mut self, after: u64, upto: u64) -> Result<Vec<Said>, StorageError> {
+    pub fn stored(&mut self, after: u64, upto: u64) -> Result<Vec<Indexable>, StorageError> {
         let (mut messages, mut bytes) = (Vec::new(), 0);
         {
             let sql = format!("SELECT {MESSAGE} FROM messages WHERE id > ?1 AND id <= ?2 ORDER BY id");
@@ -87,7 +87,7 @@ impl Source {
                 && let Some(row) = found.next()?
             {
                 let message = rows::message(row)?;
-                bytes += size_of::<Said>() as u64 + message.text_bytes();
+                bytes += size_of::<Indexable>() as u64 + message.text_bytes();
                 messages.push(message);
             }
         }
@@ -95,7 +95,7 @@ impl Source {
     }
 
     /// A message, if the file has it.
-    pub fn one(&mut self, id: MessageId) -> Result<Option<Said>, StorageError> {
+    pub fn one(&mut self, id: MessageId) -> Result<Option<Indexable>, StorageError> {
         let message = rows::message_by_id(&self.conn, id)?;
         Ok(self.complete(message.into_iter().collect())?.pop())
     }
@@ -107,13 +107,13 @@ impl Source {
     }
 
     /// They are sorted.
-    fn complete(&mut self, messages: Vec<rows::Message>) -> Result<Vec<Said>, StorageError> {
+    fn complete(&mut self, messages: Vec<rows::MessageRow>) -> Result<Vec<Indexable>, StorageError> {
         let (Some(first), Some(last)) = (messages.first(), messages.last()) else { return Ok(Vec::new()) };
         let mut files = self.files(first.id, last.id)?;
-        let said = |rows::Message { id, from, to, text, .. }| {
+        let said = |rows::MessageRow { id, from, to, text, .. }| {
             let ((sender, _), (recipient, is_room)) = (self.name(from)?, self.name(to)?);
             let (file, to) = (files.remove(&id.0).map(|file| file.name), (to, (!is_room).then_some(recipient)));
-            Ok(Said { id, text, file, from: (from, sender), to })
+            Ok(Indexable { id, text, file, from: (from, sender), to })
         };
         messages.into_iter().map(said).collect()
     }

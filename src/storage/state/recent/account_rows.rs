@@ -17,7 +17,7 @@ use crate::storage::state::tables::rows::NameId;
 
 /// A message in an account's view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Row {
+pub(crate) struct ViewRow {
     /// The message's.
     pub id: u64,
     /// The name of the other.
@@ -33,7 +33,7 @@ const NEAR: usize = 8;
 
 /// What is undelivered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Waiting {
+pub(crate) struct Undelivered {
     pub messages: u64,
     /// Of their texts.
     pub bytes: u64,
@@ -43,20 +43,20 @@ pub(crate) struct Waiting {
 #[derive(Debug, Default)]
 pub(crate) struct AccountRows {
     /// One that ran empty is kept for what comes next.
-    accounts: HashMap<u64, Account>,
+    accounts: HashMap<u64, RecentAccount>,
     /// Accounts to pop from, the least last; empty until something is popped.
     order: Vec<u64>,
     len: usize,
 }
 
 #[derive(Debug, Default)]
-struct Account {
+struct RecentAccount {
     /// Sorted by id.
-    rows: VecDeque<Row>,
-    waiting: Waiting,
+    rows: VecDeque<ViewRow>,
+    waiting: Undelivered,
 }
 
-impl Account {
+impl RecentAccount {
     fn find(&self, id: u64) -> Option<usize> {
         match self.rows.front() {
             // Marks come in the order of the messages.
@@ -103,12 +103,12 @@ impl AccountRows {
     }
 
     /// What of the account is undelivered.
-    pub fn waiting_count(&self, account: u64) -> Waiting {
-        self.accounts.get(&account).map_or_else(Waiting::default, |account| account.waiting)
+    pub fn waiting_count(&self, account: u64) -> Undelivered {
+        self.accounts.get(&account).map_or_else(Undelivered::default, |account| account.waiting)
     }
 
     /// Adds a row. The message is not in the account's view yet.
-    pub fn insert(&mut self, account: u64, row: Row) {
+    pub fn insert(&mut self, account: u64, row: ViewRow) {
         let account = self.accounts.entry(account).or_default();
         match account.rows.back() {
             Some(last) if last.id >= row.id => {
@@ -130,7 +130,7 @@ impl AccountRows {
         self.accounts.get(&account).is_some_and(|account| account.find(id).is_some())
     }
 
-    pub fn remove(&mut self, account: u64, id: u64) -> Option<Row> {
+    pub fn remove(&mut self, account: u64, id: u64) -> Option<ViewRow> {
         let account = self.accounts.get_mut(&account)?;
         let row = account.rows.remove(account.find(id)?)?;
         account.waits_no_more(row.waiting);
@@ -151,18 +151,18 @@ impl AccountRows {
     }
 
     /// All rows, each with its account, in no order.
-    pub fn iter(&self) -> impl Iterator<Item = (u64, &Row)> {
+    pub fn iter(&self) -> impl Iterator<Item = (u64, &ViewRow)> {
         self.accounts.iter().flat_map(|(id, account)| account.rows.iter().map(|row| (*id, row)))
     }
 
     /// The rows of an account, in order.
-    pub fn range(&self, account: u64, ids: RangeInclusive<u64>) -> impl DoubleEndedIterator<Item = &Row> {
+    pub fn range(&self, account: u64, ids: RangeInclusive<u64>) -> impl DoubleEndedIterator<Item = &ViewRow> {
         let account = self.accounts.get(&account);
         account.map(|account| account.rows.range(account.places(ids))).into_iter().flatten()
     }
 
     /// Those that are undelivered. Where none is, nothing is looked at.
-    pub fn waiting(&self, account: u64, ids: RangeInclusive<u64>) -> impl Iterator<Item = &Row> {
+    pub fn waiting(&self, account: u64, ids: RangeInclusive<u64>) -> impl Iterator<Item = &ViewRow> {
         let account = self.accounts.get(&account).filter(|account| account.waiting.messages > 0);
         let rows = account.map(|account| account.rows.range(account.places(ids)));
         rows.into_iter().flatten().filter(|row| row.waiting.is_some())
@@ -182,7 +182,7 @@ impl AccountRows {
     }
 
     /// The first rows of the first account that has any, at most so many.
-    pub fn pop_some(&mut self, max: usize) -> Option<(u64, Vec<Row>)> {
+    pub fn pop_some(&mut self, max: usize) -> Option<(u64, Vec<ViewRow>)> {
         if self.len == 0 {
             return None;
         }
@@ -204,7 +204,7 @@ impl AccountRows {
     }
 
     /// Takes all rows of an account, in order.
-    pub fn take(&mut self, account: u64) -> Vec<Row> {
+    pub fn take(&mut self, account: u64) -> Vec<ViewRow> {
         match self.accounts.entry(account) {
             Entry::Occupied(account) => {
                 let rows = account.remove().rows;
@@ -225,12 +225,12 @@ mod tests {
 
     use super::*;
 
-    fn row(rng: &mut Rng, id: u64) -> Row {
+    fn row(rng: &mut Rng, id: u64) -> ViewRow {
         let waiting = NonZeroU32::new(rng.u32(..3));
-        Row { id, other: NameId(rng.u64(..3)), received: rng.bool(), waiting }
+        ViewRow { id, other: NameId(rng.u64(..3)), received: rng.bool(), waiting }
     }
 
-    fn check(rows: &AccountRows, model: &BTreeMap<(u64, u64), Row>, account: u64, ids: RangeInclusive<u64>) {
+    fn check(rows: &AccountRows, model: &BTreeMap<(u64, u64), ViewRow>, account: u64, ids: RangeInclusive<u64>) {
         let due = || model.iter().filter(|(key, _)| key.0 == account).map(|(_, row)| row);
         let of_range = || due().filter(|row| ids.contains(&row.id));
         assert!(rows.range(account, ids.clone()).eq(of_range()));
@@ -238,7 +238,7 @@ mod tests {
         assert!(rows.waiting(account, ids.clone()).eq(of_range().filter(|row| row.waiting.is_some())));
         assert_eq!(rows.has(account, *ids.start()), model.contains_key(&(account, *ids.start())));
         let bytes: Vec<u64> = due().filter_map(|row| row.waiting).map(|bytes| bytes.get().into()).collect();
-        let waiting = Waiting { messages: bytes.len() as u64, bytes: bytes.iter().sum() };
+        let waiting = Undelivered { messages: bytes.len() as u64, bytes: bytes.iter().sum() };
         assert_eq!(rows.waiting_count(account), waiting);
         assert_eq!(rows.is_empty(), model.is_empty());
     }

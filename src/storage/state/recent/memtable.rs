@@ -30,7 +30,7 @@ use chat::{AccountId, HistoryPage, IdRange, MessageId};
 use rusqlite::Connection;
 
 use super::account_cache::AccountCache;
-use super::account_rows::{AccountRows, Row, Waiting};
+use super::account_rows::{AccountRows, Undelivered, ViewRow};
 use crate::storage::error::StorageError;
 use crate::storage::number::Num;
 use crate::storage::state::tables::pages;
@@ -40,7 +40,7 @@ use crate::storage::state::tables::rows::{FROM_RECIPIENT, FROM_SENDER, MESSAGE, 
 
 /// How much stays recent, and how fast it is filed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Pace {
+pub(crate) struct FilingPace {
     /// So many messages make a generation: some 12 MB.
     pub messages_max: usize,
     /// At least so many rows are filed with a commit, if there are any.
@@ -49,7 +49,7 @@ pub(crate) struct Pace {
     pub page_max: usize,
 }
 
-impl Default for Pace {
+impl Default for FilingPace {
     fn default() -> Self {
         Self { messages_max: 1 << 16, rows_min: 256, page_max: ENTRIES_MAX }
     }
@@ -62,7 +62,7 @@ const VIEWED_AT_ONCE: usize = 64;
 const ROWS_FILED_PER_ROW: usize = 2;
 
 /// An account and a message.
-pub(crate) type Key = (u64, u64);
+pub(crate) type RowKey = (u64, u64);
 
 #[derive(Debug, Default)]
 struct Generation {
@@ -78,13 +78,13 @@ pub(crate) struct Filed {
     /// Those up to here are being filed; equal to `to` between two generations.
     pub filing_to: u64,
     /// Of those, rows up to this key are in the tables.
-    pub cursor: Key,
+    pub cursor: RowKey,
 }
 
 /// The rows that are not in the tables yet.
 #[derive(Debug, Default)]
 pub(crate) struct Memtable {
-    pub pace: Pace,
+    pub pace: FilingPace,
     filed: Filed,
     old: Generation,
     new: Generation,
@@ -134,7 +134,7 @@ impl SharedMemtable {
 
 /// What [`Memtable::rows`] gives. No row has a text.
 #[derive(Debug, Default)]
-pub(crate) struct Rows {
+pub(crate) struct RecentRows {
     /// Account, message, whether received, the other's name.
     pub views: Vec<([u64; 4], Vec<String>)>,
     /// Account, message.
@@ -154,7 +154,7 @@ fn length(text_bytes: u64) -> Option<NonZeroU32> {
 
 impl Memtable {
     /// Reads back what is not filed. Accounts that are gone have nothing here.
-    pub fn load(conn: &Connection, filed: Filed, pace: Pace) -> Result<Self, StorageError> {
+    pub fn load(conn: &Connection, filed: Filed, pace: FilingPace) -> Result<Self, StorageError> {
         let mut memtable = Self { pace, filed, newest: filed.filing_to, ..Self::default() };
         let mut known = HashMap::new();
         // Whether it lives, and its name.
@@ -180,11 +180,11 @@ impl Memtable {
             before = id;
             let ((sender_lives, from), (recipient_lives, to)) = (account(message.from)?, account(message.to)?);
             if sender_lives && message.from != message.to && erased & FROM_SENDER == 0 {
-                memtable.put(message.from, Row { id, received: false, other: to, waiting: None });
+                memtable.put(message.from, ViewRow { id, received: false, other: to, waiting: None });
             }
             if recipient_lives && erased & FROM_RECIPIENT == 0 {
                 let waiting = if message.waiting { length(message.text_bytes()) } else { None };
-                memtable.put(message.to, Row { id, received: true, other: from, waiting });
+                memtable.put(message.to, ViewRow { id, received: true, other: from, waiting });
             }
             memtable.seen(id);
         }
@@ -192,8 +192,8 @@ impl Memtable {
     }
 
     /// All of them, as the tables would hold them, each list in the order of its table.
-    pub fn rows(&self) -> Rows {
-        let mut rows = Rows::default();
+    pub fn rows(&self) -> RecentRows {
+        let mut rows = RecentRows::default();
         for generation in [&self.old, &self.new] {
             for (account, row) in generation.views.iter() {
                 rows.views.push(([account, row.id, row.received.into(), row.other.0], Vec::new()));
@@ -222,9 +222,9 @@ impl Memtable {
     ) {
         assert!(id.0 > self.newest, "message {id} comes after message {}", self.newest);
         if from != to {
-            self.put(from, Row { id: id.0, received: false, other: to_name, waiting: None });
+            self.put(from, ViewRow { id: id.0, received: false, other: to_name, waiting: None });
         }
-        self.put(to, Row { id: id.0, received: true, other: from_name, waiting: length(text_bytes) });
+        self.put(to, ViewRow { id: id.0, received: true, other: from_name, waiting: length(text_bytes) });
         self.rows_added += 2;
         self.seen(id.0);
     }
@@ -232,7 +232,7 @@ impl Memtable {
     /// A new message in a room, already in the file: in no view of its sender.
     pub fn add_to_room(&mut self, id: MessageId, room: AccountId, from_name: NameId) {
         assert!(id.0 > self.newest, "message {id} comes after message {}", self.newest);
-        self.put(room, Row { id: id.0, received: true, other: from_name, waiting: None });
+        self.put(room, ViewRow { id: id.0, received: true, other: from_name, waiting: None });
         self.rows_added += 1;
         self.seen(id.0);
     }
@@ -243,7 +243,7 @@ impl Memtable {
         generation.messages += 1;
     }
 
-    fn put(&mut self, AccountId(account): AccountId, row: Row) {
+    fn put(&mut self, AccountId(account): AccountId, row: ViewRow) {
         let is_old = row.id <= self.filed.filing_to;
         if is_old && (account, row.id) <= self.filed.cursor {
             return;
@@ -259,9 +259,9 @@ impl Memtable {
     }
 
     /// How much of the account waits here.
-    pub fn waiting_count(&self, account: AccountId) -> Waiting {
+    pub fn waiting_count(&self, account: AccountId) -> Undelivered {
         let (old, new) = (self.old.views.waiting_count(account.0), self.new.views.waiting_count(account.0));
-        Waiting { messages: old.messages + new.messages, bytes: old.bytes + new.bytes }
+        Undelivered { messages: old.messages + new.messages, bytes: old.bytes + new.bytes }
     }
 
     /// The messages of the range that wait here, oldest first.
@@ -279,7 +279,7 @@ impl Memtable {
         account: AccountId,
         with: Option<NameId>,
         page: HistoryPage,
-    ) -> (Vec<pages::Entry>, Option<HistoryPage>) {
+    ) -> (Vec<pages::PageItem>, Option<HistoryPage>) {
         let ids = match page {
             HistoryPage::After(id) => id.0.saturating_add(1)..=MESSAGE_ID_MAX,
             HistoryPage::Before(id) => 0..=id.0.saturating_sub(1),
@@ -326,7 +326,7 @@ impl Memtable {
     }
 
     /// Takes out the view of an account that goes; what waited does not wait any more.
-    pub fn take(&mut self, account: AccountId) -> Vec<pages::Entry> {
+    pub fn take(&mut self, account: AccountId) -> Vec<pages::PageItem> {
         let rows = [&mut self.old, &mut self.new].map(|generation| generation.views.take(account.0));
         rows.iter().flatten().map(entry).collect()
     }
@@ -342,7 +342,7 @@ impl Memtable {
     }
 
     /// The next rows of one account to be filed, if any are due.
-    fn next_to_file(&mut self) -> Option<(u64, Vec<Row>)> {
+    fn next_to_file(&mut self) -> Option<(u64, Vec<ViewRow>)> {
         let due = if self.owed > 0 { self.old.views.pop_some(self.pace.page_max) } else { None };
         match &due {
             Some((account, some)) => {
@@ -361,7 +361,12 @@ impl Memtable {
 }
 
 /// Files that a message waits, if it does.
-fn file_waiting(conn: &Connection, accounts: &mut AccountCache, account: u64, row: &Row) -> Result<(), StorageError> {
+fn file_waiting(
+    conn: &Connection,
+    accounts: &mut AccountCache,
+    account: u64,
+    row: &ViewRow,
+) -> Result<(), StorageError> {
     let Some(bytes) = row.waiting else { return Ok(()) };
     let sql = "INSERT INTO inbox (account, id) VALUES (?1, ?2)";
     conn.prepare_cached(sql)?.execute([Num(account), Num(row.id)])?;
@@ -373,6 +378,6 @@ fn file_waiting(conn: &Connection, accounts: &mut AccountCache, account: u64, ro
     Ok(())
 }
 
-fn entry(&Row { id, received, other, .. }: &Row) -> pages::Entry {
-    pages::Entry { id, received, other }
+fn entry(&ViewRow { id, received, other, .. }: &ViewRow) -> pages::PageItem {
+    pages::PageItem { id, received, other }
 }

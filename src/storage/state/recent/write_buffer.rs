@@ -14,7 +14,7 @@ use rusqlite::Connection;
 
 use crate::storage::error::StorageError;
 use crate::storage::state::tables::rows;
-use crate::storage::state::tables::rows::Message;
+use crate::storage::state::tables::rows::MessageRow;
 
 /// More than these do not wait for the table: what came first is written.
 const HELD_MAX: usize = 8192;
@@ -36,7 +36,7 @@ const NEAR: usize = 8;
 #[derive(Debug, Default)]
 pub(crate) struct WriteBuffer {
     /// Ids ascend.
-    messages: VecDeque<Message>,
+    messages: VecDeque<MessageRow>,
     /// So many of the first are in the table.
     written: usize,
     /// The places of those among them that wait no more, though the table says so.
@@ -46,7 +46,7 @@ pub(crate) struct WriteBuffer {
 
 impl WriteBuffer {
     /// A message that is newer than all before.
-    pub fn add(&mut self, conn: &Connection, message: Message) -> Result<(), StorageError> {
+    pub fn add(&mut self, conn: &Connection, message: MessageRow) -> Result<(), StorageError> {
         self.text_bytes += message.text_bytes();
         self.messages.push_back(message);
         if self.messages.len() - self.written < HELD_MAX && self.text_bytes <= TEXT_BYTES_MAX {
@@ -56,7 +56,7 @@ impl WriteBuffer {
     }
 
     /// The message, if it is here. Otherwise it is in the table, or nowhere.
-    pub fn get(&self, id: MessageId) -> Option<&Message> {
+    pub fn get(&self, id: MessageId) -> Option<&MessageRow> {
         self.find(id).map(|at| &self.messages[at])
     }
 
@@ -146,9 +146,9 @@ mod tests {
     use crate::consensus::{Incarnation, Member, ReplicaId};
     use crate::storage::state::tables::schema;
 
-    fn message(id: u64, text: &str) -> Message {
+    fn message(id: u64, text: &str) -> MessageRow {
         let (from, to, text) = (AccountId(1), AccountId(2), Text::from_stored(text));
-        Message { id: MessageId(id), from, to, time: Millis(0), text, waiting: true, erased: 0 }
+        MessageRow { id: MessageId(id), from, to, time: Millis(0), text, waiting: true, erased: 0 }
     }
 
     #[test]

@@ -26,7 +26,7 @@ const ENTRY_BYTES_USUAL: usize = 4;
 
 /// A message in a view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Entry {
+pub(crate) struct PageItem {
     pub id: u64,
     /// Whether it was received; else it was sent.
     pub received: bool,
@@ -36,12 +36,12 @@ pub(crate) struct Entry {
 
 /// Entries of one account, in the order of their ids.
 #[derive(Debug)]
-pub(crate) struct Page {
+pub(crate) struct ViewPage {
     pub first: u64,
-    pub entries: Vec<Entry>,
+    pub entries: Vec<PageItem>,
 }
 
-impl Page {
+impl ViewPage {
     /// The names on it, each once, in the order in which they come.
     pub fn names(&self) -> Vec<NameId> {
         let mut names: Vec<NameId> = Vec::new();
@@ -70,18 +70,18 @@ impl Page {
         body
     }
 
-    /// `None`: it is not what [`Page::body`] writes.
+    /// `None`: it is not what [`ViewPage::body`] writes.
     fn parse(first: u64, mut body: &[u8]) -> Option<Self> {
         let count = usize::try_from(take(&mut body)?).ok().filter(|count| *count <= ENTRIES_MAX)?;
         let names = (0..count).map(|_| take(&mut body).map(NameId)).collect::<Option<Vec<_>>>()?;
-        let mut entries: Vec<Entry> = Vec::with_capacity(body.len() / 2);
+        let mut entries: Vec<PageItem> = Vec::with_capacity(body.len() / 2);
         let mut id = first;
         while !body.is_empty() {
             let step = take(&mut body)?;
             id = id.checked_add(step).filter(|_| step > 0 || entries.is_empty())?;
             let place = take(&mut body)?;
             let other = *names.get(usize::try_from(place >> 1).ok()?)?;
-            entries.push(Entry { id, received: place & 1 == 1, other });
+            entries.push(PageItem { id, received: place & 1 == 1, other });
         }
         (!entries.is_empty()).then_some(Self { first, entries })
     }
@@ -117,21 +117,21 @@ fn crc(account: u64, first: u64, body: &[u8]) -> u32 {
 }
 
 /// The page of a row of (first, body, crc).
-pub(crate) fn read(account: u64, row: &Row<'_>) -> Result<Page, StorageError> {
+pub(crate) fn read(account: u64, row: &Row<'_>) -> Result<ViewPage, StorageError> {
     let cells = || {
         let (first, crc) = (row.get::<_, Num>(0)?.0, row.get::<_, u32>(2)?);
         Ok::<_, rusqlite::Error>((first, row.get_ref(1)?.as_blob()?, crc))
     };
     let (first, body, stored) =
         cells().map_err(|error| damaged(format!("a page of account {account} cannot be read: {error}")))?;
-    let page = (stored == crc(account, first, body)).then(|| Page::parse(first, body)).flatten();
+    let page = (stored == crc(account, first, body)).then(|| ViewPage::parse(first, body)).flatten();
     page.ok_or_else(|| damaged(format!("the checksum of page {first} of account {account} does not match")))
 }
 
 /// Adds entries of an account, beyond all that it has: at most [`ENTRIES_MAX`], in the order of their ids.
-pub(crate) fn add(conn: &Connection, account: u64, entries: Vec<Entry>) -> Result<(), StorageError> {
+pub(crate) fn add(conn: &Connection, account: u64, entries: Vec<PageItem>) -> Result<(), StorageError> {
     let Some(first) = entries.first().map(|entry| entry.id) else { return Ok(()) };
-    let page = Page { first, entries };
+    let page = ViewPage { first, entries };
     let sql = "INSERT INTO pages (account, first, body, crc) VALUES (?1, ?2, ?3, ?4)";
     let body = page.body();
     let crc = crc(account, first, &body);
@@ -145,7 +145,7 @@ pub(crate) fn add(conn: &Connection, account: u64, entries: Vec<Entry>) -> Resul
 }
 
 /// The page on which a message of the account would stand.
-fn of_message(conn: &Connection, account: u64, id: u64) -> Result<Option<Page>, StorageError> {
+fn of_message(conn: &Connection, account: u64, id: u64) -> Result<Option<ViewPage>, StorageError> {
     let sql = "SELECT first, body, crc FROM pages WHERE account = ?1 AND first <= ?2 ORDER BY first DESC LIMIT 1";
     let mut statement = conn.prepare_cached(sql)?;
     let mut rows = statement.query([Num::bound(account), Num::bound(id)])?;
@@ -159,7 +159,7 @@ pub(crate) fn has(conn: &Connection, account: u64, id: u64) -> Result<bool, Stor
 }
 
 /// Takes messages out of the account's view. Their ids ascend. It is damaged if one is not there.
-pub(crate) fn remove(conn: &Connection, account: u64, mut ids: &[u64]) -> Result<Vec<Entry>, StorageError> {
+pub(crate) fn remove(conn: &Connection, account: u64, mut ids: &[u64]) -> Result<Vec<PageItem>, StorageError> {
     let mut removed = Vec::with_capacity(ids.len());
     while let Some(id) = ids.first() {
         let missing = || damaged(format!("message {id} is half in the view of account {account}"));
@@ -167,11 +167,11 @@ pub(crate) fn remove(conn: &Connection, account: u64, mut ids: &[u64]) -> Result
         // A page is written once, however many of its messages go.
         let last = page.entries.last().map_or(0, |entry| entry.id);
         let (here, elsewhere) = ids.split_at(ids.partition_point(|id| *id <= last));
-        let gone: Vec<Entry> = page.entries.extract_if(.., |entry| here.binary_search(&entry.id).is_ok()).collect();
+        let gone: Vec<PageItem> = page.entries.extract_if(.., |entry| here.binary_search(&entry.id).is_ok()).collect();
         if gone.is_empty() || gone.len() != here.len() {
             return Err(missing());
         }
-        let (left, before) = (page.names(), Page { first: page.first, entries: gone });
+        let (left, before) = (page.names(), ViewPage { first: page.first, entries: gone });
         for name in before.names().into_iter().filter(|name| !left.contains(name)) {
             let sql = "DELETE FROM conversations WHERE account = ?1 AND name_id = ?2 AND first = ?3";
             if conn.prepare_cached(sql)?.execute([Num(account), Num(name.0), Num(page.first)])? != 1 {
@@ -205,7 +205,7 @@ pub(crate) fn names(conn: &Connection, account: u64) -> Result<Vec<[u64; 2]>, St
 }
 
 /// The account's oldest page.
-pub(crate) fn oldest(conn: &Connection, account: u64) -> Result<Option<Page>, StorageError> {
+pub(crate) fn oldest(conn: &Connection, account: u64) -> Result<Option<ViewPage>, StorageError> {
     let sql = "SELECT first, body, crc FROM pages WHERE account = ?1 ORDER BY first LIMIT 1";
     let mut statement = conn.prepare_cached(sql)?;
     let mut rows = statement.query([Num(account)])?;
@@ -234,7 +234,7 @@ pub(crate) fn walk(
     account: u64,
     with: Option<NameId>,
     page: HistoryPage,
-    mut visit: impl FnMut(Entry) -> bool,
+    mut visit: impl FnMut(PageItem) -> bool,
 ) -> Result<bool, StorageError> {
     let (HistoryPage::Before(MessageId(bound)) | HistoryPage::After(MessageId(bound))) = page;
     let mut statement = conn.prepare_cached(sql_of(with, page))?;
@@ -297,7 +297,7 @@ fn sql_of(with: Option<NameId>, page: HistoryPage) -> &'static str {
 
 /// All entries of all accounts, each with the key of its page.
 #[cfg(test)]
-pub(crate) fn all(conn: &Connection) -> Result<Vec<(u64, u64, Entry)>, StorageError> {
+pub(crate) fn all(conn: &Connection) -> Result<Vec<(u64, u64, PageItem)>, StorageError> {
     let mut statement = conn.prepare("SELECT first, body, crc, account FROM pages")?;
     let mut rows = statement.query([])?;
     let mut all = Vec::new();
@@ -315,27 +315,27 @@ mod tests {
 
     use super::*;
 
-    fn page() -> impl Strategy<Value = Page> {
+    fn page() -> impl Strategy<Value = ViewPage> {
         let id = prop_oneof![0..1_000_u64, any::<u64>()];
         let name = prop_oneof![0..4_u64, any::<u64>()];
         let entries = proptest::collection::btree_map(id, (any::<bool>(), name), 1..ENTRIES_MAX);
         (entries, any::<u64>()).prop_map(|(entries, before)| {
-            let entry = |(id, (received, name))| Entry { id, received, other: NameId(name) };
-            let entries: Vec<Entry> = entries.into_iter().map(entry).collect();
-            Page { first: entries[0].id - before.min(entries[0].id), entries }
+            let entry = |(id, (received, name))| PageItem { id, received, other: NameId(name) };
+            let entries: Vec<PageItem> = entries.into_iter().map(entry).collect();
+            ViewPage { first: entries[0].id - before.min(entries[0].id), entries }
         })
     }
 
     proptest! {
         #[test]
         fn what_is_written_is_read(page in page()) {
-            let again = Page::parse(page.first, &page.body()).expect("it was written");
+            let again = ViewPage::parse(page.first, &page.body()).expect("it was written");
             prop_assert_eq!(again.entries, page.entries);
         }
 
         #[test]
         fn any_bytes_are_read_without_a_panic(first in any::<u64>(), body in proptest::collection::vec(any::<u8>(), 0..60)) {
-            if let Some(page) = Page::parse(first, &body) {
+            if let Some(page) = ViewPage::parse(first, &body) {
                 prop_assert!(page.entries.is_sorted_by(|one, next| one.id < next.id));
             }
         }
@@ -344,9 +344,9 @@ mod tests {
     #[test]
     fn a_full_sheet_stays_within_its_page() {
         let entries = (0..ENTRIES_MAX as u64)
-            .map(|n| Entry { id: 1_000_000 + n * 1_000, received: true, other: NameId(100_000 + n * 50) })
+            .map(|n| PageItem { id: 1_000_000 + n * 1_000, received: true, other: NameId(100_000 + n * 50) })
             .collect();
-        let body = Page { first: 1_000_000, entries }.body();
+        let body = ViewPage { first: 1_000_000, entries }.body();
         assert!(body.len() < 950, "{}", body.len());
     }
 }

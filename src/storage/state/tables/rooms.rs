@@ -1,6 +1,6 @@
 //! Rooms and their members, as rows. The mailbox of a room is like that of an account.
 
-use chat::{AccountId, Member, MessageId, Name, Room, Text};
+use chat::{AccountId, MessageId, Name, Room, RoomMember, Text};
 use rusqlite::{Connection, Params, params};
 
 use super::rows::{MEMBERS, ROOMS};
@@ -53,16 +53,19 @@ pub(crate) fn members(
     conn: &Connection,
     which: &str,
     params: impl Params,
-) -> Result<Vec<(AccountId, Member)>, StorageError> {
+) -> Result<Vec<(AccountId, RoomMember)>, StorageError> {
     MEMBERS.all(conn, which, params, |[account, room, joined, brought, read], [name]| {
         let (account, name, read) = (AccountId(account), Name::from_stored(name), MessageId(read));
-        (AccountId(room), Member { account, name, joined, brought: (brought != 0).then_some(AccountId(brought)), read })
+        (
+            AccountId(room),
+            RoomMember { account, name, joined, brought: (brought != 0).then_some(AccountId(brought)), read },
+        )
     })
 }
 
 /// Writes a member, in place of what it was before.
-pub(crate) fn put_member(conn: &Connection, room: AccountId, member: &Member) -> Result<(), StorageError> {
-    let Member { account, name, joined, brought, read } = member;
+pub(crate) fn put_member(conn: &Connection, room: AccountId, member: &RoomMember) -> Result<(), StorageError> {
+    let RoomMember { account, name, joined, brought, read } = member;
     let brought = brought.unwrap_or_default();
     MEMBERS.put(conn, [account.0, room.0, *joined, brought.0, read.0], [name.as_str()])
 }

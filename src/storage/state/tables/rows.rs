@@ -276,7 +276,7 @@ pub(crate) const FROM_RECIPIENT: u8 = 2;
 
 /// What the row of a message says.
 #[derive(Clone, Debug)]
-pub(crate) struct Message {
+pub(crate) struct MessageRow {
     pub id: MessageId,
     pub from: AccountId,
     /// An account or a room.
@@ -295,7 +295,7 @@ fn seal(crc: u32, waiting: bool) -> i64 {
     if waiting { i64::from(crc) } else { !i64::from(crc) }
 }
 
-impl Message {
+impl MessageRow {
     fn sealed(&self) -> i64 {
         let Self { id, from, to, time, text, waiting, erased } = self;
         seal(crc(&[id.0, (*erased).into(), from.0, to.0, time.0], &[text.as_str()]), *waiting)
@@ -320,16 +320,16 @@ impl Message {
 /// Adds messages.
 pub(crate) fn insert_messages<'a>(
     conn: &Connection,
-    messages: impl ExactSizeIterator<Item = &'a Message>,
+    messages: impl ExactSizeIterator<Item = &'a MessageRow>,
 ) -> Result<(), StorageError> {
     static INSERTS: LazyLock<Inserts<8>> = LazyLock::new(|| Inserts::into(&format!("messages ({MESSAGE})")));
-    INSERTS.run(conn, messages, |message @ Message { id, from, to, time, text, waiting, erased }, values| {
+    INSERTS.run(conn, messages, |message @ MessageRow { id, from, to, time, text, waiting, erased }, values| {
         values([&Num(id.0), waiting, erased, &Num(from.0), &Num(to.0), &Num(time.0), &text.as_str(), &message.sealed()])
     })
 }
 
 /// The message that a row holds.
-pub(crate) fn message(row: &Row<'_>) -> Result<Message, StorageError> {
+pub(crate) fn message(row: &Row<'_>) -> Result<MessageRow, StorageError> {
     let number = |column| row.get::<_, Num>(column).map(|number| number.0);
     let read = || {
         let numbers = [number(0)?, number(2)?, number(3)?, number(4)?, number(5)?];
@@ -337,7 +337,7 @@ pub(crate) fn message(row: &Row<'_>) -> Result<Message, StorageError> {
         let is_right = waiting <= 1 && row.get::<_, i64>(7)? == seal(crc(&numbers, &[text]), waiting == 1);
         let [id, erased, from, to, time] = numbers;
         // Before anything is made of the text.
-        let message = is_right.then(|| Message {
+        let message = is_right.then(|| MessageRow {
             id: MessageId(id),
             from: AccountId(from),
             to: AccountId(to),
@@ -353,7 +353,7 @@ pub(crate) fn message(row: &Row<'_>) -> Result<Message, StorageError> {
 }
 
 /// The message with an id.
-pub(crate) fn message_by_id(conn: &Connection, id: MessageId) -> Result<Option<Message>, StorageError> {
+pub(crate) fn message_by_id(conn: &Connection, id: MessageId) -> Result<Option<MessageRow>, StorageError> {
     let mut statement = conn.prepare_cached(&format!("SELECT {MESSAGE} FROM messages WHERE id = ?1"))?;
     let mut found = statement.query([Num::bound(id.0)])?;
     Ok(found.next()?.map(message).transpose()?.filter(|message| message.id == id))
@@ -372,7 +372,7 @@ pub(crate) fn stop_waiting(
 }
 
 /// Writes from which views a message was erased, and whether it waits.
-pub(crate) fn update_message(conn: &Connection, message: &Message) -> Result<(), StorageError> {
+pub(crate) fn update_message(conn: &Connection, message: &MessageRow) -> Result<(), StorageError> {
     let sql = "UPDATE messages SET erased = ?2, waiting = ?3, crc = ?4 WHERE id = ?1";
     let row = params![Num(message.id.0), message.erased, message.waiting, message.sealed()];
     conn.prepare_cached(sql)?.execute(row)?;
@@ -380,7 +380,7 @@ pub(crate) fn update_message(conn: &Connection, message: &Message) -> Result<(),
 }
 
 /// Writes the text of a message, in place of the one before.
-pub(crate) fn replace_text(conn: &Connection, message: &Message) -> Result<(), StorageError> {
+pub(crate) fn replace_text(conn: &Connection, message: &MessageRow) -> Result<(), StorageError> {
     let row = params![Num(message.id.0), message.text.as_str(), message.sealed()];
     conn.prepare_cached("UPDATE messages SET text = ?2, crc = ?3 WHERE id = ?1")?.execute(row)?;
     Ok(())

@@ -14,7 +14,7 @@ use crate::storage::number::{Bits, Num};
 
 use super::rows;
 use super::rows::damaged;
-use crate::storage::state::Progress;
+use crate::storage::state::Extent;
 use crate::storage::state::recent::memtable::Filed;
 
 /// The file, in errors.
@@ -110,7 +110,7 @@ pub(crate) fn prepare(conn: &mut Connection, me: Member, cluster: &str) -> Resul
     } else {
         tx.execute_batch(TABLES)?;
         let sql = "INSERT INTO meta VALUES (1, ?1, ?2, ?3, 0, 0, 0, 0, 0, 0, 0, 0, ?4)";
-        let crc = crc(&owner, &Progress::default());
+        let crc = crc(&owner, &Extent::default());
         tx.execute(sql, params![Num(SCHEMA), cluster, Bits(me.incarnation.0), crc])?;
     }
     Ok(tx.commit()?)
@@ -155,9 +155,9 @@ impl Owner {
 }
 
 /// Over `meta` and `streams`.
-fn crc(owner: &Owner, progress: &Progress) -> u32 {
+fn crc(owner: &Owner, progress: &Extent) -> u32 {
     let Filed { to, filing_to, cursor } = progress.filed;
-    let Progress { applied, digest, accounts, time, format, .. } = *progress;
+    let Extent { applied, digest, accounts, time, format, .. } = *progress;
     let filed = [to, filing_to, cursor.0, cursor.1];
     let mut numbers = vec![SCHEMA, owner.incarnation.0, applied.0, digest, accounts, time.0, format.0];
     numbers.extend(filed);
@@ -168,7 +168,7 @@ fn crc(owner: &Owner, progress: &Progress) -> u32 {
 }
 
 /// Whose the state is, and how far. Refuses tables that this program does not know.
-pub(crate) fn load(conn: &Connection) -> Result<(Owner, Progress), StorageError> {
+pub(crate) fn load(conn: &Connection) -> Result<(Owner, Extent), StorageError> {
     match conn.query_row("SELECT schema FROM meta", [], |row| row.get(0)).optional()? {
         Some(Num(SCHEMA)) => {}
         Some(Num(found)) => return Err(StorageError::Schema { file: FILE, found, known: SCHEMA }),
@@ -179,13 +179,13 @@ pub(crate) fn load(conn: &Connection) -> Result<(Owner, Progress), StorageError>
         let bits = |column: &str| row.get::<_, Bits>(column).map(|bits| bits.0);
         let owner = Owner { cluster: row.get("cluster")?, incarnation: Incarnation(bits("incarnation")?) };
         let cursor = (number("cursor_account")?, number("cursor_id")?);
-        let progress = Progress {
+        let progress = Extent {
             applied: Index(number("applied")?),
             digest: bits("digest")?,
             filed: Filed { to: number("filed_to")?, filing_to: number("filing_to")?, cursor },
             accounts: number("accounts")?,
             time: Millis(number("time")?),
-            ..Progress::default()
+            ..Extent::default()
         };
         Ok((owner, progress, row.get::<_, u32>("crc")?))
     })?;
@@ -196,7 +196,7 @@ pub(crate) fn load(conn: &Connection) -> Result<(Owner, Progress), StorageError>
     })?;
     let streams = streams.collect::<Result<_, _>>()?;
     let format = Format(conn.query_row("PRAGMA user_version", [], |row| row.get::<_, Num>(0))?.0);
-    let progress = Progress { format, streams, ..progress };
+    let progress = Extent { format, streams, ..progress };
     if stored == crc(&owner, &progress) {
         Ok((owner, progress))
     } else {
@@ -205,7 +205,7 @@ pub(crate) fn load(conn: &Connection) -> Result<(Owner, Progress), StorageError>
 }
 
 /// Writes what changed since `before`, in the caller's transaction.
-pub(crate) fn save(conn: &Connection, owner: &Owner, before: &Progress, now: &Progress) -> Result<(), StorageError> {
+pub(crate) fn save(conn: &Connection, owner: &Owner, before: &Extent, now: &Extent) -> Result<(), StorageError> {
     let sql = "UPDATE meta SET applied = ?1, digest = ?2, accounts = ?3, time = ?4, crc = ?5";
     let row = params![Num(now.applied.0), Bits(now.digest), Num(now.accounts), Num(now.time.0), crc(owner, now)];
     conn.prepare_cached(sql)?.execute(row)?;

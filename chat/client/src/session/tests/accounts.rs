@@ -5,7 +5,7 @@ use crate::options::Remember;
 
 /// A session, and what came out of it since the last look.
 struct Client {
-    session: Session,
+    session: ClientSession,
     sent: Vec<String>,
     told: Vec<Event>,
     replies: Vec<String>,
@@ -15,7 +15,7 @@ impl Client {
     /// Alice, logged in with her password at a replica.
     fn alice(remember: Remember) -> Client {
         let options = ClientOptions { remember, ..ClientOptions::new(Vec::new()) };
-        let session = Session::new("k".to_owned(), &options);
+        let session = ClientSession::new("k".to_owned(), &options);
         let mut alice = Client { session, sent: Vec::new(), told: Vec::new(), replies: Vec::new() };
         alice.connects();
         alice.asks("login|alice|old");
@@ -46,9 +46,9 @@ impl Client {
     fn look(&mut self) {
         while let Some(output) = self.session.output() {
             match output {
-                Output::Line(line) => self.sent.push(String::from_utf8(line).expect("UTF-8")),
-                Output::Tell(event) => self.told.push(event),
-                Output::Reply(_, reply) => self.replies.push(reply.final_line.to_string()),
+                LinkAction::Line(line) => self.sent.push(String::from_utf8(line).expect("UTF-8")),
+                LinkAction::Tell(event) => self.told.push(event),
+                LinkAction::Reply(_, reply) => self.replies.push(reply.final_line.to_string()),
                 _ => {}
             }
         }

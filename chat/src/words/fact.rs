@@ -9,7 +9,7 @@ use crate::{AccountId, ErrCode, File, MessageId, Millis, Refusal};
 
 /// One fact about a message. Facts are shown in this order.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Note {
+pub enum Fact {
     /// It replies to this message, which may be gone.
     Replied(MessageId),
     /// It mentions this account, or all members of this room.
@@ -31,50 +31,50 @@ pub enum Note {
 
 /// All facts about one message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Notes {
+pub struct Facts {
     /// All but reactions, in their order.
-    facts: Vec<Note>,
+    facts: Vec<Fact>,
     /// For each reaction, its entries and their accounts. Both are in the order of the entries.
     reactions: Vec<(Reaction, Vec<(MessageId, AccountId)>)>,
 }
 
-impl FromIterator<Note> for Notes {
-    fn from_iter<I: IntoIterator<Item = Note>>(notes: I) -> Self {
+impl FromIterator<Fact> for Facts {
+    fn from_iter<I: IntoIterator<Item = Fact>>(facts: I) -> Self {
         let mut all = Self::default();
-        notes.into_iter().for_each(|note| all.add(note));
+        facts.into_iter().for_each(|fact| all.add(fact));
         all.sort();
         all
     }
 }
 
-impl Notes {
+impl Facts {
     /// How many facts they are.
     pub fn count(&self) -> usize {
         self.facts.len() + self.reactions.iter().map(|(_, by)| by.len()).sum::<usize>()
     }
 
     /// Stores or removes a fact. It replaces one that says the same: an earlier edit, or this reaction of this account.
-    pub fn set(&mut self, note: &Note, exists: bool) {
-        match note {
-            Note::Reacted { by, how, .. } => {
+    pub fn set(&mut self, fact: &Fact, exists: bool) {
+        match fact {
+            Fact::Reacted { by, how, .. } => {
                 let same = self.reactions.iter_mut().filter(|(known, _)| known == how);
                 same.for_each(|(_, all)| all.retain(|(_, other)| other != by));
             }
-            Note::Edited(_) => self.facts.retain(|other| !matches!(other, Note::Edited(_))),
-            _ => self.facts.retain(|other| other != note),
+            Fact::Edited(_) => self.facts.retain(|other| !matches!(other, Fact::Edited(_))),
+            _ => self.facts.retain(|other| other != fact),
         }
         if exists {
-            self.add(note.clone());
+            self.add(fact.clone());
         }
         self.sort();
     }
 
-    pub(crate) fn facts(&self) -> &[Note] {
+    pub(crate) fn besides_reactions(&self) -> &[Fact] {
         &self.facts
     }
 
     pub(crate) fn file(&self) -> Option<&File> {
-        self.facts.iter().find_map(|note| if let Note::File(file) = note { Some(file) } else { None })
+        self.facts.iter().find_map(|fact| if let Fact::File(file) = fact { Some(file) } else { None })
     }
 
     /// Each reaction, with the accounts behind it.
@@ -84,8 +84,8 @@ impl Notes {
         self.reactions.iter().map(|(how, by)| (how, by.iter().map(|(_, by)| *by)))
     }
 
-    fn add(&mut self, note: Note) {
-        let Note::Reacted { at, by, how } = note else { return self.facts.push(note) };
+    fn add(&mut self, fact: Fact) {
+        let Fact::Reacted { at, by, how } = fact else { return self.facts.push(fact) };
         match self.reactions.iter_mut().find(|(known, _)| *known == how) {
             Some((_, all)) => all.push((at, by)),
             None => self.reactions.push((how, vec![(at, by)])),

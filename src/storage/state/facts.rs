@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use chat::{
-    AccountId, Choice, File, FileHash, FileName, Level, Message, MessageId, Millis, Note, Notes, Notice, Reaction,
+    AccountId, Choice, Fact, Facts, File, FileHash, FileName, Level, Message, MessageId, Millis, Notice, Reaction,
     Storage as _, Text,
 };
 use rusqlite::{OptionalExtension as _, Params, params};
@@ -18,7 +18,7 @@ use crate::storage::state::tables::rows::{CHOICES, NOTES, NOTICES, damaged};
 /// The format that has the tables.
 const SINCE: u64 = 2;
 
-/// `notes.kind`. The index `mentions` knows the second one.
+/// `notes.kind`: the table of facts has this name. The index `mentions` knows the second one.
 const REPLIED: u64 = 1;
 const MENTIONED: u64 = 2;
 const EDITED: u64 = 3;
@@ -50,25 +50,25 @@ fn kind(what: Notice) -> u64 {
 const LEVELS: [Level; 3] = [Level::All, Level::Mentioned, Level::Nothing];
 
 /// Kind, account, number and word of a row.
-fn row(note: &Note) -> ([u64; 3], Cow<'_, str>) {
-    match note {
-        Note::Replied(to) => ([REPLIED, 0, to.0], "".into()),
-        Note::Mentioned(account) => ([MENTIONED, account.0, 0], "".into()),
+fn row(fact: &Fact) -> ([u64; 3], Cow<'_, str>) {
+    match fact {
+        Fact::Replied(to) => ([REPLIED, 0, to.0], "".into()),
+        Fact::Mentioned(account) => ([MENTIONED, account.0, 0], "".into()),
         // It begins with the hash.
-        Note::File(file) => ([FILE, 0, file.bytes], file.to_string().into()),
-        Note::Edited(time) => ([EDITED, 0, time.0], "".into()),
-        Note::Reacted { at, by, how } => ([REACTED, by.0, at.0], how.as_str().into()),
+        Fact::File(file) => ([FILE, 0, file.bytes], file.to_string().into()),
+        Fact::Edited(time) => ([EDITED, 0, time.0], "".into()),
+        Fact::Reacted { at, by, how } => ([REACTED, by.0, at.0], how.as_str().into()),
     }
 }
 
-fn note([_, kind, account, number]: [u64; 4], [word]: [&str; 1]) -> Option<Note> {
+fn fact([_, kind, account, number]: [u64; 4], [word]: [&str; 1]) -> Option<Fact> {
     match kind {
-        REPLIED => Some(Note::Replied(MessageId(number))),
-        MENTIONED => Some(Note::Mentioned(AccountId(account))),
-        FILE => File::parse(word).map(Note::File),
-        EDITED => Some(Note::Edited(Millis(number))),
+        REPLIED => Some(Fact::Replied(MessageId(number))),
+        MENTIONED => Some(Fact::Mentioned(AccountId(account))),
+        FILE => File::parse(word).map(Fact::File),
+        EDITED => Some(Fact::Edited(Millis(number))),
         REACTED => {
-            Some(Note::Reacted { at: MessageId(number), by: AccountId(account), how: Reaction::from_stored(word) })
+            Some(Fact::Reacted { at: MessageId(number), by: AccountId(account), how: Reaction::from_stored(word) })
         }
         _ => None,
     }
@@ -114,27 +114,27 @@ impl StateStore {
         rows::delete_message(&self.conn, id)
     }
 
-    pub(super) fn notes_of(&self, id: MessageId) -> Result<Arc<Notes>, StorageError> {
+    pub(super) fn facts_of(&self, id: MessageId) -> Result<Arc<Facts>, StorageError> {
         if self.steps() < SINCE {
             return Ok(Arc::default());
         }
-        if let Some(notes) = self.crowded.borrow().get(id) {
-            return Ok(notes);
+        if let Some(facts) = self.crowded.borrow().get(id) {
+            return Ok(facts);
         }
-        let notes = NOTES.all(&self.conn, "WHERE message = ?1", [Num::bound(id.0)], note)?;
-        let notes: Option<Notes> = notes.into_iter().collect();
-        let notes = Arc::new(notes.ok_or_else(|| damaged(format!("something unknown is noted about message {id}")))?);
-        self.crowded.borrow_mut().offer(id, &notes);
-        Ok(notes)
+        let facts = NOTES.all(&self.conn, "WHERE message = ?1", [Num::bound(id.0)], fact)?;
+        let facts: Option<Facts> = facts.into_iter().collect();
+        let facts = Arc::new(facts.ok_or_else(|| damaged(format!("something unknown is noted about message {id}")))?);
+        self.crowded.borrow_mut().offer(id, &facts);
+        Ok(facts)
     }
 
-    pub(super) fn put_note(&mut self, id: MessageId, note: &Note, exists: bool) -> Result<(), StorageError> {
+    pub(super) fn put_fact(&mut self, id: MessageId, fact: &Fact, exists: bool) -> Result<(), StorageError> {
         self.assert_open();
-        self.crowded.get_mut().set(id, note, exists);
-        if let Note::File(file) = note {
+        self.crowded.get_mut().set(id, fact, exists);
+        if let Fact::File(file) = fact {
             self.feed.add_file(id, &file.name);
         }
-        let ([kind, account, number], word) = row(note);
+        let ([kind, account, number], word) = row(fact);
         if exists {
             return NOTES.put(&self.conn, [id.0, kind, account, number], [&word]);
         }
@@ -147,10 +147,10 @@ impl StateStore {
     pub(in crate::storage) fn messages_with(&self, hash: FileHash) -> Result<Vec<(Message, FileName)>, StorageError> {
         let which = "INDEXED BY files WHERE kind = 5 AND word > ?1 AND word < ?1 || '!'";
         let mut found = Vec::new();
-        for (id, note) in
-            NOTES.all(&self.conn, which, [hash.to_string()], |numbers, word| (numbers[0], note(numbers, word)))?
+        for (id, fact) in
+            NOTES.all(&self.conn, which, [hash.to_string()], |numbers, word| (numbers[0], fact(numbers, word)))?
         {
-            if let (Some(message), Some(Note::File(file))) = (rows::message_by_id(&self.conn, MessageId(id))?, note) {
+            if let (Some(message), Some(Fact::File(file))) = (rows::message_by_id(&self.conn, MessageId(id))?, fact) {
                 let name = |id| self.accounts.borrow_mut().name(&self.conn, id);
                 let (from, to) = (name(message.from)?, name(message.to)?);
                 found.push((message.named(from, to), file.name));

@@ -4,25 +4,25 @@ use std::collections::BTreeMap;
 
 use super::{Check, XorShift, enter, name, ok};
 use crate::{
-    AccountId, Choice, File, FileHash, FileKind, FileName, Level, MapStorage, MessageId, Millis, Note, Notice,
+    AccountId, Choice, Fact, File, FileHash, FileKind, FileName, Level, MapStorage, MessageId, Millis, Notice,
     PasswordHash, Reaction, Room, Storage, Text,
 };
 
 pub(super) fn checks<S: Storage>() -> Vec<(&'static str, Check<S>)> {
     vec![
-        ("what is known about a message goes with its last copy", notes_go_with_their_message),
+        ("what is known about a message goes with its last copy", facts_go_with_their_message),
         ("many accounts react to one message", many_react_to_one_message),
         ("a text is replaced in both mailboxes, and counted where it waits", a_text_is_replaced),
         ("files are listed once, as long as a message has them", files_go_with_their_messages),
         ("choices go with their account, and with the room", choices_go_with_account_and_room),
         ("notices go with their account", notices_go_with_their_account),
         ("an account is suspended until its password is set again", an_account_is_suspended),
-        ("a random walk with notes agrees with the map", a_walk_with_notes_agrees_with_the_map),
+        ("a random walk with notes agrees with the map", a_walk_with_facts_agrees_with_the_map),
     ]
 }
 
-fn reacted(at: u64, by: AccountId, how: &str) -> Note {
-    Note::Reacted { at: MessageId(at), by, how: Reaction::from_stored(how) }
+fn reacted(at: u64, by: AccountId, how: &str) -> Fact {
+    Fact::Reacted { at: MessageId(at), by, how: Reaction::from_stored(how) }
 }
 
 fn send<S: Storage>(storage: &mut S, id: u64, from: AccountId, to: AccountId, text: &str) {
@@ -47,46 +47,46 @@ fn found_room<S: Storage>(storage: &mut S, id: u64, word: &str) -> Room {
     room
 }
 
-fn notes_go_with_their_message<S: Storage>(storage: &mut S) {
+fn facts_go_with_their_message<S: Storage>(storage: &mut S) {
     let (ann, bob) = (enter(storage, 1, "ann"), enter(storage, 2, "bob"));
     send(storage, 5, ann.id, bob.id, "x");
-    let notes = [
-        Note::Replied(MessageId(3)),
-        Note::Mentioned(ann.id),
-        Note::Mentioned(bob.id),
-        Note::Edited(Millis(9)),
+    let facts = [
+        Fact::Replied(MessageId(3)),
+        Fact::Mentioned(ann.id),
+        Fact::Mentioned(bob.id),
+        Fact::Edited(Millis(9)),
         reacted(7, bob.id, "b"),
         reacted(8, ann.id, "a"),
     ];
-    for note in notes.iter().rev() {
-        ok(storage.set_note(MessageId(5), note, true));
+    for fact in facts.iter().rev() {
+        ok(storage.set_fact(MessageId(5), fact, true));
     }
-    assert_eq!(*ok(storage.notes(MessageId(5))), notes.iter().cloned().collect());
-    ok(storage.set_note(MessageId(5), &Note::Edited(Millis(11)), true));
-    ok(storage.set_note(MessageId(5), &reacted(99, bob.id, "b"), false));
-    let left = [&notes[..3], &[Note::Edited(Millis(11)), notes[5].clone()]].concat().into_iter().collect();
-    assert_eq!(*ok(storage.notes(MessageId(5))), left, "one edit; and a reaction is found by its account");
-    assert_eq!(ok(storage.notes(MessageId(6))).count(), 0);
+    assert_eq!(*ok(storage.facts(MessageId(5))), facts.iter().cloned().collect());
+    ok(storage.set_fact(MessageId(5), &Fact::Edited(Millis(11)), true));
+    ok(storage.set_fact(MessageId(5), &reacted(99, bob.id, "b"), false));
+    let left = [&facts[..3], &[Fact::Edited(Millis(11)), facts[5].clone()]].concat().into_iter().collect();
+    assert_eq!(*ok(storage.facts(MessageId(5))), left, "one edit; and a reaction is found by its account");
+    assert_eq!(ok(storage.facts(MessageId(6))).count(), 0);
     assert_eq!(
         (ok(storage.mentions(bob.id, MessageId(4), 9)), ok(storage.mentions(bob.id, MessageId(5), 9))),
         (vec![MessageId(5)], vec![])
     );
     ok(storage.erase(ann.id, MessageId(5)));
-    assert_eq!(*ok(storage.notes(MessageId(5))), left, "the other mailbox has it");
+    assert_eq!(*ok(storage.facts(MessageId(5))), left, "the other mailbox has it");
     ok(storage.erase(bob.id, MessageId(5)));
-    assert!(ok(storage.notes(MessageId(5))).count() == 0 && ok(storage.mentions(bob.id, MessageId(0), 9)).is_empty());
+    assert!(ok(storage.facts(MessageId(5))).count() == 0 && ok(storage.mentions(bob.id, MessageId(0), 9)).is_empty());
 }
 
 fn files_go_with_their_messages<S: Storage>(storage: &mut S) {
     let (ann, bob) = (enter(storage, 1, "ann"), enter(storage, 2, "bob"));
     let file = |byte: u8, name| {
         let (hash, name) = (FileHash([byte; 32]), FileName::new(name).expect("a name"));
-        Note::File(File { hash, bytes: byte.into(), kind: FileKind::Png, name })
+        Fact::File(File { hash, bytes: byte.into(), kind: FileKind::Png, name })
     };
-    for (id, note) in [(5, file(9, "a|b.png")), (6, file(7, "c")), (7, file(9, "d e")), (8, file(8, "f"))] {
+    for (id, fact) in [(5, file(9, "a|b.png")), (6, file(7, "c")), (7, file(9, "d e")), (8, file(8, "f"))] {
         send(storage, id, ann.id, bob.id, "x");
-        ok(storage.set_note(MessageId(id), &note, true));
-        assert_eq!(*ok(storage.notes(MessageId(id))), [note].into_iter().collect());
+        ok(storage.set_fact(MessageId(id), &fact, true));
+        assert_eq!(*ok(storage.facts(MessageId(id))), [fact].into_iter().collect());
     }
     let listed = |storage: &S, after: Option<u8>, limit| {
         let found = ok(storage.files(after.map(|byte| FileHash([byte; 32])), limit));
@@ -176,7 +176,7 @@ fn an_account_is_suspended<S: Storage>(storage: &mut S) {
     assert_eq!(suspended(storage), [false; 3]);
 }
 
-fn a_walk_with_notes_agrees_with_the_map<S: Storage>(storage: &mut S) {
+fn a_walk_with_facts_agrees_with_the_map<S: Storage>(storage: &mut S) {
     let (mut map, mut random) = (MapStorage::new(), XorShift(11));
     map.take_steps(2);
     let accounts = [(1, "ann"), (2, "bob"), (3, "cyd")].map(|(id, word)| {
@@ -206,11 +206,11 @@ fn a_walk_with_notes_agrees_with_the_map<S: Storage>(storage: &mut S) {
                 assert_eq!(ok(storage.mark_delivered(owner, range)), ok(map.mark_delivered(owner, range)));
             }
             (kind, Some(_)) => {
-                let note =
-                    if kind == 6 { Note::Mentioned(one) } else { reacted(index, one, ["a", "b"][random.below(2)]) };
+                let fact =
+                    if kind == 6 { Fact::Mentioned(one) } else { reacted(index, one, ["a", "b"][random.below(2)]) };
                 let exists = random.below(3) > 0;
-                ok(map.set_note(id, &note, exists));
-                ok(storage.set_note(id, &note, exists));
+                ok(map.set_fact(id, &fact, exists));
+                ok(storage.set_fact(id, &fact, exists));
             }
         }
         for account in accounts {
@@ -219,21 +219,21 @@ fn a_walk_with_notes_agrees_with_the_map<S: Storage>(storage: &mut S) {
             let after = MessageId(index.saturating_sub(30));
             assert_eq!(ok(storage.mentions(account, after, 5)), ok(map.mentions(account, after, 5)), "at step {index}");
         }
-        assert_eq!(ok(storage.notes(id)), ok(map.notes(id)), "message {id} at step {index}");
+        assert_eq!(ok(storage.facts(id)), ok(map.facts(id)), "message {id} at step {index}");
     }
 }
 
-/// A storage may keep the notes of such a message in memory.
+/// A storage may keep the facts of such a message in memory.
 fn many_react_to_one_message<S: Storage>(storage: &mut S) {
     let (ann, id, mut random) = (enter(storage, 1, "ann"), MessageId(2), XorShift(7));
     send(storage, id.0, ann.id, ann.id, "x");
     let mut all = BTreeMap::new();
     for at in 3..600 {
         let (by, how, exists) = (AccountId(random.below(30) as u64), ["a", "b", "c"][random.below(3)], at % 4 > 0);
-        ok(storage.set_note(id, &reacted(at, by, how), exists));
+        ok(storage.set_fact(id, &reacted(at, by, how), exists));
         all.insert((by, how), exists.then(|| reacted(at, by, how)));
-        assert_eq!(*ok(storage.notes(id)), all.values().flatten().cloned().collect(), "at {at}");
+        assert_eq!(*ok(storage.facts(id)), all.values().flatten().cloned().collect(), "at {at}");
     }
     ok(storage.erase(ann.id, id));
-    assert_eq!(ok(storage.notes(id)).count(), 0);
+    assert_eq!(ok(storage.facts(id)).count(), 0);
 }

@@ -1,4 +1,4 @@
-//! Decides what the operator reads in the log about the condition of the cluster: each remark once, and again after it was
+//! Decides what the operator reads in the log about the condition of the cluster: each warning once, and again after it was
 //! different.
 
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use log::Level;
 use crate::consensus::founding::Obstacle;
 use crate::consensus::{Index, Mode, ReplicaId};
 
-/// Replicas that are started one after the other need no remark.
+/// Replicas that are started one after the other need no warning.
 const FOUNDING_PATIENCE: Duration = Duration::from_secs(3);
 /// A replica that lacks this many entries is reported,
 const BEHIND_ENTRIES_MIN: u64 = 50_000;
@@ -17,10 +17,10 @@ const BEHIND_ENTRIES_MIN: u64 = 50_000;
 const BEHIND_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A line for the log.
-pub type Remark = (Level, String);
+pub type Warning = (Level, String);
 
 #[derive(Debug, Default)]
-pub struct Notices {
+pub struct Warnings {
     /// For what the founding waits.
     awaited: Lasting<Vec<(ReplicaId, Obstacle)>>,
     /// Whether the next failure stops the cluster.
@@ -50,9 +50,9 @@ impl<T: PartialEq> Lasting<T> {
     }
 }
 
-impl Notices {
+impl Warnings {
     /// The first start of the cluster waits for these replicas. There are none as soon as it is founded.
-    pub fn founding(&mut self, awaited: Vec<(ReplicaId, Obstacle)>, mode: Mode, now: Instant) -> Option<Remark> {
+    pub fn founding(&mut self, awaited: Vec<(ReplicaId, Obstacle)>, mode: Mode, now: Instant) -> Option<Warning> {
         if !self.awaited.look(awaited, now, FOUNDING_PATIENCE) || self.awaited.now.is_empty() {
             return None;
         }
@@ -75,7 +75,7 @@ impl Notices {
         margin: Option<(usize, Vec<ReplicaId>)>,
         now: Instant,
         patience: Duration,
-    ) -> Option<Remark> {
+    ) -> Option<Warning> {
         let Some((may_fail, missing)) = margin else {
             self.is_thin = Lasting::default();
             return None;
@@ -96,7 +96,7 @@ impl Notices {
     }
 
     /// A replica has the log up to `at`, if that is known, of `last` entries. One that makes no progress is not reported.
-    pub fn progress(&mut self, id: ReplicaId, at: Option<Index>, last: Index, now: Instant) -> Option<Remark> {
+    pub fn progress(&mut self, id: ReplicaId, at: Option<Index>, last: Index, now: Instant) -> Option<Warning> {
         let Some(Index(at)) = at.filter(|at| last.0.saturating_sub(at.0) > BEHIND_ENTRIES_MIN) else {
             self.behind.remove(&id);
             return None;
@@ -131,11 +131,11 @@ mod tests {
 
     #[test]
     fn an_operator_reads_once_for_which_replicas_the_founding_waits_and_why() {
-        let (mut notices, start) = (Notices::default(), Instant::now());
+        let (mut warnings, start) = (Warnings::default(), Instant::now());
         let (second, third) = ((ReplicaId(2), Obstacle::OtherBook), (ReplicaId(3), Obstacle::NotLinked));
         let mut look = |awaited: &[_], seconds| {
-            let remark = notices.founding(awaited.to_vec(), Mode::Quorum, start + Duration::from_secs(seconds));
-            remark.map(|(_, text)| text).unwrap_or_default()
+            let warning = warnings.founding(awaited.to_vec(), Mode::Quorum, start + Duration::from_secs(seconds));
+            warning.map(|(_, text)| text).unwrap_or_default()
         };
         assert_eq!(look(&[second, third], 0), "", "the others may be starting");
         let said = look(&[second, third], 3);
@@ -149,11 +149,11 @@ mod tests {
 
     #[test]
     fn the_leader_warns_once_that_no_replica_may_fail_and_again_after_it_was_better() {
-        let (mut notices, start) = (Notices::default(), Instant::now());
+        let (mut warnings, start) = (Warnings::default(), Instant::now());
         let mut look = |may_fail, missing: &[u16], seconds| {
             let margin = Some((may_fail, missing.iter().copied().map(ReplicaId).collect()));
-            let remark = notices.margin(margin, start + Duration::from_secs(seconds), Duration::from_secs(1));
-            remark.map(|(_, text)| text).unwrap_or_default()
+            let warning = warnings.margin(margin, start + Duration::from_secs(seconds), Duration::from_secs(1));
+            warning.map(|(_, text)| text).unwrap_or_default()
         };
         assert_eq!(look(0, &[], 0) + &look(0, &[], 60), "", "a cluster of one never has a margin");
         assert_eq!(look(0, &[1, 2, 4, 5], 100), "", "elected a moment ago");
@@ -169,11 +169,11 @@ mod tests {
 
     #[test]
     fn who_catches_up_is_told_with_how_fast_and_how_long() {
-        let (mut notices, start) = (Notices::default(), Instant::now());
+        let (mut warnings, start) = (Warnings::default(), Instant::now());
         let mut look = |at: Option<u64>, last, seconds| {
             let now = start + Duration::from_secs(seconds);
-            let remark = notices.progress(ReplicaId(3), at.map(Index), Index(last), now);
-            remark.map(|(_, text)| text).unwrap_or_default()
+            let warning = warnings.progress(ReplicaId(3), at.map(Index), Index(last), now);
+            warning.map(|(_, text)| text).unwrap_or_default()
         };
         assert_eq!(look(Some(10_000), 400_000, 0), "", "how fast is not known yet");
         assert_eq!(look(Some(30_000), 400_000, 4), "", "too soon");

@@ -3,31 +3,31 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::{AccountId, Choice, FileHash, MessageId, Note, Notes, Notice};
+use crate::{AccountId, Choice, Fact, Facts, FileHash, MessageId, Notice};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct AllNotes(BTreeSet<(MessageId, Note)>);
+pub(super) struct AllFacts(BTreeSet<(MessageId, Fact)>);
 
 /// By account, and by the account or chat that a choice is about.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Choices(BTreeSet<(AccountId, AccountId, Choice)>);
 
-impl AllNotes {
-    pub(super) fn of(&self, id: MessageId) -> Arc<Notes> {
-        let from = (id, Note::Replied(MessageId(0)));
-        Arc::new(self.0.range(from..).take_while(|(of, _)| *of == id).map(|(_, note)| note.clone()).collect())
+impl AllFacts {
+    pub(super) fn of(&self, id: MessageId) -> Arc<Facts> {
+        let from = (id, Fact::Replied(MessageId(0)));
+        Arc::new(self.0.range(from..).take_while(|(of, _)| *of == id).map(|(_, fact)| fact.clone()).collect())
     }
 
     /// Replaces what says the same.
-    pub(super) fn set(&mut self, id: MessageId, note: &Note, exists: bool) {
-        let is_same = |other: &Note| match (note, other) {
-            (Note::Edited(_), Note::Edited(_)) => true,
-            (Note::Reacted { by, how, .. }, Note::Reacted { by: other, how: so, .. }) => by == other && how == so,
-            _ => note == other,
+    pub(super) fn set(&mut self, id: MessageId, fact: &Fact, exists: bool) {
+        let is_same = |other: &Fact| match (fact, other) {
+            (Fact::Edited(_), Fact::Edited(_)) => true,
+            (Fact::Reacted { by, how, .. }, Fact::Reacted { by: other, how: so, .. }) => by == other && how == so,
+            _ => fact == other,
         };
         self.0.retain(|(of, other)| *of != id || !is_same(other));
         if exists {
-            self.0.insert((id, note.clone()));
+            self.0.insert((id, fact.clone()));
         }
     }
 
@@ -37,18 +37,18 @@ impl AllNotes {
 
     /// The newest first.
     pub(super) fn mentions(&self, account: AccountId, after: MessageId) -> impl Iterator<Item = MessageId> {
-        let newer = self.0.iter().rev().filter(move |(id, note)| *id > after && *note == Note::Mentioned(account));
+        let newer = self.0.iter().rev().filter(move |(id, fact)| *id > after && *fact == Fact::Mentioned(account));
         newer.map(|(id, _)| *id)
     }
 
     pub(super) fn files(&self, after: Option<FileHash>) -> impl Iterator<Item = (FileHash, u64)> {
-        let file = |note: &Note| if let Note::File(file) = note { Some((file.hash, file.bytes)) } else { None };
-        let all: BTreeMap<FileHash, u64> = self.0.iter().filter_map(|(_, note)| file(note)).collect();
+        let file = |fact: &Fact| if let Fact::File(file) = fact { Some((file.hash, file.bytes)) } else { None };
+        let all: BTreeMap<FileHash, u64> = self.0.iter().filter_map(|(_, fact)| file(fact)).collect();
         all.into_iter().filter(move |(hash, _)| Some(*hash) > after)
     }
 
     pub(super) fn edited(&self) -> impl Iterator<Item = MessageId> {
-        self.0.iter().filter(|(_, note)| matches!(note, Note::Edited(_))).map(|(id, _)| *id)
+        self.0.iter().filter(|(_, fact)| matches!(fact, Fact::Edited(_))).map(|(id, _)| *id)
     }
 }
 
