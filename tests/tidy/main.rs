@@ -62,17 +62,15 @@ const WITHOUT_CIRCLES: [&str; 6] = ["consensus", "machine", "replica", "session"
 
 /// Where waiting for a time, and not for an event, is right; and why.
 const MAY_SLEEP: &[(&str, &str)] = &[
-    ("scripts/lab/src/commits.rs", "a steady pace is part of the measurement"),
-    (
-        "scripts/lab/src/measure/proc.rs",
-        "a time that passes is part of a measurement: silence, a steady pace, a share of a core",
-    ),
     ("src/actors/clients/accept.rs", "out of descriptors, there is no event for a free one"),
     ("src/actors/threads/disk_space.rs", "what fills a disk tells nobody when it has ended"),
     ("src/actors/threads/transfer.rs", "a full disk tells nobody when it has room again"),
     ("src/actors/links/joining.rs", "who is let in is told to nobody who is not linked: it asks again"),
     ("src/actors/clients/kernel.rs", "the kernel tells nobody when a peer has acknowledged bytes"),
-    ("src/actors/session/bench.rs", "looks again, within a deadline, at what tells nobody: a mailbox, closed sessions"),
+    (
+        "src/actors/session/testkit.rs",
+        "looks again, within a deadline, at what tells nobody: a mailbox, closed sessions",
+    ),
     ("src/actors/session/door_tests.rs", "that no more messages are marked is no event"),
     ("src/actors/threads/store.rs", "a full disk tells nobody when it has room again"),
     ("src/storage/backup.rs", "a replica does not tell another process when it has fetched a file"),

@@ -18,6 +18,9 @@ pub const SERVER_LINE_BYTES_MAX: usize = LINE_BYTES + 256;
 /// What one read takes from the kernel.
 const READ_BYTES: usize = 64 * 1024;
 
+/// Requests that are sent before their replies are read.
+const AT_ONCE: usize = 200;
+
 /// A message as `msg|<id>|<from>|<to>|<time>|<text>` shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Msg {
@@ -64,6 +67,14 @@ impl Reply {
     /// The first word of the final line is `ok`.
     pub fn is_ok(&self) -> bool {
         self.last.starts_with("ok|")
+    }
+
+    fn accepted(self, request: &str) -> Result<Self, DrillError> {
+        if self.is_ok() {
+            Ok(self)
+        } else {
+            Err(DrillError::Refused { request: request.to_owned(), answer: self.last })
+        }
     }
 
     /// The data lines of a `deliver` as messages.
@@ -166,11 +177,19 @@ impl LineClient {
     /// # Errors
     /// As there; [`DrillError::Refused`] when the answer is no `ok`.
     pub fn request_ok(&mut self, line: &str) -> Result<Reply, DrillError> {
-        let reply = self.request(line)?;
-        if reply.is_ok() {
-            return Ok(reply);
+        self.request(line)?.accepted(line)
+    }
+
+    /// Sends many requests without waiting for each reply. All must be accepted.
+    pub fn request_all(&mut self, requests: impl IntoIterator<Item = String>) -> Result<Vec<Reply>, DrillError> {
+        let (requests, mut replies) = (Vec::from_iter(requests), Vec::new());
+        for batch in requests.chunks(AT_ONCE) {
+            self.send(&batch.join("\n"))?;
+            for request in batch {
+                replies.push(self.reply()?.accepted(request)?);
+            }
         }
-        Err(DrillError::Refused { request: line.to_owned(), answer: reply.last })
+        Ok(replies)
     }
 
     /// The next reply. What comes unasked before it is kept.
@@ -210,32 +229,17 @@ impl LineClient {
     /// # Errors
     /// As [`LineClient::reply`]; [`DrillError::Protocol`] when a reply comes instead.
     pub fn push(&mut self) -> Result<Msg, DrillError> {
-        loop {
-            if let Some(push) = self.pushes.pop_front() {
-                return Ok(push);
-            }
-            self.unasked()?;
-        }
+        self.next_unasked(|client| client.pushes.pop_front())
     }
 
     /// The next note.
     pub fn note(&mut self) -> Result<String, DrillError> {
-        loop {
-            if let Some(note) = self.notes.pop_front() {
-                return Ok(note);
-            }
-            self.unasked()?;
-        }
+        self.next_unasked(|client| client.notes.pop_front())
     }
 
     /// The next event of a room or a read mark.
     pub fn event(&mut self) -> Result<String, DrillError> {
-        loop {
-            if let Some(event) = self.events.pop_front() {
-                return Ok(event);
-            }
-            self.unasked()?;
-        }
+        self.next_unasked(|client| client.events.pop_front())
     }
 
     /// Pushes that were read together with replies, and not taken yet.
@@ -318,6 +322,15 @@ impl LineClient {
                 io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe => Err(DrillError::Closed),
                 _ => Err(DrillError::Io { what: "receive".to_owned(), source: error }),
             },
+        }
+    }
+
+    fn next_unasked<T>(&mut self, take: impl Fn(&mut Self) -> Option<T>) -> Result<T, DrillError> {
+        loop {
+            if let Some(found) = take(self) {
+                return Ok(found);
+            }
+            self.unasked()?;
         }
     }
 

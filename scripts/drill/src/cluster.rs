@@ -70,6 +70,12 @@ pub struct Cluster {
     cleanup: Cleanup,
 }
 
+impl Replica {
+    fn new(placing: Placing, enter: &[String]) -> Self {
+        Self { placing, enter: enter.to_vec(), child: None, paused: false, own_config: None, joins: false, gone: false }
+    }
+}
+
 impl Cluster {
     /// Starts all replicas and waits until they agree on a leader and each one votes.
     pub fn start(binary: &Path, options: &ClusterOptions) -> Result<Self, DrillError> {
@@ -109,14 +115,8 @@ impl Cluster {
         let ports = free_ports(hosts.len() * 2)?;
         let replicas: Vec<Replica> = (1..)
             .zip(hosts.iter().zip(ports.chunks_exact(2)))
-            .map(|(id, (host, pair))| Replica {
-                placing: Placing { id, host: host.address, port: pair[0], internal_port: pair[1] },
-                enter: host.enter.clone(),
-                child: None,
-                paused: false,
-                own_config: None,
-                joins: false,
-                gone: false,
+            .map(|(id, (host, pair))| {
+                Replica::new(Placing { id, host: host.address, port: pair[0], internal_port: pair[1] }, &host.enter)
             })
             .collect();
         let dir = fresh_dir()?;
@@ -178,6 +178,11 @@ impl Cluster {
     pub fn address(&self, id: u16) -> SocketAddr {
         let Placing { host, port, .. } = self.replica(id).placing;
         (host, port).into()
+    }
+
+    /// The same for several.
+    pub fn addresses(&self, ids: &[u16]) -> Vec<SocketAddr> {
+        ids.iter().map(|&id| self.address(id)).collect()
     }
 
     /// A replica's address for replicas.

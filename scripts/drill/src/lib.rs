@@ -11,7 +11,6 @@
 //! This crate imports nothing of the server, so that it cannot share a mistake with what it tests. It implements the protocol
 //! from docs/PROTOCOL.md alone.
 
-pub mod chatter;
 mod cleanup;
 mod client;
 mod cluster;
@@ -29,7 +28,6 @@ pub mod stage;
 mod status;
 pub mod thin_disk;
 pub mod throttle;
-pub mod unkeyed;
 mod wait;
 mod writer;
 
@@ -43,7 +41,7 @@ pub use plays::DRILLS;
 pub use ports::free_ports;
 pub use status::{ReplicaStatus, Status};
 pub use wait::{pass, wait_until};
-pub use writer::{KeyedWriter, read_mailbox};
+pub use writer::{KeyedWriter, NOBODY, read_mailbox};
 
 use load::Pace;
 use picture::Timeline;

@@ -50,6 +50,8 @@ pub struct Written {
     pub attempted: Vec<String>,
     /// For each acknowledged one, when: the first ones of `attempted`, as many as there are.
     pub sent: Vec<Sent>,
+    /// How often it was told `retry`, or its connection broke.
+    pub refusals: usize,
     /// Why it ended before it was told to.
     pub gave_up: Option<DrillError>,
 }
@@ -159,7 +161,7 @@ fn write(mut writer: KeyedWriter, pace: Pace, least: usize, shared: &Shared, end
         // goes on after whatever was done last.
         last = last || ending.recv_timeout(pace.between) == Err(RecvTimeoutError::Disconnected);
     }
-    written
+    Written { refusals: writer.refusals(), ..written }
 }
 
 /// Which of the writer's messages this is, counted from 1.

@@ -350,16 +350,7 @@ fn start_cluster(binary: &Path, drill: &super::Drill, network: Option<&Network>)
 
 /// Creates accounts without passwords, many at a time.
 pub fn create_accounts(cluster: &Cluster, at: u16, names: &[impl AsRef<str>]) -> Result<(), DrillError> {
-    let mut client = cluster.connect(at, ACK_WAIT)?;
-    let requests: Vec<String> = names.iter().map(|name| format!("1|{}", name.as_ref())).collect();
-    client.send(&requests.join("\n"))?;
-    for request in requests {
-        let answer = client.reply()?;
-        if !answer.is_ok() {
-            return Err(DrillError::Refused { request, answer: answer.last });
-        }
-    }
-    Ok(())
+    cluster.connect(at, ACK_WAIT)?.request_all(names.iter().map(|name| format!("1|{}", name.as_ref()))).map(drop)
 }
 
 fn followers(cluster: &Cluster, leader: u16) -> Vec<u16> {

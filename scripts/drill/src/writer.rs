@@ -11,11 +11,17 @@ const REPLY_WAIT: Duration = Duration::from_secs(5);
 /// For reading a whole mailbox: between two of its lines.
 const READ_WAIT: Duration = Duration::from_secs(30);
 
-/// Speaks for one account and sends to one recipient.
+/// An account that does not exist. A message to it is done when it is refused.
+pub const NOBODY: &str = "nobody";
+
+/// Speaks for one account.
 #[derive(Debug)]
 pub struct KeyedWriter {
     account: String,
-    to: String,
+    /// The recipients, in turn.
+    to: Vec<String>,
+    sent: usize,
+    has_keys: bool,
     addresses: Vec<SocketAddr>,
     turn: usize,
     client: Option<LineClient>,
@@ -25,7 +31,21 @@ pub struct KeyedWriter {
 impl KeyedWriter {
     /// Speaks for `account`, which exists, through `addresses`: the first, and the next when one fails.
     pub fn new(account: &str, to: &str, addresses: Vec<SocketAddr>) -> Self {
-        Self { account: account.to_owned(), to: to.to_owned(), addresses, turn: 0, client: None, refusals: 0 }
+        let (account, to) = (account.to_owned(), vec![to.to_owned()]);
+        Self { account, to, sent: 0, has_keys: true, addresses, turn: 0, client: None, refusals: 0 }
+    }
+
+    /// Sends to these accounts in turn.
+    #[must_use]
+    pub fn to_each(self, to: Vec<String>) -> Self {
+        Self { to, ..self }
+    }
+
+    /// Sends no keys, as a person with `nc` does: a refused message goes to the next replica as a new one. An unknown outcome is an
+    /// error.
+    #[must_use]
+    pub fn without_keys(self) -> Self {
+        Self { has_keys: false, ..self }
     }
 
     /// Goes on through these replicas. The connection stays if it leads to one of them.
@@ -50,21 +70,19 @@ impl KeyedWriter {
         self.refusals
     }
 
-    /// Sends `text` under `key` until it is acknowledged; returns the message's id.
+    /// Sends `text` under `key` until it is acknowledged; returns the message's id, or 0 for [`NOBODY`].
     ///
     /// # Errors
     /// [`DrillError::Timeout`] when no replica says `ok` in time; [`DrillError::Refused`] for an `err|`;
     /// [`DrillError::Protocol`].
     pub fn send(&mut self, key: &str, text: &str, timeout: Duration) -> Result<u64, DrillError> {
-        self.send_to(&self.to.clone(), key, text, timeout)
-    }
-
-    /// The same, to another account.
-    pub fn send_to(&mut self, to: &str, key: &str, text: &str, timeout: Duration) -> Result<u64, DrillError> {
-        let request = format!("@{key}|5|{to}|{text}");
-        let what = format!("{request:?} is acknowledged");
-        wait_until(&what, timeout, || match self.attempt(&request) {
-            Ok(answer) if answer.starts_with("retry|") => {
+        let to = &self.to[self.sent % self.to.len()];
+        let is_to_nobody = to == NOBODY;
+        let request = if self.has_keys { format!("@{key}|5|{to}|{text}") } else { format!("5|{to}|{text}") };
+        self.sent += 1;
+        wait_until(&format!("{request:?} is acknowledged"), timeout, || match self.attempt(&request) {
+            Ok(answer) if is_to_nobody && answer.starts_with("err|NO_SUCH_USER|") => Some(Ok(0)),
+            Ok(answer) if answer.starts_with("retry|") && (self.has_keys || !answer.starts_with("retry|UNKNOWN|")) => {
                 self.refusals += 1;
                 // It may last, there: another replica may be better off.
                 if self.addresses.len() > 1 {
@@ -74,6 +92,7 @@ impl KeyedWriter {
             }
             Ok(answer) => Some(id_of_sent(&request, &answer)),
             Err(error @ DrillError::Protocol { .. }) => Some(Err(error)),
+            Err(error @ (DrillError::Closed | DrillError::Timeout { .. })) if !self.has_keys => Some(Err(error)),
             // Whatever broke, the key makes it safe to ask elsewhere.
             Err(_) => {
                 self.refusals += 1;

@@ -9,7 +9,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::bench::{Bench, Client, run};
+use super::testkit::{Bench, Client, run};
 use crate::actors::clients::client_listener::{Door, DoorLimits, Port, Reception};
 use crate::actors::clients::places::PlacesLimit;
 use crate::session::tests::testkit::config;

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::Session;
-use super::bench::{Bench, run};
+use super::testkit::{Bench, run};
 use super::turns;
 use crate::actors::stopwatch::tests::works;
 use crate::actors::web::channel::Channel;

@@ -10,7 +10,7 @@ use actix::{Handler, Message};
 use chat::{NoteCode, Reply, RetryCode};
 
 use super::Session;
-use super::bench::{Bench, run};
+use super::testkit::{Bench, run};
 use crate::session::SessionConfig;
 use crate::session::limits::UNREAD_MAX;
 use crate::session::limits::window::{HELD_BYTES_MAX, UNUSED_BYTES_MAX};

@@ -16,8 +16,8 @@ use tokio::task::coop::{has_budget_remaining, poll_proceed};
 use tokio::time::timeout;
 
 use super::Session;
-use super::bench::{Bench, Client, Pipe, run};
 use super::io::Alarm;
+use super::testkit::{Bench, Client, Pipe, run};
 use crate::actors::clients::kernel::Kernel;
 use crate::session::SessionConfig;
 use crate::session::limits::window::HELD_BYTES_MAX;

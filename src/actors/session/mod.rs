@@ -18,13 +18,13 @@ mod writer;
 #[cfg(test)]
 mod actor_tests;
 #[cfg(test)]
-mod bench;
-#[cfg(test)]
 mod door_tests;
 #[cfg(test)]
 mod held_tests;
 #[cfg(test)]
 mod io_tests;
+#[cfg(test)]
+mod testkit;
 
 pub use self::actor::{Peer, Session};
 pub(in crate::actors) use self::io::Alarm;

@@ -373,7 +373,7 @@ fn unsend_also_works_after_erase_to_oneself_to_a_deleted_account_and_in_a_room()
     assert_eq!(told(&world), ["3: event|ann|erased|ann|7"]);
     assert!(past(&world, 3, "ann").is_empty());
     play(&mut world, &[("ann#2|5|ann|b", "ok|sent|10"), ("ann#2|32|10", "ok|noted")]);
-    play(&mut world, &[("ann#2|5|cyd|c", "ok|sent|12"), ("cyd#4|4|", "ok|deleted"), ("ann#2|32|12", "ok|noted")]);
+    play(&mut world, &[("ann#2|5|cyd|c", "ok|sent|12"), ("cyd#4|4", "ok|deleted"), ("ann#2|32|12", "ok|noted")]);
     assert!(past(&world, 2, "ann").is_empty() && past(&world, 2, "cyd").is_empty());
     play(
         &mut world,

@@ -18,16 +18,10 @@ impl Cluster {
         let placing = Placing { id, host, port: ports[0], internal_port: ports[1] };
         let config = self.dir.join(format!("replica-{id}.yaml"));
         fs::write(&config, config_text(&[placing], "")).map_err(DrillError::io("write a config file"))?;
-        let enter = self.replicas[0].enter.clone();
-        let own_config = Some(config);
         self.replicas.push(Replica {
-            placing,
-            enter,
-            child: None,
-            paused: false,
-            own_config,
+            own_config: Some(config),
             joins: true,
-            gone: false,
+            ..Replica::new(placing, &self.replicas[0].enter)
         });
         self.spawn(id)?;
         Ok(id)

@@ -4,13 +4,13 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
-use crate::judge::{Verdict, judge};
-use crate::load::ACK_WAIT;
+use crate::judge::judge_each;
+use crate::load::{ACK_WAIT, Load, Pace};
 use crate::stage::{BETWEEN, DrillRun, WEB, create_accounts, read_at};
-use crate::unkeyed::UnkeyedClients;
-use crate::{DrillError, LineClient, wait_until};
+use crate::{DrillError, KeyedWriter, LineClient, wait_until};
 
 const CLIENTS: [&str; 3] = ["ann", "ben", "cleo"];
+const TYPING: Pace = Pace { between: Duration::from_millis(50), text_bytes: 0 };
 const HALL: &str = "hall";
 /// `hall`, without a password, for HTTP.
 const AS_HALL: &str = "aGFsbDo=";
@@ -30,8 +30,11 @@ pub fn one_is_full(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (leader, followers) = stage.roles()?;
     stage.route(&followers);
     create_accounts(&stage.cluster, leader, &[&CLIENTS[..], &[HALL]].concat())?;
-    let all: Vec<_> = stage.cluster.ids().into_iter().map(|id| stage.cluster.address(id)).collect();
-    let clients = UnkeyedClients::start(&CLIENTS, HALL, &all);
+    let mut all = stage.cluster.addresses(&stage.cluster.ids());
+    let clients = CLIENTS.map(|name| {
+        all.rotate_left(1);
+        Load::start(KeyedWriter::new(name, HALL, all.clone()).without_keys(), TYPING, 0)
+    });
     stage.flow(BETWEEN)?;
     for victim in ["leader", "follower"] {
         let (leader, followers) = stage.roles()?;
@@ -118,20 +121,19 @@ fn await_full(stage: &DrillRun, id: u16) -> Result<(), DrillError> {
     })?
 }
 
-fn judge_clients(stage: &mut DrillRun, clients: UnkeyedClients) -> Result<(), DrillError> {
-    let told = clients.finish()?;
-    let longest = told.iter().map(|told| told.longest).max().unwrap_or_default();
+fn judge_clients(stage: &mut DrillRun, clients: [Load; 3]) -> Result<(), DrillError> {
+    let written = clients.map(Load::finish);
+    let longest = written.iter().flat_map(|it| &it.sent).map(|sent| sent.acked - sent.began).max().unwrap_or_default();
     stage.fact("longest_ms", longest.as_millis());
-    stage.fact("changes", told.iter().map(|told| told.changes).sum::<usize>());
+    stage.fact("changes", written.iter().map(|it| it.refusals).sum::<usize>());
     stage.promise(longest <= STORED_WITHIN, "a client waited for more than a second");
-    stage.promise(told.iter().all(|told| told.unknown.is_empty()), "a client was told UNKNOWN");
+    for error in written.iter().filter_map(|it| it.gave_up.as_ref()) {
+        stage.promise(false, &format!("a client gave up: {error}"));
+    }
     for id in stage.cluster.running() {
-        let read: Vec<String> = read_at(&stage.cluster, id, HALL)?.into_iter().map(|message| message.text).collect();
-        let verdicts = told.iter().zip(CLIENTS).map(|(told, name)| {
-            let own: Vec<String> = read.iter().filter(|text| text.starts_with(name)).cloned().collect();
-            judge(&told.sent, &told.sent, &own)
-        });
-        let verdict = verdicts.fold(Verdict::default(), Verdict::plus);
+        let writers =
+            written.iter().zip(CLIENTS).map(|(it, name)| (name, it.attempted.clone(), it.acknowledged().to_vec()));
+        let verdict = judge_each(writers, &read_at(&stage.cluster, id, HALL)?);
         stage.promise(verdict.passes(), &format!("the clients' messages at replica {id}: {verdict:?}"));
     }
     Ok(())

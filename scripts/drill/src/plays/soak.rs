@@ -7,19 +7,24 @@ use std::time::{Duration, Instant};
 
 use fastrand::Rng;
 
-use crate::DrillError;
-use crate::chatter::{Crowd, Diary, Fate, count, judge_mailbox};
-use crate::judge::Verdict;
+use crate::judge::{Verdict, judge_each};
+use crate::load::{Load, Pace, Written};
 use crate::stage::{DrillRun, create_accounts, read_at};
+use crate::{DrillError, KeyedWriter, NOBODY};
 
 /// The number of clients.
 const CLIENTS: usize = 50;
+/// Between two messages of one client.
+const PAUSE_MS: std::ops::Range<u64> = 150..650;
 /// Between two faults, in which all is well.
 const PEACE_MS: std::ops::Range<u64> = 500..3000;
 /// How long a fault lasts.
 const FAULT_MS: std::ops::Range<u64> = 300..4000;
 /// One fault of so many hits two replicas.
 const TWO_ONE_IN: u32 = 4;
+
+/// What a client wrote, and its recipients in turn.
+type Diary = (Written, Vec<String>);
 
 /// Hurts these replicas, for so long, and undoes it.
 type Fault = fn(&mut DrillRun, &[u16], Duration) -> Result<(), DrillError>;
@@ -32,8 +37,16 @@ pub fn soak(stage: &mut DrillRun) -> Result<(), DrillError> {
     let names: Vec<String> = (1..=CLIENTS).map(|n| format!("client{n}")).collect();
     create_accounts(&stage.cluster, leader, &names)?;
     let ids = stage.cluster.ids();
-    let addresses: Vec<_> = ids.iter().map(|&id| stage.cluster.address(id)).collect();
-    let crowd = Crowd::start(&names, &addresses, stage.options.seed);
+    // Each client writes to all accounts in turn, and to one that does not exist.
+    let recipients: Vec<String> = names.iter().cloned().chain([NOBODY.to_owned()]).collect();
+    let chat = |name: &String| {
+        let (mut through, mut to) = (stage.cluster.addresses(&ids), recipients.clone());
+        rng.shuffle(&mut through);
+        rng.shuffle(&mut to);
+        let pace = Pace { between: Duration::from_millis(rng.u64(PAUSE_MS)), text_bytes: 0 };
+        (Load::start(KeyedWriter::new(name, NOBODY, through).to_each(to.clone()), pace, 0), to)
+    };
+    let crowd: Vec<_> = names.iter().map(chat).collect();
     let faults = &FAULTS[..if stage.network.is_some() { 4 } else { 3 }];
     let (began, mut counts) = (Instant::now(), [0; FAULTS.len()]);
     while began.elapsed() < stage.options.lasting {
@@ -47,22 +60,23 @@ pub fn soak(stage: &mut DrillRun) -> Result<(), DrillError> {
         stage.cluster.await_whole()?;
         stage.flow(1)?;
         let (done, all) = (began.elapsed().as_secs(), stage.options.lasting.as_secs());
-        stage.say(&format!("{done} of {all} s, {} messages acknowledged", crowd.acked()));
+        let answered: usize = crowd.iter().map(|(load, _)| load.acked()).sum();
+        stage.say(&format!("{done} of {all} s, {answered} messages answered"));
     }
     stage.recover()?;
-    let diaries = crowd.finish();
+    let diaries: Vec<Diary> = crowd.into_iter().map(|(load, to)| (load.finish(), to)).collect();
     stage.fact("clients", diaries.len());
-    let [acknowledged, refused, given_up] =
-        [Fate::Acknowledged, Fate::Refused, Fate::GivenUp].map(|fate| count(&diaries, fate));
-    stage.fact("attempted", acknowledged + refused + given_up);
-    stage.fact("acknowledged", acknowledged);
+    let refused: usize = diaries.iter().map(|(it, to)| sent_to(NOBODY, it.acknowledged(), to).len()).sum();
+    stage.fact("attempted", diaries.iter().map(|(it, _)| it.attempted.len()).sum::<usize>());
+    stage.fact("acknowledged", diaries.iter().map(|(it, _)| it.sent.len()).sum::<usize>() - refused);
     stage.fact("refused", refused);
     for (n, (name, _)) in FAULTS.iter().enumerate() {
         stage.fact(name, if n < faults.len() { counts[n].to_string() } else { "skipped".to_owned() });
     }
     stage.fact("seed", stage.options.seed);
-    stage.promise(given_up == 0, "a message was neither acknowledged nor refused in time");
-    diaries.iter().flat_map(|diary| &diary.breaches).for_each(|breach| stage.promise(false, breach));
+    for error in diaries.iter().filter_map(|(it, _)| it.gave_up.as_ref()) {
+        stage.promise(false, &format!("a client gave up: {error}"));
+    }
     let verdict = judge_all(stage, &names, &diaries)?;
     stage.judge_also(verdict);
     Ok(())
@@ -102,10 +116,18 @@ fn judge_all(stage: &DrillRun, names: &[String], diaries: &[Diary]) -> Result<Ve
         stage.say(&format!("reading {name}'s mailbox at every replica"));
         let mut worst: Option<Verdict> = None;
         for id in stage.cluster.running() {
-            let seen = judge_mailbox(diaries, name, &read_at(&stage.cluster, id, name)?);
+            let writers = names.iter().zip(diaries).map(|(from, (it, to))| {
+                (from.as_str(), sent_to(name, &it.attempted, to), sent_to(name, it.acknowledged(), to))
+            });
+            let seen = judge_each(writers, &read_at(&stage.cluster, id, name)?);
             worst = Some(worst.map_or(seen, |worst| worst.worse(seen)));
         }
         verdict = verdict.plus(worst.unwrap_or_default());
     }
     Ok(verdict)
+}
+
+/// The texts that went to one of the recipients.
+fn sent_to(name: &str, texts: &[String], recipients: &[String]) -> Vec<String> {
+    texts.iter().zip(recipients.iter().cycle()).filter(|(_, to)| *to == name).map(|(text, _)| text.clone()).collect()
 }

@@ -3,19 +3,17 @@
 //! cluster through all followers. No request of any of them may be refused.
 
 use std::fs;
-use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use clap::ValueEnum;
 use drill::judge::longest_gap;
 use drill::network::Network;
-use drill::{Cluster, ClusterOptions, LineClient, STATUS_WAIT, enclosure, wait_until};
+use drill::{Cluster, ClusterOptions, STATUS_WAIT, enclosure, wait_until};
 
 use super::load::{Load, Shape};
-use super::{binary, cluster, quantile};
+use super::times::Times;
+use super::{binary, cluster};
 
 /// How a leader ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -56,24 +54,18 @@ pub struct Args {
 }
 
 /// Answers to the client before and after an end that make a round.
-const STEADY: usize = 50;
-/// An answer comes within this, or the round has failed.
-const ANSWER_WAIT: Duration = Duration::from_secs(10);
+const STEADY: u64 = 50;
 
 pub fn run(args: &Args) -> anyhow::Result<()> {
     let (mut cluster, mut network) = if args.by == [End::Cut] { apart(args)? } else { (cluster(args.replicas)?, None) };
-    let ms = |gap: Duration| gap.as_secs_f64() * 1000.0;
-    let ends = if args.by.is_empty() { &USUAL[..] } else { &args.by };
-    for &end in ends {
-        let mut gaps = Vec::new();
-        let mut refused = 0;
+    for &end in if args.by.is_empty() { &USUAL[..] } else { &args.by } {
+        let (mut gaps, mut refused) = (Times::default(), 0);
         for round in 0..args.rounds {
-            let before = args.explain.map(|_| logs(&cluster)).transpose()?;
-            let (gap, load) = around(&mut cluster, network.as_mut(), args, end, round)?;
-            gaps.push(gap);
-            let is_long = args.explain.is_some_and(|above| gap > Duration::from_millis(above));
-            if let Some(before) = before.filter(|_| is_long) {
-                println!("round {round} by {end:?}: {:.1} ms", ms(gap));
+            let before = logs(&cluster)?;
+            let (gap, load) = around(&mut cluster, network.as_mut(), args, end)?;
+            println!("round {round} by {end:?}: {gap:.1?}");
+            gaps.0.push(gap);
+            if args.explain.is_some_and(|above| gap > Duration::from_millis(above)) {
                 explain(&before, &logs(&cluster)?);
             }
             if let Err(error) = load {
@@ -81,16 +73,10 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
                 println!("round {round}: {error:#}");
             }
         }
-        println!("all, in ms: {}", gaps.iter().map(|gap| format!("{:.1}", ms(*gap))).collect::<Vec<_>>().join(" "));
-        gaps.sort_unstable();
         println!(
-            "failover|by={}|rounds={}|load={}|median_ms={:.1}|p90_ms={:.1}|worst_ms={:.1}|rounds_with_refusals={refused}",
+            "failover|by={}|load={}|{gaps}|rounds_with_refusals={refused}",
             format!("{end:?}").to_lowercase(),
-            args.rounds,
-            args.load,
-            ms(quantile(&gaps, 0.5)),
-            ms(quantile(&gaps, 0.9)),
-            ms(quantile(&gaps, 1.0)),
+            args.load
         );
     }
     Ok(())
@@ -129,42 +115,33 @@ fn around(
     mut network: Option<&mut Network>,
     args: &Args,
     end: End,
-    round: usize,
-) -> anyhow::Result<(Duration, anyhow::Result<u64>)> {
+) -> anyhow::Result<(Duration, anyhow::Result<()>)> {
     let leader = cluster.await_leader()?;
     let followers: Vec<u16> = cluster.running().into_iter().filter(|&id| id != leader).collect();
-    let addresses: Vec<SocketAddr> = followers.iter().map(|&id| cluster.address(id)).collect();
-    let shape = Shape { connections: args.load, in_flight: 4, text_bytes: 100, has_words: false };
-    let load = Load::start(&addresses, shape)?;
-    let last = *addresses.last().context("a cluster of more than one replica")?;
-    let (answers, stopping) = (AtomicUsize::new(0), AtomicBool::new(false));
-    let flow = |more: usize| {
-        let until = answers.load(Ordering::Relaxed) + more;
-        wait_until("the client is answered", STATUS_WAIT, || (answers.load(Ordering::Relaxed) >= until).then_some(()))
+    let addresses = cluster.addresses(&followers);
+    let load = Load::start(&addresses, Shape::flood(args.load, 4))?;
+    let client =
+        Load::start(&addresses[addresses.len() - 1..], Shape { in_flight: 1, ..Shape::steady(1, Duration::ZERO) })?;
+    let flow = || {
+        let until = client.acked() + STEADY;
+        wait_until("the client is answered", STATUS_WAIT, || (client.acked() >= until).then_some(()))
     };
-    let gap = thread::scope(|scope| {
-        let client = scope.spawn(|| write(last, &format!("{end:?}{round}"), &answers, &stopping));
-        let harm = flow(STEADY).map_err(anyhow::Error::from).and_then(|()| {
-            let since = Instant::now();
-            match end {
-                End::Kill => cluster.kill(leader)?,
-                End::Stop => cluster.pause(leader)?,
-                End::Term => drop(cluster.terminate(leader)?),
-                End::Cut => {
-                    let network = network.as_mut().context("`--by cut` stands alone")?;
-                    network.cut(&[leader], &followers)?;
-                    network.cut(&followers, &[leader])?;
-                }
-            }
-            flow(STEADY)?;
-            Ok(since)
-        });
-        stopping.store(true, Ordering::Relaxed);
-        let times = client.join().expect("the client does not panic");
-        let (since, times) = (harm?, times?);
-        longest_gap(&times, since, Instant::now()).context("answers came after the end of the leader")
-    })?;
-    let load = load.stop();
+    flow()?;
+    let since = Instant::now();
+    match end {
+        End::Kill => cluster.kill(leader)?,
+        End::Stop => cluster.pause(leader)?,
+        End::Term => drop(cluster.terminate(leader)?),
+        End::Cut => {
+            let network = network.as_mut().context("`--by cut` stands alone")?;
+            network.cut(&[leader], &followers)?;
+            network.cut(&followers, &[leader])?;
+        }
+    }
+    flow()?;
+    let times: Vec<Instant> = client.accepted()?.iter().map(|answer| answer.came).collect();
+    let gap = longest_gap(&times, since, Instant::now()).context("answers came after the end of the leader")?;
+    let load = load.stop().map(drop);
     match end {
         End::Stop => cluster.resume(leader)?,
         End::Kill | End::Term => cluster.restart(leader)?,
@@ -172,25 +149,4 @@ fn around(
     }
     cluster.await_whole()?;
     Ok((gap, load))
-}
-
-/// Sends one message after the other to itself, and tells when each was answered.
-fn write(
-    address: SocketAddr,
-    name: &str,
-    answers: &AtomicUsize,
-    stopping: &AtomicBool,
-) -> anyhow::Result<Vec<Instant>> {
-    let mut client = LineClient::connect(address, ANSWER_WAIT)?;
-    let name = format!("{name}-{:x}", fastrand::u32(..));
-    let mut request = format!("1|{name}");
-    let mut times = Vec::new();
-    while !stopping.load(Ordering::Relaxed) {
-        let reply = client.request(&request)?;
-        anyhow::ensure!(reply.is_ok(), "{request} was answered {}", reply.last);
-        times.push(Instant::now());
-        answers.fetch_add(1, Ordering::Relaxed);
-        request = format!("5|{name}|one after the other");
-    }
-    Ok(times)
 }

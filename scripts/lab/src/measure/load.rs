@@ -1,39 +1,54 @@
-//! Clients that send as fast as they are answered, in the background, each to the account of the next one, which is pushed
-//! every message; and how many were acknowledged so far.
+//! The clients of all measurements. They send in the background, each to the account of the next one, which is pushed every message.
+//!
+//! They send as fast as they are answered, or at a steady pace. Then a late answer delays no later message, and each time counts from
+//! the moment at which its message was due.
 
-use std::io::{ErrorKind, Read, Write};
-use std::iter::repeat_with;
+use std::collections::VecDeque;
+use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{bail, ensure};
+use drill::pass;
 
-use super::proc;
+use super::times::Times;
 
 const READ_BYTES: usize = 64 << 10;
-/// A replica that says nothing for so long has failed.
+/// A replica that leaves a message unanswered for so long has failed.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
+/// What a load is given to get up to speed.
+const WARM_UP: Duration = Duration::from_secs(1);
 
 /// What the clients do.
 #[derive(Clone, Copy)]
 pub struct Shape {
     pub connections: usize,
-    /// Requests of each that are not answered yet.
+    /// The most requests of each that are not answered yet.
     pub in_flight: usize,
     pub text_bytes: usize,
     /// Otherwise each text is the same.
     pub has_words: bool,
+    /// The least time between two messages of a client. With it, each answer is kept; without it, a refusal ends the load.
+    pub pace: Option<Duration>,
 }
 
 impl Shape {
+    pub fn flood(connections: usize, in_flight: usize) -> Self {
+        Self { connections, in_flight, text_bytes: 100, has_words: false, pace: None }
+    }
+
+    pub fn steady(connections: usize, pace: Duration) -> Self {
+        Self { pace: Some(pace), has_words: true, ..Self::flood(connections, usize::MAX) }
+    }
+
     /// Some 18 words in 100 bytes. Of 50,000, the n-th comes with a chance of 1/n, as in a language.
-    fn text(&self, random: &mut fastrand::Rng) -> String {
+    fn text(&self) -> String {
         let mut text = String::new();
         while self.has_words && text.len() < self.text_bytes {
-            text += &format!("{:x} ", 50_000_f64.powf(random.f64()) as u64 * 97);
+            text += &format!("{:x} ", 50_000_f64.powf(fastrand::f64()) as u64 * 97);
         }
         format!("{text:x<0$.0$}", self.text_bytes)
     }
@@ -44,15 +59,34 @@ pub trait Wire: Read + Write + Send {}
 
 impl<S: Read + Write + Send> Wire for S {}
 
-/// The clients. Dropping it without [`Load::stop`] leaves them to end by themselves.
+/// The answer to one message.
+pub struct Answer {
+    pub due: Instant,
+    pub came: Instant,
+    /// The line, unless it is `ok`.
+    pub refusal: Option<String>,
+}
+
+impl FromIterator<Answer> for Times {
+    fn from_iter<I: IntoIterator<Item = Answer>>(answers: I) -> Self {
+        Self(answers.into_iter().map(|answer| answer.came - answer.due).collect())
+    }
+}
+
+#[derive(Default)]
+struct Shared {
+    acked: AtomicU64,
+    is_stopping: AtomicBool,
+}
+
+/// The clients. If it is dropped, they end with their cluster.
 pub struct Load {
-    acked: Arc<AtomicU64>,
-    stopping: Arc<AtomicBool>,
-    clients: Vec<JoinHandle<anyhow::Result<()>>>,
+    shared: Arc<Shared>,
+    clients: Vec<JoinHandle<anyhow::Result<Vec<Answer>>>>,
 }
 
 impl Load {
-    /// Logs all clients in, then begins.
+    /// Logs all clients in, at these addresses in turn. Then begins.
     pub fn start(addresses: &[SocketAddr], shape: Shape) -> anyhow::Result<Self> {
         Self::start_over(addresses, shape, |stream| Ok(Box::new(stream)))
     }
@@ -63,129 +97,107 @@ impl Load {
         shape: Shape,
         secure: impl Fn(TcpStream) -> anyhow::Result<Box<dyn Wire>>,
     ) -> anyhow::Result<Self> {
-        let run = fastrand::u32(..);
-        let name = |n: usize| format!("load-{run:x}-{n}");
-        let mut streams = Vec::new();
-        for n in 0..shape.connections {
-            let stream = TcpStream::connect(addresses[n % addresses.len()])?;
-            stream.set_nodelay(true)?;
-            stream.set_read_timeout(Some(SILENCE_MAX))?;
-            let mut stream = secure(stream)?;
-            stream.write_all(format!("1|{}\n", name(n)).as_bytes())?;
-            await_created(&mut *stream)?;
-            streams.push(stream);
-        }
-        let (acked, stopping) = (Arc::default(), Arc::default());
-        let clients = streams.into_iter().enumerate().map(|(n, stream)| {
-            let (to, mut random) = (name((n + 1) % shape.connections), fastrand::Rng::with_seed(n as u64));
-            let mut line = move || format!("5|{to}|{}\n", shape.text(&mut random));
-            let lines = move |count| {
-                if shape.has_words { repeat_with(&mut line).take(count).collect() } else { line().repeat(count) }
-            };
-            let (acked, stopping) = (Arc::clone(&acked), Arc::clone(&stopping));
-            thread::spawn(move || pump(stream, lines, shape.in_flight, &acked, &stopping))
-        });
-        let clients = clients.collect();
-        Ok(Self { acked, stopping, clients })
+        let (run, shared) = (fastrand::u32(..), Arc::<Shared>::default());
+        let name = |n: usize| format!("load-{run:x}-{}", n % shape.connections);
+        let enter = |n: usize| {
+            let socket = TcpStream::connect(addresses[n % addresses.len()])?;
+            socket.set_nodelay(true)?;
+            socket.set_read_timeout(Some(SILENCE_MAX))?;
+            let mut wire = BufReader::with_capacity(READ_BYTES, secure(socket.try_clone()?)?);
+            wire.get_mut().write_all(format!("create|{}\n", name(n)).as_bytes())?;
+            let created = wire.by_ref().lines().nth(1).transpose()?.unwrap_or_default();
+            ensure!(created.starts_with("ok|"), "not created: {created}");
+            Ok(Client { socket, wire, to: name(n + 1), shape, shared: Arc::clone(&shared) })
+        };
+        let clients = (0..shape.connections).map(enter).collect::<anyhow::Result<Vec<_>>>()?;
+        Ok(Self { clients: clients.into_iter().map(|client| thread::spawn(|| client.run())).collect(), shared })
+    }
+
+    /// Returns when it is up to speed.
+    pub fn warm(self) -> Self {
+        pass(WARM_UP);
+        self
     }
 
     pub fn acked(&self) -> u64 {
-        self.acked.load(Ordering::Relaxed)
+        self.shared.acked.load(Relaxed)
     }
 
-    /// Acknowledged per second over the next `time`.
-    pub fn rate_over(&self, time: Duration) -> f64 {
-        let (before, since) = (self.acked(), Instant::now());
-        proc::pass(time);
-        (self.acked() - before) as f64 / since.elapsed().as_secs_f64()
+    /// Messages that are acknowledged in a second, while this is done.
+    pub fn rate_during<T>(&self, work: impl FnOnce() -> T) -> (f64, T) {
+        let (before, since, done) = (self.acked(), Instant::now(), work());
+        ((self.acked() - before) as f64 / since.elapsed().as_secs_f64(), done)
     }
 
-    /// Lets what is in flight be answered, and tells how many were in all; fails if any client did.
-    pub fn stop(self) -> anyhow::Result<u64> {
-        self.stopping.store(true, Ordering::Relaxed);
+    /// Lets what is in flight be answered. Fails if any client did.
+    pub fn stop(self) -> anyhow::Result<Vec<Answer>> {
+        self.shared.is_stopping.store(true, Relaxed);
+        let mut answers = Vec::new();
         for client in self.clients {
-            client.join().expect("a client does not panic")?;
+            answers.append(&mut client.join().expect("a client does not panic")?);
         }
-        Ok(self.acked.load(Ordering::Relaxed))
+        Ok(answers)
+    }
+
+    /// The same, where no message may be refused.
+    pub fn accepted(self) -> anyhow::Result<Vec<Answer>> {
+        let answers = self.stop()?;
+        match answers.iter().find_map(|answer| answer.refusal.as_ref()) {
+            Some(refusal) => bail!("a message was answered {refusal}"),
+            None => Ok(answers),
+        }
     }
 }
 
-/// Reads the greeting and the answer to `create`.
-fn await_created(stream: &mut dyn Wire) -> anyhow::Result<()> {
-    let mut seen = Vec::new();
-    let mut chunk = [0; 512];
-    while seen.iter().filter(|byte| **byte == b'\n').count() < 2 {
-        let read = stream.read(&mut chunk).context("the answer to a create")?;
-        if read == 0 {
-            break;
-        }
-        seen.extend_from_slice(&chunk[..read]);
-    }
-    let text = String::from_utf8_lossy(&seen);
-    ensure!(text.lines().nth(1).is_some_and(|line| line.starts_with("ok|create|")), "not created: {text}");
-    Ok(())
+struct Client {
+    socket: TcpStream,
+    wire: BufReader<Box<dyn Wire>>,
+    to: String,
+    shape: Shape,
+    shared: Arc<Shared>,
 }
 
-fn pump(
-    mut stream: Box<dyn Wire>,
-    mut requests: impl FnMut(usize) -> String,
-    in_flight: usize,
-    acked: &AtomicU64,
-    stopping: &AtomicBool,
-) -> anyhow::Result<()> {
-    let mut chunk = vec![0; READ_BYTES];
-    let (mut out, mut due) = (0, in_flight);
-    // The first byte of a line tells an answer from a push, and the second an `ok` from anything else.
-    let mut lines = Lines::default();
-    while out > 0 || !stopping.load(Ordering::Relaxed) {
-        if due > 0 && !stopping.load(Ordering::Relaxed) {
-            stream.write_all(requests(due).as_bytes())?;
-            out += due;
-            due = 0;
-        }
-        let read = match stream.read(&mut chunk) {
-            // A child of this process has ended.
-            Err(error) if error.kind() == ErrorKind::Interrupted => continue,
-            read => read.context("a client of the load")?,
-        };
-        if read == 0 {
-            bail!("a replica closed the connection of a client of the load");
-        }
-        due = lines.oks(&chunk[..read])?;
-        out -= due;
-        acked.fetch_add(due as u64, Ordering::Relaxed);
-    }
-    Ok(())
-}
-
-/// Counts the lines of a stream by their first letter, however it is cut.
-#[derive(Default)]
-struct Lines {
-    inside: bool,
-}
-
-impl Lines {
-    /// How many `ok|…` lines begin here.
-    fn oks(&mut self, bytes: &[u8]) -> anyhow::Result<usize> {
-        let mut oks = 0;
-        let mut at = 0;
-        while at < bytes.len() {
-            if !self.inside {
-                match bytes[at] {
-                    b'o' => oks += 1,
-                    b'm' => {}
-                    _ => bail!("unexpected: {}", String::from_utf8_lossy(&bytes[at..bytes.len().min(at + 200)])),
-                }
-                self.inside = true;
+impl Client {
+    fn run(mut self) -> anyhow::Result<Vec<Answer>> {
+        let (mut answers, mut in_flight, mut line) = (Vec::new(), VecDeque::new(), Vec::new());
+        let (mut next, pace) = (Instant::now(), self.shape.pace.unwrap_or_default());
+        loop {
+            let goes_on = !self.shared.is_stopping.load(Relaxed);
+            match in_flight.front().map(Instant::elapsed) {
+                None if goes_on => pass(next.saturating_duration_since(Instant::now())),
+                None => return Ok(answers),
+                Some(waited) => ensure!(waited < SILENCE_MAX, "a message was not answered"),
             }
-            match bytes[at..].iter().position(|byte| *byte == b'\n') {
-                Some(end) => {
-                    at += end + 1;
-                    self.inside = false;
+            // All answers that came together are replaced by one write.
+            if goes_on && (self.wire.buffer().is_empty() || in_flight.is_empty()) {
+                let (mut requests, now) = (String::new(), Instant::now());
+                while in_flight.len() < self.shape.in_flight && next <= now {
+                    requests += &format!("5|{}|{}\n", self.to, self.shape.text());
+                    in_flight.push_back(if pace.is_zero() { now } else { next });
+                    next += pace;
                 }
-                None => break,
+                self.wire.get_mut().write_all(requests.as_bytes())?;
+                if !pace.is_zero() {
+                    self.socket.set_read_timeout(Some(next - now))?;
+                }
             }
+            match self.wire.read_until(b'\n', &mut line) {
+                // What was read of a line stays in it.
+                Err(error) if error.kind() == ErrorKind::WouldBlock => continue,
+                read => ensure!(read? > 0, "a replica closed the connection of a client"),
+            }
+            if let Some(due) =
+                in_flight.pop_front_if(|_| [&b"ok|"[..], b"err|", b"retry|"].iter().any(|word| line.starts_with(word)))
+            {
+                let refusal = (!line.starts_with(b"ok|")).then(|| String::from_utf8_lossy(&line).trim_end().to_owned());
+                self.shared.acked.fetch_add(refusal.is_none().into(), Relaxed);
+                match (self.shape.pace, refusal) {
+                    (None, None) => {}
+                    (None, Some(refusal)) => bail!("a message was answered {refusal}"),
+                    (_, refusal) => answers.push(Answer { due, came: Instant::now(), refusal }),
+                }
+            }
+            line.clear();
         }
-        Ok(oks)
     }
 }

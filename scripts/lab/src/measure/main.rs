@@ -1,66 +1,55 @@
-//! What a cluster of real processes costs and how fast it is, apart from the rate of sends that `plainsong bench` shows: each
-//! measurement starts replicas of its own on free ports, and ends with one line for scripts.
+//! What a cluster of real processes costs and how fast it is, apart from the rate of sends that `plainsong bench` shows. Each
+//! measurement starts replicas of its own on free ports, and ends with lines for scripts. This lists them:
 //!
 //! ```text
-//! cargo run --profile dist -p lab --bin measure -- cold          reads beside others that wait for the disk
-//! cargo run --profile dist -p lab --bin measure -- idle          CPU and memory of idle replicas
-//! cargo run --profile dist -p lab --bin measure -- connections   memory of an idle connection; a push to each of 20,000
-//! cargo run --profile dist -p lab --bin measure -- pages         a push to 1,000 open pages; memory of a page
-//! cargo run --profile dist -p lab --bin measure -- fanout        one sender, 1,000 sessions of one account
-//! cargo run --profile dist -p lab --bin measure -- disk          bytes that a message takes on each replica
-//! cargo run --profile dist -p lab --bin measure -- failover      20 leaders each killed, stopped, asked to end
-//! cargo run --profile dist -p lab --bin measure -- files         messages of others beside uploads; memory of an upload
-//! cargo run --profile dist -p lab --bin measure -- find          `find` among 10 million messages; a `send` with its index and without
-//! cargo run --profile dist -p lab --bin measure -- history       millions of stored messages: start, catch-up, throughput, a join
-//! cargo run --profile dist -p lab --bin measure -- tls           CPU of the replicas a message, with TLS to clients and without
-//! cargo run --profile dist -p lab --bin measure -- siege         three honest users while one attacker does its worst
+//! cargo run --profile dist -p lab --bin measure -- --help
 //! ```
 //!
 //! The replicas run the program `$PLAINSONG`, by default `target/dist/plainsong`, which must have been built. All
 //! figures come from outside the replicas: clients, `/proc`, and the sizes of files.
 
 mod cold;
-mod connections;
-mod disk;
+mod crowds;
 mod failover;
-mod fanout;
 mod files;
+mod fill;
 mod find;
 mod history;
 mod http;
-mod idle;
 mod load;
-mod pages;
 mod proc;
+mod resources;
 mod siege;
+mod stores;
+mod times;
 mod tls;
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::Context;
-use clap::{Parser, Subcommand};
-use drill::{Cluster, ClusterOptions};
+use clap::Parser;
+use drill::{Cluster, ClusterOptions, Host};
+
+/// An answer that takes longer ends the measurement.
+const ANSWER_WAIT: Duration = Duration::from_secs(60);
 
 #[derive(Parser)]
-struct Cli {
-    #[command(subcommand)]
-    what: What,
-}
-
-#[derive(Subcommand)]
 enum What {
     /// Whether some clients wait for the disk reads of others, while the state is not in memory.
     Cold(cold::Args),
+    /// How long messages take at a steady rate, while three logs and three states share a disk.
+    Commits(stores::Commits),
+    /// Many connections at one replica, each of its own account: what one costs, and a message to each.
+    Connections(crowds::Args),
+    /// Open pages at one replica, all in one room: what one costs, and how soon a message reaches them all.
+    Pages(crowds::Args),
+    /// The same for the sessions of one account, at all replicas.
+    Fanout(crowds::Args),
     /// CPU and memory of three, then of five idle replicas.
-    Idle(idle::Args),
-    /// Many logged-in connections at one replica: what one costs, and whether each is reached.
-    Connections(connections::Args),
-    /// Open pages at one replica: how soon a message reaches them all, and what one costs.
-    Pages(pages::Args),
-    /// Messages to an account with many sessions.
-    Fanout(fanout::Args),
+    Idle(resources::Idle),
     /// How many bytes a message takes on each replica.
-    Disk(disk::Args),
+    Disk(resources::Disk),
     /// How long clients of the other replicas wait when the leader ends.
     Failover(failover::Args),
     /// How long others wait while four accounts upload files, and how much memory an upload takes.
@@ -69,6 +58,10 @@ enum What {
     Find(find::Args),
     /// A cluster with a long history: how it starts, catches up and serves, compared with an empty one.
     History(history::Args),
+    /// Requests in a large room, and of an account in many rooms.
+    Rooms(stores::Rooms),
+    /// How fast log and state store messages, and the time of a `history`. The files are kept, for `plainsong verify`.
+    Storage(stores::Storage),
     /// What TLS to clients costs the replicas, compared with plain text.
     Tls(tls::Args),
     /// What honest users feel during each attack of a hostile one; fails when they are harmed.
@@ -76,18 +69,22 @@ enum What {
 }
 
 fn main() -> anyhow::Result<()> {
+    let what = What::parse();
     println!("load average before: {}", proc::load_average()?);
-    match Cli::parse().what {
+    match what {
         What::Cold(args) => cold::run(&args),
-        What::Idle(args) => idle::run(&args),
-        What::Connections(args) => connections::run(&args),
-        What::Pages(args) => pages::run(&args),
-        What::Fanout(args) => fanout::run(&args),
-        What::Disk(args) => disk::run(&args),
+        What::Commits(args) => stores::commits(&args),
+        What::Connections(args) => crowds::run(crowds::Crowd::Connections, &args),
+        What::Pages(args) => crowds::run(crowds::Crowd::Pages, &args),
+        What::Fanout(args) => crowds::run(crowds::Crowd::Fanout, &args),
+        What::Idle(args) => resources::idle(&args),
+        What::Disk(args) => resources::disk(&args),
         What::Failover(args) => failover::run(&args),
         What::Files(args) => files::run(&args),
         What::Find(args) => find::run(&args),
         What::History(args) => history::run(&args),
+        What::Rooms(args) => stores::rooms(&args),
+        What::Storage(args) => stores::storage(&args),
         What::Tls(args) => tls::run(&args),
         What::Siege(args) => siege::run(&args),
     }
@@ -104,14 +101,14 @@ fn binary() -> anyhow::Result<PathBuf> {
     path.canonicalize().with_context(|| format!("no {}: run `cargo build --profile dist`", path.display()))
 }
 
-/// A cluster of so many replicas with the shipped configuration.
+/// A cluster of so many replicas with the shipped configuration, and with web ports.
 fn cluster(replicas: u16) -> anyhow::Result<Cluster> {
     let options = ClusterOptions { replicas, ..ClusterOptions::default() };
-    Ok(Cluster::start(&binary()?, &options)?)
+    Ok(Cluster::start_on(&binary()?, &options, &Host::loopback(replicas), |cluster| cluster.add_ports("web_port"))?)
 }
 
-/// The share of sorted values below which so many of them lie: 0.5 is the median, 1 the worst.
-fn quantile<T: Copy>(sorted: &[T], share: f64) -> T {
-    let last = sorted.len() - 1;
-    sorted[((last as f64) * share).round() as usize]
+/// A replica that does not lead.
+fn follower(cluster: &Cluster) -> anyhow::Result<u16> {
+    let leader = cluster.await_leader()?;
+    cluster.ids().into_iter().find(|&id| id != leader).context("a cluster of one replica has no follower")
 }

@@ -6,19 +6,25 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use drill::Cluster;
+use drill::{Cluster, pass};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// `/proc` counts time in these, on every Linux.
 const TICKS_PER_SECOND: u64 = 100;
 
-/// Lets a time pass that is part of the measurement: a minute in which nothing happens, or the pause between two messages.
-pub fn pass(time: Duration) {
-    std::thread::sleep(time);
-}
-
 /// The processor time that a replica has used so far.
 pub fn cpu(cluster: &Cluster, id: u16) -> anyhow::Result<Duration> {
     cpu_of(&cluster.pid(id)?.as_raw_nonzero().to_string())
+}
+
+/// The share of a core that each of these replicas uses in the next seconds.
+pub fn cpu_percent(cluster: &Cluster, ids: &[u16], seconds: u64) -> anyhow::Result<Vec<f64>> {
+    let before = ids.iter().map(|id| cpu(cluster, *id)).collect::<Result<Vec<_>, _>>()?;
+    pass(Duration::from_secs(seconds));
+    ids.iter()
+        .zip(before)
+        .map(|(id, before)| Ok((cpu(cluster, *id)? - before).as_secs_f64() * 100.0 / seconds as f64))
+        .collect()
 }
 
 /// The processor time that a process has used so far, by its number; or this thread, `thread-self`.
@@ -74,4 +80,22 @@ pub fn kernel_tcp_bytes() -> anyhow::Result<u64> {
     let pages =
         text.lines().find(|line| line.starts_with("TCP:")).and_then(|line| line.rsplit(' ').next()?.parse().ok());
     Ok(pages.map_or(0, |pages: u64| pages * PAGE_BYTES))
+}
+
+/// How many of the connections there are descriptors for, in this process and its children: each end takes one.
+pub fn within_limit(wanted: usize) -> anyhow::Result<usize> {
+    /// Descriptors that a process needs besides its connections.
+    const DESCRIPTORS_BESIDE: usize = 100;
+    let needed = (wanted + DESCRIPTORS_BESIDE) as u64;
+    let limit = getrlimit(Resource::Nofile);
+    let with = |maximum: Option<u64>| setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
+    // Beyond the hard limit only root may go.
+    if limit.maximum.is_none_or(|maximum| maximum >= needed) || with(Some(needed)).is_ok() {
+        with(limit.maximum.max(Some(needed)))?;
+        return Ok(wanted);
+    }
+    with(limit.maximum)?;
+    let possible = usize::try_from(limit.maximum.unwrap_or(needed))?.saturating_sub(DESCRIPTORS_BESIDE);
+    println!("{possible} connections only: the hard limit of `ulimit -n` is {}", possible + DESCRIPTORS_BESIDE);
+    Ok(possible.min(wanted))
 }

@@ -3,7 +3,6 @@
 //! and names the bounds that were not kept.
 
 mod attacks;
-mod honest;
 mod look;
 mod probes;
 mod raid;
@@ -12,19 +11,19 @@ mod verdict;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use clap::builder::PossibleValuesParser;
-use drill::{Cluster, ClusterOptions, Host, STATUS_WAIT, Status};
+use drill::{Cluster, ClusterOptions, Host, STATUS_WAIT, Status, pass};
 use socket2::{Domain, Socket, Type};
 
-use super::{connections, proc};
+use super::load::{Answer, Load, Shape};
+use super::proc;
+use super::times::Times;
 use attacks::{ATTACKS, Attack};
-use honest::Progress;
 use look::{Look, resident_mib};
 use probes::Probe;
 use raid::{CONNECTIONS_MAX, Ports, Raid, SOURCE};
@@ -47,6 +46,8 @@ pub struct Args {
 }
 
 const REPLICAS: u16 = 3;
+/// Between two messages of an honest user.
+const PACE: Duration = Duration::from_millis(50);
 const PROGRESS_SECONDS: u64 = 5;
 /// Until an attack is prepared.
 const PREPARE_WAIT: Duration = Duration::from_secs(180);
@@ -100,12 +101,12 @@ fn besiege(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv4Ad
     let follower = ids[ids.len() - 1];
     // Users of a replica that is killed would only see its end.
     let homes = ids.iter().map(|&id| if attack.probe == Probe::Restart && id == follower { leader } else { id });
-    let users = honest::enter(&homes.map(|id| cluster.address(id)).collect::<Vec<_>>())?;
+    let users = Load::start(&cluster.addresses(&Vec::from_iter(homes)), Shape::steady(ids.len(), PACE))?;
     // Connected before the attacker, which may take all places.
     let mut observer = cluster.connect(leader, STATUS_WAIT)?;
 
     eprintln!("{}: preparing", attack.name);
-    connections::within_limit(CONNECTIONS_MAX)?;
+    proc::within_limit(CONNECTIONS_MAX)?;
     let at = |address: &dyn Fn(u16) -> SocketAddr| ids.iter().map(|&id| address(id)).collect();
     let ((ready, is_ready), (begin, begins)) = (channel(), channel());
     let ports = Ports {
@@ -127,19 +128,15 @@ fn besiege(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv4Ad
     }
     let before = Look::at(&cluster, &Status::parse(&observer.request("11|")?)?)?;
     let resident = resident_mib(&cluster)?;
-    let progress = Progress::default();
+    let begun = Instant::now();
     begin.send(())?;
-    let (service, probed) = thread::scope(|scope| {
-        let service = scope.spawn(|| honest::write(users, time, &progress));
-        scope.spawn(|| tell(attack.name, seconds, &progress));
-        let probed = attack.probe.measure(&mut cluster, leader, follower, time);
-        (service.join().expect("honest users do not panic"), probed)
+    let probed = thread::scope(|scope| {
+        scope.spawn(|| tell(attack.name, seconds, &users));
+        attack.probe.measure(&mut cluster, leader, follower, time)
     });
+    let answers = users.stop();
     let raid = attacker.join().expect("an attacker does not panic")?;
-    for example in service.examples() {
-        eprintln!("{}: refused: {example}", attack.name);
-    }
-    let mut figures = service.figures();
+    let mut figures = served(answers?.into_iter().filter(|answer| (begun..begun + time).contains(&answer.due)));
     figures.append(probed?);
     let held = resident_mib(&cluster)?;
     figures.add("memory_mib_before", resident);
@@ -159,10 +156,26 @@ fn besiege(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv4Ad
     Ok(figures)
 }
 
-fn tell(name: &str, seconds: u64, progress: &Progress) {
-    for passed in (PROGRESS_SECONDS..=seconds).step_by(PROGRESS_SECONDS as usize) {
-        proc::pass(Duration::from_secs(PROGRESS_SECONDS));
-        let (answered, worst) = (progress.answered.load(Ordering::Relaxed), progress.worst_ms.load(Ordering::Relaxed));
-        eprintln!("{name}: {passed} of {seconds} s, {answered} messages answered, the slowest after {worst} ms");
+/// Shows progress until the time is over.
+fn tell(name: &str, seconds: u64, users: &Load) {
+    let before = users.acked();
+    for passed in 1..=seconds {
+        pass(Duration::from_secs(1));
+        if passed % PROGRESS_SECONDS == 0 {
+            eprintln!("{name}: {passed} of {seconds} s, {} messages acknowledged", users.acked() - before);
+        }
     }
+}
+
+/// What became of the messages of honest users.
+fn served(answers: impl Iterator<Item = Answer>) -> Figures {
+    let (accepted, refused): (Vec<_>, Vec<_>) = answers.partition(|answer| answer.refusal.is_none());
+    if let Some(example) = refused.iter().find_map(|answer| answer.refusal.as_ref()) {
+        eprintln!("refused: {example}");
+    }
+    let mut figures = Figures::default();
+    figures.add("sent", (accepted.len() + refused.len()) as f64);
+    figures.add("refused", refused.len() as f64);
+    Times::from_iter(accepted).quantiles().into_iter().for_each(|(name, ms)| figures.add(name, ms));
+    figures
 }

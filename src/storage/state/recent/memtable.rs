@@ -3,7 +3,7 @@
 //! Why: these rows have the account as their key. So each message changes pages all over the file, and SQLite writes
 //! whole pages: with a thousand busy accounts, a commit of a thousand messages wrote 8 MiB. When 65,536 messages are
 //! written at a time, in the order of their keys, many rows share each page. On a machine with 2 cores that is 236,000
-//! entries a second instead of 80,000 (`scripts/lab/src/storage.rs`, a thousand accounts). Besides, most messages are
+//! entries a second instead of 80,000 (`measure storage`, a thousand accounts). Besides, most messages are
 //! delivered while they are in the memtable, and never reach the `inbox`.
 //!
 //! A crash loses nothing: `messages` contains the sender, the recipient, which of them erased the message, and, while

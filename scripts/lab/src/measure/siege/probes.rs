@@ -11,7 +11,7 @@ use socket2::{Domain, Socket, Type};
 
 use super::raid::{Raid, SOURCE};
 use super::verdict::Figures;
-use crate::{http, proc};
+use crate::http;
 
 /// How many honest users log in during an attack, from their own address and from the attacker's.
 pub const LOGINS: u32 = 79;
@@ -88,7 +88,7 @@ impl Probe {
             Self::Restart => {
                 let is_up = |status: &Status| status.replica(follower).is_some_and(|replica| replica.up);
                 // By then the attacker's connections wait at all ports.
-                proc::pass(time / 3);
+                drill::pass(time / 3);
                 cluster.kill(follower)?;
                 cluster.await_state("the follower is down", |status| !is_up(status))?;
                 let since = Instant::now();
@@ -119,7 +119,7 @@ fn alerts(cluster: &Cluster, time: Duration) -> Figures {
             refused += 1;
         }
         (sent, worst) = (sent + 1, worst.max(since.elapsed()));
-        proc::pass(ALERT_PAUSE);
+        drill::pass(ALERT_PAUSE);
     }
     let mut figures = Figures::default();
     figures.add("alerts", sent.into());
@@ -136,7 +136,7 @@ fn logins(address: SocketAddr, time: Duration) -> (usize, usize) {
             let logins: Vec<_> = (0..LOGINS)
                 .map(|n| {
                     scope.spawn(move || {
-                        proc::pass((begun + time * n / LOGINS).saturating_duration_since(Instant::now()));
+                        drill::pass((begun + time * n / LOGINS).saturating_duration_since(Instant::now()));
                         let since = Instant::now();
                         log_in(address, source, n).is_ok_and(|()| since.elapsed() <= LOGIN_WAIT)
                     })
@@ -177,7 +177,7 @@ fn deliver(address: SocketAddr, time: Duration) -> anyhow::Result<Option<Duratio
             return Ok(asked.map(|asked| asked.elapsed()));
         }
         read += line.len();
-        proc::pass(Duration::from_secs_f64(read as f64 / READ_BYTES_PER_SECOND).saturating_sub(since.elapsed()));
+        drill::pass(Duration::from_secs_f64(read as f64 / READ_BYTES_PER_SECOND).saturating_sub(since.elapsed()));
     }
     Ok(None)
 }

@@ -6,12 +6,12 @@ use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::sync::mpsc::{Receiver, Sender};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, anyhow};
 use drill::{LineClient, Reply};
 use rustix::process::nice;
 use socket2::{Domain, Socket, Type};
 
-use crate::proc;
+use crate::{ANSWER_WAIT, proc};
 
 /// Where the attacker lives; honest users are at 127.0.0.1.
 pub const SOURCE: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 66);
@@ -24,10 +24,6 @@ const NICE: i32 = 19;
 const SHARE_MAX: f64 = 0.5;
 /// How often the attacker looks at its processor time, which the kernel counts in steps of 10 ms.
 const LOOK_INTERVAL: Duration = Duration::from_millis(5);
-/// An answer while the attack is prepared.
-const ANSWER_WAIT: Duration = Duration::from_secs(60);
-/// Requests that are sent before their answers are read.
-const AT_ONCE: usize = 200;
 
 /// The addresses of all replicas, the leader's first.
 pub struct Ports {
@@ -84,7 +80,7 @@ impl Raid {
         if self.looked.elapsed() >= LOOK_INTERVAL {
             let used = proc::cpu_of("thread-self")?.saturating_sub(self.used_before);
             let due = used.div_f64(SHARE_MAX);
-            proc::pass(due.saturating_sub(self.begun.elapsed()).min(self.left()));
+            drill::pass(due.saturating_sub(self.begun.elapsed()).min(self.left()));
             self.looked = Instant::now();
         }
         Ok(!self.left().is_zero())
@@ -96,18 +92,7 @@ impl Raid {
 
     /// Asks the leader for something before the attack begins, and has to be answered `ok`.
     pub fn prepare(&self, requests: impl IntoIterator<Item = String>) -> anyhow::Result<Vec<Reply>> {
-        let mut client = LineClient::connect(self.at.clients[0], ANSWER_WAIT)?;
-        let requests: Vec<String> = requests.into_iter().collect();
-        let mut replies = Vec::with_capacity(requests.len());
-        for batch in requests.chunks(AT_ONCE) {
-            client.send(&batch.join("\n"))?;
-            for request in batch {
-                let reply = client.reply()?;
-                ensure!(reply.is_ok(), "{request} was answered {}", reply.last);
-                replies.push(reply);
-            }
-        }
-        Ok(replies)
+        Ok(LineClient::connect(self.at.clients[0], ANSWER_WAIT)?.request_all(requests)?)
     }
 
     /// A connection from the attacker's address that does not wait for the other side. `receive_bytes` is the size of its receive

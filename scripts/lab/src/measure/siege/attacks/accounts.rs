@@ -8,7 +8,6 @@ use drill::LineClient;
 use super::super::probes;
 use super::super::raid::{Raid, id_of};
 use super::super::swarm::{Next, everywhere, once, pipelined, users};
-use crate::proc;
 
 /// Ids in one `erase`.
 const ERASED_IDS: usize = 900;
@@ -58,7 +57,7 @@ pub fn deliver(raid: &mut Raid) -> anyhow::Result<()> {
         for _ in 0..MAIL_AT_ONCE {
             client.reply()?;
         }
-        proc::pass((begun + MAIL_INTERVAL * n).saturating_duration_since(Instant::now()));
+        drill::pass((begun + MAIL_INTERVAL * n).saturating_duration_since(Instant::now()));
         if !raid.goes_on()? {
             break;
         }

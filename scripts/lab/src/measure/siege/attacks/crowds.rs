@@ -7,7 +7,6 @@ use drill::{DrillError, LineClient, wait_until};
 use super::super::probes;
 use super::super::raid::{CONNECTIONS_MAX, Raid};
 use super::super::swarm::{Next, Swarm, everywhere, once, pipelined};
-use crate::proc;
 
 /// Connections that never read.
 const DEAF: usize = 2_000;
@@ -72,6 +71,6 @@ pub fn squatters(raid: &mut Raid) -> anyhow::Result<()> {
     }
     raid.begin()?;
     raid.count("connections", raid.held.len() as u64);
-    proc::pass(raid.left());
+    drill::pass(raid.left());
     Ok(())
 }

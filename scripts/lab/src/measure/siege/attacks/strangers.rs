@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use super::super::probes;
 use super::super::raid::Raid;
 use super::super::swarm::{Next, Swarm, everywhere, once, pipelined};
-use crate::proc;
 
 /// Accounts for a regex to look at.
 const ACCOUNTS: usize = 5_000;
@@ -16,7 +15,7 @@ const SILENT_MAX: usize = 3_000;
 
 pub fn nothing(raid: &mut Raid) -> anyhow::Result<()> {
     raid.begin()?;
-    proc::pass(raid.left());
+    drill::pass(raid.left());
     Ok(())
 }
 
@@ -63,7 +62,7 @@ pub fn internal(raid: &mut Raid) -> anyhow::Result<()> {
     let begun = Instant::now();
     let interval = Duration::from_secs(1) / DIALS_PER_SECOND;
     for n in 0.. {
-        proc::pass((begun + interval * n).saturating_duration_since(Instant::now()));
+        drill::pass((begun + interval * n).saturating_duration_since(Instant::now()));
         if !raid.goes_on()? {
             break;
         }

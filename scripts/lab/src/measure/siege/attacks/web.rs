@@ -8,7 +8,7 @@ use anyhow::Context as _;
 
 use super::super::raid::Raid;
 use super::super::swarm::{Next, Swarm};
-use crate::{http, proc};
+use crate::http;
 
 /// For each replica: more than it has memory for.
 const SLOW_UPLOADS: usize = 100;
@@ -34,7 +34,7 @@ pub fn slow_uploads(raid: &mut Raid) -> anyhow::Result<()> {
             raid.held.push(stream);
             raid.count("connections", 1);
         }
-        proc::pass(Duration::from_secs(1).min(raid.left()));
+        drill::pass(Duration::from_secs(1).min(raid.left()));
     }
     Ok(())
 }

@@ -1,0 +1,93 @@
+//! Writes a history into the directories of a cluster: the same entries into each, logged and applied. To send it would take longer
+//! than to measure with it. Its files lie in the page cache afterwards.
+
+use std::thread;
+use std::time::{Duration, SystemTime};
+
+use anyhow::Context;
+use drill::{Cluster, pass};
+use plainsong::consensus::{Batch, Body, Entry, Index, ReplicaId};
+use plainsong::machine::{MachineStorage, Origin, apply, payload};
+use plainsong::storage::{self, Opened};
+
+use super::times::Times;
+use super::{cluster, proc};
+
+const BATCH: u64 = 5_000;
+/// Senders and recipients of [`direct_messages`].
+pub const ACCOUNTS: u64 = 1_000;
+/// The name of a drill's cluster, see its configuration.
+const CLUSTER: &str = "drill";
+
+/// The command of an entry, by its number. An account has the number of its entry, plus the second argument.
+pub type Said = dyn Fn(u64, u64) -> String + Sync;
+
+/// Accounts, and then messages of any of them to any other one: the worst for the pages of the views.
+pub fn direct_messages(text_bytes: usize) -> impl Fn(u64, u64) -> String + Sync {
+    move |n, before| {
+        let mut random = fastrand::Rng::with_seed(n);
+        let (from, to) = (random.u64(1..=ACCOUNTS), random.u64(1..=ACCOUNTS));
+        match n {
+            ..=ACCOUNTS => format!("|1|user{n}"),
+            _ => format!("user{from}#{}|5|user{to}|{}", before + from, "x".repeat(text_bytes)),
+        }
+    }
+}
+
+/// A cluster of one replica that serves these entries.
+pub fn alone(entries: u64, said: &Said) -> anyhow::Result<Cluster> {
+    let mut cluster = stopped(&[entries], said)?;
+    cluster.spawn(1)?;
+    cluster.await_leader()?;
+    Ok(cluster)
+}
+
+/// A cluster that does not run. Each replica has so many of the entries.
+pub fn stopped(entries: &[u64], said: &Said) -> anyhow::Result<Cluster> {
+    let mut cluster = cluster(u16::try_from(entries.len())?)?;
+    // What each has applied is committed a moment later.
+    pass(Duration::from_secs(1));
+    cluster.kill_all(&cluster.ids())?;
+    let open = |id: u16| storage::open(&cluster.data_dir(id), ReplicaId(id), CLUSTER);
+    let replicas = cluster.ids().into_iter().map(open).collect::<Result<Vec<_>, _>>()?;
+    let first = &replicas[0].recovered;
+    let ((term, _), member, boot, last) =
+        (*first.term_starts.last().context("a founded cluster")?, first.me, first.boot, first.last);
+    let time = chat::Millis::from_system_time(SystemTime::now()).0;
+    let entry = &|n: u64| {
+        let body = Body::Command(payload::encode(Origin { member, boot, n }, &said(n, last.0)).freeze());
+        Entry { index: Index(last.0 + n), term, time, body }
+    };
+    thread::scope(|scope| {
+        let start = |(opened, entries): (Opened, &u64)| {
+            let entries = *entries;
+            scope.spawn(move || fill(opened, last, entries, entry))
+        };
+        let fillings: Vec<_> = replicas.into_iter().zip(entries).map(start).collect();
+        fillings.into_iter().try_for_each(|filling| filling.join().expect("filling does not panic"))
+    })?;
+    println!("filled|bytes_per_entry={}", proc::bytes_in(&cluster.data_dir(1))? / entries[0]);
+    Ok(cluster)
+}
+
+fn fill(opened: Opened, last: Index, total: u64, entry: impl Fn(u64) -> Entry) -> anyhow::Result<()> {
+    let Opened { mut log, mut state, .. } = opened;
+    anyhow::ensure!(
+        log.last() == last && state.applied() == last,
+        "the replicas ended at different entries: try again"
+    );
+    let (mut logging, mut applying) = (Times::default(), Times::default());
+    for from in (1..=total).step_by(usize::try_from(BATCH)?) {
+        let batch = [Batch { append: (from..(from + BATCH).min(total + 1)).map(&entry).collect(), ..Batch::default() }];
+        logging.add(|| log.write(&batch))?;
+        applying.add(|| {
+            let mut effects = Vec::new();
+            state.begin()?;
+            batch[0].append.iter().try_for_each(|entry| apply(&mut state, entry, &mut effects).map(drop))?;
+            anyhow::Ok(state.commit().map(drop)?)
+        })?;
+    }
+    let [log, state] = [logging, applying].map(|times| total as f64 / times.0.iter().sum::<Duration>().as_secs_f64());
+    println!("fill|entries={total}|log_per_s={log:.0}|state_per_s={state:.0}");
+    Ok(())
+}
