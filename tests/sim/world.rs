@@ -31,6 +31,8 @@ pub const MS: Time = 1_000;
 pub const SECOND: Time = 1_000 * MS;
 /// How often it is looked at whether a healthy majority serves.
 const WATCH: Time = 250 * MS;
+/// As `REMEMBERED` in `replica/upkeep/disks.rs`.
+const SLOW_REMEMBERED: Time = 3 * SECOND;
 /// A run with more events is in an endless loop. Clients that are refused for ten minutes, and try again at once, cause 5,200,000.
 const EVENTS_MAX: u64 = 20_000_000;
 
@@ -360,10 +362,12 @@ impl World {
         let enough = is_enough(voters) && newer.all(|replica| is_enough(&replica.node().voters()));
         let serves = connected && quiet && !voters.is_empty() && enough && self.clients_on;
         let disturbed = self.hosts.iter().map(|h| h.disturbed).max().unwrap_or(0);
+        // A disk counts as slow for some seconds after its last slow write.
+        let is_trusted = |host: &Host| now >= host.hung_disk_until.max(host.slow_disk_until) + SLOW_REMEMBERED;
         // With views, the leader waits for every disk.
         let hangs = self
             .leader()
-            .filter(|_| self.style.mode == Mode::Quorum)
+            .filter(|_| self.style.mode == Mode::Quorum && healthy.iter().all(|h| is_trusted(&self.hosts[*h])))
             .filter(|h| self.hosts[*h].hung_disk_until > now && self.is_storing(*h));
         let committed = self.judge.ledger.committed();
         self.judge.service.look(now, serves.then_some(healthy), hangs, disturbed, committed);
