@@ -11,8 +11,8 @@
 //! A cluster that is new has no previous release: its founding record allows what all founders read.
 //!
 //! # To add a kind of entry
-//! 1. Add a [`FormatStep`] to [`Formats::RELEASED`], with the tables that it needs.
-//! 2. Let its `needs` return the new number for the new command. Until the step is allowed, such a request is refused.
+//! 1. Add a [`FormatStep`] to `STEPS`, with the tables that it needs.
+//! 2. Let `needs` return the new number for the new command. Until the step is allowed, such a request is refused.
 //!
 //! A step can also change the rules for requests that exist already: they ask for [`chat::Storage::steps`]. Then `wants`
 //! returns the number. Until the step is allowed, such a request has the effect that it had before.
@@ -33,7 +33,7 @@
 
 use std::sync::OnceLock;
 
-use chat::{AccountChange, Change, Command, Context, MessageChange, MessageRequest, RoomChange, RoomRequest};
+use chat::{AccountChange, Change, Command, Context, MessageChange, RoomChange, RoomRequest};
 
 use crate::consensus::Format;
 
@@ -114,21 +114,32 @@ fn needs(command: &Command) -> Format {
     match command {
         Command::Send { context, .. } if context.file.is_some() => FILES,
         Command::Send { context, .. } if *context != Context::default() => Format(2),
-        Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => PUSHES,
-        Command::Change {
-            change:
-                Change::Message(MessageRequest { change: MessageChange::Unsend, .. })
-                | Change::Room(RoomRequest { change: RoomChange::Offer, .. }),
-            ..
-        } => Format(chat::OFFERS),
-        Command::Change { change: Change::Tidying(_), .. } => Format(6),
-        Command::Change { change: Change::Message(_) | Change::Choice(_), .. } => Format(2),
-        Command::Change { change: Change::Room(RoomRequest { change: RoomChange::Notify(_), .. }), .. } => Format(2),
+        Command::Change { change, .. } => change_needs(change),
+        Command::Pushed(_) => PUSHES,
         Command::Operator { change: AccountChange::EndRoom, .. } => Format(1),
         Command::Operator { change: AccountChange::Suspend | AccountChange::Resume, .. } | Command::Notice { .. } => {
             NOTICES
         }
         _ => Format(u64::from(command.under().is_some())),
+    }
+}
+
+/// Names every change, so that a new one does not compile without its step.
+fn change_needs(change: &Change) -> Format {
+    use RoomChange::{End, Join, Leave, Notify, Offer, Open, Owner, Topic};
+    match change {
+        Change::Room(request) => match request.change {
+            Join(_) | Leave(_) | Topic(_) | Open(_) | Owner(_) | End => Format(0),
+            Notify(_) => Format(2),
+            Offer => Format(chat::OFFERS),
+        },
+        Change::Message(request) => match request.change {
+            MessageChange::Edit(_) | MessageChange::React(_) | MessageChange::Unreact(_) => Format(2),
+            MessageChange::Unsend => Format(chat::OFFERS),
+        },
+        Change::Choice(_) => Format(2),
+        Change::Tidying(_) => TIDYING,
+        Change::Push(_) => PUSHES,
     }
 }
 
