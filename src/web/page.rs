@@ -52,7 +52,7 @@ const SOURCES: &[(&str, &str)] = files! {
     "tools.js" "wire.js" "worker.js" "write.js"
 };
 
-/// A file without what only people read: comments, types and indentation are a third of its bytes. Lines keep their numbers.
+/// A file without what only people read: comments, types and spaces are a third of its bytes. Lines keep their numbers.
 fn lean(name: &str, source: &str) -> String {
     let mut is_inside = false;
     let code = source.lines().map(str::trim).map(|line| {
@@ -62,8 +62,10 @@ fn lean(name: &str, source: &str) -> String {
             "\n".to_owned()
         } else if name.ends_with(".css") {
             line.replace(" { ", "{").replace(": ", ":").replace("; ", ";").replace(" }", "}") + "\n"
+        } else if name.ends_with(".js") {
+            tight(&untyped(line)) + "\n"
         } else {
-            untyped(line) + "\n"
+            line.to_owned() + "\n"
         }
     });
     code.collect()
@@ -74,6 +76,20 @@ fn untyped(line: &str) -> String {
     let mut parts = line.split("/** @type ");
     let first = parts.next().into_iter();
     first.chain(parts.map(|part| part.split_once("*/ ").expect("a type ends on its line").1)).collect()
+}
+
+/// A line of a script without the spaces around its signs, up to where a string, a regex or a comment may begin.
+fn tight(line: &str) -> String {
+    let (code, rest) = line.split_at(line.find(['\'', '"', '`', '/']).unwrap_or(line.len()));
+    let is_sign = |letter: char| "=,:(){}&|?>".contains(letter);
+    let mut tight = String::new();
+    for word in code.split(' ') {
+        if !(tight.is_empty() || tight.ends_with(is_sign) || word.starts_with(is_sign)) {
+            tight.push(' ');
+        }
+        tight.push_str(word);
+    }
+    tight + rest
 }
 
 /// The file at a path.
@@ -111,7 +127,7 @@ impl PageFile {
         }
     }
 
-    /// The page may connect only to the replicas. A person who signs out at one address is signed out at all: so it may show the
+    /// The page may connect only to the replicas. *Sign out* at one address holds for all: so it may show the
     /// other addresses in frames, and learns them from here. Pages of `origins` may show only [`OUT`] in a frame.
     fn policy<'a>(&self, urls: impl Iterator<Item = &'a str>, origins: &[String]) -> String {
         let urls: Vec<_> = urls.filter(|url| is_site(url)).map(|url| url.trim_end_matches('/')).collect();
@@ -148,8 +164,10 @@ mod tests {
     fn a_browser_gets_no_comments_and_the_right_numbers_of_lines() {
         let script =
             "// @ts-check\n\n/** A\n * b */\nlet a = 1; // one\n  /** @type {string} */\n  let b = 'http://x';\n";
-        assert_eq!(lean("a.js", script), "\n\n\n\nlet a = 1; // one\n\nlet b = 'http://x';\n");
-        assert_eq!(lean("a.js", "f((/** @type {A} */ a, /** @type {B} */ b) => a * b);"), "f((a, b) => a * b);\n");
+        assert_eq!(lean("a.js", script), "\n\n\n\nlet a=1; // one\n\nlet b='http://x';\n");
+        assert_eq!(lean("a.js", "f((/** @type {A} */ a, /** @type {B} */ b) => a * b);"), "f((a,b)=>a * b);\n");
+        assert_eq!(lean("a.js", "if (a) return `b, c` + /d, e/;"), "if(a)return `b, c` + /d, e/;\n");
+        assert_eq!(lean("a.html", "  <p>Hello, you"), "<p>Hello, you\n");
         assert_eq!(lean("a.css", "/* A */\n  a :is(b) { top: 0; content: ' x' }"), "\na :is(b){top:0;content:' x'}\n");
         for (name, script) in SOURCES {
             let is_code_behind = |line: &str| line.trim_start().starts_with("/*") && !line.trim_end().ends_with("*/");
