@@ -14,20 +14,22 @@ type Chat = { name: string; newest: number; read: number; unread: number; topic:
 type Unsent = { key: string; chat: string; text: string; after: number; time: number; error?: string; original?: number; isBegun?: boolean };
 /**
  * A file that is to be sent to a chat, with a `text`. `body`: its bytes, once they were checked. `done`: the part that is sent, from
- * 0 to 1. `error`: why it is not sent. It was refused, or no replica has answered.
+ * 0 to 1. `error`: why it is not sent. It was refused, or no replica has answered. `forms`: a photo as it was drawn again, and its original.
  */
 type Upload = {
   key: string; chat: string; file: File; name: string; text: string; done: number; body?: Blob; isSent?: boolean; isRefused?: boolean;
-  error?: string; stop?: () => void;
+  error?: string; stop?: () => void; forms?: { body: Blob; name: string }[];
 };
 /** Some accounts that have reacted, and the number of `others`. */
 type Reaction = { kind: string; names: string[]; others: number };
+/** The file of a message. */
+type Attached = { bytes: number; type: string; name: string };
 /** What is known about a line. `fresh` is its next text, until a replica has answered. */
-type Known = { reactions: Reaction[]; file?: { bytes: number; type: string; name: string }; original?: number; isCall?: boolean; isEdited?: boolean; fresh?: string };
+type Known = { reactions: Reaction[]; file?: Attached; original?: number; isCall?: boolean; isEdited?: boolean; fresh?: string };
 /** A line. Or a note, a day or a separator: each has only some of these. */
 type Item = Line & Partial<Known> & {
   key?: string; note?: string; day?: string; isNew?: boolean; begun?: number; state?: string; error?: string; isNext?: boolean;
-  isMine?: boolean; quoted?: Line | null;
+  isMine?: boolean; quoted?: Line | null; replies?: Line[]; isUnfolded?: boolean; by?: string; names?: string[];
 };
 
 type Named = { name: string };
@@ -65,22 +67,26 @@ type Offer = { key: string; name: string; topic: string };
 
 /** An element that the page has made: what is read of it is there. */
 type Row = {
-  firstChild: Row; lastChild: Row; children: HTMLCollectionOf<Row>; key?: string; sign: string; item: Item;
+  firstChild: Row; lastChild: Row; children: HTMLCollectionOf<Row>; key?: string; value?: string; sign: string; item: Item;
   getElementsByClassName(name: string): HTMLCollectionOf<Row>;
 } & HTMLElement;
+type Field = HTMLInputElement | HTMLTextAreaElement;
+/** What a suggestion puts into its field, and its name, if that is another. */
+type Choice = [text: string, name?: string];
 /** The elements of the page by their ids. */
 type Page = { [id: string]: Row; problem: Row & { timer?: number } }
-  & { message: HTMLTextAreaElement; level: HTMLSelectElement; more: HTMLDetailsElement }
+  & { message: HTMLTextAreaElement; level: HTMLSelectElement; usual: HTMLSelectElement; manual: HTMLTemplateElement; more: HTMLDetailsElement }
   & Record<'name' | 'password' | 'open' | 'file', HTMLInputElement> & Record<'open' | 'message', { oninput(): void }>
   & Record<'in' | 'up' | 'notify', HTMLButtonElement> & Record<'room' | 'account' | 'picture', HTMLDialogElement>
-  & Record<'sign' | 'say', HTMLFormElement>;
+  & Record<'sign' | 'say' | 'find', HTMLFormElement>;
 
 /**
  * A text, or what an element is made of. A `mark`, such as a backtick, is not seen, but copied: no letter is left out. A `width` is
- * in letters.
+ * in letters, a `value` the number of an item.
  */
 type Part = string | {
-  tag: 'a' | 'blockquote' | 'code' | 'em' | 'span' | 'strong'; look?: string; link?: string; width?: number; inside: Part[];
+  tag: 'a' | 'blockquote' | 'code' | 'em' | 'li' | 'ol' | 's' | 'span' | 'strong' | 'ul'; look?: string; link?: string; width?: number;
+  value?: number; inside: Part[];
 };
 /** Lines, and what makes parts of them. */
 type Show = (text: string) => Part[];

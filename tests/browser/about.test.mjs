@@ -340,3 +340,33 @@ test('the quote of an old line follows its correction and its end', () => {
   bob.talk.about.erase(first);
   assert.equal(quote(), null);
 });
+
+for (const refusal of ['err|BAD_REQUEST|no such op', 'retry|UPGRADING|not all replicas know it']) {
+  test(`a message that cannot be taken back stays, and the page says so: ${refusal}`, () => {
+    const fake = new Fake();
+    const [ann] = [joined(fake, 'ann'), joined(fake, 'bob')];
+    ann.talk.show('bob');
+    ann.talk.outbox.say('hunter2', ann.now);
+    ann.settle();
+    fake.do_unsend = () => refusal;
+    ann.talk.about.erase(fake.said[0].id, 'unsend');
+    ann.settle();
+    assert.match(ann.talk.problem, /^Not erased: .* Both of you can still read it/);
+    assert.deepEqual([ann.texts(), ann.talk.requests.later], [['hunter2'], []]);
+  });
+}
+
+test('the default of a room was unknown if its first message overtook the list of chats', () => {
+  const fake = new Fake();
+  const ann = joined(fake, 'ann');
+  const bob = joined(fake, 'bob', '#pager');
+  Object.assign(fake.rooms.get('#pager') ?? {}, { level: 'all' });
+  const phone = fake.connect();
+  for (const text of ['login|ann|secret', 'join|#pager']) phone.write(text);
+  bob.talk.outbox.say('db1 is down', bob.now);
+  ann.settle();
+  bob.settle();
+  bob.talk.outbox.say('db2 is down', bob.now);
+  ann.settle();
+  assert.equal(ann.told.at(-1), 'db2 is down');
+});

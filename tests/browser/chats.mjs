@@ -8,24 +8,16 @@ import { seen, testBoth } from './hands.mjs';
 import { box, button, fake, line, script, until } from './stage.mjs';
 
 /** @typedef {import('./stage.mjs').Page} Page */
-/** @typedef {import('./hands.mjs').Hand} Hand */
 
 /** @param {number} count @param {(at: number) => string} make */
 const many = (count, make) => Array.from({ length: count }, (_, at) => make(at));
 const stored = (/** @type {Page} */ page) => page.evaluate(() => JSON.stringify([{ ...localStorage }, { ...sessionStorage }]));
 
-/** Uses a button of the newest message, which has this text. @param {Hand} hand @param {Page} page @param {string} text @param {string} name */
-async function use(hand, page, text, name) {
-  await line(page, text).waitFor();
-  if (hand.isTouch) await line(page, text).tap();
-  await hand.press(button(page, name));
-}
-
 testBoth('an erased password came back without a majority, and stayed', async (hand) => {
   const bob = script('bob');
   const page = await hand.guest('ann', ['#ops', '#other']);
   bob('join|#ops', 'send|#ops|hello', 'send|#ops|hunter2');
-  await use(hand, page, 'hunter2', 'Reply');
+  await hand.use(page, 'hunter2', 'Reply');
   await page.getByText('Reply to bob: hunter2').waitFor();
   await until('it is stored', async () => (await stored(page)).includes('hunter2'));
   await hand.open(page, '#other');
@@ -70,7 +62,7 @@ testBoth('with 210 unread chats, nobody saw what a search had found, nor people'
   }
   assert.equal(await page.locator('nav button').count(), 210, 'all unread chats are still there');
   if (hand.isTouch) await hit.tap();
-  else for (const key of ['ArrowDown', 'Enter']) await page.keyboard.press(key);
+  else await page.keyboard.press('Enter');
   await seen(line(page, 'the team has a disk'));
   bob(`erase|${fake.said.at(-1)?.id}`);
   await until('an erased line is no hit', async () => !(await page.locator('#hits li').count()));
@@ -115,7 +107,7 @@ testBoth('a half-written correction was lost in another room, by a reload, and w
   const page = await hand.guest('ann', ['#ops', '#other']);
   script('ann')('send|#ops|the firts');
   await box(page, 'Message').fill('a draft');
-  await use(hand, page, 'the firts', 'Edit');
+  await hand.use(page, 'the firts', 'Edit');
   await box(page, 'Message').fill('the fir');
   const isThere = async (one = page) => {
     await one.getByText('Correct: the firts').waitFor();
@@ -148,7 +140,7 @@ testBoth('a thumb with and without U+FE0F were two reactions', async (hand) => {
   const counts = (/** @type {string} */ wanted) => until(wanted, async () => (await page.locator('.kinds button').allInnerTexts()).join() === wanted);
   bob(`react|${id}|👍\ufe0f`);
   await counts('👍\ufe0f 1');
-  await use(hand, page, 'lunch?', '👍');
+  await hand.use(page, 'lunch?', '👍');
   await until('other clients see one, too', () => fake.said[0].reactions?.get('👍\ufe0f')?.length === 2);
   cyd('join|#ops', `react|${id}|👍`);
   script('ann')(`react|${id}|👍`);

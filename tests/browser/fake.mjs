@@ -11,7 +11,7 @@ import { createHash } from 'node:crypto';
  *   mentioned?: string[], reactions?: Map<string, string[]>, file?: { name: string, type: string, body: Buffer },
  * }} Line
  */
-/** @typedef {{ name: string, topic: string, members: string[], isClosed?: boolean }} Room */
+/** @typedef {{ name: string, topic: string, members: string[], isClosed?: boolean, level?: string }} Room */
 /**
  * `keys` has the requests that were done under a key, and `read` how far each chat was read.
  * @typedef {{
@@ -34,7 +34,7 @@ import { createHash } from 'node:crypto';
 /** @typedef {Extract<keyof Fake, `do_${string}`>} ActName */
 
 /** Requests that the release before does not know. */
-const NEW = ['edit', 'react', 'unreact', 'reply', 'find', 'notify', 'block', 'unblock', 'push'];
+const NEW = ['edit', 'react', 'unreact', 'reply', 'find', 'notify', 'block', 'unblock', 'push', 'unsend'];
 /** Requests that a replica answers from its state, while pushes go on. */
 const READ = /^(chats|history|members)\||^notify$/;
 const MISSED = 'note|EVENTS_MISSED|ask again';
@@ -445,15 +445,16 @@ export class Fake {
       if (!this.rooms.get(chat)?.members.includes(me) && !this.accounts.has(chat)) return 'err|NOT_A_MEMBER|not a member';
       if (level === 'default') levels.delete(chat);
       else levels.set(chat, level);
-      const now = levels.get(chat) ?? usual(chat);
+      const now = levels.get(chat) ?? this.rooms.get(chat)?.level ?? usual(chat);
       this.push([me], `event|${chat}|${this.time()}|notify|${me}|${now}`, connection);
       return `ok|notify|${chat}|${now}`;
     }
     const calls = this.said.filter((line) => line.mentioned?.includes(me) && line.id > (read.get(this.chat(line, me)) ?? 0));
-    const names = new Set([...levels.keys(), ...calls.map((line) => this.chat(line, me))]);
+    const rooms = [...this.rooms.values()].filter(({ members }) => members.includes(me)).map(({ name }) => name);
+    const names = new Set([...levels.keys(), ...rooms, ...calls.map((line) => this.chat(line, me))]);
     const lines = [...names].flatMap((name) => {
       const own = calls.filter((line) => this.chat(line, me) === name);
-      const now = levels.get(name) ?? usual(name);
+      const now = levels.get(name) ?? this.rooms.get(name)?.level ?? usual(name);
       return own.length || now !== usual(name) ? `notify|${name}|${now}|${own.length}|${own.at(-1)?.id ?? 0}` : [];
     });
     connection.queue.push(...lines);
@@ -505,6 +506,26 @@ export class Fake {
     const room = this.rooms.get(lines[0].to);
     if (room) this.push(room.members, `event|${lines[0].to}|${this.time()}|erased|${name}|${ids}`, connection);
     return `ok|erase|${gone.length}`;
+  }
+
+  /** @type {Act} */
+  do_unsend(connection, [id], { name }) {
+    const line = this.line(id, name);
+    if (!line) return 'err|NO_SUCH_MESSAGE|none';
+    if (line.from !== name) return 'err|FORBIDDEN|not yours';
+    this.said = this.said.filter((other) => other !== line);
+    this.change(connection, line, 'erased', name, id);
+    return `ok|unsend|${id}`;
+  }
+
+  /** Only `notify`. @type {Act} */
+  do_set(connection, [name, what, level], { name: me }) {
+    const room = this.rooms.get(name);
+    if (room?.members[0] !== me) return 'err|FORBIDDEN|not the owner';
+    assert.equal(what, 'notify');
+    room.level = level;
+    this.push(room.members.filter((member) => !this.accounts.get(member)?.levels.has(name)), `event|${name}|${this.time()}|notify|${me}|${level}`, connection);
+    return `ok|set|${name}`;
   }
 
   /** @type {Act} */

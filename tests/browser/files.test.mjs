@@ -4,7 +4,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { fileName, isPicture, sizeOf } from '../../src/web/page/files.js';
+import { fileName, sizeOf } from '../../src/web/page/files.js';
+import { isPicture } from '../../src/web/page/pictures.js';
 import { Fake } from './fake.mjs';
 import { joined } from './pages.mjs';
 

@@ -3,7 +3,7 @@
 
 import { test } from 'node:test';
 
-import { PASSWORD, PHONE, box, button, device, doors, script, until, visit } from './stage.mjs';
+import { PASSWORD, PHONE, box, button, device, doors, line, script, until, visit } from './stage.mjs';
 
 /** @typedef {import('./stage.mjs').Page} Page */
 /** @typedef {import('./stage.mjs').Locator} Locator */
@@ -64,6 +64,13 @@ export class Hand {
     await touch.detach();
   }
 
+  /** Uses a button of the newest message, which has this text. @param {Page} page @param {string} text @param {string} name */
+  async use(page, text, name) {
+    await line(page, text).waitFor();
+    if (this.isTouch) await line(page, text).tap();
+    await this.press(button(page, name));
+  }
+
   /** @param {Page} page */
   send = (page) => this.press(this.isTouch ? button(page, 'Send') : box(page, 'Message'));
 }
@@ -75,6 +82,12 @@ export class Hand {
 export function testBoth(name, run) {
   test(`${name}, by keys`, { skip: !IS_FULL }, (context) => run(new Hand(false), context));
   test(`${name}, by touch on a phone`, (context) => run(new Hand(true), context));
+}
+
+/** For tests in which keys and taps take different ways, in all tiers. @param {string} name @param {(hand: Hand) => Promise<void>} run */
+export function testEach(name, run) {
+  test(`${name}, by keys`, () => run(new Hand(false)));
+  test(`${name}, by touch on a phone`, () => run(new Hand(true)));
 }
 
 /** Waits until a person sees it without scrolling. @param {Locator} target */

@@ -53,9 +53,9 @@ testBoth('pictures that were scrolled past blocked the one in view', async (hand
   const page = await hand.guest('ann', ['#quiet', '#ops'], address);
   const png = await page.screenshot({ clip: { x: 0, y: 0, width: 32, height: 20 } });
   const account = fake.accounts.get('ann') ?? assert.fail('no account');
-  // The first is wanted. The others would take two minutes.
+  // The first is wanted. The others would take a minute, and are just small enough to load without a click.
   for (let at = 0; at < 30; at++) {
-    fake.upload('#ops', new URLSearchParams({ file: `${at}.png` }), Buffer.concat([png], at < 5 ? 100_000 : 1e6), account);
+    fake.upload('#ops', new URLSearchParams({ file: `${at}.png` }), Buffer.concat([png], at < 5 ? 100_000 : 500_000), account);
   }
   flush();
   down.rate = DOWNLINK;

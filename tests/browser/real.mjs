@@ -106,11 +106,8 @@ export async function sign(page, how, name) {
 /** @param {Page} page @param {string} name */
 export async function open(page, name) {
   await box(page, 'Open').fill(name);
-  await box(page, 'Open').press('Enter');
-  const create = button(page, 'Create');
-  await create.or(page.getByPlaceholder(`Message ${name}`)).first().waitFor();
-  if (await create.isVisible()) await create.click();
-  await box(page, 'Message').waitFor();
+  await page.locator(`#lists button[value="${name}"]:visible`).click();
+  await page.getByPlaceholder(`Message ${name}`).waitFor();
 }
 
 /** @param {Page} page @param {string} text */

@@ -69,6 +69,7 @@ test('a wrong password is told in a sentence', async () => {
 test('a replica that is killed while a line is typed costs nothing', async () => {
   const carol = await guest(1, 'carol', '#kill');
   await box(carol, 'Message').fill('it was the');
+  await until('the worker has its copy', () => carol.evaluate(async () => (await navigator.serviceWorker.ready).active?.state === 'activated'));
   await order('kill', 1);
   await box(carol, 'Message').press('End');
   await carol.keyboard.type(' log again');
@@ -323,6 +324,26 @@ test('a room is run from its title, and signing out leaves nothing', async () =>
   await until('all is gone there', () => other.evaluate(() => localStorage.length + sessionStorage.length === 0));
 });
 
+test('an owner lets all messages of a room alert, and a direct message is taken back for both', async () => {
+  const [tom, una] = [await guest(1, 'tom', '#pager'), await guest(2, 'una', '#pager')];
+  await button(tom.getByRole('main'), '#pager').click();
+  await tom.getByLabel('Default for members').selectOption('All messages');
+  await button(una.getByRole('main'), '#pager').click();
+  for (const page of [tom, una]) {
+    await until('it is the level', async () => (await page.getByLabel('Alert me to').inputValue()) === 'all');
+    await page.keyboard.press('Escape');
+  }
+  await open(tom, 'una');
+  await say(tom, ':key: hunter2');
+  await chat(una, 'tom').click();
+  await line(una, '🔑 hunter2').waitFor();
+  await tom.getByText('sending').waitFor({ state: 'detached' });
+  await button(tom, 'Erase').press('Enter');
+  await button(tom.getByRole('dialog'), 'Erase').click();
+  for (const page of [tom, una]) await line(page, '🔑 hunter2').waitFor({ state: 'detached' });
+  assert.deepEqual(said(await lines(3, `login|una|${PASSWORD}`, 'history|tom')), []);
+});
+
 test('a direct message and a call by name notify, other lines and muted chats do not', async () => {
   const nina = await visit(1);
   await nina.addInitScript(() => {
@@ -389,9 +410,6 @@ test('everything works by keyboard alone', async () => {
   await box(page, 'Open').waitFor();
   await page.keyboard.type('#keys');
   await page.keyboard.press('Enter');
-  await page.getByText('There is no #keys. Create it?').waitFor();
-  await page.keyboard.press('Shift+Tab');
-  await page.keyboard.press('Enter');
   await box(page, 'Message').waitFor();
   await until('the message has the focus', () => box(page, 'Message').evaluate((it) => it === document.activeElement));
   await page.keyboard.type('one');
@@ -412,9 +430,6 @@ test('everything works by keyboard alone', async () => {
   await line(page, 'one two').waitFor({ state: 'detached' });
   await page.keyboard.press('Control+k');
   await page.keyboard.type('#keys2');
-  await page.keyboard.press('Enter');
-  await page.getByText('There is no #keys2. Create it?').waitFor();
-  await page.keyboard.press('Shift+Tab');
   await page.keyboard.press('Enter');
   await chat(page, '#keys2').waitFor();
 });
@@ -450,7 +465,7 @@ test('the page asks no other host, and is small', async () => {
   let bytes = 0;
   page.on('response', async (response) => (bytes += (await response.body()).length));
   await page.goto(url(1), { waitUntil: 'networkidle' });
-  assert.ok(bytes > 10_000 && bytes <= 155_000, `${bytes} bytes`);
+  assert.ok(bytes > 10_000 && bytes <= 170_000, `${bytes} bytes`);
   const known = replicas.map(({ door }) => `127.0.0.1:${door}`);
   assert.deepEqual([...requests].filter((host) => !known.includes(host)), []);
 });

@@ -18,7 +18,7 @@ import { accept } from './socket.mjs';
 
 const FOLDER = new URL(process.env.PLAINSONG_PAGE ?? '../../src/web/page/', import.meta.url);
 /** @type {Record<string, string>} */
-const TYPES = { html: 'text/html', js: 'text/javascript', css: 'text/css', png: 'image/png', webmanifest: 'application/manifest+json' };
+const TYPES = { html: 'text/html', js: 'text/javascript', css: 'text/css', png: 'image/png', txt: 'text/plain', webmanifest: 'application/manifest+json' };
 /** What the page may load and ask, as the server says it. */
 const [POLICY] = readFileSync(new URL('../../src/web/page.rs', import.meta.url), 'utf8').match(/(?<=")default-src [^"]+/) ?? [''];
 /** Every wait for something that must come: enough for a slow and busy machine. */
@@ -206,10 +206,7 @@ export async function sign(page, how, name, password = PASSWORD) {
 /** @param {Page} page @param {string} name */
 export async function open(page, name) {
   await box(page, 'Open').fill(name);
-  await box(page, 'Open').press('Enter');
-  const create = button(page, 'Create');
-  await create.or(page.getByPlaceholder(`Message ${name}`)).first().waitFor();
-  if (await create.isVisible()) await create.click();
+  await page.locator(`#lists button[value="${name}"]:visible`).click();
   await page.getByPlaceholder(`Message ${name}`).waitFor();
 }
 
@@ -225,3 +222,11 @@ export async function signOut(page, name) {
   await page.getByRole('button', { name }).last().click();
   await page.getByRole('button', { name: /^Sign out/ }).click();
 }
+
+/** The bytes of a picture. @param {Page} page @param {number} width @param {number} height */
+export const paint = async (page, width, height, type = 'image/png') => Buffer.from(await page.evaluate(([size, kind]) => {
+  const canvas = Object.assign(document.createElement('canvas'), size);
+  const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'));
+  for (const [at, fillStyle] of ['#1d6470', '#e8b04a'].entries()) Object.assign(pen, { fillStyle }).fillRect(0, (at * size.height) / 2, size.width, size.height);
+  return canvas.toDataURL(kind).split(',')[1];
+}, /** @type {const} */ ([{ width, height }, type])), 'base64');

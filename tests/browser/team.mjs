@@ -218,7 +218,7 @@ test('the second message of a chat was silent, and what one tab showed was told 
   assert.deepEqual([(await notes(page)).length, (await notes(other)).length], [2, 0]);
 });
 
-test('a muted room hid that somebody was mentioned, and the phone did not know that it was muted', async () => {
+test('a muted room hid a mention, and the phone did not know that it was muted', async () => {
   const context = await device();
   await countNotes(context);
   const page = await guest('ann', '#ops', context);
@@ -331,14 +331,12 @@ test('messages got reactions, replies and corrections, by keys alone', async () 
   await say(bob, 'who has the key?');
   await line(page, 'who has the key?').waitFor();
   await box(page, 'Message').press('Shift+Tab');
-  for (const key of ['ArrowLeft', 'ArrowLeft', 'ArrowLeft', 'ArrowLeft', 'Enter']) await page.keyboard.press(key);
+  for (const key of [...Array(5).fill('ArrowLeft'), 'Enter']) await page.keyboard.press(key);
   await bob.getByTitle('ann', { exact: true }).getByText('✅ 1').click();
   const both = page.getByRole('log').getByRole('button', { name: '✅ 2' });
   await both.waitFor();
   assert.equal(await both.getAttribute('title'), 'ann, bob');
-  await page.keyboard.press('ArrowRight');
-  await page.keyboard.press('ArrowRight');
-  await page.keyboard.press('Enter');
+  for (const key of [...Array(3).fill('ArrowRight'), 'Enter']) await page.keyboard.press(key);
   await page.keyboard.type('I hav it');
   await page.keyboard.press('Enter');
   await bob.getByRole('button', { name: 'bob⁩: who has the key?' }).waitFor();
@@ -371,7 +369,7 @@ test('nobody could point to a message', async () => {
   await line(page, 'line 699').hover({ position: { x: 2, y: 5 } });
   await button(page, 'Link').click();
   await until('the address names it', () => page.url().endsWith(`#ops/${fake.said[700].id}`));
-  // Somebody else opens it.
+  // Another account opens it.
   const phone = await device(PHONE);
   const other = await phone.newPage();
   await other.goto(address);
@@ -439,7 +437,7 @@ test('a long line made a phone too wide, and a filter hid who called', async () 
   assert.ok(!(await isTooWide(phone)));
   // An answer that is half written is one after a look at another chat.
   await box(phone, 'Message').fill('I look, @al');
-  await button(phone, 'all').tap();
+  await phone.getByRole('option', { name: '@all' }).tap();
   await button(phone, 'Chats').tap();
   await open(phone, '#other');
   await button(phone, 'Chats').tap();
@@ -460,11 +458,8 @@ test('a long line made a phone too wide, and a filter hid who called', async () 
   // By keys alone to what is found.
   await page.keyboard.press('Control+k');
   await page.keyboard.type('sentence');
-  await page.keyboard.press('Enter').catch(() => {});
-  await button(page, 'Cancel').click();
-  await button(page, 'Search messages').press('Enter');
+  await page.keyboard.press('Enter');
   await page.getByRole('button', { name: /#ops · bob/ }).waitFor();
-  for (let at = 0; at < 9 && !(await page.evaluate(() => document.activeElement?.closest('#hits'))); at++) await page.keyboard.press('ArrowDown');
   await page.keyboard.press('Enter');
   await page.getByPlaceholder('Message #ops').waitFor();
 });
@@ -511,7 +506,7 @@ test('the buttons of a message were on a phone only where it was tapped, and non
   assert.equal(await button(page, 'Reply').count(), 0);
   await line(page, 'one').tap();
   await button(page, '👍').tap();
-  await button(page, '👍 1').waitFor();
+  await button(page, '👍 1 reaction: ann').waitFor();
   assert.equal(await button(page, 'Reply').count(), 0);
   fake.isOld = true;
   await page.reload();
@@ -527,9 +522,11 @@ test('a typing error made a room, and nobody found the others', async () => {
   // All open rooms are there to be browsed.
   await button(page, '#general').waitFor();
   await box(page, 'Open').fill('#genral');
+  await button(page, 'Create #genral').waitFor();
+  // Without `#`, Enter only searches.
+  await box(page, 'Open').fill('genral');
   await box(page, 'Open').press('Enter');
-  await page.getByText('There is no #genral. Create it?').waitFor();
-  await button(page, 'Cancel').click();
+  await page.getByText('No message has all of this: genral').waitFor();
   assert.deepEqual([...fake.rooms.keys()], ['#general']);
   await page.keyboard.press('Control+k');
   await page.keyboard.type('geo');
@@ -537,12 +534,10 @@ test('a typing error made a room, and nobody found the others', async () => {
   await page.keyboard.press('Control+a');
   await page.keyboard.type('gener');
   await button(page, '#general').waitFor();
-  await page.keyboard.press('ArrowDown');
-  await page.keyboard.press('ArrowDown');
   await page.keyboard.press('Enter');
   await page.getByPlaceholder('Message #general').waitFor();
   await box(page, 'Message').pressSequentially('look, @geo');
-  await page.getByRole('main').getByText('george', { exact: true }).last().waitFor();
+  await page.getByRole('option', { name: '@george' }).waitFor();
   await box(page, 'Message').press('Tab');
   assert.equal(await box(page, 'Message').inputValue(), 'look, @george ');
 });

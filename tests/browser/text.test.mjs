@@ -2,12 +2,16 @@
 // How the page shows a text (src/web/page/text.js), without a browser: `node --test tests/browser/text.test.mjs`.
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { isCalled, shape } from '../../src/web/page/text.js';
+import { EMOJI, findEmoji, learnEmoji } from '../../src/web/page/emoji.js';
+import { flat, isCalled, shape } from '../../src/web/page/text.js';
 import { BREAK, pieces } from '../../src/web/page/wire.js';
 
 /** @typedef {Exclude<Part, string>} Made */
+
+learnEmoji(readFileSync(new URL('../../src/web/page/emoji.txt', import.meta.url), 'utf8'));
 
 /** @param {string} text */
 const shown = (text) => shape(text.replaceAll('\n', BREAK)).all();
@@ -87,6 +91,34 @@ test('bold and italic are what people mean by it', () => {
 test('lines behind > are a quote', () => {
   assert.deepEqual(all('blockquote', '> is *it* full?\n> really\nyes\n> 2\n>3 a > b'), ['is it full?\nreally\n', '2\n']);
   assert.deepEqual(all('strong', '> is *it* full?'), ['it']);
+});
+
+test('two or more lines behind a dash or a number are a list, and a diff is none', () => {
+  assert.deepEqual(all('li', 'To do:\n- a *b*\n* c\nand\n3. d\n4) e'), ['a b\n', 'c\n', 'd\n', 'e']);
+  assert.deepEqual(elements(shown('3. d\n4) e')).flatMap(({ value }) => value || []), [3, 4]);
+  assert.deepEqual(all('li', '- a\n  - b\n  - c'), ['a\n', 'b\n', 'c']);
+  for (const text of ['- 5 degrees', '-a\n-b', '- old\n- older\n+ new', 'a:\n  - b\n  - c', '```\n- a\n- b\n```']) assert.deepEqual(all('li', text), [], text);
+});
+
+test('text between two tildes on each side is struck', () => {
+  assert.deepEqual(all('s', '~~at *two*~~ at three (~~no~~)'), ['at two', 'no']);
+  for (const text of ['~/a ~/b', 'a~~b~~', '~~ a ~~', '~~~~', '`~~a~~`']) assert.deepEqual(all('s', text), [], text);
+});
+
+test('names of emoji are shown as emoji, but not in code, links and addresses', () => {
+  const text = (/** @type {string} */ typed) => shown(typed).map(seen).join('');
+  assert.equal(EMOJI.size, 300);
+  assert.equal(text(':warning: *:fire::fire: db1* (:+1:) :white_check_mark:done :nothing:'), '⚠️ 🔥🔥 db1 (👍) ✅done :nothing:');
+  for (const typed of ['root:x:0:0', 'std::link::a', '12:100:3', 'http://a.example/:x:', 'a  :x:\nb  :x:']) assert.equal(text(typed), typed);
+  assert.equal(text('`:x:`'), ':x:');
+});
+
+test('a whole name of an emoji is suggested first, and each emoji once', () => {
+  assert.deepEqual(findEmoji('star').slice(0, 2), [['⭐', ':star:'], ['🤩', ':star_struck:']]);
+  assert.deepEqual(findEmoji('ok')[0], ['🆗', ':ok:']);
+  assert.deepEqual(findEmoji('think'), [['🤔', ':thinking:']]);
+  assert.deepEqual(findEmoji('check').map(([emoji]) => emoji), ['🏁', '✅', '✔️', '☑️']);
+  assert.deepEqual(findEmoji('pp'), []);
 });
 
 test('a room and an address without http are links, and numbers, colours and C# are not', () => {
@@ -169,6 +201,10 @@ test('the state of an alert stands at the start of a line', () => {
   assert.deepEqual(alerts('Firing squads, FIRING\nFIRINGS x\nresolved it'), []);
 });
 
+test('a quote is one line without marks, in which struck text stays struck', () => {
+  assert.equal(flat(`:fire: *now*${BREAK}> ~~not~~ \`here\``), '🔥 now ~~not~~ here');
+});
+
 test('an action is shown without its command', () => {
   assert.deepEqual(shape('/me waves').first, ['waves']);
 });
@@ -182,7 +218,7 @@ test('a name is called as a whole', () => {
 });
 
 test('no letter is lost, so that a copy is what was typed', () => {
-  const words = ['*', '**', '_', '`', '```', '\n', '\n', '> ', '#', '  ', ' ', 'a', 'b.', '(', ')', 'www.a', 'http://a', '/', '#ops', 'FIRING ', '1', '\t'];
+  const words = ['*', '**', '_', '`', '```', '\n', '\n', '> ', '#', '  ', ' ', 'a', 'b.', '(', ')', 'www.a', 'http://a', '/', '#ops', 'FIRING ', '1', '\t', '- ', '1. ', '~~'];
   let seed = 1;
   const next = () => words[(seed = (seed * 48271) % 2147483647) % words.length];
   for (let round = 0; round < 5000; round++) {
@@ -192,7 +228,8 @@ test('no letter is lost, so that a copy is what was typed', () => {
 });
 
 test('8 KB of any sign take some milliseconds', () => {
-  const signs = ['*', '_', '#', '>', '`', '> ', '*a ', '_a ', '_a_', '`a', '*`', '*a`_', '#a ', '```', '(', 'http://a/)', '{', BREAK, '  a', '> \u2028', 'a\t', 'a\t\u2028'];
+  const signs = ['*', '_', '#', '>', '`', '> ', '*a ', '_a ', '_a_', '`a', '*`', '*a`_', '#a ', '```', '(', 'http://a/)', '{', BREAK, '  a', '> \u2028', 'a\t', 'a\t\u2028',
+    '~', '~~a ', ':', ':a:', ' ', '- \u2028', ' \u2028'];
   for (const text of signs.flatMap((sign) => [sign.repeat(8192 / sign.length), `http://a.example/${sign.repeat(8192 / sign.length)}x`])) {
     // The best of some: the machine may be busy.
     const times = Array.from({ length: 5 }, () => {

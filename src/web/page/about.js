@@ -2,12 +2,12 @@
 // What is said about messages: edits, reactions, and erasing them. Pure.
 
 import { plain } from './log.js';
-import { asText, mayHoldPassword, pieces, sentence } from './wire.js';
+import { BLOCKED, asText, mayHoldPassword, pieces, sentence } from './wire.js';
 
 /** Events about one message. */
 const ABOUT = ['file', 'replied', 'mentioned', 'edited', 'reacted', 'unreacted'];
-/** The other account has blocked this one. */
-const BLOCKED = { FORBIDDEN: 'You may not write here.' };
+/** A replica of an earlier release does not know `unsend`, or waits for the upgrade of another one. */
+const STAYS = 'Not erased: the server cannot take a message back until it is upgraded. Both of you can still read it.';
 
 export class About {
   /** @param {Talk} talk */
@@ -78,11 +78,11 @@ export class About {
     return true;
   }
 
-  /** @param {number} id */
-  erase(id) {
+  /** `unsend` also removes a direct message from the other mailbox. @param {number} id @param {'erase' | 'unsend'} op */
+  erase(id, op = 'erase') {
     const { talk } = this;
-    talk.act(['erase', id], ({ code }) => {
-      if (code && code !== 'NO_SUCH_MESSAGE') talk.fail(sentence(code));
+    talk.act([op, id], ({ code }) => {
+      if (code && code !== 'NO_SUCH_MESSAGE') talk.fail(sentence(code, { BAD_REQUEST: STAYS, UPGRADING: STAYS }));
       else talk.logs.amend([id]);
     });
   }

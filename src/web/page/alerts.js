@@ -28,7 +28,7 @@ export class Alerts {
     return this.levels.get(name) ?? (name.startsWith('#') ? 'mentioned' : 'all');
   }
 
-  /** The chats that alert nobody. @returns {string[]} */
+  /** The chats that never alert. @returns {string[]} */
   get muted() {
     return [...this.levels].filter(([, level]) => level === 'nothing').map(([name]) => name);
   }

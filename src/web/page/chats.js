@@ -15,6 +15,8 @@ export class Chats {
   since = [];
   /** @type {(() => void)[]} */
   awaited = [];
+  /** The chats of the last list. `all` also has those that only a message has named. @type {Set<string>} */
+  listed = new Set();
   isListed = false;
   isListing = false;
   /** Something has changed that the answer may not know. */
@@ -68,6 +70,7 @@ export class Chats {
   gone(name, why = '') {
     const { talk } = this;
     this.all.delete(name);
+    this.listed.delete(name);
     this.doubt();
     talk.logs.drop(name);
     talk.problem ||= why;
@@ -122,9 +125,12 @@ export class Chats {
       this.since.forEach((line) => this.count(line));
       this.all.forEach((chat) => (this.newest = Math.max(this.newest, chat.newest)));
       if (!this.isListed) talk.alerts.floor = this.newest;
+      // A room that was joined may have a default of its own.
+      else if (data.some(([, name]) => name.startsWith('#') && !this.listed.has(name))) talk.alerts.fetchLevels();
       // Some of the mentions that were counted may be read or erased.
       else if (talk.alerts.isMentioned) talk.alerts.count();
       this.isListed = true;
+      this.listed = new Set(fresh.keys());
       if (talk.open && !this.all.has(talk.open)) {
         if (isAll && talk.open.startsWith('#')) this.stayOutside(talk.open);
         else this.meet(talk.open);
@@ -137,7 +143,7 @@ export class Chats {
     });
   }
 
-  /** Lines that nobody has read, in all chats but muted ones, and the open one if `others`. */
+  /** Unread lines in all chats but muted ones, and the open one if `others`. */
   unread(others = false) {
     const { muted } = this.talk.alerts;
     const counted = [...this.all.values()].filter(({ name }) => !muted.includes(name) && !(others && name === this.talk.open));

@@ -1,9 +1,13 @@
 // @ts-check
 // Elements, by `textContent` alone: what people write never becomes markup.
 
+import { withEmoji } from './emoji.js';
 import { clock } from './log.js';
-import { isAction, isCalled, shape } from './text.js';
-import { BREAK, inside } from './wire.js';
+import { flat, isAction, isCalled, shape } from './text.js';
+import { hashOf, inside } from './wire.js';
+
+/** The colours of names, which are easy to tell apart. */
+const HUES = [0, 150, 285, 45, 210, 325, 95, 250, 20, 185];
 
 /** @template {string} K @param {K} id */
 export const $ = (id) => /** @type {Page[K]} */ (document.getElementById(id));
@@ -13,6 +17,14 @@ export const all = (selector, root = document) => /** @type {Row[]} */ ([...root
 
 /** The element of an event, or one around it. @param {Event} event @param {string} selector */
 export const around = ({ target }, selector) => /** @type {Row & HTMLButtonElement | null} */ (/** @type {Element} */ (target).closest(selector));
+
+export const isTouch = () => matchMedia('(pointer: coarse)').matches;
+
+/** Safari ends a composition before the key that accepts it, which has this code. @param {KeyboardEvent} event */
+export const isComposing = (event) => event.isComposing || event.keyCode === 229;
+
+/** Those that are shown. @param {string} selector @param {ParentNode} [root] */
+export const visible = (selector, root) => all(selector, root).filter((one) => one.offsetParent);
 
 /**
  * An element with properties and children.
@@ -25,6 +37,9 @@ export function el(tag, properties = {}, ...children) {
   return element;
 }
 
+/** @param {string | Node} content @param {Partial<HTMLButtonElement>} [properties] */
+export const button = (content, properties) => el('button', { type: 'button', ...properties }, content);
+
 /** Sets a text that differs: a screen reader would read the same one again. @param {Node} element @param {string} text */
 export function put(element, text) {
   if (element.textContent !== text) element.textContent = text;
@@ -32,17 +47,17 @@ export function put(element, text) {
 
 /**
  * Text from people, which may be written from right to left, and stays in its place.
- * @param {'a' | 'b' | 'p' | 'div' | 'span' | 'small'} tag @param {string} className @param {string} text
+ * @param {'a' | 'b' | 'p' | 'h2' | 'div' | 'span' | 'small'} tag @param {string} className @param {string} text
  */
 export const said = (tag, className, text) => el(tag, { className, dir: 'auto', textContent: text });
 
 /**
  * Makes the children of `parent` those of `items`, by their `key`, and touches only what differs.
- * @template {{ key?: string }} T @param {Row} parent @param {T[]} items @param {(item: T) => HTMLElement} make
+ * @template {{ key?: string }} T @param {Element} parent @param {T[]} items @param {(item: T) => HTMLElement} make
  * @param {(node: Row, item: T) => void} [update]
  */
 export function sync(parent, items, make, update) {
-  const old = new Map([...parent.children].map((child) => [child.key, child]));
+  const old = new Map(/** @type {Row[]} */ ([...parent.children]).map((child) => [child.key, child]));
   const nodes = items.map((item) => {
     const node = old.get(item.key) ?? /** @type {Row} */ (Object.assign(make(item), { key: item.key }));
     old.delete(item.key);
@@ -76,20 +91,31 @@ export function remember(root) {
   };
 }
 
-/** A name in a colour that is always its own. @param {string} className @param {string} name */
+/** The place in {@link HUES} of each name that was shown. @type {Map<string, number>} */
+const colours = new Map();
+
+/** A name in its colour. Its letters choose it, unless another name has it and others are free. @param {string} className @param {string} name */
 function person(className, name) {
+  let at = colours.get(name);
+  if (at === undefined) {
+    const taken = [...colours.values()];
+    at = hashOf(name, 359) % HUES.length;
+    while (taken.length < HUES.length && taken.includes(at)) at = (at + 1) % HUES.length;
+    colours.set(name, at);
+  }
+  // Yellow and green look lighter than red and blue.
   const element = said('b', className, name);
-  let hue = 0;
-  for (const letter of name) hue = (hue * 37 + Number(letter.codePointAt(0))) % 359;
-  element.style.setProperty('--hue', `${hue}`);
+  element.style.color = `hsl(${HUES[at]} 70% var(--name, ${HUES[at] > 30 && HUES[at] < 200 ? 25 : 40}%))`;
   return element;
 }
 
 /** @param {Part} part @returns {Node | string} */
 function made(part) {
   if (typeof part === 'string') return part;
-  const { tag, look = '', link, width, inside } = part;
-  const element = el(tag, { className: look }, ...inside.map(made));
+  const { tag, look = '', link, width, inside, ...more } = part;
+  const element = el(tag, { className: look, ...more }, ...inside.map(made));
+  // Keys can scroll it.
+  if (look === 'block') element.tabIndex = 0;
   if (width) element.style.width = `${width}ch`;
   // A room opens in the page.
   const away = link?.[0] !== '#' && { target: '_blank', rel: 'noopener noreferrer' };
@@ -106,7 +132,7 @@ function body(item) {
   if (place !== text) text.append(person('', item.from), ' ', place);
   if (!last.length && !isTall) return [text];
   text.classList.toggle('tall', isTall);
-  const more = el('button', { className: 'all', textContent: isTall ? 'Show all' : `Show all ${count} lines` });
+  const more = button(isTall ? 'Show all' : `Show all ${count} lines`, { className: 'all' });
   more.onclick = () => {
     place.replaceChildren(...all().map(made));
     text.classList.remove('tall');
@@ -122,16 +148,16 @@ function body(item) {
 
 /** A line of the conversation, a day, the unread line, or where a new account begins. @param {Item} item @param {string} chat */
 export function makeItem(item, chat) {
-  if (item.day) return el('div', { className: 'day', textContent: item.day });
-  if (item.isNew) return el('div', { className: 'new', textContent: 'New', role: 'separator', ariaLabel: 'New' });
+  if (item.day) return el('div', { className: 'day' }, item.day);
+  if (item.isNew) return el('div', { className: 'new', role: 'separator', ariaLabel: 'New' }, 'New');
   if (item.begun) {
     const text = `${inside(chat)} is a new account. Earlier messages were exchanged with a deleted one.`;
-    return el('div', { className: 'begun', role: 'separator', ariaLabel: text }, el('span', { textContent: text }));
+    return el('div', { className: 'begun', role: 'separator', ariaLabel: text }, el('span', {}, text));
   }
   if (item.note) {
     // An English sentence, also if it begins with a name in Hebrew.
-    const text = el('div', { className: 'text', dir: 'ltr', textContent: item.note });
-    return el('div', { className: 'line note' }, el('time', { textContent: clock(item.time) }), text);
+    const text = el('div', { className: 'text', dir: 'ltr' }, item.note);
+    return el('div', { className: 'line note' }, el('time', {}, clock(item.time)), text);
   }
   // Not *you* for one's own: an account can have that name.
   const name = person('who', item.from);
@@ -140,19 +166,29 @@ export function makeItem(item, chat) {
   return el('div', {}, el('time'), ' ', name, ' ', content, ' ', el('span', { className: 'tail' }));
 }
 
-/** One line of the message that is answered. @param {Item['quoted']} line */
+/** One line of another message, which leads to it. @param {Item['quoted']} line */
 function quote(line) {
-  const text = line ? `${inside(line.from)}: ${line.text.replaceAll(BREAK, ' ').slice(0, 200)}` : line === null ? 'an erased message' : '…';
-  return el('button', { className: 'quote', name: 'quote', textContent: `↪ ${text}`, disabled: !line, tabIndex: -1 });
+  const text = line ? `${inside(line.from)}: ${flat(line.text)}` : line === null ? 'an erased message' : '…';
+  return button(text, { className: 'quote', name: 'quote', value: `${line?.id}`, disabled: !line, tabIndex: -1 });
 }
 
-/** @param {Item['reactions'] & {}} reactions @param {string} me */
+/** @param {number} count @param {string} one @param {string} many */
+export const counting = (count, one, many = `${one}s`) => `${count} ${count === 1 ? one : many}`;
+
+/** @param {Reaction[]} reactions @param {string} me */
 function kinds(reactions, me) {
   return el('div', { className: 'kinds' }, ...reactions.map(({ kind, names, others }) => {
     const title = [...names, ...(others ? [`${others} more`] : [])].join(', ');
-    const ariaPressed = `${names.includes(me)}`;
-    return el('button', { name: 'react', value: kind, title, ariaPressed, tabIndex: -1, textContent: `${kind} ${names.length + others}` });
+    const [sign, count] = [withEmoji(kind), names.length + others];
+    const ariaLabel = `${sign} ${counting(count, 'reaction')}: ${title}`;
+    return button(`${sign} ${count}`, { name: 'react', value: kind, title, ariaLabel, ariaPressed: `${names.includes(me)}`, tabIndex: -1 });
   }));
+}
+
+/** How many replies a message has, and on request which. @param {Line[]} replies */
+function answers(replies, isUnfolded = false) {
+  const head = button(counting(replies.length, 'reply', 'replies'), { name: 'replies', ariaExpanded: `${isUnfolded}` });
+  return el('div', { className: 'replies' }, head, ...(isUnfolded ? replies.map((line) => Object.assign(quote(line), { tabIndex: 0 })) : []));
 }
 
 /**
@@ -161,23 +197,32 @@ function kinds(reactions, me) {
  */
 export function updateItem(node, item, me, showFile) {
   if (!item.text) return;
-  const { id, state, isNext, isMine, text, time, error, isEdited, original, quoted, file, reactions = [] } = item;
-  const sign = JSON.stringify([id, state, isNext, time, error, text, isEdited, quoted, file, reactions]);
+  const { id, state, isNext, isMine, text, time, error, isEdited, original, quoted, file, reactions = [], replies, isUnfolded } = item;
+  const sign = JSON.stringify([id, state, isNext, time, error, text, isEdited, quoted, file, reactions, replies, isUnfolded]);
   if (node.sign === sign) return;
   const isCall = !isMine && (item.isCall || isCalled(text, me));
   const look = ['line', state, isNext && 'next', isMine && 'mine', isCall && 'call', isAction(text) && 'action', isEdited && 'edited'];
   const [content] = node.getElementsByClassName('body');
   // What was unfolded or selected stays so, unless the text changed.
   const isSame = node.item?.text === text && !node.item.file === !file;
-  const same = isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file/.test(className)) : file?.name === text ? [] : body(item);
-  const files = file ? [content.getElementsByClassName('file')[0] ?? showFile(item)] : [];
-  content.replaceChildren(...(original ? [quote(quoted)] : []), ...same, ...files, ...(reactions.length ? [kinds(reactions, me)] : []));
+  const same = isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file|replies/.test(className)) : file?.name === text ? [] : body(item);
+  const [focused] = /** @type {HTMLButtonElement[] & Row[]} */ (all('button:focus', content));
+  content.replaceChildren(
+    original ? quote(quoted) : '',
+    ...same,
+    file ? content.querySelector('.file') ?? showFile(item) : '',
+    reactions.length ? kinds(reactions, me) : '',
+    replies ? answers(replies, isUnfolded) : '',
+  );
+  // A button that was made again keeps the focus.
+  const isTwin = (/** @type {HTMLButtonElement} */ { name, value }) => name === focused.name && value === focused.value;
+  if (focused) [...content.querySelectorAll('button')].find(isTwin)?.focus({ preventScroll: true });
   Object.assign(node, { sign, className: look.filter(Boolean).join(' '), item });
   const [stamp] = node.getElementsByTagName('time');
   stamp.textContent = clock(time);
   stamp.title = new Date(time).toLocaleString('en-GB');
   const [tail] = node.getElementsByClassName('tail');
   if (state !== 'failed') return tail.replaceChildren(state ? 'sending…' : '');
-  const button = (/** @type {string} */ textContent, /** @type {string} */ name) => el('button', { textContent, name, value: item.key });
-  tail.replaceChildren(el('span', { textContent: `not sent: ${error}` }), button('Try again', 'again'), button('Delete', 'drop'));
+  const value = item.key;
+  tail.replaceChildren(el('span', {}, `not sent: ${error}`), button('Try again', { name: 'again', value }), button('Delete', { name: 'drop', value }));
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // What remains of a login after *Sign out*: which tickets are still to be revoked, because no replica has answered. Pure.
 //
-// A ticket is named by its SHA-256, with which nobody can log in.
+// A ticket is named by its SHA-256, which is of no use for a login.
 
 import { sha256 } from './sha256.js';
 

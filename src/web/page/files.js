@@ -3,9 +3,9 @@
 //
 // An upload keeps its key until a replica has answered, so the file is stored once, however many replicas fail meanwhile.
 
-import { $, el, put, said, sync } from './dom.js';
-import { BREAK, inside, sentence } from './wire.js';
-import { isTouch } from './write.js';
+import { $, all, button, el, isTouch, put, said, sync } from './dom.js';
+import { isPicture, redraw, setUpPictures } from './pictures.js';
+import { BLOCKED, BREAK, inside, sentence, unturned } from './wire.js';
 
 /** The server's limits for the name of a file, and for the text that goes with it. */
 const NAME_BYTES = 128;
@@ -19,19 +19,10 @@ const SLOWEST = 8;
 const AGAIN = 1000;
 /** A request is repeated for so long after the first try that failed. */
 const PATIENCE = 60_000;
-/** A picture that is in view for less is only passed by. */
-const GLANCE = 100;
-/** So many pictures stay loaded when they are out of view. */
-const LOADED = 30;
-/** These characters reverse the text after them: `\u202egnp.exe` looks like `exe.png`. */
-const TURNS = /[\u202a-\u202e\u2066-\u2069]/g;
-
-/** @param {string} type */
-export const isPicture = (type) => /^image\/(png|jpeg|gif|webp|avif)$/.test(type);
 
 /** A name that the server takes, with the same extension. @param {string} name */
 export function fileName(name) {
-  const clean = name.replace(TURNS, '').replace(/[/\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/gu, '_').trim() || 'file';
+  const clean = unturned(name).replace(/[/\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/gu, '_').trim() || 'file';
   const [end] = clean.match(/\.[^.]{1,16}$/u) ?? [''];
   const begin = clean.slice(0, clean.length - end.length);
   const room = new Uint8Array(NAME_BYTES - new TextEncoder().encode(end).length);
@@ -55,26 +46,11 @@ function save(name, blob) {
   setTimeout(() => URL.revokeObjectURL(href), PATIENCE);
 }
 
-/** @param {string} name @param {Blob} blob */
-function enlarge(name, blob) {
-  const src = URL.createObjectURL(blob);
-  const image = el('img', { src, alt: name });
-  $('picturename').textContent = name;
-  $('save').onclick = () => save(name, blob);
-  $('picture').append(image);
-  $('picture').onclose = () => {
-    URL.revokeObjectURL(src);
-    image.remove();
-  };
-  $('picture').showModal();
-}
-
 /** @param {Talk} talk @param {Keep} tab @param {Link} link @param {Acts} page */
 export function setUpFiles(talk, tab, link, { fail }) {
   let isBusy = false;
   const focus = () => isTouch() || $('message').focus();
-  /** Pictures that are loaded, and what releases them. @type {Map<Element, () => void>} */
-  const loaded = new Map();
+  const pictures = setUpPictures(talk, load, save);
 
   // ---- requests
 
@@ -140,9 +116,9 @@ export function setUpFiles(talk, tab, link, { fail }) {
 
   /**
    * The bytes of a file, or why there are none.
-   * @param {number} id @param {(part: number) => void} [tell] @param {AbortSignal} [signal] @returns {Promise<Blob | string>}
+   * @param {number} id @param {AbortSignal} [signal] @param {(part: number) => void} [tell] @returns {Promise<Blob | string>}
    */
-  async function load(id, tell, signal) {
+  async function load(id, signal, tell) {
     const http = await ask(`/files/${id}`, tell, undefined, signal);
     if (http?.status === 200) return http.response;
     return http ? 'This file does not exist any more.' : 'No server answers.';
@@ -154,12 +130,19 @@ export function setUpFiles(talk, tab, link, { fail }) {
   async function check(upload, most) {
     const name = inside(upload.name);
     if (!most) return 'Files cannot be sent here. Send a link, or paste the text of the file.';
-    if (upload.file.size > most) return `${name} is too large: this server takes files of up to ${sizeOf(most)}.`;
+    const { file } = upload;
+    const drawn = await redraw(file);
+    if ((drawn ?? file).size > most) return `${name} is too large: this server takes files of up to ${sizeOf(most)}.`;
     // A copy: the file can change before it is sent.
-    const bytes = await upload.file.arrayBuffer().catch(() => null);
+    const bytes = await (file.size > most ? drawn : file)?.arrayBuffer().catch(() => null);
     if (!bytes) return `${name} is a folder or cannot be read. Folders can be sent as an archive.`;
     if (!bytes.byteLength) return `${name} is empty.`;
-    upload.body = new Blob([bytes]);
+    const original = { body: new Blob([bytes]), name: upload.name };
+    Object.assign(upload, original);
+    if (!drawn) return '';
+    const ending = drawn.type === 'image/png' ? '.png' : '.jpg';
+    const small = { body: drawn, name: drawn.type === file.type ? upload.name : fileName(upload.name.replace(/(\.\w+)?$/, ending)) };
+    Object.assign(upload, small, file.size <= most && { forms: [small, original] });
     return '';
   }
 
@@ -186,6 +169,7 @@ export function setUpFiles(talk, tab, link, { fail }) {
       if (problem) problems.add(problem);
     }
     if (problems.size) fail([...problems].join(' '));
+    draw();
     pump();
   }
 
@@ -229,7 +213,7 @@ export function setUpFiles(talk, tab, link, { fail }) {
       remove(upload);
       if (isLong(text)) talk.outbox.queue(text, chat, Date.now());
     } else {
-      const own = { FORBIDDEN: 'You may not write here.', TOO_LONG: 'It is too large.', TOO_MANY: 'The server has no room for more files.' };
+      const own = { ...BLOCKED, TOO_LONG: 'It is too large.', TOO_MANY: 'The server has no room for more files.' };
       // A proxy may have a limit of its own, and knows no codes.
       upload.error = http ? sentence(http.status === 413 ? 'TOO_LONG' : code, own) : 'No server answers.';
       // Nothing was stored: the next try is an upload of its own.
@@ -266,7 +250,7 @@ export function setUpFiles(talk, tab, link, { fail }) {
 
   /** @param {Upload} upload */
   function makeRow(upload) {
-    const { file, name } = upload;
+    const { file } = upload;
     const src = isPicture(file.type) && URL.createObjectURL(file);
     const preview = src ? [el('img', { src, alt: '' })] : [];
     for (const image of preview) {
@@ -279,18 +263,21 @@ export function setUpFiles(talk, tab, link, { fail }) {
       draw();
       pump();
     };
-    const button = (/** @type {string} */ textContent, /** @type {() => void} */ act) =>
-      el('button', { type: 'button', textContent, onclick: () => (act(), focus()) });
-    const buttons = [button('Try again', again), button('Cancel', () => cancel(upload))];
-    return el('li', {}, ...preview, el('div', {}, said('span', '', name), ' ', el('small')), ...buttons);
+    const act = (/** @type {string} */ text, /** @type {() => void} */ deed) => button(text, { onclick: () => (deed(), focus()) });
+    const choice = el('input', { type: 'checkbox', onchange: () => (Object.assign(upload, upload.forms?.[Number(choice.checked)]), draw()) });
+    choice.checked = Boolean(upload.forms) && upload.body === upload.forms?.[1].body;
+    const label = el('label', { title: 'It is larger, and may tell where it was taken' }, choice, ' Send the original');
+    return el('li', {}, ...preview, el('div', {}, said('span', '', ''), ' ', el('small')), label, act('Try again', again), act('Cancel', () => cancel(upload)));
   }
 
   /** @param {Row} row @param {Upload} upload */
-  function updateRow(row, { file, isSent, done, error }) {
-    const [state] = row.getElementsByTagName('small');
+  function updateRow(row, { file, body = file, name, forms, isSent, done, error }) {
+    const [title, state, label, again] = all('span, small, label, button', row);
     state.role = error ? 'alert' : null;
-    put(state, error ? `not sent: ${error}` : isSent ? percent(done) : sizeOf(file.size));
-    row.getElementsByTagName('button')[0].hidden = !error;
+    put(title, name);
+    put(state, error ? `not sent: ${error}` : isSent ? percent(done) : sizeOf(body.size));
+    label.hidden = isSent || !forms;
+    again.hidden = !error;
   }
 
   /** Shows the files that wait in the open chat, and releases pictures that are gone. */
@@ -298,76 +285,27 @@ export function setUpFiles(talk, tab, link, { fail }) {
     // The browser asks before it leaves the page.
     window.onbeforeunload = talk.uploads.length ? (event) => event.preventDefault() : null;
     sync($('files'), talk.uploads.filter(({ chat }) => chat === talk.open), makeRow, updateRow);
-    for (const [place, release] of loaded) if (!place.isConnected) release();
+    pictures.tidy();
   }
 
   // ---- in the conversation
 
   /** The file of a message. @param {Item} item */
   function show({ id, file }) {
-    const { type, bytes, name: raw } = /** @type {Known['file'] & {}} */ (file);
-    const name = raw.replace(TURNS, '');
-    const button = el('button', { textContent: 'Save' });
+    const { type, bytes, name } = /** @type {Attached} */ (file);
+    const saver = button('Save');
     let isSaving = false;
-    button.onclick = async () => {
+    saver.onclick = async () => {
       if (isSaving) return;
       isSaving = true;
-      const found = await load(id, (part) => put(button, percent(part)));
+      const found = await load(id, undefined, (part) => put(saver, percent(part)));
       isSaving = false;
-      put(button, 'Save');
+      put(saver, 'Save');
       if (typeof found === 'string') fail(found);
       else save(name, found);
     };
-    const row = [said('span', '', name), ' ', el('small', { textContent: sizeOf(bytes) }), ' ', button];
-    return isPicture(type) ? picture(id, name, row) : el('div', { className: 'file' }, ...row);
-  }
-
-  /** A box that has its size before the picture is there. @param {number} id @param {string} name @param {(Node | string)[]} row */
-  function picture(id, name, row) {
-    const image = el('img', { alt: name });
-    const large = el('button', { title: name }, image);
-    const place = el('div', { className: 'file picture' }, large);
-    /** @type {Blob | undefined} */
-    let blob;
-    /** Ends the request that is on its way. @type {AbortController | undefined} */
-    let asked;
-    const release = () => {
-      URL.revokeObjectURL(image.src);
-      image.removeAttribute('src');
-      blob = undefined;
-      loaded.delete(place);
-    };
-    const fetchPicture = async () => {
-      if (asked || blob) return;
-      const { signal } = (asked = new AbortController());
-      place.replaceChildren(large);
-      await new Promise((next) => setTimeout(next, GLANCE));
-      const found = await load(id, undefined, signal);
-      if (signal.aborted) return;
-      asked = undefined;
-      if (typeof found !== 'string') {
-        blob = found;
-        image.src = URL.createObjectURL(blob);
-        return loaded.set(place, release);
-      }
-      const again = el('button', { textContent: 'Try again' });
-      again.onclick = () => {
-        fetchPicture();
-        large.focus();
-      };
-      place.replaceChildren(`${inside(name)}: ${found}`, ' ', again);
-    };
-    large.onclick = () => blob && enlarge(name, blob);
-    // The browser does not know the format, or the file is damaged.
-    image.onerror = () => place.replaceChildren(...row);
-    new IntersectionObserver((seen) => {
-      if (seen.at(-1)?.isIntersecting) return fetchPicture();
-      // A slow line is for the pictures in view.
-      asked?.abort();
-      asked = undefined;
-      if (loaded.size > LOADED) loaded.get(place)?.();
-    }, { root: $('log') }).observe(place);
-    return place;
+    const row = [said('span', '', name), ' ', el('small', {}, sizeOf(bytes)), ' ', saver];
+    return isPicture(type) ? pictures.show(id, { type, bytes, name }, sizeOf(bytes), row) : el('div', { className: 'file' }, ...row);
   }
 
   // ---- what people do

@@ -3,7 +3,7 @@
 
 /**
  * After so long a silence the replica is asked whether it is there; after as long again the next one is tried. A slow network gets
- * more time, and so does a page that nobody sees.
+ * more time, and so does a hidden page.
  */
 const SILENCE = 1000;
 const SILENCE_MAX = 4000;

@@ -1,6 +1,8 @@
 // @ts-check
 // The lines of one chat, in the order of their ids, and what a person sees of them. Pure.
 
+import { inside, unturned } from './wire.js';
+
 /** Lines that one person wrote within this time stand together, under one name. */
 const TOGETHER = 5 * 60_000;
 
@@ -26,6 +28,8 @@ export class Log {
   about = new Map();
   /** Lines before `from` that were replied to. `null`: it is gone. @type {Map<number, Line | null | undefined>} */
   originals = new Map();
+  /** Lines whose replies are listed. @type {Set<number>} */
+  unfolded = new Set();
 
   get newest() {
     return this.lines.at(-1)?.id ?? 0;
@@ -40,9 +44,18 @@ export class Log {
     else this.lines.splice(at, 0, line);
   }
 
-  /** Something that happened now, between the lines. @param {string} text @param {number} time */
-  note(text, time) {
-    this.add(/** @type {Item} */ ({ id: this.newest + 0.001, note: text, time }));
+  /** Something that happened now, between the lines. @param {string} text @param {number} time @param {Partial<Item>} [more] */
+  note(text, time, more) {
+    this.add(/** @type {Item} */ ({ id: this.newest + 0.001, note: text, time, ...more }));
+  }
+
+  /** An account has joined, or was brought in `by` another. Several in a row are one note. @param {string} name @param {string} by @param {number} time */
+  joined(name, by, time) {
+    const last = this.lines.at(-1);
+    const names = last?.by === by && dayOf(last.time) === dayOf(time) ? [...new Set([...(this.lines.pop()?.names ?? []), name])] : [name];
+    const [first, second, ...others] = names.map(named);
+    const some = others.length ? `${first}, ${second} and ${others[1] ? `${others.length} others` : others}` : second ? `${first} and ${second}` : first;
+    this.note(by ? `${named(by)} brought ${some} in` : `${some} joined`, time, { by, names, key: `${this.newest} ${some}` });
   }
 
   /** A new account has this name. @param {number} id */
@@ -70,7 +83,7 @@ export class Log {
     const about = this.know(Number(id));
     if (what === 'replied') about.original = Number(rest[0]);
     else if (what === 'mentioned') about.isCall = true;
-    else if (what === 'file') about.file = { bytes: Number(rest[0]), type: rest[1], name: rest.slice(2).join('|') };
+    else if (what === 'file') about.file = { bytes: Number(rest[0]), type: rest[1], name: unturned(rest.slice(2).join('|')) };
     else if (what === 'edited') about.isEdited = true;
     else this.count(about, what === 'reacted', by.split(','), rest);
   }
@@ -152,6 +165,9 @@ function merged(reactions) {
   return [...all.values()];
 }
 
+/** Only a name beyond ASCII can turn its neighbours around. @param {string} name */
+const named = (name) => (/[^ -~]/.test(name) ? inside(name) : name);
+
 /** @param {number} time */
 const dayOf = (time) => new Date(time).toDateString();
 
@@ -181,6 +197,13 @@ export function view(log, waiting, me, mark, now) {
   // The day of the last line, from its first moment to that of the next.
   let [dawn, night] = [0, 0];
   const byId = new Map(log.lines.map((line) => [line.id, line]));
+  // All lines behind one that is shown are there, and so all its replies.
+  /** @type {Map<number, Line[]>} */
+  const replies = new Map();
+  for (const line of log.lines) {
+    const original = log.about.get(line.id)?.original;
+    if (original) replies.set(original, [...(replies.get(original) ?? []), line]);
+  }
   /** @type {Partial<Item>} */
   let last = {};
   // If older lines are missing, the first unread one may be among them.
@@ -210,6 +233,7 @@ export function view(log, waiting, me, mark, now) {
     const item = Object.assign({ isNext, isMine: line.from === me }, line, about, more);
     if (item.reactions) item.reactions = merged(item.reactions);
     if (fresh) Object.assign(item, { text: fresh, state: 'sending' });
+    if (replies.has(line.id)) Object.assign(item, { replies: replies.get(line.id), isUnfolded: log.unfolded.has(line.id) });
     const { original } = item;
     // One that should be among the lines was erased.
     if (original) item.quoted = byId.get(original) ?? (original >= Number(log.from) ? null : log.originals.get(original));

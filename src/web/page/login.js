@@ -74,7 +74,7 @@ export class Login {
     if (code) {
       // An account that is suspended can come back.
       if (code !== 'FORBIDDEN' && talk.keep.get('ticket') === login.secret) talk.keep.set('ticket');
-      // Somebody else may have this name one day.
+      // Another account may have this name one day.
       if (code === 'NO_SUCH_USER' && talk.tab.get('of') === login.name) talk.tab.clear();
       const isNew = login.op === 'create';
       const why = isNew ? 'Sign-up is closed here' : 'This account is suspended, or has no password';
@@ -128,7 +128,7 @@ export class Login {
     this.leave();
   }
 
-  /** Signed out, here or in another tab. What is stored for all tabs may belong to somebody else by now. */
+  /** Signed out, here or in another tab. What is stored for all tabs may belong to another account by now. */
   leave() {
     const { talk } = this;
     // At once. A release that knows no hashes understands this.
@@ -139,7 +139,7 @@ export class Login {
     this.out('');
   }
 
-  /** Revokes the tickets of those who signed out while no replica answered. */
+  /** Revokes the tickets of logins that ended while no replica answered. */
   endTickets() {
     const { talk } = this;
     const [next] = endings(talk.keep);

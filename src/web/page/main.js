@@ -2,26 +2,33 @@
 // The page: joins the conversation (talk.js), the connection (link.js) and the elements. It decides nothing that they could.
 
 import { setUpAway } from './away.js';
-import { $, all, around, put, remember } from './dom.js';
+import { help, pickEmoji, question } from './dialogs.js';
+import { $, all, around, isTouch, put, remember } from './dom.js';
+import { learnEmoji } from './emoji.js';
 import { isTicket } from './ending.js';
 import { setUpFiles } from './files.js';
 import { Keep } from './keep.js';
 import { leave } from './left.js';
 import { Link } from './link.js';
 import { Notes } from './notes.js';
-import { question, setUpPanels } from './panels.js';
+import { setUpPanels } from './panels.js';
 import { canNotify, startWorker, subscribe, unsubscribe } from './pusher.js';
 import { setUpRows } from './rows.js';
 import { setUpSide } from './side.js';
+import { fetchHeaders } from './sites.js';
 import { Talk } from './talk.js';
 import { setUpTools } from './tools.js';
 import { addressOf, asName, chatOf, isPassword, messageIn, nameIn, sentence } from './wire.js';
-import { isTouch, setUpMessage } from './write.js';
+import { setUpMessage } from './write.js';
 
 /** A connection that comes back sooner is not worth a word. */
 const BLINK = 400;
 /** A page that is in use hears its replica every few seconds. After a longer silence, the device has slept. */
 const SLEEP = 10_000;
+/** The header that names the release of a file. The page asks for it again after this time, and sooner without an answer. */
+const RELEASE = 'plainsong-release';
+const RELEASE_EVERY = 600_000;
+const RELEASE_AGAIN = 5000;
 
 /** @param {'localStorage' | 'sessionStorage'} name */
 const storage = (name) => {
@@ -61,6 +68,7 @@ const talk = new Talk(keep, tab, {
   served() {
     link.served();
     startWorker().catch(() => {});
+    checkRelease();
   },
   ended(why) {
     const [typed, password] = [$('name').value, $('password').value];
@@ -139,6 +147,27 @@ function step() {
   timer = window.setTimeout(step, Math.min(link.wait(now()), talk.wait()));
 }
 
+// ---- the release
+
+/** The release of this page. The list of emoji is the one file whose headers the page sees. */
+const release = fetch('emoji.txt').then(async (answer) => {
+  if (answer.ok) learnEmoji(await answer.text());
+  // Rows may have been made without the list.
+  $('log').replaceChildren();
+  if (talk.me) route();
+  return answer.headers.get(RELEASE);
+}).catch(() => null);
+let releaseTimer = 0;
+
+/** Offers to reload if that would bring another page. An upgrade ends the connection, and the next login asks. */
+async function checkRelease() {
+  const [own, served] = [await release, (await fetchHeaders()).get(RELEASE)];
+  if (own && served) $('newer').hidden = own === served;
+  clearTimeout(releaseTimer);
+  if (talk.me) releaseTimer = window.setTimeout(checkRelease, served ? RELEASE_EVERY : RELEASE_AGAIN);
+}
+$('reload').onclick = () => location.reload();
+
 // ---- what is shown
 
 function changed() {
@@ -197,7 +226,7 @@ function drawApp() {
   $('talk').hidden = !open;
   $('nothing').hidden = Boolean(open);
   $('me').firstChild.textContent = talk.me;
-  // A room can end while it is open. *Back* must not lead somebody else to this chat.
+  // A room can end while it is open. *Back* must not lead the next account to this chat.
   const [isThere, id] = [nameIn(location.hash) === open, messageIn(location.hash)];
   if (!isThere || history.state?.of !== talk.me) history.replaceState({ of: talk.me }, '', addressOf(open, isThere ? id : 0));
   if (talk.problem) fail(talk.problem);
@@ -223,10 +252,12 @@ function drawHead() {
   $('message').placeholder = `Message ${open}`;
 }
 
+/** It leaves the page with a dialog in which it stands. */
+const place = $('problem');
+
 /** Tells it for a while. @param {string} problem */
 function fail(problem) {
-  const place = $('problem');
-  // Behind an open dialog nobody would see it.
+  // An open dialog would cover it.
   (all('dialog[open]').at(-1) ?? $('app')).append(place);
   place.textContent = problem;
   clearTimeout(place.timer);
@@ -259,7 +290,7 @@ function follow(address) {
 function route() {
   const { of = talk.me } = history.state ?? {};
   const name = of === talk.me ? nameIn(location.hash) : '';
-  // At once: somebody else may look.
+  // At once: the address belongs to another account.
   if (of !== talk.me) history.replaceState(null, '', location.pathname);
   rows.seek(messageIn(location.hash));
   if (!talk.me || name === talk.open) return;
@@ -307,10 +338,11 @@ $('down').onclick = () => {
   if (!isTouch()) $('message').focus();
 };
 
-/** @param {Line} line */
+/** Only own messages have the button. @param {Line} line */
 async function erase({ id, to }) {
-  const where = to.startsWith('#') ? 'for everybody' : 'from your history';
-  if (await question(`Erase this message ${where}?`, 'Erase')) talk.about.erase(id);
+  const isRoom = to.startsWith('#');
+  const note = 'The log of the server keeps the text. If it had a password, change that.';
+  if (await question(`Erase this message for ${isRoom ? 'everybody' : 'both of you'}?`, 'Erase', [], note)) talk.about.erase(id, isRoom ? 'erase' : 'unsend');
 }
 
 const moveTools = setUpTools({
@@ -318,6 +350,11 @@ const moveTools = setUpTools({
   drop: (item, key) => talk.outbox.drop(key),
   again: (item, key) => talk.outbox.again(key),
   react: ({ id }, kind) => talk.about.react(id, kind),
+  more: ({ id }) => pickEmoji((kind) => talk.about.react(id, kind)),
+  replies({ id }) {
+    if (!talk.log?.unfolded.delete(id)) talk.log?.unfolded.add(id);
+    changed();
+  },
   reply: message.answer,
   edit: message.correct,
   unread: ({ id }) => talk.marks.markUnread(id),
@@ -327,11 +364,11 @@ const moveTools = setUpTools({
     const isCopied = await navigator.clipboard?.writeText(location.href).then(() => true, () => false);
     fail(isCopied ? 'The link to this message is copied.' : 'The address of this page leads to this message now.');
   },
-  quote: ({ original }) => go(talk.open, original),
+  quote: (item, id) => go(talk.open, Number(id)),
   who: ({ from }) => find(from),
 });
 
-// A room in a text opens. Nobody enters one by mistake.
+// A room in a text opens. It is joined only after a question.
 $('log').addEventListener('click', (event) => {
   const { href = '' } = /** @type {Partial<HTMLAnchorElement>} */ (around(event, '[href]') ?? {});
   const [page, chat] = href.split('#');
@@ -350,7 +387,7 @@ $('log').addEventListener('click', (event) => {
 function offer(room, id) {
   talk.search.canJoin(room, async (refusal) => {
     if (refusal) fail(refusal);
-    else if (await question(`Join ${room}?`, 'Join')) talk.search.find(room, (name, problem) => (name ? go(name, id) : fail(`${problem}`)), find);
+    else if (await question(`Join ${room}?`, 'Join')) talk.search.find(room, (name, problem) => (name ? go(name, id) : fail(`${problem}`)));
   });
 }
 
@@ -358,12 +395,18 @@ addEventListener('keydown', (event) => {
   const isCommand = event.ctrlKey || event.metaKey;
   if (isCommand && !event.shiftKey && event.key.toLowerCase() === 'k' && talk.login.account) {
     event.preventDefault();
-    if (!$('side').offsetParent) go('');
+    if (!$('open').offsetParent) go('');
     $('open').select();
     $('open').focus();
   }
-  if (event.key === 'Escape' && talk.open && !document.querySelector('dialog[open]')) $('message').focus();
+  if (!talk.me || all('dialog[open]').length) return;
+  if (event.key === 'Escape' && talk.open) $('message').focus();
+  // No name and no search begins with it.
+  if (event.key !== '?' || around(event, '#message, #open:not(:placeholder-shown)')) return;
+  event.preventDefault();
+  help();
 });
+$('help').onclick = help;
 addEventListener('popstate', route);
 addEventListener('hashchange', route);
 addEventListener('online', step);
@@ -407,7 +450,7 @@ addEventListener('pageshow', () => {
   document.body.hidden = false;
 });
 
-all('img').forEach((image) => image.setAttribute('src', /** @type {HTMLLinkElement} */ (document.querySelector('[rel=icon]')).href));
+all('h1 img').forEach((image) => image.setAttribute('src', /** @type {HTMLLinkElement} */ (document.querySelector('[rel=icon]')).href));
 const restore = remember(document.body);
 // Signed out while this tab was closed.
 if (!keep.get('name')) tab.clear();

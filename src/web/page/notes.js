@@ -2,6 +2,7 @@
 // The notifications of an open page, and the number on its icon. One that is shown ends when it is read, and with the login.
 
 /* global Ring */
+import { withEmoji } from './emoji.js';
 import { clearWorker, findWorker, setBadge } from './pusher.js';
 import './ring.js';
 import { BREAK, chatOf } from './wire.js';
@@ -49,7 +50,7 @@ export class Notes {
   /** @param {Line} line */
   async show(line) {
     const chat = chatOf(line, this.talk.me);
-    const text = [...line.text.replaceAll(BREAK, '\n')].slice(0, LETTERS_MAX).join('');
+    const text = [...withEmoji(line.text).replaceAll(BREAK, '\n')].slice(0, LETTERS_MAX).join('');
     const news = { chat, id: line.id, from: line.from, text, count: this.talk.alerts.counts().get(chat) ?? 1 };
     const worker = await findWorker();
     if (this.isOver(line) || (await (worker && this.ring.show(worker, news).then(() => true, () => false)))) return;

@@ -5,7 +5,7 @@
 // - A line that was typed is stored before it is sent, and goes out under one key until it is answered: it is there once.
 // - One line is on its way at a time, so they are there in the order in which they were typed, whatever is refused for now.
 
-import { asText, commandIn, isTooLong, mayHoldPassword, pieces, sentence } from './wire.js';
+import { BLOCKED, asText, commandIn, isTooLong, mayHoldPassword, pieces, sentence } from './wire.js';
 
 export class Outbox {
   /** @type {Unsent[]} */
@@ -26,7 +26,7 @@ export class Outbox {
    */
   say(typed, time, original) {
     const text = this.checked(typed);
-    // Who answers has read what came.
+    // An answer shows that the chat was read.
     if (text) this.talk.marks.mark = Infinity;
     if (text) this.queue(text, this.talk.open, time, original);
     return Boolean(text);
@@ -89,7 +89,7 @@ export class Outbox {
     const { talk } = this;
     this.sending = null;
     if (code) {
-      line.error = sentence(code, { FORBIDDEN: 'You may not write here.' });
+      line.error = sentence(code, BLOCKED);
       if (code === 'NO_SUCH_MESSAGE' || code === 'BAD_REQUEST') line.original = undefined;
       // Refused for good, so nothing was stored: the next try is a line of its own.
       line.key = talk.shell.key();
@@ -121,7 +121,7 @@ export class Outbox {
     this.store();
   }
 
-  /** Takes a line out that nobody has yet, to correct it. @param {string} key @returns {boolean} */
+  /** Takes a line out that no replica has yet, to correct it. @param {string} key @returns {boolean} */
   takeBack(key) {
     const line = this.lines.find((own) => own.key === key);
     if (!line || (line.isBegun && !line.error)) return false;

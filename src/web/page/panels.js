@@ -1,47 +1,21 @@
 // @ts-check
-// The dialogs: what a room can do, what an account can do, and questions.
+// The dialogs of a chat and of the account.
 
-import { $, el, put, said, sync } from './dom.js';
-import { suggestNames } from './names.js';
+import { question } from './dialogs.js';
+import { $, button, counting, el, put, said, sync } from './dom.js';
 import { canNotify, needsInstalling } from './pusher.js';
+import { suggest } from './suggest.js';
 import { addressOf, asName, exactly, inside, isPassword, sentence } from './wire.js';
-
-/**
- * Asks for some values in a dialog. Resolves with them, or with nothing.
- * @param {string} title @param {string} action @param {Texts[]} fields @returns {Promise<string[] | undefined>}
- */
-export function question(title, action, fields = []) {
-  const inputs = fields.map(({ label, ...more }) => el('input', /** @type {object} */ ({ ariaLabel: label, placeholder: label, autocomplete: 'off', ...more })));
-  const no = el('button', { type: 'button', textContent: 'Cancel' });
-  const buttons = el('div', { className: 'buttons' }, el('button', { className: 'main', textContent: action }), no);
-  const form = el('form', {}, el('h2', { textContent: title, dir: 'auto' }), ...inputs, buttons);
-  const dialog = el('dialog', { className: 'question' }, form);
-  document.body.append(dialog);
-  return new Promise((resolve) => {
-    /** @param {string[]} [values] */
-    const end = (values) => {
-      resolve(values);
-      dialog.remove();
-    };
-    form.onsubmit = (event) => {
-      event.preventDefault();
-      end(inputs.map((input) => input.value));
-    };
-    no.onclick = dialog.onclose = () => end();
-    dialog.showModal();
-    (inputs[0] ?? no).focus();
-  });
-}
 
 /** @param {Talk} talk @param {Acts} page */
 export function setUpPanels(talk, { changed, fail, signOut }) {
   const room = $('room');
   const account = $('account');
-  for (const dialog of [room, account, $('picture')]) {
-    dialog.onclick = (event) => {
-      if (event.target === dialog || /** @type {Element} */ (event.target).className === 'close') dialog.close();
-    };
-  }
+  // A click next to a question must not lose what was typed.
+  addEventListener('click', ({ target }) => {
+    const clicked = /** @type {Element} */ (target);
+    if (clicked.matches('.close, dialog:not(.question)')) clicked.closest('dialog')?.close();
+  });
 
   /** @param {string[]} fields @param {() => void} [done] @param {Texts} [own] @param {(problem: string) => void} tell */
   const act = (fields, done, own, tell = fail) => {
@@ -70,8 +44,9 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
     });
   };
 
-  $('title').onclick = () => {
-    access = '';
+  $('title').onclick = $('here').onclick = () => {
+    // No request tells the default of a room.
+    $('usual').value = access = '';
     isBlocked = false;
     ask();
     talk.presence.look();
@@ -81,7 +56,8 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
   $('bring').onclick = async () => {
     const name = talk.open;
     const asked = question(`Bring people into ${name}`, 'Bring in', [{ label: 'Names' }]);
-    suggestNames(talk, /** @type {HTMLInputElement} */ (document.querySelector('.question input')), /([^\s,;@]+)$/);
+    const field = /** @type {HTMLInputElement} */ (document.activeElement);
+    suggest(field, /[^\s,;@]+$/, (word, show) => talk.search.people(word, (names) => show(names.map((one) => [one]))));
     const [typed = ''] = (await asked) ?? [];
     const names = typed.split(/[\s,;]+/).map((who) => who.replace(/^@/, ''));
     /** @type {string[]} */
@@ -111,6 +87,7 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
     if (await question(`Block ${name}? They can no longer write to you.`, 'Block')) act(['block', name]);
   };
   $('level').onchange = () => talk.alerts.setLevel(talk.open, $('level').value);
+  $('usual').onchange = () => act(['set', talk.open, 'notify', $('usual').value], () => talk.alerts.fetchLevels());
   $('leave').onclick = async () => {
     const name = talk.open;
     const isSure = access !== 'closed' || (await question(`Leave ${name}? It is closed: only a member can bring you back.`, 'Leave'));
@@ -190,19 +167,19 @@ export function setUpPanels(talk, { changed, fail, signOut }) {
     const kind = { open: ', everybody can join', closed: ', closed: members bring others in' }[access] ?? '';
     $('roomname').textContent = name;
     $('access').textContent = access === 'closed' ? 'Make it open' : 'Make it closed';
-    const count = all === 1 ? '1 member' : `${all} members`;
+    const count = counting(all, 'member');
     $('about').textContent = isRoom ? `${talk.chats.get(name)?.topic ?? ''}\n${count}${kind}`.trim() : '';
     $('level').value = talk.alerts.level(name);
     for (const id of ['bring', 'leave']) $(id).hidden = !isRoom;
     $('block').hidden = isRoom || !talk.canReact || name === talk.me;
     $('block').textContent = isBlocked ? 'Unblock' : 'Block';
-    for (const id of ['settopic', 'access', 'end']) $(id).hidden = !isOwner;
+    for (const id of ['settopic', 'access', 'end', 'default']) $(id).hidden = !isOwner;
     const make = (/** @type {Named} */ person) => el('li', {}, Object.assign(said('a', '', person.name), { href: addressOf(person.name) }), el('small'));
     sync($('members'), isRoom ? people.map((person) => ({ key: person.name, ...person })) : [], make, (node, person) => {
       node.className = person.isHere ? 'here' : '';
       node.children[1].textContent = [person.isOwner && 'owner', !person.isHere && 'away'].filter(Boolean).join(', ');
       const canRemove = isOwner && !person.isOwner;
-      if (canRemove && !node.children[2]) node.append(el('button', { textContent: 'Remove', value: person.name }));
+      if (canRemove && !node.children[2]) node.append(button('Remove', { value: person.name }));
       else if (!canRemove) node.children[2]?.remove();
     });
   }

@@ -1,14 +1,14 @@
 // @ts-check
 // Which people are online, and the members of the open room. Pure.
 
-import { exactly } from './wire.js';
+import { exactly, hashOf } from './wire.js';
 
-/** Who is here changes without a word. After an event in a room, all its members would ask at the same moment: they ask later. */
+/** No event says that a member is online. After an event in a room, all its members would ask at the same moment: they ask later. */
 const LOOK_EVERY = 30_000;
 const LOOK_SOON = 2000;
 /** After a reconnect, pages ask at different moments. */
 const LOOK_SPREAD = 10_000;
-/** Letters of the names in one question for who is online: a regex has at most 1 KiB. */
+/** Letters of the names in one question about presence: a regex has at most 1 KiB. */
 const NAMES_MAX = 300;
 
 export class Presence {
@@ -34,12 +34,9 @@ export class Presence {
 
   /** The chats were listed. */
   lookAgain() {
-    if (this.here) this.lookAt = this.talk.now - LOOK_EVERY + this.spread();
+    if (this.here) this.lookAt = this.talk.now - LOOK_EVERY + hashOf(this.talk.me, LOOK_SPREAD);
     else this.look();
   }
-
-  /** A time of its own for each account. */
-  spread = () => Array.from(this.talk.me).reduce((sum, letter) => (sum * 31 + Number(letter.codePointAt(0))) % LOOK_SPREAD, 0);
 
   look() {
     const { talk } = this;

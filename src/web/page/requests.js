@@ -102,7 +102,8 @@ export class Requests {
       Object.assign(talk.login.account, { op: 'login', isUnsure: true });
       flight = { ...flight, fields: ['login', talk.login.account.name, talk.login.account.secret] };
     }
-    if (flight.isOnce) flight.done({ code, data: [], isForNow: true });
+    // An upgrade can take days. A message that stays readable meanwhile must not seem to be taken back.
+    if (flight.isOnce || (code === 'UPGRADING' && flight.fields[0] === 'unsend')) flight.done({ code, data: [], isForNow: true });
     else this.later.push({ ...flight, due: talk.now + AGAIN });
     if (code === 'NOT_LOGGED_IN' && talk.isIn) talk.login.enter();
     if (code === 'NO_QUORUM' || code === 'NO_LEADER') talk.noted('NO_QUORUM');

@@ -14,9 +14,9 @@ export class Search {
   }
 
   /**
-   * Opens the chat of a name that was typed, and joins a room. `done(name, problem)`. A room that does not exist is created, unless
-   * `missing(room)` asks first.
-   * @param {string} typed @param {(name: string, problem?: string) => void} done @param {(room: string) => void} [missing]
+   * Opens the chat of a name that was typed, and joins a room. `done(name, problem)`. A room that does not exist is created. With
+   * `missing`, that is called instead, and a name without `#` may be a room's, too.
+   * @param {string} typed @param {(name: string, problem?: string) => void} done @param {() => void} [missing]
    * @returns {unknown}
    */
   find(typed, done, missing) {
@@ -25,7 +25,7 @@ export class Search {
     if (!name) return done('', sentence('BAD_NAME'));
     if (talk.chats.all.has(name)) return done(name);
     if (name.startsWith('#')) {
-      if (missing) return talk.act(['members', name], ({ code }) => (code === 'NO_SUCH_ROOM' ? missing(name) : this.find(name, done)));
+      if (missing) return talk.act(['members', name], ({ code }) => (code === 'NO_SUCH_ROOM' ? missing() : this.find(name, done)));
       return talk.act(['join', name], ({ fields, code }) => {
         if (code) done('', sentence(code, { FORBIDDEN: CLOSED }));
         else talk.chats.list(() => done(`${fields?.[2]}`));
@@ -49,14 +49,14 @@ export class Search {
   }
 
   /**
-   * People whose names begin so: at once those of the open room and of the chats, then all.
+   * People whose names begin so: at once those of the open room and of the chats, then all. One's own name counts only as a whole.
    * @param {string} begun @param {(names: string[]) => void} done
    */
   people(begun, done) {
     const { talk } = this;
     const small = begun.toLowerCase();
-    const near = [...(talk.presence.here?.people ?? []), ...talk.chats.all.values()].map(({ name }) => name);
-    const tell = (/** @type {string[]} */ names) => done([...new Set(names)].filter((name) => name !== talk.me && name.startsWith(small)));
+    const near = [{ name: talk.me }, ...(talk.presence.here?.people ?? []), ...talk.chats.all.values()].map(({ name }) => name);
+    const tell = (/** @type {string[]} */ names) => done([...new Set(names)].filter((name) => (name !== talk.me || name === small) && name.startsWith(small)));
     tell(near);
     if (small && talk.isIn) talk.ask(['list', `^${quoted(small)}`], ({ data }) => tell([...near, ...data.map(([, name]) => name)]));
   }

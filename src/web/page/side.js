@@ -1,12 +1,13 @@
 // @ts-check
 // The list of chats, and the field above it, which finds chats, rooms, people and messages.
 
-import { $, all, around, el, put, said, sync } from './dom.js';
+import { question } from './dialogs.js';
+import { $, around, el, isTouch, put, said, sync, visible } from './dom.js';
 import { clock, dayName } from './log.js';
 import { arrange, counted } from './order.js';
-import { question } from './panels.js';
-import { BREAK, chatOf } from './wire.js';
-import { isTouch } from './write.js';
+import { onKey, steer } from './suggest.js';
+import { flat } from './text.js';
+import { asName, chatOf } from './wire.js';
 
 /** With so few chats, the open rooms are shown at once. */
 const FEW = 5;
@@ -18,6 +19,8 @@ const ROOMS_A_PAGE = 100;
 const BEST = 5;
 /** Of a message that was found, the part with the word is shown, and so much before it. */
 const BEFORE = 30;
+/** The room in which strangers meet. */
+const GENERAL = '#general';
 
 /** @param {Talk} talk @param {Acts} page */
 export function setUpSide(talk, { changed, fail, go }) {
@@ -32,28 +35,41 @@ export function setUpSide(talk, { changed, fail, go }) {
   let offeredAt = 0;
   /** How many chats were looked for. */
   let finds = 0;
+  /** What is in the field was searched for. */
+  let isSearched = false;
+
+  const typedIn = () => field.value.trim().replace(/^@/, '');
+  /** The name in the field, unless that holds words to search for. */
+  const nameIn = () => (/[,*?!@:"]/.test(typedIn()) ? '' : asName(typedIn()));
+  const rows = () => (field.value ? visible('#lists button') : []);
+  /** The row of a chat, a room or a person with just this name. */
+  const whole = () => [nameIn(), `#${nameIn()}`].flatMap((name) => rows().filter((row) => row.value === name && row.closest('li')))[0];
+  // Chats with news are listed, whether they match or not.
+  const { mark, isMoved } = steer(field, rows, () => (!hits.length && whole()) || rows().find((row) => !row.closest('#rest')));
 
   function clear() {
     field.value = '';
     field.oninput();
   }
 
-  /** `isTyped`: what is not found stays in the field, to be corrected. @param {string} typed */
-  function find(typed, isTyped = false) {
+  /** Opens a chat, and joins or creates a room. With `missing`, none is created. @param {string} name @param {() => void} [missing] */
+  function find(name, missing) {
+    const [own, typed] = [(finds += 1), field.value];
     // What is typed before the answer comes is the next name.
-    const own = (finds += 1);
-    clear();
-    const done = (/** @type {string} */ name, /** @type {string} */ problem = '') => {
+    if (document.activeElement === field) field.select();
+    talk.search.find(name, (found, problem) => {
+      if (problem) return fail(problem);
       // An answer that comes late must not leave the chat that was opened meanwhile.
-      if (!problem) return own === finds && go(name);
-      if (isTyped) field.value ||= typed;
-      fail(problem);
-    };
-    talk.search.find(typed, done, async (room) => {
-      const what = typed.includes('#') ? `There is no ${room}.` : `No person and no room is called ${typed}.`;
-      if (await question(`${what} Create ${typed.includes('#') ? 'it' : room}?`, 'Create')) talk.search.find(room, done);
-      else if (isTyped) field.value ||= typed;
-    });
+      if (own !== finds) return;
+      if (field.value === typed) clear();
+      go(found);
+    }, missing && (() => own === finds && field.value === typed && missing()));
+  }
+
+  /** Takes the row that is marked. */
+  function take() {
+    draw();
+    (mark() ?? $('search')).click();
   }
 
   function search() {
@@ -62,6 +78,7 @@ export function setUpSide(talk, { changed, fail, go }) {
     if (!words || !isTouch()) field.focus();
     if (!words) return;
     put($('found'), 'Searching…');
+    isSearched = true;
     talk.search.messages(words, (lines, problem) => {
       if (words !== field.value.trim()) return;
       hits = lines.reverse().map((line) => ({ key: `${line.id}`, ...line }));
@@ -85,23 +102,26 @@ export function setUpSide(talk, { changed, fail, go }) {
 
   $('find').onsubmit = (event) => {
     event.preventDefault();
-    if (field.value.trim()) find(field.value, true);
+    // The lists may not have the name yet, and a whole name is meant as it is.
+    if (nameIn() && talk.state === 'connected' && !isMoved() && !isSearched) find(nameIn(), take);
+    else if (field.value) take();
   };
+  // Tab takes only names: it creates no room, and leads on to the buttons.
+  onKey(field, ({ key }) => key === 'Tab' && mark()?.closest('li') && ($('find').requestSubmit(), true));
   field.oninput = () => {
-    const typed = field.value.trim();
-    people = [];
-    hits = [];
+    const typed = typedIn();
+    [people, hits, isSearched] = [[], [], false];
     put($('found'), '');
     fail('');
     $('lists').scrollTop = 0;
     if (typed && Date.now() - offeredAt > FRESH) offer();
     if (typed && !typed.startsWith('#')) {
       talk.search.people(typed, (names) => {
-        if (typed === field.value.trim()) people = names.map((name) => ({ key: name, name, topic: '' }));
+        if (typed === typedIn()) people = names.map((name) => ({ key: name, name, topic: '' }));
         changed();
       });
     }
-    changed();
+    draw();
   };
   field.onfocus = offer;
   field.onkeydown = ({ key }) => {
@@ -109,22 +129,27 @@ export function setUpSide(talk, { changed, fail, go }) {
   };
   $('clear').onclick = clear;
   $('search').onclick = $('searchfor').onclick = search;
+  $('general').onclick = () => find(GENERAL);
+  $('newroom').onclick = async () => {
+    const [name] = (await question('Create a room', 'Create', [{ label: 'Name of the room', autocapitalize: 'none' }])) ?? [];
+    if (name?.trim()) find(`#${name.trim().replace(/^#/, '').replace(/\s+/g, '-')}`);
+  };
   $('lists').onclick = (event) => {
     const [name, id] = around(event, 'button')?.value.split(' ') ?? [];
     if (id) go(name, Number(id));
     else if (name) find(name);
   };
-  // The arrows go from the field through all that is offered.
+  // From the empty field, the arrows take the focus through the chats.
   $('side').onkeydown = (event) => {
     const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
     if (!step) return;
-    const places = all('#open, #lists button, summary').filter((one) => one.offsetParent);
+    const places = visible('#open, #lists button, summary');
     event.preventDefault();
     places[places.findIndex((one) => one === event.target) + step]?.focus();
   };
 
   function draw() {
-    const typed = field.value.trim();
+    const typed = typedIn();
     const isLike = (/** @type {Named} */ { name }) => name.includes(typed.toLowerCase());
     const chats = [...talk.chats.all.values()].map((chat) => ({ key: chat.name, ...chat }));
     const { muted } = talk.alerts;
@@ -145,29 +170,38 @@ export function setUpSide(talk, { changed, fail, go }) {
     if (typed) like.sort((a, b) => rank(a) - rank(b));
     // News are always shown, but behind all that was looked for.
     const rest = typed ? [...like.splice(BEST), ...arrange(chats.filter((chat) => !isLike(chat) && counted(chat)), []).news] : [];
-    for (const [id, list] of Object.entries({ ...arrange(like, muted), rest })) sync($(id), list, make, update);
+    const lists = typed ? { news: like, rooms: [], people: [] } : arrange(like, muted);
+    for (const [id, list] of Object.entries({ ...lists, rest })) sync($(id), list, make, update);
     const others = [...people, ...rooms.filter(isLike)].filter(({ name }) => !talk.chats.get(name));
+    if (typed) others.sort((a, b) => rank(a) - rank(b));
     if (typed && others.length) $('more').open = true;
     $('more').hidden = !others.length;
     sync($('others'), others, ({ name, topic }) => row(name, said('span', 'name', name), said('small', '', topic)));
-    $('searchfor').hidden = !typed || hits.length > 0;
-    put($('searchfor'), `Search messages for ${typed}`);
+    const room = nameIn().replace(/^#?(?=.)/, '#');
+    $('searchfor').hidden = !typed || isSearched || nameIn()[0] === '#';
+    put($('searchfor'), `Search messages for ${field.value}`);
+    $('create').hidden = !room || Boolean(whole());
+    put(Object.assign($('create'), { value: room }), `Create ${room}`);
     hits = hits.filter(({ id }) => !talk.logs.erased.includes(id));
     sync($('hits'), hits, (line) => {
       const [chat, when] = [chatOf(line, talk.me), `${dayName(line.time, Date.now())} ${clock(line.time)}`];
-      return row(`${chat} ${line.id}`, said('small', '', `${chat} · ${line.from} · ${when}`), said('span', '', excerpt(line.text)));
+      return row(`${chat} ${line.id}`, said('small', '', `${chat} · ${line.from} · ${when}`), excerpt(line.text));
     });
+    mark();
+    const hasRooms = chats.some(({ name }) => name.startsWith('#'));
+    $('general').hidden = talk.chats.all.has(GENERAL) || (hasRooms && !rooms.some(({ name }) => name === GENERAL));
     put($('waiting'), `${talk.chats.unread(true) || ''}`);
     const isOld = Date.now() - offeredAt > FRESH * (1 + rooms.length / ROOMS_A_PAGE);
     if (talk.chats.isListed && (!offeredAt || (isOld && !document.hidden && $('lists').offsetParent))) offer();
   }
 
-  /** @param {string} text */
+  /** The part of a text that has the first word of the search. All its words are marked. @param {string} text */
   function excerpt(text) {
-    const flat = text.replaceAll(BREAK, ' ');
-    const [word = ''] = field.value.toLowerCase().replace(/\S+:\S*/g, '').match(/[\p{L}\p{N}]+/u) ?? [];
-    const at = flat.toLowerCase().indexOf(word);
-    return at > 2 * BEFORE ? `…${flat.slice(at - BEFORE)}` : flat;
+    const words = field.value.replace(/\S+:\S*/g, '').match(/[\p{L}\p{N}]+/gu) ?? [];
+    const line = flat(text, Infinity);
+    const parts = words.length ? line.split(new RegExp(`(?<![a-z\\d])(${words.join('|')})`, 'iu')) : [line];
+    if (parts[1] && parts[0].length > 2 * BEFORE) parts[0] = `…${parts[0].slice(-BEFORE)}`;
+    return el('span', { dir: 'auto' }, ...parts.map((part, at) => (at % 2 ? el('mark', {}, part) : part)));
   }
 
   /** Nothing of it is for the next person. */

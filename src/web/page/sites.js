@@ -3,10 +3,12 @@
 
 const PATIENCE = 5000;
 
+/** The headers with which this address serves the page now. None if it does not answer. */
+export const fetchHeaders = () => fetch('./', { method: 'HEAD', signal: AbortSignal.timeout(PATIENCE) }).then(({ headers }) => headers, () => new Headers());
+
 /** The policy of the page names them: those of the replicas, and `web.origins`. None if the replica does not answer. */
 export async function fetchSites() {
-  const answer = await fetch('./', { method: 'HEAD', signal: AbortSignal.timeout(PATIENCE) }).catch(() => null);
-  const [frames] = answer?.headers.get('content-security-policy')?.match(/frame-src [^;]*/) ?? [''];
+  const [frames] = (await fetchHeaders()).get('content-security-policy')?.match(/frame-src [^;]*/) ?? [''];
   return (frames.match(/https?:\S+/gi) ?? []).map((site) => new URL(site).origin);
 }
 

@@ -200,13 +200,13 @@ export class Talk {
     const [who, whom] = [inside(by), inside(value)];
     /** @type {Texts} */
     const said = {
-      joined: value ? `${who} brought ${whom} in` : `${who} joined`,
       left: `${who} left`,
       removed: `${who} removed ${whom}`,
       topic: value ? `${who} set the topic: ${whom}` : `${who} removed the topic`,
       access: `${who} made the room ${value}`,
       owner: `${whom} owns the room now`,
     };
+    if (what === 'joined') log?.joined(value || by, value && by, Date.parse(time));
     if (said[what]) log?.note(said[what], Date.parse(time));
     if (name === this.open) this.presence.lookSoon();
   }

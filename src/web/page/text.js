@@ -1,6 +1,7 @@
 // @ts-check
-// How a text is shown: actions, code, tables, quotes, alerts, links, mentions, long texts. Pure: it makes no elements.
+// How a text is shown: actions, code, tables, quotes, lists, alerts, links, emoji, mentions, long texts. Pure: it makes no elements.
 
+import { withEmoji } from './emoji.js';
 import { BREAK, addressOf, quoted } from './wire.js';
 
 /** Up to so many lines are shown. Of more, the first and the last, because an error often stands at the end. */
@@ -9,12 +10,14 @@ const FIRST = 10;
 const LAST = 5;
 /** A longer line fills a window. */
 const LETTERS_MAX = 2400;
+/** So much of a message is quoted. */
+const QUOTED = 200;
 
 // The state of an alert at the start of a line, or a link.
 // No character behind its host changes the direction of writing, and the punctuation of Chinese and Japanese is not part of it.
 const ADDRESS = /(?<=^|\n)(?:FIRING|RESOLVED)(?= )|(?:https?:\/\/|(?<=^|[\s,([{"'])www\.)[^\s<>"/?#]+(?:[/?#](?:\{[^\s{}<>]*\}|[^\s<>"\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069\u3001-\u3011\uff01\uff08-\uff0c\uff1a-\uff1f])*)?/giu;
-// Bold, italic or a room, behind a space or a bracket. Bold text ends at the next `*`, so that nothing is searched twice.
-const WORDS = /(?<=^|[\s,([{"'])(?:(?=[*_]+[\p{L}\p{N}\p{So}"'(@#`])(?:(?<star>\*\*?)(?<bold>(?:[^*`\n]|`[^`\n]+`)+)(?<!\s)\k<star>|_(?<italic>(?:[^_`\n]|`[^`\n]+`)+)(?<!\s)_)(?=$|[\s.,:;!?)\]}"'])|#[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*)/u;
+// Bold, italic, struck or a room, behind a space or a bracket. Bold text ends at the next `*`, so that nothing is searched twice.
+const WORDS = /(?<=^|[\s,([{"'])(?:(?=[*_~]+[\p{L}\p{N}\p{So}"'(@#`:])(?:(?<star>\*\*?)(?<bold>(?:[^*`\n]|`[^`\n]+`)+)(?<!\s)\k<star>|_(?<italic>(?:[^_`\n]|`[^`\n]+`)+)(?<!\s)_|~~(?<struck>[^~\n]+)(?<!\s)~~)(?=$|[\s.,:;!?)\]}"'])|#[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]*)/u;
 const PART = new RegExp(`\`(?<code>[^\`\\n]+)\`|${WORDS.source}|${ADDRESS.source}`, 'giu');
 /** The number of an issue, or a colour. */
 const NUMBER = /^#(?:\d+|(?=.*\d)[\da-f]{6})$/i;
@@ -63,12 +66,12 @@ function parts(text, pattern = PART) {
   const found = [];
   let at = 0;
   for (const { 0: all, index, groups = {} } of text.matchAll(pattern)) {
-    const { code, star = '_', bold, italic = bold } = groups;
+    const { code, struck, star = struck ? '~~' : '_', bold, italic = bold ?? struck } = groups;
     let shown = all;
     /** @type {Part} */
     let part;
     if (code) part = { tag: 'code', inside: [span('`'), span(code, ''), span('`')] };
-    else if (italic) part = { tag: bold ? 'strong' : 'em', inside: [span(star), ...parts(italic), span(star)] };
+    else if (italic) part = { tag: bold ? 'strong' : struck ? 's' : 'em', inside: [span(star), ...parts(italic), span(star)] };
     else if (/^[A-Z]+$/.test(all)) part = { tag: 'strong', look: all.toLowerCase(), inside: [all] };
     else {
       shown = ending(all);
@@ -79,7 +82,8 @@ function parts(text, pattern = PART) {
     found.push(text.slice(at, index), part);
     at = index + shown.length;
   }
-  return [...found, text.slice(at)].filter(Boolean);
+  // A table is code, and keeps the names of emoji.
+  return [...found, text.slice(at)].filter(Boolean).map((part) => (typeof part === 'string' && pattern === PART ? withEmoji(part) : part));
 }
 
 /** @param {string} text */
@@ -94,6 +98,22 @@ const WIDE = /[\u2e80-\ud7a3\uff01-\uff60\p{Emoji_Presentation}]/gu;
 /** Four words: above or below a table, such a line is no part of it. */
 const SENTENCE = /^(?:[\p{L}@][\p{L}\p{N}'\u2019-]*,? ){4}/u;
 const BELOW = new RegExp(`(?<=\n\n)(?=${SENTENCE.source})`, 'mu');
+/** What begins an item of a list, and two or more such lines. */
+const ITEM = /^( *)(?:[-*•]|(\d{1,3})[.)]) /;
+const LIST = /((?:^ *(?:[-*•]|\d{1,3}[.)]) .*\n?){2,})/m;
+
+/** @type {Show} */
+const listed = (text) => [{
+  tag: /^\d/.test(text) ? 'ol' : 'ul',
+  inside: linesOf(text).map((line) => {
+    const [mark = '', indent, number] = line.match(ITEM) ?? [];
+    const look = `${indent ? 'deep' : ''}${number ? ' number' : ''}`;
+    return { tag: 'li', look, value: Number(number), inside: [span(mark), ...parts(line.slice(mark.length))] };
+  }),
+}];
+
+/** Lists, and the sentences between them. With lines behind `+`, those behind `-` are a diff. @param {string} text @returns {Block[]} */
+const prose = (text) => (/^\+ /m.test(text) ? [[text, parts]] : split(text, LIST, listed, (other) => [[other, parts]]));
 
 /** @param {string} text @returns {Block[]} */
 function tables(text) {
@@ -101,7 +121,7 @@ function tables(text) {
   const isInside = lines.map((line) => CELLS.test(line) || (/\S/.test(line) && !SENTENCE.test(line)));
   const [first, end] = [isInside.indexOf(true), isInside.lastIndexOf(true) + 1];
   const table = lines.slice(first, end);
-  if (table.filter((line) => COLUMNS.test(line)).length < 2) return [[text, parts]];
+  if (table.filter((line) => COLUMNS.test(line)).length < 2 || table.every((line) => ITEM.test(line))) return prose(text);
   return [[lines.slice(0, first).join(''), parts], [table.join(''), tabled], [lines.slice(end).join(''), parts]];
 }
 
@@ -165,3 +185,13 @@ export function shape(text) {
   const isTall = !isLong && lines.some((line) => line.length > LETTERS_MAX);
   return { count, isTall, first: show(0, isLong ? FIRST : count), last: isLong ? show(count - LAST) : [], all: show };
 }
+
+/** Struck text keeps its marks: without them it would say the opposite. @param {Part} part @returns {string} */
+function seen(part) {
+  if (typeof part === 'string') return part;
+  const text = part.inside.map(seen).join('');
+  return part.tag === 's' ? `~~${text}~~` : part.look?.startsWith('mark') ? '' : text;
+}
+
+/** What is seen of the beginning of a text, in one line. @param {string} text */
+export const flat = (text, letters = QUOTED) => shape(text.slice(0, letters)).all().map(seen).join('').replaceAll('\n', ' ');

@@ -1,8 +1,7 @@
 // @ts-check
 // What a person can do with a message: one row of buttons, which moves to the line that has the pointer or the focus.
 
-import { $, all, around } from './dom.js';
-import { isTouch } from './write.js';
+import { $, all, around, isTouch, visible } from './dom.js';
 
 const LINE = '.line:not(.note)';
 
@@ -11,9 +10,20 @@ export function setUpTools(deeds) {
   const box = $('log');
   const tools = $('tools');
 
+  /** Puts the buttons into a line. Where they would cover its text, they stand above it, or below at the top. @param {Row} row */
+  function place(row) {
+    if (!row.contains(tools)) row.append(tools);
+    const text = new Range();
+    const [first] = all('.body > *', row);
+    text.selectNodeContents(first);
+    const isClear = first.matches('.picture') || text.getBoundingClientRect().right < tools.getBoundingClientRect().left;
+    tools.dataset.side = isClear ? '' : row.offsetTop - box.scrollTop > tools.offsetHeight ? 'above' : 'below';
+  }
+
+  tools.addEventListener('focusin', (event) => place(/** @type {Row} */ (around(event, LINE))));
   box.onpointerover = (event) => {
     const row = around(event, LINE);
-    if (event.pointerType === 'mouse' && !tools.className && !row?.contains(tools)) row?.append(tools);
+    if (row && event.pointerType === 'mouse' && !tools.className) place(row);
   };
   box.onclick = (event) => {
     const row = around(event, LINE);
@@ -28,6 +38,7 @@ export function setUpTools(deeds) {
     if (!isTouch() || around(event, 'a')) return;
     row.append(tools);
     tools.className = isOpen ? '' : 'picked';
+    tools.scrollIntoView({ block: 'nearest' });
   };
   // The arrows go to all buttons of a line, and to those of the lines above and below.
   box.onkeydown = (event) => {
@@ -36,20 +47,20 @@ export function setUpTools(deeds) {
     const button = around(event, 'button');
     if (!row || !button || !key.startsWith('Arrow')) return;
     event.preventDefault();
-    const own = all('button', row).filter((one) => one.offsetParent);
+    const own = visible('button', row);
     const side = { ArrowLeft: -1, ArrowRight: 1 }[key];
     if (side) return own[own.indexOf(button) + side]?.focus();
     const rows = all(LINE, box);
     const next = rows[rows.indexOf(row) + (key === 'ArrowUp' ? -1 : 1)];
     if (!next) return key === 'ArrowDown' && $('message').focus();
     next.append(tools);
-    const there = all('button', tools).filter((one) => one.offsetParent);
+    const there = visible('button', tools);
     (there.includes(button) ? button : there.at(-1))?.focus();
   };
 
-  /** Shift+Tab goes to the newest line, unless another one is in use. */
+  /** Shift+Tab goes to the newest line, unless another one is in use, perhaps by a dialog. */
   return () => {
     const row = tools.closest('.line');
-    if (!row?.isConnected || !(tools.className || row.matches(':hover, :focus-within'))) all(LINE, box).at(-1)?.append(tools);
+    if (!row?.isConnected || !(tools.className || row.matches(':hover, :focus-within') || all('dialog[open]')[0])) all(LINE, box).at(-1)?.append(tools);
   };
 }

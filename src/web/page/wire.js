@@ -35,6 +35,9 @@ export const chatOf = ({ from, to }, me) => (to.startsWith('#') || from === me ?
 /** A name or a text inside a sentence. Written from right to left, it must not turn the others around. @param {string} text */
 export const inside = (text) => `\u2068${text}\u2069`;
 
+/** Without the characters that reverse the text after them: `\u202egnp.exe` looks like `exe.png`. @param {string} name */
+export const unturned = (name) => name.replace(/[\u202a-\u202e\u2066-\u2069]/g, '');
+
 /**
  * A request out of checked fields; only the last may hold a `|`. It throws before one line can become two.
  * @param {...(string | number)} fields
@@ -75,6 +78,9 @@ export function nameIn(address) {
 
 /** The message to which an address leads, if it names one. @param {string} address */
 export const messageIn = (address) => Number(address.match(/\/(\d+)$/)?.[1]) || undefined;
+
+/** A number below `limit` that is always the same for a name. @param {string} name @param {number} limit */
+export const hashOf = (name, limit) => [...name].reduce((sum, letter) => (sum * 31 + Number(letter.codePointAt(0))) % limit, 0);
 
 /** @param {string} typed */
 export const isPassword = (typed) => !CONTROL.test(typed);
@@ -140,6 +146,9 @@ const SENTENCES = {
   FORBIDDEN: 'Only the owner of the room may do that.',
   TOO_MANY: 'The limit of the server is reached.',
 };
+
+/** The other account has blocked this one. */
+export const BLOCKED = { FORBIDDEN: 'You may not write here.' };
 
 /** What a refusal says to a person: never its code. @param {string} code @param {Texts} own */
 export const sentence = (code, own = {}) => own[code] ?? SENTENCES[code] ?? 'The server did not accept it.';

@@ -34,8 +34,9 @@ worker.addEventListener('fetch', (event) => {
   const { request } = event;
   const url = request.url.split(/[?#]/)[0];
   if (request.method !== 'GET') return;
+  const isPart = ['script', 'style', 'manifest', 'image'].includes(request.destination) || url === `${ROOT}emoji.txt`;
   if (request.mode === 'navigate' && [ROOT, `${ROOT}out.html`].includes(url)) event.respondWith(open(url, event));
-  else if (['script', 'style', 'manifest', 'image'].includes(request.destination)) event.respondWith(load(url, event, sets.get(event.clientId)));
+  else if (isPart) event.respondWith(load(url, event, sets.get(event.clientId)));
 });
 
 /**

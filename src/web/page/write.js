@@ -1,15 +1,18 @@
 // @ts-check
 // The message field: it sends, replies and corrects. What is not sent yet is kept for each chat, also over a reload.
 
-import { $, put } from './dom.js';
-import { suggestNames } from './names.js';
+import { help } from './dialogs.js';
+import { $, isComposing, isTouch, put } from './dom.js';
+import { findEmoji } from './emoji.js';
+import { suggest } from './suggest.js';
+import { flat } from './text.js';
 import { BREAK, mayHoldPassword } from './wire.js';
 
 /** The shorter side of a tablet has so many pixels. Its bars take less of the screen than this, and a keyboard on it more. */
 const TABLET = 600;
 const BARS = 280;
-
-export const isTouch = () => matchMedia('(pointer: coarse)').matches;
+/** The beginning of an `@name` or of an `:emoji:`. An address of mail and a time of day are neither. */
+const BEGUN = /(?<![\p{L}\p{N}])@[^\s@]+$|(?<![^\s(]):[\w+-]{2,}$/u;
 
 /** Whether Enter sends. A keyboard on the screen has no other key for a new line. */
 function hasKeys() {
@@ -48,7 +51,8 @@ export function setUpMessage(talk, tab, { sent }, send) {
     const task = edit ?? reply;
     const text = task && talk.log?.lines.find(({ id }) => id === task.id)?.text;
     $('task').hidden = !task;
-    put($('task').firstChild, task ? `${edit ? 'Correct' : `Reply to ${reply?.from}`}${text ? `: ${text.replaceAll(BREAK, ' ')}` : ''}` : '');
+    put($('task').firstChild, task ? `${edit ? 'Correct' : `Reply to ${reply?.from}`}${text ? `: ${flat(text)}` : ''}` : '');
+    $('task').lastChild.ariaLabel = `Cancel the ${edit ? 'correction' : 'reply'}`;
   }
 
   /** @param {Item} item */
@@ -75,6 +79,9 @@ export function setUpMessage(talk, tab, { sent }, send) {
 
   $('say').onsubmit = (event) => {
     event.preventDefault();
+    const typed = message.value.trim();
+    // As a reply, a question mark is a question.
+    if (!edit && (typed === '/help' || (typed === '?' && !reply))) return fill(''), help();
     if (!(edit ? talk.about.edit(edit.id, message.value) : send(message.value, reply?.id))) return;
     message.value = '';
     if (!edit) sent();
@@ -92,8 +99,7 @@ export function setUpMessage(talk, tab, { sent }, send) {
     message.style.height = `${message.scrollHeight}px`;
   };
   message.onkeydown = (event) => {
-    // Safari ends a composition before the key that accepts it, which has this code.
-    if (event.isComposing || event.keyCode === 229) return;
+    if (isComposing(event)) return;
     if (event.key === 'Enter' && !event.shiftKey && (event.ctrlKey || event.metaKey || hasKeys())) {
       event.preventDefault();
       $('say').requestSubmit();
@@ -110,6 +116,12 @@ export function setUpMessage(talk, tab, { sent }, send) {
     }
   };
 
-  suggestNames(talk, message, /@([^\s@]+)$/, () => (talk.open.startsWith('#') ? ['all'] : []));
+  suggest(message, BEGUN, (word, show) => {
+    const begun = word.slice(1);
+    if (word[0] === ':') return show(findEmoji(begun));
+    const everybody = talk.open.startsWith('#') && 'all'.startsWith(begun) ? ['all'] : [];
+    // A slip must not alert the whole room: `@all` comes last.
+    talk.search.people(begun, (names) => show([...names, ...everybody].map((name) => [`@${name}`])));
+  });
   return { answer, correct, draw };
 }
