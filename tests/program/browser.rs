@@ -20,7 +20,7 @@ const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser");
 const BINARY: &str = env!("CARGO_BIN_EXE_plainsong");
 const REPLICAS: u16 = 3;
 const BROWSERS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
-/// One small package is fetched within this, or there is no way to it.
+/// Two small packages are fetched within this, or there is no way to them.
 const INSTALLED_WITHIN: Duration = Duration::from_secs(120);
 
 fn on_path(program: &str) -> Option<PathBuf> {
@@ -44,8 +44,9 @@ static IS_INSTALLED: LazyLock<bool> = LazyLock::new(install);
 
 /// Installs it, unless that was done before.
 fn install() -> bool {
-    // npm writes this file last.
-    if Path::new(FOLDER).join("node_modules/.package-lock.json").is_file() {
+    // npm writes this file last. It lists what is installed.
+    let installed = fs::read_to_string(Path::new(FOLDER).join("node_modules/.package-lock.json"));
+    if installed.is_ok_and(|packages| packages.contains("axe-core")) {
         return true;
     }
     let mut npm = Command::new("npm");
@@ -121,6 +122,16 @@ fn a_browser_serves_hundreds_of_chats() {
 #[test]
 fn a_browser_works_on_slow_phones_and_after_sleep() {
     browse("phones.mjs");
+}
+
+#[test]
+fn a_browser_serves_a_team_on_its_first_day() {
+    browse("first.mjs");
+}
+
+#[test]
+fn every_state_of_the_page_is_accessible_and_fits_its_screen() {
+    browse("looks.mjs");
 }
 
 /// Replicas with web ports. Pages know these by other ports, on which the test listens, and can lose answers.
