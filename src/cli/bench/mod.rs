@@ -13,28 +13,26 @@ mod sender;
 mod tally;
 
 use std::cell::RefCell;
-use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use futures_util::stream::{self, StreamExt};
-use tokio::sync::{Barrier, watch};
-use tokio::task::{JoinSet, LocalSet};
+use futures_util::stream::{self, FuturesUnordered, StreamExt, TryStreamExt};
+use tokio::task::{LocalSet, spawn_local};
 
 use super::access::Servers;
 use super::{Exit, Failure, block_on, seconds};
 use crate::cli::terminal::output;
-use sender::{BenchSender, StartSignal};
+use sender::BenchSender;
 use tally::BenchTally;
 
 /// Accounts that are deleted at a time, at the end.
 const DELETIONS_AT_ONCE: usize = 50;
 
 /// `plainsong bench`
-#[derive(Debug, Args)]
+#[derive(Clone, Debug, Args)]
 pub struct BenchArgs {
     /// Connect to this replica instead of those of the config; may be repeated
     #[arg(long = "server", value_name = "HOST:PORT")]
@@ -66,22 +64,40 @@ fn at_least_one(text: &str) -> Result<usize, String> {
     text.parse().ok().filter(|n| *n > 0).ok_or_else(|| "a number from 1 on".to_owned())
 }
 
+/// What all connections of one benchmark share.
+struct BenchPlan {
+    args: BenchArgs,
+    servers: Servers,
+    /// The begin of its names. It is random, so that no other benchmark has them.
+    prefix: String,
+}
+
+impl BenchPlan {
+    fn account(&self, n: usize) -> String {
+        format!("{}-{n}", self.prefix)
+    }
+
+    fn room(&self) -> Option<String> {
+        self.args.room.then(|| format!("#{}", self.prefix))
+    }
+}
+
 /// Runs it.
 pub(super) fn run(args: &BenchArgs, file: &Path) -> Result<(), Failure> {
-    let servers = Rc::new(Servers::find(&args.servers, file)?);
-    let tally =
-        block_on(async { LocalSet::new().run_until(measure(args, Rc::clone(&servers))).await })?.map_err(|error| {
-            let next = match error.kind() {
-                io::ErrorKind::PermissionDenied => {
-                    "its accounts have no passwords: use a cluster for tests, with open `accounts`"
-                }
-                _ => servers.how_to_start(file),
-            };
-            Failure::new(Exit::Unavailable, format!("{error}\n{next}"))
-        })?;
+    let (servers, prefix) = (Servers::find(&args.servers, file)?, format!("bench-{:08x}", fastrand::u32(..)));
+    let plan = Rc::new(BenchPlan { args: args.clone(), servers, prefix });
+    let tally = block_on(async { LocalSet::new().run_until(measure(&plan)).await })?.map_err(|error| {
+        let next = match error.kind() {
+            io::ErrorKind::PermissionDenied => {
+                "its accounts have no passwords: use a cluster for tests, with open `accounts`"
+            }
+            _ => plan.servers.how_to_start(file),
+        };
+        Failure::new(Exit::Unavailable, format!("{error}\n{next}"))
+    })?;
     let tally = tally.borrow();
     output::print(&report(args, &tally))?;
-    if tally.acked() == 0 {
+    if tally.all.is_empty() {
         let first = tally.refusal.as_deref().unwrap_or("none");
         let said = format!("nothing was acknowledged; the first answer was: {first}");
         return Err(Failure::new(Exit::Temporary, said));
@@ -89,56 +105,28 @@ pub(super) fn run(args: &BenchArgs, file: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn measure(args: &BenchArgs, servers: Rc<Servers>) -> io::Result<Rc<RefCell<BenchTally>>> {
-    let run: String = std::iter::repeat_with(fastrand::alphanumeric).take(8).collect();
-    let name = |n: usize| format!("bench-{run}-{n}").to_lowercase();
-    let room = args.room.then(|| format!("#bench-{run}").to_lowercase());
-    // All senders, and this function.
-    let everybody = Rc::new(Barrier::new(args.connections + 1));
-    let (start, wait) = watch::channel::<StartSignal>(None);
-    let mut senders = JoinSet::new();
-    for n in 0..args.connections {
-        let mut order: VecDeque<String> = servers.addresses.iter().cloned().collect();
-        order.rotate_left(n % order.len());
-        let sender = BenchSender {
-            name: name(n),
-            to: room.clone().unwrap_or_else(|| name((n + 1) % args.connections)),
-            text: "x".repeat(args.size).into(),
-            in_flight: args.in_flight,
-            failover: args.failover,
-            order,
-            servers: Rc::clone(&servers),
-        };
-        senders.spawn_local(sender.run(Rc::clone(&everybody), wait.clone()));
-    }
-    tokio::select! {
-        _ = everybody.wait() => {}
-        Some(ended) = senders.join_next() => ended.expect("a sender does not panic")?,
-    }
-    let begins = Instant::now() + args.warmup;
-    let tally = Rc::new(RefCell::new(BenchTally::new(begins, begins + args.duration)));
-    // Without a receiver there would be no connection, which the arguments rule out.
-    let _ = start.send(Some(Rc::clone(&tally)));
-    let progress = tokio::task::spawn_local(show_progress(Rc::clone(&tally)));
-    while let Some(ended) = senders.join_next().await {
-        ended.expect("a sender does not panic")?;
-    }
+async fn measure(plan: &Rc<BenchPlan>) -> io::Result<Rc<RefCell<BenchTally>>> {
+    let senders = in_tasks((0..plan.args.connections).map(|n| BenchSender::create(Rc::clone(plan), n))).await?;
+    let begins = Instant::now() + plan.args.warmup;
+    let tally = Rc::new(RefCell::new(BenchTally::new(begins, begins + plan.args.duration)));
+    let progress = spawn_local(show_progress(Rc::clone(&tally)));
+    in_tasks(senders.into_iter().map(|(sender, stream)| sender.run(stream, Rc::clone(&tally)))).await?;
     progress.abort();
     output::overwrite("");
-    delete_accounts((0..args.connections).map(name), room.as_deref(), &servers).await;
+    // At any replica that serves. If an account is left, it does no harm.
+    let delete = async |n| {
+        stream::iter(&plan.servers.addresses).any(async |server| sender::delete(plan, n, server).await.is_ok()).await;
+    };
+    stream::iter(0..plan.args.connections).for_each_concurrent(DELETIONS_AT_ONCE, delete).await;
     Ok(tally)
 }
 
-/// At any replica that serves. If an account is left, it does no harm.
-async fn delete_accounts(names: impl Iterator<Item = String>, room: Option<&str>, servers: &Servers) {
-    let delete = async |name: String| {
-        for server in &servers.addresses {
-            if BenchSender::delete(&name, room, servers, server).await.is_ok() {
-                break;
-            }
-        }
-    };
-    stream::iter(names).for_each_concurrent(DELETIONS_AT_ONCE, delete).await;
+/// Runs each in a task of its own. Returns at the first error.
+async fn in_tasks<T: 'static>(
+    all: impl Iterator<Item: Future<Output = io::Result<T>> + 'static>,
+) -> io::Result<Vec<T>> {
+    let tasks: FuturesUnordered<_> = all.map(spawn_local).collect();
+    tasks.map(|ended| ended.expect("a sender does not panic")).try_collect().await
 }
 
 /// Shows a row every second, if standard error is a terminal.
@@ -148,9 +136,11 @@ async fn show_progress(tally: Rc<RefCell<BenchTally>>) {
     let mut every = tokio::time::interval_at((begins + Duration::from_secs(1)).into(), Duration::from_secs(1));
     for second in 1.. {
         every.tick().await;
-        let (rate, median, tail) = tally.borrow_mut().look(Duration::from_secs(1));
-        let of = (ends - begins).as_secs();
-        output::overwrite(&format!("{second} of {of} s  {rate:.0}/s  p50 {}  p99 {}", millis(median), millis(tail)));
+        let recent = &mut tally.borrow_mut().recent;
+        let [median, tail] = [0.5, 0.99].map(|share| millis(recent.value_at_quantile(share)));
+        let (of, rate) = ((ends - begins).as_secs(), recent.len());
+        output::overwrite(&format!("{second} of {of} s  {rate}/s  p50 {median}  p99 {tail}"));
+        recent.reset();
     }
 }
 
@@ -159,34 +149,23 @@ fn millis(micros: u64) -> String {
 }
 
 fn report(args: &BenchArgs, tally: &BenchTally) -> String {
-    let seconds = args.duration.as_secs_f64();
-    let (rate, pushes) = (tally.acked() as f64 / seconds, tally.pushed as f64 / seconds);
-    let gap = tally.longest_gap(tally.ends);
-    let quantiles = [("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("p99.9", 0.999), ("max", 1.0)];
-    let mut text = format!(
-        "{} connection{}, {} in flight each, {} bytes, {seconds:.0} s\n\n  acknowledged  {rate:>12.0} /s\n  pushed        {pushes:>12.0} /s\n",
-        args.connections,
-        if args.connections == 1 { "" } else { "s" },
-        args.in_flight,
-        args.size
-    );
-    for (label, share) in quantiles {
-        text += &format!("  {label:<12}  {:>12}\n", millis(tally.quantile(share)));
+    let BenchArgs { connections, in_flight, size, duration, .. } = *args;
+    let BenchTally { pushed, retried, refused, reconnects, .. } = *tally;
+    let (acked, seconds, gap) = (tally.all.len(), duration.as_secs_f64(), tally.longest_gap().as_micros());
+    let (rate, pushes) = (acked as f64 / seconds, pushed as f64 / seconds);
+    let plural = if connections == 1 { "" } else { "s" };
+    let mut text =
+        format!("{connections} connection{plural}, {in_flight} in flight each, {size} bytes, {seconds:.0} s\n\n");
+    text += &format!("  acknowledged  {rate:>12.0} /s\n  pushed        {pushes:>12.0} /s\n");
+    let mut for_scripts = format!("bench|acked={acked}|per_s={rate:.0}|pushed={pushed}");
+    for (label, share) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("p99.9", 0.999), ("max", 1.0)] {
+        let micros = tally.all.value_at_quantile(share);
+        text += &format!("  {label:<12}  {:>12}\n", millis(micros));
+        for_scripts += &format!("|{}_us={micros}", label.replace('.', ""));
     }
-    text += &format!("  longest gap   {:>12}\n", millis(u64::try_from(gap.as_micros()).unwrap_or(u64::MAX)));
+    text += &format!("  longest gap   {:>12}\n", millis(u64::try_from(gap).unwrap_or(u64::MAX)));
     if let Some(refusal) = &tally.refusal {
-        text += &format!("  refused       {:>12}   (the first: {refusal})\n", tally.refused + tally.retried);
+        text += &format!("  refused       {:>12}   (the first: {refusal})\n", refused + retried);
     }
-    let fields = quantiles.map(|(label, share)| format!("{}_us={}", label.replace('.', ""), tally.quantile(share)));
-    text += &format!(
-        "\nbench|acked={}|per_s={rate:.0}|pushed={}|{}|gap_us={}|retried={}|refused={}|reconnects={}\n",
-        tally.acked(),
-        tally.pushed,
-        fields.join("|"),
-        gap.as_micros(),
-        tally.retried,
-        tally.refused,
-        tally.reconnects
-    );
-    text
+    format!("{text}\n{for_scripts}|gap_us={gap}|retried={retried}|refused={refused}|reconnects={reconnects}\n")
 }

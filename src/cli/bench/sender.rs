@@ -11,9 +11,9 @@ use std::time::{Duration, Instant};
 
 use chat::requests::numbers::SEND;
 use plainsong_client::LineStream;
-use tokio::sync::{Barrier, watch};
+use tokio::time::{sleep, timeout_at};
 
-use super::super::access::Servers;
+use super::BenchPlan;
 use super::tally::BenchTally;
 
 /// How long to wait for answers after the end.
@@ -22,181 +22,145 @@ const DRAIN_MAX: Duration = Duration::from_secs(10);
 const LOOK_MAX: Duration = Duration::from_secs(30);
 const ROUND_PAUSE: Duration = Duration::from_millis(20);
 
-/// The start signal, with the tally. All connections begin when the last one is connected.
-pub(super) type StartSignal = Option<Rc<RefCell<BenchTally>>>;
-
 /// See the module's header.
 pub(super) struct BenchSender {
-    pub name: String,
-    pub to: String,
-    pub text: Rc<str>,
-    /// Messages in flight.
-    pub in_flight: usize,
-    pub failover: bool,
-    /// All replicas, the preferred one first.
-    pub order: VecDeque<String>,
-    pub servers: Rc<Servers>,
-}
-
-/// A message in flight.
-#[derive(Clone, Copy)]
-struct InFlightSend {
-    n: u64,
-    asked: Instant,
+    plan: Rc<BenchPlan>,
+    name: String,
+    /// The request that sends a message, without a key.
+    line: String,
+    /// Its replica: a position among all, modulo their number.
+    server: usize,
+    /// When each message in flight was sent.
+    pending: VecDeque<Instant>,
+    /// The number of answers so far. It is the key of the oldest message in flight.
+    answered: usize,
 }
 
 impl BenchSender {
-    /// Creates the account, waits until everybody is ready, and sends from the start to the end.
-    pub(super) async fn run(
-        mut self,
-        everybody: Rc<Barrier>,
-        mut start: watch::Receiver<StartSignal>,
-    ) -> io::Result<()> {
-        let mut stream = self.connect("create", Duration::ZERO).await?;
-        everybody.wait().await;
-        let Ok(started) = start.wait_for(Option::is_some).await.map(|start| start.clone()) else { return Ok(()) };
-        let tally = started.expect("that was waited for");
-        let mut pending = VecDeque::new();
-        let mut next = 0;
-        while let Err(error) = self.pump(&mut stream, &mut pending, &mut next, &tally).await {
-            if !self.failover {
+    /// Connects, and creates the `n`-th account.
+    pub(super) async fn create(plan: Rc<BenchPlan>, n: usize) -> io::Result<(Self, LineStream)> {
+        let to = plan.room().unwrap_or_else(|| plan.account((n + 1) % plan.args.connections));
+        let line = format!("{SEND}|{to}|{}\n", "x".repeat(plan.args.size));
+        let mut sender = Self { name: plan.account(n), plan, line, server: n, pending: VecDeque::new(), answered: 0 };
+        let stream = sender.connect("create", Duration::ZERO).await?;
+        Ok((sender, stream))
+    }
+
+    /// Sends and counts until the end, then waits until everything is answered.
+    pub(super) async fn run(mut self, mut stream: LineStream, tally: Rc<RefCell<BenchTally>>) -> io::Result<()> {
+        let deadline = tally.borrow().ends + DRAIN_MAX;
+        while let Ok(Err(error)) = timeout_at(deadline.into(), self.pump(&mut stream, &tally)).await {
+            if !self.plan.args.failover {
                 return Err(error);
             }
             tally.borrow_mut().reconnects += 1;
-            self.order.rotate_left(1);
+            self.server += 1;
             stream = self.connect("login", LOOK_MAX).await?;
-            for message in &pending {
-                self.put(&mut stream, message.n);
-            }
+            (0..self.pending.len()).for_each(|place| self.put(&mut stream, place));
         }
         Ok(())
     }
 
-    /// Deletes the account: a benchmark leaves only its entries in the log.
-    pub(super) async fn delete(name: &str, room: Option<&str>, servers: &Servers, server: &str) -> io::Result<()> {
-        let mut conversation = servers.open(server).await?;
-        said_ok(server, &conversation.ask(&format!("login|{name}")).await?)?;
-        if let Some(room) = room {
-            // Only the owner may do this, and it does so before its account is deleted.
-            conversation.ask(&format!("end|{room}")).await?;
-        }
-        said_ok(server, &conversation.ask("delete|").await?)
-    }
-
-    /// Enters at the first replica that serves. Each is tried once, and again while there is patience.
+    /// Logs in at the first replica that serves. Each is tried once, and again until `patience` is over.
     async fn connect(&mut self, op: &str, patience: Duration) -> io::Result<LineStream> {
-        let began = Instant::now();
+        let (began, addresses) = (Instant::now(), &self.plan.servers.addresses);
         let mut failed = None;
         loop {
-            for _ in 0..self.order.len() {
-                match self.enter(op).await {
+            for _ in addresses {
+                match self.enter(&addresses[self.server % addresses.len()], op).await {
                     Ok(stream) => return Ok(stream),
                     Err(error) => failed.get_or_insert(error),
                 };
-                self.order.rotate_left(1);
+                self.server += 1;
             }
             if began.elapsed() >= patience {
                 return Err(failed.expect("there is at least one replica"));
             }
-            tokio::time::sleep(ROUND_PAUSE).await;
+            sleep(ROUND_PAUSE).await;
         }
     }
 
-    /// Connects to the first server and logs in: `1` creates the account, `2` uses it.
-    async fn enter(&self, op: &str) -> io::Result<LineStream> {
-        let server = self.order.front().expect("there is at least one");
+    /// `op` is `create` or `login`.
+    async fn enter(&self, server: &str, op: &str) -> io::Result<LineStream> {
         let named = |error: io::Error| io::Error::new(error.kind(), format!("{server}: {error}"));
-        let mut conversation = self.servers.open(server).await.map_err(named)?;
+        let mut conversation = self.plan.servers.open(server).await.map_err(named)?;
         let mut answer = conversation.ask(&format!("{op}|{}", self.name)).await?;
         // No other run uses these names. So the account was created through a server that was then lost.
         if answer.last().is_some_and(|last| last.starts_with("err|NAME_TAKEN|")) {
             answer = conversation.ask(&format!("login|{}", self.name)).await?;
         }
         said_ok(server, &answer)?;
-        if op == "create" && self.to.starts_with('#') {
-            said_ok(server, &conversation.ask(&format!("join|{}", self.to)).await?)?;
+        if let Some(room) = self.plan.room().filter(|_| op == "create") {
+            said_ok(server, &conversation.ask(&format!("join|{room}")).await?)?;
         }
         Ok(conversation.stream)
     }
 
-    fn put(&self, stream: &mut LineStream, n: u64) {
-        if self.failover {
-            stream.output.extend_from_slice(format!("@{n}|").as_bytes());
+    /// Writes the message at this place among those in flight.
+    fn put(&self, stream: &mut LineStream, place: usize) {
+        if self.plan.args.failover {
+            stream.output.extend_from_slice(format!("@{}|", self.answered + place).as_bytes());
         }
-        for part in [SEND, "|", &self.to, "|", &self.text, "\n"] {
-            stream.output.extend_from_slice(part.as_bytes());
-        }
+        stream.output.extend_from_slice(self.line.as_bytes());
     }
 
-    /// Sends and counts until the end, then waits until everything is answered.
-    async fn pump(
-        &self,
-        stream: &mut LineStream,
-        pending: &mut VecDeque<InFlightSend>,
-        next: &mut u64,
-        tally: &RefCell<BenchTally>,
-    ) -> io::Result<()> {
-        let ends = tally.borrow().ends;
+    async fn pump(&mut self, stream: &mut LineStream, tally: &RefCell<BenchTally>) -> io::Result<()> {
         loop {
             let now = Instant::now();
-            while now < ends && pending.len() < self.in_flight {
-                pending.push_back(InFlightSend { n: *next, asked: now });
-                self.put(stream, *next);
-                *next += 1;
+            while now < tally.borrow().ends && self.pending.len() < self.plan.args.in_flight {
+                self.put(stream, self.pending.len());
+                self.pending.push_back(now);
             }
-            if pending.is_empty() {
+            if self.pending.is_empty() {
                 return Ok(());
             }
-            match tokio::time::timeout_at((ends + DRAIN_MAX).into(), stream.advance(true)).await {
-                Ok(moved) => moved?,
-                Err(_) => return Ok(()),
-            }
+            stream.advance(true).await?;
             let now = Instant::now();
             while let Some(line) = stream.take_line() {
-                self.hear(&line, pending, &mut tally.borrow_mut(), now)?;
+                self.hear(&line, &mut tally.borrow_mut(), now)?;
             }
         }
     }
 
-    fn hear(
-        &self,
-        line: &[u8],
-        pending: &mut VecDeque<InFlightSend>,
-        tally: &mut BenchTally,
-        now: Instant,
-    ) -> io::Result<()> {
-        if line.starts_with(b"msg|") {
-            tally.push(now);
-            return Ok(());
-        }
+    fn hear(&mut self, line: &[u8], tally: &mut BenchTally, now: Instant) -> io::Result<()> {
         let keyless = match line.strip_prefix(b"@") {
             Some(keyed) => keyed.iter().position(|b| *b == b'|').map_or(keyed, |at| &keyed[at + 1..]),
             None => line,
         };
         let text = || String::from_utf8_lossy(keyless).into_owned();
-        if keyless.starts_with(b"note|") || keyless.starts_with(b"event|") {
-            return Ok(());
-        }
-        if keyless.starts_with(b"bye|") {
-            return Err(io::Error::other(text()));
-        }
-        let Some(message) = pending.pop_front() else {
-            return Err(io::Error::other(format!("an answer without a request: {}", text())));
-        };
-        if keyless.starts_with(b"ok|") {
-            tally.acknowledged(message.asked, now);
-        } else if keyless.starts_with(b"retry|") {
-            tally.retry(&text());
-            if self.failover {
-                // Change replicas if this one cannot serve; the refused message is the next to send.
-                pending.push_front(message);
-                return Err(io::Error::other(text()));
+        let kind = keyless.split(|byte| *byte == b'|').next().unwrap_or_default();
+        match (kind, self.pending.front()) {
+            (b"msg", _) => tally.push(now),
+            (b"note" | b"event", _) => {}
+            (b"bye", _) => return Err(io::Error::other(text())),
+            (_, None) => return Err(io::Error::other(format!("an answer without a request: {}", text()))),
+            (_, Some(&asked)) => {
+                if kind == b"ok" {
+                    tally.acknowledged(asked, now)
+                } else {
+                    tally.refuse(text())
+                }
+                if kind == b"retry" && self.plan.args.failover {
+                    // This replica cannot serve. The message stays in flight, and goes to the next one.
+                    return Err(io::Error::other(text()));
+                }
+                self.pending.pop_front();
+                self.answered += 1;
             }
-        } else {
-            tally.refuse(&text());
         }
         Ok(())
     }
+}
+
+/// Deletes the `n`-th account: a benchmark leaves only its entries in the log.
+pub(super) async fn delete(plan: &BenchPlan, n: usize, server: &str) -> io::Result<()> {
+    let mut conversation = plan.servers.open(server).await?;
+    said_ok(server, &conversation.ask(&format!("login|{}", plan.account(n))).await?)?;
+    if let Some(room) = plan.room() {
+        // Only the owner may do this, and it does so before its account is deleted.
+        conversation.ask(&format!("end|{room}")).await?;
+    }
+    said_ok(server, &conversation.ask("delete|").await?)
 }
 
 fn said_ok(server: &str, answer: &[String]) -> io::Result<()> {

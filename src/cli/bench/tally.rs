@@ -16,16 +16,17 @@ pub(super) struct BenchTally {
     pub begins: Instant,
     /// Later answers are not counted either.
     pub ends: Instant,
-    all: Histogram<u64>,
-    /// Since the last report.
-    recent: Histogram<u64>,
+    /// The latencies of the acknowledged messages, in µs.
+    pub all: Histogram<u64>,
+    /// Those since the last row of progress.
+    pub recent: Histogram<u64>,
     pub refused: u64,
     pub retried: u64,
     pub pushed: u64,
     pub reconnects: u64,
     /// The first refusal, in the server's words.
     pub refusal: Option<String>,
-    last_ok: Option<Instant>,
+    last_ok: Instant,
     gap: Duration,
 }
 
@@ -42,7 +43,7 @@ impl BenchTally {
             pushed: 0,
             reconnects: 0,
             refusal: None,
-            last_ok: None,
+            last_ok: begins,
             gap: Duration::ZERO,
         }
     }
@@ -59,8 +60,8 @@ impl BenchTally {
         let micros = u64::try_from(now.duration_since(asked).as_micros()).unwrap_or(LATENCY_US_MAX);
         self.all.saturating_record(micros);
         self.recent.saturating_record(micros);
-        self.gap = self.gap.max(now.duration_since(self.last_ok.unwrap_or(self.begins)));
-        self.last_ok = Some(now);
+        self.gap = self.gap.max(now.duration_since(self.last_ok));
+        self.last_ok = now;
     }
 
     /// A message reached its recipient.
@@ -68,40 +69,19 @@ impl BenchTally {
         self.pushed += u64::from(self.counts(now));
     }
 
-    /// `retry|…`
-    pub(super) fn retry(&mut self, line: &str) {
-        self.retried += 1;
-        self.refusal.get_or_insert_with(|| line.to_owned());
+    /// A message was answered with `retry|…` or `err|…`.
+    pub(super) fn refuse(&mut self, line: String) {
+        if line.starts_with("retry|") {
+            self.retried += 1
+        } else {
+            self.refused += 1
+        }
+        self.refusal.get_or_insert(line);
     }
 
-    /// `err|…`
-    pub(super) fn refuse(&mut self, line: &str) {
-        self.refused += 1;
-        self.refusal.get_or_insert_with(|| line.to_owned());
-    }
-
-    /// The rate, the median and the 99th percentile in µs, since the last call `over` ago.
-    pub(super) fn look(&mut self, over: Duration) -> (f64, u64, u64) {
-        let (count, median, tail) =
-            (self.recent.len(), self.recent.value_at_quantile(0.5), self.recent.value_at_quantile(0.99));
-        self.recent.reset();
-        (count as f64 / over.as_secs_f64(), median, tail)
-    }
-
-    /// The number of acknowledged messages.
-    pub(super) fn acked(&self) -> u64 {
-        self.all.len()
-    }
-
-    /// The latency in µs of this quantile.
-    pub(super) fn quantile(&self, share: f64) -> u64 {
-        self.all.value_at_quantile(share)
-    }
-
-    /// The longest time without an acknowledgement, up to `now` or the end.
-    pub(super) fn longest_gap(&self, now: Instant) -> Duration {
-        let until = now.min(self.ends);
-        self.gap.max(until.saturating_duration_since(self.last_ok.unwrap_or(self.begins)))
+    /// The longest time without an acknowledgement, once the measurement has ended.
+    pub(super) fn longest_gap(&self) -> Duration {
+        self.gap.max(self.ends - self.last_ok)
     }
 }
 
@@ -122,10 +102,10 @@ mod tests {
         tally.acknowledged(start, start + 50 * MS);
         tally.acknowledged(start, start + 1_101 * MS);
         tally.push(start + 50 * MS);
-        assert_eq!((tally.acked(), tally.pushed), (0, 0));
+        assert_eq!((tally.all.len(), tally.pushed), (0, 0));
         tally.acknowledged(start + 100 * MS, start + 102 * MS);
         tally.push(start + 102 * MS);
-        assert_eq!((tally.acked(), tally.pushed), (1, 1));
+        assert_eq!((tally.all.len(), tally.pushed), (1, 1));
     }
 
     #[test]
@@ -136,20 +116,21 @@ mod tests {
             tally.acknowledged(now - n * MS, now);
         }
         let near = |us: u64, ms: u64| us.abs_diff(ms * 1_000) <= ms * 1_000 / 500;
-        assert!(near(tally.quantile(0.5), 50) && near(tally.quantile(0.99), 99) && near(tally.quantile(1.0), 100));
-        let (rate, median, _) = tally.look(Duration::from_secs(2));
-        assert!(rate == 50.0 && near(median, 50));
-        assert_eq!(tally.look(Duration::from_secs(1)).0, 0.0, "looked at once");
+        for (share, ms) in [(0.5, 50), (0.99, 99), (1.0, 100)] {
+            assert!(near(tally.all.value_at_quantile(share), ms), "{share}");
+        }
+        assert_eq!(tally.recent, tally.all);
     }
 
     #[test]
     fn the_longest_gap_may_be_the_first_or_the_last() {
         let (mut tally, start) = tally();
-        assert_eq!(tally.longest_gap(start + 400 * MS), 300 * MS, "nothing yet");
+        assert_eq!(tally.longest_gap(), 1_000 * MS, "nothing was acknowledged");
         tally.acknowledged(start + 100 * MS, start + 300 * MS);
         tally.acknowledged(start + 100 * MS, start + 350 * MS);
-        assert_eq!(tally.longest_gap(start + 360 * MS), 200 * MS);
-        assert_eq!(tally.longest_gap(start + 900 * MS), 550 * MS);
-        assert_eq!(tally.longest_gap(start + 9_000 * MS), 750 * MS, "it ends with the measurement");
+        assert_eq!(tally.longest_gap(), 750 * MS, "the last ends with the measurement");
+        let mut tally = BenchTally::new(tally.begins, tally.ends);
+        tally.acknowledged(start + 100 * MS, start + 900 * MS);
+        assert_eq!(tally.longest_gap(), 800 * MS, "the first begins with it");
     }
 }
