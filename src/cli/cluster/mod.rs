@@ -22,12 +22,12 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::time::Duration;
 
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use rustix::process::Signal;
+use tokio::signal::unix::{self, SignalKind, signal};
 use tokio::sync::{mpsc, watch as latest};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::timeout;
 
-use self::child::{Launcher, Order};
 use self::lines::LinePrinter;
 use self::story::{ChildEvent, Story};
 use super::{Exit, Failure, block_on};
@@ -45,18 +45,17 @@ const EVENTS_MAX: usize = 256;
 
 /// Runs every replica of `config`, which was read from `file`, until asked to stop.
 pub fn run(file: &Path, config: &Config) -> Result<(), Failure> {
-    let launcher =
-        Launcher { executable: std::env::current_exe()?, config: file.to_owned(), data_dir: config.data_dir.clone() };
     let (lines, finished) = lines::start()?;
-    let result = block_on(supervise(&launcher, config, &lines))?;
+    let result = block_on(supervise(file, config, &lines))?;
     lines::finish(lines, &finished);
     result
 }
 
-async fn supervise(launcher: &Launcher, config: &Config, lines: &LinePrinter) -> Result<(), Failure> {
+async fn supervise(file: &Path, config: &Config, lines: &LinePrinter) -> Result<(), Failure> {
     let mut stop = StopSignals::listen()?;
     let (events_in, mut events) = mpsc::channel(EVENTS_MAX);
-    let (orders, orders_out) = latest::channel(Order::Run);
+    // The children get only the signals that follow this one.
+    let (orders, orders_out) = latest::channel(Signal::CONT);
     // Dropped at the end of this function, with all tasks: a child whose task is dropped is killed.
     let mut tasks = JoinSet::new();
 
@@ -74,7 +73,7 @@ async fn supervise(launcher: &Launcher, config: &Config, lines: &LinePrinter) ->
             let said = format!("cannot start replica {} ({error}): was the program moved?", replica.id);
             Failure::new(Exit::Io, said)
         };
-        let mut child = launcher.start(replica.id).map_err(cannot)?;
+        let mut child = child::start(replica.id, file, &config.data_dir).map_err(cannot)?;
         lines.pass_on(replica.id, &mut child)?;
         tasks.spawn(child::mind(replica.id, child, orders_out.clone(), events_in.clone()));
         tasks.spawn(watch::readiness(replica.id, replica.client_address(), events_in.clone()));
@@ -116,26 +115,24 @@ fn taken_address(replica: &ReplicaConfig) -> Option<String> {
 
 /// Ends the replicas that still run: SIGTERM, then, after [`STOP_WAIT_MAX`] or when asked again, SIGKILL.
 async fn end_all(
-    orders: &latest::Sender<Order>,
+    orders: &latest::Sender<Signal>,
     events: &mut mpsc::Receiver<ChildEvent>,
     story: &mut Story,
     lines: &LinePrinter,
     stop: &mut StopSignals,
 ) {
-    orders.send_replace(Order::End);
-    tokio::select! {
-        () = all_ended(events, story, lines) => return,
-        () = sleep_until(Instant::now() + STOP_WAIT_MAX) => {
-            lines.say(&format!("killed, because they did not stop within {} s: {}", STOP_WAIT_MAX.as_secs(), story.running()));
-        }
-        () = stop.asked() => lines.say(&format!("killed: {}", story.running())),
-    }
-    orders.send_replace(Order::Kill);
-    tokio::select! {
-        () = all_ended(events, story, lines) => {}
-        () = sleep_until(Instant::now() + KILL_WAIT_MAX) => {
-            lines.say(&format!("killed, but still there: {}", story.running()));
-        }
+    orders.send_replace(Signal::TERM);
+    let why = tokio::select! {
+        ended = timeout(STOP_WAIT_MAX, all_ended(events, story, lines)) => match ended {
+            Ok(()) => return,
+            Err(_) => format!(", because they did not stop within {} s", STOP_WAIT_MAX.as_secs()),
+        },
+        () = stop.asked() => String::new(),
+    };
+    lines.say(&format!("killed{why}: {}", story.running()));
+    orders.send_replace(Signal::KILL);
+    if timeout(KILL_WAIT_MAX, all_ended(events, story, lines)).await.is_err() {
+        lines.say(&format!("killed, but still there: {}", story.running()));
     }
 }
 
@@ -149,7 +146,7 @@ async fn all_ended(events: &mut mpsc::Receiver<ChildEvent>, story: &mut Story, l
 }
 
 /// The signals that ask for the end: Ctrl-C, SIGTERM, and a terminal that was closed.
-struct StopSignals([Signal; 3]);
+struct StopSignals([unix::Signal; 3]);
 
 impl StopSignals {
     fn listen() -> io::Result<Self> {
