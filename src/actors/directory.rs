@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 
 use chat::ByeCode;
-use tokio::sync::watch;
+use tokio::sync::{SetOnce, watch};
 
 use crate::consensus::founding::Introduction;
 use crate::consensus::{ReplicaId, Run};
@@ -121,26 +121,20 @@ impl LinkTable {
 
 /// Tells the start-up code, once, that this process must not serve on.
 #[derive(Debug, Default)]
-pub struct ShutdownSignal(watch::Sender<Option<Ending>>);
+pub struct ShutdownSignal(SetOnce<Ending>);
 
 impl ShutdownSignal {
     /// The first reason counts.
     pub fn speak(&self, ending: Ending) {
-        self.0.send_if_modified(|known| {
-            let is_first = known.is_none();
-            known.get_or_insert(ending);
-            is_first
-        });
+        let _ = self.0.set(ending);
     }
 
     /// The reason for clients, as far as it is known.
     pub fn farewell(&self) -> ByeCode {
-        if *self.0.borrow() == Some(Ending::Removed) { ByeCode::Removed } else { ByeCode::Draining }
+        if self.0.get() == Some(&Ending::Removed) { ByeCode::Removed } else { ByeCode::Draining }
     }
 
     pub async fn spoken(&self) -> Ending {
-        let mut told = self.0.subscribe();
-        let word = told.wait_for(Option::is_some).await.expect("this holds the sender");
-        word.clone().expect("waited for")
+        self.0.wait().await.clone()
     }
 }

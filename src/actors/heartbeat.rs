@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use actix::{Actor, AsyncContext, Context, Handler, Message, Recipient};
+use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, WrapFuture};
 
 use super::links::Identity;
 use super::messages::Attach;
 use super::timer::Timer;
 use crate::actors::links::open_link::{FromLink, OpenLink};
-use crate::consensus::{Member, ReplicaId, Run};
-use crate::replica::cluster::liveness::{Finding, Liveness, ProbeResult, Reason};
+use crate::consensus::ReplicaId;
+use crate::replica::cluster::liveness::{Finding, Liveness};
 use crate::replica::events::{Event, ToElection, ToHeartbeat};
 
 pub struct Heartbeat {
@@ -48,11 +48,12 @@ impl Heartbeat {
                     }
                 }
                 Finding::Probe(member, run, reason) => {
-                    let (identity, heartbeat) = (self.identity.clone(), ctx.address());
-                    actix_rt::spawn(async move {
-                        let result = identity.probe(member.id, run, reason.patience()).await;
-                        heartbeat.do_send(Probed { member, run, reason, result });
-                    });
+                    let identity = self.identity.clone();
+                    let probe = async move { identity.probe(member.id, run, reason.patience()).await };
+                    ctx.spawn(probe.into_actor(self).map(move |result, heartbeat, ctx| {
+                        heartbeat.liveness.probed(member, run, reason, result);
+                        heartbeat.carry_out(ctx);
+                    }));
                 }
             }
         }
@@ -70,29 +71,8 @@ impl Heartbeat {
     }
 }
 
-/// A probe → Heartbeat: its result.
-struct Probed {
-    member: Member,
-    run: Run,
-    reason: Reason,
-    result: ProbeResult,
-}
-
-impl Message for Probed {
-    type Result = ();
-}
-
 impl Actor for Heartbeat {
     type Context = Context<Self>;
-}
-
-impl Handler<Probed> for Heartbeat {
-    type Result = ();
-
-    fn handle(&mut self, probed: Probed, ctx: &mut Self::Context) {
-        self.liveness.probed(probed.member, probed.run, probed.reason, probed.result);
-        self.carry_out(ctx);
-    }
 }
 
 impl Handler<Attach> for Heartbeat {

@@ -21,18 +21,17 @@ use crate::session::jobs::JobDone;
 use crate::session::messages::{News, SessionId, Slot};
 use crate::wire::handshake::Hello;
 
-/// To the Replicator, from all threads and actors.
-impl Message for Event {
-    type Result = ();
+/// Makes these types messages that get no answer.
+macro_rules! one_way {
+    ($($message:ty),+) => {
+        $(impl actix::Message for $message {
+            type Result = ();
+        })+
+    };
 }
+pub(super) use one_way;
 
-impl Message for ToHeartbeat {
-    type Result = ();
-}
-
-impl Message for ToElection {
-    type Result = ();
-}
+one_way!(Event, ToHeartbeat, ToElection, Outlets, Attach, SessionOpened, SessionNews, JobEnded);
 
 /// Start-up code → Replicator: where the actions go. All threads end once these are dropped.
 pub struct Outlets {
@@ -53,10 +52,6 @@ pub struct Outlets {
     pub ending: oneshot::Sender<Ending>,
 }
 
-impl Message for Outlets {
-    type Result = ();
-}
-
 /// Listener or dialer → Replicator or Heartbeat: a connection whose two ends have proved themselves.
 pub struct Attach {
     /// From the other end.
@@ -66,10 +61,6 @@ pub struct Attach {
     pub alive: oneshot::Sender<()>,
 }
 
-impl Message for Attach {
-    type Result = ();
-}
-
 /// Session → Replicator: a new connection. The first message of every session. All others are [`Event`]s.
 pub struct SessionOpened {
     pub session: SessionId,
@@ -77,10 +68,6 @@ pub struct SessionOpened {
     /// Its address. Until it logs in, it shares the replica's time with all connections from there.
     pub user: User,
     pub backlog: Backlog,
-}
-
-impl Message for SessionOpened {
-    type Result = ();
 }
 
 /// Web port → Replicator: a request for `/health` or `/metrics`.
@@ -93,17 +80,9 @@ impl Message for Examine {
 /// Replicator → Session: the news of one turn, in order.
 pub struct SessionNews(pub Vec<News>);
 
-impl Message for SessionNews {
-    type Result = ();
-}
-
 /// Hasher, Matcher → Session: a job is done, or refused.
 #[derive(Debug)]
 pub struct JobEnded {
     pub slot: Slot,
     pub done: JobDone,
-}
-
-impl Message for JobEnded {
-    type Result = ();
 }

@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use actix::{Actor, AsyncContext, Context, Handler, Message, MessageResult, Recipient};
+use actix::{Actor, AsyncContext, Context, Handler, MessageResult, Recipient};
 use foldhash::HashMap;
 use tokio::sync::oneshot;
 
 use super::directory::Shared;
-use super::messages::{Examine, Outlets, SessionNews, SessionOpened};
+use super::messages::{Examine, Outlets, SessionNews, SessionOpened, one_way};
 use super::stopwatch::Stopwatch;
 use super::timer::{Timer, now};
 use crate::actors::links::admin::AdminCall;
@@ -168,9 +168,7 @@ impl Replicator {
 /// Replicator → itself: the mailbox is empty.
 struct TakeTurn;
 
-impl Message for TakeTurn {
-    type Result = ();
-}
+one_way!(TakeTurn);
 
 impl Actor for Replicator {
     type Context = Context<Self>;

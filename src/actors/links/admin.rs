@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
-use actix::Message;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::peer_stream::{Access, PeerStream};
 use super::{LinkError, challenge, connect, random_bits, receive_line, send_line};
+use crate::actors::messages::one_way;
 pub use crate::replica::cluster::admin::AdminAnswer;
 use crate::wire;
 use crate::wire::admin::{Addresses, Question, check_greeting, greeting};
@@ -23,9 +23,7 @@ pub struct AdminCall {
     pub answer: oneshot::Sender<AdminAnswer>,
 }
 
-impl Message for AdminCall {
-    type Result = ();
-}
+one_way!(AdminCall);
 
 /// Asks the member at an internal address.
 pub async fn ask(address: &str, access: &Access, question: &Question) -> Result<AdminAnswer, LinkError> {

@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use actix::{Message, Recipient};
+use actix::Recipient;
 use bytes::BytesMut;
 use log::Level;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -11,7 +11,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinHandle;
 
 use super::peer_stream::{PeerReader, PeerWriter};
-use crate::actors::messages::Attach;
+use crate::actors::messages::{Attach, one_way};
 use crate::consensus::Member;
 use crate::wire::handshake::LinkKind;
 use crate::wire::{self, Decoder, PeerLine};
@@ -46,9 +46,7 @@ pub struct FromLink {
     outbox: Arc<Outbox>,
 }
 
-impl Message for FromLink {
-    type Result = ();
-}
+one_way!(FromLink);
 
 impl Drop for OpenLink {
     fn drop(&mut self) {
@@ -84,10 +82,7 @@ impl OpenLink {
             })
         };
         let reader = actix_rt::spawn(async move {
-            let hand_over = |lines| {
-                let sent = owner.send(news(Some(lines)));
-                async move { sent.await.is_ok() }
-            };
+            let hand_over = async |lines| owner.send(news(Some(lines))).await.is_ok();
             log(level, read_from(read, line_bytes_max, hand_over).await);
             owner.do_send(news(None));
         });
@@ -153,11 +148,11 @@ impl Outbox {
 
 /// Reads frames until the link ends, and passes them on after each read. `hand_over` waits while the receiving actor is busy. Then the
 /// socket is not read, and TCP stops the peer.
-async fn read_from<F, Fut>(mut socket: PeerReader, line_bytes_max: usize, mut hand_over: F) -> io::Result<()>
-where
-    F: FnMut(Vec<PeerLine>) -> Fut,
-    Fut: Future<Output = bool>,
-{
+async fn read_from(
+    mut socket: PeerReader,
+    line_bytes_max: usize,
+    hand_over: impl AsyncFn(Vec<PeerLine>) -> bool,
+) -> io::Result<()> {
     let mut decoder = Decoder::new(line_bytes_max);
     let mut buffer = BytesMut::new();
     loop {
@@ -242,10 +237,8 @@ mod tests {
         let outbox = Outbox::new(LINK_OUT_BYTES_MAX);
         outbox.put(std::slice::from_ref(&sent));
         let (told, mut heard) = tokio::sync::mpsc::unbounded_channel();
-        let reading = read_from(far.into_split().0, wire::limits::LINE_BYTES_MAX, |lines| {
-            let told = told.send(lines);
-            async move { told.is_ok() }
-        });
+        let reading =
+            read_from(far.into_split().0, wire::limits::LINE_BYTES_MAX, async |lines| told.send(lines).is_ok());
         let (_unused, near) = near.into_split();
         tokio::select! {
             ended = reading => panic!("the link ended: {ended:?}"),

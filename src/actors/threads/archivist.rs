@@ -6,13 +6,13 @@
 use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError};
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use actix::Recipient;
 
-use super::worker::Worker;
-use crate::consensus::{Checkpoint, Index};
+use super::worker::{LOWEST, Worker, be_nice};
+use crate::consensus::Index;
 use crate::memory;
 use crate::replica::events::Event;
 use crate::replica::upkeep::log_retention::Surplus;
@@ -24,16 +24,11 @@ const PAUSE: Duration = Duration::from_secs(10);
 const FAILS_MAX: Duration = Duration::from_secs(60);
 /// How long a tool may read an earlier base state. Meanwhile, the log keeps what the tool needs.
 const READ_MAX: Duration = Duration::from_secs(3600);
-/// Clients do not wait for this work.
-const NICENESS: i32 = 19;
 
 /// Starts the thread. `data` is the data directory, `archive` the replica's folder in the archive.
 pub fn start(data: PathBuf, archive: Option<PathBuf>, to: Recipient<Event>) -> io::Result<Worker<Surplus>> {
     Worker::start("archivist", move |queue| {
-        // On Linux, this is the priority of the calling thread.
-        if let Err(error) = rustix::process::setpriority_process(None, NICENESS) {
-            log::warn!("the archivist cannot get a low priority, so compacting the log will delay clients: {error}");
-        }
+        be_nice(LOWEST, "compacting the log");
         // An error means that the replica stops.
         let _ = run(&data, archive.as_deref(), &mut ArchiveQueue { queue, next: None }, &to);
     })
@@ -54,33 +49,22 @@ fn run(data: &Path, archive: Option<&Path>, desk: &mut ArchiveQueue, to: &Recipi
             None
         });
         let mark = match upto {
-            Some(upto) => prepare(data, archive, upto, &base, desk)?,
+            Some(upto) => insist(&base, desk, |is_over| base.advance(upto, is_over))?,
             None => None,
         };
+        if let (Some(mark), Some(archive)) = (mark, archive) {
+            write_archive(data, archive, mark.index, desk)?;
+        }
         to.do_send(Event::CutPrepared(mark));
         memory::give_back();
     }
-}
-
-fn prepare(
-    data: &Path,
-    archive: Option<&Path>,
-    upto: Index,
-    base: &BaseState,
-    desk: &mut ArchiveQueue,
-) -> Result<Option<Checkpoint>, Over> {
-    let mark = insist(base, desk, |is_over| base.advance(upto, is_over))?;
-    if let (Some(mark), Some(archive)) = (mark, archive) {
-        write_archive(data, archive, mark.index, desk)?;
-    }
-    Ok(mark)
 }
 
 fn write_archive(data: &Path, archive: &Path, upto: Index, desk: &mut ArchiveQueue) -> Result<(), Over> {
     let mut trouble = ArchiveTrouble::default();
     while let Err(error) = storage::archive(data, archive, upto) {
         trouble.tell("the archive cannot be written, so the log is not compacted, and grows", &error);
-        desk.pause()?;
+        desk.pause(PAUSE)?;
     }
     if trouble.since.is_some() {
         log::warn!("the archive is written again");
@@ -96,7 +80,7 @@ fn insist<T>(
 ) -> Result<T, Over> {
     let mut trouble = ArchiveTrouble::default();
     loop {
-        let error = match act(&mut || desk.is_over()) {
+        let error = match act(&mut || desk.pause(Duration::ZERO).is_err()) {
             Ok(done) => return Ok(done),
             Err(StorageError::Stopping) => return Err(Over),
             Err(error) => error,
@@ -119,11 +103,11 @@ fn insist<T>(
         if let Err(error) = given_up {
             log::warn!("{error}");
         }
-        desk.pause()?;
+        desk.pause(PAUSE)?;
     }
 }
 
-/// What goes wrong, each told once.
+/// Logs each error once.
 #[derive(Default)]
 struct ArchiveTrouble {
     since: Option<Instant>,
@@ -131,7 +115,7 @@ struct ArchiveTrouble {
 }
 
 impl ArchiveTrouble {
-    /// Returns how long it lasts.
+    /// Returns the time since the first error.
     fn tell(&mut self, what: &str, error: &impl Display) -> Duration {
         let error = error.to_string();
         if error != self.told {
@@ -153,17 +137,9 @@ impl ArchiveQueue {
         self.next.take().map_or_else(|| self.queue.recv().map_err(|_| Over), Ok)
     }
 
-    fn is_over(&mut self) -> bool {
-        match self.queue.try_recv() {
-            Ok(job) => self.next = Some(job),
-            Err(TryRecvError::Empty) => {}
-            Err(TryRecvError::Disconnected) => return true,
-        }
-        false
-    }
-
-    fn pause(&mut self) -> Result<(), Over> {
-        match self.queue.recv_timeout(PAUSE) {
+    /// Waits so long, unless the replica stops or a job comes.
+    fn pause(&mut self, time: Duration) -> Result<(), Over> {
+        match self.queue.recv_timeout(time) {
             Ok(job) => self.next = Some(job),
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return Err(Over),

@@ -19,7 +19,7 @@ use chat::{FileHash, FileKind};
 use tokio::sync::oneshot;
 
 use super::buffers::Buffers;
-use super::worker::Worker;
+use super::worker::{Worker, next_job};
 use crate::consensus::ReplicaId;
 use crate::replica::events::{Event, FileJob, FileNews};
 use crate::storage::{FilePart, FileStore, StorageError};
@@ -41,26 +41,14 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(2);
 /// The pause after the folder could not be opened.
 const OPEN_PAUSE: Duration = Duration::from_secs(5);
 
-type Responder<T> = oneshot::Sender<Result<T, StorageError>>;
-
-enum FileWrite {
-    Part { hash: FileHash, whole: u64, offset: u64, bytes: Bytes },
-    Remove(FileHash),
-    Begin(Responder<FilePart>),
-    Add(FilePart, Vec<u8>, Responder<(FilePart, Vec<u8>)>),
-    Finish(FilePart, Responder<(FileHash, u64, FileKind)>),
-}
-
-enum FileRead {
-    For(ReplicaId, FileHash, u64),
-    Show(FileHash, u64, Responder<Bytes>),
-}
+/// Work for the thread that owns a `T`.
+type FileTask<T> = Box<dyn FnOnce(&mut T) + Send>;
 
 /// The queues of both threads. They end when all of these are dropped.
 #[derive(Clone)]
 pub struct FileThreads {
-    writes: Sender<FileWrite>,
-    reads: Sender<FileRead>,
+    writes: Sender<FileTask<FileWriter>>,
+    reads: Sender<FileTask<FileReader>>,
 }
 
 impl FileThreads {
@@ -81,43 +69,49 @@ impl FileThreads {
 
     /// For the replica.
     pub fn begin(&self, job: FileJob) {
-        // A thread lives as long as its queue.
-        let _ = match job {
+        match job {
             FileJob::Write { hash, whole, offset, bytes } => {
-                self.writes.send(FileWrite::Part { hash, whole, offset, bytes }).is_ok()
+                tell(&self.writes, move |writer| writer.write(hash, whole, offset, &bytes));
             }
-            FileJob::Remove(hash) => self.writes.send(FileWrite::Remove(hash)).is_ok(),
-            FileJob::Read { to, hash, offset } => self.reads.send(FileRead::For(to, hash, offset)).is_ok(),
-        };
+            FileJob::Remove(hash) => tell(&self.writes, move |writer| writer.remove(hash)),
+            FileJob::Read { to, hash, offset } => tell(&self.reads, move |reader| reader.read_for(to, hash, offset)),
+        }
     }
 
     /// A client sends a file.
     pub async fn receive(&self) -> Result<FilePart, StorageError> {
-        self.write(FileWrite::Begin).await
+        ask(&self.writes, |writer| writer.store.begin()).await
     }
 
-    /// The next bytes of it. Returns when they are on the disk, so nothing queues. The buffer comes back empty.
-    pub async fn add(&self, part: FilePart, bytes: Vec<u8>) -> Result<(FilePart, Vec<u8>), StorageError> {
-        self.write(|answer| FileWrite::Add(part, bytes, answer)).await
+    /// The next bytes of it. Returns when they are on the disk, so nothing queues. The buffer comes back as it is.
+    pub async fn add(&self, mut part: FilePart, bytes: Vec<u8>) -> Result<(FilePart, Vec<u8>), StorageError> {
+        ask(&self.writes, move |_| part.add(&bytes).map(|()| (part, bytes))).await
     }
 
     /// All has arrived. Returns when it is on stable storage, and the replica has been told.
     pub async fn finish(&self, part: FilePart) -> Result<(FileHash, u64, FileKind), StorageError> {
-        self.write(|answer| FileWrite::Finish(part, answer)).await
-    }
-
-    async fn write<T>(&self, job: impl FnOnce(Responder<T>) -> FileWrite) -> Result<T, StorageError> {
-        let (answer, answered) = oneshot::channel();
-        self.writes.send(job(answer)).map_err(|_| StorageError::Stopping)?;
-        answered.await.unwrap_or(Err(StorageError::Stopping))
+        ask(&self.writes, |writer| writer.finish(part)).await
     }
 
     /// The next bytes of a file from `offset` on. None: it is not here, or has no more.
     pub async fn show(&self, hash: FileHash, offset: u64) -> Result<Bytes, StorageError> {
-        let (answer, answered) = oneshot::channel();
-        self.reads.send(FileRead::Show(hash, offset, answer)).map_err(|_| StorageError::Stopping)?;
-        answered.await.unwrap_or(Err(StorageError::Stopping))
+        ask(&self.reads, move |reader| reader.read(hash, offset)).await
     }
+}
+
+fn tell<T>(queue: &Sender<FileTask<T>>, task: impl FnOnce(&mut T) + Send + 'static) {
+    // A thread lives as long as its queue.
+    let _ = queue.send(Box::new(task));
+}
+
+async fn ask<T, Answer: Send + 'static>(
+    queue: &Sender<FileTask<T>>,
+    task: impl FnOnce(&mut T) -> Result<Answer, StorageError> + Send + 'static,
+) -> Result<Answer, StorageError> {
+    let (answer, answered) = oneshot::channel();
+    // The request may have ended.
+    tell(queue, move |owned| drop(answer.send(task(owned))));
+    answered.await.unwrap_or(Err(StorageError::Stopping))
 }
 
 struct FileWriter {
@@ -136,7 +130,7 @@ struct FileWriter {
 }
 
 impl FileWriter {
-    fn run(mut self, queue: &Receiver<FileWrite>) {
+    fn run(mut self, queue: &Receiver<FileTask<FileWriter>>) {
         loop {
             match self.store.open() {
                 Ok(here) => {
@@ -151,8 +145,8 @@ impl FileWriter {
         }
         let mut due = Instant::now() + LOOK_INTERVAL;
         loop {
-            match queue.recv_timeout(due.saturating_duration_since(Instant::now())) {
-                Ok(job) => self.does(job),
+            match next_job(queue, Some(due)) {
+                Ok(task) => task(&mut self),
                 Err(RecvTimeoutError::Timeout) => {
                     self.look().unwrap_or_else(|error| log::debug!("{error}"));
                     due = Instant::now() + LOOK_INTERVAL;
@@ -190,43 +184,32 @@ impl FileWriter {
         Ok(())
     }
 
-    fn does(&mut self, job: FileWrite) {
-        // The request may have ended.
-        match job {
-            FileWrite::Part { hash, whole, offset, bytes } => {
-                let news = self.part_arrived(hash, whole, offset, &bytes).unwrap_or_else(|error| {
-                    log::warn!("a file of a message cannot be stored here, and is fetched again: {error}");
-                    FileNews::NotWritten { hash, is_full: matches!(error, StorageError::Full) }
-                });
-                self.to.do_send(Event::File(news));
-            }
-            FileWrite::Remove(hash) => {
-                self.arriving.remove(&hash);
-                // It has come again since the replica asked for this.
-                if self.finished.get(&hash).is_some_and(|at| at.elapsed() < REMOVED_AFTER) {
-                    return;
-                }
-                self.durable.remove(&hash);
-                if let Err(error) = self.store.remove(hash) {
-                    log::error!("{error}");
-                }
-            }
-            FileWrite::Begin(answer) => drop(answer.send(self.store.begin())),
-            FileWrite::Add(mut part, mut bytes, answer) => {
-                let added = part.add(&bytes);
-                bytes.clear();
-                let _ = answer.send(added.map(|()| (part, bytes)));
-            }
-            FileWrite::Finish(part, answer) => {
-                let finished = part.finish(None);
-                if let Ok((hash, bytes, _)) = &finished {
-                    self.arriving.remove(hash);
-                    self.has_finished(*hash);
-                    self.to.do_send(Event::File(FileNews::Stored(*hash, *bytes)));
-                }
-                let _ = answer.send(finished);
-            }
+    /// Writes a part that another replica has sent.
+    fn write(&mut self, hash: FileHash, whole: u64, offset: u64, bytes: &[u8]) {
+        let news = self.part_arrived(hash, whole, offset, bytes).unwrap_or_else(|error| {
+            log::warn!("a file of a message cannot be stored here, and is fetched again: {error}");
+            FileNews::NotWritten { hash, is_full: matches!(error, StorageError::Full) }
+        });
+        self.to.do_send(Event::File(news));
+    }
+
+    fn remove(&mut self, hash: FileHash) {
+        self.arriving.remove(&hash);
+        // It has come again since the replica asked for this.
+        if self.finished.get(&hash).is_some_and(|at| at.elapsed() < REMOVED_AFTER) {
+            return;
         }
+        self.durable.remove(&hash);
+        self.store.remove(hash).unwrap_or_else(|error| log::error!("{error}"));
+    }
+
+    /// Stores the file that a client has sent.
+    fn finish(&mut self, part: FilePart) -> Result<(FileHash, u64, FileKind), StorageError> {
+        let (hash, bytes, kind) = part.finish(None)?;
+        self.arriving.remove(&hash);
+        self.has_finished(hash);
+        self.to.do_send(Event::File(FileNews::Stored(hash, bytes)));
+        Ok((hash, bytes, kind))
     }
 
     fn part_arrived(
@@ -275,23 +258,21 @@ struct FileReader {
 }
 
 impl FileReader {
-    fn run(mut self, queue: &Receiver<FileRead>) {
+    fn run(mut self, queue: &Receiver<FileTask<FileReader>>) {
         let mut due = Instant::now() + CHECK_PAUSE;
         loop {
-            match queue.recv_timeout(due.saturating_duration_since(Instant::now())) {
-                Ok(FileRead::For(to, hash, offset)) => {
-                    let bytes = self.read(hash, offset).unwrap_or_else(|error| {
-                        log::error!("{error}");
-                        Bytes::new()
-                    });
-                    self.to.do_send(Event::File(FileNews::Read { to, hash, offset, bytes }));
-                }
-                // The request may have ended.
-                Ok(FileRead::Show(hash, offset, answer)) => drop(answer.send(self.read(hash, offset))),
+            match next_job(queue, Some(due)) {
+                Ok(task) => task(&mut self),
                 Err(RecvTimeoutError::Timeout) => due = Instant::now() + self.check_next(),
                 Err(RecvTimeoutError::Disconnected) => return,
             }
         }
+    }
+
+    /// Reads a part for another replica. After an error, that gets no bytes.
+    fn read_for(&mut self, to: ReplicaId, hash: FileHash, offset: u64) {
+        let bytes = self.read(hash, offset).inspect_err(|error| log::error!("{error}")).unwrap_or_default();
+        self.to.do_send(Event::File(FileNews::Read { to, hash, offset, bytes }));
     }
 
     fn read(&mut self, hash: FileHash, offset: u64) -> Result<Bytes, StorageError> {

@@ -1,7 +1,7 @@
 //! Hashes and checks passwords on separate threads: one Argon2id hash costs some 25 ms and 19 MiB.
 //!
 //! The actor has the queue ([`HashQueue`] decides the order), and gives each thread one job at a time. So a flood of logins costs at
-//! most [`THREADS`] cores and [`THREADS`] × 19 MiB. The threads have a low priority ([`NICENESS`]), or else they would halve what a
+//! most [`THREADS`] cores and [`THREADS`] × 19 MiB. The threads have the lowest priority, or else they would halve what a
 //! machine of two cores has left for all sends. So they never hold a lock that the serving thread could wait for.
 //!
 //! Each job is answered once by [`JobEnded`], unless the session is gone. A password is never printed, and is dropped when its job
@@ -14,12 +14,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Instant;
 
-use actix::{Actor, Addr, Context, Handler, Message, Recipient};
+use actix::{Actor, Addr, Context, Handler, Recipient};
 use argon2::password_hash::phc;
 use argon2::{Argon2, PasswordHasher, PasswordVerifier};
 use chat::{Password, PasswordHash};
 
-use crate::actors::messages::JobEnded;
+use super::worker::{LOWEST, be_nice};
+use crate::actors::messages::{JobEnded, one_way};
 use crate::actors::timer::Timer;
 use crate::memory;
 use crate::replica::fair_use::hash_queue::{HashQueue, HashRequest, TICK};
@@ -27,9 +28,6 @@ use crate::session::jobs::JobDone;
 use crate::session::messages::Slot;
 
 const THREADS: usize = 2;
-
-/// The lowest priority.
-pub const NICENESS: i32 = 19;
 
 /// Bytes of random salt: what RFC 9106 recommends.
 const SALT_BYTES: usize = 16;
@@ -50,10 +48,6 @@ pub struct HashJob {
     pub to: Recipient<JobEnded>,
 }
 
-impl Message for HashJob {
-    type Result = ();
-}
-
 /// A thread → Hasher: its job is done.
 struct Free {
     request: HashRequest,
@@ -61,9 +55,7 @@ struct Free {
     answer: JobEnded,
 }
 
-impl Message for Free {
-    type Result = ();
-}
+one_way!(HashJob, Free);
 
 /// The actor that feeds the threads. They end with it.
 pub struct Hasher {
@@ -78,13 +70,8 @@ impl Hasher {
     /// Starts the actor on this thread, and the threads that hash.
     pub fn open() -> io::Result<Addr<Self>> {
         let (jobs, queue) = channel();
-        let hasher = Self {
-            queue: HashQueue::new(|job: &HashJob| job.to.connected()),
-            jobs,
-            under_way: 0,
-            timer: Timer::default(),
-        }
-        .start();
+        let waiting = HashQueue::new(|job: &HashJob| job.to.connected());
+        let hasher = Self { queue: waiting, jobs, under_way: 0, timer: Timer::default() }.start();
         let queue = Arc::new(Mutex::new(queue));
         for n in 0..THREADS {
             let (queue, hasher) = (Arc::clone(&queue), hasher.clone());
@@ -150,10 +137,7 @@ impl Handler<Free> for Hasher {
 }
 
 fn serve(queue: &Mutex<Receiver<HashJob>>, hasher: &Addr<Hasher>) {
-    // On Linux, this is the priority of the calling thread.
-    if let Err(error) = rustix::process::setpriority_process(None, NICENESS) {
-        log::warn!("the password threads cannot get a low priority, so many logins will delay other clients: {error}");
-    }
+    be_nice(LOWEST, "many logins");
     loop {
         // One thread waits for the queue, and the other for the lock.
         let Ok(HashJob { slot, request, work, to }) = queue.lock().unwrap_or_else(PoisonError::into_inner).recv()
@@ -197,7 +181,7 @@ fn verify(password: &Password, hash: &PasswordHash) -> bool {
             password.forms().any(fits)
         }
         Err(error) => {
-            log::error!("a stored password hash cannot be read, so nobody can log in to its account: {error}");
+            log::error!("a stored password hash cannot be read, so its account cannot log in: {error}");
             false
         }
     }

@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 use actix::Recipient;
 use chat::{ErrCode, Refusal};
 
-use super::hasher::NICENESS;
+use super::worker::{LOWEST, be_nice};
 use crate::actors::messages::JobEnded;
 use crate::actors::stopwatch::cpu_time;
 use crate::replica::events::{Event, StateNews};
@@ -45,7 +45,7 @@ const LONG: Duration = Duration::from_millis(100);
 /// Steps of the index before a search of messages: some 100,000 messages. The state is searched for those that it still lacks.
 const CATCH_UP_STEPS: usize = 128;
 
-/// A long search is lately for a minute: until it counts half.
+/// A long search counts as recent until its weight has fallen to this, which takes a minute.
 const LATELY: f32 = 0.5;
 
 /// The limit in wall-clock time. Meanwhile the search holds a view of the state's file, and the write-ahead log grows.
@@ -68,17 +68,11 @@ struct SearchJob {
     queued: Instant,
 }
 
-/// To the thread.
-enum ToMatcher {
-    Job(SearchJob),
-    /// The state has more messages than before.
-    Grown,
-}
-
 /// Sends jobs to the thread, which ends when the last clone is dropped.
 #[derive(Clone)]
 pub struct Matcher {
-    jobs: SyncSender<ToMatcher>,
+    /// `None` only wakes the thread: the state has more messages than before.
+    jobs: SyncSender<Option<SearchJob>>,
 }
 
 impl Matcher {
@@ -103,8 +97,8 @@ impl Matcher {
 
     pub fn queue(&self, user: User, slot: Slot, search: Search, to: Recipient<JobEnded>) {
         let job = SearchJob { slot, search, to, user, queued: Instant::now() };
-        if let Err(TrySendError::Full(ToMatcher::Job(job)) | TrySendError::Disconnected(ToMatcher::Job(job))) =
-            self.jobs.try_send(ToMatcher::Job(job))
+        if let Err(TrySendError::Full(Some(job)) | TrySendError::Disconnected(Some(job))) =
+            self.jobs.try_send(Some(job))
         {
             refuse(job);
         }
@@ -113,7 +107,7 @@ impl Matcher {
     /// There are messages for the index.
     pub fn state_has_grown(&self) {
         // If the queue is full, the thread looks anyway before it rests.
-        let _ = self.jobs.try_send(ToMatcher::Grown);
+        let _ = self.jobs.try_send(None);
     }
 }
 
@@ -124,10 +118,7 @@ fn run(
     replicator: &Recipient<Event>,
     desk: &mut SearchQueue,
 ) {
-    // On Linux, this is the priority of the calling thread.
-    if let Err(error) = rustix::process::setpriority_process(None, NICENESS) {
-        log::warn!("the search thread cannot get a low priority, so long searches will delay other clients: {error}");
-    }
+    be_nice(LOWEST, "long searches");
     let mut census = require_password.then(Census::default);
     loop {
         while desk.is_idle()
@@ -136,11 +127,10 @@ fn run(
             census = begun.go_on(names);
         }
         while desk.is_idle() && !names.is_held_up() && index.go_on() {}
-        let job = match desk.next() {
-            MatcherTask::Job(job) => job,
-            MatcherTask::Grown => continue,
-            MatcherTask::End => return,
-        };
+        if !desk.wait() {
+            return;
+        }
+        let Some(job) = desk.next() else { continue };
         if matches!(job.search, Search::Messages(..)) && !names.is_held_up() {
             (0..CATCH_UP_STEPS).all(|_| index.catch_up());
         }
@@ -219,76 +209,50 @@ fn perform(
     }
 }
 
-/// What the thread does next.
-enum MatcherTask {
-    Job(SearchJob),
-    Grown,
-    /// No more will come.
-    End,
-}
-
 struct SearchQueue {
-    inbox: Receiver<ToMatcher>,
-    /// Since the index was brought up to date.
-    has_grown: bool,
+    inbox: Receiver<Option<SearchJob>>,
     jobs: FairQueue<SearchJob>,
     /// The long searches of each user.
     long: Recent<User>,
 }
 
 impl SearchQueue {
-    fn new(inbox: Receiver<ToMatcher>) -> Self {
-        Self { inbox, has_grown: false, jobs: FairQueue::default(), long: Recent::default() }
+    fn new(inbox: Receiver<Option<SearchJob>>) -> Self {
+        Self { inbox, jobs: FairQueue::default(), long: Recent::default() }
     }
 
-    fn next(&mut self) -> MatcherTask {
+    /// Waits until there is a job, or the state has grown. `false`: nothing more will come.
+    fn wait(&mut self) -> bool {
+        !self.jobs.is_empty() || self.inbox.recv().map(|job| self.put(job)).is_ok()
+    }
+
+    /// The next job whose session still waits for it.
+    fn next(&mut self) -> Option<SearchJob> {
         loop {
-            if self.jobs.is_empty() {
-                match self.inbox.recv() {
-                    Ok(told) => self.told(told),
-                    Err(_) => return MatcherTask::End,
-                }
-            }
             self.take_in();
-            if self.jobs.is_empty() && std::mem::take(&mut self.has_grown) {
-                return MatcherTask::Grown;
-            }
-            let Some((_, job)) = self.jobs.pop() else { continue };
+            let (_, job) = self.jobs.pop()?;
             if job.queued.elapsed() > WAIT_MAX {
                 refuse(job);
             } else if job.to.connected() {
-                return MatcherTask::Job(job);
+                return Some(job);
             }
         }
     }
 
     /// Whether no job waits, and more can come.
     fn is_idle(&mut self) -> bool {
-        match self.inbox.try_recv() {
-            Ok(told) => {
-                self.told(told);
-                return self.jobs.is_empty();
-            }
-            Err(TryRecvError::Empty) => return self.jobs.is_empty(),
-            Err(TryRecvError::Disconnected) => {}
-        }
-        false
+        let taken = self.inbox.try_recv().map(|job| self.put(job));
+        taken != Err(TryRecvError::Disconnected) && self.jobs.is_empty()
     }
 
     fn take_in(&mut self) {
-        while let Ok(told) = self.inbox.try_recv() {
-            self.told(told);
+        while let Ok(job) = self.inbox.try_recv() {
+            self.put(job);
         }
     }
 
-    fn told(&mut self, told: ToMatcher) {
-        match told {
-            ToMatcher::Job(job) => self.put(job),
-            ToMatcher::Grown => self.has_grown = true,
-        }
-    }
-
-    fn put(&mut self, job: SearchJob) {
+    fn put(&mut self, job: Option<SearchJob>) {
+        let Some(job) = job else { return };
         self.jobs.push(job.user, 1, job);
         if self.jobs.len() > JOBS_MAX
             && let Some((_, job)) = self.jobs.pop_last()
@@ -331,13 +295,13 @@ mod tests {
         let (to, mut heard) = listener(&Arbiter::current());
         let job = |user, slot| {
             let search = Search::Among(Pattern::new("a").expect("short"), vec![Name::from_stored("ann")]);
-            SearchJob { slot: Slot(slot), search, to: to.clone(), user, queued: Instant::now() }
+            Some(SearchJob { slot: Slot(slot), search, to: to.clone(), user, queued: Instant::now() })
         };
         let (_jobs, inbox) = sync_channel(1);
         let mut desk = SearchQueue::new(inbox);
         let many = JOBS_MAX as u64;
         (0..many).for_each(|slot| desk.put(job(greedy, slot)));
-        let MatcherTask::Job(first) = desk.next() else { panic!("jobs wait") };
+        let first = desk.next().expect("jobs wait");
         desk.charge(first.user, Duration::from_secs(1), Instant::now());
         assert!(!desk.gives_way(greedy, Instant::now()), "no other user waits");
         desk.put(job(greedy, many));
@@ -349,10 +313,7 @@ mod tests {
             (Slot(many), JobDone::Found(Found::Busy)),
             "the newest of the one with most"
         );
-        assert!(
-            matches!(desk.next(), MatcherTask::Job(job) if job.slot == Slot(7_000)),
-            "a search of a second is paid for first"
-        );
+        assert!(matches!(desk.next(), Some(job) if job.slot == Slot(7_000)), "a search of a second is paid for first");
         desk.charge(ann, Duration::from_secs(1), Instant::now());
         desk.put(job(ann, 7_001));
         assert!(!desk.gives_way(greedy, Instant::now()), "two with long searches do not interrupt each other");

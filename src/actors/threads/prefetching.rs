@@ -3,14 +3,14 @@
 //! Which queries, and how many at a time, is decided in [`crate::replica::requests::prefetches`]. A thread is started when all others are busy,
 //! and the one that ended its job last gets the next. So a replica with few reads has one, and an idle one has none.
 
-use std::sync::mpsc::{Sender, channel};
+use std::sync::mpsc::{Receiver, Sender};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread::Builder;
 
 use actix::Recipient;
 use chat::Query;
 
 use super::disk_reads::DiskReads;
+use super::worker::Worker;
 use crate::replica::events::Event;
 use crate::storage::Prefetcher;
 
@@ -48,10 +48,9 @@ impl Prefetching {
     }
 
     fn start(&mut self) -> Option<Sender<PrefetchJob>> {
-        let (jobs, queue) = channel::<PrefetchJob>();
         let (idle, to) = (Arc::downgrade(&self.idle), self.to.clone());
         let mut prefetcher = self.prefetcher.another();
-        let thread = Builder::new().name(format!("prefetch-{}", self.started)).spawn(move || {
+        let worker = Worker::start(&format!("prefetch-{}", self.started), move |queue: Receiver<PrefetchJob>| {
             let _ = rustix::process::setpriority_process(None, NICENESS);
             let mut disk_reads = DiskReads::default();
             for PrefetchJob { number, query, thread } in queue {
@@ -63,18 +62,11 @@ impl Prefetching {
                 to.do_send(Event::Prefetched(number, disk_reads.any()));
             }
         });
-        match thread {
-            Ok(_) => {
-                self.started += 1;
-                Some(jobs)
-            }
-            Err(error) => {
-                log::warn!(
-                    "reads can delay others while the state is not in memory, because no thread can be started: {error}"
-                );
-                None
-            }
-        }
+        let harm = "reads can delay others while the state is not in memory";
+        let worker =
+            worker.inspect_err(|error| log::warn!("{harm}, because no thread can be started: {error}")).ok()?;
+        self.started += 1;
+        Some(worker.jobs)
     }
 }
 

@@ -21,7 +21,7 @@ use super::copier::Copier;
 use super::disk_reads::DiskReads;
 use super::disk_space::DiskSpace;
 use super::matcher::Matcher;
-use super::worker::Worker;
+use super::worker::{Worker, next_job};
 use crate::actors::stopwatch::Stopwatch;
 use crate::consensus::{Batch, Boot, Entry, Member};
 use crate::machine::{self, MachineStorage};
@@ -210,8 +210,7 @@ impl LogThread {
         // A probe is no work.
         let mut rests_at = Some(Instant::now() + REST_AFTER);
         loop {
-            let wait = rests_at.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
-            match self.queue.recv_timeout(wait) {
+            match next_job(&self.queue, rests_at) {
                 Ok(LogJob::Probe) => self.probe(),
                 Err(RecvTimeoutError::Timeout) => {
                     fatal(self.store.rest(), "shrink the cache of the log");
@@ -228,8 +227,8 @@ impl LogThread {
         self.to.do_send(Event::Probed);
     }
 
-    /// Writes until it succeeds. While the disk is full, it tries again. Any other error ends the process, because then nobody
-    /// knows what the disk holds. Returns whether to go on: not if the replica stops meanwhile.
+    /// Writes until it succeeds. While the disk is full, it tries again. Any other error ends the process, because then it is
+    /// unknown what the disk holds. Returns whether to go on: not if the replica stops meanwhile.
     fn write(&mut self, batches: &[Batch]) -> bool {
         let Some(last) = batches.last() else { return true };
         loop {
@@ -261,9 +260,8 @@ fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
         let commit_at = lock().commit_at;
         let first = match (queries.due_in(), commit_at) {
             (Some(wait), _) => Ok(queue.recv_timeout(wait).ok().flatten()),
-            (None, None) if is_resting => queue.recv().map_err(RecvTimeoutError::from),
-            (None, None) => queue.recv_timeout(REST_AFTER),
-            (None, Some(at)) => queue.recv_timeout(at.saturating_duration_since(Instant::now())),
+            (None, None) if !is_resting => queue.recv_timeout(REST_AFTER),
+            (None, _) => next_job(queue, commit_at),
         };
         let mut applier = lock();
         is_resting = matches!(first, Err(RecvTimeoutError::Timeout)) && commit_at.is_none();
@@ -393,7 +391,7 @@ impl Applier {
         }
     }
 
-    /// Does a part of the work of the commit, while nobody waits for it. Returns whether to go on.
+    /// Does a part of the work of the commit, while no client waits for it. Returns whether to go on.
     fn work_ahead(&mut self) -> bool {
         let done = self.until_there_is_room(|applier| {
             applier.open_transaction()?;

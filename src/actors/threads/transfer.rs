@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use actix::Recipient;
 
-use super::worker::Worker;
+use super::worker::{Worker, next_job};
 use crate::consensus::{Index, Member, ReplicaId, Snapshot};
 use crate::replica::events::{Event, TransferJob};
 use crate::storage::{Incoming, OutgoingSnapshot};
@@ -34,18 +34,8 @@ const TOLD_INTERVAL: Duration = Duration::from_secs(5);
 pub fn start(dir: PathBuf, me: Member, cluster: String, to: Recipient<Event>) -> std::io::Result<Worker<TransferJob>> {
     Worker::start("transfer", move |queue| {
         let left_over = Incoming::is_half_there(&dir).then(|| Instant::now() + LEFT_OVER_MAX);
-        SnapshotTransfer {
-            dir,
-            me,
-            cluster,
-            to,
-            queue,
-            outgoing: None,
-            used: Instant::now(),
-            fetching: None,
-            left_over,
-        }
-        .run();
+        let (used, outgoing, fetching) = (Instant::now(), None, None);
+        SnapshotTransfer { dir, me, cluster, to, outgoing, used, fetching, left_over }.run(&queue);
     })
 }
 
@@ -54,7 +44,6 @@ struct SnapshotTransfer {
     me: Member,
     cluster: String,
     to: Recipient<Event>,
-    queue: Receiver<TransferJob>,
     outgoing: Option<OutgoingSnapshot>,
     /// The time of the last request for the outgoing snapshot.
     used: Instant,
@@ -75,15 +64,17 @@ struct Receiving {
 }
 
 impl SnapshotTransfer {
-    fn run(mut self) {
+    fn run(mut self, queue: &Receiver<TransferJob>) {
         loop {
             let unused = self.outgoing.as_ref().map(|_| self.used + UNUSED_MAX);
-            let job = match unused.into_iter().chain(self.left_over).min() {
-                None => self.queue.recv().map_err(RecvTimeoutError::from),
-                Some(until) => self.queue.recv_timeout(until.saturating_duration_since(Instant::now())),
-            };
-            match job {
-                Ok(job) => self.does(job),
+            match next_job(queue, unused.into_iter().chain(self.left_over).min()) {
+                Ok(TransferJob::Make(at_least)) => self.make(at_least),
+                Ok(TransferJob::Read(to, fetch)) => self.read(to, fetch),
+                Ok(TransferJob::Fetch(from, snapshot)) => self.fetch(from, snapshot, 0),
+                Ok(TransferJob::Write(from, chunk)) => self.write(from, &chunk),
+                Ok(TransferJob::Forget) => {
+                    Incoming::discard_whole(&self.dir).unwrap_or_else(|error| log::error!("{error}"))
+                }
                 Err(RecvTimeoutError::Timeout) => self.tidy(Instant::now()),
                 Err(RecvTimeoutError::Disconnected) => return,
             }
@@ -105,20 +96,6 @@ impl SnapshotTransfer {
         self.fetching = None;
         if let Err(error) = Incoming::discard(&self.dir) {
             log::error!("{error}");
-        }
-    }
-
-    fn does(&mut self, job: TransferJob) {
-        match job {
-            TransferJob::Make(at_least) => self.make(at_least),
-            TransferJob::Read(to, fetch) => self.read(to, fetch),
-            TransferJob::Fetch(from, snapshot) => self.fetch(from, snapshot, 0),
-            TransferJob::Write(from, chunk) => self.write(from, &chunk),
-            TransferJob::Forget => {
-                if let Err(error) = Incoming::discard_whole(&self.dir) {
-                    log::error!("{error}");
-                }
-            }
         }
     }
 

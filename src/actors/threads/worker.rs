@@ -2,11 +2,15 @@
 
 use std::io;
 use std::rc::Rc;
-use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::{Builder, JoinHandle};
+use std::time::Instant;
 
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::task::{LocalSet, spawn_local};
+
+/// The niceness of the lowest priority.
+pub const LOWEST: i32 = 19;
 
 /// The thread ends when all senders are dropped and the queue is empty.
 pub struct Worker<Job> {
@@ -19,6 +23,21 @@ impl<Job: Send + 'static> Worker<Job> {
         let (jobs, queue) = channel();
         let thread = Builder::new().name(name.to_owned()).spawn(move || work(queue))?;
         Ok(Self { jobs, thread })
+    }
+}
+
+/// Waits for the next job, at most until the deadline.
+pub fn next_job<Job>(queue: &Receiver<Job>, deadline: Option<Instant>) -> Result<Job, RecvTimeoutError> {
+    match deadline {
+        Some(at) => queue.recv_timeout(at.saturating_duration_since(Instant::now())),
+        None => Ok(queue.recv()?),
+    }
+}
+
+/// Lowers the priority of the calling thread: on Linux, each thread has its own. `work` names what it does, for a warning.
+pub fn be_nice(niceness: i32, work: &str) {
+    if let Err(error) = rustix::process::setpriority_process(None, niceness) {
+        log::warn!("a thread cannot get a low priority, so {work} will delay clients: {error}");
     }
 }
 
