@@ -89,7 +89,7 @@ fn text(condition: &Condition, host: &Host) -> String {
         ("data_bytes", "What this replica's data takes on its disk", host.data),
         ("disk_free_bytes", "What is free there", host.free),
     ] {
-        registry.register(name, help, gauge(value));
+        registry.register(name, help, ConstGauge::new(signed(value)));
     }
     if let Some(days) = host.certificate_days {
         let help = "Days until the certificate of this replica expires";
@@ -97,7 +97,7 @@ fn text(condition: &Condition, host: &Host) -> String {
     }
     if let Some(age) = host.backup_age {
         let help = "How long ago the newest backup of this replica was made";
-        registry.register("backup_age_seconds", help, gauge(age.as_secs()));
+        registry.register("backup_age_seconds", help, ConstGauge::new(signed(age.as_secs())));
     }
     if let Some(off) = clock_off {
         let help = "How far the clock of this machine is ahead of most others";
@@ -136,12 +136,6 @@ fn text(condition: &Condition, host: &Host) -> String {
     let mut text = String::new();
     encode(&mut text, &registry).expect("a String takes any text");
     text
-}
-
-fn gauge(value: u64) -> Gauge {
-    let gauge = Gauge::default();
-    gauge.set(signed(value));
-    gauge
 }
 
 fn signed(value: u64) -> i64 {

@@ -38,23 +38,18 @@ pub enum NoRoute {
 
 /// The action for a request.
 pub fn route(method: &Method, path: &str) -> Result<Route, NoRoute> {
-    let (route, methods) = match path {
-        "/lines" => (Route::Lines, "GET"),
-        "/health" => (Route::Health, "GET, HEAD"),
-        "/metrics" => (Route::Metrics, "GET, HEAD"),
-        "/files" => (Route::FileLimit, "GET, HEAD"),
-        _ if path.starts_with("/files/") => (Route::FileOf(id_in(path).ok_or(NoRoute::NotFound)?), "GET, HEAD"),
-        _ => {
-            let send = path
-                .strip_prefix("/rooms/")
-                .map(|room| (room, true))
-                .or_else(|| path.strip_prefix("/users/").map(|user| (user, false)))
-                .filter(|(name, _)| !name.contains('/'));
-            match send {
-                Some((name, is_room)) => (Route::Send(name_in(name, is_room)), "POST"),
-                None => (Route::File(page::file(path).ok_or(NoRoute::NotFound)?), "GET, HEAD"),
-            }
-        }
+    // What is not UTF-8 becomes U+FFFD, which is in no name.
+    let decoded = |name| percent_decode_str(name).decode_utf8_lossy();
+    let (route, methods) = match path.splitn(4, '/').collect::<Vec<_>>()[..] {
+        ["", "lines"] => (Route::Lines, "GET"),
+        ["", "health"] => (Route::Health, "GET, HEAD"),
+        ["", "metrics"] => (Route::Metrics, "GET, HEAD"),
+        ["", "files"] => (Route::FileLimit, "GET, HEAD"),
+        ["", "files", id] => (Route::FileOf(id_in(id).ok_or(NoRoute::NotFound)?), "GET, HEAD"),
+        // `ops` is the room `#ops`, and so is `%23ops`.
+        ["", "rooms", room] => (Route::Send(Name::fold_known_room(&decoded(room))), "POST"),
+        ["", "users", user] => (Route::Send(Name::fold(&decoded(user))), "POST"),
+        _ => (Route::File(page::file(path).ok_or(NoRoute::NotFound)?), "GET, HEAD"),
     };
     if method == Method::OPTIONS && matches!(route, Route::Send(_) | Route::FileOf(_) | Route::FileLimit) {
         return Ok(Route::Preflight);
@@ -63,16 +58,8 @@ pub fn route(method: &Method, path: &str) -> Result<Route, NoRoute> {
     if is_taken { Ok(route) } else { Err(NoRoute::Method(methods)) }
 }
 
-fn id_in(path: &str) -> Option<MessageId> {
-    let id = path.strip_prefix("/files/")?;
+fn id_in(id: &str) -> Option<MessageId> {
     id.bytes().all(|byte| byte.is_ascii_digit()).then(|| id.parse().ok()).flatten().map(MessageId)
-}
-
-/// `ops` after `/rooms/` is the room `#ops`, and so is `%23ops`.
-fn name_in(part: &str, is_room: bool) -> Result<Name, BadName> {
-    // What is not UTF-8 is in no name, nor is U+FFFD.
-    let typed = percent_decode_str(part).decode_utf8_lossy();
-    if is_room { Name::fold_known_room(&typed) } else { Name::fold(&typed) }
 }
 
 #[cfg(test)]

@@ -52,9 +52,9 @@ impl Client {
             let (connector, acceptor) = tls();
             let name = ServerName::try_from("localhost").expect("a name");
             let (near, far) = tokio::join!(connector.connect(name, near), acceptor.accept(far.into()));
-            (Box::new(near.expect("it trusts it")), Channel::Tls(Box::new(far.expect("they agree"))))
+            (Box::new(near.expect("it trusts it")), Channel::Right(Box::new(far.expect("they agree"))))
         } else {
-            (Box::new(near), Channel::Plain(far.into()))
+            (Box::new(near), Channel::Left(far.into()))
         };
         let (config, links) = (Arc::new(config()), bench.links.clone());
         let (reader, writer) =
@@ -191,7 +191,7 @@ fn pings_take_turns_with_what_others_send() {
         let pings = [0x89, 0x80, 0, 0, 0, 0].repeat(10_000);
         near.write_all(&pings).await.expect("room");
         far.readable().await.expect("open");
-        let mut channel = Channel::Plain(far.into());
+        let mut channel = Channel::Left(far.into());
         let mut heard = 0;
         while let Some(bytes) = channel.read(&mut [0; READ_BYTES_MAX]).now_or_never() {
             heard += bytes.expect("open");

@@ -80,11 +80,11 @@ impl Certificates {
             Ok(Ok(_)) | Err(_) => return Greeting::NotTls(stream),
         }
         let socket = Socket::from(stream);
-        let user = socket.user();
+        let user = socket.user;
         let acceptor = TlsAcceptor::from(Arc::clone(&self.0.borrow().config));
         // The signature alone takes up to a millisecond.
         match timeout(HANDSHAKE_MAX, turns::in_passes(|| user, "a TLS handshake", acceptor.accept(socket))).await {
-            Ok(Ok(stream)) => Greeting::Secure(Channel::Tls(Box::new(stream))),
+            Ok(Ok(stream)) => Greeting::Secure(Channel::Right(Box::new(stream))),
             Ok(Err(error)) => {
                 log::debug!("a client's TLS handshake failed: {error}");
                 Greeting::Failed

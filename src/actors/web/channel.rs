@@ -4,7 +4,7 @@
 //! later. But pings, empty frames, empty TLS records and what follows a refused request never do.
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::Ipv4Addr;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -13,6 +13,7 @@ use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
+use tokio_util::either::Either;
 
 use crate::actors::clients::kernel;
 use crate::actors::session::turns::{self, Place};
@@ -25,19 +26,22 @@ const BYTE: Duration = Duration::from_nanos(4);
 #[derive(Debug)]
 pub struct Socket {
     stream: TcpStream,
-    taken: u64,
-    /// Who pays for the input.
-    user: User,
+    /// How many bytes the kernel took.
+    pub taken: u64,
+    /// The user that pays for the input. Behind a proxy, it is not the other end.
+    pub user: User,
     place: Place,
 }
 
-/// See the module's header.
-#[derive(Debug)]
-pub enum Channel {
-    /// In the clear.
-    Plain(Socket),
-    /// With TLS.
-    Tls(Box<TlsStream<Socket>>),
+/// In the clear, or with TLS.
+pub type Channel = Either<Socket, Box<TlsStream<Socket>>>;
+
+/// The socket below a channel.
+pub fn socket(channel: &mut Channel) -> &mut Socket {
+    match channel {
+        Either::Left(socket) => socket,
+        Either::Right(stream) => stream.get_mut().0,
+    }
 }
 
 impl From<TcpStream> for Socket {
@@ -49,46 +53,17 @@ impl From<TcpStream> for Socket {
 }
 
 impl Socket {
-    /// Who pays for the input.
-    pub fn user(&self) -> User {
-        self.user
-    }
-}
-
-impl Channel {
-    fn socket(&self) -> &Socket {
-        match self {
-            Self::Plain(socket) => socket,
-            Self::Tls(stream) => stream.get_ref().0,
-        }
-    }
-
-    /// This address pays for the input from now on: a proxy connects for others.
-    pub fn pass_to(&mut self, address: IpAddr) {
-        let socket = match self {
-            Self::Plain(socket) => socket,
-            Self::Tls(stream) => stream.get_mut().0,
-        };
-        socket.user = address.into();
-    }
-
-    /// How many bytes the kernel took.
-    pub fn taken(&self) -> u64 {
-        self.socket().taken
-    }
-
-    /// How many of them the peer's kernel has acknowledged.
+    /// How many bytes the peer's kernel has acknowledged.
     ///
     /// # Errors
     /// As [`kernel::Kernel::unacknowledged`].
     pub fn acknowledged(&self) -> io::Result<u64> {
-        let Socket { stream, taken, .. } = self.socket();
-        Ok(taken.saturating_sub(kernel::unacknowledged(stream)?))
+        Ok(self.taken.saturating_sub(kernel::unacknowledged(&self.stream)?))
     }
 
     /// For HTTP: a peer that takes nothing of an answer for so long is cut. `None`: for a session, which may be read slowly.
     pub fn cut_slow_readers(&self, after: Option<Duration>) -> io::Result<()> {
-        SockRef::from(&self.socket().stream).set_tcp_user_timeout(after)
+        SockRef::from(&self.stream).set_tcp_user_timeout(after)
     }
 }
 
@@ -116,37 +91,5 @@ impl AsyncWrite for Socket {
     }
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_shutdown(cx)
-    }
-}
-
-/// What both kinds have in common.
-trait Stream: AsyncRead + AsyncWrite + Unpin {}
-
-impl<S: AsyncRead + AsyncWrite + Unpin> Stream for S {}
-
-impl Channel {
-    fn stream(self: Pin<&mut Self>) -> Pin<&mut dyn Stream> {
-        match self.get_mut() {
-            Self::Plain(socket) => Pin::new(socket),
-            Self::Tls(stream) => Pin::new(stream),
-        }
-    }
-}
-
-impl AsyncRead for Channel {
-    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        self.stream().poll_read(cx, bytes)
-    }
-}
-
-impl AsyncWrite for Channel {
-    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        self.stream().poll_write(cx, bytes)
-    }
-    fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.stream().poll_flush(cx)
-    }
-    fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.stream().poll_shutdown(cx)
     }
 }

@@ -4,13 +4,12 @@
 
 use std::io;
 use std::net::IpAddr;
-use std::rc::Rc;
 use std::time::Duration;
 
-use bytes::Bytes;
+use bytes::{BufMut as _, Bytes};
 use chat::limits::FILE_TEXT_BYTES_MAX;
 use chat::{BadName, Code, ErrCode, File, FileKind, FileName, MessageId, Name, Refusal, Reply, RetryCode, Text};
-use futures_util::stream;
+use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::{Body as _, Frame, Incoming};
 use hyper::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderValue};
@@ -20,16 +19,13 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::{sleep, timeout};
 
 use super::memory::Memory;
-use super::post::{Posting, RefusedPost, SessionPipe, addressed, is_multipart, pass_over, random_key};
-use super::{EXAMINE_MAX, HttpBody, WebDoor, whole};
-use crate::actors::messages::Examine;
+use super::post::{Posting, RefusedPost, addressed, is_multipart, next_data, pass_over, random_key, too_slow};
+use super::{HttpBody, WebDoor, whole};
 use crate::actors::threads::files::FileThreads;
 use crate::session::messages::FileRequest;
 use crate::storage::{FilePart, StorageError};
 use crate::text::{one_line, size};
 use crate::web::posts::query::PostParameters;
-use crate::web::posts::status;
-use crate::web::text;
 
 /// What is collected before it is written.
 const STEP_BYTES: usize = 64 << 10;
@@ -47,17 +43,15 @@ const SHOW_TRIES: u32 = 3;
 
 /// Receives a file, and sends the message with it.
 pub(super) async fn receive(
-    door: &Rc<WebDoor>,
+    door: &WebDoor,
     client: IpAddr,
     to: Result<Name, BadName>,
     request: Request<Incoming>,
 ) -> Response<Bytes> {
     let (head, mut body) = request.into_parts();
-    let RefusedPost { line, status: known } =
-        take(door, client, to, &head, &mut body).await.map_or_else(|refused| refused, RefusedPost::from);
-    pass_over(body, &head.headers, known);
-    let reply = Reply::parse(&line).expect("it is the final line of a request");
-    text(known.unwrap_or_else(|| status(&reply, false)), line)
+    let last = take(door, client, to, &head, &mut body).await.map_or_else(|refused| refused, RefusedPost::from);
+    pass_over(body, &head.headers, last.status);
+    last.response(false)
 }
 
 async fn take(
@@ -92,10 +86,10 @@ async fn take(
     let is_known = answer.ends_with("|known");
     may_take(door, body.size_hint().lower(), is_known).await?;
     posting.pace().await?;
-    let part = Memory::lend(&door.bodies, posting.user(), async |memory| store(door, body, memory).await).await?;
+    let part = Memory::lend(&door.posts.bodies, posting.user(), async |memory| store(door, body, memory).await).await?;
     let (hash, bytes, kind) = {
         // Others have arrived meanwhile, and the length may not have been known.
-        let _alone = door.counting.lock().await;
+        let _alone = door.posts.counting.lock().await;
         may_take(door, part.bytes(), is_known).await?;
         door.files.finish(part).await.map_err(refused_by_disk)?
     };
@@ -135,13 +129,12 @@ async fn may_take(door: &WebDoor, bytes: u64, is_known: bool) -> Result<(), Refu
         return Err(too_long(most));
     }
     if total > 0 && !is_known {
-        let examined = timeout(EXAMINE_MAX, door.replicator.send(Examine)).await;
         let busy = || Reply::retry(RetryCode::Busy, "this replica is too busy; nothing was done").to_string();
-        let here = examined.ok().and_then(Result::ok).ok_or_else(busy)?.files;
+        let here = door.condition().await.ok_or_else(busy)?.files;
         if here.taken().saturating_add(bytes.max(1)) > total {
             let why = format!("all files together take at most {}; erase some, or ask the operator", size(total));
-            let line = Reply::from(Refusal::new(ErrCode::TooMany, why)).to_string();
-            return Err(RefusedPost { line, status: Some(StatusCode::INSUFFICIENT_STORAGE) });
+            let refusal = Refusal::new(ErrCode::TooMany, why);
+            return Err(RefusedPost::with_status(refusal, StatusCode::INSUFFICIENT_STORAGE));
         }
     }
     Ok(())
@@ -159,35 +152,22 @@ fn too_long(most: u64) -> RefusedPost {
 async fn store(door: &WebDoor, body: &mut Incoming, memory: &Memory<'_>) -> Result<FilePart, RefusedPost> {
     memory.take(UPLOAD_BYTES)?;
     let most = door.settings.file_bytes;
-    let (mut part, mut arrived) = (door.files.receive().await.map_err(refused_by_disk)?, 0_u64);
+    let mut part = door.files.receive().await.map_err(refused_by_disk)?;
     let mut step = Vec::with_capacity(STEP_BYTES);
-    loop {
-        let is_last = loop {
-            let broken = |why| RefusedPost::from(Refusal::new(ErrCode::BadRequest, why));
-            let frame = timeout(SILENCE_MAX, body.frame()).await.map_err(|_| RefusedPost {
-                status: Some(StatusCode::REQUEST_TIMEOUT),
-                ..broken("the file did not arrive in time; send it again")
-            })?;
-            let Some(frame) = frame else { break true };
-            let frame = frame.map_err(|_| broken("the file ended too early; send it again"))?;
-            let Ok(data) = frame.into_data() else { continue };
-            arrived += data.len() as u64;
-            if arrived > most {
-                return Err(too_long(most));
-            }
-            step.extend_from_slice(&data);
-            if step.len() >= STEP_BYTES - super::BUFFER_BYTES {
-                break false;
-            }
-        };
-        if !step.is_empty() {
-            (part, step) = door.files.add(part, step).await.map_err(refused_by_disk)?;
+    while let Some(data) = timeout(SILENCE_MAX, next_data(body, "file")).await.map_err(|_| too_slow("file"))?? {
+        if part.bytes() + (step.len() + data.len()) as u64 > most {
+            return Err(too_long(most));
         }
-        if is_last {
-            break;
+        step.put(data);
+        if step.len() >= STEP_BYTES - super::BUFFER_BYTES {
+            (part, step) = door.files.add(part, step).await.map_err(refused_by_disk)?;
+            step.clear();
         }
     }
-    if arrived == 0 {
+    if !step.is_empty() {
+        (part, _) = door.files.add(part, step).await.map_err(refused_by_disk)?;
+    }
+    if part.bytes() == 0 {
         return Err(Refusal::new(ErrCode::BadRequest, "the file is empty").into());
     }
     Ok(part)
@@ -208,7 +188,7 @@ fn refused_by_disk(error: StorageError) -> RefusedPost {
 }
 
 /// The file of a message, for an account that can see the message.
-pub(super) async fn show(door: &Rc<WebDoor>, client: IpAddr, id: MessageId, head: &Parts) -> Response<HttpBody> {
+pub(super) async fn show(door: &WebDoor, client: IpAddr, id: MessageId, head: &Parts) -> Response<HttpBody> {
     let query = PostParameters::parse(head.uri.query());
     let config = door.reception.limits().session;
     let finding = async {
@@ -217,7 +197,8 @@ pub(super) async fn show(door: &Rc<WebDoor>, client: IpAddr, id: MessageId, head
         let mut session = posting.enter().await?;
         posting.pace().await?;
         for _ in 0..SHOW_TRIES {
-            let file = of(&posting, &mut session, id).await?;
+            let answer = posting.ask(&mut session, &FileRequest::Of(id).to_string()).await;
+            let file = answer.strip_prefix("ok|file|").and_then(File::parse).ok_or(answer)?;
             // None, if it was damaged: then the replica fetches it.
             let first = door.files.show(file.hash, 0).await.map_err(refused_by_disk)?;
             if !first.is_empty() {
@@ -229,36 +210,25 @@ pub(super) async fn show(door: &Rc<WebDoor>, client: IpAddr, id: MessageId, head
     };
     match finding.await {
         Ok((file, first)) => response(&file, first, door.files.clone()),
-        Err(RefusedPost { line, status: known }) => {
-            let reply = Reply::parse(&line).expect("it is the final line of a request");
-            text(known.unwrap_or_else(|| status(&reply, false)), line).map(whole)
-        }
+        Err(refused) => refused.response(false).map(whole),
     }
-}
-
-async fn of(posting: &Posting<'_>, session: &mut SessionPipe, id: MessageId) -> Result<File, RefusedPost> {
-    let answer = posting.ask(session, &FileRequest::Of(id).to_string()).await;
-    answer.strip_prefix("ok|file|").and_then(File::parse).ok_or_else(|| answer.into())
 }
 
 /// The bytes are read as the client takes them.
 fn response(file: &File, first: Bytes, files: FileThreads) -> Response<HttpBody> {
     let (hash, whole) = (file.hash, file.bytes);
-    let steps = stream::try_unfold((Some(first), 0), move |(next, offset)| {
-        let files = files.clone();
-        async move {
-            let bytes = match next {
-                Some(first) => first,
-                None if offset >= whole => return Ok(None),
-                None => files.show(hash, offset).await.map_err(io::Error::other)?,
-            };
-            if bytes.is_empty() {
-                return Err(io::Error::from(io::ErrorKind::UnexpectedEof));
-            }
-            let offset = offset + bytes.len() as u64;
-            Ok(Some((Frame::data(bytes), (None, offset))))
+    let rest = stream::try_unfold((files, first.len() as u64), move |(files, offset)| async move {
+        if offset >= whole {
+            return Ok(None);
         }
+        let bytes = files.show(hash, offset).await.map_err(io::Error::other)?;
+        if bytes.is_empty() {
+            return Err(io::Error::from(io::ErrorKind::UnexpectedEof));
+        }
+        let next = offset + bytes.len() as u64;
+        Ok(Some((bytes, (files, next))))
     });
+    let steps = stream::iter([Ok(first)]).chain(rest).map_ok(Frame::data);
     let mut response = Response::new(StreamBody::new(steps).boxed_unsync());
     let is_shown = file.kind != FileKind::Other;
     let name = utf8_percent_encode(file.name.as_str(), NON_ALPHANUMERIC);

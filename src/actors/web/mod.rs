@@ -13,7 +13,7 @@ mod memory;
 mod post;
 pub mod transport;
 
-use std::cell::{Cell, OnceCell, RefCell};
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io;
@@ -24,6 +24,7 @@ use std::time::Duration;
 
 use actix::Recipient;
 use bytes::Bytes;
+use futures_util::FutureExt as _;
 use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
@@ -36,26 +37,25 @@ use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpStream;
-use tokio::sync::{Mutex, watch};
+use tokio::sync::watch;
 use tokio::time::timeout;
 
 use self::certificates::{Certificates, Greeting};
-use self::channel::Channel;
+use self::channel::{Channel, socket};
+pub(crate) use self::post::random_key;
 use super::messages::Examine;
 use super::session::{Peer, Session, turns};
 use crate::actors::clients::client_listener::{Reception, TURNED_AWAY_LINGER, turn_away};
 use crate::actors::clients::places::TurnedAway;
 use crate::actors::stopwatch::slow_laps;
-use crate::actors::threads::bodies::BodyThread;
 use crate::actors::threads::files::FileThreads;
 use crate::consensus::ReplicaId;
+use crate::replica::cluster::health::Condition;
 use crate::replica::cluster::members::Book;
 use crate::storage::{Space, backup_age};
 use crate::web::origins::Origins;
 use crate::web::page::PageFile;
-use crate::web::posts::paces::Paces;
 use crate::web::posts::query::PostParameters;
-use crate::web::posts::reminders::Reminders;
 use crate::web::proxies::{FORWARDED_FOR, Network, client, is_listed};
 use crate::web::readers::{Readers, WebRequest};
 use crate::web::route::{NoRoute, Route, route};
@@ -107,13 +107,7 @@ pub struct WebDoor {
     book: watch::Receiver<Book>,
     certificates: Option<Certificates>,
     files: FileThreads,
-    paces: RefCell<Paces>,
-    reminders: RefCell<Reminders>,
-    bodies: memory::SharedBodies,
-    /// Started for the first long body.
-    body_thread: OnceCell<BodyThread>,
-    /// Held by the upload that is counted for `limits.files_total` and stored now.
-    counting: Mutex<()>,
+    posts: post::Posts,
     /// The proxies that the log has named.
     told_of: RefCell<BTreeSet<IpAddr>>,
 }
@@ -143,21 +137,8 @@ impl WebDoor {
         certificates: Option<Certificates>,
         files: FileThreads,
     ) -> Self {
-        let (paces, reminders, bodies, body_thread, counting, told_of) = Default::default();
-        Self {
-            settings,
-            reception,
-            replicator,
-            book,
-            certificates,
-            files,
-            paces,
-            reminders,
-            bodies,
-            body_thread,
-            counting,
-            told_of,
-        }
+        let (posts, told_of) = Default::default();
+        Self { settings, reception, replicator, book, certificates, files, posts, told_of }
     }
 
     /// Whether it speaks TLS.
@@ -168,6 +149,11 @@ impl WebDoor {
     /// Whether this address is that of a proxy in `web.proxies`.
     pub fn is_proxy(&self, address: IpAddr) -> bool {
         is_listed(&self.settings.proxies, address)
+    }
+
+    /// `None`: the Replicator is too busy to answer.
+    async fn condition(&self) -> Option<Condition> {
+        timeout(EXAMINE_MAX, self.replicator.send(Examine)).await.ok()?.ok()
     }
 
     fn allowed(&self) -> Origins {
@@ -187,9 +173,9 @@ pub async fn serve(stream: TcpStream, address: IpAddr, peer: Result<Peer, Turned
     let Ok(here) = stream.local_addr().map(|here| here.ip()) else { return };
     let greeting = match &door.certificates {
         Some(certificates) => certificates.accept(stream).await,
-        None => Greeting::Secure(Channel::Plain(stream.into())),
+        None => Greeting::Secure(Channel::Left(stream.into())),
     };
-    let channel = match greeting {
+    let mut channel = match greeting {
         Greeting::Secure(channel) => channel,
         Greeting::NotTls(stream) => {
             let words = raw_response("400 Bad Request", &format!("use {}", door.own_url()));
@@ -198,19 +184,13 @@ pub async fn serve(stream: TcpStream, address: IpAddr, peer: Result<Peer, Turned
         }
         Greeting::Failed => return,
     };
-    if channel.cut_slow_readers(Some(UNREAD_MAX)).is_err() {
+    if socket(&mut channel).cut_slow_readers(Some(UNREAD_MAX)).is_err() {
         return;
     }
     let (refused, becomes_web_socket) = (peer.as_ref().err().copied(), Cell::new(false));
     let (client, peer) = (Cell::new(address), RefCell::new(peer.ok()));
-    let visit = Rc::new(Visit { door, address, client, refused, here, peer, becomes_web_socket });
-    let service = {
-        let visit = Rc::clone(&visit);
-        service_fn(move |request| {
-            let visit = Rc::clone(&visit);
-            async move { Ok::<_, Infallible>(visit.answer(request).await) }
-        })
-    };
+    let visit = Visit { door, address, client, refused, here, peer, becomes_web_socket };
+    let service = service_fn(|request| visit.answer(request).map(Ok::<_, Infallible>));
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(HEAD_MAX)
@@ -233,10 +213,10 @@ impl Visit {
             return;
         }
         let Some(peer) = self.peer.take() else { return };
-        if channel.cut_slow_readers(None).is_err() {
+        if socket(&mut channel).cut_slow_readers(None).is_err() {
             return;
         }
-        channel.pass_to(peer.address);
+        socket(&mut channel).user = peer.address.into();
         let config = self.door.reception.limits().session;
         let (reader, writer) = transport::web_socket(channel, heard, config.line_bytes);
         Session::start(peer, reader, writer, config, self.door.reception.links());
@@ -249,51 +229,42 @@ impl Visit {
         // A page of another replica may read the answer.
         let is_shared = matches!(route, Ok(Route::Send(_) | Route::FileOf(_) | Route::FileLimit | Route::Preflight));
         let origin = request.headers().get(ORIGIN).filter(|_| is_shared && self.admits(request.headers())).cloned();
-        let mut response = match (route, self.refused) {
-            (Ok(route), Some(why)) if route != Route::Health => text(StatusCode::SERVICE_UNAVAILABLE, why.text()),
-            (Ok(Route::FileOf(id)), _) if self.admits(request.headers()) && self.has_place_for(client) => {
-                let mut response = files::show(&self.door, client, id, &request.into_parts().0).await;
-                share(&mut response, origin);
-                complete(&mut response, self.door.is_secure());
-                return response;
-            }
-            (Ok(route), _) => self.follow(route, client, request).await,
-            (Err(NoRoute::NotFound), _) => text(StatusCode::NOT_FOUND, "nothing is here; the chat is at /"),
-            (Err(NoRoute::Method(methods)), _) => {
+        let mut response = match route {
+            Ok(route) => self.follow(route, client, request).await,
+            Err(NoRoute::NotFound) => text(StatusCode::NOT_FOUND, "nothing is here; the chat is at /").map(whole),
+            Err(NoRoute::Method(methods)) => {
                 let mut response = text(StatusCode::METHOD_NOT_ALLOWED, format!("this takes {methods}"));
                 response.headers_mut().insert(ALLOW, HeaderValue::from_static(methods));
-                response
+                response.map(whole)
             }
         };
-        share(&mut response, origin);
+        response.headers_mut().extend(origin.map(|origin| (ACCESS_CONTROL_ALLOW_ORIGIN, origin)));
+        response.headers_mut().insert(VARY, HeaderValue::from_static("origin"));
         complete(&mut response, self.door.is_secure());
-        response.map(whole)
+        response
     }
 
-    async fn follow(&self, route: Route, client: IpAddr, request: Request<Incoming>) -> Response<Bytes> {
+    async fn follow(&self, route: Route, client: IpAddr, request: Request<Incoming>) -> Response<HttpBody> {
+        if let Some(why) = self.refused.filter(|_| route != Route::Health) {
+            return text(StatusCode::SERVICE_UNAVAILABLE, why.text()).map(whole);
+        }
         let headers = request.headers();
-        match route {
+        let response = match route {
             Route::File(file) => self.file(file, headers),
-            Route::Health | Route::Metrics => {
-                if route == Route::Metrics
-                    && let Err(why) = self.door.settings.readers.admit(self.asked(client, headers))
-                {
-                    return text(StatusCode::FORBIDDEN, why);
-                }
-                let Ok(Ok(condition)) = timeout(EXAMINE_MAX, self.door.replicator.send(Examine)).await else {
-                    return text(StatusCode::SERVICE_UNAVAILABLE, "this replica is too busy to report its health");
-                };
-                if route == Route::Metrics {
-                    return metrics::response(&condition, &self.host().await);
-                }
-                let status = if condition.trouble.is_none() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-                text(status, condition.trouble.unwrap_or_else(|| "ok".to_owned()))
+            Route::Metrics if let Err(why) = self.door.settings.readers.admit(self.asked(client, headers)) => {
+                text(StatusCode::FORBIDDEN, why)
             }
+            Route::Health | Route::Metrics => match self.door.condition().await {
+                None => text(StatusCode::SERVICE_UNAVAILABLE, "this replica is too busy to report its health"),
+                Some(condition) if route == Route::Metrics => metrics::response(&condition, &self.host().await),
+                Some(Condition { trouble: Some(trouble), .. }) => text(StatusCode::SERVICE_UNAVAILABLE, trouble),
+                Some(_) => text(StatusCode::OK, "ok"),
+            },
             Route::Lines | Route::Send(_) | Route::FileOf(_) | Route::Preflight if !self.admits(headers) => {
                 text(StatusCode::FORBIDDEN, "this origin is not allowed; add it to `web.origins` in config.yaml")
             }
             Route::Lines | Route::Send(_) | Route::FileOf(_) if !self.has_place_for(client) => {
-                text(StatusCode::SERVICE_UNAVAILABLE, "too many connections from your address; close one")
+                text(StatusCode::SERVICE_UNAVAILABLE, TurnedAway::FullForAddress.text())
             }
             Route::Lines => {
                 let response = upgrade::answer(headers);
@@ -320,8 +291,9 @@ impl Visit {
                 }
                 response
             }
-            Route::FileOf(_) => unreachable!("it was admitted, and shown above"),
-        }
+            Route::FileOf(id) => return files::show(&self.door, client, id, &request.into_parts().0).await,
+        };
+        response.map(whole)
     }
 
     async fn host(&self) -> metrics::Host {
@@ -384,13 +356,6 @@ impl Visit {
         *response.headers_mut() = file.headers(self.door.book.borrow().web_urls(), &self.door.settings.origins);
         response
     }
-}
-
-/// Lets a page of this origin read the answer.
-fn share<B>(response: &mut Response<B>, origin: Option<HeaderValue>) {
-    let headers = response.headers_mut();
-    headers.extend(origin.map(|origin| (ACCESS_CONTROL_ALLOW_ORIGIN, origin)));
-    headers.insert(VARY, HeaderValue::from_static("origin"));
 }
 
 /// What is sent in one piece.

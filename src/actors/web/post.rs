@@ -3,10 +3,9 @@
 //! The session is like any other, so a `POST` is checked, counted and stored like a line. But it does not show the
 //! account as online, and gets no pushes ([`SessionConfig::only_sends`]).
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell, RefCell};
 use std::io;
 use std::net::IpAddr;
-use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -17,23 +16,24 @@ use hyper::body::{Body, Incoming};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, EXPECT, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Request, Response, StatusCode};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, DuplexStream, ReadHalf, WriteHalf};
+use tokio::sync::Mutex;
 use tokio::time::{sleep_until, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::memory::Memory;
-use super::{EXAMINE_MAX, WebDoor};
+use super::WebDoor;
+use super::memory::{Memory, SharedBodies};
 use crate::actors::clients::kernel::Kernel;
-use crate::actors::messages::Examine;
 use crate::actors::session::{Peer, Session};
 use crate::actors::threads::bodies::BodyThread;
 use crate::replica::fair_use::user::User;
 use crate::session::SessionConfig;
 use crate::session::limits::pace::PaceVerdict;
 use crate::text::{key_of, parts};
-use crate::web::posts;
+use crate::web::posts::paces::Paces;
 use crate::web::posts::query::{Form, PostParameters};
+use crate::web::posts::reminders::Reminders;
 use crate::web::posts::sender::Poster;
-use crate::web::posts::{Attempts, Said, status};
+use crate::web::posts::{self, Attempts, Said, status};
 use crate::web::text;
 
 /// The longest body: some 600 alerts.
@@ -60,10 +60,33 @@ const LINE_BYTES_MIN: usize = 4 * 1024;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
+/// What all `POST`s at a web port share.
+#[derive(Default)]
+pub(super) struct Posts {
+    paces: RefCell<Paces>,
+    reminders: RefCell<Reminders>,
+    pub(super) bodies: SharedBodies,
+    /// Started for the first long body.
+    body_thread: OnceCell<BodyThread>,
+    /// Held by the upload that is counted for `limits.files_total` and stored now.
+    pub(super) counting: Mutex<()>,
+}
+
 /// The final line of a request, and its status where the line does not tell it.
 pub(super) struct RefusedPost {
     pub(super) line: String,
     pub(super) status: Option<StatusCode>,
+}
+
+impl RefusedPost {
+    pub(super) fn with_status(refusal: Refusal, status: StatusCode) -> Self {
+        Self { status: Some(status), ..refusal.into() }
+    }
+
+    pub(super) fn response(self, is_notification: bool) -> Response<Bytes> {
+        let reply = Reply::parse(&self.line).expect("it is the final line of a request");
+        text(self.status.unwrap_or_else(|| status(&reply, is_notification)), self.line)
+    }
 }
 
 impl From<Refusal> for RefusedPost {
@@ -80,7 +103,7 @@ impl From<String> for RefusedPost {
 
 /// Sends the body of a request.
 pub(super) async fn send(
-    door: &Rc<WebDoor>,
+    door: &WebDoor,
     client: IpAddr,
     to: Result<Name, BadName>,
     request: Request<Incoming>,
@@ -118,13 +141,13 @@ pub(super) async fn send(
         };
         Ok::<_, RefusedPost>(last)
     };
-    let RefusedPost { line, status: known } = sending.await.map_or_else(|refused| refused, RefusedPost::from);
-    pass_over(body, &head.headers, known);
-    let by_line = || status(&Reply::parse(&line).expect("it is the final line of a request"), is_notification.get());
-    text(known.unwrap_or_else(by_line), line)
+    let last = sending.await.map_or_else(|refused| refused, RefusedPost::from);
+    pass_over(body, &head.headers, last.status);
+    last.response(is_notification.get())
 }
 
-pub(super) fn random_key() -> Key {
+/// A key for a change whose sender has given none.
+pub(crate) fn random_key() -> Key {
     let random: String = std::iter::repeat_with(fastrand::alphanumeric).take(KEY_CHARS).collect();
     Key::new(&random).expect("letters and digits")
 }
@@ -169,9 +192,7 @@ async fn arrive(body: &mut Incoming, memory: &Memory<'_>) -> Result<Vec<u8>, Ref
     }
     let arriving = async {
         let mut bytes = Vec::new();
-        while let Some(frame) = body.frame().await {
-            let broken = |_| Refusal::new(ErrCode::BadRequest, "the body ended too early; send it again");
-            let Ok(data) = frame.map_err(broken)?.into_data() else { continue };
+        while let Some(data) = next_data(body, "body").await? {
             if bytes.len() + data.len() > BODY_BYTES_MAX {
                 return Err(too_long());
             }
@@ -180,10 +201,19 @@ async fn arrive(body: &mut Incoming, memory: &Memory<'_>) -> Result<Vec<u8>, Ref
         }
         Ok(bytes)
     };
-    timeout(BODY_MAX, arriving).await.unwrap_or_else(|_| {
-        let line = Reply::from(Refusal::new(ErrCode::BadRequest, "the body did not arrive in time; send it again"));
-        Err(RefusedPost { line: line.to_string(), status: Some(StatusCode::REQUEST_TIMEOUT) })
-    })
+    timeout(BODY_MAX, arriving).await.map_err(|_| too_slow("body"))?
+}
+
+/// The next bytes of a body; `None` at its end. `what` is its name in a refusal.
+pub(super) async fn next_data(body: &mut Incoming, what: &str) -> Result<Option<Bytes>, Refusal> {
+    let broken = |_| Refusal::new(ErrCode::BadRequest, format!("the {what} ended too early; send it again"));
+    // The only frame without data has the trailers.
+    Ok(body.frame().await.transpose().map_err(broken)?.map(|frame| frame.into_data().unwrap_or_default()))
+}
+
+pub(super) fn too_slow(what: &str) -> RefusedPost {
+    let refusal = Refusal::new(ErrCode::BadRequest, format!("the {what} did not arrive in time; send it again"));
+    RefusedPost::with_status(refusal, StatusCode::REQUEST_TIMEOUT)
 }
 
 /// A message on its way.
@@ -218,7 +248,7 @@ impl Posting<'_> {
         body: &mut Incoming,
         read: impl FnOnce(&[u8]) -> Result<T, Refusal> + Send + 'static,
     ) -> Result<T, RefusedPost> {
-        let WebDoor { bodies, body_thread, .. } = self.door;
+        let Posts { bodies, body_thread, .. } = &self.door.posts;
         Memory::lend(bodies, self.user(), async |memory| {
             let body = arrive(body, memory).await?;
             if body.len() <= SHORT_BYTES_MAX {
@@ -242,17 +272,15 @@ impl Posting<'_> {
         first: &Key,
         lines: impl Fn(&Key) -> Vec<String>,
     ) -> Result<String, String> {
-        let examined = timeout(EXAMINE_MAX, self.door.replicator.send(Examine)).await;
-        let committed = examined.ok().and_then(Result::ok).ok_or_else(|| self.late())?.committed;
-        let mut key = self.door.reminders.borrow().newest(first);
+        let committed = self.door.condition().await.ok_or_else(|| self.late())?.committed;
+        let reminders = &self.door.posts.reminders;
+        let mut key = reminders.borrow().newest(first);
         loop {
             let lines = lines(&key);
             let answer = self.send(session, &lines[..1], true).await;
             let reply = Reply::parse(&answer);
             let now = Millis::from_system_time(SystemTime::now());
-            let next = reply
-                .as_ref()
-                .and_then(|reply| self.door.reminders.borrow_mut().next(first, &key, reply, committed, now));
+            let next = reply.as_ref().and_then(|reply| reminders.borrow_mut().next(first, &key, reply, committed, now));
             match next {
                 Some(next) => key = next,
                 None if matches!(reply, Some(Reply::Ok(_))) && lines.len() > 1 => {
@@ -270,10 +298,8 @@ impl Posting<'_> {
             if let Err(refused) = self.pace().await {
                 return refused;
             }
-            last = match timeout(OUTCOME_MAX, self.store(session, line, asks_again)).await {
-                Ok(last) => last,
-                Err(_) => return self.late(),
-            };
+            let stored = timeout(OUTCOME_MAX, self.store(session, line, asks_again)).await;
+            last = stored.unwrap_or_else(|_| self.late());
             if !matches!(Reply::parse(&last), Some(Reply::Ok(_))) {
                 return last;
             }
@@ -295,7 +321,7 @@ impl Posting<'_> {
         }
     }
 
-    /// Asks what changes nothing.
+    /// Sends a request that changes nothing. Returns the final line.
     pub(super) async fn ask(&self, session: &mut SessionPipe, line: &str) -> String {
         timeout(OUTCOME_MAX, session.ask(line)).await.ok().flatten().unwrap_or_else(|| self.late())
     }
@@ -321,7 +347,7 @@ impl Posting<'_> {
         let Some(rate) = self.config.requests_per_second else { return Ok(()) };
         let came = Instant::now();
         loop {
-            let verdict = self.door.paces.borrow_mut().next(&self.sender.name, rate, came, Instant::now());
+            let verdict = self.door.posts.paces.borrow_mut().next(&self.sender.name, rate, came, Instant::now());
             match verdict {
                 PaceVerdict::Begin => return Ok(()),
                 PaceVerdict::Wait(until) => sleep_until(until.into()).await,

@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::channel::Channel;
+use super::channel::{Channel, socket};
 use crate::actors::clients::kernel::Kernel;
 use crate::actors::session::Alarm;
 use crate::session::limits::READ_BYTES_MAX;
@@ -110,7 +110,7 @@ impl Transport {
         }
         ready!(self.poll_out(cx))?;
         let said = std::mem::take(&mut self.carries);
-        self.ledger.sent(said, self.channel.taken());
+        self.ledger.sent(said, socket(&mut self.channel).taken);
         Poll::Ready(Ok(said))
     }
 
@@ -201,7 +201,7 @@ impl AsyncWrite for Half {
 impl Kernel for Half {
     fn unacknowledged(&self) -> io::Result<u64> {
         let mut transport = self.0.borrow_mut();
-        let arrived = transport.channel.acknowledged()?;
+        let arrived = socket(&mut transport.channel).acknowledged()?;
         Ok(transport.ledger.lacks(arrived))
     }
 }
