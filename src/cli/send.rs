@@ -19,15 +19,13 @@ use super::access::{PASSWORD_VARIABLE, PasswordArg, Servers, variable};
 use super::client::harmless;
 use super::upload::Upload;
 use super::{Exit, Failure, block_on};
+use crate::actors::web::random_key;
 use crate::cli::terminal::output;
 use crate::config::{LINE_BYTES_MAX, LINE_BYTES_MIN};
 use crate::text;
 
 /// Variables with the name of the system's user; cron sets the first.
 const USER_VARIABLES: [&str; 2] = ["LOGNAME", "USER"];
-
-/// Characters of a random key: the chance that two keys of one account are equal is 1 in 10^35.
-const KEY_CHARS: usize = 20;
 
 /// The whole exchange may take this many times `--wait`. The client starts its own time limit again with each
 /// successful login, and a cluster may accept a login and still refuse to store.
@@ -83,11 +81,11 @@ pub struct SendArgs {
 /// Sends one message, and returns once it is stored.
 pub fn run(args: &SendArgs, file: &Path) -> Result<(), Failure> {
     let unknown = || Failure::new(Exit::Usage, "the sender is unknown: name an account with --as NAME");
+    let system_user = || USER_VARIABLES.into_iter().find_map(variable);
     let sender = args.sender.as_ref().map(Name::to_string).or_else(system_user).ok_or_else(unknown)?;
     let password = args.password.read()?;
     let servers = Servers::find(&[], file)?;
-    let random = || Key::new(&random_key()).expect("letters and digits");
-    let key = args.key.clone().unwrap_or_else(random);
+    let key = args.key.clone().unwrap_or_else(random_key);
     if let Some(path) = &args.file {
         let secret = password.unwrap_or_default();
         let (text, to) = (args.text.clone(), args.to.clone());
@@ -178,7 +176,7 @@ fn shorter(refused: &str, parts: impl Fn(usize) -> Vec<String>) -> Option<Vec<St
     lengths.map(|length| parts(length as usize)).find(|lines| lines.iter().all(|line| line.len() < refused.len()))
 }
 
-/// A `retry` may be sent again; of an `err` is told what was refused, why, and what to do next.
+/// A `retry` is a temporary failure. The failure for an `err` says what was refused, why, and what to do next.
 pub(super) fn judge(last: &FinalLine, what: &str, next: &str) -> Result<(), Failure> {
     let in_words = |code: &str, text: &str| harmless(&format!("{text} ({code})")).into_owned();
     match last.reply() {
@@ -191,14 +189,6 @@ pub(super) fn judge(last: &FinalLine, what: &str, next: &str) -> Result<(), Fail
             Err(Failure::new(Exit::Failed, format!("{what}: {}{next}", in_words(code.as_str(), &text))))
         }
     }
-}
-
-fn system_user() -> Option<String> {
-    USER_VARIABLES.into_iter().find_map(variable)
-}
-
-pub(super) fn random_key() -> String {
-    std::iter::repeat_with(fastrand::alphanumeric).take(KEY_CHARS).collect()
 }
 
 /// Reads standard input to its end.

@@ -2,6 +2,7 @@
 
 use chat::requests;
 use chat::{Request, secretive};
+use strsim::osa_distance;
 
 /// A word, its arguments, and its help. `/help` prints them in this order.
 pub(super) const WORDS: &[(&str, &str, &str)] = &[
@@ -63,7 +64,11 @@ const ALIASES: &[(&str, &str)] = &[
     ("/search", "/find"),
 ];
 
+/// Letters that are wrong, missing, superfluous or swapped.
 const MISTAKES_MAX: usize = 2;
+
+/// A longer text is near to no word, and a paste may be very long.
+const COMPARED_BYTES_MAX: usize = 64;
 
 /// The word for an alias, or the same word.
 pub(super) fn full_word(typed: &str) -> &str {
@@ -74,29 +79,16 @@ pub(super) fn full_word(typed: &str) -> &str {
 pub(super) fn nearest(typed: &str) -> Option<&'static str> {
     let known = |word: &&'static str| *word == full_word(typed) || typed.len() > 3 && word.starts_with(typed);
     let words = WORDS.iter().map(|(word, ..)| *word);
+    let begun = &typed[..typed.floor_char_boundary(COMPARED_BYTES_MAX)];
     // With two mistakes, a word of three letters is another one.
-    let near = words.clone().map(|word| (mistakes(typed, word), word)).min();
+    let near = words.clone().map(|word| (osa_distance(begun, word), word)).min();
     let near = near.filter(|&(mistakes, word)| mistakes <= MISTAKES_MAX.min(word.len() / 3));
     words.clone().find(known).or(near.map(|(_, word)| word))
 }
 
-/// The number of letters that are wrong, missing, superfluous or swapped.
-fn mistakes(typed: &str, word: &str) -> usize {
-    let (typed, word): (Vec<char>, Vec<char>) = (typed.chars().take(16).collect(), word.chars().collect());
-    let mut rows = vec![(0..=word.len()).collect::<Vec<usize>>()];
-    for i in 1..=typed.len() {
-        let mut row = vec![i];
-        for j in 1..=word.len() {
-            let differs = usize::from(typed[i - 1] != word[j - 1]);
-            let mut least = (rows[i - 1][j] + 1).min(row[j - 1] + 1).min(rows[i - 1][j - 1] + differs);
-            if i > 1 && j > 1 && typed[i - 1] == word[j - 2] && typed[i - 2] == word[j - 1] {
-                least = least.min(rows[i - 2][j - 2] + 1);
-            }
-            row.push(least);
-        }
-        rows.push(row);
-    }
-    rows[typed.len()][word.len()]
+/// The request that logs in.
+pub(super) fn login_line(name: &str, password: Option<&str>) -> String {
+    password.map_or_else(|| format!("login|{name}"), |password| format!("login|{name}|{password}"))
 }
 
 /// Whether the line begins with a known op.

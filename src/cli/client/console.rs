@@ -18,12 +18,13 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use super::chats::ChatStates;
-use super::commands::{login_at, secret_from};
+use super::commands::{login_at, login_line, secret_from};
 use super::editor::{Editor, TypedLine};
 use super::keys::Keystroke;
 use super::look::harmless;
 use super::names::{Names, common_begin};
 use super::page::Typesetter;
+use super::rooms::list;
 use super::screen::{Prompt, Screen};
 use super::service::Service;
 use crate::text::{LINE_SEPARATOR, one_line, pieces};
@@ -69,11 +70,11 @@ enum Awaited {
     Ticket(Wish),
     /// A reaction or a correction: only a refusal is printed.
     About,
-    /// A read mark, or what nobody typed. No reply is printed.
+    /// A read mark, or another request that was not typed. No reply is printed.
     Mark,
     /// Earlier messages, by a `history` or `find`. The reply is printed.
     Messages,
-    /// With what it looks for.
+    /// A `find`, with the words that it looks for.
     Search(String),
     /// The reply is printed.
     Other,
@@ -100,7 +101,7 @@ enum OpenPrompt {
     Confirm { request: String, question: String },
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Console {
     is_raw: bool,
     screen: Screen,
@@ -133,7 +134,7 @@ pub(super) struct Console {
     text_bytes_max: usize,
     /// Files that are to be sent or saved.
     transfers: VecDeque<FileTransfer>,
-    /// With which this account sends files.
+    /// The ticket with which this account sends and saves files.
     ticket: Option<String>,
     /// A text that was not sent because its recipient does not exist, for the next conversation.
     returned: Option<TypedLine>,
@@ -151,36 +152,8 @@ impl Console {
     pub(super) fn new(is_raw: bool, screen: Screen, page: Typesetter, past: Vec<String>, now: Instant) -> Console {
         let mut editor = Editor::default();
         past.into_iter().for_each(|text| editor.remember(TypedLine { text, is_pasted: false }));
-        Console {
-            is_raw,
-            screen,
-            page,
-            editor,
-            names: Names::default(),
-            service: Service::new(now),
-            account: None,
-            to: None,
-            opening: None,
-            chats: ChatStates::default(),
-            recent: ShownMessages::default(),
-            tells_unread: None,
-            question: None,
-            half_typed: TypedLine::default(),
-            is_early: false,
-            entered: VecDeque::new(),
-            has_waited: false,
-            are_pasted: false,
-            requests: VecDeque::new(),
-            asked: VecDeque::new(),
-            text_bytes_max: TEXT_BYTES_MAX,
-            transfers: VecDeque::new(),
-            ticket: None,
-            returned: None,
-            away: None,
-            kept: Vec::new(),
-            leaving: None,
-            is_suspended: false,
-        }
+        let (service, text_bytes_max) = (Service::new(now), TEXT_BYTES_MAX);
+        Console { is_raw, screen, page, editor, service, text_bytes_max, ..Console::default() }
     }
 
     // ---- what the terminal's shell asks ---------------------------------------------------------------------------
@@ -410,9 +383,8 @@ impl Console {
     // ---- requests -------------------------------------------------------------------------------------------------
 
     pub(super) fn log_in(&mut self, name: &str, password: Option<&str>, now: Instant) {
-        let password_field = password.map_or(String::new(), |password| format!("|{password}"));
         let what = Awaited::Login { name: name.to_owned(), has_password: password.is_some() };
-        self.ask_for(format!("login|{name}{password_field}"), what, now);
+        self.ask_for(login_line(name, password), what, now);
     }
 
     /// Handles the answer to a question. On a slow connection, several typed lines arrive together.
@@ -510,15 +482,13 @@ impl Console {
         if common.len() > line.len() - start {
             self.editor.complete(start, common);
         } else if found.len() > 1 {
-            let more = found.len().saturating_sub(CANDIDATES_MAX);
-            let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-            self.say_aside(&format!("{}{more}", found[..found.len().min(CANDIDATES_MAX)].join(" ")));
+            self.say_aside(&list(&found, " ", CANDIDATES_MAX));
         }
     }
 
     // ---- what is shown --------------------------------------------------------------------------------------------
 
-    fn say_aside(&mut self, text: &str) {
+    pub(super) fn say_aside(&mut self, text: &str) {
         let line = self.page.aside(text);
         self.screen.print(&line);
     }

@@ -74,7 +74,8 @@ impl Keyboard {
                 keys.push(Keystroke::Paste(pasted));
                 keys.extend(is_ended.then_some(Keystroke::Enter));
             } else {
-                while let Some(length) = next_key(&bytes, &mut keys) {
+                while let Some((key, length)) = next_key(&bytes) {
+                    keys.extend(key);
                     bytes.drain(..length);
                 }
                 if marked.is_none() {
@@ -119,34 +120,22 @@ fn has_words(text: &str) -> bool {
     false
 }
 
-/// Reads one key, and returns the number of its bytes; `None` if it is not complete.
-fn next_key(bytes: &[u8], keys: &mut Vec<Keystroke>) -> Option<usize> {
-    let first = *bytes.first()?;
-    if first == ESCAPE {
-        return escaped(bytes, keys);
+/// The first key, if it has an effect, and the number of its bytes; `None` if it is not complete.
+fn next_key(bytes: &[u8]) -> Option<(Option<Keystroke>, usize)> {
+    match *bytes.first()? {
+        ESCAPE => escaped(bytes),
+        byte if byte.is_ascii_control() => Some((control(byte), 1)),
+        _ => match bytes[..bytes.len().min(4)].utf8_chunks().next()?.valid().chars().next() {
+            Some(char) => Some((Some(Keystroke::Char(char)), char.len_utf8())),
+            // An error without a length is the begin of a character.
+            None => str::from_utf8(bytes).err()?.error_len().map(|_| (None, 1)),
+        },
     }
-    if let Some(key) = control(first) {
-        keys.extend(key);
-        return Some(1);
-    }
-    let length = bytes.len().min(4);
-    let valid = match std::str::from_utf8(&bytes[..length]) {
-        Ok(text) => text,
-        Err(error) if error.valid_up_to() > 0 => {
-            std::str::from_utf8(&bytes[..error.valid_up_to()]).expect("valid up to there")
-        }
-        // The begin of a character.
-        Err(error) if error.error_len().is_none() => return None,
-        Err(_) => return Some(1),
-    };
-    let char = valid.chars().next()?;
-    keys.push(Keystroke::Char(char));
-    Some(char.len_utf8())
 }
 
-/// The key for a control character; `Some(None)` for one without an effect.
-fn control(byte: u8) -> Option<Option<Keystroke>> {
-    let key = match byte {
+/// The key for a control character.
+fn control(byte: u8) -> Option<Keystroke> {
+    Some(match byte {
         b'\r' | b'\n' => Keystroke::Enter,
         b'\t' => Keystroke::Tab,
         0x08 | 0x7f => Keystroke::Backspace,
@@ -164,14 +153,12 @@ fn control(byte: u8) -> Option<Option<Keystroke>> {
         0x17 => Keystroke::DeleteWord,
         0x19 => Keystroke::Undelete,
         0x1a => Keystroke::Suspend,
-        0..0x20 => return Some(None),
         _ => return None,
-    };
-    Some(Some(key))
+    })
 }
 
 /// A key that begins with Escape: the arrows and similar keys, and Alt with a letter.
-fn escaped(bytes: &[u8], keys: &mut Vec<Keystroke>) -> Option<usize> {
+fn escaped(bytes: &[u8]) -> Option<(Option<Keystroke>, usize)> {
     let (key, length) = match bytes.get(1)? {
         b'[' | b'O' => {
             let length = 3 + bytes[2..].iter().position(|byte| (0x40..=0x7e).contains(byte))?;
@@ -185,17 +172,16 @@ fn escaped(bytes: &[u8], keys: &mut Vec<Keystroke>) -> Option<usize> {
                 b"3~" => Keystroke::Delete,
                 b"1;3C" | b"1;5C" => Keystroke::WordRight,
                 b"1;3D" | b"1;5D" => Keystroke::WordLeft,
-                _ => return Some(length),
+                _ => return Some((None, length)),
             };
             (key, length)
         }
         b'b' => (Keystroke::WordLeft, 2),
         b'f' => (Keystroke::WordRight, 2),
         0x08 | 0x7f => (Keystroke::DeleteWord, 2),
-        _ => return Some(1),
+        _ => return Some((None, 1)),
     };
-    keys.push(key);
-    Some(length)
+    Some((Some(key), length))
 }
 
 #[cfg(test)]

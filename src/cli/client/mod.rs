@@ -35,6 +35,7 @@ use std::time::Duration;
 use clap::Args;
 use plainsong_client::{Client, Fetch, Remember};
 
+use self::commands::login_line;
 use super::Failure;
 use super::access::{PasswordArg, Servers, variable};
 pub(super) use look::{harmless, is_harmful};
@@ -107,13 +108,10 @@ async fn converse(servers: Servers, login: Option<Login>, is_raw: bool) -> Resul
         (options.connect_timeout, options.probe_after) = (CONNECT_WITHIN, PROBE_AFTER);
         options.fetch = if is_raw { Fetch::Missed } else { Fetch::Waiting };
         let (client, events) = Client::open(options)?;
-        return Ok(terminal::run(client, events, login, is_raw, servers).await?);
+        return Ok(terminal::run(client, events, login, is_raw, &servers).await?);
     }
     let (client, events) = Client::connect(options).await?;
-    let login = login.map(|Login { name, password }| {
-        let password = password.map_or(String::new(), |password| format!("|{password}"));
-        format!("login|{name}{password}")
-    });
+    let login = login.map(|Login { name, password }| login_line(&name, password.as_deref()));
     let input = tokio::io::BufReader::new(tokio::io::stdin());
     pipe::run(client, events, login, input, tokio::io::stdout(), is_seen).await
 }

@@ -34,6 +34,12 @@ pub(super) struct Typesetter {
     day: Date,
 }
 
+impl Default for Typesetter {
+    fn default() -> Typesetter {
+        Typesetter::new(false, TimeZone::UTC, Timestamp::UNIX_EPOCH)
+    }
+}
+
 impl Typesetter {
     pub(super) fn new(has_colour: bool, zone: TimeZone, now: Timestamp) -> Typesetter {
         let day = now.to_zoned_datetime(zone.clone()).date();

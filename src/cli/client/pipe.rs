@@ -139,11 +139,13 @@ async fn print(
                 tell(&status_line);
             }
             if let Event::Reply(reply) = &event {
-                let is_ok = reply.final_line.verdict() == Verdict::Ok;
+                let verdict = reply.final_line.verdict();
+                is_refused |= matches!(verdict, Verdict::Err(_));
+                gave_up |= matches!(verdict, Verdict::Retry(_));
+                let is_ok = verdict == Verdict::Ok;
                 replies.send_modify(|replies| *replies = ReplyCount { count: replies.count + 1, is_ok });
             }
-            gave_up |= is_giving_up(&event);
-            is_refused |= is_refusal(&event);
+            gave_up |= matches!(event, Event::Ended(End::GaveUp));
             for line in raw_lines(&event) {
                 text.push_str(&if is_read_by_person { harmless(&line) } else { Cow::Borrowed(line.as_str()) });
                 text.push('\n');
@@ -164,18 +166,6 @@ async fn print(
             Err(Failure::new(Exit::Temporary, format!("gave up waiting: {next}")))
         }
         (false, false) => Ok(()),
-    }
-}
-
-fn is_refusal(event: &Event) -> bool {
-    matches!(event, Event::Reply(reply) if matches!(reply.final_line.verdict(), Verdict::Err(_)))
-}
-
-fn is_giving_up(event: &Event) -> bool {
-    match event {
-        Event::Reply(reply) => matches!(reply.final_line.verdict(), Verdict::Retry(_)),
-        Event::Ended(end) => *end == End::GaveUp,
-        _ => false,
     }
 }
 

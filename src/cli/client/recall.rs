@@ -13,10 +13,8 @@ pub(super) fn open() -> (Vec<String>, Option<PathBuf>) {
     let set = |name| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let state = set("XDG_STATE_HOME").or_else(|| Some(set("HOME")?.join(".local/state")));
     let folder = state.map(|state| state.join("plainsong")).filter(|folder| fs::create_dir_all(folder).is_ok());
-    match folder.map(|folder| folder.join("history")) {
-        Some(path) => (read(&path), Some(path)),
-        None => (Vec::new(), None),
-    }
+    let path = folder.map(|folder| folder.join("history"));
+    (path.as_deref().map(read).unwrap_or_default(), path)
 }
 
 /// Reads the file, and removes lines that are too old, or that only an earlier version kept.

@@ -85,24 +85,24 @@ fn members(data: &[String]) -> (Vec<String>, Vec<String>) {
     (online, away)
 }
 
-pub(super) fn list(names: &[String], names_max: usize) -> String {
+pub(super) fn list(names: &[String], separator: &str, names_max: usize) -> String {
     let more = names.len().saturating_sub(names_max);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-    format!("{}{more}", names[..names.len().min(names_max)].join(", "))
+    format!("{}{more}", names[..names.len().min(names_max)].join(separator))
 }
 
 pub(super) fn who_is_there(data: &[String], all: u64) -> String {
     let (online, _) = members(data);
     match all {
         1 => "nobody else is here yet: /invite NAME brings somebody in".to_owned(),
-        _ => format!("{all} members; online: {}", list(&online, NAMES_MAX)),
+        _ => format!("{all} members; online: {}", list(&online, ", ", NAMES_MAX)),
     }
 }
 
 pub(super) fn all_members(data: &[String]) -> Vec<String> {
     let (online, away) = members(data);
     let lines = [("online", online), ("away", away)].into_iter().filter(|(_, names)| !names.is_empty());
-    lines.map(|(word, names)| format!("  {word}: {}", list(&names, MEMBERS_MAX))).collect()
+    lines.map(|(word, names)| format!("  {word}: {}", list(&names, ", ", MEMBERS_MAX))).collect()
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ pub(super) struct Prompt<'a> {
     pub secret_from: Option<usize>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Screen {
     columns: usize,
     rows: usize,
@@ -40,7 +40,7 @@ struct Layout {
 
 impl Screen {
     pub(super) fn new(columns: usize, rows: usize) -> Screen {
-        let mut screen = Screen { columns: 0, rows: 0, drawn: None, out: String::new() };
+        let mut screen = Screen::default();
         screen.resize(columns, rows);
         screen
     }

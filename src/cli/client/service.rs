@@ -8,13 +8,13 @@ const TELL_AFTER: Duration = Duration::from_secs(1);
 /// When a missing reply is reported.
 const LATE_AFTER: Duration = Duration::from_secs(3);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Service {
     replica: Option<u64>,
     /// Whether any replica was connected so far. Otherwise there may be no cluster.
     has_connected: bool,
     trouble: Option<Trouble>,
-    heard_at: Instant,
+    heard_at: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -27,8 +27,7 @@ struct Trouble {
 
 impl Service {
     pub(super) fn new(now: Instant) -> Service {
-        let trouble = Some(Trouble { since: now, why: None, is_told: false });
-        Service { replica: None, has_connected: false, trouble, heard_at: now }
+        Service { trouble: Some(Trouble { since: now, why: None, is_told: false }), ..Service::default() }
     }
 
     pub(super) fn replica(&self) -> Option<u64> {
@@ -59,12 +58,12 @@ impl Service {
 
     /// Only a reply shows that the replica serves.
     pub(super) fn connected(&mut self, replica: u64, now: Instant) {
-        (self.replica, self.has_connected, self.heard_at) = (Some(replica), true, now);
+        (self.replica, self.has_connected, self.heard_at) = (Some(replica), true, Some(now));
     }
 
     /// Handles a reply. Returns the line about the end of an outage, if its begin was reported.
     pub(super) fn answers(&mut self, now: Instant) -> Option<String> {
-        self.heard_at = now;
+        self.heard_at = Some(now);
         let trouble = self.trouble.take().filter(|trouble| trouble.is_told)?;
         let replica = self.replica.map_or("the cluster".to_owned(), |id| format!("replica {id}"));
         Some(format!("{replica} serves you again, after {} s", now.duration_since(trouble.since).as_secs()))
@@ -80,7 +79,7 @@ impl Service {
 
     /// Replies come one after the other, so each is due only after the previous one.
     fn waits_since(&self, asked: Instant) -> Instant {
-        asked.max(self.heard_at)
+        self.heard_at.map_or(asked, |at| at.max(asked))
     }
 
     /// The line about an outage, once.

@@ -3,7 +3,6 @@
 
 use std::io;
 use std::path::Path;
-use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
@@ -77,7 +76,7 @@ pub(super) async fn run(
     events: Events,
     login: Option<Login>,
     is_raw: bool,
-    servers: Servers,
+    servers: &Servers,
 ) -> io::Result<()> {
     let (past, history) = recall::open();
     let has_colour = !is_raw && variable("NO_COLOR").is_none();
@@ -91,7 +90,7 @@ pub(super) async fn run(
     let (mut terminated, mut hung_up) = (signal(SignalKind::terminate())?, signal(SignalKind::hangup())?);
     let raw = Raw::enter()?;
     tokio::select! {
-        ended = converse(&client, events, console, raw, history.as_deref(), Rc::new(servers)) => ended,
+        ended = converse(&client, events, console, raw, history.as_deref(), servers) => ended,
         _ = terminated.recv() => Ok(()),
         _ = hung_up.recv() => Ok(()),
     }
@@ -103,7 +102,7 @@ async fn converse(
     mut console: Console,
     mut raw: Raw,
     history: Option<&Path>,
-    servers: Rc<Servers>,
+    servers: &Servers,
 ) -> io::Result<()> {
     let (sender, mut arrivals) = mpsc::channel(1);
     tokio::spawn(read(sender));
@@ -113,7 +112,7 @@ async fn converse(
     let mut transfers = FuturesUnordered::new();
     loop {
         while let Some(one) = console.take_transfer() {
-            transfers.push(transfer(one, Rc::clone(&servers)));
+            transfers.push(transfer(one, servers));
         }
         output.write_all(console.text().as_bytes()).await?;
         output.flush().await?;
@@ -147,7 +146,7 @@ async fn converse(
             }
             // If the client has ended, its events say so.
             _ = client.submit(request.as_deref().unwrap_or_default()), if request.is_some() => console.requested(),
-            Some(said) = transfers.next() => console.transferred(said),
+            Some(said) = transfers.next() => said.iter().for_each(|said| console.say_aside(said)),
             () = client.close(), if console.is_leaving() && !is_closing => is_closing = true,
             () = sleep_until(deadline.into()) => console.tick(Instant::now()),
             _ = resized.recv() => {
@@ -170,14 +169,13 @@ async fn converse(
     Ok(())
 }
 
-/// Sends or saves a file. Returns what is to be said of it.
-async fn transfer(one: FileTransfer, servers: Rc<Servers>) -> Option<String> {
+/// Sends or saves a file. Returns the text about it: none for a file that was sent, because its message comes like one from another
+/// device.
+async fn transfer(one: FileTransfer, servers: &Servers) -> Option<String> {
     match one {
-        FileTransfer::Upload(upload) => {
-            upload.send(&servers, TRANSFER_MAX).await.err().map(|failure| failure.to_string())
-        }
+        FileTransfer::Upload(upload) => upload.send(servers, TRANSFER_MAX).await.err().map(|why| why.to_string()),
         FileTransfer::Download(download) => {
-            let saved = download.save(&servers, TRANSFER_MAX).await;
+            let saved = download.save(servers, TRANSFER_MAX).await;
             Some(saved.map_or_else(|failure| failure.to_string(), |name| format!("saved: {name}")))
         }
     }

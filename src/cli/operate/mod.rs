@@ -10,11 +10,11 @@ pub(super) mod upgrade;
 
 use std::time::Duration;
 
-use chat::{AccountChange, Command, Key, Name, Reply, RetryCode};
+use chat::{AccountChange, Command, Name, Reply, RetryCode};
 use tokio::time::sleep;
 
-use super::send::random_key;
 use super::{Exit, Failure, block_on};
+use crate::actors::web::random_key;
 use crate::cli::terminal::output;
 use crate::config::Config;
 use crate::consensus::ChangeVerdict;
@@ -55,7 +55,7 @@ pub(super) fn operate(
     change: AccountChange,
 ) -> Result<(), Failure> {
     let access = access(config)?;
-    let key = Key::new(&random_key()).expect("letters and digits are a key");
+    let key = random_key();
     let question = Question::Account(Command::Operator { key, name: name.clone(), change });
     let said = block_on(async {
         for _ in 1..ENABLED_WITHIN {

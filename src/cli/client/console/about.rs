@@ -21,11 +21,11 @@ const QUOTE_CHARS: usize = 60;
 pub(super) struct ShownMessages {
     messages: VecDeque<(String, Message)>,
     /// What was said about messages that come next.
-    ahead: BTreeMap<MessageId, Ahead>,
+    pub ahead: BTreeMap<MessageId, Ahead>,
 }
 
 #[derive(Debug, Default)]
-struct Ahead {
+pub(super) struct Ahead {
     /// The message to which this one replies.
     replies_to: Option<MessageId>,
     /// Name and length of its file.
@@ -204,10 +204,5 @@ impl Console {
         if !reactions.is_empty() {
             self.say_aside(&format!("  {}", reactions.into_values().collect::<Vec<_>>().join("  ")));
         }
-    }
-
-    /// The answer to a `history` says again what holds.
-    pub(super) fn forget_ahead(&mut self) {
-        self.recent.ahead.clear();
     }
 }

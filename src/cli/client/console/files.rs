@@ -4,23 +4,23 @@ use std::iter;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use chat::{Done, Key, MessageId, Name};
+use chat::{Done, MessageId, Name};
 use plainsong_client::Reply;
 
 use super::{Awaited, Console};
+use crate::actors::web::random_key;
 use crate::cli::client::page::refusal;
 use crate::cli::download::Download;
-use crate::cli::send::random_key;
 use crate::cli::upload::Upload;
 
-/// What is asked for, until there is a ticket.
+/// A transfer that waits for a ticket.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Wish {
     Send(PathBuf, Option<String>),
     Save(MessageId),
 }
 
-/// What happens while the conversation goes on.
+/// A transfer that runs while the conversation goes on.
 #[derive(Debug)]
 pub(in crate::cli::client) enum FileTransfer {
     Upload(Upload),
@@ -74,19 +74,10 @@ impl Console {
             Wish::Send(path, text) => {
                 let Some(Ok(to)) = self.to.as_deref().map(Name::fold_either) else { return };
                 self.say_aside(&format!("sending {} to {to}", path.display()));
-                let key = Key::new(&random_key()).expect("letters and digits");
-                FileTransfer::Upload(Upload { path, text, to, key, sender: account, secret })
+                FileTransfer::Upload(Upload { path, text, to, key: random_key(), sender: account, secret })
             }
         };
         self.transfers.push_back(transfer);
-    }
-
-    /// A file was sent or saved, or not.
-    pub(in crate::cli::client) fn transferred(&mut self, said: Option<String>) {
-        // The message with a file comes like one from another device.
-        if let Some(said) = said {
-            self.say_aside(&said);
-        }
     }
 }
 

@@ -38,7 +38,8 @@ impl Console {
         self.to = Some(name.to_owned());
         self.names.add(name);
         self.opening = Some(Opening { chat: name.to_owned(), waiting: Vec::new() });
-        self.forget_ahead();
+        // The answer to the `history` repeats all facts that still hold.
+        self.recent.ahead.clear();
         if !is_room(name) {
             self.ask_for(format!("list|{}", exactly(name)), Awaited::Account(name.to_owned()), now);
         }
@@ -199,11 +200,11 @@ impl Console {
         let Some(with_people) = self.tells_unread.take() else { return };
         let mut news = self.chats.news(self.to.as_deref());
         news.retain(|chat| with_people || is_room(chat));
-        // People first: their messages are for nobody else.
+        // People first: their messages are for this account alone.
         news.sort_by_key(|chat| is_room(chat));
         if let Some(first) = news.first().and_then(|chat| chat.split(' ').next()) {
             let next = format!("/to {first} shows it");
-            self.say_aside(&format!("unread: {}; {next}", list(&news, UNREAD_TOLD_MAX)));
+            self.say_aside(&format!("unread: {}; {next}", list(&news, ", ", UNREAD_TOLD_MAX)));
         }
     }
 

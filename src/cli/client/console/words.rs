@@ -74,7 +74,6 @@ impl Console {
             "/find" if rest.is_empty() => {
                 self.say_aside("which words? /find disk full; also \"disk full\", dis*, from:NAME and in:#ROOM");
             }
-            "/find" => self.ask(format!("find|{rest}"), now),
             "/erase" if rest.is_empty() => {
                 self.say_aside("which messages? /history shows the number of each behind it: /erase ID ID");
             }
@@ -92,19 +91,17 @@ impl Console {
                 (chat, level, _) if is_level(level) => self.ask(format!("notify|{chat}|{level}"), now),
                 _ => self.say_aside("to which messages? /notify all, mentioned or nothing; default forgets the choice"),
             },
-            "/block" => self.ask(format!("block|{rest}"), now),
-            "/unblock" => self.ask(format!("unblock|{rest}"), now),
+            // These are the requests with the same names.
+            "/find" | "/block" | "/unblock" | "/rooms" | "/who" | "/list" => {
+                self.ask(format!("{}|{rest}", &word[1..]), now)
+            }
+            "/logout" | "/chats" => self.ask(word[1..].to_owned(), now),
             "/delete" => self.protocol("delete", now),
-            "/logout" => self.ask("logout".to_owned(), now),
-            "/chats" => self.ask("chats".to_owned(), now),
             "/status" => match self.service.outage(now) {
                 // The client is connected to none that could answer.
                 Some(why) => self.say_aside(&format!("{why}. `plainsong status` shows each replica")),
                 None => self.ask("status|".to_owned(), now),
             },
-            "/rooms" => self.ask(format!("rooms|{rest}"), now),
-            "/who" => self.ask(format!("who|{rest}"), now),
-            "/list" => self.ask(format!("list|{rest}"), now),
             "/quit" => self.leave(now),
             "/help" => self.help(!rest.is_empty()),
             _ => {
