@@ -11,8 +11,6 @@ use crate::cli::Cli;
 /// The options of this run.
 static GIVEN: OnceLock<Given> = OnceLock::new();
 
-const NAME: &str = "plainsong";
-
 /// The parts of this run's command line that the next one needs, too.
 #[derive(Debug, Default)]
 struct Given {
@@ -44,36 +42,23 @@ pub(crate) fn complete(text: &str) -> String {
 
 impl Given {
     fn complete(&self, text: &str) -> String {
-        let cli = Cli::command();
-        let mut completed = String::with_capacity(text.len());
-        let mut rest = text;
-        while let Some(at) = rest.find(NAME) {
-            let (before, named) = rest.split_at(at);
-            completed.push_str(before);
-            rest = &named[NAME.len()..];
-            let word = rest.strip_prefix(' ').unwrap_or_default();
-            let word = &word[..word.find(|char: char| !char.is_ascii_lowercase() && char != '-').unwrap_or(word.len())];
-            let begins = !before.ends_with(|char: char| char.is_alphanumeric() || "/-_.".contains(char));
-            match cli.find_subcommand(word).filter(|_| begins) {
-                None => completed.push_str(NAME),
-                Some(subcommand) => {
-                    rest = &rest[1 + word.len()..];
-                    let line = &rest[..rest.find(['`', '\n', ';']).unwrap_or(rest.len())];
-                    completed.push_str(self.program.as_deref().unwrap_or(NAME));
-                    completed.push(' ');
-                    completed.push_str(word);
-                    let takes_data = subcommand.get_arguments().any(|arg| arg.get_long() == Some("data"));
-                    // A command that names a folder in the data directory does not need `--data`.
-                    let data = self.data.as_ref().filter(|data| takes_data && !line.contains(data.as_str()));
-                    for (option, value) in [("config", self.config.as_ref()), ("data", data)] {
-                        if let Some(value) = value.filter(|_| !line.contains(&format!("--{option}"))) {
-                            completed.push_str(&format!(" --{option} {value}"));
-                        }
-                    }
-                }
+        let (cli, mut completed, mut copied) = (Cli::command(), String::new(), 0);
+        for (at, name) in text.match_indices("plainsong ") {
+            let rest = &text[at + name.len()..];
+            let word = rest.split(|char: char| !char.is_ascii_lowercase() && char != '-').next().unwrap_or_default();
+            let is_in_word = text[..at].ends_with(|char: char| char.is_alphanumeric() || "/-_.".contains(char));
+            let Some(subcommand) = cli.find_subcommand(word).filter(|_| !is_in_word) else { continue };
+            completed += &format!("{}{} {word}", &text[copied..at], self.program.as_deref().unwrap_or("plainsong"));
+            copied = at + name.len() + word.len();
+            let line = text[copied..].split(['`', '\n', ';']).next().unwrap_or_default();
+            let takes_data = subcommand.get_arguments().any(|arg| arg.get_long() == Some("data"));
+            // A command that names a folder in the data directory does not need `--data`.
+            let data = self.data.as_ref().filter(|data| takes_data && !line.contains(data.as_str()));
+            for (option, value) in [("--config", self.config.as_ref()), ("--data", data)] {
+                completed.extend(value.filter(|_| !line.contains(option)).map(|value| format!(" {option} {value}")));
             }
         }
-        completed + rest
+        completed + &text[copied..]
     }
 }
 
