@@ -95,13 +95,9 @@ impl Filter {
         Ok(Self { from, to, since: None, until: None, ..self.clone() })
     }
 
-    /// Whether the entry is selected.
+    /// Whether the entry is selected. Times count only after [`Filter::by_place`].
     pub fn wants(&self, entry: &Entry) -> bool {
-        let is_within = self.from.is_none_or(|from| entry.index >= Index(from))
-            && self.to.is_none_or(|to| entry.index <= Index(to))
-            && self.since.is_none_or(|since| entry.time >= since.0)
-            && self.until.is_none_or(|until| entry.time <= until.0);
-        if !is_within {
+        if !(self.from.unwrap_or(0)..=self.to.unwrap_or(u64::MAX)).contains(&entry.index.0) {
             return false;
         }
         if self.is_range() {
@@ -202,8 +198,6 @@ mod tests {
     #[test]
     fn bounds_are_part_of_what_they_bound() {
         assert_eq!(wanted(&Filter { from: Some(3), to: Some(5), ..Filter::default() }), [3, 4, 5]);
-        let times = Filter { since: Some(Millis(4_000)), until: Some(Millis(6_999)), ..Filter::default() };
-        assert_eq!(wanted(&times), [4, 5, 6]);
     }
 
     #[test]
