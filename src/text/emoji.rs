@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 static BY_NAME: LazyLock<BTreeMap<&str, &str>> =
     LazyLock::new(|| include_str!("../web/page/emoji.txt").lines().filter_map(|line| line.split_once(' ')).collect());
 
-/// A name is completed after so many of its letters.
+/// Letters that must be typed before a name is completed.
 const LETTERS_MIN: usize = 2;
 
 /// The text with an emoji for each known name. Code between backquotes stays as it is, and so does `a:b:c`.

@@ -9,7 +9,7 @@
 //! | [`route`] | what a method and a path ask for |
 //! | [`origins`] | the pages of which sites may connect |
 //! | [`proxies`] | where a request comes from, when it comes through a proxy |
-//! | [`readers`] | who may read `/metrics` |
+//! | [`readers`] | which clients may read `/metrics` |
 //! | [`upgrade`] | how a request becomes a WebSocket |
 //! | [`frames`] | how WebSocket frames and lines become each other |
 //! | [`ledger`] | how much of the output the client has received, by the kernel's count |

@@ -1,4 +1,4 @@
-//! Where a request comes from. A proxy sends the requests of many, and says in `X-Forwarded-For` for whom. Anybody can write
+//! Where a request comes from. A proxy sends the requests of many clients, and names each in `X-Forwarded-For`. Any client can write
 //! that header, so it counts only from the proxies in `web.proxies`.
 
 use core::net::IpAddr;
@@ -6,7 +6,7 @@ use core::str::FromStr;
 
 use hyper::header::HeaderName;
 
-/// The header in which a proxy says for whom it asks.
+/// The header in which a proxy names its client.
 pub const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 
 /// One address, or a network such as `10.0.0.0/8`.

@@ -1,4 +1,4 @@
-//! Who may read `/metrics`: programs on this machine, and those that `web.metrics` adds.
+//! Which clients may read `/metrics`: programs on this machine, and those that `web.metrics` adds.
 //!
 //! A request that came through a proxy is judged by the address that the proxy names, and only if `web.proxies` lists the proxy.
 

@@ -13,7 +13,7 @@ use std::io;
 
 pub trait Kernel {
     /// Bytes that the peer has not acknowledged. An error means that the connection is over: reset, closed, or the peer has vanished.
-    /// Then nobody knows what has arrived.
+    /// Then it is unknown what has arrived.
     fn unacknowledged(&self) -> io::Result<u64>;
 }
 

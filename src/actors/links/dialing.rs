@@ -20,7 +20,7 @@ const REDIAL_MAX: Duration = Duration::from_millis(500);
 /// A link that ends sooner than this is dialed again only after a pause.
 const SHORT_LIVED: Duration = Duration::from_secs(1);
 
-/// After so many short-lived links in a row comes a warning.
+/// The number of short-lived links in a row that causes a warning.
 const SHORT_LIVED_WARN: u32 = 5;
 
 /// How often a replica shows itself to a higher id that does not dial it.

@@ -20,9 +20,9 @@ pub(super) const PLAIN_BYTES_MAX: usize = BODY_BYTES - (16 + 4 + 1 + 65) - 1 - 1
 const RECORD_BYTES: u32 = 4096;
 /// Follows the text of the last record.
 const LAST_RECORD: u8 = 2;
-/// A token is valid so long,
+/// How long a token is valid.
 const TOKEN_VALID: Duration = Duration::from_secs(12 * 3600);
-/// and used so long: Apple wants no new one within an hour.
+/// How long it is used: Apple wants no new one within an hour.
 const TOKEN_USED: Duration = Duration::from_secs(3600);
 const HAS_RANDOMNESS: &str = "the system has random bits";
 

@@ -44,7 +44,7 @@ impl Place {
     }
 }
 
-/// A connection has taken so much of this thread's time.
+/// Charges the user for time that a connection has taken on this thread.
 pub(in crate::actors) fn worked(user: User, time: Duration) {
     PASSES.with_borrow_mut(|passes| passes.worked(user, time));
 }

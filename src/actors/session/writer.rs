@@ -94,7 +94,7 @@ impl Outgoing {
         self.written += bytes as u64;
     }
 
-    /// The peer's kernel has all but so many bytes. Returns whether it has more than before.
+    /// Records how many bytes the peer's kernel lacks. Returns whether it has more than before.
     fn set_unacknowledged(&mut self, unacknowledged: u64) -> bool {
         let before = self.acknowledged;
         self.acknowledged = self.written.saturating_sub(unacknowledged).max(before);

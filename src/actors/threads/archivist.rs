@@ -137,7 +137,7 @@ impl ArchiveQueue {
         self.next.take().map_or_else(|| self.queue.recv().map_err(|_| Over), Ok)
     }
 
-    /// Waits so long, unless the replica stops or a job comes.
+    /// Waits for `time`, or until a job comes or the replica stops.
     fn pause(&mut self, time: Duration) -> Result<(), Over> {
         match self.queue.recv_timeout(time) {
             Ok(job) => self.next = Some(job),

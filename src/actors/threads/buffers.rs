@@ -1,18 +1,18 @@
-//! Buffers that are used again. What one thread reads, another one sends and forgets. The allocator
+//! A pool of buffers. One thread fills a buffer, and another one sends and drops it. The allocator
 //! would keep such memory for long.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 
-/// So many unused ones are kept.
+/// Unused buffers that are kept.
 const KEPT_MAX: usize = 8;
 
 /// Cheap to clone: all share the buffers.
 #[derive(Clone, Debug, Default)]
 pub struct Buffers(Arc<Mutex<Vec<Vec<u8>>>>);
 
-/// A buffer that comes back when the last one forgets it.
+/// A buffer that returns to the pool when its last reference is dropped.
 struct Lent {
     bytes: Vec<u8>,
     home: Buffers,

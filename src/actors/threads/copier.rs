@@ -1,4 +1,4 @@
-//! Copies the write-ahead log of `state.db` into the file, and syncs it, beside the thread that writes the state.
+//! Copies the write-ahead log of `state.db` into the file, and syncs it, while another thread writes the state.
 //!
 //! Why: a commit that does it holds up every answer. With 1,000 requests in flight the state's thread stood still for 40 to 90 ms
 //! every 0.7 s, on all replicas at about the same time.

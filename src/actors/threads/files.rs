@@ -32,9 +32,9 @@ const _: () = assert!(PART_BYTES <= CHUNK_BYTES_MAX);
 /// The pause between two checks of files that are not read, and after all of them.
 const CHECK_PAUSE: Duration = Duration::from_secs(1);
 const ROUND_PAUSE: Duration = Duration::from_secs(24 * 3600);
-/// A replica removes no file that was stored so lately. If it seems to, it did not know of that yet.
+/// A file is not removed within this time after it was stored: the replica asked for the removal before it knew of the new copy.
 const REMOVED_AFTER: Duration = Duration::from_secs(30);
-/// A file that was whole so lately, and was not changed since, is shown without another check: a whole room may ask for it at once.
+/// For this long after a check, an unchanged file is shown without another one: a whole room may ask for it at once.
 const SOUND_FOR: Duration = Duration::from_secs(60);
 /// How often the folder is looked at. It is read only if it has changed.
 const LOOK_INTERVAL: Duration = Duration::from_secs(2);
@@ -83,7 +83,7 @@ impl FileThreads {
         ask(&self.writes, |writer| writer.store.begin()).await
     }
 
-    /// The next bytes of it. Returns when they are on the disk, so nothing queues. The buffer comes back as it is.
+    /// The next bytes of it. Returns when they are on the disk, so nothing queues. Returns the buffer, too.
     pub async fn add(&self, mut part: FilePart, bytes: Vec<u8>) -> Result<(FilePart, Vec<u8>), StorageError> {
         ask(&self.writes, move |_| part.add(&bytes).map(|()| (part, bytes))).await
     }
@@ -93,7 +93,7 @@ impl FileThreads {
         ask(&self.writes, |writer| writer.finish(part)).await
     }
 
-    /// The next bytes of a file from `offset` on. None: it is not here, or has no more.
+    /// The next bytes of a file from `offset` on. Empty: it is not here, or has no more.
     pub async fn show(&self, hash: FileHash, offset: u64) -> Result<Bytes, StorageError> {
         ask(&self.reads, move |reader| reader.read(hash, offset)).await
     }
@@ -119,7 +119,7 @@ struct FileWriter {
     to: Recipient<Event>,
     /// From other replicas.
     arriving: HashMap<FileHash, FilePart>,
-    /// When they were stored, lately.
+    /// Files that were stored within [`REMOVED_AFTER`], and when.
     finished: HashMap<FileHash, Instant>,
     /// The replica was told of these. Any other file with such a name may not be synced.
     durable: BTreeSet<FileHash>,
@@ -251,9 +251,9 @@ struct FileReader {
     store: FileStore,
     to: Recipient<Event>,
     buffers: Buffers,
-    /// The rest of all files.
+    /// The files that this round of checks has not reached.
     unchecked: Vec<(FileHash, u64)>,
-    /// Files that were whole lately: when they were checked, and when they had been changed.
+    /// Files that passed a check within [`SOUND_FOR`]: when they were checked, and when they had been changed.
     sound: HashMap<FileHash, (Instant, (i64, i64))>,
 }
 

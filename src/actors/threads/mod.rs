@@ -1,4 +1,4 @@
-//! Threads beside the actors: for disks, passwords and searches.
+//! Threads that work for the actors: on disks, passwords and searches.
 
 pub mod archivist;
 pub mod bodies;

@@ -18,7 +18,7 @@ use crate::config::{Pem, TlsConfig, TlsError};
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 /// How often the operator is reminded of what is wrong with a certificate.
 const REMIND_EVERY: Duration = Duration::from_secs(24 * 60 * 60);
-/// A client has so long to begin, and so long again to shake hands.
+/// The time for the first byte of a client, and again for its handshake.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
 /// The first byte of TLS: a record of a handshake.
 const HANDSHAKE: u8 = 22;

@@ -95,7 +95,7 @@ fn columns(stream: impl AsFd) -> Option<usize> {
     tcgetwinsize(stream).ok().map(|size| if size.ws_col == 0 { 80 } else { size.ws_col.into() })
 }
 
-/// The line as it is printed, with the id of the replica. For a terminal with so many columns, it is cut between words, and has colours.
+/// The line as it is printed, with the id of the replica. For a terminal, which has `columns`, it is wrapped and coloured.
 fn printed(id: Option<u16>, line: &[u8], columns: Option<usize>) -> Vec<u8> {
     let name = id.map_or("[cluster]".to_owned(), |id| format!("[{id}]"));
     let Some(columns) = columns else { return [name.as_bytes(), b" ", line, b"\n"].concat() };

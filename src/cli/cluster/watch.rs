@@ -37,7 +37,7 @@ pub(super) async fn readiness(id: u16, address: String, events: mpsc::Sender<Chi
             break ChildEvent::NotReady { id, why };
         }
     };
-    // If the supervisor has ended, nobody needs the report.
+    // If the supervisor has ended, the report is not needed.
     let _ = events.send(event).await;
 }
 

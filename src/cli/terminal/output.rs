@@ -8,7 +8,7 @@ use std::sync::{LazyLock, OnceLock};
 use super::follow_up;
 use crate::cli::client::harmless;
 
-/// What was not told so far.
+/// A remark that is printed only if the command fails.
 static REMARK: OnceLock<&str> = OnceLock::new();
 
 /// Prints the text and flushes it.

@@ -21,7 +21,7 @@ pub(crate) struct ProgressLine {
 }
 
 impl ProgressLine {
-    /// Nothing of so many entries is done.
+    /// Begins a task with this number of entries.
     pub(crate) fn new(what: &'static str, entries: u64) -> Self {
         Self::of(what, entries, "entries")
     }
@@ -33,7 +33,7 @@ impl ProgressLine {
         Self { what, unit, entries, began, interval, next: began + interval }
     }
 
-    /// So many are done.
+    /// Reports how many are done.
     pub(crate) fn at(&mut self, entries: u64) {
         let now = Instant::now();
         if now < self.next {

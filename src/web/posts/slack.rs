@@ -32,7 +32,7 @@ pub fn text(body: &[u8]) -> Result<String, Refusal> {
         .map_err(|error| Refusal::new(ErrCode::BadRequest, format!("this is no message in Slack's form: {error}")))?;
     let mut lines = SlackLines::default();
     lines.block(&payload["blocks"]);
-    // Beside blocks, `text` is for notifications, and often a copy of the first.
+    // If there are blocks, `text` is for notifications, and often a copy of the first.
     let text = plain(&payload["text"]);
     if !text.is_empty() && lines.0.first() != Some(&text) {
         lines.0.insert(0, text);

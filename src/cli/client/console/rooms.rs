@@ -10,7 +10,7 @@ use crate::cli::client::chats::ChatNews;
 use crate::cli::client::page::refusal;
 use crate::cli::client::rooms::{began, calls, chat_of, in_words, is_room, list, speaker};
 
-/// So many missed messages are proposed to be shown at once.
+/// The most missed messages that a proposed `/history` shows.
 const MISSED_MAX: u64 = 200;
 
 /// Unread chats that are named at login.
