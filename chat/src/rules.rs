@@ -22,11 +22,12 @@ use crate::limits::{KEYS_PER_ACCOUNT_MAX, OPERATOR_KEYS_MAX};
 use crate::requests::change::Change;
 use crate::requests::{about, accounts, messages, rooms, tickets};
 use crate::{
-    Account, AccountId, Command, ErrCode, Fact, Happening, KeyMemory, Message, MessageId, Millis, OPERATOR, Outcome,
-    PasswordMark, Quota, ReadMark, Storage, SubscriptionId,
+    Account, AccountId, Command, ErrCode, EventKind, Fact, Happening, KeyMemory, Message, MessageId, Millis, Name,
+    OPERATOR, Outcome, PasswordMark, Quota, ReadMark, Storage, SubscriptionId,
 };
 use notices::Sign;
-use retention::Noting;
+
+pub(crate) use NotDone::Refused;
 
 pub(super) mod command;
 pub(super) mod notices;
@@ -40,8 +41,31 @@ pub(crate) const ORIGINS: u64 = 1;
 /// From this step on, the state keeps what replicas notice about accounts.
 pub(crate) const NOTICES: u64 = 5;
 
-/// The result, or the code of the refusal.
-pub(crate) type OrRefused<T, S> = Result<Result<T, ErrCode>, <S as Storage>::Error>;
+/// Why a rule or a query has no result. `?` passes on both.
+pub(crate) enum NotDone<E> {
+    /// The request is refused. That is its answer.
+    Refused(ErrCode),
+    /// The storage has failed.
+    Failed(E),
+}
+
+impl<E> From<E> for NotDone<E> {
+    fn from(error: E) -> Self {
+        Self::Failed(error)
+    }
+}
+
+/// The result of a step that can refuse the request.
+pub(crate) type OrRefused<T, S> = Result<T, NotDone<<S as Storage>::Error>>;
+
+/// Makes a refusal a value, so that `?` passes on only errors of the storage.
+pub(crate) fn catch_refusal<T, E>(result: Result<T, NotDone<E>>) -> Result<Result<T, ErrCode>, E> {
+    match result {
+        Ok(value) => Ok(Ok(value)),
+        Err(Refused(code)) => Ok(Err(code)),
+        Err(NotDone::Failed(error)) => Err(error),
+    }
+}
 
 /// The entry that is applied, and the list of its effects.
 pub(crate) struct Application<'a> {
@@ -49,7 +73,18 @@ pub(crate) struct Application<'a> {
     pub time: Millis,
     /// Whether the recipient of a direct message was online.
     pub online: bool,
+    pub quota: &'a Quota,
+    /// The number of deliveries that it has stored.
+    pub deliveries: u64,
     pub effects: &'a mut Vec<Effect>,
+}
+
+impl Application<'_> {
+    /// An event that this entry causes.
+    pub fn event(&self, chat: &Name, what: EventKind, by: &Name, value: impl Into<String>) -> Happening {
+        let (at, time) = (MessageId(self.index), self.time);
+        Happening { at, chat: chat.clone(), time, what, by: by.clone(), value: value.into() }
+    }
 }
 
 /// The consequence of an applied command for the connections of this replica.
@@ -128,50 +163,8 @@ pub fn apply<S: Storage>(
     if let Some(outcome) = answer_before(storage, command)? {
         return Ok(outcome);
     }
-    let mut entry = Application { index, time, online, effects };
-    let outcome = match command {
-        Command::Create { name, password } => {
-            let account = Account { id: AccountId(index), name: name.clone(), password: password.clone() };
-            match accounts::why_not_sign_up(storage, name, quota)? {
-                Some(why) => Outcome::refused(why),
-                None => accounts::create(storage, account)?,
-            }
-        }
-        Command::Delete { speaker, .. } => accounts::delete(storage, speaker, &mut entry)?,
-        Command::Send { speaker, to, text, context, .. } if to.is_room() => {
-            entry.say(storage, speaker, to, text, context)?
-        }
-        Command::Send { speaker, to, text, context, .. } => {
-            messages::send(storage, speaker, to, text, context, quota, &mut entry)?
-        }
-        Command::Erase { speaker, ids, .. } => messages::erase(storage, speaker, ids, &mut entry)?,
-        Command::Change { speaker, change, .. } => change.apply(storage, quota, speaker, &mut entry)?,
-        Command::Passwd { speaker, password, .. } => {
-            entry.effects.push(Effect::Relogin { at: MessageId(index), account: speaker.id });
-            accounts::set_password(storage, speaker.id, password)?
-        }
-        Command::Ticket { speaker, ticket, ends, .. } => tickets::change(storage, speaker.id, ticket, *ends, index)?,
-        Command::Operator { name, change, .. } => accounts::operate(storage, &mut entry, name, change)?,
-        Command::Ack { speaker, id, ranges, .. } => {
-            let newest = (*id).min(newest_before(index));
-            messages::mark(storage, speaker.id, ranges, newest, &mut Noting::new(index, time, quota))?;
-            Outcome::Acked(*id)
-        }
-        Command::Mark { marks, reads } => {
-            let mut noting = Noting::new(index, time, quota);
-            for (account, ranges) in marks {
-                messages::mark(storage, *account, ranges, newest_before(index), &mut noting)?;
-            }
-            reads.iter().try_for_each(|mark| entry.read(storage, mark))?;
-            Outcome::Marked
-        }
-        Command::Notice { sign, accounts } => {
-            sign.apply(storage, accounts, &mut entry)?;
-            Outcome::Noted
-        }
-        Command::Pushed(pushed) => pushed.apply(storage)?,
-        Command::Expire(now) => retention::expire(storage, now.known_at(newest_before(index)), quota)?,
-    };
+    let mut entry = Application { index, time, online, quota, deliveries: 0, effects };
+    let outcome = catch_refusal(carry_out(storage, command, &mut entry))?.unwrap_or_else(Outcome::refused);
     // A deletion in several steps continues under the same key.
     if let Some(key) = command.key()
         && !matches!(outcome, Outcome::Refused(_) | Outcome::Parting)
@@ -181,6 +174,46 @@ pub fn apply<S: Storage>(
         storage.insert_key(account, key, index, &memory, keep)?;
     }
     Ok(outcome)
+}
+
+fn carry_out<S: Storage>(storage: &mut S, command: &Command, entry: &mut Application<'_>) -> OrRefused<Outcome, S> {
+    let index = entry.index;
+    Ok(match command {
+        Command::Create { name, password } => {
+            accounts::may_sign_up(storage, name, entry.quota)?;
+            accounts::create(storage, Account { id: AccountId(index), name: name.clone(), password: password.clone() })?
+        }
+        Command::Delete { speaker, .. } => accounts::delete(storage, speaker, entry)?,
+        Command::Send { speaker, to, text, context, .. } if to.is_room() => {
+            entry.say(storage, speaker, to, text, context)?
+        }
+        Command::Send { speaker, to, text, context, .. } => messages::send(storage, speaker, to, text, context, entry)?,
+        Command::Erase { speaker, ids, .. } => messages::erase(storage, speaker, ids, entry)?,
+        Command::Change { speaker, change, .. } => change.apply(storage, speaker, entry)?,
+        Command::Passwd { speaker, password, .. } => {
+            entry.effects.push(Effect::Relogin { at: MessageId(index), account: speaker.id });
+            accounts::set_password(storage, speaker.id, password)?
+        }
+        Command::Ticket { speaker, ticket, ends, .. } => tickets::change(storage, speaker.id, ticket, *ends, index)?,
+        Command::Operator { name, change, .. } => accounts::operate(storage, entry, name, change)?,
+        Command::Ack { speaker, id, ranges, .. } => {
+            messages::mark(storage, speaker.id, ranges, (*id).min(newest_before(index)), entry)?;
+            Outcome::Acked(*id)
+        }
+        Command::Mark { marks, reads } => {
+            for (account, ranges) in marks {
+                messages::mark(storage, *account, ranges, newest_before(index), entry)?;
+            }
+            reads.iter().try_for_each(|mark| entry.read(storage, mark))?;
+            Outcome::Marked
+        }
+        Command::Notice { sign, accounts } => {
+            sign.apply(storage, accounts, entry)?;
+            Outcome::Noted
+        }
+        Command::Pushed(pushed) => pushed.apply(storage)?,
+        Command::Expire(now) => retention::expire(storage, now.known_at(newest_before(index)), entry.quota)?,
+    })
 }
 
 /// The answer if the account of the request was deleted, or if the key is known.
@@ -218,28 +251,29 @@ pub fn foresee<S: Storage>(storage: &S, quota: &Quota, command: &Command) -> Res
     if let Some(outcome) = answer_before(storage, command)? {
         return Ok(Some(outcome));
     }
-    let refused = match command {
-        Command::Create { name, .. } => accounts::why_not_sign_up(storage, name, quota)?,
+    Ok(catch_refusal(check(storage, quota, command))?.err().map(Outcome::refused))
+}
+
+/// The refusals that show without a change of the state.
+fn check<S: Storage>(storage: &S, quota: &Quota, command: &Command) -> OrRefused<(), S> {
+    match command {
+        Command::Create { name, .. } => accounts::may_sign_up(storage, name, quota),
         Command::Send { speaker, to, text, context, .. } => {
-            let found = match to.is_room() {
-                true => rooms::my_room(storage, speaker.id, to)?.map(|(room, _)| room.id),
+            let to = match to.is_room() {
+                true => rooms::my_room(storage, speaker.id, to)?.0.id,
                 false => messages::recipient(storage, speaker.id, to, text, quota)?,
             };
-            match found {
-                Ok(to) => context.facts(storage, speaker, to)?.err(),
-                Err(why) => Some(why),
-            }
+            context.facts(storage, speaker, to).map(drop)
         }
-        Command::Erase { speaker, ids, .. } => messages::find_all(storage, speaker.id, ids)?.err(),
+        Command::Erase { speaker, ids, .. } => messages::find_all(storage, speaker.id, ids).map(drop),
         Command::Change { speaker, change: Change::Message(asked), .. }
             if about::is_blocked(storage, speaker.id, asked)? =>
         {
-            Some(ErrCode::Forbidden)
+            Err(Refused(ErrCode::Forbidden))
         }
-        Command::Change { speaker, change, .. } => change.refused(storage, quota, speaker)?,
-        _ => None,
-    };
-    Ok(refused.map(Outcome::refused))
+        Command::Change { speaker, change, .. } => change.check(storage, quota, speaker),
+        _ => Ok(()),
+    }
 }
 
 /// The last id before the entry at `index`. A connection cannot have been shown more, so a greater id is not accepted.

@@ -8,7 +8,7 @@ use regex_lite::Regex;
 
 use crate::requests::names::Listing;
 use crate::requests::{about, accounts, chats, choices, find, history, messages, rooms, tickets};
-use crate::rules::operator;
+use crate::rules::{OrRefused, catch_refusal, operator};
 use crate::{
     Account, AccountId, AccountListed, ChatShown, Command, Device, ErrCode, File, FileHash, HistoryPage, IdRange, Key,
     LevelShown, MemberShown, MessageId, Name, NamesNow, Notice, Outcome, PasswordHash, PasswordMark, Point, Quota,
@@ -305,9 +305,13 @@ pub(crate) fn before(id: MessageId) -> MessageId {
 
 /// Answers a query from the present state. The caller has made sure that it is current enough.
 pub fn answer<S: Storage>(storage: &S, query: &Query) -> Result<Answer, S::Error> {
-    match query {
-        Query::Barrier => Ok(Answer::Current),
-        Query::Names => Ok(Answer::Names(storage.names_now()?)),
+    Ok(catch_refusal(answer_or_refuse(storage, query))?.unwrap_or_else(Answer::Refused))
+}
+
+fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer, S> {
+    Ok(match query {
+        Query::Barrier => Answer::Current,
+        Query::Names => Answer::Names(storage.names_now()?),
         Query::List { regex, after, limit } => {
             let mut listing = Listing::new(regex.clone(), *limit);
             storage.names(after.as_ref(), &mut |name| {
@@ -315,13 +319,11 @@ pub fn answer<S: Storage>(storage: &S, query: &Query) -> Result<Answer, S::Error
                 true
             })?;
             let Listing { names, matching, .. } = listing;
-            Ok(Answer::List { names, matching })
+            Answer::List { names, matching }
         }
-        Query::Account(name) => Ok(Answer::Account(storage.account(name)?)),
-        Query::Ticket(name, ticket) => {
-            Ok(tickets::by_ticket(storage, name, ticket)?.map_or_else(Answer::Refused, Answer::Speaker))
-        }
-        Query::Login(name, id, grounds) => Ok(match storage.account(name)?.filter(|account| account.id == *id) {
+        Query::Account(name) => Answer::Account(storage.account(name)?),
+        Query::Ticket(name, ticket) => Answer::Speaker(tickets::by_ticket(storage, name, ticket)?),
+        Query::Login(name, id, grounds) => match storage.account(name)?.filter(|account| account.id == *id) {
             None => Answer::Refused(ErrCode::NoSuchUser),
             Some(account) if account.password.as_ref().is_some_and(PasswordHash::is_suspended) => {
                 Answer::Refused(ErrCode::Forbidden)
@@ -330,79 +332,65 @@ pub fn answer<S: Storage>(storage: &S, query: &Query) -> Result<Answer, S::Error
                 Answer::Refused(ErrCode::WrongPassword)
             }
             Some(_) => Answer::Login(accounts::logged_in(storage, *id)?),
-        }),
-        Query::Foresee(asked) => Ok(Answer::Foreseen(foresee(storage, &asked.1, &asked.0)?)),
-        Query::Undelivered { account, shown, again_after, counts_left, limit, bytes_max } => messages::undelivered(
-            storage,
-            *account,
-            shown,
-            *again_after,
-            *counts_left,
-            MessageBatch::new(*limit, *bytes_max),
-        ),
+        },
+        Query::Foresee(asked) => Answer::Foreseen(foresee(storage, &asked.1, &asked.0)?),
+        Query::Undelivered { account, shown, again_after, counts_left, limit, bytes_max } => {
+            let batch = MessageBatch::new(*limit, *bytes_max);
+            messages::undelivered(storage, *account, shown, *again_after, *counts_left, batch)?
+        }
         Query::History { account, with, page, limit, bytes_max } => {
-            history::history(storage, *account, with.as_ref(), *page, *limit, *bytes_max)
+            history::history(storage, *account, with.as_ref(), *page, *limit, *bytes_max)?
         }
         // It was removed from the room meanwhile, and messages may have been corrected since.
         Query::HistoryRest { account, mailbox: Some(room), .. }
             if room != account && storage.member(*room, *account)?.is_none() =>
         {
-            Ok(Answer::HistoryChanged)
+            Answer::HistoryChanged
         }
         Query::HistoryRest { account, mailbox, ids, noted, bytes_max } => {
-            history::render(storage, *account, *mailbox, ids, *noted, Vec::new(), *bytes_max)
+            history::render(storage, *account, *mailbox, ids, *noted, Vec::new(), *bytes_max)?
         }
-        Query::Partner { account, id, key } => {
-            Ok(about::partner(storage, *account, *id, key.as_ref())?.map_or_else(Answer::Refused, Answer::Partner))
-        }
-        Query::File { account, id } => {
-            Ok(about::file(storage, *account, *id)?.map_or_else(Answer::Refused, Answer::File))
-        }
-        Query::Files { after, limit } => Ok(Answer::Files(storage.files(*after, *limit)?)),
-        Query::Scope(speaker, wanted) => {
-            Ok(find::scope(storage, speaker, wanted)?.map_or_else(Answer::Refused, Answer::Scope))
-        }
-        Query::Newest { mailboxes, after, before } => find::newest(storage, mailboxes, (*after, *before)),
+        Query::Partner { account, id, key } => Answer::Partner(about::partner(storage, *account, *id, key.as_ref())?),
+        Query::File { account, id } => Answer::File(about::file(storage, *account, *id)?),
+        Query::Files { after, limit } => Answer::Files(storage.files(*after, *limit)?),
+        Query::Scope(speaker, wanted) => Answer::Scope(find::scope(storage, speaker, wanted)?),
+        Query::Newest { mailboxes, after, before } => find::newest(storage, mailboxes, (*after, *before))?,
         Query::Changed { after, limit } => {
-            Ok(Answer::Candidates { ids: storage.changed_after(*after, *limit)?, more: None })
+            Answer::Candidates { ids: storage.changed_after(*after, *limit)?, more: None }
         }
-        Query::Among { speaker, wanted, ids } => find::among(storage, speaker, wanted, ids),
-        Query::Levels(speaker) => Ok(Answer::Levels(choices::levels(storage, speaker)?)),
-        Query::Blocked(account) => Ok(Answer::Blocked(choices::blocked(storage, *account)?)),
+        Query::Among { speaker, wanted, ids } => find::among(storage, speaker, wanted, ids)?,
+        Query::Levels(speaker) => Answer::Levels(choices::levels(storage, speaker)?),
+        Query::Blocked(account) => Answer::Blocked(choices::blocked(storage, *account)?),
         Query::Rooms { account, after, limit } => {
             let (rooms, next) = rooms::rooms(storage, *account, after.as_ref(), *limit)?;
-            Ok(Answer::Rooms { rooms, next })
+            Answer::Rooms { rooms, next }
         }
-        Query::AllRooms { after, limit } => Ok(Answer::AllRooms(operator::rooms(storage, after.as_ref(), *limit)?)),
+        Query::AllRooms { after, limit } => Answer::AllRooms(operator::rooms(storage, after.as_ref(), *limit)?),
         Query::AllAccounts { after, limit } => {
-            Ok(Answer::AllAccounts(operator::accounts(storage, after.as_ref(), *limit)?))
+            Answer::AllAccounts(operator::accounts(storage, after.as_ref(), *limit)?)
         }
-        Query::Waiting(account) => Ok(Answer::Waiting(away::waiting(storage, *account)?)),
-        Query::Recent(ids) => Ok(Answer::Recent(away::recent(storage, ids)?)),
-        Query::Noticed(what) => Ok(Answer::Noticed(storage.noticed(*what)?)),
-        Query::Subscription(login) => tickets::push::present(storage, *login),
+        Query::Waiting(account) => Answer::Waiting(away::waiting(storage, *account)?),
+        Query::Recent(ids) => Answer::Recent(away::recent(storage, ids)?),
+        Query::Noticed(what) => Answer::Noticed(storage.noticed(*what)?),
+        Query::Subscription(login) => tickets::push::present(storage, *login)?,
         Query::Subscriptions { after, limit } => {
             let found = storage.subscriptions(Subscribed::After(*after, *limit))?;
-            Ok(Answer::Subscriptions(found.iter().map(|one| (one.account, one.id)).collect()))
+            Answer::Subscriptions(found.iter().map(|one| (one.account, one.id)).collect())
         }
-        Query::Listeners { room, to_all } => Ok(Answer::Listeners(unpushed::listeners(storage, *room, *to_all)?)),
-        Query::Unpushed(id, sent) => Ok(Answer::Unpushed(unpushed::unpushed(storage, *id, sent)?.map(Box::new))),
+        Query::Listeners { room, to_all } => Answer::Listeners(unpushed::listeners(storage, *room, *to_all)?),
+        Query::Unpushed(id, sent) => Answer::Unpushed(unpushed::unpushed(storage, *id, sent)?.map(Box::new)),
         Query::Members { account, room, after, limit } => {
-            let found = rooms::members(storage, *account, room, after.as_ref(), *limit)?;
-            Ok(found.map_or_else(Answer::Refused, |(members, all)| Answer::Members { members, all }))
+            rooms::members(storage, *account, room, after.as_ref(), *limit)?
         }
         Query::Chats { speaker, after, limit } => {
-            Ok(Answer::Chats(chats::chats(storage, speaker, after.as_ref(), *limit)?))
+            Answer::Chats(chats::chats(storage, speaker, after.as_ref(), *limit)?)
         }
-        Query::Read { account, chat, up_to } => {
-            let found = chats::read(storage, *account, chat, *up_to)?;
-            Ok(found.map_or_else(Answer::Refused, |(stands, up_to)| Answer::Read { stands, up_to }))
-        }
-        Query::AckStep { account, shown, to, limit } => messages::ack_step(storage, *account, shown, *to, *limit),
+        Query::Read { account, chat, up_to } => chats::read(storage, *account, chat, *up_to)?,
+        Query::AckStep { account, shown, to, limit } => messages::ack_step(storage, *account, shown, *to, *limit)?,
         Query::Feed { account, after, limit, bytes_max } => {
-            history::feed(storage, *account, *after, MessageBatch::new(*limit, *bytes_max))
+            history::feed(storage, *account, *after, MessageBatch::new(*limit, *bytes_max))?
         }
-    }
+    })
 }
 
 mod alerts;

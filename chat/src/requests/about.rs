@@ -13,10 +13,10 @@ use super::{Op, Request};
 use crate::grammar::number;
 use crate::limits::{REACTIONS_MAX, REACTORS_NAMED_MAX};
 use crate::reads::batch::before_line;
-use crate::rules::{Application, OrRefused};
+use crate::rules::{Application, OrRefused, Refused, catch_refusal};
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, Fact, Facts, File, Happening, IdRange, Key, Message, MessageId, Name,
-    Outcome, Quota, Reaction, Refusal, ServerLine, Speaker, Storage, Text, split_field,
+    AccountId, Effect, ErrCode, EventKind, Fact, Facts, File, IdRange, Key, Message, MessageId, Name, Outcome, Quota,
+    Reaction, Refusal, ServerLine, Speaker, Storage, Text, split_field,
 };
 
 pub(super) const EDIT: Op = Op {
@@ -102,26 +102,28 @@ pub(crate) struct Seen {
 
 /// The message, if `history` would show it to the account.
 pub(crate) fn seen<S: Storage>(storage: &S, me: AccountId, id: MessageId) -> OrRefused<Seen, S> {
-    let Some((from, to)) = storage.ends_of(id)? else { return Ok(Err(ErrCode::NoSuchMessage)) };
+    let (from, to) = storage.ends_of(id)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
     let mailbox = if storage.member(to, me)?.is_some() { to } else { me };
-    Ok(storage.in_view(mailbox, id)?.map(|message| Seen { message, from, to }).ok_or(ErrCode::NoSuchMessage))
+    storage.in_view(mailbox, id)?.map(|message| Seen { message, from, to }).ok_or(Refused(ErrCode::NoSuchMessage))
 }
 
 /// The same, but also a direct message of the account that only its recipient still has.
 fn seen_or_sent<S: Storage>(storage: &S, me: AccountId, id: MessageId) -> OrRefused<Seen, S> {
-    let mine = seen(storage, me, id)?;
-    let Some((_, to)) = storage.ends_of(id)?.filter(|(from, _)| mine.is_err() && *from == me) else { return Ok(mine) };
+    if let Ok(mine) = catch_refusal(seen(storage, me, id))? {
+        return Ok(mine);
+    }
+    let (_, to) = storage.ends_of(id)?.filter(|(from, _)| *from == me).ok_or(Refused(ErrCode::NoSuchMessage))?;
     let theirs = if lives(storage, Some(to))? { storage.in_view(to, id)? } else { None };
     let direct = theirs.filter(|message| !message.to.is_room());
-    Ok(direct.map(|message| Seen { message, from: me, to }).ok_or(ErrCode::NoSuchMessage))
+    direct.map(|message| Seen { message, from: me, to }).ok_or(Refused(ErrCode::NoSuchMessage))
 }
 
 impl Seen {
     /// The account or the room to which a reply goes. The name can belong to another account by now.
-    pub(crate) fn chat_of<S: Storage>(&self, storage: &S, me: AccountId) -> OrRefused<Name, S> {
+    pub(crate) fn chat_of<S: Storage>(&self, storage: &S, me: AccountId) -> OrRefused<(AccountId, Name), S> {
         let Self { message, from, to } = self;
         let (id, name) = if *from == me || message.to.is_room() { (to, &message.to) } else { (from, &message.from) };
-        Ok(if storage.account_id(name)? == Some(*id) { Ok(name.clone()) } else { Err(ErrCode::NoSuchUser) })
+        if storage.account_id(name)? == Some(*id) { Ok((*id, name.clone())) } else { Err(Refused(ErrCode::NoSuchUser)) }
     }
 }
 
@@ -129,31 +131,28 @@ impl MessageRequest {
     /// The message, how many accounts have reacted in this way, and whether this one has. Or why the request is refused.
     fn examine<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> OrRefused<(Seen, usize, bool), S> {
         let find = if self.change == MessageChange::Unsend { seen_or_sent } else { seen };
-        let seen = match find(storage, me.id, self.id)? {
-            Ok(seen) => seen,
-            Err(why) => return Ok(Err(why)),
-        };
-        Ok(match &self.change {
-            MessageChange::Edit(_) | MessageChange::Unsend if seen.from != me.id => Err(ErrCode::Forbidden),
+        let seen = find(storage, me.id, self.id)?;
+        match &self.change {
+            MessageChange::Edit(_) | MessageChange::Unsend if seen.from != me.id => Err(Refused(ErrCode::Forbidden)),
             MessageChange::Unsend => Ok((seen, 0, false)),
             MessageChange::Edit(text) => {
                 let is_waiting = storage.undelivered_in(seen.to, IdRange::new(self.id, self.id))? > 0;
                 let [old, new] = [&seen.message.text, text].map(|text| text.as_str().len() as u64);
                 let bytes = (storage.undelivered_bytes(seen.to)? + new).saturating_sub(old);
                 let is_full = is_waiting && new > old && quota.mailbox_bytes.is_some_and(|max| bytes > max);
-                if is_full { Err(ErrCode::MailboxFull) } else { Ok((seen, 0, false)) }
+                if is_full { Err(Refused(ErrCode::MailboxFull)) } else { Ok((seen, 0, false)) }
             }
             MessageChange::React(how) | MessageChange::Unreact(how) => {
                 let facts = storage.facts(self.id)?;
                 let mut kinds = facts.reactions();
                 let is_full = kinds.len() >= REACTIONS_MAX && matches!(self.change, MessageChange::React(_));
                 match kinds.find(|(known, _)| *known == how) {
-                    None if is_full => Err(ErrCode::TooMany),
+                    None if is_full => Err(Refused(ErrCode::TooMany)),
                     None => Ok((seen, 0, false)),
                     Some((_, mut by)) => Ok((seen, by.len(), by.any(|by| by == me.id))),
                 }
             }
-        })
+        }
     }
 }
 
@@ -182,23 +181,15 @@ impl Rule for MessageRequest {
         }
     }
 
-    fn refused<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> Result<Option<ErrCode>, S::Error> {
-        Ok(self.examine(storage, quota, me)?.err())
+    fn check<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> OrRefused<(), S> {
+        self.examine(storage, quota, me).map(drop)
     }
 
-    fn apply<S: Storage>(
-        &self,
-        storage: &mut S,
-        quota: &Quota,
-        me: &Speaker,
-        entry: &mut Application<'_>,
-    ) -> Result<Outcome, S::Error> {
-        let ((seen, count, has_reacted), id) = match self.examine(storage, quota, me)? {
-            Ok(found) => (found, self.id),
-            Err(why) => return Ok(Outcome::refused(why)),
-        };
+    fn apply<S: Storage>(&self, storage: &mut S, me: &Speaker, entry: &mut Application<'_>) -> OrRefused<Outcome, S> {
+        let (seen, count, has_reacted) = self.examine(storage, entry.quota, me)?;
+        let id = self.id;
         let (what, value) = match &self.change {
-            MessageChange::Unsend => return entry.unsend(storage, &seen, &me.name).map(|()| Outcome::Noted),
+            MessageChange::Unsend => return Ok(entry.unsend(storage, &seen, &me.name).map(|()| Outcome::Noted)?),
             MessageChange::Edit(text) if seen.message.text == *text => return Ok(Outcome::Noted),
             MessageChange::Edit(text) => {
                 storage.set_text(id, text)?;
@@ -281,19 +272,14 @@ impl Application<'_> {
         value: &str,
     ) -> Result<(), S::Error> {
         let Seen { message, from, to } = seen;
-        let event = |chat: &Name| {
-            let (at, chat, by, value) = (MessageId(self.index), chat.clone(), by.clone(), value.to_owned());
-            Happening { at, chat, time: self.time, what, by, value }
-        };
         if message.to.is_room() {
-            self.effects.push(Effect::Event(event(&message.to)));
+            self.effects.push(Effect::Event(self.event(&message.to, what, by, value)));
             return Ok(());
         }
         let sides = [(*from, &message.to), (*to, &message.from)];
         for (account, other) in sides.into_iter().take(if from == to { 1 } else { 2 }) {
             if storage.in_view(account, message.id)?.is_some() {
-                let event = event(other);
-                self.effects.push(Effect::Told { account, event });
+                self.effects.push(Effect::Told { account, event: self.event(other, what, by, value) });
             }
         }
         Ok(())
@@ -303,7 +289,7 @@ impl Application<'_> {
 /// Whether the change would come to an account that has blocked this one. Only asked beforehand: the log may have such changes, and they
 /// keep their effect.
 pub(crate) fn is_blocked<S: Storage>(storage: &S, me: AccountId, asked: &MessageRequest) -> Result<bool, S::Error> {
-    let Ok(Seen { message, from, to }) = seen(storage, me, asked.id)? else { return Ok(false) };
+    let Ok(Seen { message, from, to }) = catch_refusal(seen(storage, me, asked.id))? else { return Ok(false) };
     let other = if from == me { to } else { from };
     let is_shown = !message.to.is_room() && !matches!(asked.change, MessageChange::Unreact(_) | MessageChange::Unsend);
     Ok(is_shown && has_blocked(storage, other, me)?)
@@ -334,7 +320,7 @@ pub(crate) fn in_mailbox<S: Storage>(
 ) -> Result<Option<Message>, S::Error> {
     match mailbox {
         Some(mailbox) => storage.in_view(mailbox, id),
-        None => Ok(seen(storage, reader, id)?.ok().map(|seen| seen.message)),
+        None => Ok(catch_refusal(seen(storage, reader, id))?.ok().map(|seen| seen.message)),
     }
 }
 
@@ -429,20 +415,15 @@ pub(crate) fn partner<S: Storage>(storage: &S, me: AccountId, id: MessageId, key
         && let Some((_, to)) = storage.ends_of(id)?
         && let Some(name) = storage.name_of(to)?
     {
-        return Ok(Ok(name));
+        return Ok(name);
     }
-    match seen(storage, me, id)? {
-        Ok(seen) => seen.chat_of(storage, me),
-        Err(why) => Ok(Err(why)),
-    }
+    seen(storage, me, id)?.chat_of(storage, me).map(|(_, name)| name)
 }
 
 /// The file of a message that the account can see.
 pub(crate) fn file<S: Storage>(storage: &S, me: AccountId, id: MessageId) -> OrRefused<File, S> {
-    if let Err(why) = seen(storage, me, id)? {
-        return Ok(Err(why));
-    }
-    Ok(storage.facts(id)?.file().cloned().ok_or(ErrCode::NoSuchMessage))
+    seen(storage, me, id)?;
+    storage.facts(id)?.file().cloned().ok_or(Refused(ErrCode::NoSuchMessage))
 }
 
 /// From this step on, more is known about a message than its text.

@@ -3,7 +3,7 @@
 use super::arguments::{WRONG, no_args};
 use super::{Op, Request};
 use crate::requests::rooms::room;
-use crate::rules::{Application, ORIGINS};
+use crate::rules::{Application, ORIGINS, OrRefused, Refused};
 use crate::{
     Account, AccountChange, AccountId, Effect, ErrCode, Grounds, LoggedIn, MessageId, Name, Outcome, Password,
     PasswordHash, PasswordMark, Quota, Refusal, Speaker, Storage, split_field,
@@ -56,42 +56,33 @@ fn name_and_password(args: &str) -> Result<(Name, &str), Refusal> {
     Ok((Name::fold(name)?, password))
 }
 
-pub(crate) fn create<S: Storage>(storage: &mut S, account: Account) -> Result<Outcome, S::Error> {
+pub(crate) fn create<S: Storage>(storage: &mut S, account: Account) -> OrRefused<Outcome, S> {
     if storage.account(&account.name)?.is_some() {
-        return Ok(Outcome::refused(ErrCode::NameTaken));
+        return Err(Refused(ErrCode::NameTaken));
     }
     storage.insert_account(&account)?;
     Ok(Outcome::Created(account.id))
 }
 
-/// Why a client cannot create this account.
-pub(crate) fn why_not_sign_up<S: Storage>(
-    storage: &S,
-    name: &Name,
-    quota: &Quota,
-) -> Result<Option<ErrCode>, S::Error> {
+/// Refuses an account that a client cannot create.
+pub(crate) fn may_sign_up<S: Storage>(storage: &S, name: &Name, quota: &Quota) -> OrRefused<(), S> {
     // No client may create one, whatever the name.
     if quota.accounts == Some(0) {
-        return Ok(Some(ErrCode::Forbidden));
+        return Err(Refused(ErrCode::Forbidden));
     }
     if storage.account(name)?.is_some() || storage.is_name_kept(name)? {
-        return Ok(Some(ErrCode::NameTaken));
+        return Err(Refused(ErrCode::NameTaken));
     }
     match quota.accounts {
-        Some(max) if storage.accounts_count()? >= max => Ok(Some(ErrCode::Forbidden)),
-        _ => Ok(None),
+        Some(max) if storage.accounts_count()? >= max => Err(Refused(ErrCode::Forbidden)),
+        _ => Ok(()),
     }
 }
 
-pub(crate) fn delete<S: Storage>(
-    storage: &mut S,
-    speaker: &Speaker,
-    entry: &mut Application<'_>,
-) -> Result<Outcome, S::Error> {
-    let Some(account) = storage.account(&speaker.name)?.filter(|account| account.id == speaker.id) else {
-        return Ok(Outcome::refused(ErrCode::NoSuchUser));
-    };
-    if entry.part(storage, account.id)? || entry.end_deserted(storage, speaker)? {
+pub(crate) fn delete<S: Storage>(storage: &mut S, me: &Speaker, entry: &mut Application<'_>) -> OrRefused<Outcome, S> {
+    let account = storage.account(&me.name)?.filter(|account| account.id == me.id);
+    let account = account.ok_or(Refused(ErrCode::NoSuchUser))?;
+    if entry.part(storage, account.id)? || entry.end_deserted(storage, me)? {
         return Ok(Outcome::Parting);
     }
     storage.remove_account(&account)?;
@@ -117,23 +108,20 @@ pub(crate) fn operate<S: Storage>(
     entry: &mut Application<'_>,
     name: &Name,
     change: &AccountChange,
-) -> Result<Outcome, S::Error> {
+) -> OrRefused<Outcome, S> {
     let at = MessageId(entry.index);
     match (change, storage.account(name)?) {
         (AccountChange::Create(password), _) => {
             let account = Account { id: AccountId(entry.index), name: name.clone(), password: Some(password.clone()) };
             create(storage, account)
         }
-        (AccountChange::EndRoom, _) => Ok(match room(storage, name)? {
-            Some(room) => entry.end(storage, &Name::operator(), &room)?,
-            None => Outcome::refused(ErrCode::NoSuchRoom),
-        }),
-        (_, None) => Ok(Outcome::refused(ErrCode::NoSuchUser)),
+        (AccountChange::EndRoom, _) => Ok(entry.end(storage, &Name::operator(), &room(storage, name)?)?),
+        (_, None) => Err(Refused(ErrCode::NoSuchUser)),
         (AccountChange::Password(password), Some(Account { id: account, .. })) => {
             // A suspended account stays so.
             let marked = storage.is_suspended(account)?.then(|| PasswordHash::suspended(Some(password)));
             entry.effects.push(Effect::Gone { at, account });
-            set_password(storage, account, marked.as_ref().unwrap_or(password))
+            Ok(set_password(storage, account, marked.as_ref().unwrap_or(password))?)
         }
         (AccountChange::Suspend, Some(Account { id: account, password, .. })) => {
             if !storage.is_suspended(account)? {

@@ -21,18 +21,19 @@ pub(super) fn given(field: &str) -> Option<&str> {
     if field.is_empty() { None } else { Some(field) }
 }
 
+/// Folds the name of an account, of a room, or of either.
+type Fold = fn(&str) -> Result<Name, BadName>;
+
+/// `[>after|]rest`
+pub(super) fn after_name(args: &str, fold: Fold) -> Result<(Option<Name>, &str), Refusal> {
+    let Some(paged) = args.strip_prefix('>') else { return Ok((None, args)) };
+    let (after, rest) = split_field(paged).unwrap_or((paged, ""));
+    Ok((Some(fold(after)?), rest))
+}
+
 /// `[>after|]regex`. A regex that begins with `>` must be written `[>]`. No name contains a `>`, so nothing is lost.
-pub(super) fn page(
-    args: &str,
-    fold: fn(&str) -> Result<Name, BadName>,
-) -> Result<(Option<Name>, Option<Pattern>), Refusal> {
-    let (after, regex) = match args.strip_prefix('>') {
-        Some(paged) => {
-            let (after, regex) = split_field(paged).unwrap_or((paged, ""));
-            (Some(fold(after)?), regex)
-        }
-        None => (None, args),
-    };
+pub(super) fn page(args: &str, fold: Fold) -> Result<(Option<Name>, Option<Pattern>), Refusal> {
+    let (after, regex) = after_name(args, fold)?;
     Ok((after, given(regex).map(Pattern::new).transpose()?))
 }
 

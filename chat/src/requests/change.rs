@@ -8,7 +8,7 @@ use super::choices::ChoiceRequest;
 use super::rooms::changes::RoomRequest;
 use super::tickets::push::PushChange;
 use super::tidying::Tidying;
-use crate::rules::Application;
+use crate::rules::{Application, OrRefused};
 use crate::{ErrCode, Name, Outcome, Quota, Refusal, Speaker, Storage};
 
 /// The rule of one type of change.
@@ -22,17 +22,11 @@ pub(crate) trait Rule: Sized {
     /// Writes the request for the log, as a client could have typed it. A key remembers a digest of this.
     fn write(&self, out: &mut impl Write) -> fmt::Result;
 
-    /// Why it would be refused now.
-    fn refused<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> Result<Option<ErrCode>, S::Error>;
+    /// Refuses it if [`Rule::apply`] would, and changes nothing.
+    fn check<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> OrRefused<(), S>;
 
-    /// Carries it out, or refuses it for the same reason.
-    fn apply<S: Storage>(
-        &self,
-        storage: &mut S,
-        quota: &Quota,
-        me: &Speaker,
-        entry: &mut Application<'_>,
-    ) -> Result<Outcome, S::Error>;
+    /// Carries it out, or refuses it.
+    fn apply<S: Storage>(&self, storage: &mut S, me: &Speaker, entry: &mut Application<'_>) -> OrRefused<Outcome, S>;
 
     /// The refusal with this code, for people.
     fn refusal(&self, code: ErrCode) -> Refusal;
@@ -64,23 +58,17 @@ macro_rules! changes {
                 match self { $(Self::$variant(change) => change.write(out),)* }
             }
 
-            pub(crate) fn refused<S: Storage>(
-                &self,
-                storage: &S,
-                quota: &Quota,
-                me: &Speaker,
-            ) -> Result<Option<ErrCode>, S::Error> {
-                match self { $(Self::$variant(change) => change.refused(storage, quota, me),)* }
+            pub(crate) fn check<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> OrRefused<(), S> {
+                match self { $(Self::$variant(change) => change.check(storage, quota, me),)* }
             }
 
             pub(crate) fn apply<S: Storage>(
                 &self,
                 storage: &mut S,
-                quota: &Quota,
                 me: &Speaker,
                 entry: &mut Application<'_>,
-            ) -> Result<Outcome, S::Error> {
-                match self { $(Self::$variant(change) => change.apply(storage, quota, me, entry),)* }
+            ) -> OrRefused<Outcome, S> {
+                match self { $(Self::$variant(change) => change.apply(storage, me, entry),)* }
             }
 
             /// Whether a key has an effect.

@@ -6,15 +6,15 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
-use super::arguments::{WRONG, count, point};
+use super::arguments::{WRONG, after_name, count, point};
 use super::history::last_until;
 use super::rooms::my_room;
 use super::{Op, Request};
 use crate::limits::{CHATS_DEFAULT, CHATS_MAX, CHATS_MESSAGES_MAX, CHATS_PEOPLE_MAX, UNREAD_MAX};
-use crate::rules::OrRefused;
+use crate::rules::{OrRefused, Refused};
 use crate::{
-    AccountId, ErrCode, MailboxItem, MessageId, Millis, Name, Point, ReadMark, Room, ServerLine, Speaker, Storage,
-    Text, split_field,
+    AccountId, Answer, ErrCode, MailboxItem, MessageId, Millis, Name, Point, ReadMark, Room, ServerLine, Speaker,
+    Storage, Text, split_field,
 };
 
 pub(super) const CHATS: Op = Op {
@@ -23,13 +23,7 @@ pub(super) const CHATS: Op = Op {
     help: "chats or chats|n or chats|>after|n: your rooms, and the accounts with which you exchanged messages, the newest first, at \
            most n, which is at most 1000",
     read: |args| {
-        let (after, limit) = match args.strip_prefix('>') {
-            Some(paged) => {
-                let (after, limit) = split_field(paged).unwrap_or((paged, ""));
-                (Some(Name::fold_either(after)?), limit)
-            }
-            None => (None, args),
-        };
+        let (after, limit) = after_name(args, Name::fold_either)?;
         Ok(Request::Chats { after, limit: count(limit, CHATS_MAX)?.map_or(CHATS_DEFAULT, NonZeroU32::get) })
     },
 };
@@ -201,24 +195,17 @@ fn unread<S: Storage>(storage: &S, room: AccountId, mine: Option<AccountId>, rea
 }
 
 /// The read mark before a `read`, and the id that it is to get, which is never smaller.
-pub(crate) fn read<S: Storage>(
-    storage: &S,
-    account: AccountId,
-    chat: &Name,
-    up_to: Point,
-) -> OrRefused<(ReadMark, MessageId), S> {
+pub(crate) fn read<S: Storage>(storage: &S, account: AccountId, chat: &Name, up_to: Point) -> OrRefused<Answer, S> {
     let (mailbox, with, chat, stands) = if chat.is_room() {
-        match my_room(storage, account, chat)? {
-            Ok((room, me)) => (room.id, None, room.id, me.read),
-            Err(why) => return Ok(Err(why)),
-        }
+        let (room, me) = my_room(storage, account, chat)?;
+        (room.id, None, room.id, me.read)
     } else {
-        let Some(first) = storage.first_of_name(chat)? else { return Ok(Err(ErrCode::NoSuchUser)) };
+        let first = storage.first_of_name(chat)?.ok_or(Refused(ErrCode::NoSuchUser))?;
         (account, Some(chat), first, storage.read_up_to(account, first)?)
     };
     let up_to = match up_to {
         Point::Id(id) => id,
         Point::Time(time) => last_until(storage, mailbox, with, time)?,
     };
-    Ok(Ok((ReadMark { account, chat, up_to: stands }, up_to.max(stands))))
+    Ok(Answer::Read { stands: ReadMark { account, chat, up_to: stands }, up_to: up_to.max(stands) })
 }

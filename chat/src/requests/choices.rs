@@ -7,13 +7,13 @@ use super::about::ABOUT;
 use super::arguments::{WRONG, given};
 use super::change::{Change, Rule};
 use super::numbers::{BLOCK as BLOCKS, NOTIFY as NOTIFIES, UNBLOCK as UNBLOCKS};
-use super::rooms::{my_room, room};
+use super::rooms::my_room;
 use super::{Op, Request};
 use crate::limits::CHOICES_MAX;
-use crate::rules::{Application, OrRefused};
+use crate::rules::{Application, OrRefused, Refused};
 use crate::{
-    AccountId, Choice, Effect, ErrCode, EventKind, Happening, Level, MessageId, Name, Outcome, Quota, Refusal,
-    RoomMember, Speaker, Storage, split_field,
+    AccountId, Choice, Effect, ErrCode, EventKind, Level, MessageId, Name, Outcome, Quota, Refusal, Room, RoomMember,
+    Speaker, Storage, split_field,
 };
 
 pub(super) const NOTIFY: Op = Op {
@@ -114,16 +114,18 @@ pub(crate) fn forget_level<S: Storage>(storage: &mut S, account: AccountId, room
 }
 
 impl ChoiceRequest {
-    /// The id of what it is about.
-    fn about<S: Storage>(&self, storage: &S, me: &Speaker) -> OrRefused<AccountId, S> {
-        if self.about.is_room() {
-            return Ok(my_room(storage, me.id, &self.about)?.map(|(room, _)| room.id));
-        }
-        let found = match self.choosing {
+    /// The id of what it is about, if the account may make this choice.
+    fn examine<S: Storage>(&self, storage: &S, me: &Speaker) -> OrRefused<AccountId, S> {
+        let about = match self.choosing {
+            _ if self.about.is_room() => Some(my_room(storage, me.id, &self.about)?.0.id),
             Choosing::Level(_) => storage.first_of_name(&self.about)?,
             Choosing::Block(_) => storage.account_id(&self.about)?,
         };
-        Ok(found.ok_or(ErrCode::NoSuchUser))
+        let about = about.ok_or(Refused(ErrCode::NoSuchUser))?;
+        let adds = matches!(self.choosing, Choosing::Level(Some(_)) | Choosing::Block(true));
+        let is_full =
+            adds && storage.choices_about(me.id, about)?.is_empty() && storage.choices(me.id)?.len() >= CHOICES_MAX;
+        if is_full { Err(Refused(ErrCode::TooMany)) } else { Ok(about) }
     }
 }
 
@@ -152,28 +154,12 @@ impl Rule for ChoiceRequest {
         }
     }
 
-    fn refused<S: Storage>(&self, storage: &S, _: &Quota, me: &Speaker) -> Result<Option<ErrCode>, S::Error> {
-        let about = match self.about(storage, me)? {
-            Ok(about) => about,
-            Err(why) => return Ok(Some(why)),
-        };
-        let adds = matches!(self.choosing, Choosing::Level(Some(_)) | Choosing::Block(true));
-        let is_full =
-            adds && storage.choices_about(me.id, about)?.is_empty() && storage.choices(me.id)?.len() >= CHOICES_MAX;
-        Ok(is_full.then_some(ErrCode::TooMany))
+    fn check<S: Storage>(&self, storage: &S, _: &Quota, me: &Speaker) -> OrRefused<(), S> {
+        self.examine(storage, me).map(drop)
     }
 
-    fn apply<S: Storage>(
-        &self,
-        storage: &mut S,
-        quota: &Quota,
-        me: &Speaker,
-        entry: &mut Application<'_>,
-    ) -> Result<Outcome, S::Error> {
-        if let Some(why) = self.refused(storage, quota, me)? {
-            return Ok(Outcome::refused(why));
-        }
-        let Ok(about) = self.about(storage, me)? else { unreachable!("it was found a moment ago") };
+    fn apply<S: Storage>(&self, storage: &mut S, me: &Speaker, entry: &mut Application<'_>) -> OrRefused<Outcome, S> {
+        let about = self.examine(storage, me)?;
         let present = storage.choices_about(me.id, about)?;
         match self.choosing {
             Choosing::Block(blocks) => {
@@ -190,9 +176,7 @@ impl Rule for ChoiceRequest {
                 }
                 let now = wanted.unwrap_or(default);
                 if before.unwrap_or(default) != now {
-                    let (at, chat) = (MessageId(entry.index), self.about.clone());
-                    let (what, by, value) = (EventKind::Notify, me.name.clone(), now.as_str().to_owned());
-                    let event = Happening { at, chat, time: entry.time, what, by, value };
+                    let event = entry.event(&self.about, EventKind::Notify, &me.name, now.as_str());
                     entry.effects.push(Effect::Told { account: me.id, event });
                 }
                 Ok(Outcome::Level(now))
@@ -355,17 +339,15 @@ pub(crate) fn set_default<S: Storage>(
     storage: &mut S,
     entry: &mut Application<'_>,
     by: &Name,
-    name: &Name,
+    room: &Room,
     wanted: Level,
 ) -> Result<(), S::Error> {
-    let Some(found) = room(storage, name)? else { return Ok(()) };
-    if default_of(storage, name, found.id)? == wanted {
+    if default_of(storage, &room.name, room.id)? == wanted {
         return Ok(());
     }
-    storage.set_choice(found.id, found.id, Choice::Level(wanted), true)?;
-    let (at, chat, value) = (MessageId(entry.index), name.clone(), wanted.as_str().to_owned());
-    let event = Happening { at, chat, time: entry.time, what: EventKind::Notify, by: by.clone(), value };
-    let except = storage.choosers(found.id)?;
+    storage.set_choice(room.id, room.id, Choice::Level(wanted), true)?;
+    let event = entry.event(&room.name, EventKind::Notify, by, wanted.as_str());
+    let except = storage.choosers(room.id)?;
     entry.effects.push(Effect::TellRoom { event, except });
     Ok(())
 }

@@ -11,7 +11,7 @@ use super::arguments::{WRONG, given, point};
 use super::history::last_until;
 use super::rooms::my_room;
 use super::{Op, Request};
-use crate::rules::OrRefused;
+use crate::rules::{OrRefused, catch_refusal};
 use crate::words::terms::{is_beginning, terms};
 use crate::{
     AccountId, Answer, Facts, HistoryPage, Message, MessageId, Millis, Name, Point, Refusal, Speaker, Storage,
@@ -188,10 +188,7 @@ pub struct Scope {
 pub(crate) fn scope<S: Storage>(storage: &S, me: &Speaker, wanted: &Wanted) -> OrRefused<Scope, S> {
     let mut mailboxes = vec![me.id];
     match &wanted.chat {
-        Some(room) if room.is_room() => match my_room(storage, me.id, room)? {
-            Ok((room, _)) => mailboxes = vec![room.id],
-            Err(why) => return Ok(Err(why)),
-        },
+        Some(room) if room.is_room() => mailboxes = vec![my_room(storage, me.id, room)?.0.id],
         Some(_) => {}
         None => mailboxes.extend(storage.rooms_of(me.id, usize::MAX)?.into_iter().map(|(room, _)| room)),
     }
@@ -212,7 +209,7 @@ pub(crate) fn scope<S: Storage>(storage: &S, me: &Speaker, wanted: &Wanted) -> O
             before = storage.history(mailbox, None, HistoryPage::After(earlier), 1)?.into_iter().fold(before, Ord::min);
         }
     }
-    Ok(Ok(Scope { mailboxes, from, with, after, before, is_followed: storage.steps() >= ABOUT }))
+    Ok(Scope { mailboxes, from, with, after, before, is_followed: storage.steps() >= ABOUT })
 }
 
 /// Of the first of these messages, those that the account sees, and that are wanted. Returns the others, too.
@@ -227,7 +224,7 @@ pub(crate) fn among<S: Storage>(
         && let Some(id) = ids.next()
     {
         bytes += MESSAGE_BYTES;
-        let Ok(seen) = seen(storage, me.id, id)? else { continue };
+        let Ok(seen) = catch_refusal(seen(storage, me.id, id))? else { continue };
         bytes += seen.message.text.as_str().len();
         let facts = || storage.facts(id).inspect(|facts| bytes += MESSAGE_BYTES * facts.count());
         if wanted.is_met_by(&seen.message, &me.name, facts)? {

@@ -14,6 +14,7 @@ use crate::grammar::server_line::past_line;
 use crate::limits::{HISTORY_MESSAGES_DEFAULT, HISTORY_MESSAGES_MAX, QUERY_NOTES_MAX};
 use crate::reads::batch::MessageBatch;
 use crate::reads::{MAX, before, next, successors};
+use crate::rules::OrRefused;
 use crate::{
     AccountId, Answer, Happening, HistoryPage, IdRange, MessageId, Millis, Name, Point, Refusal, Rendered, Storage,
 };
@@ -48,12 +49,9 @@ pub(crate) fn history<S: Storage>(
     page: HistoryPage<Point>,
     limit: usize,
     bytes_max: usize,
-) -> Result<Answer, S::Error> {
+) -> OrRefused<Answer, S> {
     let (mailbox, with) = match with {
-        Some(room) if room.is_room() => match my_room(storage, account, room)? {
-            Ok((room, _)) => (room.id, None),
-            Err(why) => return Ok(Answer::Refused(why)),
-        },
+        Some(room) if room.is_room() => (my_room(storage, account, room)?.0.id, None),
         with => (account, with),
     };
     let page = by_ids(storage, mailbox, with, page)?;
@@ -63,7 +61,7 @@ pub(crate) fn history<S: Storage>(
         None => Vec::new(),
     };
     let noted = if storage.steps() < ABOUT { ids.len() } else { 0 };
-    render(storage, account, Some(mailbox), &ids, noted, successors, bytes_max)
+    Ok(render(storage, account, Some(mailbox), &ids, noted, successors, bytes_max)?)
 }
 
 /// What is known about the messages comes first, and then as many of them as fit; the first one always does. `noted`: for so many, it

@@ -7,11 +7,10 @@ use super::{Op, Request};
 use crate::limits::{DELIVER_MESSAGES_MAX, ERASE_IDS_MAX};
 use crate::reads::batch::MessageBatch;
 use crate::reads::{MAX, before, next, successors};
-use crate::rules::retention::Noting;
-use crate::rules::{Application, OrRefused};
+use crate::rules::{Application, OrRefused, Refused};
 use crate::{
-    AccountId, Answer, Context, Effect, ErrCode, IdRange, Message, MessageId, MessageIds, Name, Outcome, Quota,
-    Rendered, Shown, Speaker, Storage, Text, split_field,
+    AccountId, Answer, Context, Delivery, Effect, ErrCode, IdRange, Message, MessageId, MessageIds, Name, Outcome,
+    Quota, Rendered, Shown, Speaker, Storage, Text, split_field,
 };
 
 pub(super) const SEND: Op = Op {
@@ -59,17 +58,10 @@ pub(crate) fn send<S: Storage>(
     to: &Name,
     text: &Text,
     context: &Context,
-    quota: &Quota,
     entry: &mut Application<'_>,
-) -> Result<Outcome, S::Error> {
-    let recipient = match recipient(storage, from.id, to, text, quota)? {
-        Ok(recipient) => recipient,
-        Err(why) => return Ok(Outcome::refused(why)),
-    };
-    let facts = match context.facts(storage, from, recipient)? {
-        Ok(facts) => facts,
-        Err(why) => return Ok(Outcome::refused(why)),
-    };
+) -> OrRefused<Outcome, S> {
+    let recipient = recipient(storage, from.id, to, text, entry.quota)?;
+    let facts = context.facts(storage, from, recipient)?;
     let (id, time) = (MessageId(entry.index), entry.time);
     for (reader, other, name) in [(from.id, recipient, to), (recipient, from.id, &from.name)] {
         // Of most names, there was only one account.
@@ -93,13 +85,11 @@ pub(crate) fn recipient<S: Storage>(
     text: &Text,
     quota: &Quota,
 ) -> OrRefused<AccountId, S> {
-    let Some(recipient) = storage.account_id(to)? else {
-        return Ok(Err(ErrCode::NoSuchUser));
-    };
+    let recipient = storage.account_id(to)?.ok_or(Refused(ErrCode::NoSuchUser))?;
     if has_blocked(storage, recipient, from)? || storage.is_suspended(recipient)? {
-        return Ok(Err(ErrCode::Forbidden));
+        return Err(Refused(ErrCode::Forbidden));
     }
-    Ok(if has_room(storage, recipient, text, quota)? { Ok(recipient) } else { Err(ErrCode::MailboxFull) })
+    if has_room(storage, recipient, text, quota)? { Ok(recipient) } else { Err(Refused(ErrCode::MailboxFull)) }
 }
 
 /// The messages that an `erase` removes.
@@ -119,17 +109,15 @@ pub(crate) fn find_all<S: Storage>(storage: &S, account: AccountId, ids: &Messag
             found.mine.push(*id);
             continue;
         }
-        let Some((room, sender)) = storage.said_in(*id)? else { return Ok(Err(ErrCode::NoSuchMessage)) };
-        if storage.member(room, account)?.is_none() {
-            return Ok(Err(ErrCode::NoSuchMessage));
-        }
+        let (room, sender) = storage.said_in(*id)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
+        storage.member(room, account)?.ok_or(Refused(ErrCode::NoSuchMessage))?;
         if sender != account && storage.room(room)?.is_none_or(|room| room.owner != Some(account)) {
-            return Ok(Err(ErrCode::Forbidden));
+            return Err(Refused(ErrCode::Forbidden));
         }
         found.said.push((room, *id));
     }
     found.said.sort_unstable();
-    Ok(Ok(found))
+    Ok(found)
 }
 
 pub(crate) fn erase<S: Storage>(
@@ -137,11 +125,8 @@ pub(crate) fn erase<S: Storage>(
     speaker: &Speaker,
     ids: &MessageIds,
     entry: &mut Application<'_>,
-) -> Result<Outcome, S::Error> {
-    let ToErase { mine, said } = match find_all(storage, speaker.id, ids)? {
-        Ok(found) => found,
-        Err(why) => return Ok(Outcome::refused(why)),
-    };
+) -> OrRefused<Outcome, S> {
+    let ToErase { mine, said } = find_all(storage, speaker.id, ids)?;
     for id in mine {
         storage.erase(speaker.id, id)?;
     }
@@ -162,19 +147,22 @@ fn has_room<S: Storage>(storage: &S, account: AccountId, text: &Text, quota: &Qu
     }
 }
 
-/// Marks messages in the ranges as delivered, up to `newest`. Does nothing for a deleted account.
+/// Marks messages in the ranges as delivered, up to `newest`. Does nothing for a deleted account. If a retention is in force, it
+/// records when they were delivered.
 pub(crate) fn mark<S: Storage>(
     storage: &mut S,
     account: AccountId,
     ranges: &[IdRange],
     newest: MessageId,
-    noting: &mut Noting,
+    entry: &mut Application<'_>,
 ) -> Result<(), S::Error> {
     for range in ranges {
         let range = IdRange { from: range.from, to: range.to.min(newest) };
-        if !range.is_empty() {
-            let messages = storage.mark_delivered(account, range)?;
-            noting.delivered(storage, account, range, messages)?;
+        let marked = if range.is_empty() { 0 } else { storage.mark_delivered(account, range)? };
+        if marked > 0 && entry.quota.retention.is_some() {
+            entry.deliveries += 1;
+            let delivery = Delivery { at: entry.index, n: entry.deliveries, time: entry.time, account, range };
+            storage.insert_delivery(&delivery)?;
         }
     }
     Ok(())

@@ -5,7 +5,7 @@ pub(crate) mod push;
 use super::arguments::WRONG;
 use super::{Op, Request};
 use crate::limits::TICKETS_PER_ACCOUNT_MAX;
-use crate::rules::OrRefused;
+use crate::rules::{OrRefused, Refused};
 use crate::{Account, AccountId, ErrCode, Name, Outcome, Speaker, Storage, TicketHash, split_field};
 
 pub(super) const TICKET: Op = Op {
@@ -43,7 +43,6 @@ pub(crate) fn change<S: Storage>(
 
 /// The account with this name and this ticket.
 pub(crate) fn by_ticket<S: Storage>(storage: &S, name: &Name, ticket: &TicketHash) -> OrRefused<Speaker, S> {
-    let Some(Account { id, name, .. }) = storage.account(name)? else { return Ok(Err(ErrCode::NoSuchUser)) };
-    let fits = storage.has_ticket(id, ticket)?;
-    Ok(if fits { Ok(Speaker { name, id }) } else { Err(ErrCode::WrongPassword) })
+    let Account { id, name, .. } = storage.account(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
+    if storage.has_ticket(id, ticket)? { Ok(Speaker { name, id }) } else { Err(Refused(ErrCode::WrongPassword)) }
 }

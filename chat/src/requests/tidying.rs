@@ -7,7 +7,7 @@ use std::fmt::{self, Write};
 
 use super::change::{Change, Rule};
 use super::choices::{ChoiceRequest, Choosing};
-use crate::rules::Application;
+use crate::rules::{Application, OrRefused, Refused};
 use crate::{AccountId, Choice, ErrCode, Name, Outcome, Quota, Refusal, Speaker, Storage, split_field};
 
 /// Stands before the request in the log.
@@ -56,29 +56,23 @@ impl Rule for Tidying {
         self.0.write(out)
     }
 
-    fn refused<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> Result<Option<ErrCode>, S::Error> {
-        let is_cured = |code: &ErrCode| Change::Choice(self.0.clone()).despite(*code).is_some();
-        let has_deleted = !self.deleted(storage, me)?.is_empty();
-        Ok(self.0.refused(storage, quota, me)?.filter(|code| !(has_deleted && is_cured(code))))
+    fn check<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> OrRefused<(), S> {
+        let is_cured = |code| Change::Choice(self.0.clone()).despite(code).is_some();
+        match self.0.check(storage, quota, me) {
+            Err(Refused(code)) if is_cured(code) && !self.deleted(storage, me)?.is_empty() => Ok(()),
+            checked => checked,
+        }
     }
 
-    fn apply<S: Storage>(
-        &self,
-        storage: &mut S,
-        quota: &Quota,
-        me: &Speaker,
-        entry: &mut Application<'_>,
-    ) -> Result<Outcome, S::Error> {
-        if let Some(why) = self.refused(storage, quota, me)? {
-            return Ok(Outcome::refused(why));
-        }
+    fn apply<S: Storage>(&self, storage: &mut S, me: &Speaker, entry: &mut Application<'_>) -> OrRefused<Outcome, S> {
+        self.check(storage, entry.quota, me)?;
         for about in self.deleted(storage, me)? {
             storage.set_choice(me.id, about, Choice::Blocked, false)?;
         }
-        match self.0.apply(storage, quota, me, entry)? {
+        match self.0.apply(storage, me, entry) {
             // The name has no account.
-            Outcome::Refused(_) if self.0.choosing == Choosing::Block(false) => Ok(Outcome::Noted),
-            outcome => Ok(outcome),
+            Err(Refused(_)) if self.0.choosing == Choosing::Block(false) => Ok(Outcome::Noted),
+            applied => applied,
         }
     }
 

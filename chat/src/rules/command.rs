@@ -30,8 +30,8 @@ use crate::fnv::Fnv1a;
 use crate::grammar::number;
 use crate::requests::about::{ABOUT, seen};
 use crate::requests::numbers::{ACK, CREATE, DELETE, ERASE, PASSWD, REPLY, SEND, TICKET};
-use crate::rules::OrRefused;
 use crate::rules::notices::Sign;
+use crate::rules::{OrRefused, Refused, catch_refusal};
 use crate::words::name::ALL;
 use crate::{
     AccountChange, AccountId, Change, Date, ErrCode, Fact, File, IdRange, Key, Mentions, MessageId, MessageIds, Millis,
@@ -76,20 +76,15 @@ impl Context {
     pub(crate) fn facts<S: Storage>(&self, storage: &S, me: &Speaker, to: AccountId) -> OrRefused<Vec<Fact>, S> {
         let Self { mentions, replies_to, file } = self;
         if storage.steps() < ABOUT || mentions.is_empty() && replies_to.is_none() && file.is_none() {
-            return Ok(Ok(Vec::new()));
+            return Ok(Vec::new());
         }
         let is_room = storage.room(to)?.is_some();
         let mut meant = Vec::new();
         if let Some(id) = replies_to {
-            let seen = match seen(storage, me.id, *id)? {
-                Ok(seen) => seen,
-                Err(why) => return Ok(Err(why)),
-            };
+            let seen = seen(storage, me.id, *id)?;
             // The message was found before the entry, and its chat can have ended since.
-            if seen.chat_of(storage, me.id)?.ok().map(|name| storage.account_id(&name)).transpose()?.flatten()
-                != Some(to)
-            {
-                return Ok(Err(if is_room { ErrCode::NoSuchRoom } else { ErrCode::NoSuchUser }));
+            if !catch_refusal(seen.chat_of(storage, me.id))?.is_ok_and(|(chat, _)| chat == to) {
+                return Err(Refused(if is_room { ErrCode::NoSuchRoom } else { ErrCode::NoSuchUser }));
             }
             meant.push(seen.from);
         }
@@ -111,7 +106,7 @@ impl Context {
                 facts.push(fact);
             }
         }
-        Ok(Ok(facts))
+        Ok(facts)
     }
 }
 

@@ -35,35 +35,6 @@ use crate::{
     AccountId, Date, Delivery, HistoryPage, IdRange, Message, MessageId, Millis, Outcome, Quota, Room, Storage,
 };
 
-/// Records the messages that an entry delivers, if a retention is in force.
-pub(crate) struct Noting {
-    at: u64,
-    time: Millis,
-    wanted: bool,
-    n: u64,
-}
-
-impl Noting {
-    pub(crate) fn new(index: u64, time: Millis, quota: &Quota) -> Self {
-        Self { at: index, time, wanted: quota.retention.is_some(), n: 0 }
-    }
-
-    /// Messages of the range were delivered.
-    pub(crate) fn delivered<S: Storage>(
-        &mut self,
-        storage: &mut S,
-        account: AccountId,
-        range: IdRange,
-        messages: u64,
-    ) -> Result<(), S::Error> {
-        if !self.wanted || messages == 0 {
-            return Ok(());
-        }
-        self.n += 1;
-        storage.insert_delivery(&Delivery { at: self.at, n: self.n, time: self.time, account, range })
-    }
-}
-
 impl Date {
     /// Limits the index to one that storages can hold (63 bits), and to entries before this one. The entry may contain
     /// any number.

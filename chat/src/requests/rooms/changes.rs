@@ -10,11 +10,11 @@ use crate::limits::{BROUGHT_ROOMS_MAX, EVENT_IDS_MAX, PART_ROOMS_MAX, TOPIC_BYTE
 use crate::requests::change::Rule;
 use crate::requests::choices;
 use crate::requests::numbers::{END, JOIN, LEAVE, SET};
-use crate::rules::{Application, ORIGINS, OrRefused};
+use crate::rules::{Application, ORIGINS, OrRefused, Refused, catch_refusal};
 use crate::words::room::{access_word, parse_access};
 use crate::{
-    AccountId, Choice, Context, Departure, Done, Effect, ErrCode, EventKind, Happening, HistoryPage, Level, Message,
-    MessageId, Name, Outcome, Quota, ReadMark, Refusal, Room, RoomChange, RoomMember, SOMEBODY, Speaker, Storage, Text,
+    AccountId, Choice, Context, Departure, Done, Effect, ErrCode, EventKind, HistoryPage, Level, Message, MessageId,
+    Name, Outcome, Quota, ReadMark, Refusal, Room, RoomChange, RoomMember, SOMEBODY, Speaker, Storage, Text,
     split_field,
 };
 
@@ -78,21 +78,13 @@ impl Rule for RoomRequest {
         }
     }
 
-    fn refused<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> Result<Option<ErrCode>, S::Error> {
-        Ok(plan(storage, quota, me, &self.room, &self.change)?.err())
+    fn check<S: Storage>(&self, storage: &S, quota: &Quota, me: &Speaker) -> OrRefused<(), S> {
+        plan(storage, quota, me, &self.room, &self.change).map(drop)
     }
 
-    fn apply<S: Storage>(
-        &self,
-        storage: &mut S,
-        quota: &Quota,
-        me: &Speaker,
-        entry: &mut Application<'_>,
-    ) -> Result<Outcome, S::Error> {
-        match plan(storage, quota, me, &self.room, &self.change)? {
-            Ok(plan) => entry.change(storage, me, &self.room, plan),
-            Err(why) => Ok(Outcome::refused(why)),
-        }
+    fn apply<S: Storage>(&self, storage: &mut S, me: &Speaker, entry: &mut Application<'_>) -> OrRefused<Outcome, S> {
+        let plan = plan(storage, entry.quota, me, &self.room, &self.change)?;
+        Ok(entry.change(storage, me, plan)?)
     }
 
     fn refusal(&self, code: ErrCode) -> Refusal {
@@ -143,7 +135,7 @@ impl Rule for RoomRequest {
 /// The plan for a request that is not refused.
 enum Plan {
     /// Create the room.
-    Make,
+    Make(Name),
     /// Add the account. If it is not the speaker, the speaker adds it.
     Enter(Room, Speaker),
     /// The account is a member already.
@@ -155,7 +147,7 @@ enum Plan {
     /// Let the next member own the room.
     Offer(Room),
     /// Set which messages alert members that have not chosen.
-    Notify(Level),
+    Notify(Room, Level),
     End(Room),
 }
 
@@ -164,87 +156,84 @@ fn plan<S: Storage>(storage: &S, quota: &Quota, me: &Speaker, name: &Name, chang
     if let RoomChange::Join(None) = change {
         return join(storage, quota, me, name);
     }
-    let (room, mine) = match my_room(storage, me.id, name)? {
-        Ok(found) => found,
-        Err(why) => return Ok(Err(why)),
-    };
+    let (room, mine) = my_room(storage, me.id, name)?;
     let owns = room.owner == Some(me.id);
     Ok(match change {
-        RoomChange::Join(Some(name)) => match storage.account_id(name)? {
-            None => Err(ErrCode::NoSuchUser),
-            Some(id) if storage.member(room.id, id)?.is_some() => Ok(Plan::Stay(room)),
-            Some(id) if choices::has_blocked(storage, id, me.id)? => Err(ErrCode::Forbidden),
-            Some(id) => {
-                let who = Speaker { name: name.clone(), id };
-                may_add(storage, quota, &room, me, &who)?.map(|()| Plan::Enter(room, who))
-            }
-        },
+        RoomChange::Join(Some(name)) => add(storage, quota, room, me, name)?,
         RoomChange::Leave(name) if name.as_ref().is_none_or(|name| *name == me.name) => {
-            // Nobody could enter the room again.
-            if !room.open && room.members == 1 { Err(ErrCode::Forbidden) } else { Ok(Plan::Leave(room, mine)) }
+            // No account could enter the room again.
+            if !room.open && room.members == 1 {
+                return Err(Refused(ErrCode::Forbidden));
+            }
+            Plan::Leave(room, mine)
         }
-        _ if !owns => Err(ErrCode::Forbidden),
+        _ if !owns => return Err(Refused(ErrCode::Forbidden)),
         RoomChange::Join(None) | RoomChange::Leave(None) => unreachable!("handled above"),
-        RoomChange::Leave(Some(name)) => other_member(storage, &room, name)?.map(|member| Plan::Leave(room, member)),
+        RoomChange::Leave(Some(name)) => other_member(storage, &room, name).map(|member| Plan::Leave(room, member))?,
         RoomChange::Topic(topic) => {
             let value = topic.as_ref().map_or("", Text::as_str).to_owned();
-            Ok(Plan::Set(Room { topic: topic.clone(), ..room }, EventKind::Topic, value))
+            Plan::Set(Room { topic: topic.clone(), ..room }, EventKind::Topic, value)
         }
-        RoomChange::Open(open) => {
-            Ok(Plan::Set(Room { open: *open, ..room }, EventKind::Access, access_word(*open).to_owned()))
+        RoomChange::Open(open) => Plan::Set(Room { open: *open, ..room }, EventKind::Access, access_word(*open).into()),
+        RoomChange::Owner(name) => {
+            let owner = Some(other_member(storage, &room, name)?.account);
+            Plan::Set(Room { owner, ..room }, EventKind::Owner, name.as_str().to_owned())
         }
-        RoomChange::Owner(name) => other_member(storage, &room, name)?.map(|member| {
-            Plan::Set(Room { owner: Some(member.account), ..room }, EventKind::Owner, name.as_str().to_owned())
-        }),
-        RoomChange::Offer => Ok(Plan::Offer(room)),
-        RoomChange::Notify(level) => Ok(Plan::Notify(*level)),
-        RoomChange::End => Ok(Plan::End(room)),
+        RoomChange::Offer => Plan::Offer(room),
+        RoomChange::Notify(level) => Plan::Notify(room, *level),
+        RoomChange::End => Plan::End(room),
     })
 }
 
 fn join<S: Storage>(storage: &S, quota: &Quota, me: &Speaker, name: &Name) -> OrRefused<Plan, S> {
-    let Some(room) = room(storage, name)? else {
-        return Ok(if name.may_be_new().is_err() {
-            Err(ErrCode::BadName)
-        } else if storage.rooms_count()? >= quota.rooms.unwrap_or(u64::MAX) {
-            Err(ErrCode::TooMany)
-        } else {
-            has_room_for_another(storage, quota, me.id, None)?.map(|()| Plan::Make)
-        });
+    let Ok(room) = catch_refusal(room(storage, name))? else {
+        name.may_be_new().map_err(|_| Refused(ErrCode::BadName))?;
+        if storage.rooms_count()? >= quota.rooms.unwrap_or(u64::MAX) {
+            return Err(Refused(ErrCode::TooMany));
+        }
+        return has_room_for_another(storage, quota, me.id, None).map(|()| Plan::Make(name.clone()));
     };
     if storage.member(room.id, me.id)?.is_some() {
-        return Ok(Ok(Plan::Stay(room)));
+        return Ok(Plan::Stay(room));
     }
     if !room.open {
-        return Ok(Err(ErrCode::Forbidden));
+        return Err(Refused(ErrCode::Forbidden));
     }
-    Ok(may_enter(storage, quota, &room, me, None)?.map(|()| Plan::Enter(room, me.clone())))
+    enter(storage, quota, room, me.clone(), None)
 }
 
-/// Whether `by` may add the account. One that has left is not added again by the same member, and one that the owner
+/// The member `by` adds an account. One that has left is not added again by the same member, and one that the owner
 /// removed from a closed room is brought back by the owner alone.
-fn may_add<S: Storage>(storage: &S, quota: &Quota, room: &Room, by: &Speaker, who: &Speaker) -> OrRefused<(), S> {
+fn add<S: Storage>(storage: &S, quota: &Quota, room: Room, by: &Speaker, name: &Name) -> OrRefused<Plan, S> {
+    let id = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
+    if storage.member(room.id, id)?.is_some() {
+        return Ok(Plan::Stay(room));
+    }
+    if choices::has_blocked(storage, id, by.id)? {
+        return Err(Refused(ErrCode::Forbidden));
+    }
     if storage.steps() >= ORIGINS {
-        let departure = |brought| Departure { room: room.id, account: who.id, brought };
+        let departure = |brought| Departure { room: room.id, account: id, brought };
         let was_removed = !room.open && room.owner != Some(by.id) && storage.has_departure(&departure(None))?;
         if was_removed || storage.has_departure(&departure(Some(by.id)))? {
-            return Ok(Err(ErrCode::Forbidden));
+            return Err(Refused(ErrCode::Forbidden));
         }
     }
-    may_enter(storage, quota, room, who, Some(by.id))
+    enter(storage, quota, room, Speaker { name: name.clone(), id }, Some(by.id))
 }
 
-fn may_enter<S: Storage>(
+/// Checks the limits of the room and of the account. `by`: the member that adds it.
+fn enter<S: Storage>(
     storage: &S,
     quota: &Quota,
-    room: &Room,
-    who: &Speaker,
-    brought: Option<AccountId>,
-) -> OrRefused<(), S> {
+    room: Room,
+    who: Speaker,
+    by: Option<AccountId>,
+) -> OrRefused<Plan, S> {
     if quota.room_members.is_some_and(|max| room.members >= max) {
-        return Ok(Err(ErrCode::TooMany));
+        return Err(Refused(ErrCode::TooMany));
     }
-    has_room_for_another(storage, quota, who.id, brought)
+    has_room_for_another(storage, quota, who.id, by).map(|()| Plan::Enter(room, who))
 }
 
 /// Whether the account may be in one more room. What others do must not keep it out of the rooms that it joins itself, and
@@ -256,7 +245,7 @@ fn has_room_for_another<S: Storage>(
     brought: Option<AccountId>,
 ) -> OrRefused<(), S> {
     if quota.account_rooms.is_none() && brought.is_none() {
-        return Ok(Ok(()));
+        return Ok(());
     }
     let rooms = storage.rooms_of(account, usize::MAX)?;
     let count =
@@ -269,44 +258,22 @@ fn has_room_for_another<S: Storage>(
         None => (rooms.len() - by_others + storage.deserted(account, usize::MAX)?.len(), 0),
     };
     let is_full = quota.account_rooms.is_some_and(|max| all as u64 >= max);
-    Ok(if is_full || by_this_one >= BROUGHT_ROOMS_MAX { Err(ErrCode::TooMany) } else { Ok(()) })
+    if is_full || by_this_one >= BROUGHT_ROOMS_MAX { Err(Refused(ErrCode::TooMany)) } else { Ok(()) }
 }
 
 fn other_member<S: Storage>(storage: &S, room: &Room, name: &Name) -> OrRefused<RoomMember, S> {
-    let Some(id) = storage.account_id(name)? else { return Ok(Err(ErrCode::NoSuchUser)) };
-    Ok(storage.member(room.id, id)?.ok_or(ErrCode::NotAMember))
+    let id = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
+    storage.member(room.id, id)?.ok_or(Refused(ErrCode::NotAMember))
 }
 
 impl Application<'_> {
-    fn event(&self, room: &Room, what: EventKind, by: &Name, value: impl Into<String>) -> Happening {
-        let (at, time) = (MessageId(self.index), self.time);
-        Happening { at, chat: room.name.clone(), time, what, by: by.clone(), value: value.into() }
-    }
-
     /// Carries out a plan.
-    fn change<S: Storage>(
-        &mut self,
-        storage: &mut S,
-        me: &Speaker,
-        name: &Name,
-        plan: Plan,
-    ) -> Result<Outcome, S::Error> {
+    fn change<S: Storage>(&mut self, storage: &mut S, me: &Speaker, plan: Plan) -> Result<Outcome, S::Error> {
         Ok(match plan {
-            Plan::Make => {
-                let (id, nothing) = (AccountId(self.index), MessageId(0));
-                let (topic, owner, members) = (None, None, 0);
+            Plan::Make(name) => {
+                let (id, newest, oldest) = (AccountId(self.index), MessageId(0), MessageId(0));
                 let maker = (storage.steps() >= ORIGINS).then_some(me.id);
-                let room = Room {
-                    id,
-                    name: name.clone(),
-                    topic,
-                    open: true,
-                    owner,
-                    maker,
-                    members,
-                    newest: nothing,
-                    oldest: nothing,
-                };
+                let room = Room { id, name, topic: None, open: true, owner: None, maker, members: 0, newest, oldest };
                 storage.insert_room(&room)?;
                 self.enter(storage, me, room, me)?
             }
@@ -321,15 +288,15 @@ impl Application<'_> {
                     take_offer(storage, &room)?;
                 }
                 storage.set_room(&room)?;
-                self.effects.push(Effect::Event(self.event(&room, what, &me.name, value)));
+                self.effects.push(Effect::Event(self.event(&room.name, what, &me.name, value)));
                 Outcome::RoomSet
             }
             Plan::Offer(room) => {
                 storage.set_choice(room.id, room.id, Choice::Offered, true)?;
                 Outcome::RoomSet
             }
-            Plan::Notify(level) => {
-                choices::set_default(storage, self, &me.name, name, level)?;
+            Plan::Notify(room, level) => {
+                choices::set_default(storage, self, &me.name, &room, level)?;
                 Outcome::RoomSet
             }
             Plan::End(room) => self.end(storage, &me.name, &room)?,
@@ -338,7 +305,7 @@ impl Application<'_> {
 
     pub fn end<S: Storage>(&mut self, storage: &mut S, by: &Name, room: &Room) -> Result<Outcome, S::Error> {
         storage.remove_room(room)?;
-        self.effects.push(Effect::Ended(self.event(room, EventKind::Ended, by, "")));
+        self.effects.push(Effect::Ended(self.event(&room.name, EventKind::Ended, by, "")));
         Ok(Outcome::RoomEnded)
     }
 
@@ -361,10 +328,10 @@ impl Application<'_> {
         room.owner = room.owner.or(Some(who.id));
         storage.set_room(&room)?;
         let event =
-            self.event(&room, EventKind::Joined, &by.name, if brought.is_some() { who.name.as_str() } else { "" });
+            self.event(&room.name, EventKind::Joined, &by.name, if brought.is_some() { who.name.as_str() } else { "" });
         self.effects.push(Effect::Joined { account, event });
         if let Some(giver) = giver.map(|giver| storage.name_of(giver)).transpose()?.flatten() {
-            self.effects.push(Effect::Event(self.event(&room, EventKind::Owner, &giver, who.name.as_str())));
+            self.effects.push(Effect::Event(self.event(&room.name, EventKind::Owner, &giver, who.name.as_str())));
         }
         Ok(Outcome::Joined(room.members))
     }
@@ -380,9 +347,9 @@ impl Application<'_> {
     ) -> Result<(), S::Error> {
         let leaves = *by == member.name;
         let event = if leaves {
-            self.event(&room, EventKind::Left, by, "")
+            self.event(&room.name, EventKind::Left, by, "")
         } else {
-            self.event(&room, EventKind::Removed, by, member.name.as_str())
+            self.event(&room.name, EventKind::Removed, by, member.name.as_str())
         };
         self.effects.push(Effect::Left { account: member.account, event });
         storage.remove_member(room.id, member)?;
@@ -403,7 +370,8 @@ impl Application<'_> {
                 room.maker = Some(member.account);
             }
             if let Some(next) = next {
-                self.effects.push(Effect::Event(self.event(&room, EventKind::Owner, &member.name, next.name.as_str())));
+                let event = self.event(&room.name, EventKind::Owner, &member.name, next.name.as_str());
+                self.effects.push(Effect::Event(event));
             }
         }
         storage.set_room(&room)
@@ -443,16 +411,10 @@ impl Application<'_> {
         to: &Name,
         text: &Text,
         context: &Context,
-    ) -> Result<Outcome, S::Error> {
+    ) -> OrRefused<Outcome, S> {
         let (id, time) = (MessageId(self.index), self.time);
-        let mut room = match my_room(storage, me.id, to)? {
-            Ok((room, _)) => room,
-            Err(why) => return Ok(Outcome::refused(why)),
-        };
-        let facts = match context.facts(storage, me, room.id)? {
-            Ok(facts) => facts,
-            Err(why) => return Ok(Outcome::refused(why)),
-        };
+        let (mut room, _) = my_room(storage, me.id, to)?;
+        let facts = context.facts(storage, me, room.id)?;
         storage.insert_room_message(id, me.id, room.id, time, text)?;
         facts.iter().try_for_each(|fact| storage.set_fact(id, fact, true))?;
         room.newest = id;
@@ -479,7 +441,7 @@ impl Application<'_> {
             storage.set_room(&room)?;
             for some in ids.chunks(EVENT_IDS_MAX) {
                 let ids: Vec<String> = some.iter().map(ToString::to_string).collect();
-                self.effects.push(Effect::Event(self.event(&room, EventKind::Erased, by, ids.join(","))));
+                self.effects.push(Effect::Event(self.event(&room.name, EventKind::Erased, by, ids.join(","))));
             }
         }
         Ok(())
@@ -505,8 +467,7 @@ impl Application<'_> {
             }
             storage.set_read(account, chat, up_to)?;
         }
-        let (at, value) = (MessageId(self.index), up_to.to_string());
-        let event = Happening { at, chat: name, time: self.time, what: EventKind::Read, by, value };
+        let event = self.event(&name, EventKind::Read, &by, up_to.to_string());
         self.effects.push(Effect::Read { mark: ReadMark { account, chat, up_to }, event });
         Ok(())
     }

@@ -4,10 +4,11 @@ use super::arguments::{WRONG, given, page};
 use super::change::Change;
 use super::{Op, Request};
 use crate::limits::TOPIC_BYTES_MAX;
-use crate::rules::OrRefused;
+use crate::rules::{OrRefused, Refused};
 use crate::words::room::parse_access;
 use crate::{
-    AccountId, ErrCode, Level, Name, Refusal, Room, RoomChange, RoomMember, ServerLine, Storage, Text, split_field,
+    AccountId, Answer, ErrCode, Level, Name, Refusal, Room, RoomChange, RoomMember, ServerLine, Storage, Text,
+    split_field,
 };
 use changes::RoomRequest;
 
@@ -151,16 +152,14 @@ pub(crate) fn rooms<S: Storage>(
 
 /// The room with this name, if the account is a member.
 pub(crate) fn my_room<S: Storage>(storage: &S, account: AccountId, name: &Name) -> OrRefused<(Room, RoomMember), S> {
-    let Some(room) = room(storage, name)? else { return Ok(Err(ErrCode::NoSuchRoom)) };
-    Ok(storage.member(room.id, account)?.map(|me| (room, me)).ok_or(ErrCode::NotAMember))
+    let room = room(storage, name)?;
+    storage.member(room.id, account)?.map(|me| (room, me)).ok_or(Refused(ErrCode::NotAMember))
 }
 
 /// The room with this name, unless it was deleted.
-pub(crate) fn room<S: Storage>(storage: &S, name: &Name) -> Result<Option<Room>, S::Error> {
-    match storage.account_id(name)? {
-        Some(id) => storage.room(id),
-        None => Ok(None),
-    }
+pub(crate) fn room<S: Storage>(storage: &S, name: &Name) -> OrRefused<Room, S> {
+    let id = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchRoom))?;
+    storage.room(id)?.ok_or(Refused(ErrCode::NoSuchRoom))
 }
 
 /// A page of members, with the owner first, and the number of all members.
@@ -170,10 +169,10 @@ pub(crate) fn members<S: Storage>(
     name: &Name,
     after: Option<&Name>,
     limit: usize,
-) -> OrRefused<(Vec<MemberShown>, u64), S> {
-    let Some(room) = room(storage, name)? else { return Ok(Err(ErrCode::NoSuchRoom)) };
+) -> OrRefused<Answer, S> {
+    let room = room(storage, name)?;
     if !room.open && storage.member(room.id, account)?.is_none() {
-        return Ok(Err(ErrCode::NotAMember));
+        return Err(Refused(ErrCode::NotAMember));
     }
     let owner = match room.owner {
         Some(owner) => storage.member(room.id, owner)?,
@@ -187,5 +186,5 @@ pub(crate) fn members<S: Storage>(
     let others = storage.members(room.id, after, limit.saturating_add(1))?;
     page.extend(others.into_iter().filter(|member| room.owner != Some(member.account)).map(shown(false)));
     page.truncate(limit);
-    Ok(Ok((page, room.members)))
+    Ok(Answer::Members { members: page, all: room.members })
 }

@@ -12,7 +12,7 @@ use crate::requests::arguments::WRONG;
 use crate::requests::change::Rule;
 use crate::requests::numbers::PUSH as PUSHES;
 use crate::requests::{Op, Request};
-use crate::rules::Application;
+use crate::rules::{Application, OrRefused, Refused};
 use crate::{
     AccountId, Answer, Device, Effect, ErrCode, MessageId, Name, Outcome, PushKey, Quota, Refusal, Speaker, Storage,
     Subscribed, Subscription, SubscriptionId, TicketHash, split_field,
@@ -76,21 +76,13 @@ impl Rule for PushChange {
         }
     }
 
-    fn refused<S: Storage>(&self, storage: &S, _: &Quota, me: &Speaker) -> Result<Option<ErrCode>, S::Error> {
-        let Self::Login(ticket, Some(_)) = self else { return Ok(None) };
-        Ok((!storage.has_ticket(me.id, ticket)?).then_some(ErrCode::Forbidden))
+    fn check<S: Storage>(&self, storage: &S, _: &Quota, me: &Speaker) -> OrRefused<(), S> {
+        let Self::Login(ticket, Some(_)) = self else { return Ok(()) };
+        if storage.has_ticket(me.id, ticket)? { Ok(()) } else { Err(Refused(ErrCode::Forbidden)) }
     }
 
-    fn apply<S: Storage>(
-        &self,
-        storage: &mut S,
-        quota: &Quota,
-        me: &Speaker,
-        entry: &mut Application<'_>,
-    ) -> Result<Outcome, S::Error> {
-        if let Some(why) = self.refused(storage, quota, me)? {
-            return Ok(Outcome::refused(why));
-        }
+    fn apply<S: Storage>(&self, storage: &mut S, me: &Speaker, entry: &mut Application<'_>) -> OrRefused<Outcome, S> {
+        self.check(storage, entry.quota, me)?;
         match self {
             Self::Key(key) if storage.push_key()?.is_none() => storage.set_push_key(key)?,
             Self::Key(_) => {}

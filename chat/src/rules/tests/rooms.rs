@@ -38,8 +38,7 @@ fn told(world: &World) -> Vec<String> {
 }
 
 fn room(world: &World, name: &str) -> Option<Room> {
-    let Ok(room) = crate::requests::rooms::room(&world.state, &Name::from_stored(name));
-    room
+    crate::requests::rooms::room(&world.state, &Name::from_stored(name)).ok()
 }
 
 fn speaker(name: &str, id: u64) -> Speaker {
