@@ -3,17 +3,15 @@
 //! Each code is an enum variant inside the program and becomes its token only at the edge. A token that a later
 //! version adds is kept as [`Code::Later`], so that an older client still knows a final line when it sees one.
 
-use std::fmt;
-
-/// Declares one enum of codes with its tokens, so that variant and token cannot drift apart.
-macro_rules! codes {
+/// Declares an enum with the token of each variant, so that the two cannot drift apart.
+macro_rules! tokens {
     ($(#[$doc:meta])* $name:ident { $($(#[$variant_doc:meta])* $variant:ident = $token:literal,)+ }) => {
         $(#[$doc])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum $name { $($(#[$variant_doc])* $variant,)+ }
 
         impl $name {
-            /// Every code, in the order of the protocol page.
+            /// Every variant, in the order of the declaration.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
 
             /// The exact token on the wire.
@@ -21,17 +19,25 @@ macro_rules! codes {
                 match self { $(Self::$variant => $token,)+ }
             }
 
-            /// The code of a token; `None` for one that this version does not know.
+            /// The variant of a token; `None` for one that this version does not know.
             pub fn from_token(token: &str) -> Option<Self> {
                 match token { $($token => Some(Self::$variant),)+ _ => None }
             }
         }
 
-        impl fmt::Display for $name {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        impl ::std::fmt::Display for $name {
+            fn fmt(&self, f: &mut ::std::fmt::Formatter<'_>) -> ::std::fmt::Result {
                 f.write_str(self.as_str())
             }
         }
+    };
+}
+pub(crate) use tokens;
+
+/// The same for codes, which a line can also have from a later version.
+macro_rules! codes {
+    ($(#[$doc:meta])* $name:ident $variants:tt) => {
+        tokens! { $(#[$doc])* $name $variants }
 
         impl From<$name> for Code<'_, $name> {
             fn from(code: $name) -> Self {

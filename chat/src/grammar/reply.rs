@@ -8,6 +8,7 @@ use std::fmt::{self, Write};
 
 use bytes::BytesMut;
 
+use super::code::tokens;
 use super::control::write_escaped;
 use super::field::lines;
 use crate::limits::HUMAN_TEXT_BYTES_MAX;
@@ -92,33 +93,17 @@ pub enum Done<'a> {
     Later(&'a str),
 }
 
-/// The role of a replica in its cluster, as `status` prints it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Role {
-    /// Orders the entries.
-    Leader,
-    /// A voter that follows the leader.
-    Follower,
-    /// A voter that asks for votes.
-    Candidate,
-    /// Is catching up, and does not vote.
-    Learner,
-}
-
-impl Role {
-    /// The exact word on the wire.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Role::Leader => "leader",
-            Role::Follower => "follower",
-            Role::Candidate => "candidate",
-            Role::Learner => "learner",
-        }
-    }
-
-    /// The role that the word names.
-    pub fn from_word(word: &str) -> Option<Self> {
-        [Role::Leader, Role::Follower, Role::Candidate, Role::Learner].into_iter().find(|role| role.as_str() == word)
+tokens! {
+    /// The role of a replica in its cluster, as `status` prints it.
+    Role {
+        /// Orders the entries.
+        Leader = "leader",
+        /// A voter that follows the leader.
+        Follower = "follower",
+        /// A voter that asks for votes.
+        Candidate = "candidate",
+        /// Is catching up, and does not vote.
+        Learner = "learner",
     }
 }
 

@@ -128,7 +128,7 @@ impl<'a> Field<'a> for ReplicaLine<'a> {
     }
 
     fn read(from: &mut Fields<'a>) -> Option<Self> {
-        let (id, role, address) = (u64::read(from)?, Role::from_word(from.word()?)?, from.word()?);
+        let (id, role, address) = (u64::read(from)?, Role::from_token(from.word()?)?, from.word()?);
         let up = match from.word()? {
             "up" => true,
             "down" => false,

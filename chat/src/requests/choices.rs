@@ -25,7 +25,7 @@ pub(super) const NOTIFY: Op = Op {
         let Some(args) = given(args) else { return Ok(Request::Levels) };
         let (chat, word) = split_field(args).ok_or(WRONG)?;
         let word = word.to_ascii_lowercase();
-        let level = if word == DEFAULT { None } else { Some(Level::from_word(&word).ok_or(WRONG)?) };
+        let level = if word == DEFAULT { None } else { Some(Level::from_token(&word).ok_or(WRONG)?) };
         Ok(chosen(Name::fold_either(chat)?, Choosing::Level(level)))
     },
 };
@@ -136,7 +136,7 @@ impl Rule for ChoiceRequest {
         let (about, choosing) = match op {
             NOTIFIES => {
                 let (chat, word) = split_field(args)?;
-                (chat, Choosing::Level(if word == DEFAULT { None } else { Some(Level::from_word(word)?) }))
+                (chat, Choosing::Level(if word == DEFAULT { None } else { Some(Level::from_token(word)?) }))
             }
             BLOCKS => (args, Choosing::Block(true)),
             UNBLOCKS => (args, Choosing::Block(false)),

@@ -148,16 +148,8 @@ pub enum Command {
 impl fmt::Display for Command {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Command::Send { speaker, key, context, .. } => {
-                write!(f, "{speaker}|")?;
-                if let Some(key) = key {
-                    write!(f, "@{key}|")?;
-                }
-                if !context.mentions.is_empty() {
-                    write!(f, "{MENTIONS}{}|", context.mentions)?;
-                }
-            }
-            Command::Erase { speaker, key, .. }
+            Command::Send { speaker, key, .. }
+            | Command::Erase { speaker, key, .. }
             | Command::Change { speaker, key, .. }
             | Command::Ack { speaker, key, .. } => {
                 write!(f, "{speaker}|")?;
@@ -182,21 +174,22 @@ impl fmt::Display for Command {
                 f.write_char('|')?;
             }
         }
-        match self {
+        if let Command::Send { to, text, context: Context { mentions, replies_to, file }, .. } = self {
+            if !mentions.is_empty() {
+                write!(f, "{MENTIONS}{mentions}|")?;
+            }
             // The leader looks for the recipient, as in a `send`.
-            Command::Send { to, text, context: Context { replies_to: Some(id), file, .. }, .. } => {
+            if let Some(id) = replies_to {
                 write_file(file.as_deref(), f)?;
                 return write!(f, "{REPLY}|{to}|{id}|{text}");
             }
-            _ => self.write_request(f)?,
         }
-        match self {
-            Command::Ack { ranges, .. } => {
-                f.write_char('|')?;
-                write_ranges(f, ranges)
-            }
-            _ => Ok(()),
+        self.write_request(f)?;
+        if let Command::Ack { ranges, .. } = self {
+            f.write_char('|')?;
+            write_ranges(f, ranges)?;
         }
+        Ok(())
     }
 }
 
@@ -207,39 +200,15 @@ impl Command {
         if speaker.is_empty() {
             return Self::parse_speechless(request);
         }
-        let (key, request) = match request.strip_prefix('@') {
-            Some(keyed) => {
-                let (key, request) = split_field(keyed)?;
-                (Some(Key::new(key).ok()?), request)
-            }
-            None => (None, request),
-        };
+        let (key, request) = marked(request, '@', |key| Key::new(key).ok())?;
         if speaker == OPERATOR_WORD {
             let (name, change) = AccountChange::parse(request)?;
             return Some(Command::Operator { key: key?, name, change });
         }
         let speaker = Speaker::parse(speaker)?;
-        let (under, request) = match request.strip_prefix(UNDER) {
-            Some(marked) => {
-                let (mark, request) = split_field(marked)?;
-                (Some(PasswordMark::parse(mark)?), request)
-            }
-            None => (None, request),
-        };
-        let (mentions, request) = match request.strip_prefix(MENTIONS) {
-            Some(mentioning) => {
-                let (names, request) = split_field(mentioning)?;
-                (Mentions::parse(names)?, request)
-            }
-            None => (Mentions::default(), request),
-        };
-        let (file, request) = match request.strip_prefix(FILE) {
-            Some(with_file) => {
-                let (file, request) = split_field(with_file)?;
-                (Some(Box::new(File::parse(file)?)), request)
-            }
-            None => (None, request),
-        };
+        let (under, request) = marked(request, UNDER, PasswordMark::parse)?;
+        let (mentions, request) = marked(request, MENTIONS, Mentions::parse)?;
+        let (file, request) = marked(request, FILE, |file| File::parse(file).map(Box::new))?;
         let (op, args) = split_field(request).unwrap_or((request, ""));
         Some(match (op, key) {
             (DELETE, None) if request == op => Command::Delete { speaker, under },
@@ -258,9 +227,10 @@ impl Command {
                     _ => (None, text),
                 };
                 let (to, text) = (Name::either_from_log(to).ok()?, Text::new(text).ok()?);
-                Command::Send { speaker, key, to, text, context: Context { mentions, replies_to, file } }
+                let context = Context { mentions: mentions.unwrap_or_default(), replies_to, file };
+                Command::Send { speaker, key, to, text, context }
             }
-            _ if !mentions.is_empty() || file.is_some() => return None,
+            _ if mentions.is_some() || file.is_some() => return None,
             (ERASE, key) => Command::Erase { speaker, key, ids: parse_ids(args)? },
             (ACK, key) => {
                 let (id, ranges) = split_field(args)?;
@@ -287,7 +257,7 @@ impl Command {
             }
             "expire" => Command::Expire(Date { time: Millis(number::parse(first)?), upto: number::parse(second?)? }),
             "pushed" => Command::Pushed(Pushed(parse_pairs(args, SubscriptionId, MessageId)?)),
-            _ => Command::Notice { sign: Sign::from_word(op)?, accounts: parse_pairs(args, AccountId, identity)? },
+            _ => Command::Notice { sign: Sign::from_token(op)?, accounts: parse_pairs(args, AccountId, identity)? },
         })
     }
 
@@ -408,6 +378,13 @@ impl Command {
             Command::Expire(Date { time, upto }) => write!(out, "expire|{}|{upto}", time.0),
         }
     }
+}
+
+/// Reads the first field if it begins with `mark`, and returns the text behind it. `None`: the field is there, and cannot be read.
+fn marked<T>(request: &str, mark: char, read: impl FnOnce(&str) -> Option<T>) -> Option<(Option<T>, &str)> {
+    let Some(marked) = request.strip_prefix(mark) else { return Some((None, request)) };
+    let (field, rest) = split_field(marked)?;
+    Some((Some(read(field)?), rest))
 }
 
 fn write_file(file: Option<&File>, out: &mut impl Write) -> fmt::Result {

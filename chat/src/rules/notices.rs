@@ -1,31 +1,23 @@
 //! What replicas notice about accounts, and tell all others: logins, and which accounts were away when a program was run for them.
 
+use crate::grammar::code::tokens;
 use crate::rules::{Application, Effect};
 use crate::{AccountId, MessageId, Notice, Storage};
 
-/// What a replica has noticed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sign {
-    /// A login. The number is its time, in Unix milliseconds.
-    Login,
-    /// A program was run for the account, because it is away: see `reads/away.rs`. The number is the newest message that it was told of.
-    Called,
-    /// The account has read or written something after that. The number means nothing.
-    Back,
+tokens! {
+    /// What a replica has noticed about an account. The log has the token, and a number for each account.
+    Sign {
+        /// A login. The number is its time, in Unix milliseconds.
+        Login = "login",
+        /// A program was run for the account, because it is away: see `reads/away.rs`. The number is the newest message that the
+        /// program was given.
+        Called = "called",
+        /// The account has read or written something after that. The number means nothing.
+        Back = "back",
+    }
 }
 
-const WORDS: [(Sign, &str); 3] = [(Sign::Login, "login"), (Sign::Called, "called"), (Sign::Back, "back")];
-
 impl Sign {
-    /// The word in the log.
-    pub fn as_str(self) -> &'static str {
-        WORDS[self as usize].1
-    }
-
-    pub(crate) fn from_word(word: &str) -> Option<Self> {
-        WORDS.into_iter().find(|(_, known)| *known == word).map(|(sign, _)| sign)
-    }
-
     pub(crate) fn apply<S: Storage>(
         self,
         storage: &mut S,

@@ -84,7 +84,7 @@ impl Outcome {
             ("ok", "parting", None) => Outcome::Parting,
             ("ok", "erased", _) => Outcome::Erased(number()?),
             ("ok", "noted", None) => Outcome::Noted,
-            ("ok", "level", Some(word)) => Outcome::Level(Level::from_word(word)?),
+            ("ok", "level", Some(word)) => Outcome::Level(Level::from_token(word)?),
             ("ok", "passwd", None) => Outcome::PasswordSet,
             ("ok", "ticket", None) => Outcome::Ticket,
             ("ok", "acked", _) => Outcome::Acked(MessageId(number()?)),

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::grammar::code::tokens;
 use crate::grammar::control::has_control;
 use crate::limits::REACTION_BYTES_MAX;
 use crate::{AccountId, ErrCode, File, MessageId, Millis, Refusal};
@@ -132,29 +133,15 @@ impl fmt::Display for Reaction {
     }
 }
 
-/// Which messages of a chat alert an account.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Level {
-    /// All of them.
-    All,
-    /// Those that mention it.
-    Mentioned,
-    /// None.
-    Nothing,
-}
-
-impl Level {
-    const WORDS: [(Level, &'static str); 3] =
-        [(Level::All, "all"), (Level::Mentioned, "mentioned"), (Level::Nothing, "nothing")];
-
-    /// The exact word on the wire.
-    pub fn as_str(self) -> &'static str {
-        Self::WORDS[self as usize].1
-    }
-
-    /// The level that the word names.
-    pub fn from_word(word: &str) -> Option<Self> {
-        Self::WORDS.into_iter().find(|(_, known)| *known == word).map(|(level, _)| level)
+tokens! {
+    /// Which messages of a chat alert an account.
+    Level {
+        /// All of them.
+        All = "all",
+        /// Those that mention it.
+        Mentioned = "mentioned",
+        /// None.
+        Nothing = "nothing",
     }
 }
 

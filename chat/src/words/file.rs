@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::grammar::code::tokens;
 use crate::grammar::control::has_control;
 use crate::grammar::{hex, number};
 use crate::limits::FILE_NAME_BYTES_MAX;
@@ -31,31 +32,28 @@ impl fmt::Debug for FileHash {
     }
 }
 
-/// What a browser may do with a file. Its first bytes decide, not its sender: all but a few kinds of pictures is only saved.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[expect(missing_docs, reason = "the names of formats")]
-pub enum FileKind {
-    Png,
-    Jpeg,
-    Gif,
-    Webp,
-    Avif,
-    /// Not shown.
-    Other,
+tokens! {
+    /// What a browser may do with a file. Its first bytes decide, not its sender: a few kinds of pictures are shown, and all other
+    /// files are only saved. The token is the media type.
+    FileKind {
+        /// PNG.
+        Png = "image/png",
+        /// JPEG.
+        Jpeg = "image/jpeg",
+        /// GIF.
+        Gif = "image/gif",
+        /// WebP.
+        Webp = "image/webp",
+        /// AVIF.
+        Avif = "image/avif",
+        /// Not shown.
+        Other = "application/octet-stream",
+    }
 }
 
 impl FileKind {
     /// So many of the first bytes are enough to tell.
     pub const BYTES_NEEDED: usize = 64;
-
-    const TYPES: [(Self, &'static str); 6] = [
-        (Self::Png, "image/png"),
-        (Self::Jpeg, "image/jpeg"),
-        (Self::Gif, "image/gif"),
-        (Self::Webp, "image/webp"),
-        (Self::Avif, "image/avif"),
-        (Self::Other, "application/octet-stream"),
-    ];
 
     /// By the first bytes of a file.
     pub fn of(first: &[u8]) -> Self {
@@ -77,11 +75,7 @@ impl FileKind {
 
     /// The media type.
     pub fn media_type(self) -> &'static str {
-        Self::TYPES[self as usize].1
-    }
-
-    fn from_type(media_type: &str) -> Option<Self> {
-        Self::TYPES.into_iter().find(|(_, known)| *known == media_type).map(|(kind, _)| kind)
+        self.as_str()
     }
 }
 
@@ -122,7 +116,7 @@ impl File {
     pub fn parse(printed: &str) -> Option<Self> {
         let mut words = printed.splitn(4, ' ');
         let mut word = || words.next();
-        let (hash, bytes, kind) = (FileHash::parse(word()?)?, number::parse(word()?)?, FileKind::from_type(word()?)?);
+        let (hash, bytes, kind) = (FileHash::parse(word()?)?, number::parse(word()?)?, FileKind::from_token(word()?)?);
         let name = word()?;
         let name = if name.contains('|') { return None } else { FileName::new(&name.replace('/', "|")).ok()? };
         Some(Self { hash, bytes, kind, name })
@@ -146,7 +140,7 @@ mod tests {
     proptest! {
         #[test]
         fn printed_and_read_back(hash in any::<[u8; 32]>(), bytes in 0..1_u64 << 40, kind in 0..6_usize, name in "[^/.\\p{Cc}][^/\\p{Cc}]{0,29}") {
-            let (kind, name) = (FileKind::TYPES[kind].0, FileName::new(&name).expect("a good name"));
+            let (kind, name) = (FileKind::ALL[kind], FileName::new(&name).expect("a good name"));
             let file = File { hash: FileHash(hash), bytes, kind, name };
             let printed = file.to_string();
             prop_assert!(!printed.contains('|'));

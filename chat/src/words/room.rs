@@ -3,6 +3,7 @@
 //! A room is an account without logins. Its id is the index of the entry that created it. Its mailbox has the only copy
 //! of each message, and all members read it.
 
+use crate::grammar::code::tokens;
 use crate::{AccountId, Level, MessageId, Millis, Name, Text};
 
 /// A room.
@@ -107,68 +108,44 @@ pub struct Happening {
     pub value: String,
 }
 
-/// The third word of an `event` line.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum EventKind {
-    /// `by` joined, or added `value`.
-    Joined,
-    /// `by` left.
-    Left,
-    /// `by` removed `value`.
-    Removed,
-    /// `value` is the topic.
-    Topic,
-    /// `value` is `open` or `closed`.
-    Access,
-    /// `value` is the new owner.
-    Owner,
-    /// `value` lists the ids.
-    Erased,
-    /// The room was deleted.
-    Ended,
-    /// `value` is the id up to which the account has read.
-    Read,
-    /// The account `by` is not the first one of its name. Messages with a smaller id than `value` were exchanged with an
-    /// earlier one.
-    Created,
-    /// The message is a reply. `value` is its id, and that of the other one.
-    Replied,
-    /// The message `value` mentions the reader.
-    Mentioned,
-    /// The message has a file. `value` is its id, and the length, the type and the name of the file.
-    File,
-    /// The text of a message was replaced. `value` is its id, and the new text if this happens now.
-    Edited,
-    /// `value` is the id of a message, a reaction, and how many accounts have reacted so.
-    Reacted,
-    /// The same after a reaction was taken back.
-    Unreacted,
-    /// `value` says which messages of the chat alert the account from now on.
-    Notify,
-}
-
-impl EventKind {
-    /// The exact word on the wire.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            EventKind::Joined => "joined",
-            EventKind::Left => "left",
-            EventKind::Removed => "removed",
-            EventKind::Topic => "topic",
-            EventKind::Access => "access",
-            EventKind::Owner => "owner",
-            EventKind::Erased => "erased",
-            EventKind::Ended => "ended",
-            EventKind::Read => "read",
-            EventKind::Created => "created",
-            EventKind::Replied => "replied",
-            EventKind::Mentioned => "mentioned",
-            EventKind::File => "file",
-            EventKind::Edited => "edited",
-            EventKind::Reacted => "reacted",
-            EventKind::Unreacted => "unreacted",
-            EventKind::Notify => "notify",
-        }
+tokens! {
+    /// The third word of an `event` line.
+    EventKind {
+        /// `by` joined, or added `value`.
+        Joined = "joined",
+        /// `by` left.
+        Left = "left",
+        /// `by` removed `value`.
+        Removed = "removed",
+        /// `value` is the topic.
+        Topic = "topic",
+        /// `value` is `open` or `closed`.
+        Access = "access",
+        /// `value` is the new owner.
+        Owner = "owner",
+        /// `value` lists the ids.
+        Erased = "erased",
+        /// The room was deleted.
+        Ended = "ended",
+        /// `value` is the id up to which the account has read.
+        Read = "read",
+        /// The account `by` is not the first one of its name. Messages with a smaller id than `value` were exchanged with an
+        /// earlier one.
+        Created = "created",
+        /// The message is a reply. `value` is its id, and that of the other one.
+        Replied = "replied",
+        /// The message `value` mentions the reader.
+        Mentioned = "mentioned",
+        /// The message has a file. `value` is its id, and the length, the type and the name of the file.
+        File = "file",
+        /// The text of a message was replaced. `value` is its id, and the new text if this happens now.
+        Edited = "edited",
+        /// `value` is the id of a message, a reaction, and how many accounts have reacted so.
+        Reacted = "reacted",
+        /// The same after a reaction was taken back.
+        Unreacted = "unreacted",
+        /// `value` says which messages of the chat alert the account from now on.
+        Notify = "notify",
     }
 }
 

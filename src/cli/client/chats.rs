@@ -104,7 +104,7 @@ impl ChatStates {
     }
 
     pub(super) fn set_level(&mut self, name: &str, level: &str) {
-        self.chat(name).level = Level::from_word(level);
+        self.chat(name).level = Level::from_token(level);
     }
 
     /// Whether a message in this chat alerts the person. `is_call`: it mentions them.

@@ -14,7 +14,7 @@ pub async fn status(me: Me) -> Conclusion {
     for replica in &status.replicas {
         me.print(&ServerLine::Replica(ReplicaLine {
             id: replica.id.into(),
-            role: Role::from_word(replica.role).expect("the Replicator knows the four roles"),
+            role: Role::from_token(replica.role).expect("the Replicator knows the four roles"),
             address: &replica.address,
             up: replica.up,
             applied: replica.applied,

@@ -52,7 +52,7 @@ impl Rule for RoomRequest {
                 ("access", word) => RoomChange::Open(parse_access(word)?),
                 ("owner", NEXT_MEMBER) => RoomChange::Offer,
                 ("owner", name) => RoomChange::Owner(person(name)?),
-                ("notify", word) => RoomChange::Notify(Level::from_word(word)?),
+                ("notify", word) => RoomChange::Notify(Level::from_token(word)?),
                 _ => return None,
             },
             _ => return None,

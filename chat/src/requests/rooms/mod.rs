@@ -88,7 +88,7 @@ fn setting(args: &str) -> Result<Request, Refusal> {
     let change = match what.to_ascii_lowercase().as_str() {
         "topic" => topic(value).map(RoomChange::Topic),
         "access" => Ok(RoomChange::Open(parse_access(value).ok_or(WRONG)?)),
-        "notify" => Ok(RoomChange::Notify(Level::from_word(&value.to_ascii_lowercase()).ok_or(WRONG)?)),
+        "notify" => Ok(RoomChange::Notify(Level::from_token(&value.to_ascii_lowercase()).ok_or(WRONG)?)),
         "owner" if value == changes::NEXT_MEMBER => Ok(RoomChange::Offer),
         "owner" => Name::fold(value).map(RoomChange::Owner).map_err(Refusal::from),
         _ => return Err(WRONG),

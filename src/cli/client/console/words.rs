@@ -201,7 +201,7 @@ impl Console {
 }
 
 fn is_level(word: &str) -> bool {
-    word == "default" || Level::from_word(word).is_some()
+    word == "default" || Level::from_token(word).is_some()
 }
 
 /// The room that is meant, and the other words: `#ops bob`, `bob #ops`, or `bob` where one talks in `#ops`.
