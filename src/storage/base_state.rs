@@ -28,7 +28,7 @@ use std::path::{Path, PathBuf};
 use rusqlite::Connection;
 
 use super::archive::History;
-use super::dir::{rename, sync_dir, sync_file};
+use super::dir::{rename, sync_dir, sync_file, unless_missing};
 use super::error::StorageError;
 use super::log::{LogOwner, LogReader};
 use super::snapshot::require_room;
@@ -74,13 +74,7 @@ impl BaseState {
 
     /// Removes it. The log needs the room, or the file cannot be trusted.
     pub fn remove(&self) -> Result<(), StorageError> {
-        let folder = self.folder();
-        match fs::remove_dir_all(&folder) {
-            Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-                Err(StorageError::io("remove", folder)(error))
-            }
-            Ok(()) | Err(_) => Ok(()),
-        }
+        unless_missing(fs::remove_dir_all(self.folder())).map_err(StorageError::io("remove", self.folder()))
     }
 
     /// Where it is. If the log was cut, and there is none that fits it, the served state is copied.
@@ -170,10 +164,8 @@ impl BaseState {
         let (owner, folder) = (LogReader::open(&self.data)?.owner()?, self.folder());
         let Some(at) = position(&self.data.join(state::FILE), &owner)? else { return Ok(()) };
         let path = folder.join(MARK);
-        let written = fs::create_dir_all(&folder).and_then(|()| {
-            let mut file = db::no_link().write(true).create(true).truncate(true).open(&path)?;
-            file.write_all(line(&owner, at).as_bytes())
-        });
+        let written =
+            fs::create_dir_all(&folder).and_then(|()| db::overwrite(&path)?.write_all(line(&owner, at).as_bytes()));
         written.map_err(StorageError::io("write", path))
     }
 

@@ -25,7 +25,7 @@ use rusqlite::backup::{Backup, StepResult};
 use rusqlite::config::DbConfig;
 use rusqlite::ffi::SQLITE_CANTOPEN_SYMLINK;
 use rusqlite::hooks::Wal;
-use rusqlite::{Connection, Error, ErrorCode, OpenFlags, TransactionBehavior};
+use rusqlite::{Connection, Error, ErrorCode, OpenFlags, Params, TransactionBehavior};
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 
@@ -80,6 +80,17 @@ pub(super) fn no_link() -> OpenOptions {
     let mut options = OpenOptions::new();
     options.custom_flags(libc::O_NOFOLLOW);
     options
+}
+
+/// Creates a file or empties it, but not through a link.
+pub(super) fn overwrite(path: &Path) -> io::Result<File> {
+    no_link().write(true).create(true).truncate(true).open(path)
+}
+
+/// Runs a statement that returns no rows. It is prepared once.
+pub(super) fn execute(conn: &Connection, sql: &str, params: impl Params) -> Result<(), StorageError> {
+    conn.prepare_cached(sql)?.execute(params)?;
+    Ok(())
 }
 
 /// Opens a database. The path of its folder may contain links. SQLite refuses these, too, so they are resolved first.

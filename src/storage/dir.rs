@@ -17,7 +17,7 @@
 //! what was set aside.
 
 use std::fs::{self, File, TryLockError};
-use std::io::{ErrorKind, Read as _, Seek as _, Write as _};
+use std::io::{self, ErrorKind, Read as _, Seek as _, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -105,12 +105,7 @@ impl DataDir {
         let folder = self.new_folder(&format!("set-aside-{boot}-{}", tame(reason)))?;
         for name in names {
             let (from, to) = (self.path.join(name), folder.join(name));
-            match fs::rename(&from, to) {
-                Err(error) if error.kind() != ErrorKind::NotFound => {
-                    return Err(StorageError::io("set aside", from)(error));
-                }
-                Ok(()) | Err(_) => {}
-            }
+            unless_missing(fs::rename(&from, to)).map_err(StorageError::io("set aside", from))?;
         }
         sync_dir(&folder)?;
         sync_dir(&self.path)?;
@@ -151,19 +146,14 @@ fn lock(path: &Path) -> Result<File, StorageError> {
         }
         Err(TryLockError::Error(error)) => return Err(StorageError::io("lock", name)(error)),
     }
-    let write = |file: &mut File| {
-        file.set_len(0)?;
-        file.rewind()?;
-        writeln!(file, "process {}", std::process::id())
-    };
-    match write(&mut file) {
-        // The number is a courtesy; a full disk must not keep a replica from starting.
-        Ok(()) | Err(_) => Ok(file),
-    }
+    // The number is only a hint for the operator: a full disk must not keep a replica from starting.
+    let _ =
+        file.set_len(0).and_then(|()| file.rewind()).and_then(|()| writeln!(file, "process {}", std::process::id()));
+    Ok(file)
 }
 
-/// Takes from all other users what they may do with a folder of ours, and with all that is in it. What cannot be changed,
-/// because it belongs to another user, is told and left.
+/// Removes the permissions of group and others from a folder and all that is in it. A file of another user cannot be changed: it
+/// gets a warning in the log.
 ///
 /// By name, and without opening a file: see the warning in [`super::db`].
 pub fn close_to_others(path: &Path) {
@@ -179,8 +169,7 @@ pub fn close_to_others(path: &Path) {
         }
     }
     if found.is_dir() {
-        // A folder that cannot be listed cannot be used either, which is told where that is tried. A link in it leads to what
-        // may not be ours.
+        // A folder that cannot be listed gives an error where it is used. Links are not followed: their targets may be another's.
         let entries = fs::read_dir(path).into_iter().flatten().flatten();
         let own = entries.filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink()));
         own.for_each(|entry| close_to_others(&entry.path()));
@@ -204,10 +193,12 @@ pub(super) fn rename(from: &Path, to: &Path) -> Result<(), StorageError> {
 
 /// Removes a file, if it is there.
 pub(super) fn remove(path: &Path) -> Result<(), StorageError> {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(StorageError::io("remove", path)(error)),
-        Ok(()) | Err(_) => Ok(()),
-    }
+    unless_missing(fs::remove_file(path)).map_err(StorageError::io("remove", path))
+}
+
+/// For removing or moving a file: it is no error if there is none.
+pub(super) fn unless_missing(done: io::Result<()>) -> io::Result<()> {
+    done.or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
 fn tame(reason: &str) -> String {

@@ -1,9 +1,12 @@
-//! Converts between `u64` and SQLite's signed integers.
+//! Numbers in the files: converts between `u64` and SQLite's signed integers, reads rows of numbers, and packs numbers into blobs.
 //!
 //! Counts (index, term, boot, time) stay below 2^63 for longer than any hardware lasts. A greater one is a bug or
 //! damage, and is refused in both directions. Digests and random ids use all 64 bits.
 
 use rusqlite::types::{Assign, FromSql, FromSqlError, FromSqlResult, ToSql, ValueRef};
+use rusqlite::{Connection, OptionalExtension as _, Params, Row};
+
+use super::error::StorageError;
 
 /// A count: kept as the integer it is, so that it sorts and reads as one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +49,54 @@ impl FromSql for Bits {
     fn column_result(value: ValueRef<'_>) -> FromSqlResult<Self> {
         Ok(Self(value.as_i64()?.cast_unsigned()))
     }
+}
+
+/// The first columns of a row, which are counts.
+pub(super) fn columns<const N: usize>(row: &Row<'_>) -> rusqlite::Result<[u64; N]> {
+    let mut numbers = [0; N];
+    for (column, number) in numbers.iter_mut().enumerate() {
+        *number = row.get::<_, Num>(column)?.0;
+    }
+    Ok(numbers)
+}
+
+/// All rows of a statement whose columns are counts.
+pub(super) fn numbers<const N: usize>(
+    conn: &Connection,
+    sql: &str,
+    params: impl Params,
+) -> Result<Vec<[u64; N]>, StorageError> {
+    Ok(conn.prepare_cached(sql)?.query_map(params, columns)?.collect::<Result<_, _>>()?)
+}
+
+/// The count in the first row of a statement. `None`: there is no row, or it has NULL.
+pub(super) fn number(conn: &Connection, sql: &str, params: impl Params) -> Result<Option<u64>, StorageError> {
+    let found = conn.prepare_cached(sql)?.query_row(params, |row| row.get::<_, Option<Num>>(0)).optional()?;
+    Ok(found.flatten().map(|Num(number)| number))
+}
+
+/// Appends a number as LEB128: seven bits in each byte, the lowest first. The eighth says that more follow.
+#[inline]
+pub(super) fn put(bytes: &mut Vec<u8>, mut number: u64) {
+    while number >= 0x80 {
+        bytes.push(number as u8 | 0x80);
+        number >>= 7;
+    }
+    bytes.push(number as u8);
+}
+
+/// Takes what [`put`] has appended from the start of the bytes.
+#[inline]
+pub(super) fn take(bytes: &mut &[u8]) -> Option<u64> {
+    let mut number = 0;
+    for shift in (0..u64::BITS).step_by(7) {
+        let byte = *bytes.split_off_first()?;
+        number |= u64::from(byte & 0x7f) << shift;
+        if byte < 0x80 {
+            return Some(number);
+        }
+    }
+    None
 }
 
 #[cfg(test)]

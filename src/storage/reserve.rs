@@ -20,8 +20,8 @@ use rustix::fs::{FallocateFlags, FsWord, fallocate, fstatfs, statvfs, syncfs};
 use rustix::io::Errno;
 use rustix::process::geteuid;
 
-use super::db::no_link;
-use super::dir::sync_dir;
+use super::db::overwrite;
+use super::dir::{sync_dir, unless_missing};
 use super::error::{StorageError, lacks_space};
 
 const FILE: &str = "reserve";
@@ -123,9 +123,7 @@ impl Reserve {
         let wanted = self.wanted.load(Ordering::Relaxed).max(BYTES_MIN);
         self.wanted.store(wanted, Ordering::Relaxed);
         // Without this file, a restart would take what there is.
-        if let Err(error) =
-            no_link().write(true).create(true).truncate(true).open(&path).and_then(|it| it.set_len(wanted))
-        {
+        if let Err(error) = overwrite(&path).and_then(|it| it.set_len(wanted)) {
             log::debug!("{}: {error}", path.display());
         }
         Ok(())
@@ -145,7 +143,7 @@ impl Reserve {
         let file = match self.probed.get() {
             Some(file) => file,
             None => {
-                let file = no_link().write(true).create(true).truncate(true).open(self.dir.join(PROBE))?;
+                let file = overwrite(&self.dir.join(PROBE))?;
                 fs::remove_file(self.dir.join(PROBE))?;
                 self.probed.get_or_init(|| file)
             }
@@ -157,12 +155,8 @@ impl Reserve {
     /// Allocates a file, and removes it unless `keep` has given it another name. Returns `false` if there is too little space.
     fn allocate(&self, bytes: u64, keep: impl FnOnce(&File) -> io::Result<()>) -> io::Result<bool> {
         let part = self.dir.join(PART);
-        let file = no_link().write(true).create(true).truncate(true).open(&part);
-        let allocated = file.and_then(|file| fill(&file, bytes).and_then(|()| keep(&file)));
-        match fs::remove_file(&part) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            Ok(()) | Err(_) => {}
-        }
+        let allocated = overwrite(&part).and_then(|file| fill(&file, bytes).and_then(|()| keep(&file)));
+        unless_missing(fs::remove_file(&part))?;
         match allocated {
             Err(error) if lacks_space(&error) => Ok(false),
             allocated => allocated.map(|()| true),

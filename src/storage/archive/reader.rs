@@ -13,7 +13,7 @@ use crate::consensus::{ClusterId, Entry, Index};
 use crate::storage::error::StorageError;
 use crate::storage::log::{Cells, LogReader};
 
-/// Longer than any line of a row: what a damaged file says is never believed so far.
+/// Longer than any line of a row. A greater length is damage, and no memory is allocated for it.
 const LINE_BYTES_MAX: u64 = 64 << 20;
 /// Longer than any field before the line.
 const FIELD_BYTES_MAX: u64 = 64;
@@ -118,32 +118,21 @@ impl History {
 }
 
 /// The rows of one file, in order.
+#[derive(Debug)]
 pub(super) struct ArchiveRows {
     path: PathBuf,
     from: BufReader<GzDecoder<File>>,
-    cluster: ClusterId,
+    /// Of the founding record.
+    pub cluster: ClusterId,
     next: Index,
     last: Index,
-}
-
-impl std::fmt::Debug for ArchiveRows {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Rows({}, at {})", self.path.display(), self.next)
-    }
 }
 
 impl ArchiveRows {
     pub fn open(dir: &Path, stretch: Stretch) -> Result<Self, StorageError> {
         let path = stretch.path(dir);
-        let fail = |error| StorageError::io("read", &path)(error);
-        let decoder = GzDecoder::new(File::open(&path).map_err(fail)?);
-        let mut rows = Self {
-            from: BufReader::new(decoder),
-            cluster: ClusterId(0),
-            next: stretch.first,
-            last: stretch.last,
-            path: path.clone(),
-        };
+        let from = BufReader::new(GzDecoder::new(File::open(&path).map_err(StorageError::io("read", &path))?));
+        let mut rows = Self { path, from, cluster: ClusterId(0), next: stretch.first, last: stretch.last };
         let head = rows.line()?;
         let says = head.strip_prefix(HEAD).and_then(|rest| {
             let (cluster, rest) = rest.split_once('|')?;
@@ -159,11 +148,6 @@ impl ArchiveRows {
         let mut rows = Self::open(dir, stretch)?;
         while rows.next < from && rows.next()?.is_some() {}
         Ok(rows)
-    }
-
-    /// Of the founding record.
-    pub fn cluster(&self) -> ClusterId {
-        self.cluster
     }
 
     fn is_at_end(&self) -> bool {

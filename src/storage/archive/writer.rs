@@ -55,7 +55,7 @@ fn write(log: &LogReader, part: &Path, stretch: Stretch, cluster: ClusterId) -> 
 
 fn try_write(log: &LogReader, part: &Path, stretch: Stretch, cluster: ClusterId) -> Result<(), StorageError> {
     let fail = |error| StorageError::io("write", part)(error);
-    let file = db::no_link().write(true).create(true).truncate(true).open(part).map_err(fail)?;
+    let file = db::overwrite(part).map_err(fail)?;
     let mut out = BufWriter::new(GzEncoder::new(file, Compression::default()));
     writeln!(out, "{HEAD}{cluster}|{}|{}", stretch.first, stretch.last).map_err(fail)?;
     let mut next = stretch.first;
@@ -86,10 +86,7 @@ fn write_row(out: &mut impl Write, entry: &Entry) -> std::io::Result<()> {
 fn continues(log: &LogReader, dir: &Path, newest: Stretch, cluster: ClusterId) -> Result<(), StorageError> {
     let other = || StorageError::OtherArchive(dir.to_owned());
     let mut rows = ArchiveRows::open(dir, newest)?;
-    if rows.cluster() != cluster {
-        return Err(other());
-    }
-    if newest.last > log.last()? {
+    if rows.cluster != cluster || newest.last > log.last()? {
         return Err(other());
     }
     let base = log.base()?;

@@ -8,14 +8,14 @@
 
 use std::path::Path;
 
-use rusqlite::{Connection, OptionalExtension as _, TransactionBehavior, params};
+use rusqlite::{Connection, TransactionBehavior, params};
 
 use super::meta::{self, FILE, Meta};
 use super::rows;
-use crate::consensus::{Base, Boot, Checkpoint, FoundingState, Index, Member, ReplicaId, Snapshot, Term};
+use crate::consensus::{Base, Boot, Checkpoint, FoundingState, Index, Member, ReplicaId, Snapshot};
 use crate::storage::db::{self, Sync};
 use crate::storage::error::StorageError;
-use crate::storage::number::Num;
+use crate::storage::number::{Num, number};
 
 /// The least number of rows that one transaction deletes, if so many are left: about 64 KiB of them.
 pub(super) const SWEEP_ROWS: u64 = 512;
@@ -27,9 +27,7 @@ const CACHE_KIB: u32 = 1 << 10;
 pub(super) fn cut(conn: &Connection, meta: &mut Meta, before: &Base, mark: Checkpoint) -> Result<Base, StorageError> {
     let Checkpoint { index, digest } = mark;
     assert!(index > before.index, "the log begins behind {}, and is to be cut at {index}", before.index);
-    let entry = rows::page(conn, index, index, 0)?.pop();
-    let entry = entry.ok_or(StorageError::Damaged { index, what: "it is missing" })?;
-    let base = Base { index, term: entry.term, time: entry.time, digest };
+    let base = rows::base_at(conn, index, digest)?;
     meta::save_base(conn, meta, &base)?;
     Ok(base)
 }
@@ -38,15 +36,14 @@ pub(super) fn cut(conn: &Connection, meta: &mut Meta, before: &Base, mark: Check
 pub(super) fn sweep(conn: &Connection, swept: Index, base: Index, rows_max: u64) -> Result<Index, StorageError> {
     let until = Index(swept.0.saturating_add(rows_max)).min(base);
     let sql = "DELETE FROM entries WHERE idx > ?1 AND idx <= ?2 AND idx NOT IN (SELECT idx FROM memberships)";
-    conn.prepare_cached(sql)?.execute([Num(swept.0), Num(until.0)])?;
+    db::execute(conn, sql, [Num(swept.0), Num(until.0)])?;
     Ok(until)
 }
 
 /// The last row that an earlier run has deleted.
 pub(super) fn swept(conn: &Connection, base: &Base) -> Result<Index, StorageError> {
     let sql = "SELECT idx FROM entries WHERE idx NOT IN (SELECT idx FROM memberships) ORDER BY idx LIMIT 1";
-    let first: Option<Num> = conn.query_row(sql, [], |row| row.get(0)).optional()?;
-    Ok(first.map_or(base.index, |Num(first)| Index(first).prev().min(base.index)))
+    Ok(number(conn, sql, [])?.map_or(base.index, |first| Index(first).prev().min(base.index)))
 }
 
 /// Sets the base of a stopped replica's log to the entry of a fetched snapshot, in one synced transaction. Earlier
@@ -88,10 +85,8 @@ fn holds(conn: &Connection, base: &Base) -> Result<bool, StorageError> {
     if here.index >= base.index {
         return Ok(true);
     }
-    let last: Option<Num> = conn.query_row("SELECT max(idx) FROM entries", [], |row| row.get(0))?;
-    let sql = "SELECT term FROM terms WHERE first_idx <= ?1 ORDER BY first_idx DESC LIMIT 1";
-    let term: Option<Num> = conn.query_row(sql, [Num(base.index.0)], |row| row.get(0)).optional()?;
-    Ok(last.is_some_and(|last| last.0 >= base.index.0) && term.map(|term| Term(term.0)) == Some(base.term))
+    let (last, term) = (number(conn, "SELECT max(idx) FROM entries", [])?, rows::listed_term(conn, base.index)?);
+    Ok(last.is_some_and(|last| last >= base.index.0) && term == Some(base.term))
 }
 
 fn reset(conn: &Connection, meta: &mut Meta, snapshot: &Snapshot) -> Result<(), StorageError> {

@@ -8,7 +8,7 @@ use rusqlite::Connection;
 use super::meta::FILE;
 use crate::consensus::{Body, Entry, Index, Term};
 use crate::storage::error::StorageError;
-use crate::storage::number::Num;
+use crate::storage::number::{Num, numbers};
 
 /// What has been seen of a log, in order.
 #[derive(Clone, Debug, Default)]
@@ -42,25 +42,18 @@ impl Checker {
     pub fn compare_lists(&self, conn: &Connection, last: Index) -> Result<(), StorageError> {
         let Some(first) = self.first else { return Ok(()) };
         let sql = "SELECT term, first_idx FROM terms WHERE first_idx <= ?1 ORDER BY term";
-        let terms = pairs(conn, sql, last)?;
-        let seen = self.term_starts.iter().map(|(term, index)| (term.0, index.0));
+        let terms = numbers(conn, sql, [Num::bound(last.0)])?;
+        let seen = self.term_starts.iter().map(|(term, index)| [term.0, index.0]);
         // Its term may have begun before its first entry that is left.
-        let is_cut = |&(_, index): &(u64, u64)| first > Index(1) && Index(index) <= first;
+        let is_cut = |&[_, index]: &[u64; 2]| first > Index(1) && Index(index) <= first;
         if !terms.iter().copied().filter(|start| !is_cut(start)).eq(seen.filter(|start| !is_cut(start))) {
             return Err(StorageError::corrupt(FILE, "the list of terms does not match the entries"));
         }
-        let sql = "SELECT idx, idx FROM memberships WHERE idx <= ?1 ORDER BY idx";
-        let listed = pairs(conn, sql, last)?.into_iter().map(|(index, _)| Index(index));
+        let sql = "SELECT idx FROM memberships WHERE idx <= ?1 ORDER BY idx";
+        let listed = numbers(conn, sql, [Num::bound(last.0)])?.into_iter().map(|[index]| Index(index));
         if !listed.filter(|index| *index >= first).eq(self.memberships.iter().copied()) {
             return Err(StorageError::corrupt(FILE, "the list of memberships does not match the entries"));
         }
         Ok(())
     }
-}
-
-fn pairs(conn: &Connection, sql: &str, last: Index) -> Result<Vec<(u64, u64)>, StorageError> {
-    let mut statement = conn.prepare_cached(sql)?;
-    let rows =
-        statement.query_map([Num::bound(last.0)], |row| Ok((row.get::<_, Num>(0)?.0, row.get::<_, Num>(1)?.0)))?;
-    Ok(rows.collect::<Result<_, _>>()?)
 }

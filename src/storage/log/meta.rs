@@ -9,8 +9,9 @@ use rusqlite::{Connection, OptionalExtension as _, params};
 
 use crate::consensus::{Base, Boot, ClusterId, FoundingState, HardState, Incarnation, Index, Member, ReplicaId, Term};
 use crate::machine::body::parse_member;
+use crate::storage::db;
 use crate::storage::error::StorageError;
-use crate::storage::number::{Bits, Num};
+use crate::storage::number::{Bits, Num, columns};
 
 /// The file, in errors.
 pub(in crate::storage) const FILE: &str = "log.db";
@@ -195,9 +196,8 @@ pub(super) fn load_base(conn: &Connection) -> Result<Base, StorageError> {
     let row = conn
         .prepare_cached("SELECT idx, term, time, digest, crc FROM base")?
         .query_row([], |row| {
-            let number = |column| row.get::<_, Num>(column).map(|number| number.0);
-            let (index, term) = (Index(number(0)?), Term(number(1)?));
-            let base = Base { index, term, time: number(2)?, digest: row.get::<_, Bits>(3)?.0 };
+            let [index, term, time] = columns(row)?;
+            let base = Base { index: Index(index), term: Term(term), time, digest: row.get::<_, Bits>(3)?.0 };
             Ok((base, row.get::<_, u32>(4)?))
         })
         .optional()?;
@@ -214,8 +214,7 @@ pub(super) fn save_base(conn: &Connection, meta: &mut Meta, base: &Base) -> Resu
     conn.execute_batch(BASE_TABLE)?;
     let sql = "INSERT OR REPLACE INTO base (one, idx, term, time, digest, crc) VALUES (1, ?1, ?2, ?3, ?4, ?5)";
     let row = params![Num(base.index.0), Num(base.term.0), Num(base.time), Bits(base.digest), base_crc(base)];
-    conn.prepare_cached(sql)?.execute(row)?;
-    Ok(())
+    db::execute(conn, sql, row)
 }
 
 fn base_crc(base: &Base) -> u32 {

@@ -35,7 +35,7 @@ use crate::consensus::{Base, Batch, Body, Entry, Format, Index, Member, Run, Ter
 use crate::machine::body::BodyKind;
 use crate::storage::db;
 use crate::storage::error::StorageError;
-use crate::storage::number::{Bits, Num};
+use crate::storage::number::{Bits, Num, number, numbers};
 
 pub(super) use base::{begin_behind, make_another};
 pub(super) use check::Checker;
@@ -95,9 +95,9 @@ impl LogStore {
         if batches.iter().all(is_empty) {
             return Ok(());
         }
-        self.conn.prepare_cached("BEGIN IMMEDIATE")?.execute([])?;
+        db::execute(&self.conn, "BEGIN IMMEDIATE", [])?;
         let written = self.fill(batches).and_then(|head| {
-            self.conn.prepare_cached("COMMIT")?.execute([])?;
+            db::execute(&self.conn, "COMMIT", [])?;
             Ok(head)
         });
         match written {
@@ -185,11 +185,9 @@ impl LogStore {
     /// The newest format that entries behind `index` allow; 0 if none does. It looks at each of them.
     pub(super) fn allowed_behind(&self, index: Index) -> Result<Format, StorageError> {
         let sql = "SELECT idx FROM entries WHERE idx > ?1 AND kind IN (?2, ?3)";
-        let mut statement = self.conn.prepare(sql)?;
         let kinds = params![Num(index.0), BodyKind::Allow as u8, BodyKind::Founding as u8];
-        let found = statement.query_map(kinds, |row| row.get::<_, Num>(0))?;
         let mut newest = Format(0);
-        for Num(index) in found.collect::<Result<Vec<_>, _>>()? {
+        for [index] in numbers(&self.conn, sql, kinds)? {
             let entry = rows::page(&self.conn, Index(index), Index(index), 0)?.pop();
             newest = newest.max(entry.and_then(|entry| entry.body.allows()).unwrap_or_default());
         }
@@ -220,12 +218,12 @@ fn follow(conn: &Connection, tail: Tail, entry: &Entry) -> Result<Tail, StorageE
     );
     if tail.last == Index(0) || entry.term > tail.term {
         let sql = "INSERT INTO terms (term, first_idx) VALUES (?1, ?2)";
-        conn.prepare_cached(sql)?.execute(params![Num(entry.term.0), Num(entry.index.0)])?;
+        db::execute(conn, sql, params![Num(entry.term.0), Num(entry.index.0)])?;
     }
     match entry.body {
         Body::Founding(_) | Body::Membership(_) => {
             let sql = "INSERT INTO memberships (idx) VALUES (?1)";
-            conn.prepare_cached(sql)?.execute(params![Num(entry.index.0)])?;
+            db::execute(conn, sql, params![Num(entry.index.0)])?;
         }
         Body::Noop | Body::Command(_) | Body::Allow(_) => {}
     }
@@ -242,12 +240,12 @@ fn truncate(conn: &Connection, base: &Base, tail: Tail, from: Index) -> Result<T
         "DELETE FROM terms WHERE first_idx >= ?1",
         "DELETE FROM memberships WHERE idx >= ?1",
     ] {
-        conn.prepare_cached(sql)?.execute([Num(from.0)])?;
+        db::execute(conn, sql, [Num(from.0)])?;
     }
     if from == base.index.next() && base.index > Index(0) {
         return Ok(Tail::at(base));
     }
-    let Some(term) = recover::last_term(conn)? else {
+    let Some(term) = number(conn, "SELECT term FROM terms ORDER BY term DESC LIMIT 1", [])?.map(Term) else {
         return Ok(Tail::default());
     };
     let last = from.prev();
@@ -262,6 +260,5 @@ fn truncate(conn: &Connection, base: &Base, tail: Tail, from: Index) -> Result<T
 fn remember_run(conn: &Connection, peer: Member, run: Run) -> Result<(), StorageError> {
     let sql = "INSERT INTO peer_runs (replica, incarnation, boot, nonce) VALUES (?1, ?2, ?3, ?4)
                ON CONFLICT DO UPDATE SET boot = excluded.boot, nonce = excluded.nonce WHERE excluded.boot > boot";
-    conn.prepare_cached(sql)?.execute(params![peer.id.0, Bits(peer.incarnation.0), Num(run.boot.0), run.nonce])?;
-    Ok(())
+    db::execute(conn, sql, params![peer.id.0, Bits(peer.incarnation.0), Num(run.boot.0), run.nonce])
 }

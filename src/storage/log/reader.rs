@@ -7,14 +7,14 @@
 use std::path::Path;
 use std::time::Duration;
 
-use rusqlite::{Connection, OptionalExtension as _};
+use rusqlite::Connection;
 
 use super::check::Checker;
 use super::{meta, rows};
-use crate::consensus::{Base, Body, Boot, ClusterId, Entry, HardState, Index, Member, Term};
+use crate::consensus::{Base, Body, Boot, ClusterId, Entry, HardState, Index, Member};
 use crate::storage::db;
 use crate::storage::error::StorageError;
-use crate::storage::number::Num;
+use crate::storage::number::{Num, number};
 
 /// A read-only view of a replica's log.
 #[derive(Debug)]
@@ -106,40 +106,30 @@ impl LogReader {
     /// The entries `from..=to` that are there, as many as fit `bytes_max` and at least one if any is there. They begin
     /// behind the base, wherever `from` is.
     pub fn read(&self, from: Index, to: Index, bytes_max: usize) -> Result<Vec<Entry>, StorageError> {
-        self.read_kept(from, to, bytes_max).map_err(|error| error.in_file(meta::FILE))
+        self.at_once(|conn, base| rows::page(conn, from.max(base.next()), to, bytes_max))
     }
 
     /// The last of the entries up to `upto` that has this time or an earlier one, in Unix milliseconds. Times fall where a
     /// clock was corrected: what is before that place may be stamped later.
     pub fn last_at(&self, time: u64, upto: Index) -> Result<Option<Index>, StorageError> {
-        let find = || {
-            let moment = self.conn.unchecked_transaction()?;
-            let base = meta::load_base(&moment)?.index;
-            let sql = "SELECT idx FROM entries WHERE idx > ?1 AND idx <= ?2 AND time <= ?3 ORDER BY idx DESC LIMIT 1";
-            let bounds = [Num(base.0), Num::bound(upto.0), Num::bound(time)];
-            let found: Option<Num> = moment.prepare_cached(sql)?.query_row(bounds, |row| row.get(0)).optional()?;
-            Ok(found.map(|Num(index)| Index(index)))
-        };
-        find().map_err(|error: StorageError| error.in_file(meta::FILE))
+        let sql = "SELECT idx FROM entries WHERE idx > ?1 AND idx <= ?2 AND time <= ?3 ORDER BY idx DESC LIMIT 1";
+        self.at_once(|conn, base| Ok(number(conn, sql, [base.0, upto.0, time].map(Num::bound))?.map(Index)))
     }
 
     /// The last of the entries up to `upto` that may leave the log, if they are `at_least` so many: with an `age`, those that
     /// are so much older than the newest entry.
     pub fn surplus(&self, upto: Index, age: Option<Duration>, at_least: u64) -> Result<Option<Index>, StorageError> {
-        let find = || {
-            let moment = self.conn.unchecked_transaction()?;
-            let base = meta::load_base(&moment)?.index;
-            let upto = upto.min(last(&moment)?);
-            let found = age.map_or(Ok(upto), |age| last_older(&moment, age, base, upto))?;
+        self.at_once(|conn, base| {
+            let upto = upto.min(last(conn)?);
+            let found = age.map_or(Ok(upto), |age| last_older(conn, age, base, upto))?;
             Ok((found.0 >= base.0 + at_least.max(1)).then_some(found))
-        };
-        find().map_err(|error: StorageError| error.in_file(meta::FILE))
+        })
     }
 
-    fn read_kept(&self, from: Index, to: Index, bytes_max: usize) -> Result<Vec<Entry>, StorageError> {
+    /// Runs `read` on the log as it is at one moment, with the index of its base.
+    fn at_once<T>(&self, read: impl FnOnce(&Connection, Index) -> Result<T, StorageError>) -> Result<T, StorageError> {
         let moment = self.conn.unchecked_transaction()?;
-        let first = meta::load_base(&moment)?.index.next();
-        rows::page(&moment, from.max(first), to, bytes_max)
+        meta::load_base(&moment).and_then(|base| read(&moment, base.index)).map_err(|error| error.in_file(meta::FILE))
     }
 
     /// What a copy of the state after entry `at` needs of the log. `None` if that entry is not kept any more. `digest` is
@@ -151,9 +141,7 @@ impl LogReader {
         let base = if kept.index == at {
             Base { digest, ..kept }
         } else if kept.index < at {
-            let entry = rows::page(&moment, at, at, 0)?.pop();
-            let entry = entry.ok_or(StorageError::Damaged { index: at, what: "it is missing" })?;
-            Base { index: at, term: entry.term, time: entry.time, digest }
+            rows::base_at(&moment, at, digest)?
         } else {
             return Ok(None);
         };
@@ -176,23 +164,19 @@ impl LogReader {
 
     /// Checks up to `rows_max` entries from `from` on: crc, contiguity, and that terms never fall.
     pub fn scrub(&self, from: Index, rows_max: u64) -> Result<Scrubbed, StorageError> {
-        self.scrub_rows(from, rows_max).map_err(|error| error.in_file(meta::FILE))
-    }
-
-    /// It starts one entry early, so that steps overlap and no pair goes unseen.
-    fn scrub_rows(&self, from: Index, rows_max: u64) -> Result<Scrubbed, StorageError> {
-        let moment = self.conn.unchecked_transaction()?;
-        let first = meta::load_base(&moment)?.index.next();
-        let from = from.max(first);
-        let to = Index(from.0.saturating_add(rows_max.max(1) - 1));
-        let mut end = None;
-        let after = rows::visit(&moment, from.prev().max(first), to, |entry| {
-            end = Some(entry);
-            true
-        })?;
-        check_term_start(&moment, end.as_ref())?;
-        let more = after > to && last(&moment)? >= after;
-        Ok(Scrubbed { rows: after.0.saturating_sub(from.0), next: more.then_some(after) })
+        self.at_once(|conn, base| {
+            let from = from.max(base.next());
+            let to = Index(from.0.saturating_add(rows_max.max(1) - 1));
+            let mut end = None;
+            // It starts one entry early, so that steps overlap and no pair goes unseen.
+            let after = rows::visit(conn, from.prev().max(base.next()), to, |entry| {
+                end = Some(entry);
+                true
+            })?;
+            check_term_start(conn, end.as_ref())?;
+            let more = after > to && last(conn)? >= after;
+            Ok(Scrubbed { rows: after.0.saturating_sub(from.0), next: more.then_some(after) })
+        })
     }
 }
 
@@ -220,17 +204,14 @@ fn last_older(conn: &Connection, age: Duration, base: Index, upto: Index) -> Res
 }
 
 fn last(conn: &Connection) -> Result<Index, StorageError> {
-    let last: Option<Num> = conn.prepare_cached("SELECT max(idx) FROM entries")?.query_row([], |row| row.get(0))?;
-    Ok(Index(last.map_or(0, |number| number.0)).max(meta::load_base(conn)?.index))
+    Ok(Index(number(conn, "SELECT max(idx) FROM entries", [])?.unwrap_or(0)).max(meta::load_base(conn)?.index))
 }
 
 /// The list of terms must agree with the entry about where its term starts.
 fn check_term_start(conn: &Connection, entry: Option<&Entry>) -> Result<(), StorageError> {
     let Some(entry) = entry else { return Ok(()) };
-    let sql = "SELECT term FROM terms WHERE first_idx <= ?1 ORDER BY first_idx DESC LIMIT 1";
-    let term: Option<Num> = conn.prepare_cached(sql)?.query_row([Num(entry.index.0)], |row| row.get(0)).optional()?;
-    match term {
-        Some(Num(term)) if Term(term) == entry.term => Ok(()),
+    match rows::listed_term(conn, entry.index)? {
+        Some(term) if term == entry.term => Ok(()),
         _ => Err(StorageError::corrupt(meta::FILE, format!("the list of terms does not name entry {}'s", entry.index))),
     }
 }

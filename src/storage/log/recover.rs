@@ -11,7 +11,7 @@
 
 use std::path::Path;
 
-use rusqlite::{Connection, OptionalExtension as _, TransactionBehavior};
+use rusqlite::{Connection, TransactionBehavior};
 
 use super::meta::{self, FILE, Meta};
 use super::{Head, LogStore, Tail, base, rows, views};
@@ -21,7 +21,7 @@ use crate::consensus::{
 };
 use crate::storage::db::{self, Sync};
 use crate::storage::error::StorageError;
-use crate::storage::number::{Bits, Num};
+use crate::storage::number::{Bits, Num, number, numbers};
 
 /// So many of the last entries are checked at the start: what a failing disk or a bad copy spoils is most often the
 /// newest.
@@ -64,6 +64,7 @@ fn open_file(dir: &Path, replica: ReplicaId, cluster: &str) -> Result<(LogStore,
     let (conn, meta) = start(&mut LogFile { dir, replica, cluster })?;
     let base = meta::load_base(&conn)?;
     let tail = check_tail(&conn, &base)?;
+    let (memberships, record) = memberships(&conn)?;
     let recovered = Recovered {
         me: meta.me(),
         boot: meta.boot,
@@ -72,16 +73,15 @@ fn open_file(dir: &Path, replica: ReplicaId, cluster: &str) -> Result<(LogStore,
         base,
         term_starts: term_starts(&conn, &base, tail)?,
         last: tail.last,
-        memberships: Vec::new(),
-        record: None,
+        memberships,
+        record,
         cluster: meta.cluster_id,
         applied: Index(0),
         peer_runs: peer_runs(&conn)?,
         views: views::load(&conn)?,
     };
-    let (memberships, record) = memberships(&conn)?;
     let swept = base::swept(&conn, &base)?;
-    Ok((LogStore { conn, head: Head { meta, tail, base, swept } }, Recovered { memberships, record, ..recovered }))
+    Ok((LogStore { conn, head: Head { meta, tail, base, swept } }, recovered))
 }
 
 /// Creates what is missing and counts this start, in one synced transaction.
@@ -116,8 +116,7 @@ pub(in crate::storage) fn draw_incarnation() -> Result<Incarnation, StorageError
 fn check_tail(conn: &Connection, base: &Base) -> Result<Tail, StorageError> {
     let bound = |function: &str| -> Result<Index, StorageError> {
         let sql = format!("SELECT {function}(idx) FROM entries WHERE idx > ?1");
-        let found: Option<Num> = conn.query_row(&sql, [Num(base.index.0)], |row| row.get(0))?;
-        Ok(Index(found.map_or(0, |number| number.0)))
+        Ok(Index(number(conn, &sql, [Num(base.index.0)])?.unwrap_or(0)))
     };
     let (first, last) = (bound("min")?, bound("max")?);
     if last == Index(0) {
@@ -137,10 +136,8 @@ fn check_tail(conn: &Connection, base: &Base) -> Result<Tail, StorageError> {
 }
 
 fn term_starts(conn: &Connection, base: &Base, tail: Tail) -> Result<Vec<(Term, Index)>, StorageError> {
-    let mut statement = conn.prepare("SELECT term, first_idx FROM terms ORDER BY term")?;
-    let starts: Vec<(Term, Index)> = statement
-        .query_map([], |row| Ok((Term(row.get::<_, Num>(0)?.0), Index(row.get::<_, Num>(1)?.0))))?
-        .collect::<Result<_, _>>()?;
+    let rows = numbers(conn, "SELECT term, first_idx FROM terms ORDER BY term", [])?;
+    let starts: Vec<_> = rows.into_iter().map(|[term, first]| (Term(term), Index(first))).collect();
     let ascending = starts.is_sorted_by(|a, b| a.1 < b.1);
     let ends_right = match starts.last() {
         None => tail.last == Index(0),
@@ -156,11 +153,8 @@ type Memberships = (Vec<(Index, Membership)>, Option<Founding>);
 
 /// Every entry that named the voters and is kept. They are few: one for each change an operator or a wiped disk ever made.
 fn memberships(conn: &Connection) -> Result<Memberships, StorageError> {
-    let mut statement = conn.prepare("SELECT idx FROM memberships ORDER BY idx")?;
-    let indexes: Vec<Num> = statement.query_map([], |row| row.get(0))?.collect::<Result<_, _>>()?;
-    let mut found = Vec::with_capacity(indexes.len());
-    let mut record = None;
-    for Num(index) in indexes {
+    let (mut found, mut record) = (Vec::new(), None);
+    for [index] in numbers(conn, "SELECT idx FROM memberships ORDER BY idx", [])? {
         let index = Index(index);
         let entry = rows::page(conn, index, index, 0)?.pop();
         match entry.map(|entry| entry.body) {
@@ -197,11 +191,4 @@ pub(in crate::storage) fn peek(dir: &Path) -> Result<Option<Meta>, StorageError>
     }
     let conn = db::open_reader(&path)?;
     meta::load(&conn).map_err(|error| error.in_file(FILE))
-}
-
-/// The term of the last entry, by the list of terms; `None` for an empty log.
-pub(super) fn last_term(conn: &Connection) -> Result<Option<Term>, StorageError> {
-    let sql = "SELECT term FROM terms ORDER BY term DESC LIMIT 1";
-    let term: Option<Num> = conn.prepare_cached(sql)?.query_row([], |row| row.get(0)).optional()?;
-    Ok(term.map(|number| Term(number.0)))
 }

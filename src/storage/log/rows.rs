@@ -9,11 +9,11 @@ use bytes::Bytes;
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, Row, params};
 
-use crate::consensus::{Entry, Index, Term};
+use crate::consensus::{Base, Entry, Index, Term};
 use crate::machine::body::{self, BodyKind};
 use crate::storage::db::inserts::Inserts;
 use crate::storage::error::StorageError;
-use crate::storage::number::Num;
+use crate::storage::number::{Num, number};
 
 static INSERTS: LazyLock<Inserts<6>> = LazyLock::new(|| Inserts::into("entries (idx, term, time, kind, line, crc)"));
 const PAGE: &str = "SELECT idx, term, time, kind, line, crc FROM entries WHERE idx BETWEEN ?1 AND ?2 ORDER BY idx";
@@ -119,6 +119,18 @@ pub(super) fn page(conn: &Connection, from: Index, to: Index, bytes_max: usize) 
         fits && bytes < bytes_max
     })?;
     Ok(entries)
+}
+
+/// The base of a log that would begin behind this entry. `digest`: of the state after it.
+pub(super) fn base_at(conn: &Connection, index: Index, digest: u64) -> Result<Base, StorageError> {
+    let entry = page(conn, index, index, 0)?.pop().ok_or(StorageError::Damaged { index, what: "it is missing" })?;
+    Ok(Base { index, term: entry.term, time: entry.time, digest })
+}
+
+/// The term of an entry, by the list of terms.
+pub(super) fn listed_term(conn: &Connection, index: Index) -> Result<Option<Term>, StorageError> {
+    let sql = "SELECT term FROM terms WHERE first_idx <= ?1 ORDER BY first_idx DESC LIMIT 1";
+    Ok(number(conn, sql, [Num(index.0)])?.map(Term))
 }
 
 /// The row's entry, which must be `expected` and unharmed.

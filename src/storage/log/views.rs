@@ -8,6 +8,7 @@ use rusqlite::{Connection, OptionalExtension as _, params};
 use super::meta::FILE;
 use crate::consensus::{View, Views};
 use crate::machine::view::parse_view;
+use crate::storage::db;
 use crate::storage::error::StorageError;
 
 const TABLE: &str =
@@ -22,7 +23,7 @@ pub(super) fn save(conn: &Connection, views: &Views) -> Result<(), StorageError>
         let text = view.to_string();
         let crc = crc(what, &text);
         let sql = "INSERT OR REPLACE INTO views (what, view, crc) VALUES (?1, ?2, ?3)";
-        conn.prepare_cached(sql)?.execute(params![what, text, crc])?;
+        db::execute(conn, sql, params![what, text, crc])?;
     }
     Ok(())
 }

@@ -9,15 +9,14 @@ use chat::{
 use rusqlite::params;
 
 use super::{Extent, StateStore};
+use crate::storage::db;
 use crate::storage::error::StorageError;
-use crate::storage::number::Num;
-use crate::storage::state::tables::pages;
-use crate::storage::state::tables::rooms;
-use crate::storage::state::tables::rows;
+use crate::storage::number::{Num, number, numbers};
 use crate::storage::state::tables::rows::{
-    ACCOUNT, ACCOUNTS, AccountRow, DATES, DELIVERIES, DEPARTURES, FALLS, FROM_RECIPIENT, FROM_SENDER, KEYS, NameId,
-    READS, ROOM, TICKETS, damaged,
+    self, ACCOUNT, ACCOUNTS, AccountRow, DATES, DELIVERIES, DEPARTURES, FALLS, FROM_RECIPIENT, FROM_SENDER, KEYS,
+    NameId, READS, ROOM, TICKETS, damaged,
 };
+use crate::storage::state::tables::{pages, rooms};
 
 /// Deletes the oldest keys of an account (1), so many (2). The range lets SQLite search by age: for `at IN (…)` it reads
 /// all keys of the account.
@@ -80,9 +79,8 @@ impl Storage for StateStore {
     }
 
     fn keep_name(&mut self, account: &Account) -> Result<(), StorageError> {
-        self.assert_open();
         let row = rows::account_by_id(&self.conn, account.id)?.expect("the row of a deleted account stays");
-        AccountRow { keeps_name: true, ..row }.write(&self.conn)
+        AccountRow { keeps_name: true, ..row }.write(self.writer())
     }
 
     fn is_name_kept(&self, name: &Name) -> Result<bool, StorageError> {
@@ -97,12 +95,8 @@ impl Storage for StateStore {
 
     fn ever_named(&self, name: &Name, after: AccountId, limit: usize) -> Result<Vec<AccountId>, StorageError> {
         let sql = "SELECT id FROM accounts INDEXED BY all_names WHERE name = ?1 AND id > ?2 ORDER BY id DESC LIMIT ?3";
-        let mut statement = self.conn.prepare_cached(sql)?;
-        let which = params![name.as_str(), Num::bound(after.0), Num::bound(limit as u64)];
-        let found = statement.query_map(which, |row| row.get::<_, Num>(0).map(|id| AccountId(id.0)))?;
-        let mut found = found.collect::<Result<Vec<_>, _>>()?;
-        found.reverse();
-        Ok(found)
+        let found = numbers(&self.conn, sql, params![name.as_str(), Num::bound(after.0), Num::bound(limit as u64)])?;
+        Ok(found.into_iter().rev().map(|[id]| AccountId(id)).collect())
     }
 
     fn set_password(&mut self, account: AccountId, password: Option<&PasswordHash>) -> Result<(), StorageError> {
@@ -159,16 +153,13 @@ impl Storage for StateStore {
         at: u64,
         keep: usize,
     ) -> Result<(), StorageError> {
-        self.assert_open();
-        TICKETS.put(&self.conn, [account.0, at], [&ticket.to_string()])?;
+        TICKETS.put(self.writer(), [account.0, at], [&ticket.to_string()])?;
         self.keep_newest("tickets", account, keep)
     }
 
     fn remove_tickets(&mut self, account: AccountId, ticket: Option<&TicketHash>) -> Result<(), StorageError> {
-        self.assert_open();
         let sql = "DELETE FROM tickets WHERE account = ?1 AND (?2 IS NULL OR hash = ?2)";
-        self.conn.prepare_cached(sql)?.execute(params![Num(account.0), ticket.map(TicketHash::to_string)])?;
-        Ok(())
+        db::execute(self.writer(), sql, params![Num(account.0), ticket.map(TicketHash::to_string)])
     }
 
     fn subscriptions(&self, which: Subscribed<'_>) -> Result<Vec<Subscription>, StorageError> {
@@ -222,7 +213,7 @@ impl Storage for StateStore {
         let living = accounts.by_id(&self.conn, account)?.expect("the rules remember keys of living accounts only");
         let beyond = (living.row.keys + u64::from(!known)).saturating_sub(keep as u64);
         if beyond > 0 {
-            self.conn.prepare_cached(FORGET_KEYS)?.execute([Num(account.0), Num::bound(beyond)])?;
+            db::execute(&self.conn, FORGET_KEYS, [Num(account.0), Num::bound(beyond)])?;
         }
         living.count(|row| row.keys = row.keys + u64::from(!known) - beyond);
         Ok(())
@@ -382,9 +373,8 @@ impl Storage for StateStore {
     // --- retention -------------------------------------------------------------------------------------------------
 
     fn insert_delivery(&mut self, delivery: &Delivery) -> Result<(), StorageError> {
-        self.assert_open();
         let Delivery { at, n, time, account, range } = delivery;
-        DELIVERIES.put(&self.conn, [*at, *n, time.0, account.0, range.from.0, range.to.0], [])
+        DELIVERIES.put(self.writer(), [*at, *n, time.0, account.0, range.from.0, range.to.0], [])
     }
 
     fn oldest_delivery(&self) -> Result<Option<Delivery>, StorageError> {
@@ -396,9 +386,7 @@ impl Storage for StateStore {
     }
 
     fn remove_delivery(&mut self, at: u64, n: u64) -> Result<(), StorageError> {
-        self.assert_open();
-        self.conn.prepare_cached("DELETE FROM deliveries WHERE at = ?1 AND n = ?2")?.execute([Num(at), Num(n)])?;
-        Ok(())
+        db::execute(self.writer(), "DELETE FROM deliveries WHERE at = ?1 AND n = ?2", [Num(at), Num(n)])
     }
 
     fn dates(&self) -> Result<Vec<Date>, StorageError> {
@@ -406,8 +394,7 @@ impl Storage for StateStore {
     }
 
     fn set_dates(&mut self, dates: &[Date]) -> Result<(), StorageError> {
-        self.assert_open();
-        self.conn.prepare_cached("DELETE FROM dates")?.execute([])?;
+        db::execute(self.writer(), "DELETE FROM dates", [])?;
         dates.iter().try_for_each(|date| DATES.put(&self.conn, [date.upto, date.time.0], []))
     }
 
@@ -425,16 +412,13 @@ impl Storage for StateStore {
     }
 
     fn rooms_count(&self) -> Result<u64, StorageError> {
-        let sql = "SELECT count(*) FROM rooms";
-        Ok(self.conn.prepare_cached(sql)?.query_row([], |row| row.get::<_, Num>(0))?.0)
+        Ok(number(&self.conn, "SELECT count(*) FROM rooms", [])?.unwrap_or(0))
     }
 
     fn oldest_room(&self) -> Result<Option<Room>, StorageError> {
         self.accounts.borrow_mut().write_rooms(&self.conn)?;
         let sql = "SELECT id FROM rooms WHERE oldest > 0 ORDER BY oldest, id LIMIT 1";
-        let mut statement = self.conn.prepare_cached(sql)?;
-        let id = statement.query_map([], |row| row.get::<_, Num>(0))?.next().transpose()?;
-        id.map_or(Ok(None), |id| self.room(AccountId(id.0)))
+        number(&self.conn, sql, [])?.map_or(Ok(None), |id| self.room(AccountId(id)))
     }
 
     fn deserted(&self, maker: AccountId, limit: usize) -> Result<Vec<AccountId>, StorageError> {
@@ -455,9 +439,8 @@ impl Storage for StateStore {
 
     fn remove_room(&mut self, room: &Room) -> Result<(), StorageError> {
         self.gone(&Account { id: room.id, name: room.name.clone(), password: None })?;
-        self.conn.prepare_cached("DELETE FROM rooms WHERE id = ?1")?.execute([Num(room.id.0)])?;
-        self.forget_choices(room.id, true)?;
-        Ok(())
+        db::execute(&self.conn, "DELETE FROM rooms WHERE id = ?1", [Num(room.id.0)])?;
+        self.forget_choices(room.id, true)
     }
 
     /// It is stored as erased from the sender's mailbox, so it is only in the room's.
@@ -558,15 +541,12 @@ impl Storage for StateStore {
     }
 
     fn set_member(&mut self, room: AccountId, member: &RoomMember) -> Result<(), StorageError> {
-        self.assert_open();
-        rooms::put_member(&self.conn, room, member)
+        rooms::put_member(self.writer(), room, member)
     }
 
     fn remove_member(&mut self, room: AccountId, member: &RoomMember) -> Result<(), StorageError> {
-        self.assert_open();
         let sql = "DELETE FROM members WHERE account = ?1 AND room = ?2";
-        self.conn.prepare_cached(sql)?.execute([Num(member.account.0), Num(room.0)])?;
-        Ok(())
+        db::execute(self.writer(), sql, [Num(member.account.0), Num(room.0)])
     }
 
     fn has_departure(&self, departure: &Departure) -> Result<bool, StorageError> {
@@ -577,14 +557,11 @@ impl Storage for StateStore {
     }
 
     fn set_departure(&mut self, departure: &Departure, exists: bool) -> Result<(), StorageError> {
-        self.assert_open();
         let key = departure_key(departure);
         if exists {
-            return DEPARTURES.put(&self.conn, key.map(|number| number.0), []);
+            return DEPARTURES.put(self.writer(), key.map(|number| number.0), []);
         }
-        let sql = "DELETE FROM departures WHERE room = ?1 AND account = ?2 AND brought = ?3";
-        self.conn.prepare_cached(sql)?.execute(key)?;
-        Ok(())
+        db::execute(self.writer(), "DELETE FROM departures WHERE room = ?1 AND account = ?2 AND brought = ?3", key)
     }
 
     fn read_up_to(&self, account: AccountId, with: AccountId) -> Result<MessageId, StorageError> {
@@ -594,7 +571,6 @@ impl Storage for StateStore {
     }
 
     fn set_read(&mut self, account: AccountId, with: AccountId, up_to: MessageId) -> Result<(), StorageError> {
-        self.assert_open();
-        READS.put(&self.conn, [account.0, with.0, up_to.0], [])
+        READS.put(self.writer(), [account.0, with.0, up_to.0], [])
     }
 }

@@ -7,13 +7,13 @@ use chat::{
     AccountId, Choice, Fact, Facts, File, FileHash, FileName, Level, Message, MessageId, Millis, Notice, Reaction,
     Storage as _, Text,
 };
-use rusqlite::{OptionalExtension as _, Params, params};
+use rusqlite::{Params, params};
 
 use super::{StateStore, finder};
+use crate::storage::db;
 use crate::storage::error::StorageError;
 use crate::storage::number::Num;
-use crate::storage::state::tables::rows;
-use crate::storage::state::tables::rows::{CHOICES, NOTES, NOTICES, damaged};
+use crate::storage::state::tables::rows::{self, CHOICES, NOTES, NOTICES, damaged};
 
 /// The format that has the tables.
 const SINCE: u64 = 2;
@@ -95,8 +95,7 @@ impl StateStore {
             return Ok(());
         }
         let sql = "SELECT id FROM inbox WHERE account = ?1 AND id = ?2";
-        let waits = self.conn.prepare_cached(sql)?.query_row([Num(message.to.0), Num(id.0)], |_| Ok(())).optional()?;
-        if waits.is_some()
+        if self.conn.prepare_cached(sql)?.exists([Num(message.to.0), Num(id.0)])?
             && let Some(living) = self.accounts.get_mut().by_id(&self.conn, message.to)?
         {
             living.count(|row| row.undelivered_bytes = row.undelivered_bytes + message.text_bytes() - before);
@@ -108,7 +107,7 @@ impl StateStore {
     pub(super) fn delete_message(&self, id: MessageId) -> Result<(), StorageError> {
         if self.steps() >= SINCE {
             self.crowded.borrow_mut().forget(id);
-            self.conn.prepare_cached("DELETE FROM notes WHERE message = ?1")?.execute([Num(id.0)])?;
+            db::execute(&self.conn, "DELETE FROM notes WHERE message = ?1", [Num(id.0)])?;
             finder::changed(&self.conn, id)?;
         }
         rows::delete_message(&self.conn, id)
@@ -139,8 +138,7 @@ impl StateStore {
             return NOTES.put(&self.conn, [id.0, kind, account, number], [&word]);
         }
         let sql = "DELETE FROM notes WHERE message = ?1 AND kind = ?2 AND account = ?3 AND word = ?4";
-        self.conn.prepare_cached(sql)?.execute(params![Num(id.0), Num(kind), Num(account), word])?;
-        Ok(())
+        db::execute(&self.conn, sql, params![Num(id.0), Num(kind), Num(account), word])
     }
 
     /// The messages that have a file, each with its name for it.
@@ -259,8 +257,7 @@ impl StateStore {
             return CHOICES.put(&self.conn, [account.0, about.0, kind, value], []);
         }
         let sql = "DELETE FROM choices WHERE account = ?1 AND about = ?2 AND kind = ?3";
-        self.conn.prepare_cached(sql)?.execute([Num(account.0), Num(about.0), Num(kind)])?;
-        Ok(())
+        db::execute(&self.conn, sql, [account.0, about.0, kind].map(Num))
     }
 
     pub(super) fn notice_of(&self, account: AccountId, what: Notice) -> Result<Option<u64>, StorageError> {
@@ -273,13 +270,11 @@ impl StateStore {
     }
 
     pub(super) fn put_notice(&self, account: AccountId, what: Notice, value: Option<u64>) -> Result<(), StorageError> {
-        self.assert_open();
-        if let Some(value) = value {
-            return NOTICES.put(&self.conn, [account.0, kind(what), value], []);
+        let (conn, key) = (self.writer(), [account.0, kind(what)]);
+        match value {
+            Some(value) => NOTICES.put(conn, [account.0, kind(what), value], []),
+            None => db::execute(conn, "DELETE FROM notices WHERE account = ?1 AND kind = ?2", key.map(Num)),
         }
-        let sql = "DELETE FROM notices WHERE account = ?1 AND kind = ?2";
-        self.conn.prepare_cached(sql)?.execute([Num(account.0), Num(kind(what))])?;
-        Ok(())
     }
 
     pub(super) fn noticed_of(&self, what: Notice) -> Result<Vec<AccountId>, StorageError> {
@@ -292,7 +287,7 @@ impl StateStore {
 
     pub(super) fn forget_notices(&self, gone: AccountId) -> Result<(), StorageError> {
         if self.steps() >= NOTICES_SINCE {
-            self.conn.prepare_cached("DELETE FROM notices WHERE account = ?1")?.execute([Num(gone.0)])?;
+            db::execute(&self.conn, "DELETE FROM notices WHERE account = ?1", [Num(gone.0)])?;
         }
         Ok(())
     }
@@ -304,7 +299,6 @@ impl StateStore {
         }
         let sql =
             if is_room { "DELETE FROM choices WHERE about = ?1" } else { "DELETE FROM choices WHERE account = ?1" };
-        self.conn.prepare_cached(sql)?.execute([Num(gone.0)])?;
-        Ok(())
+        db::execute(&self.conn, sql, [Num(gone.0)])
     }
 }

@@ -17,10 +17,10 @@ use rusqlite::Params;
 
 use super::StateStore;
 use super::finder::Indexable;
+use crate::storage::db;
 use crate::storage::error::StorageError;
-use crate::storage::number::Num;
-use crate::storage::state::tables::rows;
-use crate::storage::state::tables::rows::{ACCOUNTS, AccountRow, MESSAGE, NameId, damaged};
+use crate::storage::number::{Num, numbers};
+use crate::storage::state::tables::rows::{self, ACCOUNTS, AccountRow, MESSAGE, NameId, damaged};
 use crate::storage::state::tables::{pages, rooms};
 
 impl StateStore {
@@ -48,7 +48,7 @@ impl StateStore {
         let name_id = rows::name_id(&self.conn, &account.name)?.unwrap_or(NameId(account.id.0));
         let row = AccountRow::empty(account.clone(), true, name_id);
         row.write(&self.conn)?;
-        self.accounts.get_mut().born(row);
+        self.accounts.get_mut().keep(row);
         Ok(())
     }
 
@@ -61,7 +61,7 @@ impl StateStore {
         }
         let name_id = self.accounts.get_mut().name_id(&self.conn, account.id)?;
         AccountRow::empty(Account { password: None, ..account.clone() }, false, name_id).write(&self.conn)?;
-        self.conn.prepare_cached("INSERT INTO purges (account) VALUES (?1)")?.execute([Num(account.id.0)])?;
+        db::execute(&self.conn, "INSERT INTO purges (account) VALUES (?1)", [Num(account.id.0)])?;
         self.accounts.get_mut().gone(account);
         self.purging = true;
         Ok(())
@@ -107,8 +107,7 @@ impl StateStore {
             "DELETE FROM {table} WHERE account = ?1 AND at <=
              (SELECT at FROM {table} WHERE account = ?1 ORDER BY at DESC LIMIT 1 OFFSET ?2)"
         );
-        self.conn.prepare_cached(&sql)?.execute([Num(account.0), Num::bound(keep as u64)])?;
-        Ok(())
+        db::execute(&self.conn, &sql, [Num(account.0), Num::bound(keep as u64)])
     }
 
     /// Members of a living room.
@@ -267,10 +266,8 @@ impl StateStore {
         limit: usize,
     ) -> Result<Vec<MessageId>, StorageError> {
         let sql = "SELECT id FROM inbox WHERE account = ?1 AND id > ?2 ORDER BY id LIMIT ?3";
-        let mut statement = self.conn.prepare_cached(sql)?;
-        let within = [Num::bound(account.0), Num::bound(after.0), Num::bound(limit as u64)];
-        let ids = statement.query_map(within, |row| Ok(MessageId(row.get::<_, Num>(0)?.0)))?;
-        let ids = ids.collect::<Result<Vec<_>, _>>()?;
+        let found = numbers(&self.conn, sql, [account.0, after.0, limit as u64].map(Num::bound))?;
+        let ids: Vec<_> = found.into_iter().map(|[id]| MessageId(id)).collect();
         match ids.first().is_none_or(|first| *first > after) && ids.is_sorted_by(|one, next| one < next) {
             true => Ok(ids),
             false => Err(damaged(format!("the mailbox of account {account} is out of order"))),

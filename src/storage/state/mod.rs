@@ -192,7 +192,7 @@ impl StateStore {
 
     /// Starts a transaction: entries are applied until [`StateStore::commit`].
     pub fn begin(&mut self) -> Result<(), StorageError> {
-        Ok(self.conn.prepare_cached("BEGIN IMMEDIATE")?.execute([]).map(drop)?)
+        db::execute(&self.conn, "BEGIN IMMEDIATE", [])
     }
 
     /// Ends the transaction: what was applied, how far, and its digest land together. After an error everything is as
@@ -211,8 +211,8 @@ impl StateStore {
         result
     }
 
-    /// Does a part of the work of the next commit, as large as what was applied since: between two answers nobody waits
-    /// for it.
+    /// Does a part of the work of the next commit, in proportion to what was applied since the last call. It runs between two
+    /// answers, when no client waits for it.
     pub fn work_ahead(&mut self) -> Result<(), StorageError> {
         self.assert_open();
         self.buffer.get_mut().write_ahead(&self.conn)?;
@@ -239,8 +239,7 @@ impl StateStore {
         self.write()?;
         self.purge()?;
         tables::schema::save(&self.conn, &self.owner, &self.committed, &self.progress)?;
-        self.conn.prepare_cached("COMMIT")?.execute([])?;
-        Ok(())
+        db::execute(&self.conn, "COMMIT", [])
     }
 
     /// Writes what is kept in memory and must be in the file with the next commit.
@@ -280,8 +279,13 @@ impl StateStore {
     fn fell(&self, id: MessageId, time: Millis) -> Result<(), StorageError> {
         FALLS.put(&self.conn, [id.0, time.0], [])?;
         let sql = "DELETE FROM falls WHERE upto <= (SELECT upto FROM falls ORDER BY upto DESC LIMIT 1 OFFSET ?1)";
-        self.conn.prepare_cached(sql)?.execute([Num(TIME_FALLS_MAX as u64)])?;
-        Ok(())
+        db::execute(&self.conn, sql, [Num(TIME_FALLS_MAX as u64)])
+    }
+
+    /// The connection, for a change.
+    fn writer(&self) -> &Connection {
+        self.assert_open();
+        &self.conn
     }
 
     /// Outside a transaction each change would be a commit of its own, without its index.

@@ -7,6 +7,7 @@ use chat::{
 
 use super::StateStore;
 use super::tables::rows::{PUSH_KEY, SUBSCRIPTIONS, damaged};
+use crate::storage::db;
 use crate::storage::error::StorageError;
 use crate::storage::number::Num;
 
@@ -38,14 +39,12 @@ impl StateStore {
     }
 
     pub(super) fn put_subscription(&self, subscription: &Subscription, exists: bool) -> Result<(), StorageError> {
-        self.assert_open();
         let Subscription { id, account, ticket, device, pushed } = subscription;
         if exists {
             let texts = [&ticket.to_string(), device.keys()[0], device.keys()[1], device.url()];
-            return SUBSCRIPTIONS.put(&self.conn, [id.0, account.0, pushed.0], texts);
+            return SUBSCRIPTIONS.put(self.writer(), [id.0, account.0, pushed.0], texts);
         }
-        self.conn.prepare_cached("DELETE FROM subscriptions WHERE id = ?1")?.execute([Num(id.0)])?;
-        Ok(())
+        db::execute(self.writer(), "DELETE FROM subscriptions WHERE id = ?1", [Num(id.0)])
     }
 
     pub(super) fn forget_subscriptions(&self, gone: AccountId) -> Result<(), StorageError> {

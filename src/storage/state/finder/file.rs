@@ -4,12 +4,12 @@ use std::fs;
 use std::path::Path;
 
 use chat::MessageId;
-use rusqlite::{Connection, Params, params};
+use rusqlite::{Connection, params};
 
 use super::lists::{Lists, Word, WordRanges, overlaps, unpack};
 use crate::storage::db;
 use crate::storage::error::StorageError;
-use crate::storage::number::Num;
+use crate::storage::number::{Num, numbers};
 
 pub(in crate::storage) const FILE: &str = "search.db";
 
@@ -79,12 +79,16 @@ impl IndexFile {
 
     /// All that is written until [`IndexFile::commit`] lands together.
     pub fn begin(&self) -> Result<(), StorageError> {
-        self.execute("BEGIN", [])
+        db::execute(&self.0, "BEGIN", [])
     }
 
     pub fn commit(&self, Reached { applied, changes }: Reached) -> Result<(), StorageError> {
-        self.execute("REPLACE INTO reached (rowid, applied, changes) VALUES (1, ?1, ?2)", [applied, changes].map(Num))?;
-        self.execute("COMMIT", [])
+        db::execute(
+            &self.0,
+            "REPLACE INTO reached (rowid, applied, changes) VALUES (1, ?1, ?2)",
+            [applied, changes].map(Num),
+        )?;
+        db::execute(&self.0, "COMMIT", [])
     }
 
     /// `None`: the file is new.
@@ -95,16 +99,11 @@ impl IndexFile {
 
     /// The oldest first.
     pub fn parts(&self) -> Result<Vec<Segment>, StorageError> {
-        let part = |[number, after, upto, oldest, messages, size, stale]: [u64; 7]| Segment {
-            number,
-            after,
-            upto,
-            oldest,
-            messages,
-            size,
-            stale,
-        };
-        Ok(numbers(&self.0, "SELECT * FROM parts ORDER BY number", [])?.into_iter().map(part).collect())
+        let (sql, mut parts) = ("SELECT * FROM parts ORDER BY number", Vec::new());
+        for [number, after, upto, oldest, messages, size, stale] in numbers(&self.0, sql, [])? {
+            parts.push(Segment { number, after, upto, oldest, messages, size, stale });
+        }
+        Ok(parts)
     }
 
     /// Writes a part, in place of those with the numbers from `first` to its own.
@@ -115,10 +114,10 @@ impl IndexFile {
             "DELETE FROM parts WHERE number BETWEEN ?1 AND ?2",
             "UPDATE guests SET part = ?2 WHERE part >= ?1 AND part < ?2",
         ] {
-            self.execute(sql, [first, number].map(Num))?;
+            db::execute(&self.0, sql, [first, number].map(Num))?;
         }
         let row = [number, after, upto, oldest, messages, size, stale].map(Num);
-        self.execute("INSERT INTO parts VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)", row)?;
+        db::execute(&self.0, "INSERT INTO parts VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)", row)?;
         let mut insert = self.0.prepare_cached("INSERT INTO blocks VALUES (?1, ?2, ?3, ?4, ?5)")?;
         for block in lists.blocks() {
             let [last, first] = [block.last, block.first].map(|word| word.0.to_be_bytes());
@@ -154,7 +153,7 @@ impl IndexFile {
     }
 
     pub fn set_stale(&self, part: &Segment) -> Result<(), StorageError> {
-        self.execute("UPDATE parts SET stale = ?2 WHERE number = ?1", [part.number, part.stale].map(Num))
+        db::execute(&self.0, "UPDATE parts SET stale = ?2 WHERE number = ?1", [part.number, part.stale].map(Num))
     }
 
     /// Ends the stay of a message. Returns the number of the part of which it was a guest.
@@ -164,7 +163,7 @@ impl IndexFile {
     }
 
     pub fn put_guest(&self, id: MessageId, part: &Segment) -> Result<(), StorageError> {
-        self.execute("INSERT INTO guests VALUES (?1, ?2)", [id.0, part.number].map(Num))
+        db::execute(&self.0, "INSERT INTO guests VALUES (?1, ?2)", [id.0, part.number].map(Num))
     }
 
     /// The guests of the parts with the numbers from `first` to `last`.
@@ -180,27 +179,6 @@ impl IndexFile {
     fn ids(&self, sql: &str, within: [u64; 2]) -> Result<Vec<MessageId>, StorageError> {
         Ok(numbers(&self.0, sql, within.map(Num))?.into_iter().map(|[id]| MessageId(id)).collect())
     }
-
-    fn execute(&self, sql: &str, params: impl Params) -> Result<(), StorageError> {
-        Ok(self.0.prepare_cached(sql)?.execute(params).map(drop)?)
-    }
-}
-
-/// The rows of a statement whose columns are numbers.
-pub(super) fn numbers<const N: usize>(
-    conn: &Connection,
-    sql: &str,
-    params: impl Params,
-) -> Result<Vec<[u64; N]>, StorageError> {
-    let mut statement = conn.prepare_cached(sql)?;
-    let rows = statement.query_map(params, |row| {
-        let mut numbers = [0; N];
-        for (column, number) in numbers.iter_mut().enumerate() {
-            *number = row.get::<_, Num>(column)?.0;
-        }
-        Ok(numbers)
-    })?;
-    Ok(rows.collect::<Result<_, _>>()?)
 }
 
 pub(super) fn damaged(what: &str) -> StorageError {

@@ -5,6 +5,8 @@ use std::ops::RangeInclusive;
 use chat::MessageId;
 use foldhash::HashMap;
 
+use crate::storage::number::{put, take};
+
 /// A block ends before it would exceed this, so that three fit into a page. A longer list is alone in its block.
 const BLOCK_BYTES: usize = 1_280;
 /// What a word takes in memory, apart from its list.
@@ -191,25 +193,4 @@ pub(super) fn places(lists: &[Vec<u8>], base: u64) -> Vec<WordPlace> {
     // It is quick for long runs that are sorted already.
     places.sort();
     places
-}
-
-/// Seven bits in each byte, the lowest first. The eighth says that more follow.
-fn put(bytes: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        bytes.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    bytes.push(number as u8);
-}
-
-fn take(bytes: &mut &[u8]) -> Option<u64> {
-    let mut number = 0;
-    for shift in (0..u64::BITS).step_by(7) {
-        let byte = *bytes.split_off_first()?;
-        number |= u64::from(byte & 0x7f) << shift;
-        if byte < 0x80 {
-            return Some(number);
-        }
-    }
-    None
 }

@@ -7,11 +7,10 @@ use foldhash::HashMap;
 use rusqlite::Connection;
 
 use super::feed::{Indexable, SharedQueue};
-use super::file::numbers;
 use crate::storage::db;
 use crate::storage::error::StorageError;
-use crate::storage::number::Num;
-use crate::storage::state::tables::rows::{self, MESSAGE, NOTES, damaged};
+use crate::storage::number::{Num, number, numbers};
+use crate::storage::state::tables::rows::{self, MESSAGE, NOTES};
 use crate::storage::state::tables::schema;
 
 /// The state records so many changes. An index that is further behind begins again.
@@ -42,11 +41,11 @@ impl IndexSource {
 
     /// Runs `read` on the state as it is at one moment.
     pub fn at_once<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T, StorageError>) -> Result<T, StorageError> {
-        self.conn.prepare_cached("BEGIN")?.execute([])?;
+        db::execute(&self.conn, "BEGIN", [])?;
         let sql = "SELECT 1 FROM sqlite_schema WHERE name = 'changes'";
         self.has_changes = self.has_changes || self.conn.prepare_cached(sql)?.exists([])?;
         let done = read(self);
-        self.conn.prepare_cached("COMMIT")?.execute([])?;
+        db::execute(&self.conn, "COMMIT", [])?;
         done
     }
 
@@ -56,8 +55,8 @@ impl IndexSource {
     }
 
     pub fn last_change(&self) -> Result<u64, StorageError> {
-        let last = || numbers(&self.conn, "SELECT coalesce(max(n), 0) FROM changes", []).map(|found| found[0]);
-        Ok(self.has_changes.then(last).transpose()?.map_or(0, |[last]| last))
+        let last = if self.has_changes { number(&self.conn, "SELECT max(n) FROM changes", [])? } else { None };
+        Ok(last.unwrap_or(0))
     }
 
     pub fn changes(&self, after: u64, limit: usize) -> Result<Vec<[u64; 2]>, StorageError> {
@@ -132,8 +131,7 @@ impl IndexSource {
         if let Some(known) = self.names.get(&account) {
             return Ok(*known);
         }
-        let row = rows::account_by_id(&self.conn, account)?;
-        let row = row.ok_or_else(|| damaged(format!("account {account} is missing")))?;
+        let row = rows::known_account(&self.conn, account)?;
         let name = (row.name_id.0, row.account.name.is_room());
         if self.names.len() >= NAMES_MAX {
             self.names.clear();
@@ -145,17 +143,12 @@ impl IndexSource {
 
 /// Records for the index that a message has another text, or is gone.
 pub(in crate::storage) fn changed(conn: &Connection, id: MessageId) -> Result<(), StorageError> {
-    conn.prepare_cached("INSERT INTO changes (message) VALUES (?1)")?.execute([Num(id.0)])?;
-    let sql = "DELETE FROM changes WHERE n <= last_insert_rowid() - ?1";
-    conn.prepare_cached(sql)?.execute([Num(CHANGES_KEPT)])?;
-    Ok(())
+    db::execute(conn, "INSERT INTO changes (message) VALUES (?1)", [Num(id.0)])?;
+    db::execute(conn, "DELETE FROM changes WHERE n <= last_insert_rowid() - ?1", [Num(CHANGES_KEPT)])
 }
 
 /// The next changes after one: the number of each, and its message.
 pub(in crate::storage) fn changes(conn: &Connection, after: u64, limit: usize) -> Result<Vec<[u64; 2]>, StorageError> {
-    numbers(
-        conn,
-        "SELECT n, message FROM changes WHERE n > ?1 ORDER BY n LIMIT ?2",
-        [after, limit as u64].map(Num::bound),
-    )
+    let sql = "SELECT n, message FROM changes WHERE n > ?1 ORDER BY n LIMIT ?2";
+    numbers(conn, sql, [after, limit as u64].map(Num::bound))
 }

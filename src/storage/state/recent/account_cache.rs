@@ -10,8 +10,7 @@ use rusqlite::{Connection, params};
 use crate::storage::error::StorageError;
 use crate::storage::number::Num;
 use crate::storage::state::tables::rooms;
-use crate::storage::state::tables::rows;
-use crate::storage::state::tables::rows::{ACCOUNT, ACCOUNTS, AccountRow, NameId, ROOM, ROOMS, damaged};
+use crate::storage::state::tables::rows::{self, ACCOUNT, ACCOUNTS, AccountRow, NameId, ROOM, ROOMS, damaged};
 
 /// Accounts kept between transactions: some 300 bytes each. One transaction may exceed it by what it touches.
 const ACCOUNTS_CACHED: usize = 1 << 16;
@@ -74,8 +73,7 @@ impl AccountCache {
         if let Some(living) = self.by_id.get(&id) {
             return Ok(look(&living.row));
         }
-        let row = rows::account_by_id(conn, id)?;
-        row.as_ref().map(look).ok_or_else(|| damaged(format!("account {id} is missing")))
+        Ok(look(&rows::known_account(conn, id)?))
     }
 
     /// The name of an account, living or gone.
@@ -109,15 +107,11 @@ impl AccountCache {
         self.rooms.insert(room.id, (room.clone(), true));
     }
 
-    fn keep(&mut self, row: AccountRow) -> &mut Living {
+    /// Adds a living account, as the file has it.
+    pub fn keep(&mut self, row: AccountRow) -> &mut Living {
         let id = row.account.id;
         self.by_name.insert(row.account.name.clone(), id);
         self.by_id.entry(id).insert_entry(Living { row, dirty: false, chosen_about: None }).into_mut()
-    }
-
-    /// A new account, already in the file.
-    pub fn born(&mut self, row: AccountRow) {
-        self.keep(row);
     }
 
     /// The account is gone.

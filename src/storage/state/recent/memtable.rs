@@ -31,12 +31,11 @@ use rusqlite::Connection;
 
 use super::account_cache::AccountCache;
 use super::account_rows::{AccountRows, Undelivered, ViewRow};
+use crate::storage::db;
 use crate::storage::error::StorageError;
 use crate::storage::number::Num;
-use crate::storage::state::tables::pages;
-use crate::storage::state::tables::pages::ENTRIES_MAX;
-use crate::storage::state::tables::rows;
-use crate::storage::state::tables::rows::{FROM_RECIPIENT, FROM_SENDER, MESSAGE, NameId};
+use crate::storage::state::tables::pages::{self, ENTRIES_MAX};
+use crate::storage::state::tables::rows::{self, FROM_RECIPIENT, FROM_SENDER, MESSAGE, NameId};
 
 /// How much stays recent, and how fast it is filed.
 #[derive(Clone, Copy, Debug)]
@@ -162,8 +161,7 @@ impl Memtable {
             if let Some(known) = known.get(&id) {
                 return Ok(*known);
             }
-            let row = rows::account_by_id(conn, id)?;
-            let row = row.ok_or_else(|| rows::damaged(format!("account {id} is missing")))?;
+            let row = rows::known_account(conn, id)?;
             known.insert(id, (row.living, row.name_id));
             Ok((row.living, row.name_id))
         };
@@ -369,7 +367,7 @@ fn file_waiting(
 ) -> Result<(), StorageError> {
     let Some(bytes) = row.waiting else { return Ok(()) };
     let sql = "INSERT INTO inbox (account, id) VALUES (?1, ?2)";
-    conn.prepare_cached(sql)?.execute([Num(account), Num(row.id)])?;
+    db::execute(conn, sql, [Num(account), Num(row.id)])?;
     let living = accounts.by_id(conn, AccountId(account))?.expect("what waits here waits for the living");
     living.count(|row| {
         row.undelivered += 1;

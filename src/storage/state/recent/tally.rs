@@ -11,7 +11,7 @@ use chat::{AccountId, IdRange};
 use rusqlite::{Connection, params};
 
 use crate::storage::error::StorageError;
-use crate::storage::number::Num;
+use crate::storage::number::{Num, columns};
 
 /// Ranges that are remembered, the newest. A connection asks for two of them.
 const TALLIES_MAX: usize = 64;
@@ -47,8 +47,7 @@ impl Tallies {
 
         let sql = "SELECT count(*), coalesce(max(id), 0) FROM inbox WHERE account = ?1 AND id > ?2 AND id <= ?3";
         let beyond = params![Num(account.0), Num::bound(tally.to), Num::bound(end)];
-        let number = |row: &rusqlite::Row<'_>, column| row.get::<_, Num>(column).map(|number| number.0);
-        let (rows, last) = conn.prepare_cached(sql)?.query_row(beyond, |row| Ok((number(row, 0)?, number(row, 1)?)))?;
+        let [rows, last] = conn.prepare_cached(sql)?.query_row(beyond, columns)?;
         #[cfg(test)]
         {
             self.read += rows;

@@ -13,8 +13,7 @@ use chat::MessageId;
 use rusqlite::Connection;
 
 use crate::storage::error::StorageError;
-use crate::storage::state::tables::rows;
-use crate::storage::state::tables::rows::MessageRow;
+use crate::storage::state::tables::rows::{self, MessageRow};
 
 /// More than these do not wait for the table: what came first is written.
 const HELD_MAX: usize = 8192;

@@ -15,8 +15,9 @@ use chat::{HistoryPage, MessageId};
 use rusqlite::{Connection, Row, params};
 
 use super::rows::{NameId, damaged};
+use crate::storage::db;
 use crate::storage::error::StorageError;
-use crate::storage::number::Num;
+use crate::storage::number::{Num, number, put, take};
 
 /// Entries on one page. A body of so many, each with another name, is still some 900 bytes: it stays within its page.
 pub(crate) const ENTRIES_MAX: usize = 128;
@@ -87,27 +88,6 @@ impl ViewPage {
     }
 }
 
-fn put(to: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        to.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    to.push(number as u8);
-}
-
-fn take(from: &mut &[u8]) -> Option<u64> {
-    let mut number = 0;
-    for shift in (0..u64::BITS).step_by(7) {
-        let (byte, rest) = from.split_first()?;
-        *from = rest;
-        number |= u64::from(byte & 0x7f) << shift;
-        if byte & 0x80 == 0 {
-            return Some(number);
-        }
-    }
-    None
-}
-
 fn crc(account: u64, first: u64, body: &[u8]) -> u32 {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(&account.to_le_bytes());
@@ -135,7 +115,7 @@ pub(crate) fn add(conn: &Connection, account: u64, entries: Vec<PageItem>) -> Re
     let sql = "INSERT INTO pages (account, first, body, crc) VALUES (?1, ?2, ?3, ?4)";
     let body = page.body();
     let crc = crc(account, first, &body);
-    conn.prepare_cached(sql)?.execute(params![Num(account), Num(first), body, crc])?;
+    db::execute(conn, sql, params![Num(account), Num(first), body, crc])?;
     let mut conversations =
         conn.prepare_cached("INSERT INTO conversations (account, name_id, first) VALUES (?1, ?2, ?3)")?;
     for name in page.names() {
@@ -147,9 +127,8 @@ pub(crate) fn add(conn: &Connection, account: u64, entries: Vec<PageItem>) -> Re
 /// The page on which a message of the account would stand.
 fn of_message(conn: &Connection, account: u64, id: u64) -> Result<Option<ViewPage>, StorageError> {
     let sql = "SELECT first, body, crc FROM pages WHERE account = ?1 AND first <= ?2 ORDER BY first DESC LIMIT 1";
-    let mut statement = conn.prepare_cached(sql)?;
-    let mut rows = statement.query([Num::bound(account), Num::bound(id)])?;
-    rows.next()?.map(|row| read(account, row)).transpose()
+    let within = [account, id].map(Num::bound);
+    conn.prepare_cached(sql)?.query_and_then(within, |row| read(account, row))?.next().transpose()
 }
 
 /// Whether the message is in the account's view.
@@ -184,7 +163,7 @@ pub(crate) fn remove(conn: &Connection, account: u64, mut ids: &[u64]) -> Result
             let body = page.body();
             let crc = crc(account, page.first, &body);
             let sql = "UPDATE pages SET body = ?3, crc = ?4 WHERE account = ?1 AND first = ?2";
-            conn.prepare_cached(sql)?.execute(params![Num(account), Num(page.first), body, crc])?;
+            db::execute(conn, sql, params![Num(account), Num(page.first), body, crc])?;
         }
         removed.extend(before.entries);
         ids = elsewhere;
@@ -207,24 +186,18 @@ pub(crate) fn names(conn: &Connection, account: u64) -> Result<Vec<[u64; 2]>, St
 /// The account's oldest page.
 pub(crate) fn oldest(conn: &Connection, account: u64) -> Result<Option<ViewPage>, StorageError> {
     let sql = "SELECT first, body, crc FROM pages WHERE account = ?1 ORDER BY first LIMIT 1";
-    let mut statement = conn.prepare_cached(sql)?;
-    let mut rows = statement.query([Num(account)])?;
-    rows.next()?.map(|row| read(account, row)).transpose()
+    conn.prepare_cached(sql)?.query_and_then([Num(account)], |row| read(account, row))?.next().transpose()
 }
 
 /// The next name that stands on a page of an account.
 pub(crate) fn name_after(conn: &Connection, account: u64, name: u64) -> Result<Option<u64>, StorageError> {
     let sql = "SELECT min(name_id) FROM conversations WHERE account = ?1 AND name_id > ?2";
-    let next: Option<Num> =
-        conn.prepare_cached(sql)?.query_row([Num::bound(account), Num::bound(name)], |row| row.get(0))?;
-    Ok(next.map(|name| name.0))
+    number(conn, sql, [account, name].map(Num::bound))
 }
 
 /// Takes a whole page away. Its rows in `conversations` are the caller's.
 pub(crate) fn take_away(conn: &Connection, account: u64, first: u64) -> Result<(), StorageError> {
-    let sql = "DELETE FROM pages WHERE account = ?1 AND first = ?2";
-    conn.prepare_cached(sql)?.execute([Num(account), Num(first)])?;
-    Ok(())
+    db::execute(conn, "DELETE FROM pages WHERE account = ?1 AND first = ?2", [Num(account), Num(first)])
 }
 
 /// Visits the account's view, or of it what was said with a name, until `visit` returns `false`: downwards before an id,

@@ -5,13 +5,12 @@
 //! time of the removal is not part of the state: replicas may differ in it, but not in their answers.
 
 use chat::{AccountId, MessageId, Storage as _};
-use rusqlite::{OptionalExtension as _, params};
 
 use super::pages;
-use super::rows;
-use super::rows::damaged;
+use super::rows::{self, damaged};
+use crate::storage::db;
 use crate::storage::error::StorageError;
-use crate::storage::number::Num;
+use crate::storage::number::{Num, number};
 use crate::storage::state::StateStore;
 
 /// The most rows of each table that one step deletes: a full page of a mailbox.
@@ -23,17 +22,15 @@ impl StateStore {
         if !self.purging {
             return Ok(());
         }
-        let sql = "SELECT account FROM purges ORDER BY account LIMIT 1";
-        let account: Option<Num> = self.conn.prepare_cached(sql)?.query_row([], |row| row.get(0)).optional()?;
-        let Some(account) = account else {
+        let Some(account) = number(&self.conn, "SELECT account FROM purges ORDER BY account LIMIT 1", [])? else {
             self.purging = false;
             return Ok(());
         };
-        if rows::account_by_id(&self.conn, AccountId(account.0))?.is_none_or(|row| row.living) {
-            return Err(damaged(format!("account {} is to be taken away, and is not gone", account.0)));
+        if rows::account_by_id(&self.conn, AccountId(account))?.is_none_or(|row| row.living) {
+            return Err(damaged(format!("account {account} is to be taken away, and is not gone")));
         }
         self.buffer.get_mut().empty(&self.conn)?;
-        let mut taken = self.purge_pages(AccountId(account.0))?;
+        let mut taken = self.purge_pages(AccountId(account))?;
         let departures = "DELETE FROM departures WHERE (room, account, brought) IN
              (SELECT room, account, brought FROM departures WHERE room = ?1 LIMIT ?2)";
         let of_steps = (self.steps() > 0).then_some(departures);
@@ -47,10 +44,10 @@ impl StateStore {
             "DELETE FROM tickets WHERE account = ?1 AND at IN (SELECT at FROM tickets WHERE account = ?1 LIMIT ?2)",
         ];
         for sql in tables.into_iter().chain(of_steps) {
-            taken += self.conn.prepare_cached(sql)?.execute(params![account, PURGE_ROWS as i64])?;
+            taken += self.conn.prepare_cached(sql)?.execute([account, PURGE_ROWS as u64].map(Num))?;
         }
         if taken == 0 {
-            self.conn.prepare_cached("DELETE FROM purges WHERE account = ?1")?.execute([account])?;
+            db::execute(&self.conn, "DELETE FROM purges WHERE account = ?1", [Num(account)])?;
         }
         Ok(())
     }

@@ -5,7 +5,7 @@ use rusqlite::{Connection, Params, params};
 
 use super::rows::{MEMBERS, ROOMS};
 use crate::storage::error::StorageError;
-use crate::storage::number::{Bits, Num};
+use crate::storage::number::{Bits, Num, numbers};
 
 /// `rooms.open` is 1 for an open room, and from format 1 on contains its maker, too.
 const MAKER: u64 = 2;
@@ -20,9 +20,8 @@ fn access(open: bool, maker: AccountId) -> u64 {
 /// The ids of the rooms that [`DESERTED`] finds.
 pub(crate) fn deserted(conn: &Connection, maker: AccountId, limit: usize) -> Result<Vec<AccountId>, StorageError> {
     let [closed, open] = [false, true].map(|open| Bits(access(open, maker)));
-    let mut statement = conn.prepare_cached(DESERTED)?;
-    let ids = statement.query_map(params![closed, open, Num::bound(limit as u64)], |row| row.get::<_, Num>(0))?;
-    Ok(ids.map(|id| id.map(|id| AccountId(id.0))).collect::<Result<_, _>>()?)
+    let ids = numbers(conn, DESERTED, params![closed, open, Num::bound(limit as u64)])?;
+    Ok(ids.into_iter().map(|[id]| AccountId(id)).collect())
 }
 
 /// The room of a row of [`ROOMS`]. Its name stands with its account.
@@ -56,10 +55,8 @@ pub(crate) fn members(
 ) -> Result<Vec<(AccountId, RoomMember)>, StorageError> {
     MEMBERS.all(conn, which, params, |[account, room, joined, brought, read], [name]| {
         let (account, name, read) = (AccountId(account), Name::from_stored(name), MessageId(read));
-        (
-            AccountId(room),
-            RoomMember { account, name, joined, brought: (brought != 0).then_some(AccountId(brought)), read },
-        )
+        let brought = (brought != 0).then_some(AccountId(brought));
+        (AccountId(room), RoomMember { account, name, joined, brought, read })
     })
 }
 

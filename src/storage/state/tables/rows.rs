@@ -15,7 +15,7 @@ use chat::{Account, AccountId, MessageId, Millis, Name, PasswordHash, Text};
 use rusqlite::{Connection, Params, Row, params};
 
 use super::schema::FILE;
-use crate::storage::db::inserts::Inserts;
+use crate::storage::db::{self, inserts::Inserts};
 use crate::storage::error::StorageError;
 use crate::storage::number::{Bits, Num};
 
@@ -233,25 +233,20 @@ impl AccountRow {
                    undelivered = ?3, undelivered_bytes = ?4, keys = ?5, password = ?8, crc = ?9";
         let Account { id, name, password } = &self.account;
         let password = password.as_ref().map(PasswordHash::as_str);
-        let counts = (Num(self.undelivered), Num(self.undelivered_bytes), Num(self.keys));
-        conn.prepare_cached(sql)?.execute(params![
-            Num(id.0),
-            Num(self.life()),
-            counts.0,
-            counts.1,
-            counts.2,
-            Num(self.name_id.0),
-            name.as_str(),
-            password,
-            self.crc()
-        ])?;
-        Ok(())
+        let [id, life, undelivered, bytes, keys, name_id] =
+            [id.0, self.life(), self.undelivered, self.undelivered_bytes, self.keys, self.name_id.0].map(Num);
+        db::execute(conn, sql, (id, life, undelivered, bytes, keys, name_id, name.as_str(), password, self.crc()))
     }
 }
 
 /// The account of that id, living or gone.
 pub(crate) fn account_by_id(conn: &Connection, id: AccountId) -> Result<Option<AccountRow>, StorageError> {
     Ok(ACCOUNTS.all(conn, "WHERE id = ?1", [Num::bound(id.0)], AccountRow::new)?.pop())
+}
+
+/// The same for an id that the state names, so that a missing row is damage.
+pub(crate) fn known_account(conn: &Connection, id: AccountId) -> Result<AccountRow, StorageError> {
+    account_by_id(conn, id)?.ok_or_else(|| damaged(format!("account {id} is missing")))
 }
 
 /// Which name it is, if any account ever had it.
@@ -374,16 +369,13 @@ pub(crate) fn stop_waiting(
 /// Writes from which views a message was erased, and whether it waits.
 pub(crate) fn update_message(conn: &Connection, message: &MessageRow) -> Result<(), StorageError> {
     let sql = "UPDATE messages SET erased = ?2, waiting = ?3, crc = ?4 WHERE id = ?1";
-    let row = params![Num(message.id.0), message.erased, message.waiting, message.sealed()];
-    conn.prepare_cached(sql)?.execute(row)?;
-    Ok(())
+    db::execute(conn, sql, params![Num(message.id.0), message.erased, message.waiting, message.sealed()])
 }
 
 /// Writes the text of a message, in place of the one before.
 pub(crate) fn replace_text(conn: &Connection, message: &MessageRow) -> Result<(), StorageError> {
     let row = params![Num(message.id.0), message.text.as_str(), message.sealed()];
-    conn.prepare_cached("UPDATE messages SET text = ?2, crc = ?3 WHERE id = ?1")?.execute(row)?;
-    Ok(())
+    db::execute(conn, "UPDATE messages SET text = ?2, crc = ?3 WHERE id = ?1", row)
 }
 
 /// Removes a message that is in no view any more.

@@ -8,6 +8,7 @@ use chat::Millis;
 use rusqlite::{Connection, OptionalExtension as _, TransactionBehavior, params};
 
 use crate::consensus::{Boot, Format, Incarnation, Index, Member, ReplicaId};
+use crate::storage::db;
 use crate::storage::error::{STATE, StorageError};
 use crate::storage::log::LogOwner;
 use crate::storage::number::{Bits, Num};
@@ -208,11 +209,11 @@ pub(crate) fn load(conn: &Connection) -> Result<(Owner, Extent), StorageError> {
 pub(crate) fn save(conn: &Connection, owner: &Owner, before: &Extent, now: &Extent) -> Result<(), StorageError> {
     let sql = "UPDATE meta SET applied = ?1, digest = ?2, accounts = ?3, time = ?4, crc = ?5";
     let row = params![Num(now.applied.0), Bits(now.digest), Num(now.accounts), Num(now.time.0), crc(owner, now)];
-    conn.prepare_cached(sql)?.execute(row)?;
+    db::execute(conn, sql, row)?;
     if before.filed != now.filed {
         let Filed { to, filing_to, cursor } = now.filed;
         let sql = "UPDATE meta SET filed_to = ?1, filing_to = ?2, cursor_account = ?3, cursor_id = ?4";
-        conn.prepare_cached(sql)?.execute([Num(to), Num(filing_to), Num(cursor.0), Num(cursor.1)])?;
+        db::execute(conn, sql, [Num(to), Num(filing_to), Num(cursor.0), Num(cursor.1)])?;
     }
     if before.format != now.format {
         conn.execute_batch(&format!("PRAGMA user_version = {}", now.format))?;
