@@ -1,7 +1,7 @@
 //! `plainsong verify`: checks a replica's files, and the state against the log.
 //!
 //! In the log it checks the checksum and form of each row, that no entry is missing, that terms never decrease, and the
-//! lists next to the entries. In the state it checks the checksum of each row, and compares the state, row by row, with
+//! lists next to the entries. In the state it checks the checksum of each row, and compares the state, table by table, with
 //! a new one that is derived from the log. If the beginning of the log was removed and not archived, the new one is derived
 //! from the base state. Without one, this comparison is impossible, and the command says so.
 //!

@@ -48,7 +48,7 @@ impl StateView {
         self.0.owner.belongs_to(owner)
     }
 
-    /// The first row in which this state is not what another one of the same entries is. Every row is read, and so its
+    /// The first table in which this state is not what another one of the same entries is. Every row is read, and so its
     /// checksum checked.
     pub fn first_difference(&self, right: &StateStore) -> Result<Option<Difference>, StorageError> {
         compare::first_difference(&self.0, right).map_err(StorageError::of_state)

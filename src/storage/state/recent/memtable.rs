@@ -131,15 +131,6 @@ impl SharedMemtable {
     }
 }
 
-/// What [`Memtable::rows`] gives. No row has a text.
-#[derive(Debug, Default)]
-pub(crate) struct RecentRows {
-    /// Account, message, whether received, the other's name.
-    pub views: Vec<([u64; 4], Vec<String>)>,
-    /// Account, message.
-    pub inbox: Vec<([u64; 2], Vec<String>)>,
-}
-
 fn ids(range: IdRange) -> RangeInclusive<u64> {
     range.from.0..=range.to.0
 }
@@ -189,20 +180,9 @@ impl Memtable {
         Ok(memtable)
     }
 
-    /// All of them, as the tables would hold them, each list in the order of its table.
-    pub fn rows(&self) -> RecentRows {
-        let mut rows = RecentRows::default();
-        for generation in [&self.old, &self.new] {
-            for (account, row) in generation.views.iter() {
-                rows.views.push(([account, row.id, row.received.into(), row.other.0], Vec::new()));
-                if row.waiting.is_some() {
-                    rows.inbox.push(([account, row.id], Vec::new()));
-                }
-            }
-        }
-        rows.views.sort_unstable();
-        rows.inbox.sort_unstable();
-        rows
+    /// All rows, each with its account, in no order.
+    pub fn rows(&self) -> impl Iterator<Item = (u64, &ViewRow)> {
+        self.old.views.iter().chain(self.new.views.iter())
     }
 
     /// Where filing is.
