@@ -270,7 +270,7 @@ pub trait Storage {
     fn set_push_key(&mut self, key: &PushKey) -> Result<(), Self::Error>;
 
     /// Stores one message in the mailboxes of sender and recipient, and as undelivered for the recipient. A message to
-    /// oneself is stored once.
+    /// oneself is stored once. One to a room is only in the room's mailbox, and is never undelivered.
     fn insert_message(
         &mut self,
         id: MessageId,
@@ -301,7 +301,7 @@ pub trait Storage {
     ) -> Result<Vec<MessageId>, Self::Error>;
 
     /// Messages *to* the account with an id greater than `after`, delivered or not, oldest first, at most `limit`: for
-    /// a session that fell behind its pushes. Reads at most [`VIEW_READ_MAX`](crate::limits::VIEW_READ_MAX) messages of
+    /// the retention. Reads at most [`VIEW_READ_MAX`](crate::limits::VIEW_READ_MAX) messages of
     /// the mailbox, sent or received. So the mailbox of an account that only sends is not searched as a whole.
     fn received(&self, account: AccountId, after: MessageId, limit: usize) -> Result<Received, Self::Error>;
 
@@ -398,16 +398,6 @@ pub trait Storage {
 
     /// Deletes a room, with its mailbox, its members and their marks. Its name becomes free.
     fn remove_room(&mut self, room: &Room) -> Result<(), Self::Error>;
-
-    /// Stores one message in the mailbox of a room, and nowhere else.
-    fn insert_room_message(
-        &mut self,
-        id: MessageId,
-        from: AccountId,
-        room: AccountId,
-        time: Millis,
-        text: &Text,
-    ) -> Result<(), Self::Error>;
 
     /// Removes messages from a room. The caller has checked that they are there; their ids ascend.
     fn erase_said(&mut self, room: AccountId, ids: &[MessageId]) -> Result<(), Self::Error>;

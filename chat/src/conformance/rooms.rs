@@ -35,7 +35,7 @@ fn place(account: &Account, joined: u64) -> RoomMember {
 }
 
 fn tell<S: Storage>(storage: &mut S, id: u64, from: &Account, room: &Room, text: &str) {
-    ok(storage.insert_room_message(MessageId(id), from.id, room.id, Millis(1_000 + id), &Text::from_stored(text)));
+    ok(storage.insert_message(MessageId(id), from.id, room.id, Millis(1_000 + id), &Text::from_stored(text)));
 }
 
 fn room_names<S: Storage>(storage: &S, after: Option<&Name>, stop_after: usize) -> Vec<String> {

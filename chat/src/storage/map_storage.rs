@@ -207,9 +207,12 @@ impl<T> Storage for Maps<T> {
         let (sender, recipient) = (self.living(from).owner.clone(), self.living(to).owner.clone());
         self.ends.insert(id, (from, to));
         let message = Arc::new(Message { id, from: sender, to: recipient, time, text: text.clone() });
-        self.living(from).view.insert(id, message.clone());
+        self.living(to).view.insert(id, message.clone());
+        if message.to.is_room() {
+            return Ok(());
+        }
+        self.living(from).view.insert(id, message);
         let mailbox = self.living(to);
-        mailbox.view.insert(id, message);
         mailbox.undelivered.insert(id);
         mailbox.undelivered_bytes += text.as_str().len() as u64;
         Ok(())
@@ -436,22 +439,6 @@ impl<T> Storage for Maps<T> {
         self.members.retain(|(of, _), _| *of != room.id);
         self.choices.forget_room(room.id);
         self.departures.retain(|departure| departure.room != room.id);
-        Ok(())
-    }
-
-    fn insert_room_message(
-        &mut self,
-        id: MessageId,
-        from: AccountId,
-        room: AccountId,
-        time: Millis,
-        text: &Text,
-    ) -> Sure<()> {
-        self.stamped(id, time);
-        let (sender, to) = (self.living(from).owner.clone(), self.living(room).owner.clone());
-        let message = Arc::new(Message { id, from: sender, to, time, text: text.clone() });
-        self.living(room).view.insert(id, message);
-        self.ends.insert(id, (from, room));
         Ok(())
     }
 

@@ -8,6 +8,8 @@ use chat::{
 };
 use rusqlite::params;
 
+use super::facts::FACTS_SINCE;
+use super::finder::{self, Indexable};
 use super::{Extent, StateStore};
 use crate::storage::db;
 use crate::storage::error::StorageError;
@@ -229,7 +231,21 @@ impl Storage for StateStore {
         time: Millis,
         text: &Text,
     ) -> Result<(), StorageError> {
-        self.add_message(rows::MessageRow { id, from, to, time, text: text.clone(), waiting: true, erased: 0 }, false)
+        self.stamped(id, time)?;
+        let accounts = self.accounts.get_mut();
+        let sender = accounts.name_id(&self.conn, from)?;
+        let recipient = accounts.recipient(&self.conn, to)?;
+        let mut message = rows::MessageRow { id, from, to, time, text: text.clone(), waiting: true, erased: 0 };
+        if let Some(recipient) = recipient {
+            self.memtable.write().add(id, (from, sender), (to, recipient), message.text_bytes());
+        } else {
+            // It is stored as erased from the sender's mailbox, so it is only in the room's.
+            (message.waiting, message.erased) = (false, FROM_SENDER);
+            self.memtable.write().add_to_room(id, to, sender);
+        }
+        let (from, to) = ((from, sender.0), (to, recipient.map(|name| name.0)));
+        self.feed.add(|| Indexable { id, text: text.clone(), file: None, from, to });
+        self.buffer.get_mut().add(&self.conn, message)
     }
 
     fn undelivered_count(&self, account: AccountId) -> Result<u64, StorageError> {
@@ -443,19 +459,6 @@ impl Storage for StateStore {
         self.forget_choices(room.id, true)
     }
 
-    /// It is stored as erased from the sender's mailbox, so it is only in the room's.
-    fn insert_room_message(
-        &mut self,
-        id: MessageId,
-        from: AccountId,
-        room: AccountId,
-        time: Millis,
-        text: &Text,
-    ) -> Result<(), StorageError> {
-        let (text, erased) = (text.clone(), FROM_SENDER);
-        self.add_message(rows::MessageRow { id, from, to: room, time, text, waiting: false, erased }, true)
-    }
-
     fn erase_said(&mut self, room: AccountId, ids: &[MessageId]) -> Result<(), StorageError> {
         self.assert_open();
         self.buffer.get_mut().empty(&self.conn)?;
@@ -483,7 +486,13 @@ impl Storage for StateStore {
     }
 
     fn mentions(&self, account: AccountId, after: MessageId, limit: usize) -> Result<Vec<MessageId>, StorageError> {
-        self.mentions_of(account, after, limit)
+        if self.steps() < FACTS_SINCE {
+            return Ok(Vec::new());
+        }
+        let which =
+            "INDEXED BY mentions WHERE kind = 2 AND account = ?1 AND message > ?2 ORDER BY message DESC LIMIT ?3";
+        let within = [account.0, after.0, limit as u64].map(Num::bound);
+        rows::NOTES.all(&self.conn, which, within, |[message, ..], _| MessageId(message))
     }
 
     fn files(&self, after: Option<FileHash>, limit: usize) -> Result<Vec<(FileHash, u64)>, StorageError> {
@@ -491,7 +500,8 @@ impl Storage for StateStore {
     }
 
     fn changed_after(&self, n: u64, limit: usize) -> Result<Vec<MessageId>, StorageError> {
-        self.changed_since(n, limit)
+        let changes = if self.steps() < FACTS_SINCE { Vec::new() } else { finder::changes(&self.conn, n, limit)? };
+        Ok(changes.into_iter().map(|[_, id]| MessageId(id)).collect())
     }
 
     fn choices(&self, account: AccountId) -> Result<Vec<(AccountId, Choice)>, StorageError> {

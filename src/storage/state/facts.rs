@@ -16,7 +16,7 @@ use crate::storage::number::Num;
 use crate::storage::state::tables::rows::{self, CHOICES, NOTES, NOTICES, damaged};
 
 /// The format that has the tables.
-const SINCE: u64 = 2;
+pub(super) const FACTS_SINCE: u64 = 2;
 
 /// `notes.kind`: the table of facts has this name. The index `mentions` knows the second one.
 const REPLIED: u64 = 1;
@@ -105,7 +105,7 @@ impl StateStore {
 
     /// Removes a message that is in no mailbox any more, and what is known about it.
     pub(super) fn delete_message(&self, id: MessageId) -> Result<(), StorageError> {
-        if self.steps() >= SINCE {
+        if self.steps() >= FACTS_SINCE {
             self.crowded.borrow_mut().forget(id);
             db::execute(&self.conn, "DELETE FROM notes WHERE message = ?1", [Num(id.0)])?;
             finder::changed(&self.conn, id)?;
@@ -114,7 +114,7 @@ impl StateStore {
     }
 
     pub(super) fn facts_of(&self, id: MessageId) -> Result<Arc<Facts>, StorageError> {
-        if self.steps() < SINCE {
+        if self.steps() < FACTS_SINCE {
             return Ok(Arc::default());
         }
         if let Some(facts) = self.crowded.borrow().get(id) {
@@ -184,33 +184,13 @@ impl StateStore {
         Ok(found)
     }
 
-    pub(super) fn changed_since(&self, n: u64, limit: usize) -> Result<Vec<MessageId>, StorageError> {
-        let changes = if self.steps() < SINCE { Vec::new() } else { finder::changes(&self.conn, n, limit)? };
-        Ok(changes.into_iter().map(|[_, id]| MessageId(id)).collect())
-    }
-
-    pub(super) fn mentions_of(
-        &self,
-        account: AccountId,
-        after: MessageId,
-        limit: usize,
-    ) -> Result<Vec<MessageId>, StorageError> {
-        if self.steps() < SINCE {
-            return Ok(Vec::new());
-        }
-        let which =
-            "INDEXED BY mentions WHERE kind = 2 AND account = ?1 AND message > ?2 ORDER BY message DESC LIMIT ?3";
-        let within = [Num::bound(account.0), Num::bound(after.0), Num::bound(limit as u64)];
-        NOTES.all(&self.conn, which, within, |[message, ..], _| MessageId(message))
-    }
-
     /// Account, what it is about, and the choice.
     pub(super) fn choices_where(
         &self,
         which: &str,
         of: impl Params,
     ) -> Result<Vec<(AccountId, AccountId, Choice)>, StorageError> {
-        if self.steps() < SINCE {
+        if self.steps() < FACTS_SINCE {
             return Ok(Vec::new());
         }
         let read = |[account, about, kind, value]: [u64; 4], []: [&str; 0]| {
@@ -294,7 +274,7 @@ impl StateStore {
 
     /// An account or a room is gone: few have chosen much, so this is done at once.
     pub(super) fn forget_choices(&self, gone: AccountId, is_room: bool) -> Result<(), StorageError> {
-        if self.steps() < SINCE {
+        if self.steps() < FACTS_SINCE {
             return Ok(());
         }
         let sql =

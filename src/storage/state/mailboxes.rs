@@ -16,7 +16,6 @@ use chat::{Account, AccountId, HistoryPage, IdRange, MailboxItem, Message, Messa
 use rusqlite::Params;
 
 use super::StateStore;
-use super::finder::Indexable;
 use crate::storage::db;
 use crate::storage::error::StorageError;
 use crate::storage::number::{Num, numbers};
@@ -24,22 +23,6 @@ use crate::storage::state::tables::rows::{self, ACCOUNTS, AccountRow, MESSAGE, N
 use crate::storage::state::tables::{pages, rooms};
 
 impl StateStore {
-    /// A message that is newer than all others, for an account or for a room.
-    pub(super) fn add_message(&mut self, message: rows::MessageRow, is_in_room: bool) -> Result<(), StorageError> {
-        let rows::MessageRow { id, from, to, time, .. } = message;
-        self.stamped(id, time)?;
-        let accounts = self.accounts.get_mut();
-        let sender = accounts.name_id(&self.conn, from)?;
-        let recipient = (!is_in_room).then(|| accounts.name_id(&self.conn, to)).transpose()?;
-        match recipient {
-            Some(recipient) => self.memtable.write().add(id, (from, sender), (to, recipient), message.text_bytes()),
-            None => self.memtable.write().add_to_room(id, to, sender),
-        }
-        let (from, to) = ((from, sender.0), (to, recipient.map(|name| name.0)));
-        self.feed.add(|| Indexable { id, text: message.text.clone(), file: None, from, to });
-        self.buffer.get_mut().add(&self.conn, message)
-    }
-
     // --- accounts ------------------------------------------------------------------------------------------------
 
     /// Writes a new account or room.

@@ -415,7 +415,7 @@ impl Application<'_> {
         let (id, time) = (MessageId(self.index), self.time);
         let (mut room, _) = my_room(storage, me.id, to)?;
         let facts = context.facts(storage, me, room.id)?;
-        storage.insert_room_message(id, me.id, room.id, time, text)?;
+        storage.insert_message(id, me.id, room.id, time, text)?;
         facts.iter().try_for_each(|fact| storage.set_fact(id, fact, true))?;
         room.newest = id;
         if room.oldest == MessageId(0) {

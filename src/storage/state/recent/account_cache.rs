@@ -86,6 +86,11 @@ impl AccountCache {
         self.of_any(conn, id, |row| row.name_id)
     }
 
+    /// The same for the recipient of a message. `None`: it is a room.
+    pub fn recipient(&self, conn: &Connection, id: AccountId) -> Result<Option<NameId>, StorageError> {
+        self.of_any(conn, id, |row| (!row.account.name.is_room()).then_some(row.name_id))
+    }
+
     /// The living room of that id.
     pub fn room(&mut self, conn: &Connection, id: AccountId) -> Result<Option<Room>, StorageError> {
         if let Some((room, _)) = self.rooms.get(&id) {
