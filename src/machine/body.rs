@@ -158,12 +158,7 @@ pub fn parse_address(text: &str) -> Option<Address> {
 }
 
 fn members(list: &[Member]) -> String {
-    let mut text = String::with_capacity(list.len() * 20);
-    for (n, member) in list.iter().enumerate() {
-        let comma = if n == 0 { "" } else { "," };
-        write!(text, "{comma}{member}").expect("writing to a String does not fail");
-    }
-    text
+    list.iter().map(Member::to_string).collect::<Vec<_>>().join(",")
 }
 
 fn parse_members(list: &str) -> Option<Vec<Member>> {

@@ -50,14 +50,14 @@ impl SessionCore {
                 self.begin_talk(|me| members(me, id, room, after));
             }
             (Request::Chats { after, limit }, Some(speaker)) => {
-                let query = Query::Chats { speaker, after, limit: count(limit) };
+                let query = Query::Chats { speaker, after, limit: limit as usize };
                 self.begin_talk(|me| chats(me, query));
             }
             (Request::Read { chat, up_to }, Some(Speaker { id, .. })) => {
                 self.begin_talk(|me| read(me, id, chat, up_to));
             }
             (Request::History { with, page, limit }, Some(Speaker { id: account, .. })) => {
-                let query = Query::History { account, with, page, limit: count(limit), bytes_max };
+                let query = Query::History { account, with, page, limit: limit as usize, bytes_max };
                 self.begin_talk(|me| history(me, account, query));
             }
             (Request::Reply { id, text }, Some(speaker)) => self.begin_talk(|me| reply(me, speaker, key, id, text)),
@@ -152,8 +152,4 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::Levels
             | Request::Blocked
     )
-}
-
-fn count(limit: u32) -> usize {
-    usize::try_from(limit).unwrap_or(usize::MAX)
 }

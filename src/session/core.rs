@@ -248,11 +248,6 @@ impl SessionCore {
         }
     }
 
-    /// Whether to call [`SessionCore::tick`] after [`super::limits::RETRY_PAUSE`].
-    pub fn wants_tick(&self) -> bool {
-        self.paused
-    }
-
     /// Limits the time in which the peer can take its last lines.
     pub(super) fn end_after(&mut self, patience: Duration) {
         let at = self.now + patience;

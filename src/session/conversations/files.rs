@@ -30,8 +30,7 @@ pub async fn file(me: Me, speaker: Speaker, asked: FileRequest) -> Conclusion {
             match me.foresee(command.clone()).await? {
                 None => Ok(me.done(Done::Later("file"))),
                 // There was a request with this key. `Send` compares the two, because the file is not known yet.
-                Some(Outcome::Sent { .. }) => Ok(me.done(Done::Later("file|known"))),
-                Some(Outcome::Refused(Refusal { code: ErrCode::KeyReused, .. })) => {
+                Some(Outcome::Sent { .. } | Outcome::Refused(Refusal { code: ErrCode::KeyReused, .. })) => {
                     Ok(me.done(Done::Later("file|known")))
                 }
                 Some(outcome) => outcome.reply(&command).map(|reply| me.reply(&reply)).ok_or_else(|| wrong(&outcome)),

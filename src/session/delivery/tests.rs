@@ -159,7 +159,7 @@ fn what_is_missed_and_not_in_the_mailbox_is_looked_for_and_then_given_up() {
     world.conns[1].move_on(u64::MAX / 2, u64::MAX / 2);
     world.replica.asked.clear();
     let mut ticks = 0;
-    while world.conns[1].core.wants_tick() || !world.conns[1].asks.is_empty() {
+    while world.conns[1].core.paused || !world.conns[1].asks.is_empty() {
         world.run();
         world.conns[1].tick();
         ticks += 1;
@@ -230,7 +230,7 @@ fn refused_marks_are_told_and_tried_again_and_nothing_is_repeated() {
     world.replica.refuse = Some(("mark", RetryCode::NoQuorum));
     let heard = world.say(1, "6");
     assert_eq!((ids(&heard), last(&heard)), (vec![3], "retry|NO_QUORUM|try again"));
-    assert!(world.conns[1].core.wants_tick());
+    assert!(world.conns[1].core.paused);
     world.replica.refuse = None;
     assert_eq!(world.say(1, "6"), "ok|deliver|0|0\n");
     world.conns[1].tick();
