@@ -107,7 +107,7 @@ pub fn parse(kind: BodyKind, line: Bytes) -> Result<Body, BadBody> {
             .map(|((voters, removed), addresses)| Body::Membership(Membership { voters, removed, addresses })),
         _ => None,
     };
-    // Numbers can be written in more ways than one: only the printed one is kept, or a log would say what none printed.
+    // A number can be written in several ways. Only the printed form is accepted, because the digest covers the text.
     body.filter(|body| self::line(body) == text.as_bytes()).ok_or(bad)
 }
 

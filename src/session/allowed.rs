@@ -19,7 +19,7 @@ impl SessionCore {
             Request::Change(Change::Choice(ChoiceRequest { about, choosing: Choosing::Block(true) }))
                 if self.speaker.as_ref().is_some_and(|speaker| speaker.name == *about) =>
             {
-                Err(Refusal::new(ErrCode::BadRequest, "this is you: your notes to yourself would be refused"))
+                Err(Refusal::new(ErrCode::BadRequest, "you cannot block your own account"))
             }
             _ => Ok(()),
         }

@@ -84,7 +84,7 @@ impl SessionCore {
             News::LoggedOut(account) => self.logged_out(account),
             News::Note(code, text) => self.note(code, text),
             News::Drain(why) => self.drain(why, farewell(why)),
-            News::DiskIsSlow => self.drain(ByeCode::Draining, "the disk of this replica is slow; others serve you"),
+            News::DiskIsSlow => self.drain(ByeCode::Draining, "this replica's disk is slow; try another replica"),
         }
     }
 
@@ -217,9 +217,9 @@ impl SessionCore {
 
 fn farewell(why: ByeCode) -> &'static str {
     match why {
-        ByeCode::Removed => "this replica has left the cluster; the others serve you",
-        ByeCode::DiskFull => "the disk of this replica is full, so new messages do not arrive here; others serve you",
+        ByeCode::Removed => "this replica was removed from the cluster; connect to another one",
+        ByeCode::DiskFull => "this replica's disk is full, so it gets no new messages; connect to another one",
         ByeCode::Forbidden => Refusal::SUSPENDED,
-        _ => "this replica stops; another one serves you",
+        _ => "this replica is shutting down; connect to another one",
     }
 }

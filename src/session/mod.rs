@@ -84,6 +84,6 @@ pub struct SessionConfig {
     pub push_hosts: chat::PushHosts,
     /// `limits.idle_seconds`.
     pub idle: Option<Duration>,
-    /// For a `POST`: a login brings the account not online, and the connection is shown nothing. It can send.
+    /// For a `POST`: the connection only sends. It gets no pushes, and its account does not count as online.
     pub only_sends: bool,
 }

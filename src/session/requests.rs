@@ -118,10 +118,8 @@ impl SessionCore {
             LineItem::TooLong { .. } => return self.refuse(item, &Reply::err(ErrCode::TooLong)),
             LineItem::NotUtf8 { .. } => return self.refuse(item, &Reply::err(ErrCode::NotUtf8)),
             LineItem::Http => {
-                self.end(Some((
-                    ByeCode::NotHttp,
-                    "this port takes lines, not HTTP; browsers use the web port, and people nc",
-                )));
+                let text = "this port does not speak HTTP; open the web port in a browser, or use nc here";
+                self.end(Some((ByeCode::NotHttp, text)));
                 return true;
             }
         };
@@ -251,11 +249,8 @@ impl SessionCore {
                 LineItem::Line(line) => requests::key(line),
                 _ => None,
             };
-            self.answer_now(
-                key.as_ref(),
-                &Reply::retry(RetryCode::Draining, "this replica stops; ask another one"),
-                &[],
-            );
+            let reply = Reply::retry(RetryCode::Draining, "this replica is shutting down; try another one");
+            self.answer_now(key.as_ref(), &reply, &[]);
         }
         self.is_stopped = true;
         false

@@ -72,7 +72,7 @@ pub struct Backup {
 /// A file that is not in a backup, and the messages that have it. A message that is just being sent is not among them.
 pub type Missing = (FileHash, Vec<(Message, FileName)>);
 
-/// Is told how many bytes are copied, and of how many.
+/// Is called with the bytes that are copied so far, and the bytes in all.
 pub type OnCopied<'a> = &'a mut dyn FnMut(u64, u64);
 
 /// Makes a backup of a running or stopped replica, in a new folder. Files that the replica lacks are waited for, until none has come for
@@ -287,7 +287,7 @@ fn parse(text: &str) -> Option<(Backup, Vec<Sum>)> {
 }
 
 /// Makes the data directory of a replica from a backup. The replica must not have any files. Returns also the files of messages that are
-/// missing or damaged in the backup: they must not cost anybody the messages.
+/// missing or damaged in the backup: their messages are restored without them.
 pub fn restore(
     from: &Path,
     data: &Path,

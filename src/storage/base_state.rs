@@ -2,7 +2,7 @@
 //! there, which a cut of the log needs.
 //!
 //! ```text
-//! data/3/base/state.db    a second state, written only while it is brought on
+//! data/3/base/state.db    a second state, written only while it is advanced
 //! data/3/base/copy.part   a copy of the served state, while it is made
 //! data/3/base/mark        an entry and the digest there, while a second state finds no room
 //! ```

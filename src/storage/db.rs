@@ -260,7 +260,7 @@ impl WalCopier {
         let file = Path::new(self.0.path().expect("it is a file"));
         let wal = wal_of(file);
         no_link().read(true).open(&wal).and_then(|wal| wal.sync_data()).map_err(StorageError::io("sync", &wal))?;
-        // SQLite makes it anew at each start. Without its name in the folder it would be lost, and the log begins behind it.
+        // SQLite creates it again at each start. Without its name in the folder it would be lost, and the log begins behind it.
         sync_dir(file.parent().expect("a file is in a folder"))
     }
 

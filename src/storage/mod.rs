@@ -97,7 +97,7 @@ pub fn install(dir: &Path, id: ReplicaId, cluster_name: &str, snapshot: &Snapsho
     log::begin_behind(dir.path(), id, cluster_name, snapshot)
 }
 
-/// Opens the data directory of a replica, or makes a new one. The one door.
+/// Opens the data directory of a replica, or makes a new one.
 ///
 /// # Errors
 /// [`StorageError::LogBehindState`], [`StorageError::LogLost`] and [`StorageError::StateLost`]: this replica counts as wiped. [`DataDir::open`], [`DataDir::set_aside`], and `open`
@@ -116,7 +116,7 @@ pub fn open(dir: &Path, id: ReplicaId, cluster_name: &str) -> Result<Opened, Sto
         base_state::restore(&mut dir, &recovered, applied)?;
         state = StateStore::open(dir.path(), recovered.me, cluster_name)?;
     }
-    // A state that has applied the founding record is not told again.
+    // The state does not store the mode, and does not apply the founding record a second time.
     if let Some(record) = &recovered.record {
         state.set_mode(record.mode);
     }
@@ -124,7 +124,7 @@ pub fn open(dir: &Path, id: ReplicaId, cluster_name: &str) -> Result<Opened, Sto
     if applied > recovered.last {
         return Err(StorageError::LogBehindState { last: recovered.last, applied });
     }
-    // What the state has not applied yet, it would meet soon.
+    // Entries that are not applied yet may need a later release, too.
     if log.allowed_behind(applied)? > Formats::of_this_process().newest() {
         return Err(StorageError::Newer);
     }

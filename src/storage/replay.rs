@@ -50,7 +50,7 @@ pub struct Sources<'a> {
     pub archive: Option<&'a Path>,
 }
 
-/// What is read on the way: each page is told of once it was applied.
+/// Is called with the last entry of each page, after the page was applied.
 pub type OnProgress<'a> = &'a mut dyn FnMut(Index);
 
 /// Checks the entries behind the state's last up to the goal, and applies those that the goal includes. `tell` hears how

@@ -18,7 +18,7 @@
 //! ```
 //!
 //! A frame with entries or proposals has a first line, and then the counted lines. This module checks the form of a frame, and the core
-//! its content. A bad line ends the link, because nobody knows where the next frame begins.
+//! its content. A bad line ends the link, because the start of the next frame is unknown.
 
 #![expect(missing_docs, reason = "only the tests of this repository use it from outside")]
 

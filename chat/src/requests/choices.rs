@@ -43,7 +43,7 @@ pub(super) const BLOCK: Op = Op {
 pub(super) const UNBLOCK: Op = Op {
     name: "unblock",
     needs_login: true,
-    help: "unblock|name: ends that",
+    help: "unblock|name: removes the block",
     read: |args| Ok(chosen(Name::fold(given(args).ok_or(WRONG)?)?, Choosing::Block(false))),
 };
 
@@ -186,7 +186,9 @@ impl Rule for ChoiceRequest {
 
     fn refusal(&self, code: ErrCode) -> Refusal {
         match code {
-            ErrCode::TooMany => Refusal::new(code, format!("an account can choose for at most {CHOICES_MAX} others")),
+            ErrCode::TooMany => {
+                Refusal::new(code, format!("you have {CHOICES_MAX} blocks and levels; remove one first"))
+            }
             _ => Refusal::about(code, self.about.as_str()),
         }
     }

@@ -92,10 +92,10 @@ impl Wanted {
             }
         }
         if wanted.phrases.iter().map(|phrase| phrase.words.len()).sum::<usize>() > WORDS_MAX {
-            return Err(Refusal::bad_request("too many words; 32 are enough to find a message"));
+            return Err(Refusal::bad_request("too many words; search for at most 32"));
         }
         if wanted.phrases.is_empty() && wanted.from.is_none() && wanted.chat.is_none() {
-            return Err(Refusal::bad_request("no word to look for; from:name or in:#room would do, too"));
+            return Err(Refusal::bad_request("nothing to search for; give a word, from:name or in:#room"));
         }
         Ok(wanted)
     }

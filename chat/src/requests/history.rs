@@ -22,7 +22,7 @@ use crate::{
 pub(super) const HISTORY: Op = Op {
     name: "history",
     needs_login: true,
-    help: "history or history|name|before|n or history|name|>after|n: my messages, with name or #room only (empty: \
+    help: "history or history|name|before|n or history|name|>after|n: your messages, with name or #room only (empty: \
            with all): the newest n older than id before, or the oldest n newer than id after; n is at most 1000",
     read: arguments,
 };
@@ -64,8 +64,8 @@ pub(crate) fn history<S: Storage>(
     Ok(render(storage, account, Some(mailbox), &ids, noted, successors, bytes_max)?)
 }
 
-/// What is known about the messages comes first, and then as many of them as fit; the first one always does. `noted`: for so many, it
-/// was said before.
+/// The facts about all messages come first, then as many messages as fit, but at least one. `noted`: the number of messages whose
+/// facts were in an earlier page.
 pub(crate) fn render<S: Storage>(
     storage: &S,
     reader: AccountId,

@@ -239,7 +239,7 @@ pub fn key(line: &str) -> Option<Key> {
 fn split_key(line: &str) -> Result<(Option<Key>, &str), Refusal> {
     let Some(keyed) = line.strip_prefix('@') else { return Ok((None, line)) };
     let (key, line) =
-        split_field(keyed).ok_or_else(|| Refusal::bad_request("a key stands before a request: @key|op"))?;
+        split_field(keyed).ok_or_else(|| Refusal::bad_request("a key must be followed by a request: @key|op"))?;
     Ok((Some(Key::new(key)?), line))
 }
 

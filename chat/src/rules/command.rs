@@ -128,7 +128,7 @@ pub enum Command {
     /// Op 9 with an id other than 0. `ranges` are the messages up to `id` that the connection was shown. They are no part
     /// of the request that a key remembers.
     Ack { speaker: Speaker, key: Option<Key>, id: MessageId, ranges: Vec<IdRange> },
-    /// Ops 14, 15, 20 and 21.
+    /// Every request that is a [`Change`].
     Change { speaker: Speaker, key: Option<Key>, change: Change },
     /// Op 22. The ticket is new, or it is revoked.
     Ticket { speaker: Speaker, under: Option<PasswordMark>, ticket: TicketHash, ends: bool },

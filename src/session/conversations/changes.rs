@@ -1,4 +1,4 @@
-//! Changes that need nothing but a look whether they would be refused ([`chat::Change`]), and `reply`; `notify` and `block` without
+//! Changes that are first checked against the state, and then written ([`chat::Change`]); `reply`; `notify` and `block` without
 //! arguments.
 
 use bytes::BytesMut;

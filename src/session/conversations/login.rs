@@ -48,7 +48,7 @@ pub async fn login(me: Me, name: Name, given: Option<Password>) -> Conclusion {
         (given, _) => return refuse(&me, Refusal::of(ErrCode::WrongPassword), id, given).await,
     }
     if is_suspended {
-        // Only who has the password is told.
+        // Only a client with the right password learns this.
         return Err(Refusal::suspended().into());
     }
     enter(&me, Speaker { name, id }, EnteredBy::Password(mark)).await

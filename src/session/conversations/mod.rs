@@ -4,7 +4,7 @@
 //! simulator runs it as it is. A `retry` to any question ends it, and changes nothing more. What the connection is changes at the
 //! end only: see [`talk::Finish`].
 //!
-//! Requests that many wait for at once, or that are told from outside how to go on, have explicit steps instead: `send`, `deliver`,
+//! Requests that are pipelined, or whose next step depends on other events, have explicit steps instead: `send`, `deliver`,
 //! `delete`, and an `ack` of many messages.
 
 mod asking;

@@ -35,7 +35,7 @@ async fn print(me: &Me, account: AccountId, mut next: What) -> Result<u64, Reply
         let (about, messages, ids, noted, mailbox) = match me.answer(next).await? {
             Answer::History { about, messages, rest, noted, mailbox } => (about, messages, rest, noted, mailbox),
             Answer::HistoryChanged => {
-                let text = "messages left your view while this was printed; ask again";
+                let text = "a message was removed, or you left its room, during this reply; repeat the request";
                 return Err(Reply::retry(RetryCode::Busy, text));
             }
             other => return Err(refused(&other)),

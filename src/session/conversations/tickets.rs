@@ -1,6 +1,6 @@
 //! `ticket`: how a connection gets one, and revokes it.
 //!
-//! A ticket is shown once, to the connection that asked for it. With a stolen one, nobody takes the account over: a connection
+//! A ticket is shown once, to the connection that asked for it. A stolen one does not let a thief take the account over: a connection
 //! that logged in with a ticket gets no other ticket, and can neither set a password nor delete the account. But what it has done
 //! in rooms stays: it can add members, and make another account the owner.
 

@@ -2,7 +2,7 @@
 //! as delivered.
 //!
 //! A connection was shown two ranges of ids, because both grow in the order of ids ([`chat::Shown`]). A push that does not fit is
-//! dropped, and the connection is *behind*: `Mailbox::missed_to` is past `shown.pushed_to`. From then on every push is dropped. Once
+//! dropped, and the connection is *behind*: `SessionMailbox::missed_to` is past `shown.pushed_to`. From then on every push is dropped. Once
 //! there is room, the connection reads the messages after `pushed_to` from the mailbox, page by page. So a slow reader costs one
 //! number, and nothing comes twice or out of order.
 //!

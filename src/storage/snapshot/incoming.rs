@@ -133,7 +133,7 @@ fn finish(dir: &Path, snapshot: &Snapshot, me: Member, cluster: &str) -> Result<
     if checksum(&part)? != (snapshot.bytes, snapshot.checksum) {
         return Err(StorageError::BadCopy("its checksum differs"));
     }
-    // From here on it is no longer what its sender has: it could not be gone on with.
+    // The next step changes the file, so the fetch could not be continued.
     remove(&dir.join(INCOMING_AS))?;
     take_over(&part, me, cluster, &snapshot.base)?;
     sync_file(&part)?;
@@ -141,7 +141,7 @@ fn finish(dir: &Path, snapshot: &Snapshot, me: Member, cluster: &str) -> Result<
     sync_dir(dir)
 }
 
-/// Checks a copy's own word against what was offered, and makes it this replica's.
+/// Checks the index and the digest in a copy against the offer, and makes it this replica's.
 fn take_over(path: &Path, me: Member, cluster: &str, base: &Base) -> Result<(), StorageError> {
     db::change(path, |copy| {
         if state::position(copy, Some(cluster))? != (base.index, base.digest) {

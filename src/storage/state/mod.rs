@@ -100,7 +100,7 @@ struct Extent {
     filed: recent::memtable::Filed,
     /// How many accounts live.
     accounts: u64,
-    /// Which entries it has been told of, and so which tables it has.
+    /// The newest format that the log has allowed. It says which tables there are.
     format: Format,
     /// Of the newest message.
     time: Millis,
@@ -163,7 +163,7 @@ impl StateStore {
         }
     }
 
-    /// Opens or creates a state that is not served, but brought on now and then. Its write-ahead log is copied only by
+    /// Opens or creates a state that is not served, but advanced now and then. Its write-ahead log is copied only by
     /// [`StateStore::settle`], which reports errors.
     pub(super) fn open_base(dir: &Path, owner: &LogOwner) -> Result<Self, StorageError> {
         let store = Self::open(dir, owner.member, &owner.cluster)?;

@@ -28,7 +28,7 @@ pub(in crate::requests) const PUSH: Op = Op {
     name: "push",
     needs_login: true,
     help: "push or push|p256dh|auth|endpoint or push|end: the cluster's key for Web Push; or subscribes this login, which needs a \
-           ticket; or ends that",
+           ticket; or unsubscribes it",
     read: |args| match args.splitn(3, '|').collect::<Vec<_>>()[..] {
         [""] => Ok(Request::Push(PushRequest::Key)),
         [END] => Ok(Request::Push(PushRequest::End)),
