@@ -30,21 +30,20 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// What can stand in a field.
-pub(super) trait Field<'a>: Sized {
-    fn write(&self, out: &mut Formatter<'_>) -> fmt::Result;
-    fn read(from: &mut Fields<'a>) -> Option<Self>;
+/// A way to write a value of type `T` as fields. `lines!` names it behind the field, unless it is [`Plain`].
+pub(super) trait As<'a, T> {
+    fn write(value: &T, out: &mut Formatter<'_>) -> fmt::Result;
+    fn read(from: &mut Fields<'a>) -> Option<T>;
 }
 
 macro_rules! field {
     ($($type:ty: $value:ident => $shown:expr, $word:ident => $read:expr;)*) => {$(
-        impl<'a> Field<'a> for $type {
-            fn write(&self, out: &mut Formatter<'_>) -> fmt::Result {
-                let $value = self;
+        impl<'a> As<'a, $type> for Plain {
+            fn write($value: &$type, out: &mut Formatter<'_>) -> fmt::Result {
                 write!(out, "{}", $shown)
             }
 
-            fn read(from: &mut Fields<'a>) -> Option<Self> {
+            fn read(from: &mut Fields<'a>) -> Option<$type> {
                 let $word = from.word()?;
                 $read
             }
@@ -64,26 +63,20 @@ field! {
     Option<u64>: id => id.unwrap_or(0), word => number::parse(word).map(|id| Some(id).filter(|id| *id != 0));
 }
 
-impl<'a> Field<'a> for Option<(MessageId, Millis)> {
-    fn write(&self, out: &mut Formatter<'_>) -> fmt::Result {
-        match self {
+impl<'a> As<'a, Option<(MessageId, Millis)>> for Plain {
+    fn write(value: &Option<(MessageId, Millis)>, out: &mut Formatter<'_>) -> fmt::Result {
+        match value {
             Some((id, time)) => write!(out, "{id}|{time}"),
             None => write!(out, "{}|-", MessageId(0)),
         }
     }
 
-    fn read(from: &mut Fields<'a>) -> Option<Self> {
+    fn read(from: &mut Fields<'a>) -> Option<Option<(MessageId, Millis)>> {
         match (number::parse(from.word()?)?, from.word()?) {
             (0, "-") => Some(None),
             (id, time) => Some(Some((MessageId(id), Millis::parse(time)?))),
         }
     }
-}
-
-/// A way to write a value that its type does not tell. `lines!` names it behind the field.
-pub(super) trait As<'a, T> {
-    fn write(value: &T, out: &mut Formatter<'_>) -> fmt::Result;
-    fn read(from: &mut Fields<'a>) -> Option<T>;
 }
 
 /// As its type says.
@@ -127,16 +120,6 @@ words! {
     Owner: "owner", "member";
     /// Whether it is online.
     Presence: "online", "offline";
-}
-
-impl<'a, T: Field<'a>> As<'a, T> for Plain {
-    fn write(value: &T, out: &mut Formatter<'_>) -> fmt::Result {
-        value.write(out)
-    }
-
-    fn read(from: &mut Fields<'a>) -> Option<T> {
-        T::read(from)
-    }
 }
 
 impl<'a> As<'a, &'a str> for Rest {

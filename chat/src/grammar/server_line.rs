@@ -8,7 +8,7 @@ use std::fmt::{self, Formatter, Write};
 
 use bytes::{Bytes, BytesMut};
 
-use super::field::{Field, Fields, lines};
+use super::field::{As, Fields, Plain, lines};
 use crate::limits::MESSAGE_LINE_OVERHEAD_BYTES;
 use crate::{ByeCode, Code, Happening, Message, MessageId, Millis, NoteCode, Reply, Role};
 
@@ -120,21 +120,21 @@ impl<'a> ServerLine<'a> {
     }
 }
 
-impl<'a> Field<'a> for ReplicaLine<'a> {
-    fn write(&self, out: &mut Formatter<'_>) -> fmt::Result {
-        let Self { id, role, address, up, applied, lag } = self;
+impl<'a> As<'a, ReplicaLine<'a>> for Plain {
+    fn write(line: &ReplicaLine<'a>, out: &mut Formatter<'_>) -> fmt::Result {
+        let ReplicaLine { id, role, address, up, applied, lag } = line;
         let up = if *up { "up" } else { "down" };
         write!(out, "{id}|{}|{address}|{up}|{applied}|{lag}", role.as_str())
     }
 
-    fn read(from: &mut Fields<'a>) -> Option<Self> {
-        let (id, role, address) = (u64::read(from)?, Role::from_token(from.word()?)?, from.word()?);
+    fn read(from: &mut Fields<'a>) -> Option<ReplicaLine<'a>> {
+        let (id, role, address) = (Self::read(from)?, Role::from_token(from.word()?)?, from.word()?);
         let up = match from.word()? {
             "up" => true,
             "down" => false,
             _ => return None,
         };
-        Some(Self { id, role, address, up, applied: u64::read(from)?, lag: u64::read(from)? })
+        Some(ReplicaLine { id, role, address, up, applied: Self::read(from)?, lag: Self::read(from)? })
     }
 }
 
