@@ -1,6 +1,5 @@
 //! Errors in a config file: file, line, column, what is wrong, and what to do.
 
-use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -83,7 +82,8 @@ impl ConfigError {
 }
 
 /// One problem in the text of a config.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{line}:{column}: {what}: {advice}")]
 pub struct Problem {
     /// Counted from 1.
     pub line: usize,
@@ -93,12 +93,6 @@ pub struct Problem {
     pub what: String,
     /// What to do about it.
     pub advice: String,
-}
-
-impl fmt::Display for Problem {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}: {}: {}", self.line, self.column, self.what, self.advice)
-    }
 }
 
 /// One problem a line, each with the file first, so that editors understand it like a compiler's.
@@ -136,9 +130,10 @@ pub(super) fn from_yaml(text: &str, error: &serde_yaml::Error) -> Problem {
     if let Some(odd) = odd_space(text, place) {
         return odd;
     }
-    if what.contains("duplicate field") {
-        // Serde has found the second one, and names the start of the mapping around it.
-        place = locate_repeated_key(text).unwrap_or(place);
+    if let Some((mapping, _)) = what.split_once("duplicate field") {
+        // Serde gives only the mapping around the key: its position, and its path, as in `replicas[0]: `.
+        let path = mapping.trim_end_matches(": ").replace('[', ".").replace(']', "");
+        place = locate_repeated_key(text, &path).unwrap_or(place);
     }
     if what.starts_with(&format!("unknown field `{REMOVED}`")) {
         return problem(

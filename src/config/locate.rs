@@ -6,6 +6,7 @@
 
 use std::collections::HashSet;
 use std::fmt;
+use std::marker::PhantomData;
 
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
@@ -33,39 +34,36 @@ pub(super) fn locate(text: &str, paths: &[String]) -> TextPosition {
     let around = std::iter::successors(paths.first().map(String::as_str), |path| {
         (!path.is_empty()).then(|| path.rsplit_once('.').map_or("", |(around, _)| around))
     });
-    paths
-        .iter()
-        .map(String::as_str)
-        .chain(around)
-        .find_map(|path| locate_exactly(text, path))
-        .unwrap_or(TextPosition::TOP)
+    let mut candidates = paths.iter().map(String::as_str).chain(around);
+    candidates.find_map(|path| Walk { path, to_repeated_key: false }.through(text)).unwrap_or(TextPosition::TOP)
 }
 
-/// The position of the first repeated key of a mapping.
-pub(super) fn locate_repeated_key(text: &str) -> Option<TextPosition> {
-    place_of_error(NoRepeatedKey.deserialize(serde_yaml::Deserializer::from_str(text)))
-}
-
-fn locate_exactly(text: &str, path: &str) -> Option<TextPosition> {
-    place_of_error(Walk(path).deserialize(serde_yaml::Deserializer::from_str(text)))
-}
-
-fn place_of_error(walked: Result<(), serde_yaml::Error>) -> Option<TextPosition> {
-    let location = walked.err()?.location()?;
-    Some(TextPosition { line: location.line(), column: location.column() })
+/// The position of the first repeated key in the mapping at this path.
+pub(super) fn locate_repeated_key(text: &str, path: &str) -> Option<TextPosition> {
+    Walk { path, to_repeated_key: true }.through(text)
 }
 
 /// Walks the path. Ends with an error at the value, and without one if the path does not exist. (Text, a number and the like are
 /// refused because there is no `visit_*` for them.)
 #[derive(Clone, Copy)]
-struct Walk<'p>(&'p str);
+struct Walk<'p> {
+    path: &'p str,
+    /// The value is a mapping, and the walk ends at its first repeated key.
+    to_repeated_key: bool,
+}
 
-impl Walk<'_> {
+impl<'p> Walk<'p> {
+    /// Where the walk ends in this text.
+    fn through(self, text: &str) -> Option<TextPosition> {
+        let location = self.deserialize(serde_yaml::Deserializer::from_str(text)).err()?.location()?;
+        Some(TextPosition { line: location.line(), column: location.column() })
+    }
+
     /// The next step, and the way from there.
-    fn step<E: Error>(&self) -> Result<(&str, Walk<'_>), E> {
-        match self.0.split_once('.').unwrap_or((self.0, "")) {
+    fn step<E: Error>(self) -> Result<(&'p str, Self), E> {
+        match self.path.split_once('.').unwrap_or((self.path, "")) {
             ("", _) => Err(E::custom("here")),
-            (step, rest) => Ok((step, Walk(rest))),
+            (step, path) => Ok((step, Self { path, ..self })),
         }
     }
 }
@@ -86,6 +84,11 @@ impl<'de> Visitor<'de> for Walk<'_> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
+        if self.path.is_empty() && self.to_repeated_key {
+            let mut seen = HashSet::new();
+            while map.next_entry_seed(NewKey(&mut seen), PhantomData::<IgnoredAny>)?.is_some() {}
+            return Ok(());
+        }
         let (wanted, rest) = self.step()?;
         while let Some(key) = map.next_key::<String>()? {
             if key == wanted {
@@ -107,63 +110,6 @@ impl<'de> Visitor<'de> for Walk<'_> {
                 break;
             }
         }
-        Ok(())
-    }
-}
-
-/// Walks everything, and ends with an error at a repeated key. (The parser limits the depth.)
-#[derive(Clone, Copy)]
-struct NoRepeatedKey;
-
-impl<'de> DeserializeSeed<'de> for NoRepeatedKey {
-    type Value = ();
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
-        deserializer.deserialize_any(self)
-    }
-}
-
-impl<'de> Visitor<'de> for NoRepeatedKey {
-    type Value = ();
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("mappings without repeated keys")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
-        let mut seen = HashSet::new();
-        while map.next_key_seed(NewKey(&mut seen))?.is_some() {
-            map.next_value_seed(self)?;
-        }
-        Ok(())
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<(), A::Error> {
-        while items.next_element_seed(self)?.is_some() {}
-        Ok(())
-    }
-
-    fn visit_bool<E>(self, _: bool) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_i64<E>(self, _: i64) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_u64<E>(self, _: u64) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_f64<E>(self, _: f64) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_str<E>(self, _: &str) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_unit<E>(self) -> Result<(), E> {
         Ok(())
     }
 }
