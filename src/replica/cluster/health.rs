@@ -52,7 +52,7 @@ impl Replica {
             trouble,
             committed: self.node.commit().0,
             status,
-            files: self.files_here(),
+            files: self.files.figures(),
             meter: self.meter,
             fsyncs: self.disks.times,
             clock_off: self.clocks.offset(self.now.wall, self.now.at),

@@ -43,8 +43,6 @@ struct Lacking {
 #[derive(Debug, Default)]
 pub struct Fetching {
     lacking: BTreeMap<FileHash, Lacking>,
-    /// Of all of them.
-    bytes: u64,
     /// The disk was full. Nothing is fetched before.
     paused_until: Option<Instant>,
 }
@@ -53,12 +51,11 @@ impl Fetching {
     pub fn add(&mut self, hash: FileHash, bytes: u64, now: Instant) {
         let lacking = self.lacking.entry(hash).or_default();
         lacking.since.get_or_insert(now);
-        let before = std::mem::replace(&mut lacking.bytes, bytes);
-        self.bytes = self.bytes.wrapping_sub(before).wrapping_add(bytes);
+        lacking.bytes = bytes;
     }
 
     pub fn remove(&mut self, hash: FileHash) {
-        self.bytes = self.bytes.wrapping_sub(self.lacking.remove(&hash).map_or(0, |lacking| lacking.bytes));
+        self.lacking.remove(&hash);
     }
 
     pub fn has(&self, hash: FileHash) -> bool {
@@ -79,7 +76,7 @@ impl Fetching {
     }
 
     pub fn bytes(&self) -> u64 {
-        self.bytes
+        self.lacking.values().map(|lacking| lacking.bytes).fold(0, u64::wrapping_add)
     }
 
     /// Nothing is lacking that any replica has.

@@ -48,8 +48,8 @@ use crate::consensus::{Mode, ReplicaId, majority};
 use crate::machine::formats::FILES;
 use crate::session::messages::{AsOf, ClusterStatus, DetailStatus, Keepers, Resolved, RetryLater, SessionId, Slot};
 use crate::wire::{FileLine, PeerLine};
+use table::FileWaiter;
 pub use table::FilesHere;
-use table::{FileWaiter, Removable};
 
 impl Replica {
     /// A session wants to know when this file is kept.
@@ -60,7 +60,7 @@ impl Replica {
             return self.registry.answer(session, slot, Err(why), AsOf::default());
         }
         let (upto, now) = (self.node.applied(), self.now.at);
-        self.files.keep(hash, bytes, upto, FileWaiter::Session(session, slot, by), None, now);
+        self.files.keep(hash, bytes, upto, FileWaiter::Session(session, slot, by), now);
         if by == Keepers::Enough {
             for id in self.cluster.linked() {
                 self.say(id, PeerLine::File(FileLine::Keep { hash, bytes, upto }));
@@ -71,9 +71,7 @@ impl Replica {
     pub(crate) fn heard_of_file(&mut self, from: ReplicaId, line: FileLine) {
         let now = self.now.at;
         match line {
-            FileLine::Keep { hash, bytes, upto } => {
-                self.files.keep(hash, bytes, upto, FileWaiter::Replica(from), Some(from), now);
-            }
+            FileLine::Keep { hash, bytes, upto } => self.files.keep(hash, bytes, upto, FileWaiter::Replica(from), now),
             FileLine::Kept { hash, upto } => self.files.kept_by(from, hash, upto, now),
             FileLine::Behind(is_behind) => self.cluster.lacks_files(from, is_behind),
             FileLine::Fetch { hash, offset } => {
@@ -181,7 +179,7 @@ impl Replica {
 
     pub(crate) fn files_listed(&mut self, answer: &Answer) {
         if let Answer::Files(listed) = answer {
-            for Removable(hash) in self.files.listed(listed, self.now.at) {
+            for hash in self.files.listed(listed, self.now.at) {
                 self.act(Action::File(FileJob::Remove(hash)));
             }
         }
@@ -198,11 +196,6 @@ fn not_kept(by: Keepers) -> RetryLater {
 }
 
 impl Replica {
-    /// The files on this disk.
-    pub fn files_here(&self) -> FilesHere {
-        self.files.figures()
-    }
-
     /// What `status` says.
     pub(crate) fn status(&self, now: Instant) -> ClusterStatus {
         let mut status = self.cluster.status(self.node.applied(), now);

@@ -42,10 +42,6 @@ pub struct FilesHere {
     pub lost: u64,
 }
 
-/// To be removed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Removable(pub FileHash);
-
 #[derive(Debug)]
 struct Wait {
     hash: FileHash,
@@ -70,7 +66,7 @@ struct Sweep {
 }
 
 /// See the module's header.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Files {
     /// On this disk, whole and synced, with their lengths.
     held: BTreeMap<FileHash, u64>,
@@ -87,30 +83,10 @@ pub struct Files {
     was_whole: bool,
     /// What the other replicas were told: whether this one lacks files. Before that, they assume it.
     told_behind: Option<bool>,
-    /// There may be files. In a cluster without any, nothing is compared.
-    may_exist: bool,
+    /// The last comparison found no file, on the disk or in a message. Nothing is compared until a file is claimed.
+    found_none: bool,
     /// Something has changed since the last look.
     has_news: bool,
-}
-
-impl Default for Files {
-    fn default() -> Self {
-        Self {
-            held: BTreeMap::new(),
-            bytes: 0,
-            is_known: false,
-            fetching: Fetching::default(),
-            waits: Vec::new(),
-            claims: BTreeMap::new(),
-            sweep: Sweep::default(),
-            has_compared: false,
-            was_whole: false,
-            told_behind: None,
-            // An earlier run may have stored some.
-            may_exist: true,
-            has_news: false,
-        }
-    }
 }
 
 impl Files {
@@ -160,19 +136,12 @@ impl Files {
 
     // --- requests ----------------------------------------------------------------------------------------------
 
-    /// A request waits until the file is kept. `hint`: a replica that has it.
-    pub fn keep(
-        &mut self,
-        hash: FileHash,
-        bytes: u64,
-        upto: Index,
-        waiter: FileWaiter,
-        hint: Option<ReplicaId>,
-        now: Instant,
-    ) {
+    /// A request waits until the file is kept.
+    pub fn keep(&mut self, hash: FileHash, bytes: u64, upto: Index, waiter: FileWaiter, now: Instant) {
         self.needs(hash, bytes, now);
-        if let Some(hint) = hint {
-            self.fetching.hint(hash, hint);
+        if let FileWaiter::Replica(asker) = waiter {
+            // The replica that asks has the file.
+            self.fetching.hint(hash, asker);
         }
         // A replica that asks again replaces its question.
         self.waits.retain(|wait| (wait.hash, wait.waiter) != (hash, waiter));
@@ -191,7 +160,7 @@ impl Files {
 
     fn claim(&mut self, hash: FileHash, now: Instant) {
         self.claims.insert(hash, now + CLAIMED_FOR);
-        (self.has_news, self.may_exist) = (true, true);
+        (self.has_news, self.found_none) = (true, false);
         // It may be for nothing.
         self.sweep.began_at = None;
     }
@@ -324,7 +293,7 @@ impl Files {
         let Self { is_known, sweep, claims, .. } = self;
         let is_due = sweep.due.is_none_or(|due| due <= now) && !sweep.is_asked && *is_known;
         let has_changed = sweep.after.is_some() || sweep.began_at.is_none_or(|began| began < applied);
-        if !is_due || !has_changed || !self.may_exist {
+        if !is_due || !has_changed || self.found_none {
             return None;
         }
         if sweep.after.is_none() {
@@ -342,8 +311,8 @@ impl Files {
         (*due, *is_asked, *after, *began_at) = (Some(now + SWEEP_PAUSE), false, None, None);
     }
 
-    /// The next files that messages have. Returns those that are here for nothing.
-    pub fn listed(&mut self, listed: &[(FileHash, u64)], now: Instant) -> Vec<Removable> {
+    /// The next files that messages have. Returns the files to remove: no message has them.
+    pub fn listed(&mut self, listed: &[(FileHash, u64)], now: Instant) -> Vec<FileHash> {
         let is_last = listed.len() < PAGE;
         let (after, last) = (self.sweep.after, listed.last().map(|(hash, _)| *hash).filter(|_| !is_last));
         let wanted: BTreeSet<FileHash> = listed.iter().map(|(hash, _)| *hash).collect();
@@ -370,13 +339,13 @@ impl Files {
         let sweep = &mut self.sweep;
         (sweep.is_asked, sweep.after) = (false, last);
         self.has_compared |= is_last;
-        self.may_exist = !(listed.is_empty() && after.is_none() && self.held.is_empty() && self.fetching.count() == 0);
+        self.found_none = listed.is_empty() && after.is_none() && self.held.is_empty() && self.fetching.count() == 0;
         sweep.due = Some(now + if is_last { SWEEP_PAUSE } else { PAGE_PAUSE });
         if kept_for_now {
             // Their time will come, though nothing is applied.
             sweep.began_at = None;
         }
-        due.into_iter().chain(given_up).map(Removable).collect()
+        due.into_iter().chain(given_up).collect()
     }
 
     // --- looking -----------------------------------------------------------------------------------------------
@@ -418,13 +387,13 @@ mod tests {
     fn a_file_is_kept_when_a_majority_has_it_and_has_applied_enough() {
         let now = Instant::now();
         let mut files = Files::default();
-        files.keep(hash(1), 9, Index(5), session(Keepers::Enough), None, now);
+        files.keep(hash(1), 9, Index(5), session(Keepers::Enough), now);
         files.kept_by(ReplicaId(2), hash(1), Index(5), now);
         assert!(kept(&mut files, Index(9)).is_empty(), "it is not here itself");
         files.stored(hash(1), 9, now);
         assert!(kept(&mut files, Index(4)).is_empty(), "its message is not applied here");
         assert_eq!(kept(&mut files, Index(5)), [session(Keepers::Enough)]);
-        files.keep(hash(1), 9, Index(6), session(Keepers::Enough), None, now);
+        files.keep(hash(1), 9, Index(6), session(Keepers::Enough), now);
         files.kept_by(ReplicaId(2), hash(1), Index(5), now);
         files.kept_by(ReplicaId(9), hash(1), Index(6), now);
         assert!(kept(&mut files, Index(6)).is_empty(), "an earlier answer, and one of a stranger");
@@ -465,7 +434,7 @@ mod tests {
         let mut files = Files::default();
         files.here(Vec::new(), now);
         (1..50).for_each(|byte| files.needs(hash(byte), 9, now));
-        files.keep(hash(60), 9, NONE, FileWaiter::Replica(ReplicaId(3)), Some(ReplicaId(3)), now);
+        files.keep(hash(60), 9, NONE, FileWaiter::Replica(ReplicaId(3)), now);
         let asked = files.fetches(&[ReplicaId(2), ReplicaId(3)], false, now);
         assert_eq!((asked.len(), asked[0]), (FETCHES_MAX, (ReplicaId(3), hash(60), 0)));
     }
@@ -482,7 +451,7 @@ mod tests {
         let later = now + CLAIMED_FOR;
         assert_eq!(files.sweep(Index(5), later), Some(None), "though nothing was applied");
         let due = files.listed(&[(hash(2), 1), (hash(4), 1)], later);
-        assert_eq!((due, files.figures().count), (vec![Removable(hash(1)), Removable(hash(3))], 1));
+        assert_eq!((due, files.figures().count), (vec![hash(1), hash(3)], 1));
         let last = later + SWEEP_PAUSE;
         assert_eq!(files.sweep(Index(5), last), None, "nothing can have changed");
         assert_eq!(files.sweep(Index(6), last), Some(None));
@@ -526,7 +495,7 @@ mod tests {
         let now = Instant::now();
         let mut files = Files::default();
         files.stored(hash(1), 9, now);
-        files.keep(hash(1), 9, NONE, session(Keepers::Enough), None, now);
+        files.keep(hash(1), 9, NONE, session(Keepers::Enough), now);
         files.kept_by(ReplicaId(2), hash(1), NONE, now);
         files.lost(ReplicaId(2));
         assert!(kept(&mut files, NONE).is_empty());
@@ -537,7 +506,7 @@ mod tests {
     fn who_waits_has_patience_while_other_files_are_on_their_way() {
         let (now, patience) = (Instant::now(), Duration::from_secs(3));
         let mut files = Files::default();
-        files.keep(hash(1), 9, NONE, session(Keepers::Enough), None, now);
+        files.keep(hash(1), 9, NONE, session(Keepers::Enough), now);
         files.goes_on(hash(2), now + patience / 2);
         assert!(files.expire(now + patience, patience).is_empty());
         assert_eq!(files.expire(now + patience * 2, patience).len(), 1);
@@ -551,7 +520,7 @@ mod tests {
         for (waiter, held) in waiters.into_iter().zip([vec![(hash(1), 9)], Vec::new()]) {
             let mut files = Files::default();
             files.here(held, start);
-            files.keep(hash(1), 9, NONE, waiter, Some(ReplicaId(3)), start);
+            files.keep(hash(1), 9, NONE, waiter, start);
             for part in 1..10 {
                 let now = start + part * CLAIMED_FOR / 4;
                 files.goes_on(hash(2), now);
@@ -560,7 +529,7 @@ mod tests {
             }
             let later = start + CLAIMED_FOR * 4;
             assert!(files.sweep(Index(5), later).is_some());
-            assert_eq!(files.listed(&[], later), [Removable(hash(1))], "nothing goes on");
+            assert_eq!(files.listed(&[], later), [hash(1)], "nothing goes on");
         }
     }
 
