@@ -80,7 +80,7 @@ impl Cluster {
     }
 
     /// The number of voters that a write needs. In a view it needs all that are not proven dead.
-    fn needed(&self, voters: usize) -> usize {
+    pub fn needed(&self, voters: usize) -> usize {
         match self.mode {
             Mode::Quorum => quorum::majority(voters),
             Mode::PrimaryBackup => voters,

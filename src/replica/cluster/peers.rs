@@ -8,7 +8,7 @@ use crate::machine::formats::NOTICES;
 use crate::replica::Replica;
 use crate::replica::cluster::releases::RELEASE;
 use crate::replica::events::{Action, Ending, TransferJob};
-use crate::wire::{PeerLine, Presence};
+use crate::wire::PeerLine;
 
 /// A disk that takes longer is no better or worse.
 const DISK_TIME_MAX: Duration = Duration::from_secs(86_400);
@@ -18,11 +18,10 @@ impl Replica {
         self.to_peers.entry(to).or_default().push(line);
     }
 
-    pub(crate) fn tell_presence(&mut self, news: Option<Presence>) {
-        let Some(news) = news else { return };
-        // A replica that is not linked is told everything when it is.
+    /// Sends the line to all linked replicas.
+    pub(crate) fn say_to_all(&mut self, line: PeerLine) {
         for id in self.cluster.linked() {
-            self.say(id, PeerLine::Presence(news.clone()));
+            self.say(id, line.clone());
         }
     }
 

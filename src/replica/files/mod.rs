@@ -44,7 +44,7 @@ use super::events::{Action, FileJob, FileNews};
 use super::fair_use::user::User;
 use super::requests::read_queue::{QueuedRead, ReadWaiter};
 use super::requests::refusals::retry;
-use crate::consensus::{Mode, ReplicaId, majority};
+use crate::consensus::ReplicaId;
 use crate::machine::formats::FILES;
 use crate::session::messages::{AsOf, ClusterStatus, DetailStatus, Keepers, Resolved, RetryLater, SessionId, Slot};
 use crate::wire::{FileLine, PeerLine};
@@ -62,9 +62,7 @@ impl Replica {
         let (upto, now) = (self.node.applied(), self.now.at);
         self.files.keep(hash, bytes, upto, FileWaiter::Session(session, slot, by), now);
         if by == Keepers::Enough {
-            for id in self.cluster.linked() {
-                self.say(id, PeerLine::File(FileLine::Keep { hash, bytes, upto }));
-            }
+            self.say_to_all(PeerLine::File(FileLine::Keep { hash, bytes, upto }));
         }
     }
 
@@ -134,10 +132,7 @@ impl Replica {
         }
         let (now, applied) = (self.now.at, self.node.applied());
         let voters: Vec<ReplicaId> = self.node.voters().iter().map(|voter| voter.id).collect();
-        let needed = match self.node.mode() {
-            Mode::Quorum => majority::majority(voters.len()),
-            Mode::PrimaryBackup => voters.len(),
-        };
+        let needed = self.cluster.needed(voters.len());
         for (waiter, hash, upto) in self.files.kept(self.settings.me.id, applied, &voters, needed) {
             match waiter {
                 FileWaiter::Session(session, slot, _) => {
@@ -165,9 +160,7 @@ impl Replica {
             if is_behind {
                 log::info!("fetching {} files of messages from other replicas", self.files.figures().lacking);
             }
-            for id in self.cluster.linked() {
-                self.say(id, PeerLine::File(FileLine::Behind(is_behind)));
-            }
+            self.say_to_all(PeerLine::File(FileLine::Behind(is_behind)));
         }
         if self.formats.allowed >= FILES
             && let Some(after) = self.files.sweep(self.node.applied(), now)

@@ -11,6 +11,7 @@ use crate::replica::delivery::receipts::Marker;
 use crate::replica::fair_use::user::User;
 use crate::session::delivery::backlog::Backlog;
 use crate::session::messages::{AsOf, Ask, News, Resolved, SessionId, What};
+use crate::wire::PeerLine;
 
 impl Replica {
     pub(crate) fn session_opened(&mut self, session: SessionId, address: User, backlog: Backlog) {
@@ -49,8 +50,9 @@ impl Replica {
             What::ReadLocal(query) => return self.reads.push_local(read(query, None)),
             What::Enter { name, account, grounds } => {
                 // The leader hears of it before the read that ends the login: they travel in this order.
-                let news = self.online.enter(&name);
-                self.tell_presence(news);
+                if let Some(news) = self.online.enter(&name) {
+                    self.say_to_all(PeerLine::Presence(news));
+                }
                 return self.read(read(Query::Login(name.clone(), account, grounds), Some((name, account))));
             }
             What::Mark { account, ranges, messages, awaited } => {
@@ -79,7 +81,8 @@ impl Replica {
 
     /// A session here no longer keeps the account online.
     pub(crate) fn logged_out(&mut self, name: &Name) {
-        let news = self.online.leave(name);
-        self.tell_presence(news);
+        if let Some(news) = self.online.leave(name) {
+            self.say_to_all(PeerLine::Presence(news));
+        }
     }
 }

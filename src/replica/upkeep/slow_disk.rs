@@ -12,7 +12,7 @@ use std::time::Duration;
 use chat::RetryCode;
 
 use super::disks::{Slowness, Write};
-use crate::consensus::{Batch, Input, Mode, NodeRole, ReplicaId, Term, Ticket, majority};
+use crate::consensus::{Batch, Input, Mode, NodeRole, ReplicaId, Term, Ticket};
 use crate::machine::formats::TIDYING;
 use crate::replica::Replica;
 use crate::replica::events::{Action, LogJob};
@@ -91,7 +91,7 @@ impl Replica {
         let (storing, voters) = self.cluster.storing_voters(self.now.at);
         let mut times: Vec<Duration> = storing.into_iter().map(|id| self.time_of(id)).collect();
         times.sort_unstable();
-        (times, if self.node.mode() == Mode::Quorum { majority::majority(voters) } else { voters })
+        (times, self.cluster.needed(voters))
     }
 
     fn judge_disks(&mut self) {

@@ -111,9 +111,7 @@ impl Replica {
     fn compare_clocks(&mut self) {
         let now = self.now;
         if self.clocks.is_due(now.at) {
-            for id in self.cluster.linked() {
-                self.say(id, PeerLine::Clock(now.wall));
-            }
+            self.say_to_all(PeerLine::Clock(now.wall));
         }
         match self.clocks.news(now.wall, now.at) {
             None => {}
