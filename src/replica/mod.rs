@@ -54,7 +54,7 @@ use cluster::condition::Cluster;
 use cluster::formats::ClusterFormats;
 use cluster::heartbeats::Heartbeats;
 use cluster::members::Book;
-use cluster::releases::Releases;
+use cluster::releases::RELEASE;
 use cluster::strangers::Strangers;
 use delivery::presence::Online;
 use delivery::receipts::Receipts;
@@ -146,7 +146,8 @@ pub struct Replica {
     admin: Admin,
     expiry: Expiry,
     formats: ClusterFormats,
-    releases: Releases,
+    /// The releases of this replica and of the linked ones. Earlier releases do not name theirs.
+    releases: BTreeMap<ReplicaId, String>,
     strangers: Strangers,
     files: Files,
     logins: Logins,
@@ -219,7 +220,7 @@ impl Replica {
             admin: Admin::default(),
             expiry: Expiry::new(settings.expiry_pace),
             formats: ClusterFormats::new(me.id, settings.formats, settings.allowed),
-            releases: Releases::new(me.id),
+            releases: [(me.id, RELEASE.to_owned())].into(),
             strangers: Strangers::default(),
             files: Files::default(),
             logins: Logins::default(),

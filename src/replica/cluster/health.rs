@@ -6,7 +6,7 @@ use super::condition::LAG_ENTRIES_MAX;
 use crate::replica::Replica;
 use crate::replica::files::FilesHere;
 use crate::replica::requests::meter::{Meter, Times};
-use crate::session::messages::{ClusterStatus, ReplicaStatus};
+use crate::session::messages::{ClusterStatus, DetailStatus, ReplicaStatus};
 
 /// An election takes one or two timeouts. A replica without a leader for so many waits for other replicas, or for the operator.
 const ELECTIONS_MAX: u32 = 10;
@@ -57,6 +57,21 @@ impl Replica {
             fsyncs: self.disks.times,
             clock_off: self.clocks.offset(self.now.wall, self.now.at),
         }
+    }
+
+    /// What `status` says.
+    pub(crate) fn status(&self, now: Instant) -> ClusterStatus {
+        let mut status = self.cluster.status(self.node.applied(), now);
+        for (id, release) in &self.releases {
+            status.details.push(DetailStatus { id: id.0, what: "release", value: release.clone().into() });
+        }
+        status.details.extend(self.strangers.details(now));
+        let FilesHere { count, bytes, .. } = self.files.figures();
+        if count > 0 {
+            let value = format!("{count} {bytes}").into();
+            status.details.push(DetailStatus { id: self.settings.me.id.0, what: "files", value });
+        }
+        status
     }
 
     /// An election does not count as a problem, because requests wait for its end. Otherwise, a load balancer that asks

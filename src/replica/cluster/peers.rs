@@ -52,7 +52,7 @@ impl Replica {
     pub(crate) fn link_down(&mut self, id: ReplicaId) {
         self.cluster.link_down(id, self.now.at);
         self.formats.link_down(id);
-        self.releases.lost(id);
+        self.releases.remove(&id);
         self.online.lost(id);
         self.files.lost(id);
         self.clocks.lost(id);
@@ -88,7 +88,7 @@ impl Replica {
                     if release != RELEASE {
                         log::info!("replica {} runs release {release}, and this one {RELEASE}", from.id);
                     }
-                    self.releases.heard(from.id, release);
+                    self.releases.insert(from.id, release);
                 }
                 PeerLine::Allow(format) => self.allow(format),
                 PeerLine::Removed(member, run) if self.is_this_run(member, run) => self.dismissed(),

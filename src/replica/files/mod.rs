@@ -35,8 +35,6 @@
 mod fetching;
 pub(crate) mod table;
 
-use std::time::Instant;
-
 use chat::{Answer, Effect, Fact, FileHash, Query, RetryCode};
 
 use super::Replica;
@@ -46,7 +44,7 @@ use super::requests::read_queue::{QueuedRead, ReadWaiter};
 use super::requests::refusals::retry;
 use crate::consensus::ReplicaId;
 use crate::machine::formats::FILES;
-use crate::session::messages::{AsOf, ClusterStatus, DetailStatus, Keepers, Resolved, RetryLater, SessionId, Slot};
+use crate::session::messages::{AsOf, Keepers, Resolved, RetryLater, SessionId, Slot};
 use crate::wire::{FileLine, PeerLine};
 use table::FileWaiter;
 pub use table::FilesHere;
@@ -185,20 +183,6 @@ fn not_kept(by: Keepers) -> RetryLater {
             retry(RetryCode::NotReady, "this replica does not have the file yet; try another one, or try again later")
         }
         Keepers::Enough => retry(RetryCode::NoQuorum, "too few replicas can store the file now; try again later"),
-    }
-}
-
-impl Replica {
-    /// What `status` says.
-    pub(crate) fn status(&self, now: Instant) -> ClusterStatus {
-        let mut status = self.cluster.status(self.node.applied(), now);
-        status.details.extend(self.releases.details().chain(self.strangers.details(now)));
-        let FilesHere { count, bytes, .. } = self.files.figures();
-        if count > 0 {
-            let value = format!("{count} {bytes}").into();
-            status.details.push(DetailStatus { id: self.settings.me.id.0, what: "files", value });
-        }
-        status
     }
 }
 
