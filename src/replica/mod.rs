@@ -202,7 +202,7 @@ impl Replica {
             clocks: Clocks::new(now.at),
             writes: WriteQueue::new(me, settings.boot),
             meter: Meter::default(),
-            postponed: Postponed::new(now.at),
+            postponed: Postponed::default(),
             sent_to: None,
             gathering: Gathering::default(),
             reads: ReadQueue::default(),

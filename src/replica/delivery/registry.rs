@@ -259,15 +259,11 @@ impl Registry {
                     }
                 }
             }
-            Effect::Told { account, event } => {
-                let (id, asker) = (event.at, self.asker(event.at));
-                self.show_all(&[account], Push { id, line: event.line(), kind: PushKind::Event, asker });
-            }
+            Effect::Told { account, event } => self.show_event(&[account], &event, self.asker(event.at)),
             Effect::TellRoom { event, except } => {
                 let (mut members, except) = (self.roster.members(&event.chat), BTreeSet::from_iter(except));
                 members.retain(|member| !except.contains(member));
-                let (id, asker) = (event.at, self.asker(event.at));
-                self.show_all(&members, Push { id, line: event.line(), kind: PushKind::Event, asker });
+                self.show_event(&members, &event, self.asker(event.at));
             }
             Effect::Joined { account, event } => {
                 if self.by_account.contains_key(&account) {
@@ -281,38 +277,34 @@ impl Registry {
             }
             Effect::Ended(event) => {
                 self.happened(&event);
-                self.roster
-                    .members(&event.chat)
-                    .into_iter()
-                    .for_each(|account| self.roster.remove(&event.chat, account));
+                for account in self.roster.members(&event.chat) {
+                    self.roster.remove(&event.chat, account);
+                }
             }
             Effect::Event(event) => self.happened(&event),
             Effect::Read { mark, event } => {
                 let asks = |session: &&SessionId| self.sessions.get(*session).is_some_and(|it| it.read == Some(mark));
                 let asker = self.by_account.get(&mark.account).and_then(|of| of.iter().find(asks)).copied();
-                self.show_all(&[mark.account], Push { id: event.at, line: event.line(), kind: PushKind::Event, asker });
+                self.show_event(&[mark.account], &event, asker);
             }
-            Effect::Successor { reader, event } => {
-                self.show_all(&[reader], Push { id: event.at, line: event.line(), kind: PushKind::Event, asker: None });
-            }
+            Effect::Successor { reader, event } => self.show_event(&[reader], &event, None),
             Effect::Noticed { .. } | Effect::Subscribed { .. } => {}
             Effect::Suspended { account, .. } => {
-                let end = |account| vec![News::LoggedOut(account), News::Drain(ByeCode::Forbidden)];
-                return self.end_all(account, end);
+                return self.end_all(account, &[News::LoggedOut(account), News::Drain(ByeCode::Forbidden)]);
             }
             Effect::Relogin { at, account } => return self.log_out_others(account, self.asker(at)),
-            Effect::Gone { account, .. } => return self.end_all(account, |account| vec![News::LoggedOut(account)]),
+            Effect::Gone { account, .. } => return self.end_all(account, &[News::LoggedOut(account)]),
         }
         Vec::new()
     }
 
     /// No session speaks for the account any more. Returns the name for each of them.
-    fn end_all(&mut self, account: AccountId, news: impl Fn(AccountId) -> Vec<News>) -> Vec<Name> {
+    fn end_all(&mut self, account: AccountId, news: &[News]) -> Vec<Name> {
         self.roster.forget(account);
         // All at once: if each session were removed from the list alone, 17,000 took a second.
         let sessions = self.by_account.remove(&account).unwrap_or_default();
         let logged_out = |session| {
-            news(account).into_iter().for_each(|one| self.tell(session, one));
+            news.iter().for_each(|one| self.tell(session, one.clone()));
             self.leave(session)
         };
         sessions.into_iter().filter_map(logged_out).collect()
@@ -337,10 +329,13 @@ impl Registry {
 
     /// Sends an event to the members of a room.
     fn happened(&mut self, event: &Happening) {
-        let members = self.roster.members(&event.chat);
-        if !members.is_empty() {
-            let (id, asker) = (event.at, self.asker(event.at));
-            self.show_all(&members, Push { id, line: event.line(), kind: PushKind::Event, asker });
+        self.show_event(&self.roster.members(&event.chat), event, self.asker(event.at));
+    }
+
+    /// Sends an event to all connections of some accounts, except `asker`.
+    fn show_event(&mut self, accounts: &[AccountId], event: &Happening, asker: Option<SessionId>) {
+        if !accounts.is_empty() {
+            self.show_all(accounts, Push { id: event.at, line: event.line(), kind: PushKind::Event, asker });
         }
     }
 

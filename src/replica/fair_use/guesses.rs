@@ -63,9 +63,8 @@ impl Guesses {
             return;
         }
         if self.failures.len() >= PAIRS_MAX
-            && let Some((least, _)) = self.failures.iter().min_by_key(|(_, failures)| **failures)
+            && let Some((&least, _)) = self.failures.iter().min_by_key(|(_, failures)| **failures)
         {
-            let least = *least;
             self.failures.remove(&least);
         }
         self.failures.insert(pair, (count, now));

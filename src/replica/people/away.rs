@@ -30,7 +30,7 @@ const AGAIN: Duration = Duration::from_secs(60);
 const TRIES_MAX: u32 = 3;
 
 /// See the module's header.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Away {
     /// How long a message waits.
     after: Duration,
@@ -63,8 +63,9 @@ struct Since {
 }
 
 /// What was said before this replica started.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 enum Past {
+    #[default]
     Unknown,
     /// Up to this entry, after so many steps.
     Until(u64, u32),
@@ -98,17 +99,7 @@ pub enum CallEnd {
 impl Away {
     /// Knows nothing yet.
     pub fn new(after: Duration) -> Self {
-        Self {
-            after,
-            due: Agenda::default(),
-            called: BTreeMap::new(),
-            to_all: VecDeque::new(),
-            past: Past::Unknown,
-            asked: None,
-            calls: BTreeMap::new(),
-            failures: BTreeMap::new(),
-            trimmed: None,
-        }
+        Self { after, ..Self::default() }
     }
 
     /// An entry was applied.

@@ -20,33 +20,27 @@ const WAITING_MAX: usize = 10_000;
 /// A write, and when it came from whom.
 type PostponedWrite = (Waiter, Command, Instant, User);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Postponed {
     writes: Vec<PostponedWrite>,
-    /// When the first one came.
-    since: Instant,
-    paused_until: Instant,
+    /// When the first one came. `None`: no write waits.
+    since: Option<Instant>,
+    paused_until: Option<Instant>,
 }
 
 impl Postponed {
-    pub fn new(now: Instant) -> Self {
-        Self { writes: Vec::new(), since: now, paused_until: now }
-    }
-
     pub fn is_empty(&self) -> bool {
         self.writes.is_empty()
     }
 
     /// Whether writes may wait now for a format that comes at once.
     pub fn may_begin(&self, now: Instant) -> bool {
-        now >= self.paused_until
+        self.paused_until.is_none_or(|until| now >= until)
     }
 
     /// `false`: too many wait.
     pub fn push(&mut self, write: PostponedWrite, now: Instant) -> bool {
-        if self.writes.is_empty() {
-            self.since = now;
-        }
+        self.since.get_or_insert(now);
         let has_room = self.writes.len() < WAITING_MAX;
         if has_room {
             self.writes.push(write);
@@ -55,15 +49,16 @@ impl Postponed {
     }
 
     pub fn take(&mut self) -> Vec<PostponedWrite> {
+        self.since = None;
         std::mem::take(&mut self.writes)
     }
 
     /// They have waited in vain.
     pub fn is_over(&self, now: Instant) -> bool {
-        !self.writes.is_empty() && now >= self.since + WAIT_MAX
+        self.since.is_some_and(|since| now >= since + WAIT_MAX)
     }
 
     pub fn pause(&mut self, now: Instant) {
-        self.paused_until = now + PAUSE;
+        self.paused_until = Some(now + PAUSE);
     }
 }

@@ -143,11 +143,7 @@ impl ReadQueue {
     /// The state has received the log up to `handed`.
     pub fn state_has(&mut self, handed: Index) {
         // Confirmed indexes never decrease along the queue.
-        while let Some((index, _)) = self.confirmed.front() {
-            if *index > handed {
-                break;
-            }
-            let (_, read) = self.confirmed.pop_front().expect("it was looked at");
+        while let Some((_, read)) = self.confirmed.pop_front_if(|(index, _)| *index <= handed) {
             self.push_local(read);
         }
     }

@@ -216,8 +216,6 @@ impl Replica {
                 Some((_, leader)) => self.say(leader, PeerLine::Allow(format)),
                 None => {}
             }
-        }
-        if missing.is_empty() {
             let text = "the cluster is enabling this new request; nothing was done, try again";
             return Some(retry(RetryCode::Upgrading, text));
         }

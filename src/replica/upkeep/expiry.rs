@@ -62,10 +62,8 @@ impl Expiry {
             let passed = u64::try_from(now.duration_since(*since).as_millis()).unwrap_or(u64::MAX);
             time.abs_diff(then.saturating_add(passed)) <= AGREE_MS
         };
-        let (since, _) = match self.steady.filter(goes_on) {
-            Some(steady) => steady,
-            None => *self.steady.insert((now, time)),
-        };
+        self.steady = self.steady.filter(goes_on);
+        let (since, _) = *self.steady.get_or_insert((now, time));
         let wait = if alone { self.pace.steady_alone } else { self.pace.steady };
         if self.under_way || now.duration_since(since) < wait || self.next.is_some_and(|next| now < next) {
             return None;
