@@ -495,16 +495,10 @@ impl OpenReplica<'_> {
     }
 }
 
+/// Waits for the arbiter's thread, but no longer than `limit`.
 fn join_within(arbiter: Arbiter, limit: Duration) {
     let (done, ended) = std::sync::mpsc::channel();
-    let joiner = std::thread::spawn(move || {
-        // A panic has aborted the process already.
-        let _ = arbiter.join();
-        // If it took too long, nothing waits for this.
-        let _ = done.send(());
-    });
-    if ended.recv_timeout(limit).is_ok() {
-        // It has just sent.
-        let _ = joiner.join();
-    }
+    // A panic has aborted the process already, so neither result matters.
+    std::thread::spawn(move || done.send(arbiter.join()).is_ok());
+    let _ = ended.recv_timeout(limit);
 }

@@ -21,7 +21,7 @@ pub(super) async fn report(replicator: Recipient<Examine>) {
     if std::env::var_os("NOTIFY_SOCKET").is_none() {
         return;
     }
-    let (mut looks, mut told) = (interval(STARTING), Start { is_complete: false, status: String::new() });
+    let (mut looks, mut told) = (interval(STARTING), Start::default());
     loop {
         looks.tick().await;
         let Ok(condition) = replicator.send(Examine).await else { return };
