@@ -184,7 +184,7 @@ pub fn run(file: &Path, config: &Config, id: u16, join: Option<&str>) -> Result<
                 }
                 set_aside_state(&dir, ReplicaId(id))?;
                 if rebuilds > 1 {
-                    // The last one may have been derived from this.
+                    // The damaged state may have been derived from the base state.
                     BaseState::of(&dir).remove().map_err(fail)?;
                 }
             }
@@ -332,7 +332,7 @@ impl OpenReplica<'_> {
         let system = System::new();
         let file = self.file;
         let ended = system.block_on(async {
-            // Before it serves: none that comes at that moment is lost.
+            // Before the replica starts, so that no signal is lost meanwhile.
             let signals = signals::Signals::new()?;
             let mut running = self.start(log, state, &recovered)?;
             // The runtime polls this future after every message. What is in `FuturesUnordered` is polled only when it was woken.

@@ -144,7 +144,7 @@ fn weakness(secret: &str) -> Option<&'static str> {
     }
     let bytes = secret.as_bytes();
     let repeats = |length| bytes.chunks(length).all(|chunk| bytes.starts_with(chunk));
-    // Again and again a text that is too short to be a secret.
+    // The lengths of a repeated text that is too short to be a secret.
     let mut lengths = 1..SECRET_BYTES_MIN.min(bytes.len() / 2 + 1);
     let different: HashSet<char> = secret.chars().collect();
     (different.len() < DIFFERENT_MIN || lengths.any(repeats)).then_some("repeats a few characters, and can be guessed")

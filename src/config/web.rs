@@ -92,7 +92,7 @@ impl WebConfig {
     }
 }
 
-/// Those of a checked config can all be read.
+/// Parses addresses and networks. In a checked config, all are valid.
 fn read(networks: &[String]) -> Vec<Network> {
     networks.iter().filter_map(|network| network.parse().ok()).collect()
 }

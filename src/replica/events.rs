@@ -178,7 +178,7 @@ pub enum ToElection {
 pub enum LogJob {
     /// Make this durable.
     Persist(Batch),
-    /// Make something durable that nothing needs, to find out how long that takes.
+    /// Make a test write durable, to measure the disk.
     Probe,
     /// Read entries, from the first index to the second at most.
     Load(Reader, Index, Index),
@@ -281,11 +281,11 @@ pub enum FileJob {
         /// Where the part begins.
         offset: u64,
     },
-    /// No message has it.
+    /// Remove a file that no message has.
     Remove(FileHash),
 }
 
-/// What these threads say.
+/// A result from the threads that read and write files.
 #[derive(Debug)]
 pub enum FileNews {
     /// The files that were there at the start, with their lengths.

@@ -126,7 +126,7 @@ pub struct Replica {
     writes: WriteQueue,
     meter: Meter,
     postponed: Postponed,
-    /// The leader to which they were sent last.
+    /// The leader to which requests were sent last.
     sent_to: Option<(Term, ReplicaId)>,
     gathering: Gathering,
     reads: ReadQueue,
@@ -182,7 +182,7 @@ struct StateQueue {
     stuck: Option<(Index, Instant)>,
 }
 
-/// The progress of an orderly shutdown, each since then.
+/// The phase of an orderly shutdown, and when it began.
 #[derive(Debug)]
 enum Stopping {
     /// Waits for another leader.
@@ -242,7 +242,7 @@ impl Replica {
         }
     }
 
-    /// The core. For those who look, not for those who change.
+    /// The consensus core, read-only.
     pub fn node(&self) -> &Core {
         &self.node
     }
@@ -274,7 +274,7 @@ impl Replica {
         self.online.names(after, limit, |id| self.cluster.is_silent(id))
     }
 
-    /// From now on there may be any number of accounts, as far as this replica has a say in it.
+    /// Lifts the limit of accounts that this replica stamps on entries as the leader. For simulations.
     pub fn allow_accounts(&mut self) {
         self.settings.quota.accounts = None;
     }
@@ -333,7 +333,7 @@ impl Replica {
     pub fn turn(&mut self, now: Now) -> Vec<Action> {
         self.now = now;
         self.look_at_the_time();
-        // What the node wants done is not held up by the news, and news of what is applied at once go out with the others.
+        // The node's outputs go first. Sessions and peers are told last, so their news include the entries that are applied at once.
         while self.has_news && self.actions.is_empty() {
             self.send_writes();
             self.propose_gathered();
@@ -378,7 +378,7 @@ impl Replica {
             self.publish_members();
         }
         let lines = std::mem::take(&mut self.to_peers);
-        // A client waits for what goes out beside the news of a commit, and each write to a socket takes its time.
+        // Lines that only report a commit go last: each write to a socket takes time, and clients wait for the other lines.
         let (commits, others): (Vec<_>, Vec<_>) = lines.into_iter().partition(|(_, lines)| only_commits(lines));
         self.actions.extend(others.into_iter().map(|(id, lines)| Action::Send(id, lines)));
         self.heartbeats.flush(&self.node, self.now.at, &mut self.actions);

@@ -304,7 +304,7 @@ impl Cluster {
             _ if id == self.me.id => true,
             // A follower repeats what the leader spread.
             Some(news) if follows => news.up,
-            // Until it is linked, it may be a blank one, and what is known is of the one before.
+            // Without a link, it may have a blank disk, and the news may be about its former disk.
             _ => self.living.contains(&id) && self.links.contains_key(&id),
         }
     }

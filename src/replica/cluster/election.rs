@@ -93,8 +93,8 @@ impl Timers {
     /// With evidence, messages of the leader that arrive late do not restart the timers. They can wait in the socket of its data
     /// link while its heartbeat link has ended, and would delay the election by a quarter of a second.
     ///
-    /// What a candidate hears changes its status, or nothing. It hears of its own vote after the status, which has set the time
-    /// of the next campaign. If the vote restarted the timers, a tie would last for half a second.
+    /// A candidate ignores these signs: its new status has set the time of the next campaign. Its own vote is reported after
+    /// that status. If the vote restarted the timers, a tie would last for half a second.
     fn heard(&mut self, now: Instant, random: f64) {
         let is_deaf = |status: NodeStatus| matches!(status.role, NodeRole::Leader | NodeRole::Candidate);
         if self.evidence == 0 && !self.status.is_none_or(is_deaf) {

@@ -15,8 +15,8 @@
 //!   replica can go back to the release before.
 //! - A replica whose build does not read what is allowed applies nothing of it. It ends, and says what to install.
 //!
-//! A voter that is down has not said it: it may be about to come back with the release before. An operator who wants to go on
-//! without it removes it.
+//! A voter that is down counts as not reading the format: it may come back with the release before. To go on without it, the
+//! operator removes it.
 
 use std::collections::BTreeMap;
 
@@ -33,7 +33,7 @@ pub struct ClusterFormats {
     pub allowed: Format,
     /// What the builds of this replica and of all linked ones read.
     reads: BTreeMap<ReplicaId, Format>,
-    /// What this replica has written as the leader of that term: once is enough.
+    /// The format that this replica has allowed as the leader of that term. It appends that entry only once.
     written: Option<(Term, Format)>,
 }
 

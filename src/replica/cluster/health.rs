@@ -100,7 +100,7 @@ impl Replica {
     fn start(&self, status: &ClusterStatus, trouble: Option<&str>, now: Instant) -> Start {
         if let Some(lost) = self.cluster.out_of_contact(now) {
             let is_long = lost >= self.elections_max();
-            // A cluster that has others is there already, and will let it in.
+            // A joining replica waits: its cluster runs already, and will add it.
             let joins = self.settings.joins && self.cluster.voters.is_empty();
             return Start { is_complete: is_long && !joins, status: self.waits_for(status) };
         }

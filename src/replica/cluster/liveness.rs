@@ -185,7 +185,7 @@ impl Liveness {
             && self.answers.iter().all(|(of, _)| *of != member)
     }
 
-    /// The replica is told everything in its order.
+    /// Passes an event to the replica. Answers that wait go first, to keep the order.
     fn tell(&mut self, news: Event) {
         self.hand_over_answers();
         self.findings.push(Finding::Replica(news));

@@ -67,8 +67,8 @@ impl Book {
     }
 }
 
-/// The address of each replica: by the log, if an entry of it says so that is not older than the addresses that this
-/// replica was given to begin with. Without that comparison
+/// The address of each replica. The addresses in the log count, unless they are older than those that this replica was
+/// given at its start. Without that comparison
 ///   1. replica 7 joins, and is told by the member that it asks that 4, 5 and 6 are the cluster;
 ///   2. it is sent the log, of which an early entry says that 1, 2 and 3 are;
 ///   3. it ends its links with 4, 5 and 6, and never hears the rest.

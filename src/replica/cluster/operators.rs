@@ -116,7 +116,7 @@ impl Replica {
         }
     }
 
-    /// Newer news than this replica was given when it started. Without it
+    /// Takes over addresses that are newer than those given at the start. Otherwise
     ///   1. replica 2 joins a cluster of 1 and 3, and installs a snapshot;
     ///   2. meanwhile 1 and 3 are replaced, and the new ones have other addresses;
     ///   3. neither the log of 2 nor what it was given names a replica that is still there.

@@ -10,7 +10,7 @@ use crate::replica::cluster::releases::RELEASE;
 use crate::replica::events::{Action, Ending, TransferJob};
 use crate::wire::PeerLine;
 
-/// A disk that takes longer is no better or worse.
+/// Longer times that a peer reports for its disk count as this one.
 const DISK_TIME_MAX: Duration = Duration::from_secs(86_400);
 
 impl Replica {

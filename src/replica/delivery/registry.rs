@@ -72,7 +72,7 @@ struct Registered {
     held_at: Option<Instant>,
 }
 
-/// When a session is told something, unless it is told earlier news then anyway.
+/// When news go to a session, at the latest. All its news go together, so other news can bring them forward.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum When {
     /// At the end of this turn.
@@ -298,7 +298,7 @@ impl Registry {
         Vec::new()
     }
 
-    /// No session speaks for the account any more. Returns the name for each of them.
+    /// Logs out all sessions of an account, and sends them these news. Returns the name for each of them.
     fn end_all(&mut self, account: AccountId, news: &[News]) -> Vec<Name> {
         self.roster.forget(account);
         // All at once: if each session were removed from the list alone, 17,000 took a second.
@@ -449,7 +449,7 @@ impl Registered {
         let (kind, line) = match kind {
             _ if asker != Some(session) => (kind, line.clone()),
             PushKind::Event => return None,
-            // However many wait: there are no more of these than requests.
+            // Sent even if the backlog is long: there is at most one for each request.
             _ => return Some(News::Push { account, id, line: Bytes::new(), kind: PushKind::Own }),
         };
         if kind == PushKind::Event {

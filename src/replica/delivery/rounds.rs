@@ -2,7 +2,7 @@
 //!
 //! Each member's pushes are a write to a socket, and take some 10 µs of the thread that serves all clients. So a few members
 //! get theirs, then everything else that is ready has its turn, and so on. A member that was told waits for the next round.
-//! Before that, there is a pause, the longer the more was said: one write of ten lines costs little more than one of one line.
+//! The pause before it grows with the lines of the last round: a write of ten lines costs little more than a write of one.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ use crate::session::messages::SessionId;
 
 /// Members that get pushes at a time: about 0.4 ms of work.
 pub const MEMBERS_AT_ONCE: usize = 32;
-/// For each line that a member got in a round, the next one begins so much later than it.
+/// The pause between the starts of two rounds, for each line that one member got in the first.
 const PAUSE_PER_LINE: Duration = Duration::from_micros(400);
 const PAUSE_MAX: Duration = Duration::from_millis(10);
 

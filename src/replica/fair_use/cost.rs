@@ -7,11 +7,11 @@ use chat::{AccountChange, Command, Name};
 const FEW_ROWS: usize = 4;
 /// Remembering a key, and forgetting the oldest.
 const KEY: usize = 12;
-/// What can read or store thousands of rows. Mostly it does not, but hundreds of such writes must not be on their way at once.
+/// A write that can touch thousands of rows. Most touch few, but hundreds of such writes must not be in flight at once.
 const MANY_ROWS: usize = 200;
 /// Pushing to one more connection, on whichever replica.
 pub const PUSH: usize = 4;
-/// So many bytes are checked, sent and stored in a microsecond.
+/// This many bytes are checked, sent and stored in a microsecond.
 const BYTES: usize = 64;
 
 /// Of a command that is printed with so many bytes. `sessions` returns the connections here that get a message to this name.

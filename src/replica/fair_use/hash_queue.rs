@@ -28,14 +28,14 @@ use crate::session::jobs::JobDone;
 /// Jobs that wait: all people of a company log in at once after an outage. A connection has at most one. At 25 ms on two threads,
 /// the last one waits for 50 s.
 pub const JOBS_MAX: usize = 4096;
-/// A job is refused when it has waited for so many hashes that ended no login: a flood. Logins with the right password do not count,
-/// however many they are. The limit is no time, because a hash can take seconds on a busy machine.
+/// A job is refused after this many other hashes that ended no login: that is a flood. Logins with the right password do not
+/// count. The limit is not a time, because a hash can take seconds on a busy machine.
 pub const FLOOD_MAX: u64 = 512;
 /// How long a check waits at most for its turn after too many wrong passwords.
 pub const TURN_WAIT_MAX: Duration = Duration::from_secs(3);
 /// How often a queue that is not empty must be told the time.
 pub const TICK: Duration = Duration::from_millis(50);
-/// Hashes within about a minute from which on it makes no difference how many more they are.
+/// All shares with at least this many hashes within about a minute rank the same.
 pub const HEAVY: u32 = 8;
 
 /// A hash that a connection asks for.
@@ -261,8 +261,8 @@ impl<Job> HashQueue<Job> {
         self.len() == 0
     }
 
-    /// Takes the last job of the share with the most jobs. Among equals the one with the most hashes lately has to give, then
-    /// the one that came last.
+    /// Takes the last job of the share with the most jobs. Among equal shares it takes from the one with the most hashes
+    /// lately, then from the one that came last.
     fn give_up(&mut self) -> Option<Job> {
         let group = self.shares.values_mut().max_by_key(|group| (group.rows.len(), group.hashes, group.since))?;
         let (last, _) = group.rows.iter().enumerate().max_by_key(|(_, row)| group.rank(row))?;

@@ -21,17 +21,17 @@ const FULL_PAUSE: Duration = Duration::from_secs(5);
 struct Lacking {
     bytes: u64,
     since: Option<Instant>,
-    /// So much of it is here.
+    /// The bytes that are written here.
     offset: u64,
     /// Which replica was asked for the next part, and when.
     asked: Option<(ReplicaId, Instant)>,
     /// The part has arrived, and is being written.
     is_writing: bool,
-    /// Not before.
+    /// No replica is asked before this time.
     rests_until: Option<Instant>,
-    /// They do not have it.
+    /// The replicas that were asked in vain.
     tried: BTreeSet<ReplicaId>,
-    /// This one has it, or had.
+    /// A replica that has the file, or had it. It is asked first.
     hint: Option<ReplicaId>,
     /// A replica that was asked did not say whether it has it.
     is_unclear: bool,
@@ -79,22 +79,22 @@ impl Fetching {
         self.lacking.values().map(|lacking| lacking.bytes).fold(0, u64::wrapping_add)
     }
 
-    /// Nothing is lacking that any replica has.
+    /// Whether this replica has all files that it can get.
     pub fn is_done(&self) -> bool {
         self.lacking.values().all(|lacking| lacking.is_lost)
     }
 
-    /// Whether a file that some replica has is lacking for so long.
+    /// Whether a file has been lacking for this long, and is not lost.
     pub fn lacks_for(&self, time: Duration, now: Instant) -> bool {
         self.lacking.values().any(|lacking| !lacking.is_lost && lacking.since.is_some_and(|since| since + time <= now))
     }
 
-    /// How many no replica has.
+    /// The number of files that no replica has.
     pub fn lost(&self) -> usize {
         self.lacking.values().filter(|lacking| lacking.is_lost).count()
     }
 
-    /// This replica has the file.
+    /// Replica `from` has the file.
     pub fn hint(&mut self, hash: FileHash, from: ReplicaId) {
         if let Some(lacking) = self.lacking.get_mut(&hash) {
             (lacking.hint, lacking.rests_until) = (Some(from), None);
@@ -102,7 +102,7 @@ impl Fetching {
         }
     }
 
-    /// It may have what the others do not.
+    /// A replica was linked. It may have files that the others lack.
     pub fn linked(&mut self, id: ReplicaId) {
         for lacking in self.lacking.values_mut() {
             lacking.rests_until = None;

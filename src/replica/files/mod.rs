@@ -27,7 +27,7 @@
 //! - A replica that has applied a message fetches the file that it lacks, from whichever other one has it.
 //! - A file goes when no message has it. One that was never in a message goes a minute later ([`table::CLAIMED_FOR`]). A linearizable
 //!   read says which files messages have. So no entry from before an election can still come, and name a file that is gone.
-//! - The second question is why this minute decides nothing that was promised:
+//! - No promise depends on this minute, because of the second question:
 //!     1. 1 asks 2 and 3 to keep a file, and hangs for an hour.
 //!     2. 2 and 3 forget it. 1 goes on, and appends the message.
 //!     3. Only 1 has the file. It answers `ok` when a majority has fetched it again.
@@ -97,7 +97,7 @@ impl Replica {
         }
     }
 
-    /// A message was applied. What it has must be here.
+    /// Entries were applied. This replica needs the files of their messages.
     pub(crate) fn note_files(&mut self, effects: &[Effect]) {
         for effect in effects {
             let (Effect::Push { facts, .. } | Effect::Said { facts, .. }) = effect else { continue };
@@ -111,7 +111,7 @@ impl Replica {
 
     pub(crate) fn files_linked(&mut self, id: ReplicaId) {
         self.files.linked(id);
-        // Its disk may be blank. If it is whole, it says so.
+        // Its disk may be blank. So it counts as lacking files until it reports that it has all.
         self.cluster.lacks_files(id, self.files.figures().count > 0);
         if self.formats.allowed >= FILES
             && let Some(is_behind) = self.files.told_behind()
@@ -146,7 +146,7 @@ impl Replica {
         }
     }
 
-    /// What waits for too long is refused. From time to time, all files are compared with all messages.
+    /// Refuses requests that have waited too long. From time to time, compares the files on the disk with those of all messages.
     pub(crate) fn look_after_files(&mut self) {
         let (now, patience) = (self.now.at, self.settings.request_timeout);
         for (session, slot, by) in self.files.expire(now, patience) {

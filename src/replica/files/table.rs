@@ -19,6 +19,7 @@ const PAGE_PAUSE: Duration = Duration::from_millis(100);
 const SWEEP_PAUSE: Duration = Duration::from_secs(5);
 /// A replica that lacks a file for so long is behind: another disk should not be lost now.
 const BEHIND_AFTER: Duration = Duration::from_secs(3);
+
 /// What waits until a file is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FileWaiter {
@@ -61,7 +62,7 @@ struct Sweep {
     /// `None`: at once.
     due: Option<Instant>,
     is_asked: bool,
-    /// What was applied when the last one began. Nothing can have changed since, if nothing was applied.
+    /// The applied index at the start of the last sweep. The next one waits until more is applied.
     began_at: Option<Index>,
 }
 
@@ -78,8 +79,9 @@ pub struct Files {
     /// Kept until then, whether a message has them or not.
     claims: BTreeMap<FileHash, Instant>,
     sweep: Sweep,
-    /// Since the start, all files of messages were compared with the disk; and later, all were here.
+    /// A whole sweep has ended in this run.
     has_compared: bool,
+    /// At some time after that, no file was lacking that another replica has.
     was_whole: bool,
     /// What the other replicas were told: whether this one lacks files. Before that, they assume it.
     told_behind: Option<bool>,
@@ -161,7 +163,7 @@ impl Files {
     fn claim(&mut self, hash: FileHash, now: Instant) {
         self.claims.insert(hash, now + CLAIMED_FOR);
         (self.has_news, self.found_none) = (true, false);
-        // It may be for nothing.
+        // No message may ever have this file, so a sweep is due even if nothing is applied.
         self.sweep.began_at = None;
     }
 
@@ -189,7 +191,7 @@ impl Files {
         self.has_news = true;
     }
 
-    /// What a replica that was linked just now does not know.
+    /// The open questions to the other replicas. A new link gets them again.
     pub fn asked_of_others(&self) -> Vec<(FileHash, u64, Index)> {
         let asks = self.waits.iter().filter(|wait| matches!(wait.waiter, FileWaiter::Session(.., Keepers::Enough)));
         asks.map(|wait| (wait.hash, wait.bytes, wait.upto)).collect()
@@ -226,7 +228,7 @@ impl Files {
         self.has_news = true;
     }
 
-    /// Takes out the sessions for which nothing was done for so long.
+    /// Takes out the sessions whose files have made no progress within `patience`.
     pub fn expire(&mut self, now: Instant, patience: Duration) -> Vec<(SessionId, Slot, Keepers)> {
         let is_over = |wait: &mut Wait| {
             matches!(wait.waiter, FileWaiter::Session(..)) && now.duration_since(wait.moved) >= patience
@@ -298,7 +300,7 @@ impl Files {
         }
         if sweep.after.is_none() {
             sweep.began_at = Some(applied);
-            // Not with each look at the clock: there can be many.
+            // Only once a sweep, because there can be many claims.
             claims.retain(|_, until| *until > now);
         }
         sweep.is_asked = true;
@@ -342,7 +344,7 @@ impl Files {
         self.found_none = listed.is_empty() && after.is_none() && self.held.is_empty() && self.fetching.count() == 0;
         sweep.due = Some(now + if is_last { SWEEP_PAUSE } else { PAGE_PAUSE });
         if kept_for_now {
-            // Their time will come, though nothing is applied.
+            // Their claims will end, so sweep again even if nothing is applied.
             sweep.began_at = None;
         }
         due.into_iter().chain(given_up).collect()

@@ -43,7 +43,7 @@ pub fn actor(effect: &Effect) -> Option<AccountId> {
 }
 
 impl Activity {
-    /// For how long [`Activity::last`] and [`Activity::last_before`] must know a deed.
+    /// The arguments say how far back [`Activity::last`] and [`Activity::last_before`] must see.
     pub fn new(last: Duration, last_before: Duration) -> Self {
         Self { last_kept: last.max(last_before), earlier_kept: last_before, spells: HashMap::default(), trimmed: None }
     }
@@ -53,7 +53,7 @@ impl Activity {
         actor(effect).inspect(|account| self.add(*account, effect.at(), now));
     }
 
-    /// The account has done something by this entry, at that time. A later deed that is known stays the last one.
+    /// The account was active in this entry, at that time. An earlier time does not replace a later one.
     pub fn add(&mut self, account: AccountId, entry: MessageId, at: Instant) {
         let new = || Spell { first: entry, ends: at + SPELL, last: at };
         let (spell, earlier) = self.spells.entry(account).or_insert_with(|| (new(), VecDeque::new()));

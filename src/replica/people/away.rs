@@ -16,17 +16,17 @@ use super::agenda::Agenda;
 pub const STEP: u64 = 256;
 /// and in all.
 const STEPS_MAX: u32 = 400;
-/// Messages older than `after` and this were a matter for an earlier leader.
+/// Messages older than `after` plus this time are ignored: an earlier leader has handled them.
 const OUTAGE_MAX: Duration = Duration::from_secs(600);
 /// A `called` or `back` that is not applied within this time is proposed again.
 const TOLD_AGAIN: Duration = Duration::from_secs(5);
-/// It is usually applied within this time.
+/// A `back` is usually applied within this time.
 const BACK_WITHIN: Duration = Duration::from_millis(500);
-/// So many programs run at the same time.
+/// The most programs that run at the same time.
 pub const CALLS_MAX: usize = 4;
 /// A program that failed is run again after this time,
 const AGAIN: Duration = Duration::from_secs(60);
-/// and so often in all. One that cannot be started is tried until it can.
+/// and this many times in all. One that cannot be started is tried until it can.
 const TRIES_MAX: u32 = 3;
 
 /// See the module's header.
@@ -58,7 +58,7 @@ struct Since {
     is_logged: bool,
     /// Up to this message. Unknown until the program has ended.
     newest: MessageId,
-    /// When the log was to say that it was called, or that it is back.
+    /// When its `called` or `back` was proposed, until that is applied.
     told: Option<Instant>,
 }
 
@@ -140,7 +140,7 @@ impl Away {
         self.due.add(account, at + self.after);
     }
 
-    /// Forgets what an earlier leader has looked after. `leads`: this replica does, and so forgets no account.
+    /// Forgets old messages, which an earlier leader has handled. A replica that `leads` forgets no account.
     pub fn trim(&mut self, leads: bool, now: Instant) {
         if self.trimmed.is_some_and(|at| now.duration_since(at) < AGAIN) {
             return;
@@ -153,10 +153,10 @@ impl Away {
 
     // --- calls -------------------------------------------------------------------------------------------------
 
-    /// Something waits for an account, since so long and up to this message. Returns whether to run the program now.
+    /// An account has unread messages up to `newest`, the oldest of this age. Returns whether to run the program now.
     pub fn calls(&mut self, account: AccountId, age: Duration, newest: MessageId, now: Instant) -> bool {
         if age < self.after {
-            // What waited at first was read.
+            // The older messages were read meanwhile.
             self.due.add(account, now + (self.after - age));
             return false;
         }
@@ -165,14 +165,14 @@ impl Away {
         true
     }
 
-    /// A program has ended. Returns what the log is to say: up to which message the account was called.
+    /// A program has ended. Returns the message for the entry `called`, if one is to be proposed.
     pub fn call_ended(&mut self, account: AccountId, end: CallEnd, now: Instant) -> Option<MessageId> {
         let newest = self.calls.remove(&account)?;
         let failures = self.failures.entry(account).or_default();
         *failures += u32::from(end == CallEnd::Failed);
         if end == CallEnd::Done || *failures >= TRIES_MAX {
             self.failures.remove(&account);
-            // Otherwise another leader has called it, too, and it is back.
+            // The account is missing if another leader has called it, too, and it is back since.
             let since = self.called.get_mut(&account)?;
             (since.newest, since.told) = (newest, Some(now));
             return Some(newest);
@@ -182,7 +182,7 @@ impl Away {
         None
     }
 
-    /// Accounts that were called, and up to which message, if the log was to say so and does not.
+    /// The accounts whose `called` must be proposed again, each with its newest message.
     pub fn unlogged(&mut self, now: Instant) -> Vec<(AccountId, u64)> {
         let is_lost = |told: Instant| now.duration_since(told) >= TOLD_AGAIN;
         let lost = self.called.iter_mut().filter(|(_, since)| !since.is_logged && since.told.is_some_and(is_lost));
@@ -231,7 +231,7 @@ impl Away {
     fn next_due(&mut self, activity: &Activity, now: Instant) -> Option<AccountId> {
         while let Some(account) = self.due.take(now, |_| true) {
             let rests_until = match self.called.get(&account) {
-                // The log says soon that it is back. Until then, the state takes it for away.
+                // Its `back` will be applied soon. Until then, the state counts it as away.
                 Some(Since { has_acted: true, .. }) => Some(now + BACK_WITHIN),
                 // It is looked at when it is back, or when the program has failed.
                 Some(_) => continue,

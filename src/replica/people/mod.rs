@@ -47,9 +47,9 @@ impl Replica {
         self.away.iter_mut().for_each(|away| away.trim(leads, now));
         self.look_after_pushes();
         if self.formats.allowed < NOTICES {
-            // Nobody can see them. Kept, they would be without end.
+            // The log cannot take logins yet. If they were kept, the list would grow without limit.
             self.logins = Logins::default();
-            // To configure it is to use it.
+            // `away.command` needs the format, so the leader asks for it.
             if leads {
                 self.enables(NOTICES);
             }
@@ -66,7 +66,7 @@ impl Replica {
         }
     }
 
-    /// As messages are stamped: the clock of this machine may be wrong.
+    /// The time with which messages are stamped. The clock of this machine may be wrong.
     fn agreed_time(&self) -> u64 {
         self.clocks.agreed(self.now.wall, self.now.at)
     }

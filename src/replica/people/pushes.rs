@@ -166,8 +166,8 @@ impl Pushes {
         self.due.add(question, now + INTERVAL);
     }
 
-    /// The state has answered, when its newest id was `newest`. `times` are now, and the same as messages are stamped. Returns what to
-    /// push now: its only fresh chat is the one to tell of.
+    /// The state has answered, when its newest id was `newest`. `times`: now, by the monotonic clock and by the clock that stamps
+    /// messages. Returns the push to send now, with exactly one fresh chat.
     pub fn answered(
         &mut self,
         (question, answer, newest): (PushQuestion, Answer, MessageId),
@@ -239,7 +239,8 @@ impl Pushes {
 }
 
 impl Browser {
-    /// Drops what is too old. No message before the others needs a push: returns that id, if a new leader would repeat one otherwise.
+    /// Drops chats that are too old, and finds the id up to which no message needs a push. Returns that id if the log needs it:
+    /// without it, a new leader would repeat a push.
     fn advance(&mut self, found: &mut Unpushed, newest: MessageId, wall: Millis) -> Option<MessageId> {
         found.fresh.retain(|chat| Duration::from_millis(wall.0.saturating_sub(chat.newest.time.0)) < AGE_MAX);
         let all = found.fresh.iter().map(|chat| MessageId(chat.oldest.0.0 - 1)).fold(newest, MessageId::min);
@@ -249,7 +250,7 @@ impl Browser {
         self.sent.chats.values().any(|pushed| *pushed <= all).then_some(all)
     }
 
-    /// The chat that is due first, and when. `rested`: since when the account is away, as far as a message is concerned.
+    /// The chat that is due first, and when. `rested`: when the pause ends that follows the account's last activity before a message.
     fn first(
         &mut self,
         fresh: Vec<FreshChat>,

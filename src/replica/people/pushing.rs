@@ -1,4 +1,4 @@
-//! The replica's part of Web Push: it asks the state and the log what [`super::pushes`] wants to know and to say.
+//! The replica's part of Web Push: it sends the queries of [`super::pushes`] to the state, and its progress to the log.
 
 use chat::{Answer, Command, MessageId, Millis};
 

@@ -29,7 +29,7 @@ impl<Job> Admission<Job> {
         }
     }
 
-    /// From now on so much work may be in flight. What is beyond that ends by itself.
+    /// Sets the limit of the work in flight. Jobs that were admitted before continue.
     pub fn bound(&mut self, in_flight_max: u32) {
         self.in_flight_max = in_flight_max.into();
     }
@@ -60,7 +60,7 @@ impl<Job> Admission<Job> {
         self.in_flight = self.in_flight.checked_sub(cost.into()).expect("what is done was admitted");
     }
 
-    /// A job of this user has cost so much more than was said. That counts while jobs wait.
+    /// A job of this user has cost this much more than its guess. The user pays for that only while jobs wait.
     pub fn charge(&mut self, user: User, cost: u32) {
         if cost > 0 && !self.shared.is_empty() {
             self.shared.charge(user, cost);

@@ -13,7 +13,7 @@ use crate::consensus::Term;
 /// The longest wait for the end of a round, and the longest wait after it.
 const IN_ROUND_MAX: Duration = Duration::from_millis(2);
 const AFTER_ROUND_MAX: Duration = Duration::from_millis(1);
-/// More gain nothing by waiting.
+/// Proposals of this many bytes go at once: waiting would gain nothing.
 const BYTES_MAX: usize = 32 << 10;
 
 #[derive(Debug, Default)]

@@ -10,9 +10,9 @@ use chat::Command;
 use super::write_queue::Waiter;
 use crate::replica::fair_use::user::User;
 
-/// The leader may be new, or have lost a voter that this replica sees.
+/// The longest wait. The format may never come: the leader may be new, or have lost a voter that this replica sees.
 const WAIT_MAX: Duration = Duration::from_secs(1);
-/// After that, no write waits for so long.
+/// After a wait in vain, writes are not postponed for this long.
 const PAUSE: Duration = Duration::from_secs(10);
 /// The most that wait.
 const WAITING_MAX: usize = 10_000;

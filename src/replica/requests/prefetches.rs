@@ -21,7 +21,7 @@ const OF_USER_MAX: usize = 8;
 /// After so many prefetches in a row without the disk, a user gets one thread: more would only compete with clients for the cores.
 const ONLY_COMPUTING: u32 = 8;
 
-/// At most one of so many reads makes others wait for the disk.
+/// Prefetching stops after this many in a row without the disk. So at most one read in this many makes others wait for the disk.
 const WITHOUT_DISK: u32 = 1_000;
 
 /// See the module's header.

@@ -1,6 +1,6 @@
 //! How much work of this replica's clients is on its way through the log at a time. Pure.
 //!
-//! More work than the cluster finishes soon makes nothing faster, and everybody wait. So the window shrinks until answers take
+//! More work than the cluster can finish soon only makes all clients wait longer. So the window shrinks until answers take
 //! little longer than with an almost empty window. This is a congestion window that looks for the shortest time now and then, as
 //! TCP's BBR does (Cardwell and others, 2016). A disk or a network that is slow by itself does not shrink it.
 //!

@@ -46,7 +46,7 @@ pub enum Waiter {
     Marks(Vec<Marker>),
     /// The clock of the retention.
     Expiry,
-    /// What replicas notice is lost if it is refused.
+    /// Notices and the progress of pushes. A refusal is ignored.
     Nobody,
     /// An operator's command: the number of its question, and the command.
     Operator(u64, Box<Command>),
@@ -161,8 +161,8 @@ impl WriteQueue {
         self.unsent = self.first;
     }
 
-    /// `n` came to be applied before `expected`: the leader lacks what is between. Goes back to the gap, once for
-    /// each time that everything was sent.
+    /// The state got `n` while it expected `expected`: the leader lacks the writes between. Sends again from the gap on, but
+    /// only once for all writes that were sent before.
     pub fn gap(&mut self, n: u64, expected: u64) {
         if expected == self.first && n >= self.resent_before && n < self.unsent {
             self.send_again();

@@ -26,7 +26,7 @@ const COMMAND_BYTES_USUAL: usize = 256;
 const FORWARD_BYTES_MAX: usize = 1 << 20;
 
 impl Replica {
-    /// Whether the write has to wait for a new format. It does so then.
+    /// Postpones the write if it must wait for a new format. Returns whether it did.
     fn postpones(&mut self, waiter: &Waiter, command: &Command, arrived: Instant, user: User) -> bool {
         let now = self.now.at;
         if self.postponed.is_empty() {
@@ -197,14 +197,14 @@ impl Replica {
 
     // --- formats -----------------------------------------------------------------------------------------------
 
-    /// A command that may not be in the log yet has it allowed, if possible. Returns what its client is told. One that only
-    /// has better rules in a later format has that allowed, too, and goes on.
+    /// Asks for the format that a command needs, or in which it has better rules. Returns a refusal only if the command cannot
+    /// enter the log without that format.
     pub(crate) fn upgrades_for(&mut self, command: &Command) -> Option<RetryLater> {
         let why = self.formats.misses(command).and_then(|format| self.enables(format));
         why.filter(|_| self.formats.lacks(command).is_some())
     }
 
-    /// Has entries of this format allowed, if possible. Returns what a client is told until then.
+    /// Asks the leader to allow this format, if all voters read it. Returns the refusal for clients until it is allowed.
     pub(crate) fn enables(&mut self, format: Format) -> Option<RetryLater> {
         if format <= self.formats.allowed {
             return None;

@@ -12,7 +12,7 @@ use crate::replica::requests::meter::Times;
 
 /// Shorter times count as none. No replica is told of them, and no election waits for them.
 const NOTICED: Duration = Duration::from_millis(125);
-/// A look at an outstanding write adds at most so much to its time.
+/// Each call of [`Disks::watch`] adds at most this much to the time of an outstanding write.
 const WATCHED_MAX: Duration = Duration::from_millis(100);
 /// A quick write replaces the time of a slow one only after so long.
 const REMEMBERED: Duration = Duration::from_secs(3);

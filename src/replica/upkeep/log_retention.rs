@@ -53,11 +53,11 @@ impl Keep {
 /// Entries that may leave the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Surplus {
-    /// None behind this one.
+    /// The last of them, at most.
     pub upto: Index,
     /// Only those that are this much older than the newest one.
     pub age: Option<Duration>,
-    /// None, if they are fewer.
+    /// If fewer than this many may leave, all stay.
     pub at_least: u64,
 }
 
@@ -91,7 +91,7 @@ pub struct LogRetention {
     keep: Keep,
     durable: Index,
     syncing: bool,
-    /// Since a removal was prepared last.
+    /// The state was synced since the last removal was prepared.
     has_synced: bool,
     /// The snapshot that is being sent: its entry, since when, and the time of the last request for a chunk.
     lent: Option<(Index, Instant, Instant)>,
@@ -161,12 +161,12 @@ impl LogRetention {
         if self.asked.is_some_and(|(_, at)| now.duration_since(at) < pause) {
             return None;
         }
-        // What could not go yet is asked for again with more.
+        // If the last request removed nothing, the next one waits for another step of entries.
         let asked = self.asked.filter(|_| time.is_none()).map_or(Index(0), |(asked, _)| asked);
         let is_due = |upto: u64| upto >= base.max(asked).0 + at_least;
         let surplus = last.0.saturating_sub(entries.unwrap_or(0)).min(held.0);
         let upto = |state: Index| surplus.min(state.0.saturating_sub(margin));
-        // An old position would allow a small step only. A new one is enough, though more was applied meanwhile.
+        // An old durable index allows only a small step. One sync since the last removal is enough, even if more was applied since.
         let is_known = self.has_synced || surplus + margin <= self.durable.0;
         if is_known && is_due(upto(self.durable)) {
             let upto = Index(upto(self.durable));

@@ -22,7 +22,7 @@ use crate::wire::PeerLine;
 
 /// A disk is much slower than another one if it takes so many times as long.
 const MUCH_SLOWER: u32 = 3;
-/// A voter ends the write that it has begun, and then stores its vote. In times of its disk.
+/// The time for a vote, in writes of the disk: a voter ends the write that it has begun, and then stores its vote.
 const VOTE_TAKES: f64 = 2.2;
 /// For each voter with a lower id, so that two candidates whose votes were split do not campaign together again.
 const RANK_STEP: Duration = Duration::from_millis(100);

@@ -1,5 +1,5 @@
-//! Decides what the operator reads in the log about the condition of the cluster: each warning once, and again after it was
-//! different.
+//! Decides what the operator reads in the log about the condition of the cluster: each warning once, and again only after
+//! the condition has changed.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
