@@ -1,7 +1,7 @@
 //! A client that speaks the line protocol, blocking, with a deadline on every wait.
 //!
 //! It tells replies from what comes unasked: [`LineClient::reply`] returns one request's data and final line, and
-//! keeps the pushes and notes that stood before it for [`LineClient::push`] and [`LineClient::notes`]. It checks the
+//! keeps the pushes and notes that stood before it for [`LineClient::push`] and [`LineClient::note`]. It checks the
 //! framing the protocol promises (line length, nothing between data and final line, pushes once and in order) and fails loudly.
 
 use std::collections::VecDeque;
@@ -120,7 +120,7 @@ impl LineClient {
         Ok(client)
     }
 
-    /// As [`LineClient::connect`], over a connection that the caller has opened his own way.
+    /// As [`LineClient::connect`], over a connection that the caller has opened.
     pub fn greet(stream: TcpStream, timeout: Duration) -> Result<Self, DrillError> {
         stream.set_nodelay(true).map_err(DrillError::io("set TCP_NODELAY"))?;
         stream.set_write_timeout(Some(timeout)).map_err(DrillError::io("set the write timeout"))?;
@@ -217,9 +217,7 @@ impl LineClient {
                 "note" if data.is_empty() => self.notes.push_back(line),
                 "event" if data.is_empty() => self.events.push_back(line),
                 "bye" => return Err(DrillError::Bye(line)),
-                _ => {
-                    return Err(DrillError::Protocol { what: "a line inside a reply", line });
-                }
+                _ => return Err(DrillError::Protocol { what: "a line inside a reply", line }),
             }
         }
     }
@@ -290,14 +288,11 @@ impl LineClient {
 
     fn take_line(&mut self, end: usize) -> Result<String, DrillError> {
         let bytes = &self.received[self.taken..end];
-        let line = String::from_utf8_lossy(bytes);
-        if end - self.taken >= SERVER_LINE_BYTES_MAX {
-            return Err(DrillError::Protocol { what: "a line too long", line: line.into_owned() });
+        let bad = |what| DrillError::Protocol { what, line: String::from_utf8_lossy(bytes).into_owned() };
+        if bytes.len() >= SERVER_LINE_BYTES_MAX {
+            return Err(bad("a line too long"));
         }
-        if matches!(line, std::borrow::Cow::Owned(_)) {
-            return Err(DrillError::Protocol { what: "the answer is not UTF-8", line: line.into_owned() });
-        }
-        let line = line.into_owned();
+        let line = str::from_utf8(bytes).map_err(|_| bad("the answer is not UTF-8"))?.to_owned();
         self.taken = end + 1;
         Ok(line)
     }
@@ -330,24 +325,14 @@ impl LineClient {
             if let Some(found) = take(self) {
                 return Ok(found);
             }
-            self.unasked()?;
-        }
-    }
-
-    fn unasked(&mut self) -> Result<(), DrillError> {
-        let line = self.line()?;
-        match line.split('|').next().unwrap_or_default() {
-            "msg" => self.keep_pushes(&[line]),
-            "note" => {
-                self.notes.push_back(line);
-                Ok(())
+            let line = self.line()?;
+            match line.split('|').next().unwrap_or_default() {
+                "msg" => self.keep_pushes(&[line])?,
+                "note" => self.notes.push_back(line),
+                "event" => self.events.push_back(line),
+                "bye" => return Err(DrillError::Bye(line)),
+                _ => return Err(DrillError::Protocol { what: "nothing was asked", line }),
             }
-            "event" => {
-                self.events.push_back(line);
-                Ok(())
-            }
-            "bye" => Err(DrillError::Bye(line)),
-            _ => Err(DrillError::Protocol { what: "nothing was asked", line }),
         }
     }
 

@@ -245,9 +245,7 @@ impl Cluster {
 
     /// Whether a replica's process has ended by itself, and how. Reaps it if so.
     pub fn ended(&mut self, id: u16) -> Result<Option<ExitStatus>, DrillError> {
-        let child = self.replica_mut(id).child.as_mut();
-        let child = child.ok_or(DrillError::WrongState { id, state: "not running" })?;
-        let status = child.try_wait().map_err(DrillError::io("look after a replica"))?;
+        let status = self.child(id)?.try_wait().map_err(DrillError::io("look after a replica"))?;
         if status.is_some() {
             self.reaped(id);
         }
@@ -265,7 +263,8 @@ impl Cluster {
             self.signal(id, Signal::KILL)?;
         }
         for &id in ids {
-            let status = self.wait(id)?;
+            let status = self.child(id)?.wait().map_err(DrillError::io("wait for a replica"))?;
+            self.reaped(id);
             if status.signal() != Some(Signal::KILL.as_raw()) {
                 return Err(DrillError::Ended { id, status });
             }
@@ -275,7 +274,7 @@ impl Cluster {
 
     /// SIGTERM, and waits for the end.
     pub fn terminate(&mut self, id: u16) -> Result<ExitStatus, DrillError> {
-        self.signal(id, Signal::TERM)?;
+        self.ask_to_end(id)?;
         self.await_end(id, TERM_WAIT)
     }
 
@@ -313,12 +312,8 @@ impl Cluster {
         kill_process(self.pid(id)?, signal).map_err(|errno| DrillError::io("send a signal")(errno.into()))
     }
 
-    fn wait(&mut self, id: u16) -> Result<ExitStatus, DrillError> {
-        let child = self.replica_mut(id).child.as_mut();
-        let child = child.ok_or(DrillError::WrongState { id, state: "not running" })?;
-        let status = child.wait().map_err(DrillError::io("wait for a replica"))?;
-        self.reaped(id);
-        Ok(status)
+    fn child(&mut self, id: u16) -> Result<&mut Child, DrillError> {
+        self.replica_mut(id).child.as_mut().ok_or(DrillError::WrongState { id, state: "not running" })
     }
 
     fn reaped(&mut self, id: u16) {

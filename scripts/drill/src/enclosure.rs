@@ -1,9 +1,8 @@
 //! Namespaces for one drill: the program starts itself again in new network and mount namespaces. What is made there (hosts,
 //! links, routes, small disks) is invisible outside, and the kernel removes it with the last process inside.
 
-use std::ffi::OsStr;
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::{ErrorKind, Write};
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -13,6 +12,8 @@ use super::DrillError;
 
 /// Hidden option of `plainsong drill`: we are inside already.
 pub const INSIDE: &str = "--enclosed";
+/// What the commands of btrfs are needed for.
+const QUOTAS: &str = "make a disk with quotas";
 
 /// Replaces this process by the same one with [`INSIDE`], enclosed. Returns only when that is impossible.
 /// A `network` of its own has nothing in it, not even a loopback that is up.
@@ -25,11 +26,9 @@ pub fn enter(network: bool) -> DrillError {
         // Some kernels allow any user to be root in a new namespace.
         namespaces.push("--map-root-user");
     }
-    let mut probe = Command::new("unshare");
     // A network that cannot even have a loopback is none: without iproute2 nothing could be made in it.
     let command: &[&str] = if network { &["ip", "link", "set", "lo", "up"] } else { &["true"] };
-    probe.args(&namespaces).args(command);
-    if let Err(why) = succeed(&mut probe) {
+    if let Err(why) = succeed(Command::new("unshare").args(&namespaces).args(command)) {
         return DrillError::Skip(format!("needs root, or user namespaces, for namespaces of its own ({why})"));
     }
     let Ok(program) = std::env::current_exe() else {
@@ -51,38 +50,37 @@ pub fn succeed(command: &mut Command) -> Result<(), String> {
     Err(format!("{name}: {}", said.lines().next().unwrap_or("failed without a word")))
 }
 
+/// Runs a command without which the drill is skipped: "cannot `what` (the reason)".
+pub(crate) fn need(what: &str, command: &mut Command) -> Result<(), DrillError> {
+    succeed(command).map_err(|why| DrillError::Skip(format!("cannot {what} ({why})")))
+}
+
 /// Mounts an empty disk in memory. Only inside.
 ///
 /// # Errors
 /// [`DrillError::Skip`] where that is not permitted.
 pub fn mount_small_disk(dir: &Path, megabytes: u64) -> Result<(), DrillError> {
     fs::create_dir_all(dir).map_err(DrillError::io("make a mount point"))?;
-    let mut mount = Command::new("mount");
-    mount.args(["-t", "tmpfs", "-o", &format!("size={megabytes}m"), "plainsong-drill"]).arg(dir);
-    succeed(&mut mount).map_err(|why| DrillError::Skip(format!("cannot mount a small disk ({why})")))
+    let size = format!("size={megabytes}m");
+    need("mount a small disk", Command::new("mount").args(["-t", "tmpfs", "-o", &size, "plainsong-drill"]).arg(dir))
 }
 
-/// Mounts a disk, and makes these folders on it, each with a quota. Only inside.
+/// Mounts a disk at `data` in a drill's directory, and makes these folders on it, each with a quota. Only inside.
 ///
 /// # Errors
 /// [`DrillError::Skip`] where that is not possible.
-pub fn mount_with_quotas(disk: &Path, at: &Path, folders: &[PathBuf], bytes: u64) -> Result<(), DrillError> {
-    let size = (folders.len() as u64 + 4) * bytes;
-    let made = File::create(disk).and_then(|file| file.set_len(size)).and_then(|()| fs::create_dir_all(at));
+pub fn mount_with_quotas(drill: &Path, folders: &[PathBuf], bytes: u64) -> Result<(), DrillError> {
+    let (disk, at, size) = (drill.join("disk"), drill.join("data"), (folders.len() as u64 + 4) * bytes);
+    let made = File::create(&disk).and_then(|file| file.set_len(size)).and_then(|()| fs::create_dir_all(&at));
     made.map_err(DrillError::io("make a disk"))?;
-    run("mkfs.btrfs", &["-q".as_ref(), disk.as_ref()])?;
-    run("mount", &["-o".as_ref(), "loop".as_ref(), disk.as_ref(), at.as_ref()])?;
-    run("btrfs", &["quota".as_ref(), "enable".as_ref(), at.as_ref()])?;
+    need(QUOTAS, Command::new("mkfs.btrfs").arg("-q").arg(&disk))?;
+    need(QUOTAS, Command::new("mount").args(["-o", "loop"]).arg(&disk).arg(&at))?;
+    need(QUOTAS, Command::new("btrfs").args(["quota", "enable"]).arg(&at))?;
     for folder in folders {
-        run("btrfs", &["subvolume".as_ref(), "create".as_ref(), folder.as_ref()])?;
+        need(QUOTAS, Command::new("btrfs").args(["subvolume", "create"]).arg(folder))?;
         limit(folder, bytes)?;
     }
     Ok(())
-}
-
-fn run(program: &str, arguments: &[&OsStr]) -> Result<(), DrillError> {
-    let run = succeed(Command::new(program).args(arguments));
-    run.map_err(|why| DrillError::Skip(format!("cannot make a disk with quotas ({why})")))
 }
 
 /// Sets the quota of a folder that has one.
@@ -92,7 +90,7 @@ pub fn limit(folder: &Path, bytes: u64) -> Result<(), DrillError> {
     let group = format!("0/{}", String::from_utf8_lossy(&id.stdout).trim());
     // Through the folder itself, nothing can be changed once its quota is used up.
     let disk = folder.parent().unwrap_or(folder);
-    run("btrfs", &["qgroup".as_ref(), "limit".as_ref(), bytes.to_string().as_ref(), group.as_ref(), disk.as_ref()])
+    need(QUOTAS, Command::new("btrfs").args(["qgroup", "limit", &bytes.to_string(), &group]).arg(disk))
 }
 
 /// Sets the quota to what is used.
@@ -113,14 +111,10 @@ pub fn fill_disk(file: &Path, left: u64) -> Result<(), DrillError> {
             }
             match ballast.write_all(&chunk) {
                 Ok(()) => {}
-                Err(error) if is_full(&error) => break,
+                Err(error) if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) => break,
                 Err(error) => return Err(DrillError::io("write ballast")(error)),
             }
         }
     }
     Ok(())
-}
-
-fn is_full(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }

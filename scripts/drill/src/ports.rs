@@ -25,15 +25,10 @@ const EPHEMERAL_RANGE_FILE: &str = "/proc/sys/net/ipv4/ip_local_port_range";
 pub fn free_ports(count: usize) -> Result<Vec<u16>, DrillError> {
     static TURN: LazyLock<AtomicU32> = LazyLock::new(|| AtomicU32::new(fastrand::u16(..).into()));
     let span = ephemeral_start().saturating_sub(PORT_MIN).max(1);
+    let ports = (0..span).map(|_| PORT_MIN + (TURN.fetch_add(1, Ordering::Relaxed) % u32::from(span)) as u16);
+    let bind = |port| Some((port, TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok()?));
     // Held until all are found, so that one port is not found twice.
-    let mut held = Vec::with_capacity(count);
-    for _ in 0..span {
-        if held.len() == count {
-            break;
-        }
-        let port = PORT_MIN + (TURN.fetch_add(1, Ordering::Relaxed) % u32::from(span)) as u16;
-        held.extend(TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map(|listener| (port, listener)));
-    }
+    let held: Vec<_> = ports.filter_map(bind).take(count).collect();
     if held.len() < count {
         return Err(DrillError::Ports { found: held.len(), wanted: count });
     }

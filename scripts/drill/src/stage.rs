@@ -8,12 +8,13 @@ use std::time::{Duration, Instant};
 
 use super::enclosure::{fill_disk, limit, mount_small_disk, mount_with_quotas, use_up_quota};
 use super::judge::{Verdict, judge, longest_gap};
-use super::load::{ACK_WAIT, Load, Written, number};
+use super::load::{ACK_WAIT, Load, Sent, Written, number};
 use super::network::Network;
 use super::picture::{Mark, MarkKind, Point, Timeline};
 use super::report::Report;
 use super::thin_disk::ThinDisk;
-use super::{Cluster, ClusterOptions, DrillError, Host, KeyedWriter, LineClient, Msg, Needs, read_mailbox, wait_until};
+use super::{Cluster, ClusterOptions, DrillError, Host, KeyedWriter, LineClient, Msg, Needs};
+use super::{pass, read_mailbox, wait_until};
 
 /// The account that the writer speaks for.
 pub const WRITER: &str = "writer";
@@ -54,14 +55,14 @@ pub struct DrillRun {
     pub network: Option<Network>,
     /// As asked for.
     pub options: Options,
-    name: &'static str,
     needs: Needs,
     /// The last known leader.
     leader: u16,
     load: Option<Load>,
-    written: Option<Written>,
+    /// Empty until the writer has ended.
+    written: Written,
     began: Instant,
-    marks: Vec<(Instant, MarkKind, String)>,
+    marks: Vec<Mark>,
     recoveries: Vec<Duration>,
     readings: Vec<Vec<String>>,
     others: Verdict,
@@ -87,17 +88,16 @@ impl DrillRun {
         if through.is_empty() {
             through.push(leader);
         }
-        let route = through.iter().map(|&id| cluster.address(id)).collect();
+        let route = cluster.addresses(&through);
         let began = Instant::now();
         Ok(Self {
             load: Some(Load::start(KeyedWriter::new(WRITER, READER, route), drill.pace, options.messages)),
             cluster,
             network,
             options: options.clone(),
-            name: drill.name,
             needs: drill.needs,
             leader,
-            written: None,
+            written: Written::default(),
             began,
             marks: Vec::new(),
             recoveries: Vec::new(),
@@ -111,6 +111,18 @@ impl DrillRun {
     pub fn roles(&mut self) -> Result<(u16, Vec<u16>), DrillError> {
         self.leader = self.cluster.await_leader()?;
         Ok((self.leader, followers(&self.cluster, self.leader)))
+    }
+
+    /// As [`DrillRun::roles`]. From the next message on, the writer goes through the followers.
+    pub fn route_through_followers(&mut self) -> Result<(u16, Vec<u16>), DrillError> {
+        self.roles().inspect(|(_, followers)| self.route(followers))
+    }
+
+    /// Chooses a follower for a fault. From the next message on, the writer goes through the other followers.
+    pub fn choose_victim(&mut self) -> Result<u16, DrillError> {
+        let (_, followers) = self.roles()?;
+        self.route(&followers[1..]);
+        Ok(followers[0])
     }
 
     /// Waits for so many more acknowledgements.
@@ -130,18 +142,25 @@ impl DrillRun {
 
     /// From the next message on, the writer goes through these replicas; the first, and the next when one fails.
     pub fn route(&self, through: &[u16]) {
-        self.load().redirect(through.iter().map(|&id| self.cluster.address(id)).collect());
+        self.load().redirect(self.cluster.addresses(through));
     }
 
     /// `kill -9` to all of these at the same moment.
     pub fn kill(&mut self, ids: &[u16]) -> Result<(), DrillError> {
         let leader = if ids.contains(&self.leader) { format!(" (leader {})", self.leader) } else { String::new() };
-        self.hit(&format!("kill -9 {}{leader}", listed(ids)), |cluster| cluster.kill_all(ids))
+        self.hit(&format!("kill -9 {}{leader}", listed(ids))).kill_all(ids)
     }
 
     /// Starts these one after the other, each once the one before greets clients.
     pub fn start(&mut self, ids: &[u16]) -> Result<(), DrillError> {
-        self.heal(&format!("start {}", listed(ids)), |cluster| ids.iter().try_for_each(|&id| cluster.restart(id)))
+        let cluster = self.heal(&format!("start {}", listed(ids)));
+        ids.iter().try_for_each(|&id| cluster.restart(id))
+    }
+
+    /// Starts these, and waits until every replica is up and votes.
+    pub fn bring_back(&mut self, ids: &[u16]) -> Result<(), DrillError> {
+        self.start(ids)?;
+        self.recover()
     }
 
     /// `kill -9`, and its disk is empty.
@@ -150,45 +169,34 @@ impl DrillRun {
         self.cluster.empty(id)
     }
 
-    /// Breaks something; the gap that is judged begins here.
-    pub fn hit<T>(
-        &mut self,
-        label: &str,
-        act: impl FnOnce(&mut Cluster) -> Result<T, DrillError>,
-    ) -> Result<T, DrillError> {
-        self.mark(MarkKind::Hit, label);
-        act(&mut self.cluster)
+    /// Marks a fault, and returns the cluster to inject it. The gap that is judged begins here.
+    pub fn hit(&mut self, label: &str) -> &mut Cluster {
+        self.mark(MarkKind::Hit, label)
     }
 
-    /// Mends something.
-    pub fn heal<T>(
-        &mut self,
-        label: &str,
-        act: impl FnOnce(&mut Cluster) -> Result<T, DrillError>,
-    ) -> Result<T, DrillError> {
-        self.mark(MarkKind::Heal, label);
-        act(&mut self.cluster)
+    /// Marks a repair, and returns the cluster to make it.
+    pub fn heal(&mut self, label: &str) -> &mut Cluster {
+        self.mark(MarkKind::Heal, label)
     }
 
     /// Drops everything from any of `from` to any of `to`.
     pub fn cut(&mut self, label: &str, directions: &[(&[u16], &[u16])]) -> Result<(), DrillError> {
-        self.mark(MarkKind::Hit, label);
-        let network = self.network.as_mut().expect("a drill that cuts has asked for a network");
-        directions.iter().try_for_each(|(from, to)| network.cut(from, to))
+        self.hit(label);
+        directions.iter().try_for_each(|(from, to)| self.network().cut(from, to))
     }
 
     /// The network of a drill that has asked for one.
     ///
     /// # Panics
     /// If the drill has not.
-    pub fn network(&self) -> &Network {
-        self.network.as_ref().expect("a drill that cuts has asked for a network")
+    pub fn network(&mut self) -> &mut Network {
+        self.network.as_mut().expect("a drill that cuts has asked for a network")
     }
 
     /// Undoes all cuts.
     pub fn join(&mut self) -> Result<(), DrillError> {
-        self.mark(MarkKind::Heal, "links back");
-        self.network.as_mut().expect("a drill that cuts has asked for a network").heal()
+        self.heal("links back");
+        self.network().heal()
     }
 
     /// Fills a replica's small disk, or uses up its quota; [`DrillRun::free`] undoes it.
@@ -204,21 +212,17 @@ impl DrillRun {
         fill_disk(&self.ballast(id), left)
     }
 
-    /// Makes room again.
-    pub fn free(&mut self, id: u16) -> Result<(), DrillError> {
-        match self.needs {
+    /// Makes space on these replicas' disks again.
+    pub fn free(&mut self, ids: &[u16]) -> Result<(), DrillError> {
+        self.heal("space again");
+        ids.iter().try_for_each(|&id| match self.needs {
             Needs::Quotas => limit(&self.cluster.data_dir(id), SMALL_DISK_MEGABYTES << 20),
             _ => std::fs::remove_file(self.ballast(id)).map_err(DrillError::io("remove the ballast")),
-        }
+        })
     }
 
     fn ballast(&self, id: u16) -> PathBuf {
         self.cluster.data_dir(id).join("ballast")
-    }
-
-    /// The disk of a drill that has asked for a thin one.
-    pub fn thin_disk(&self) -> ThinDisk {
-        ThinDisk::of(self.cluster.dir())
     }
 
     /// Waits until every replica is up and votes; counted from the last mark.
@@ -226,16 +230,15 @@ impl DrillRun {
         self.say("waiting until every replica votes");
         let what = "every replica is up and votes again";
         self.cluster.await_state_within(what, RECOVERY_WAIT, super::Status::is_whole)?;
-        let since = self.marks.last().map_or(self.began, |&(at, ..)| at);
+        let since = self.began + self.marks.last().map_or(Duration::ZERO, |mark| mark.at);
         self.recoveries.push(since.elapsed());
         Ok(())
     }
 
     /// Lets a time pass that is part of the drill.
-    pub fn last(&self, time: Duration) -> Result<(), DrillError> {
+    pub fn last(&self, time: Duration) {
         self.say(&format!("for {time:.1?}"));
-        let since = Instant::now();
-        wait_until("time passes", time * 2, || (since.elapsed() >= time).then_some(()))
+        pass(time);
     }
 
     /// A further finding for the verdict line.
@@ -251,8 +254,8 @@ impl DrillRun {
     }
 
     /// The reader has read this, in place of what is left in its mailbox.
-    pub fn has_read(&mut self, texts: Vec<String>) {
-        self.readings.push(texts);
+    pub fn has_read(&mut self, messages: Vec<Msg>) {
+        self.readings.push(messages.into_iter().map(|message| message.text).collect());
     }
 
     /// Adds the verdict on other writers.
@@ -260,33 +263,31 @@ impl DrillRun {
         self.others = self.others.plus(verdict);
     }
 
-    /// Ends the writer after a further message; returns everything that it tried.
-    pub fn end_of_writing(&mut self) -> Result<&[String], DrillError> {
-        let written = self.load.take().expect("the writing ends once").finish();
-        Ok(&self.written.insert(written).attempted)
+    /// Ends the writer after a further message. Returns how many messages it has tried.
+    pub fn end_of_writing(&mut self) -> usize {
+        if let Some(load) = self.load.take() {
+            self.written = load.finish();
+        }
+        self.written.attempted.len()
     }
 
     /// Progress, if standard error is a terminal.
     pub fn say(&self, text: &str) {
         if std::io::stderr().is_terminal() {
-            eprintln!("{}: {:6.1} s  {text}", self.name, self.began.elapsed().as_secs_f64());
+            eprintln!("{}: {:6.1} s  {text}", self.report.name, self.began.elapsed().as_secs_f64());
         }
     }
 
     /// Reads everything back and judges.
     pub fn close(mut self) -> Result<(Report, Timeline), DrillError> {
-        if self.written.is_none() {
-            self.end_of_writing()?;
-        }
-        let written = self.written.take().expect("the writing has just ended");
+        self.end_of_writing();
         if self.readings.is_empty() {
             for id in self.cluster.running() {
-                let read = read_at(&self.cluster, id, READER)?;
-                self.readings.push(read.into_iter().map(|message| message.text).collect());
+                self.has_read(read_at(&self.cluster, id, READER)?);
             }
         }
-        let acknowledged = written.acknowledged();
-        let verdicts = self.readings.iter().map(|read| judge(&written.attempted, acknowledged, read));
+        let (began, written) = (self.began, self.written);
+        let verdicts = self.readings.iter().map(|read| judge(&written.attempted, written.acknowledged(), read));
         let verdict = verdicts.reduce(Verdict::worse);
         let mut report = self.report;
         report.verdict = verdict.unwrap_or_default().plus(self.others);
@@ -296,33 +297,31 @@ impl DrillRun {
         if let Some(error) = &written.gave_up {
             report.broken.push(format!("the writer gave up: {error}"));
         }
-        report.gaps = gaps(&written, &self.marks);
+        report.gaps = gaps(began, &written, &self.marks);
         if !self.recoveries.is_empty() {
             let times: Vec<String> = self.recoveries.iter().map(|time| time.as_millis().to_string()).collect();
             report.facts.insert(0, ("recovered_ms".to_owned(), times.join(",")));
         }
-        let timeline = timeline(self.began, &written, &self.marks);
         if !report.passes() {
             eprintln!("{}", self.cluster.log_tails());
         }
-        Ok((report, timeline))
+        let point = |sent: &Sent| Point { at: sent.began - began, took: sent.acked - sent.began };
+        Ok((report, Timeline { points: written.sent.iter().map(point).collect(), marks: self.marks }))
     }
 
     fn load(&self) -> &Load {
         self.load.as_ref().expect("a drill asks for progress while the writer writes")
     }
 
-    fn mark(&mut self, kind: MarkKind, label: &str) {
+    fn mark(&mut self, kind: MarkKind, label: &str) -> &mut Cluster {
         self.say(label);
-        self.marks.push((Instant::now(), kind, label.to_owned()));
+        self.marks.push(Mark { at: self.began.elapsed(), kind, label: label.to_owned() });
+        &mut self.cluster
     }
 }
 
 fn start_cluster(binary: &Path, drill: &super::Drill, network: Option<&Network>) -> Result<Cluster, DrillError> {
-    let hosts: Vec<Host> = match network {
-        Some(network) => network.hosts(),
-        None => Host::loopback(drill.replicas),
-    };
+    let hosts = network.map_or_else(|| Host::loopback(drill.replicas), Network::hosts);
     let options = ClusterOptions {
         replicas: drill.replicas,
         // Off loopback replicas must share a secret.
@@ -336,12 +335,7 @@ fn start_cluster(binary: &Path, drill: &super::Drill, network: Option<&Network>)
         }
         Needs::Quotas => {
             let folders: Vec<_> = cluster.ids().into_iter().map(|id| cluster.data_dir(id)).collect();
-            mount_with_quotas(
-                &cluster.dir().join("disk"),
-                &cluster.dir().join("data"),
-                &folders,
-                SMALL_DISK_MEGABYTES << 20,
-            )
+            mount_with_quotas(cluster.dir(), &folders, SMALL_DISK_MEGABYTES << 20)
         }
         Needs::ThinDisk => ThinDisk::of(cluster.dir()).make(),
         Needs::Nothing | Needs::Network | Needs::NetworkIfPermitted => Ok(()),
@@ -371,30 +365,17 @@ pub fn read_at(cluster: &Cluster, id: u16, account: &str) -> Result<Vec<Msg>, Dr
 }
 
 /// From each hit to the next: the longest time without an acknowledgement. Without hits, over all.
-fn gaps(written: &Written, marks: &[(Instant, MarkKind, String)]) -> Vec<Option<Duration>> {
+fn gaps(began: Instant, written: &Written, marks: &[Mark]) -> Vec<Option<Duration>> {
     let acks: Vec<Instant> = written.sent.iter().map(|sent| sent.acked).collect();
     let (Some(&first), Some(&last)) = (acks.first(), acks.last()) else {
         return vec![None];
     };
-    let mut hits: Vec<Instant> = marks.iter().filter(|mark| mark.1 == MarkKind::Hit).map(|mark| mark.0).collect();
+    let mut hits: Vec<_> = marks.iter().filter(|mark| mark.kind == MarkKind::Hit).map(|mark| began + mark.at).collect();
     if hits.is_empty() {
         hits.push(first);
     }
     let ends = hits.iter().skip(1).copied().chain([last]);
     hits.iter().zip(ends).map(|(&from, until)| longest_gap(&acks, from, until)).collect()
-}
-
-fn timeline(began: Instant, written: &Written, marks: &[(Instant, MarkKind, String)]) -> Timeline {
-    let points = written
-        .sent
-        .iter()
-        .map(|sent| Point { at: sent.began.saturating_duration_since(began), took: sent.acked - sent.began });
-    let marks = marks.iter().map(|(at, kind, label)| Mark {
-        at: at.saturating_duration_since(began),
-        kind: *kind,
-        label: label.clone(),
-    });
-    Timeline { points: points.collect(), marks: marks.collect() }
 }
 
 /// A reader that keeps its connection and asks again and again.

@@ -90,14 +90,8 @@ fn parse_replica(line: &str) -> Result<ReplicaStatus, DrillError> {
     };
     let number = |field: &str| field.parse::<u64>().map_err(|_| bad("not a number"));
     let id = id.parse().map_err(|_| bad("not a replica id"))?;
-    Ok(ReplicaStatus {
-        id,
-        role: role.to_owned(),
-        address: address.to_owned(),
-        up,
-        applied: number(applied)?,
-        lag: number(lag)?,
-    })
+    let (applied, lag) = (number(applied)?, number(lag)?);
+    Ok(ReplicaStatus { id, role: role.to_owned(), address: address.to_owned(), up, applied, lag })
 }
 
 #[cfg(test)]

@@ -12,17 +12,21 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use super::DrillError;
-use super::enclosure::{fill_disk, mount_small_disk, succeed};
+use super::enclosure::{fill_disk, mount_small_disk, need, succeed};
 
 const STORAGE_MEGABYTES: u64 = 400;
 const DISK_MEGABYTES: u64 = 600;
 const BLOCK_BYTES: u64 = 4096;
+/// The file that fills the storage.
+const BALLAST: &str = "ballast";
 
 /// See the module's header.
 #[derive(Debug)]
 pub struct ThinDisk {
     /// Where the storage is.
     storage: PathBuf,
+    /// The file on it that is the disk.
+    disk: PathBuf,
     /// Where the disk is mounted.
     at: PathBuf,
 }
@@ -30,7 +34,7 @@ pub struct ThinDisk {
 impl ThinDisk {
     /// The one of a drill: the data directories of all replicas are on it.
     pub fn of(drill: &Path) -> Self {
-        Self { storage: drill.join("storage"), at: drill.join("data") }
+        Self { storage: drill.join("storage"), disk: drill.join("storage/disk"), at: drill.join("data") }
     }
 
     /// Makes and mounts it. Only inside an enclosure.
@@ -39,46 +43,34 @@ impl ThinDisk {
     /// [`DrillError::Skip`] where that is not possible.
     pub fn make(&self) -> Result<(), DrillError> {
         mount_small_disk(&self.storage, STORAGE_MEGABYTES)?;
-        let disk = self.disk();
-        let made = File::create(&disk).and_then(|file| file.set_len(DISK_MEGABYTES << 20));
+        let made = File::create(&self.disk).and_then(|file| file.set_len(DISK_MEGABYTES << 20));
         made.map_err(DrillError::io("make a thin disk"))?;
-        let mut format = Command::new("mkfs.ext4");
-        format.args(["-q", "-E", "lazy_itable_init=0,lazy_journal_init=0", "-J", "size=8"]).arg(&disk);
-        succeed(&mut format).map_err(|why| DrillError::Skip(format!("cannot make a file system ({why})")))?;
+        let options = ["-q", "-E", "lazy_itable_init=0,lazy_journal_init=0", "-J", "size=8"];
+        need("make a file system", Command::new("mkfs.ext4").args(options).arg(&self.disk))?;
         self.mount()
-    }
-
-    fn disk(&self) -> PathBuf {
-        self.storage.join("disk")
-    }
-
-    fn ballast(&self) -> PathBuf {
-        self.storage.join("ballast")
     }
 
     fn mount(&self) -> Result<(), DrillError> {
         fs::create_dir_all(&self.at).map_err(DrillError::io("make a mount point"))?;
-        let mut mount = Command::new("mount");
-        mount.args(["-o", "loop"]).arg(self.disk()).arg(&self.at);
-        succeed(&mut mount).map_err(|why| DrillError::Skip(format!("cannot mount a thin disk ({why})")))
+        need("mount a thin disk", Command::new("mount").args(["-o", "loop"]).arg(&self.disk).arg(&self.at))
     }
 
     /// Takes the blocks of zeros of this file from the storage, and fills the storage: what replaces them cannot be written.
     pub fn fill_storage(&self, files: &[PathBuf]) -> Result<(), DrillError> {
         files.iter().try_for_each(|file| self.thin_out(file))?;
-        fill_disk(&self.ballast(), 0)
+        fill_disk(&self.storage.join(BALLAST), 0)
     }
 
     /// The storage has space again.
     pub fn free_storage(&self) -> Result<(), DrillError> {
-        fs::remove_file(self.ballast()).map_err(DrillError::io("free the storage"))
+        fs::remove_file(self.storage.join(BALLAST)).map_err(DrillError::io("free the storage"))
     }
 
     /// No process may use the disk. It goes on with what the storage has of it, as after a power cut.
     pub fn cut_power(&self) -> Result<(), DrillError> {
-        let (disk, copy) = (self.disk(), self.storage.join("copy"));
+        let (disk, copy) = (&self.disk, self.storage.join("copy"));
         // The file system could still write something: the copy is made before it ends.
-        succeed(Command::new("cp").arg("--sparse=always").arg(&disk).arg(&copy)).map_err(failed("copy the disk"))?;
+        succeed(Command::new("cp").arg("--sparse=always").arg(disk).arg(&copy)).map_err(failed("copy the disk"))?;
         succeed(Command::new("umount").arg(&self.at)).map_err(failed("unmount the disk"))?;
         fs::rename(copy, disk).map_err(DrillError::io("put the copy in its place"))?;
         self.mount()
@@ -104,7 +96,7 @@ impl ThinDisk {
 
     fn punch(&self, block: u64) -> Result<(), DrillError> {
         use rustix::fs::{FallocateFlags, fallocate};
-        let disk = File::options().write(true).open(self.disk()).map_err(DrillError::io("open the thin disk"))?;
+        let disk = File::options().write(true).open(&self.disk).map_err(DrillError::io("open the thin disk"))?;
         let flags = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
         fallocate(disk, flags, block * BLOCK_BYTES, BLOCK_BYTES)
             .map_err(|errno| DrillError::io("thin out the disk")(errno.into()))

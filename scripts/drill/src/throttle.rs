@@ -7,9 +7,7 @@ use std::fs;
 use std::os::linux::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use rustix::process::Pid;
-
-use super::DrillError;
+use super::{Cluster, DrillError};
 
 /// Where cgroup controllers that can throttle are mounted, and the file that does it.
 const KINDS: [(&str, &str); 3] = [
@@ -53,14 +51,14 @@ impl Throttle {
         Ok(made)
     }
 
-    /// Its writes are slow from now on.
-    pub fn slow(&self, pid: Pid) -> Result<(), DrillError> {
-        move_to(&self.group, pid)
+    /// The writes of these replicas are slow from now on.
+    pub fn slow(&self, cluster: &Cluster, ids: &[u16]) -> Result<(), DrillError> {
+        move_to(&self.group, cluster, ids)
     }
 
-    /// Its writes are as fast as the disk again.
-    pub fn release(&self, pid: Pid) -> Result<(), DrillError> {
-        move_to(&self.parent, pid)
+    /// Their writes are as fast as the disk again.
+    pub fn release(&self, cluster: &Cluster, ids: &[u16]) -> Result<(), DrillError> {
+        move_to(&self.parent, cluster, ids)
     }
 }
 
@@ -74,9 +72,11 @@ impl Drop for Throttle {
     }
 }
 
-fn move_to(group: &Path, pid: Pid) -> Result<(), DrillError> {
-    fs::write(group.join("cgroup.procs"), pid.as_raw_nonzero().to_string())
-        .map_err(DrillError::io("move a replica to another cgroup"))
+fn move_to(group: &Path, cluster: &Cluster, ids: &[u16]) -> Result<(), DrillError> {
+    ids.iter().try_for_each(|&id| {
+        let pid = cluster.pid(id)?.as_raw_nonzero().to_string();
+        fs::write(group.join("cgroup.procs"), pid).map_err(DrillError::io("move a replica to another cgroup"))
+    })
 }
 
 /// `MAJOR:MINOR` of the disk that holds `dir`: limits are set on whole disks, not on partitions.

@@ -14,37 +14,19 @@ const LINE_WAIT: Duration = Duration::from_secs(30);
 /// What a kernel holds is read at once.
 const IS_THERE: Duration = Duration::from_millis(10);
 
-/// What the reader was shown, on one connection after the other. It skips what an earlier connection has shown: a client that
-/// was cut off cannot know whether the replica received its acknowledgements.
-#[derive(Debug, Default)]
-struct Shown {
-    last: u64,
-    texts: Vec<String>,
-}
-
-impl Shown {
-    /// Takes what one connection shows, in its order.
-    fn take(&mut self, message: Msg) {
-        self.last = message.id;
-        self.texts.push(message.text);
-    }
-}
-
 pub fn half_dead_reader(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (_, followers) = stage.roles()?;
     let (home, elsewhere) = (followers[0], followers[1]);
     stage.route(&followers[2..]);
     stage.flow(BETWEEN)?;
     let guest = stage.network().guest();
-    let stream = stage.network().connect_from_guest(stage.cluster.address(home), LINE_WAIT)?;
-    let mut reader = LineClient::greet(stream, LINE_WAIT)?;
-    let mut shown = Shown::default();
-    let waiting = log_in(&mut reader)?;
-    waiting.into_iter().for_each(|message| shown.take(message));
+    let address = stage.cluster.address(home);
+    let mut reader = LineClient::greet(stage.network().connect_from_guest(address, LINE_WAIT)?, LINE_WAIT)?;
+    let mut shown = log_in(&mut reader)?;
 
     // Messages whose acknowledgements do not arrive stay undelivered, and are shown later, once.
     for (label, both) in [("the reader is not heard", false), ("the reader is cut off", true)] {
-        catch_up(stage, &mut reader, &mut shown)?;
+        catch_up(&mut reader, &mut shown, stage.acked())?;
         let deaf: &[(&[u16], &[u16])] = &[(&[guest], &[home]), (&[home], &[guest])];
         stage.cut(label, if both { deaf } else { &deaf[..1] })?;
         // One may have been taken, and not answered yet, before the cut.
@@ -58,7 +40,7 @@ pub fn half_dead_reader(stage: &mut DrillRun) -> Result<(), DrillError> {
         stage.join()?;
         stage.flow(BETWEEN)?;
     }
-    catch_up(stage, &mut reader, &mut shown)?;
+    catch_up(&mut reader, &mut shown, stage.acked())?;
 
     // Its host is gone for good. Another replica shows the rest to a new connection.
     stage.cut("the reader's host is gone", &[(&[guest], &[home]), (&[home], &[guest])])?;
@@ -66,16 +48,12 @@ pub fn half_dead_reader(stage: &mut DrillRun) -> Result<(), DrillError> {
     take_what_came(&mut reader, &mut shown)?;
     drop(reader);
     let mut reader = stage.cluster.connect(elsewhere, LINE_WAIT)?;
-    let again = log_in(&mut reader)?;
-    let (passed_over, new): (Vec<Msg>, Vec<Msg>) = again.into_iter().partition(|message| message.id <= shown.last);
-    stage.fact("shown_again", passed_over.len());
-    new.into_iter().for_each(|message| shown.take(message));
-    let written = stage.end_of_writing()?.len();
-    while shown.texts.len() < written {
-        shown.take(reader.push()?);
-    }
-    stage.has_read(shown.texts);
-    Ok(())
+    // The reader skips what it was shown before: it cannot know whether the replica received its acknowledgements.
+    let last = shown.last().map_or(0, |message| message.id);
+    let (again, new): (Vec<Msg>, Vec<Msg>) = log_in(&mut reader)?.into_iter().partition(|message| message.id <= last);
+    stage.fact("shown_again", again.len());
+    shown.extend(new);
+    read_the_rest(stage, &mut reader, shown)
 }
 
 /// Logs in, in automatic mode, and takes what waits.
@@ -88,21 +66,31 @@ pub(super) fn log_in(reader: &mut LineClient) -> Result<Vec<Msg>, DrillError> {
     Ok(messages)
 }
 
-/// Reads until everything was shown that is acknowledged now.
-fn catch_up(stage: &DrillRun, reader: &mut LineClient, shown: &mut Shown) -> Result<(), DrillError> {
-    let acked = stage.acked();
-    while shown.texts.len() < acked {
-        shown.take(reader.push()?);
+/// Reads pushes until so many messages were shown.
+fn catch_up(reader: &mut LineClient, shown: &mut Vec<Msg>, count: usize) -> Result<(), DrillError> {
+    while shown.len() < count {
+        shown.push(reader.push()?);
     }
     Ok(())
 }
 
+/// Ends the writer, and reads all that it has sent. The drill is judged by what this reader was shown.
+pub(super) fn read_the_rest(
+    stage: &mut DrillRun,
+    reader: &mut LineClient,
+    mut shown: Vec<Msg>,
+) -> Result<(), DrillError> {
+    catch_up(reader, &mut shown, stage.end_of_writing())?;
+    stage.has_read(shown);
+    Ok(())
+}
+
 /// Reads what the reader's kernel had received before the cut: it has acknowledged that, so no other connection gets it.
-fn take_what_came(reader: &mut LineClient, shown: &mut Shown) -> Result<(), DrillError> {
+fn take_what_came(reader: &mut LineClient, shown: &mut Vec<Msg>) -> Result<(), DrillError> {
     reader.set_timeout(IS_THERE);
     loop {
         match reader.push() {
-            Ok(message) => shown.take(message),
+            Ok(message) => shown.push(message),
             Err(DrillError::Timeout { .. }) => return Ok(()),
             Err(error) => return Err(error),
         }

@@ -12,8 +12,7 @@ pub(super) const ORDERS: [[u16; 3]; 6] = [[1, 2, 3], [1, 3, 2], [2, 1, 3], [2, 3
 pub fn kill_leader(stage: &mut DrillRun) -> Result<(), DrillError> {
     let share = stage.options.messages / (LEADERS * 2 + 1);
     for _ in 0..LEADERS {
-        let (leader, followers) = stage.roles()?;
-        stage.route(&followers);
+        let (leader, _) = stage.route_through_followers()?;
         stage.flow(share)?;
         stage.kill(&[leader])?;
         stage.flow(share)?;
@@ -22,22 +21,20 @@ pub fn kill_leader(stage: &mut DrillRun) -> Result<(), DrillError> {
 }
 
 pub fn kill_follower(stage: &mut DrillRun) -> Result<(), DrillError> {
-    let (_, followers) = stage.roles()?;
-    die_and_return(stage, &followers, &followers[..1])
+    let (_, followers) = stage.route_through_followers()?;
+    die_and_return(stage, &followers[..1])
 }
 
 pub fn kill_two(stage: &mut DrillRun) -> Result<(), DrillError> {
-    let (leader, followers) = stage.roles()?;
-    die_and_return(stage, &followers, &[leader, followers[0]])
+    let (leader, followers) = stage.route_through_followers()?;
+    die_and_return(stage, &[leader, followers[0]])
 }
 
-fn die_and_return(stage: &mut DrillRun, route: &[u16], victims: &[u16]) -> Result<(), DrillError> {
-    stage.route(route);
+fn die_and_return(stage: &mut DrillRun, victims: &[u16]) -> Result<(), DrillError> {
     stage.flow(stage.options.messages / 4)?;
     stage.kill(victims)?;
     stage.flow(stage.options.messages / 4)?;
-    stage.start(victims)?;
-    stage.recover()?;
+    stage.bring_back(victims)?;
     stage.flow(BETWEEN)
 }
 
@@ -45,8 +42,7 @@ pub fn kill_all(stage: &mut DrillRun) -> Result<(), DrillError> {
     for order in ORDERS {
         stage.flow(BETWEEN)?;
         stage.kill(&stage.cluster.ids())?;
-        stage.start(&order)?;
-        stage.recover()?;
+        stage.bring_back(&order)?;
     }
     stage.flow(BETWEEN)
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use socket2::{Domain, Socket, Type};
 
-use super::absent::log_in;
+use super::absent::{log_in, read_the_rest};
 use crate::judge::judge_each;
 use crate::stage::{BETWEEN, DrillRun, create_accounts};
 use crate::{DrillError, LineClient, read_mailbox};
@@ -30,20 +30,15 @@ pub fn slow_reader(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (_, followers) = stage.roles()?;
     stage.flow(BETWEEN)?;
     let mut reader = connect_with_small_buffer(stage.cluster.address(followers[1]))?;
-    let mut texts: Vec<String> = log_in(&mut reader)?.into_iter().map(|message| message.text).collect();
-    stage.hit("a reader stops reading", |_| Ok(()))?;
+    let shown = log_in(&mut reader)?;
+    stage.hit("a reader stops reading");
     let before = stage.cluster.resident_bytes(followers[1])?;
     stage.flow(UNREAD)?;
     let grown = stage.cluster.resident_bytes(followers[1])?.saturating_sub(before);
     stage.fact("grown_kib", grown >> 10);
     stage.promise(grown <= GROWTH_BYTES_MAX, "a reader that does not read costs memory");
-    stage.heal("it reads", |_| Ok(()))?;
-    let written = stage.end_of_writing()?.len();
-    while texts.len() < written {
-        texts.push(reader.push()?.text);
-    }
-    stage.has_read(texts);
-    Ok(())
+    stage.heal("it reads");
+    read_the_rest(stage, &mut reader, shown)
 }
 
 /// A connection whose kernel buffers next to nothing.
@@ -59,22 +54,19 @@ fn connect_with_small_buffer(address: SocketAddr) -> Result<LineClient, DrillErr
 }
 
 pub fn reconnect_storm(stage: &mut DrillRun) -> Result<(), DrillError> {
-    let (leader, followers) = stage.roles()?;
+    let (leader, followers) = stage.route_through_followers()?;
     let names: Vec<String> = (1..=CLIENTS).map(|n| format!("client{n}")).collect();
     create_accounts(&stage.cluster, leader, &[HALL])?;
     create_accounts(&stage.cluster, leader, &names)?;
-    stage.route(&followers);
     stage.flow(stage.options.messages / 4)?;
     stage.kill(&[leader])?;
-    let addresses: Vec<SocketAddr> = followers.iter().map(|&id| stage.cluster.address(id)).collect();
-    let (began, mut served) = (Instant::now(), 0);
+    let addresses = stage.cluster.addresses(&followers);
+    let began = Instant::now();
     let mut waiting: Vec<&str> = names.iter().map(String::as_str).collect();
     while !waiting.is_empty() && began.elapsed() < STORM_WAIT {
-        let still = storm(&addresses, &waiting);
-        served += waiting.len() - still.len();
-        waiting = still;
+        waiting = storm(&addresses, &waiting);
     }
-    stage.fact("clients", served);
+    stage.fact("clients", CLIENTS - waiting.len());
     stage.fact("storm_ms", began.elapsed().as_millis());
     stage.promise(waiting.is_empty(), "not every client that came back was served");
     stage.flow(BETWEEN)?;
@@ -84,8 +76,7 @@ pub fn reconnect_storm(stage: &mut DrillRun) -> Result<(), DrillError> {
         (name.as_str(), attempted, acknowledged)
     });
     stage.judge_also(judge_each(writers, &read_mailbox(addresses[0], HALL)?));
-    stage.start(&[leader])?;
-    stage.recover()
+    stage.bring_back(&[leader])
 }
 
 fn text_of(name: &str) -> String {
@@ -95,20 +86,15 @@ fn text_of(name: &str) -> String {
 /// All connect, log in and send at once. Returns the clients that were not acknowledged.
 fn storm<'a>(addresses: &[SocketAddr], names: &[&'a str]) -> Vec<&'a str> {
     let open = |(n, name): (usize, &&str)| {
-        let mut stream = TcpStream::connect_timeout(&addresses[n % addresses.len()], LINE_WAIT)?;
-        stream.write_all(format!("2|{name}\n@back|5|{HALL}|{}\n", text_of(name)).as_bytes())?;
-        std::io::Result::Ok(stream)
+        let mut stream = TcpStream::connect_timeout(&addresses[n % addresses.len()], LINE_WAIT).ok()?;
+        stream.write_all(format!("2|{name}\n@back|5|{HALL}|{}\n", text_of(name)).as_bytes()).ok()?;
+        Some(stream)
+    };
+    let is_acknowledged = |stream| {
+        let mut client = LineClient::greet(stream, LINE_WAIT).ok()?;
+        Some(client.reply().ok()?.is_ok() && client.reply().ok()?.is_ok())
     };
     let streams: Vec<_> = names.iter().enumerate().map(open).collect();
-    let mut refused = Vec::new();
-    for (name, stream) in names.iter().zip(streams) {
-        let acknowledged = stream.map_err(DrillError::io("connect")).and_then(|stream| {
-            let mut client = LineClient::greet(stream, LINE_WAIT)?;
-            Ok(client.reply()?.is_ok() && client.reply()?.is_ok())
-        });
-        if !matches!(acknowledged, Ok(true)) {
-            refused.push(*name);
-        }
-    }
-    refused
+    let answers = streams.into_iter().map(|stream| stream.and_then(is_acknowledged));
+    names.iter().zip(answers).filter(|(_, answer)| *answer != Some(true)).map(|(name, _)| *name).collect()
 }

@@ -30,11 +30,9 @@ pub fn torn_log(stage: &mut DrillRun) -> Result<(), DrillError> {
     let mut random = fastrand::Rng::with_seed(stage.options.seed);
     let mut tally = Tally::default();
     for _ in 0..TEARS {
-        let (_, followers) = stage.roles()?;
-        let victim = followers[0];
-        stage.route(&followers[1..]);
+        let victim = stage.choose_victim()?;
         stage.flow(BETWEEN)?;
-        stage.hit(&format!("kill -9 {victim}, tear its log"), |cluster| cluster.kill(victim))?;
+        stage.hit(&format!("kill -9 {victim}, tear its log")).kill(victim)?;
         let file = stage.cluster.data_dir(victim).join("log.db-wal");
         let length = written(&fs::read(&file).map_err(DrillError::io("look at a log"))?) as u64;
         let torn = File::options().write(true).open(&file).and_then(|file| file.set_len(random.u64(..=length)));
@@ -51,15 +49,11 @@ pub fn flip_a_bit(stage: &mut DrillRun) -> Result<(), DrillError> {
     let mut tally = Tally::default();
     for (file, is_crash) in FILES {
         for in_text in [false, true] {
-            let (_, followers) = stage.roles()?;
-            let victim = followers[0];
-            stage.route(&followers[1..]);
+            let victim = stage.choose_victim()?;
             stage.flow(BETWEEN)?;
             let label = format!("a bit of {file} of {victim}{}", if in_text { ", in a text" } else { "" });
-            stage.hit(&label, |cluster| match is_crash {
-                true => cluster.kill(victim),
-                false => cluster.terminate(victim).map(drop),
-            })?;
+            let cluster = stage.hit(&label);
+            if is_crash { cluster.kill(victim) } else { cluster.terminate(victim).map(drop) }?;
             flip(&stage.cluster.data_dir(victim).join(file), in_text, &mut random)?;
             stage.flow(BETWEEN)?;
             revive(stage, victim, &mut tally)?;
@@ -100,7 +94,7 @@ fn places_of_texts(bytes: &[u8]) -> Vec<usize> {
 
 /// Starts a damaged replica, reads at it if it serves, and replaces its disk by an empty one if it does not.
 fn revive(stage: &mut DrillRun, victim: u16, tally: &mut Tally) -> Result<(), DrillError> {
-    stage.heal(&format!("start {victim}"), |cluster| cluster.spawn(victim))?;
+    stage.heal(&format!("start {victim}")).spawn(victim)?;
     if settles(stage, victim)? && is_right(stage, victim)? {
         tally.went_on += 1;
     } else {
@@ -148,8 +142,7 @@ fn close(stage: &mut DrillRun, tally: &Tally) -> Result<(), DrillError> {
     stage.fact("went_on", tally.went_on);
     stage.fact("set_aside", set_aside(stage)?);
     stage.fact("seed", stage.options.seed);
-    let (_, followers) = stage.roles()?;
-    stage.route(&followers);
+    stage.route_through_followers()?;
     stage.flow(BETWEEN)
 }
 

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::load::ACK_WAIT;
 use crate::stage::{BETWEEN, DrillRun, Probe, WRITER, create_accounts};
+use crate::thin_disk::ThinDisk;
 use crate::throttle::Throttle;
 use crate::{DrillError, LineClient, wait_until};
 
@@ -33,63 +34,58 @@ pub fn slow_disk(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (slow, rest) = (followers[0], &followers[1..]);
     stage.route(rest);
     stage.flow(stage.options.messages / 4)?;
-    stage.hit(&format!("slow disk of follower {slow}"), |cluster| throttle.slow(cluster.pid(slow)?))?;
-    let began = Instant::now();
-    stage.flow(BESIDE_A_SLOW_FOLLOWER)?;
-    let took = began.elapsed();
-    stage.fact("beside_slow_follower_ms", took.as_millis());
+    throttle.slow(stage.hit(&format!("slow disk of follower {slow}")), &[slow])?;
+    let took = timed_flow(stage, BESIDE_A_SLOW_FOLLOWER, "beside_slow_follower_ms")?;
     stage.promise(took <= SLOW_FOLLOWER_MAX, "the cluster waits for the slowest disk");
-    stage.heal("fast again", |cluster| throttle.release(cluster.pid(slow)?))?;
+    throttle.release(stage.heal("fast again"), &[slow])?;
     stage.flow(BETWEEN)?;
-    stage.hit(&format!("slow disk of leader {leader}"), |cluster| throttle.slow(cluster.pid(leader)?))?;
-    let began = Instant::now();
-    stage.flow(BETWEEN * 2)?;
-    stage.fact("with_slow_leader_ms", began.elapsed().as_millis());
+    throttle.slow(stage.hit(&format!("slow disk of leader {leader}")), &[leader])?;
+    timed_flow(stage, BETWEEN * 2, "with_slow_leader_ms")?;
     let successor = stage.cluster.await_leader()?;
     stage.fact("handed_over", if successor == leader { "no" } else { "yes" });
     // Now the cluster has to wait for a slow disk. If it does not, the disks were not slow before, either.
-    let others = [followers[0], followers[1]];
-    stage.hit("slow disks of three", |cluster| others.iter().try_for_each(|&id| throttle.slow(cluster.pid(id)?)))?;
-    let began = Instant::now();
-    stage.flow(WITH_A_SLOW_MAJORITY)?;
-    let took = began.elapsed();
-    stage.fact("with_slow_majority_ms", took.as_millis());
+    throttle.slow(stage.hit("slow disks of three"), &followers[..2])?;
+    let took = timed_flow(stage, WITH_A_SLOW_MAJORITY, "with_slow_majority_ms")?;
     stage.promise(took >= SLOW_MAJORITY_MIN, "the disks were not slow: this drill has shown nothing");
-    stage.heal("fast again", |cluster| {
-        let slow = [leader, others[0], others[1]];
-        slow.iter().try_for_each(|&id| throttle.release(cluster.pid(id)?))
-    })?;
+    throttle.release(stage.heal("fast again"), &[leader, followers[0], followers[1]])?;
     stage.recover()?;
     stage.flow(BETWEEN)
 }
 
+/// Waits for so many acknowledgements, and tells the time that they took as this fact.
+fn timed_flow(stage: &mut DrillRun, count: usize, fact: &str) -> Result<Duration, DrillError> {
+    let began = Instant::now();
+    stage.flow(count)?;
+    let took = began.elapsed();
+    stage.fact(fact, took.as_millis());
+    Ok(took)
+}
+
 /// First one disk, which the cluster can do without; then a majority's, so that it must refuse, by name.
 pub fn disk_full(stage: &mut DrillRun) -> Result<(), DrillError> {
-    let (leader, followers) = stage.roles()?;
-    stage.route(&followers);
+    let (leader, followers) = stage.route_through_followers()?;
     create_accounts(&stage.cluster, leader, &[BIN])?;
     stage.flow(BETWEEN)?;
-    let (mut filler, mut probe) = (Filler::open(stage, leader)?, Probe::open(&stage.cluster, leader)?);
-    stage.hit(&format!("disk of leader {leader} full"), |_| Ok(()))?;
+    let (mut filler, mut probe) = clients_at(stage, leader)?;
+    stage.hit(&format!("disk of leader {leader} full"));
     stage.fill(leader)?;
     let cluster = &stage.cluster;
-    let refused = filler.until_named_or(|| cluster.await_leader().is_ok_and(|now| now != leader))?;
+    let refused = write_until_full(&mut filler, || cluster.await_leader().is_ok_and(|now| now != leader))?;
     stage.fact("leader_full", if refused { "DISK_FULL" } else { "handed-over" });
     stage.flow(BETWEEN)?;
     // It cannot store what it would have to apply first, and so may refuse; a replica that has room must not.
     probe.ask(stage)?;
     probe.answer(stage, "read_at_full")?;
     let (others, spared) = ([followers[0], followers[1]], followers[2]);
-    let (mut filler, mut probe) = (Filler::open(stage, spared)?, Probe::open(&stage.cluster, spared)?);
+    let (mut filler, mut probe) = clients_at(stage, spared)?;
     must_serve(stage, &mut probe, "read_beside_full")?;
-    stage.hit("disks of three full", |_| Ok(()))?;
+    stage.hit("disks of three full");
     others.iter().try_for_each(|&id| stage.fill(id))?;
-    filler.until_named_or(|| false)?;
+    write_until_full(&mut filler, || false)?;
     stage.fact("majority_full", "DISK_FULL");
     must_serve(stage, &mut probe, "majority_full_read")?;
 
-    stage.heal("room again", |_| Ok(()))?;
-    [leader, others[0], others[1]].iter().try_for_each(|&id| stage.free(id))?;
+    stage.free(&[leader, others[0], others[1]])?;
     stage.flow(BETWEEN)?;
     stage.recover()
 }
@@ -97,10 +93,11 @@ pub fn disk_full(stage: &mut DrillRun) -> Result<(), DrillError> {
 /// The storage below the disk is full for a moment, so fsyncs fail, and the replicas end. They start again, and acknowledge more. Then
 /// the power fails.
 pub fn thin_disk(stage: &mut DrillRun) -> Result<(), DrillError> {
-    let (disk, ids) = (stage.thin_disk(), stage.cluster.ids());
+    let (disk, ids) = (ThinDisk::of(stage.cluster.dir()), stage.cluster.ids());
     let all: Vec<PathBuf> = ids.iter().map(|&id| stage.cluster.data_dir(id).join("log.db-wal")).collect();
     stage.flow(BETWEEN)?;
-    stage.hit("fsyncs fail", |_| disk.fill_storage(&all))?;
+    stage.hit("fsyncs fail");
+    disk.fill_storage(&all)?;
     let cluster = &mut stage.cluster;
     wait_until("most replicas end", FAILED_FSYNC_WAIT, || {
         let running = cluster.running();
@@ -115,42 +112,30 @@ pub fn thin_disk(stage: &mut DrillRun) -> Result<(), DrillError> {
             Err(error) => return Err(error),
         }
     }
-    stage.heal("space again", |_| disk.free_storage())?;
-    stage.start(&ids)?;
-    stage.recover()?;
+    stage.heal("space again");
+    disk.free_storage()?;
+    stage.bring_back(&ids)?;
     stage.flow(BETWEEN)?;
-    stage.hit("power cut", |cluster| cluster.kill_all(&ids))?;
+    stage.hit("power cut").kill_all(&ids)?;
     disk.cut_power()?;
-    stage.start(&ids)?;
-    stage.recover()?;
+    stage.bring_back(&ids)?;
     stage.flow(BETWEEN)
 }
 
-/// A client that was connected before the disk was full, and writes to an account that is not judged.
-struct Filler {
-    client: LineClient,
+/// Connects before a disk is full: a client that writes to an account that is not judged, and a reader.
+fn clients_at(stage: &DrillRun, id: u16) -> Result<(LineClient, Probe), DrillError> {
+    Ok((LineClient::visit(stage.cluster.address(id), WRITER, ACK_WAIT)?, Probe::open(&stage.cluster, id)?))
 }
 
-impl Filler {
-    fn open(stage: &DrillRun, at: u16) -> Result<Self, DrillError> {
-        Ok(Self { client: LineClient::visit(stage.cluster.address(at), WRITER, ACK_WAIT)? })
-    }
-
-    /// Writes until it is refused with `DISK_FULL` (`true`), or it is `enough`. What was on its way to the disk when that
-    /// turned out to be full is unknown; what comes after is refused by name.
-    fn until_named_or(&mut self, enough: impl Fn() -> bool) -> Result<bool, DrillError> {
-        let request = format!("5|{BIN}|{}", "f".repeat(FILLER_BYTES));
-        wait_until("a full disk shows", FULL_WAIT, || match self.client.request(&request) {
-            Ok(answer) => {
-                let mut fields = answer.last.split('|');
-                match (fields.next(), fields.next()) {
-                    (Some("retry"), Some("DISK_FULL")) => Some(Ok(true)),
-                    _ => enough().then_some(Ok(false)),
-                }
-            }
-            Err(error) => Some(Err(error)),
-        })?
-    }
+/// Writes until it is refused with `DISK_FULL` (`true`), or it is `enough`. A message that was on its way to the full disk has an
+/// unknown outcome, and only later ones get that code.
+fn write_until_full(filler: &mut LineClient, enough: impl Fn() -> bool) -> Result<bool, DrillError> {
+    let request = format!("5|{BIN}|{}", "f".repeat(FILLER_BYTES));
+    wait_until("a full disk shows", FULL_WAIT, || match filler.request(&request) {
+        Ok(answer) if answer.last.starts_with("retry|DISK_FULL|") => Some(Ok(true)),
+        Ok(_) => enough().then_some(Ok(false)),
+        Err(error) => Some(Err(error)),
+    })?
 }
 
 /// A replica that has room must answer reads.

@@ -15,14 +15,12 @@ pub fn eavesdrop(stage: &mut DrillRun) -> Result<(), DrillError> {
     let ids = stage.cluster.ids();
     let ports = ids.iter().map(|&id| stage.cluster.internal_address(id).port()).collect();
     let recorder = Recorder::start(ports)?;
-    let (leader, followers) = stage.roles()?;
-    stage.route(&followers);
+    let (leader, followers) = stage.route_through_followers()?;
     stage.cluster.connect(followers[0], ACK_WAIT)?.request_ok(&format!("1|{ACCOUNT}|a secret"))?;
     stage.flow(stage.options.messages / 4)?;
     stage.kill(&[leader])?;
     stage.flow(BETWEEN)?;
-    stage.start(&[leader])?;
-    stage.recover()?;
+    stage.bring_back(&[leader])?;
     stage.flow(BETWEEN)?;
     let Heard { inside, outside } = recorder.stop();
     stage.fact("recorded_kib", inside.iter().map(Vec::len).sum::<usize>() >> 10);

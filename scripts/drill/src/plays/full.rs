@@ -27,8 +27,7 @@ const NOTICED_WITHIN: Duration = Duration::from_secs(30);
 
 /// The leader's disk, then that of a follower. Clients that are refused go to another replica.
 pub fn one_is_full(stage: &mut DrillRun) -> Result<(), DrillError> {
-    let (leader, followers) = stage.roles()?;
-    stage.route(&followers);
+    let (leader, _) = stage.route_through_followers()?;
     create_accounts(&stage.cluster, leader, &[&CLIENTS[..], &[HALL]].concat())?;
     let mut all = stage.cluster.addresses(&stage.cluster.ids());
     let clients = CLIENTS.map(|name| {
@@ -39,15 +38,13 @@ pub fn one_is_full(stage: &mut DrillRun) -> Result<(), DrillError> {
     for victim in ["leader", "follower"] {
         let (leader, followers) = stage.roles()?;
         let full = if victim == "leader" { leader } else { followers[0] };
-        stage.hit(&format!("disk of {victim} {full} full"), |_| Ok(()))?;
-        stage.fill(full)?;
-        await_full(stage, full)?;
-        stage.last(FULL_FOR)?;
+        stage.hit(&format!("disk of {victim} {full} full"));
+        fill_until_noticed(stage, full)?;
+        stage.last(FULL_FOR);
         let status = stage.cluster.status(if full == leader { followers[0] } else { leader })?;
         stage.promise(status.leader != Some(full), "a replica with a full disk leads");
         stage.promise(status.spare == 0, "a replica with a full disk counts as spare");
-        stage.heal("space again", |_| Ok(()))?;
-        stage.free(full)?;
+        stage.free(&[full])?;
         stage.recover()?;
     }
     judge_clients(stage, clients)?;
@@ -58,19 +55,16 @@ pub fn one_is_full(stage: &mut DrillRun) -> Result<(), DrillError> {
 fn one_more_fails(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (leader, followers) = stage.roles()?;
     let (full, killed) = (followers[0], followers[1]);
-    stage.fill(full)?;
-    await_full(stage, full)?;
+    fill_until_noticed(stage, full)?;
     stage.kill(&[killed])?;
     let mut client = LineClient::visit(stage.cluster.address(leader), CLIENTS[0], ACK_WAIT)?;
     wait_until("writes are refused", NOTICED_WITHIN, || {
         let answer = client.request(&format!("5|{}|one more", CLIENTS[0]));
         answer.map(|answer| answer.last.starts_with("retry|DISK_FULL|").then_some(())).transpose()
     })??;
-    stage.heal("space again", |_| Ok(()))?;
-    stage.free(full)?;
+    stage.free(&[full])?;
     stage.flow(BETWEEN)?;
-    stage.start(&[killed])?;
-    stage.recover()
+    stage.bring_back(&[killed])
 }
 
 /// A disk that is nearly full refuses files, and takes messages.
@@ -94,9 +88,8 @@ pub fn one_stops_all(stage: &mut DrillRun) -> Result<(), DrillError> {
     stage.flow(BETWEEN)?;
     let full = followers[0];
     is_full_for_files(stage, full)?;
-    stage.hit(&format!("disk of follower {full} full"), |_| Ok(()))?;
-    stage.fill(full)?;
-    await_full(stage, full)?;
+    stage.hit(&format!("disk of follower {full} full"));
+    fill_until_noticed(stage, full)?;
     for id in stage.cluster.ids() {
         let mut client = LineClient::visit(stage.cluster.address(id), HALL, ACK_WAIT)?;
         for (request, expected) in [(format!("5|{HALL}|x"), "retry|DISK_FULL|"), ("6|".to_owned(), "ok|deliver|")] {
@@ -106,19 +99,17 @@ pub fn one_stops_all(stage: &mut DrillRun) -> Result<(), DrillError> {
             stage.promise(is_right, &format!("replica {id} answered {answer:?} after {:.1?}", began.elapsed()));
         }
     }
-    stage.heal("space again", |_| Ok(()))?;
-    stage.free(full)?;
+    stage.free(&[full])?;
     stage.flow(BETWEEN)?;
     stage.recover()
 }
 
-/// Until the cluster knows that this disk is full. Something has to be written for that.
-fn await_full(stage: &DrillRun, id: u16) -> Result<(), DrillError> {
+/// Fills a disk, and waits until the cluster knows it. Something has to be written for that.
+fn fill_until_noticed(stage: &mut DrillRun, id: u16) -> Result<(), DrillError> {
+    stage.fill(id)?;
     let other = stage.cluster.running().into_iter().find(|other| *other != id).unwrap_or(id);
-    wait_until("a full disk is noticed", NOTICED_WITHIN, || match stage.cluster.status(other) {
-        Ok(status) => status.is_disk_full.then_some(Ok(())),
-        Err(error) => Some(Err(error)),
-    })?
+    let is_noticed = || stage.cluster.status(other).map(|status| status.is_disk_full.then_some(())).transpose();
+    wait_until("a full disk is noticed", NOTICED_WITHIN, is_noticed)?
 }
 
 fn judge_clients(stage: &mut DrillRun, clients: [Load; 3]) -> Result<(), DrillError> {

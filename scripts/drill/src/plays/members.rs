@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use crate::DrillError;
 use crate::stage::{BETWEEN, DrillRun};
-use crate::{Cluster, DrillError};
 
 /// A replica that was taken out has ended within this.
 const END_WAIT: Duration = Duration::from_secs(60);
@@ -27,8 +27,7 @@ pub fn join_under_load(stage: &mut DrillRun) -> Result<(), DrillError> {
 pub fn remove_leader(stage: &mut DrillRun) -> Result<(), DrillError> {
     stage.flow(BETWEEN)?;
     for _ in 0..2 {
-        let (leader, followers) = stage.roles()?;
-        stage.route(&followers);
+        let (leader, _) = stage.route_through_followers()?;
         goes(stage, leader)?;
         stage.flow(BETWEEN)?;
     }
@@ -53,20 +52,18 @@ pub fn replace_all(stage: &mut DrillRun) -> Result<(), DrillError> {
 }
 
 fn joins(stage: &mut DrillRun) -> Result<u16, DrillError> {
-    let id = stage.heal("another joins", Cluster::join)?;
+    let id = stage.heal("another joins").join()?;
     stage.recover()?;
     stage.flow(BETWEEN)?;
     Ok(id)
 }
 
 fn goes(stage: &mut DrillRun, id: u16) -> Result<(), DrillError> {
-    let told = stage.hit(&format!("{id} leaves"), |cluster| {
-        let output = cluster.take_out("leave", id)?;
-        if output.status.success() {
-            cluster.await_end(id, END_WAIT)?;
-        }
-        Ok(String::from_utf8_lossy(&output.stderr).into_owned())
-    })?;
+    let output = stage.hit(&format!("{id} leaves")).take_out("leave", id)?;
+    if output.status.success() {
+        stage.cluster.await_end(id, END_WAIT)?;
+    }
+    let told = String::from_utf8_lossy(&output.stderr);
     let is_gone = !stage.cluster.ids().contains(&id);
     stage.promise(is_gone, &format!("replica {id} was not removed: {told}"));
     Ok(())

@@ -12,11 +12,10 @@ pub fn rolling_restart(stage: &mut DrillRun) -> Result<(), DrillError> {
         let others: Vec<u16> = stage.cluster.ids().into_iter().filter(|other| *other != id).collect();
         stage.route(&others);
         stage.flow(BETWEEN)?;
-        let status = stage.hit(&format!("SIGTERM {id}"), |cluster| cluster.terminate(id))?;
+        let status = stage.hit(&format!("SIGTERM {id}")).terminate(id)?;
         stage.promise(status.success(), "a replica did not end in good order");
         stage.flow(BETWEEN)?;
-        stage.start(&[id])?;
-        stage.recover()?;
+        stage.bring_back(&[id])?;
         stage.flow(BETWEEN)?;
     }
     let refused = stage.refusals();

@@ -12,16 +12,15 @@ const BEYOND_KEY_MEMORY: usize = 1100;
 /// The read is sent while the leader is stopped, after others have gone on without it: when it wakes it still believes
 /// that it leads, and its own mailbox is old.
 pub fn pause_leader(stage: &mut DrillRun) -> Result<(), DrillError> {
-    let (leader, followers) = stage.roles()?;
-    stage.route(&followers);
+    let (leader, _) = stage.route_through_followers()?;
     stage.flow(stage.options.messages / 4)?;
     let mut probe = Probe::open(&stage.cluster, leader)?;
-    stage.hit(&format!("SIGSTOP leader {leader}"), |cluster| cluster.pause(leader))?;
+    stage.hit(&format!("SIGSTOP leader {leader}")).pause(leader)?;
     let stopped = Instant::now();
     stage.flow(BETWEEN)?;
-    stage.last(stage.options.lasting.saturating_sub(stopped.elapsed()))?;
+    stage.last(stage.options.lasting.saturating_sub(stopped.elapsed()));
     probe.ask(stage)?;
-    stage.heal("SIGCONT", |cluster| cluster.resume(leader))?;
+    stage.heal("SIGCONT").resume(leader)?;
     probe.answer(stage, "read")?;
     stage.recover()?;
     stage.flow(BETWEEN)
@@ -29,9 +28,8 @@ pub fn pause_leader(stage: &mut DrillRun) -> Result<(), DrillError> {
 
 /// The writer begins at a replica that is cut off together with the leader.
 pub fn partition(stage: &mut DrillRun) -> Result<(), DrillError> {
-    let (leader, followers) = stage.roles()?;
+    let (leader, followers) = stage.route_through_followers()?;
     let (minority, majority) = ([leader, followers[0]], &followers[1..]);
-    stage.route(&followers);
     stage.flow(stage.options.messages / 4)?;
     let mut probe = Probe::open(&stage.cluster, leader)?;
     let label = format!("cut leader {leader} and {} off", followers[0]);
@@ -42,7 +40,7 @@ pub fn partition(stage: &mut DrillRun) -> Result<(), DrillError> {
     let is_served = probe.answer(stage, "read")?;
     stage.promise(!is_served, "a leader without a majority answered a read with ok");
     stage.flow(BEYOND_KEY_MEMORY)?;
-    stage.last(stage.options.lasting.saturating_sub(cut.elapsed()))?;
+    stage.last(stage.options.lasting.saturating_sub(cut.elapsed()));
     stage.join()?;
     stage.recover()?;
     stage.flow(BETWEEN)
@@ -50,8 +48,7 @@ pub fn partition(stage: &mut DrillRun) -> Result<(), DrillError> {
 
 pub fn partition_one_way(stage: &mut DrillRun) -> Result<(), DrillError> {
     for deaf in [true, false] {
-        let (leader, followers) = stage.roles()?;
-        stage.route(&followers);
+        let (leader, followers) = stage.route_through_followers()?;
         stage.flow(stage.options.messages / 4)?;
         let mut probe = Probe::open(&stage.cluster, leader)?;
         let cut = Instant::now();
@@ -63,7 +60,7 @@ pub fn partition_one_way(stage: &mut DrillRun) -> Result<(), DrillError> {
         stage.flow(BETWEEN)?;
         probe.ask(stage)?;
         probe.answer(stage, "read")?;
-        stage.last((stage.options.lasting / 2).saturating_sub(cut.elapsed()))?;
+        stage.last((stage.options.lasting / 2).saturating_sub(cut.elapsed()));
         stage.join()?;
         stage.recover()?;
     }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use crate::stage::{BETWEEN, DrillRun};
 use crate::{DrillError, wait_until};
 
-/// What the replicas keep of their logs: little, so that it is soon not enough.
+/// What the replicas keep of their logs: little, so that a blank replica needs a snapshot.
 pub const CONFIG: &str = "log: { keep_entries: 1000 }";
 /// Written before the first fault: more than is kept, and the margin to it.
 const WRITTEN: usize = 1_500;
@@ -22,13 +22,11 @@ const INSTALLED: &str = "the state is a copy of another replica's";
 /// Killed at twenty random moments of the time that it takes to be filled, and then left in peace.
 pub fn snapshot_kill(stage: &mut DrillRun) -> Result<(), DrillError> {
     let mut random = fastrand::Rng::with_seed(stage.options.seed);
-    let (_, followers) = stage.roles()?;
-    let victim = followers[0];
-    stage.route(&followers[1..]);
+    let victim = stage.choose_victim()?;
     stage.flow(WRITTEN)?;
     stage.wipe(victim)?;
     let began = Instant::now();
-    stage.heal(&format!("start {victim} blank"), |cluster| cluster.spawn(victim))?;
+    stage.heal(&format!("start {victim} blank")).spawn(victim)?;
     let installed = wait_until("a snapshot is installed", FILLED_WAIT, || (installed(stage, victim) > 0).then_some(()));
     stage.promise(installed.is_ok(), &format!("replica {victim} was blank, and got no snapshot"));
     let usual = began.elapsed();
@@ -38,8 +36,8 @@ pub fn snapshot_kill(stage: &mut DrillRun) -> Result<(), DrillError> {
         if kill % KILLS_A_DISK == 0 {
             stage.cluster.empty(victim)?;
         }
-        stage.heal(&format!("start {victim}"), |cluster| cluster.spawn(victim))?;
-        stage.last(usual.mul_f64(random.f64() * 1.2))?;
+        stage.heal(&format!("start {victim}")).spawn(victim)?;
+        stage.last(usual.mul_f64(random.f64() * 1.2));
     }
     stage.recover()?;
     stage.fact("kills", KILLS);

@@ -50,7 +50,7 @@ pub fn soak(stage: &mut DrillRun) -> Result<(), DrillError> {
     let faults = &FAULTS[..if stage.network.is_some() { 4 } else { 3 }];
     let (began, mut counts) = (Instant::now(), [0; FAULTS.len()]);
     while began.elapsed() < stage.options.lasting {
-        stage.last(Duration::from_millis(rng.u64(PEACE_MS)))?;
+        stage.last(Duration::from_millis(rng.u64(PEACE_MS)));
         let fault = rng.usize(..faults.len());
         counts[fault] += 1;
         let mut victims = ids.clone();
@@ -84,28 +84,31 @@ pub fn soak(stage: &mut DrillRun) -> Result<(), DrillError> {
 
 fn kill(stage: &mut DrillRun, victims: &[u16], lasting: Duration) -> Result<(), DrillError> {
     stage.kill(victims)?;
-    stage.last(lasting)?;
+    stage.last(lasting);
     stage.start(victims)
 }
 
 fn pause(stage: &mut DrillRun, victims: &[u16], lasting: Duration) -> Result<(), DrillError> {
-    stage.hit(&format!("stop {victims:?}"), |cluster| victims.iter().try_for_each(|&id| cluster.pause(id)))?;
-    stage.last(lasting)?;
-    stage.heal("", |cluster| victims.iter().try_for_each(|&id| cluster.resume(id)))
+    stage.hit(&format!("stop {victims:?}"));
+    victims.iter().try_for_each(|&id| stage.cluster.pause(id))?;
+    stage.last(lasting);
+    stage.heal("");
+    victims.iter().try_for_each(|&id| stage.cluster.resume(id))
 }
 
 fn restart(stage: &mut DrillRun, victims: &[u16], _: Duration) -> Result<(), DrillError> {
-    let ends = stage.hit(&format!("SIGTERM {victims:?}"), |cluster| {
-        victims.iter().map(|&id| cluster.terminate(id)).collect::<Result<Vec<_>, _>>()
-    })?;
-    stage.promise(ends.iter().all(|end| end.success()), "a replica that was asked to end did not exit with 0");
+    stage.hit(&format!("SIGTERM {victims:?}"));
+    for &id in victims {
+        let end = stage.cluster.terminate(id)?;
+        stage.promise(end.success(), "a replica that was asked to end did not exit with 0");
+    }
     stage.start(victims)
 }
 
 fn cut(stage: &mut DrillRun, victims: &[u16], lasting: Duration) -> Result<(), DrillError> {
     let rest: Vec<u16> = stage.cluster.ids().into_iter().filter(|id| !victims.contains(id)).collect();
     stage.cut(&format!("cut {victims:?}"), &[(victims, &rest), (&rest, victims)])?;
-    stage.last(lasting)?;
+    stage.last(lasting);
     stage.join()
 }
 

@@ -14,8 +14,7 @@ pub fn two_of_three(stage: &mut DrillRun) -> Result<(), DrillError> {
             stage.flow(BETWEEN)?;
             stage.kill(&[id])?;
         }
-        stage.start(&order)?;
-        stage.recover()?;
+        stage.bring_back(&order)?;
     }
     stage.flow(BETWEEN)
 }
@@ -33,17 +32,13 @@ pub fn cold_start_orders(stage: &mut DrillRun) -> Result<(), DrillError> {
                 stage.kill(&[id])?;
             }
             let acked = stage.acked();
-            for id in order {
-                if id == last {
-                    stage
-                        .promise(stage.acked() == acked, "a message was acknowledged before the last to fail was back");
-                }
-                stage.start(&[id])?;
-                if id == last {
-                    let leader = stage.roles()?.0;
-                    stage.promise(leader == last, "another than the last to fail led first");
-                }
-            }
+            let (before, from_last) = order.split_at(order.iter().take_while(|&&id| id != last).count());
+            before.iter().try_for_each(|&id| stage.start(&[id]))?;
+            stage.promise(stage.acked() == acked, "a message was acknowledged before the last to fail was back");
+            stage.start(&[last])?;
+            let (leader, _) = stage.roles()?;
+            stage.promise(leader == last, "another than the last to fail led first");
+            from_last[1..].iter().try_for_each(|&id| stage.start(&[id]))?;
             stage.recover()?;
         }
     }

@@ -12,14 +12,12 @@ const ANSWER_WAIT: Duration = Duration::from_secs(10);
 
 /// Once it votes again, two others die: what is left is a majority only with it.
 pub fn wipe_one(stage: &mut DrillRun) -> Result<(), DrillError> {
-    let (_, followers) = stage.roles()?;
+    let (_, followers) = stage.route_through_followers()?;
     let wiped = followers[0];
-    stage.route(&followers);
     stage.flow(stage.options.messages / 4)?;
     stage.wipe(wiped)?;
     stage.flow(BETWEEN)?;
-    stage.start(&[wiped])?;
-    stage.recover()?;
+    stage.bring_back(&[wiped])?;
     stage.flow(BETWEEN)?;
     let (leader, followers) = stage.roles()?;
     let others: Vec<u16> = [leader].into_iter().chain(followers).filter(|&id| id != wiped).collect();
@@ -34,11 +32,10 @@ pub fn wipe_first(stage: &mut DrillRun) -> Result<(), DrillError> {
     stage.kill(&stage.cluster.ids())?;
     stage.cluster.empty(1)?;
     stage.start(&[1])?;
-    stage.last(ALONE)?;
+    stage.last(ALONE);
     let answer = stage.cluster.connect(1, ANSWER_WAIT)?.request("1|intruder")?.last;
     stage.promise(answer.starts_with("retry|"), &format!("an emptied replica alone answered {answer:?}"));
-    stage.start(&stage.cluster.ids()[1..])?;
-    stage.recover()?;
+    stage.bring_back(&stage.cluster.ids()[1..])?;
     stage.flow(BETWEEN)?;
     for id in stage.cluster.ids() {
         let after = cluster_id(&stage.cluster, id)?;
