@@ -27,7 +27,7 @@ use attacks::{ATTACKS, Attack};
 use look::{Look, resident_mib};
 use probes::Probe;
 use raid::{CONNECTIONS_MAX, Ports, Raid, SOURCE};
-use verdict::{Figures, SERVICE};
+use verdict::{Figures, SERVICE, broken, fields};
 
 #[derive(clap::Args)]
 pub struct Args {
@@ -60,10 +60,9 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     for attack in ATTACKS.iter().filter(is_asked) {
         let verdict = match besiege(attack, &program, args.seconds, source) {
             Ok(figures) => {
-                let mut broken = figures.broken(SERVICE);
-                broken.append(&mut figures.broken(attack.bounds));
+                let broken = [broken(&figures, SERVICE), broken(&figures, attack.bounds)].concat();
                 let verdict = if broken.is_empty() { "pass".to_owned() } else { format!("fail({})", broken.join(",")) };
-                format!("{figures}|verdict={verdict}")
+                format!("{}|verdict={verdict}", fields(&figures))
             }
             Err(error) => format!("|verdict=fail(no result: {error:#})"),
         };
@@ -107,11 +106,10 @@ fn besiege(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv4Ad
 
     eprintln!("{}: preparing", attack.name);
     proc::within_limit(CONNECTIONS_MAX)?;
-    let at = |address: &dyn Fn(u16) -> SocketAddr| ids.iter().map(|&id| address(id)).collect();
     let ((ready, is_ready), (begin, begins)) = (channel(), channel());
     let ports = Ports {
-        clients: at(&|id| cluster.address(id)),
-        internal: at(&|id| cluster.internal_address(id)),
+        clients: cluster.addresses(&ids),
+        internal: ids.iter().map(|&id| cluster.internal_address(id)).collect(),
         web: ids.iter().filter_map(|id| cluster.port(*id, "web_port")).collect(),
         push_service,
     };
@@ -137,19 +135,18 @@ fn besiege(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv4Ad
     let answers = users.stop();
     let raid = attacker.join().expect("an attacker does not panic")?;
     let mut figures = served(answers?.into_iter().filter(|answer| (begun..begun + time).contains(&answer.due)));
-    figures.append(probed?);
+    figures.extend(probed?);
     let held = resident_mib(&cluster)?;
-    figures.add("memory_mib_before", resident);
-    figures.add("memory_mib_after", held);
+    figures.extend([("memory_mib_before", resident), ("memory_mib_after", held)]);
     if let (Probe::Held, Some(connections)) = (attack.probe, raid.did.get("connections")) {
-        figures.add("held_kib_each", (held - resident) * 1024.0 / *connections as f64);
+        figures.push(("held_kib_each", (held - resident) * 1024.0 / *connections as f64));
     }
-    raid.did.iter().for_each(|(name, count)| figures.add(name, *count as f64));
+    figures.extend(raid.did.iter().map(|(name, count)| (*name, *count as f64)));
     drop(raid);
 
     let status = cluster.await_state("the leader answers", |_| true);
     match status.map_err(anyhow::Error::from).and_then(|status| Look::at(&cluster, &status)) {
-        Ok(after) => figures.append(after.since(&before, time)),
+        Ok(after) => figures.extend(after.since(&before, time)),
         // Without these figures the attack fails.
         Err(error) => eprintln!("{}: the cluster does not recover: {error:#}", attack.name),
     }
@@ -173,9 +170,6 @@ fn served(answers: impl Iterator<Item = Answer>) -> Figures {
     if let Some(example) = refused.iter().find_map(|answer| answer.refusal.as_ref()) {
         eprintln!("refused: {example}");
     }
-    let mut figures = Figures::default();
-    figures.add("sent", (accepted.len() + refused.len()) as f64);
-    figures.add("refused", refused.len() as f64);
-    Times::from_iter(accepted).quantiles().into_iter().for_each(|(name, ms)| figures.add(name, ms));
-    figures
+    let counts = [("sent", (accepted.len() + refused.len()) as f64), ("refused", refused.len() as f64)];
+    counts.into_iter().chain(Times::from_iter(accepted).quantiles()).collect()
 }

@@ -36,13 +36,13 @@ impl Look {
 
     /// Each new term is a leader that lost its office, also where the same replica won it again.
     pub fn since(&self, before: &Self, time: Duration) -> Figures {
-        let mut figures = Figures::default();
         let log_bytes = self.log_bytes.saturating_sub(before.log_bytes) as f64;
-        figures.add("leader_changes", (self.term - before.term) as f64);
-        figures.add("log_entries", self.applied.saturating_sub(before.applied) as f64);
-        figures.add("log_mib", log_bytes / MIB);
-        figures.add("log_kib_per_s", log_bytes / 1024.0 / time.as_secs_f64());
-        figures
+        vec![
+            ("leader_changes", (self.term - before.term) as f64),
+            ("log_entries", self.applied.saturating_sub(before.applied) as f64),
+            ("log_mib", log_bytes / MIB),
+            ("log_kib_per_s", log_bytes / 1024.0 / time.as_secs_f64()),
+        ]
     }
 }
 

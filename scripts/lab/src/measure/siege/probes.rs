@@ -2,11 +2,11 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpStream};
-use std::thread;
+use std::thread::{self, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use drill::{Cluster, DrillError, LineClient, Status};
+use drill::{Cluster, LineClient, Reply, Status};
 use socket2::{Domain, Socket, Type};
 
 use super::raid::{Raid, SOURCE};
@@ -72,19 +72,11 @@ impl Probe {
 
     /// Measures for at most `time`. `follower` is the replica that may be restarted.
     pub fn measure(self, cluster: &mut Cluster, leader: u16, follower: u16, time: Duration) -> anyhow::Result<Figures> {
-        let mut figures = Figures::default();
-        match self {
-            Self::None | Self::Held => {}
-            Self::Logins => {
-                let (own, same) = logins(cluster.address(leader), time);
-                figures.add("logins", own as f64);
-                figures.add("logins_same_address", same as f64);
-            }
-            Self::Deliver => {
-                let took = deliver(cluster.address(leader), time)?;
-                figures.add("deliver_s", took.map_or(f64::INFINITY, |took| took.as_secs_f64()));
-            }
-            Self::Alerts => figures = alerts(cluster, time),
+        Ok(match self {
+            Self::None | Self::Held => Vec::new(),
+            Self::Logins => logins(cluster.address(leader), time),
+            Self::Deliver => vec![("deliver_s", seconds(deliver(cluster.address(leader), time)?))],
+            Self::Alerts => alerts(cluster, time),
             Self::Restart => {
                 let is_up = |status: &Status| status.replica(follower).is_some_and(|replica| replica.up);
                 // By then the attacker's connections wait at all ports.
@@ -94,16 +86,15 @@ impl Probe {
                 let since = Instant::now();
                 cluster.spawn(follower)?;
                 let linked = cluster.await_state_within("the follower is linked again", time, is_up);
-                let took = match linked {
-                    Ok(_) => since.elapsed().as_secs_f64(),
-                    Err(DrillError::Timeout { .. }) => f64::INFINITY,
-                    Err(error) => return Err(error.into()),
-                };
-                figures.add("linked_s", took);
+                vec![("linked_s", seconds(linked.ok().map(|_| since.elapsed())))]
             }
-        }
-        Ok(figures)
+        })
     }
+}
+
+/// The figure for a time. `None`: the event did not happen in time.
+fn seconds(took: Option<Duration>) -> f64 {
+    took.map_or(f64::INFINITY, |took| took.as_secs_f64())
 }
 
 /// Posts to the replicas in turn. Every fourth notification is a long one.
@@ -121,41 +112,27 @@ fn alerts(cluster: &Cluster, time: Duration) -> Figures {
         (sent, worst) = (sent + 1, worst.max(since.elapsed()));
         drill::pass(ALERT_PAUSE);
     }
-    let mut figures = Figures::default();
-    figures.add("alerts", sent.into());
-    figures.add("alerts_refused", refused.into());
-    figures.add("alert_max_ms", worst.as_secs_f64() * 1000.0);
-    figures
+    vec![("alerts", sent.into()), ("alerts_refused", refused.into()), ("alert_max_ms", worst.as_secs_f64() * 1000.0)]
 }
 
 /// How many of [`LOGINS`] succeed, spread over the time: from an address of their own, and from the attacker's.
-fn logins(address: SocketAddr, time: Duration) -> (usize, usize) {
+fn logins(address: SocketAddr, time: Duration) -> Figures {
     let begun = Instant::now();
-    let log_in_all = |source: Ipv4Addr| {
-        thread::scope(|scope| {
-            let logins: Vec<_> = (0..LOGINS)
-                .map(|n| {
-                    scope.spawn(move || {
-                        drill::pass((begun + time * n / LOGINS).saturating_duration_since(Instant::now()));
-                        let since = Instant::now();
-                        log_in(address, source, n).is_ok_and(|()| since.elapsed() <= LOGIN_WAIT)
-                    })
-                })
-                .collect();
-            logins.into_iter().map(|login| login.join().expect("a login does not panic")).filter(|ok| *ok).count()
-        })
+    let succeeds = |source: Ipv4Addr, n: u32| {
+        drill::pass((time * n / LOGINS).saturating_sub(begun.elapsed()));
+        let since = Instant::now();
+        log_in(address, source, n).is_ok() && since.elapsed() <= LOGIN_WAIT
     };
     thread::scope(|scope| {
-        let same = scope.spawn(|| log_in_all(SOURCE));
-        (log_in_all(Ipv4Addr::LOCALHOST), same.join().expect("a login does not panic"))
+        let spawn_all = |source| Vec::from_iter((0..LOGINS).map(|n| scope.spawn(move || succeeds(source, n))));
+        let all = [("logins", spawn_all(Ipv4Addr::LOCALHOST)), ("logins_same_address", spawn_all(SOURCE))];
+        let count = |login: ScopedJoinHandle<'_, bool>| u32::from(login.join().expect("a login does not panic"));
+        all.map(|(name, logins)| (name, logins.into_iter().map(count).sum::<u32>().into())).into()
     })
 }
 
-fn log_in(address: SocketAddr, source: Ipv4Addr, n: u32) -> anyhow::Result<()> {
-    let stream = connect(address, source, None)?;
-    let reply = LineClient::greet(stream, LOGIN_WAIT)?.request(&format!("2|guest{n}|secret"))?;
-    anyhow::ensure!(reply.is_ok(), "{}", reply.last);
-    Ok(())
+fn log_in(address: SocketAddr, source: Ipv4Addr, n: u32) -> anyhow::Result<Reply> {
+    Ok(LineClient::greet(connect(address, source, None)?, LOGIN_WAIT)?.request_ok(&format!("2|guest{n}|secret"))?)
 }
 
 /// How long `deliver` takes to a slow reader, if it is answered.

@@ -86,13 +86,19 @@ impl Raid {
         Ok(!self.left().is_zero())
     }
 
+    /// As [`Raid::goes_on`], for a loop with a fixed pace: waits until so much time of the attack has passed.
+    pub fn goes_on_at(&mut self, time: Duration) -> anyhow::Result<bool> {
+        drill::pass(time.saturating_sub(self.begun.elapsed()));
+        self.goes_on()
+    }
+
     pub fn count(&mut self, what: &'static str, more: u64) {
         *self.did.entry(what).or_default() += more;
     }
 
     /// Asks the leader for something before the attack begins, and has to be answered `ok`.
-    pub fn prepare(&self, requests: impl IntoIterator<Item = String>) -> anyhow::Result<Vec<Reply>> {
-        Ok(LineClient::connect(self.at.clients[0], ANSWER_WAIT)?.request_all(requests)?)
+    pub fn prepare(&self, requests: impl IntoIterator<Item = impl Into<String>>) -> anyhow::Result<Vec<Reply>> {
+        Ok(LineClient::connect(self.at.clients[0], ANSWER_WAIT)?.request_all(requests.into_iter().map(Into::into))?)
     }
 
     /// A connection from the attacker's address that does not wait for the other side. `receive_bytes` is the size of its receive

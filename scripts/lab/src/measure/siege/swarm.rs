@@ -21,9 +21,9 @@ pub enum Next {
 }
 
 /// The shape of a swarm.
-pub struct Swarm<'a> {
+pub struct Swarm {
     /// Connection `n` goes to address `n % at.len()`.
-    pub at: &'a [SocketAddr],
+    pub at: Vec<SocketAddr>,
     pub connections: usize,
     /// Whether answers are read.
     pub reads: bool,
@@ -60,20 +60,28 @@ pub fn once(line: &str) -> Rc<[u8]> {
 
 /// Connections to all replicas in turn, which read their answers.
 pub fn everywhere(raid: &mut Raid, connections: usize, next: impl FnMut(usize, u64) -> Next) -> anyhow::Result<()> {
-    let at = raid.at.clients.clone();
-    Swarm { at: &at, connections, reads: true }.attack(raid, next)
+    Swarm { at: raid.at.clients.clone(), connections, reads: true }.attack(raid, next)
 }
 
-/// Such connections, which log in first and then repeat `chunk` until the end.
-pub fn users(raid: &mut Raid, connections: usize, login: &str, chunk: &Rc<[u8]>) -> anyhow::Result<()> {
-    let login = once(login);
-    everywhere(raid, connections, |_, round| Next::Say(if round == 0 { login.clone() } else { chunk.clone() }))
+/// Such connections, which repeat one line until the end.
+pub fn flood(raid: &mut Raid, connections: usize, line: &str) -> anyhow::Result<()> {
+    let chunk = pipelined(line);
+    everywhere(raid, connections, |_, _| Next::Say(chunk.clone()))
 }
 
-impl Swarm<'_> {
-    /// Attacks until the time is over. `next` is asked with the number of the connection, and how often it was asked before.
+/// Such connections, which log in first. Then connection `n` repeats chunk `n % chunks.len()` until the end.
+pub fn users(raid: &mut Raid, connections: usize, login: &str, chunks: &[Rc<[u8]>]) -> anyhow::Result<()> {
+    everywhere(raid, connections, |n, round| {
+        Next::Say(if round == 0 { once(login) } else { chunks[n % chunks.len()].clone() })
+    })
+}
+
+impl Swarm {
+    /// Ends the preparations, and attacks until the time is over. `next` is asked with the number of the connection, and how often
+    /// it was asked before.
     /// A connection that the replica closes begins again.
     pub fn attack(&self, raid: &mut Raid, mut next: impl FnMut(usize, u64) -> Next) -> anyhow::Result<()> {
+        raid.begin()?;
         let epoll = epoll::create(epoll::CreateFlags::CLOEXEC)?;
         let mut connections = Vec::with_capacity(self.connections);
         while connections.len() < self.connections && raid.goes_on()? {

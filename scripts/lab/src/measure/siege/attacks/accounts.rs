@@ -1,6 +1,6 @@
 //! Attacks of users with accounts, whose requests are few and expensive, or are refused.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::Context;
 use drill::LineClient;
@@ -31,17 +31,13 @@ pub fn erase(raid: &mut Raid) -> anyhow::Result<()> {
     let sent = raid.prepare(["1|eraser".to_owned()].into_iter().chain(own))?;
     let mut ids: Vec<&str> = sent.iter().skip(1).filter_map(id_of).collect();
     ids.push("999999999");
-    let line = pipelined(&format!("8|{}", ids.join(",")));
-    raid.begin()?;
-    users(raid, 40, "2|eraser", &line)
+    users(raid, 40, "2|eraser", &[pipelined(&format!("8|{}", ids.join(",")))])
 }
 
 /// Long texts to an account that does not exist.
 pub fn refused_sends(raid: &mut Raid) -> anyhow::Result<()> {
-    raid.prepare(["1|shouter".to_owned()])?;
-    let line = pipelined(&format!("5|nobody|{}", "x".repeat(8_000)));
-    raid.begin()?;
-    users(raid, 40, "2|shouter", &line)
+    raid.prepare(["1|shouter"])?;
+    users(raid, 40, "2|shouter", &[pipelined(&format!("5|nobody|{}", "x".repeat(8_000)))])
 }
 
 /// A mailbox gets twice as much as its owner reads.
@@ -51,33 +47,25 @@ pub fn deliver(raid: &mut Raid) -> anyhow::Result<()> {
     let mut client = LineClient::connect(raid.at.clients[0], ANSWER_WAIT)?;
     client.request("1|sender")?;
     raid.begin()?;
-    let begun = Instant::now();
-    for n in 1.. {
+    let mut due = Duration::ZERO;
+    while raid.goes_on_at(due)? {
+        due += MAIL_INTERVAL;
         client.send_bytes(mail.as_bytes())?;
-        for _ in 0..MAIL_AT_ONCE {
-            client.reply()?;
-        }
-        drill::pass((begun + MAIL_INTERVAL * n).saturating_duration_since(Instant::now()));
-        if !raid.goes_on()? {
-            break;
-        }
+        (0..MAIL_AT_ONCE).try_for_each(|_| client.reply().map(drop))?;
     }
     Ok(())
 }
 
 /// Accepted messages, as many as the cluster takes.
 pub fn mail(raid: &mut Raid) -> anyhow::Result<()> {
-    raid.prepare(["1|sender".to_owned(), "1|sink".to_owned()])?;
-    let line = pipelined("5|sink|x");
-    raid.begin()?;
-    users(raid, 100, "2|sender", &line)
+    raid.prepare(["1|sender", "1|sink"])?;
+    users(raid, 100, "2|sender", &[pipelined("5|sink|x")])
 }
 
 /// The same from many accounts, for a cluster that shares its time among accounts.
 pub fn many_accounts(raid: &mut Raid) -> anyhow::Result<()> {
     raid.prepare((0..SENDERS).map(|n| format!("1|sender{n}")))?;
     let line = pipelined("5|sender0|x");
-    raid.begin()?;
     everywhere(raid, SENDERS, |n, round| {
         Next::Say(if round == 0 { once(&format!("2|sender{n}")) } else { line.clone() })
     })
@@ -87,26 +75,18 @@ pub fn many_accounts(raid: &mut Raid) -> anyhow::Result<()> {
 pub fn history(raid: &mut Raid) -> anyhow::Result<()> {
     let start = ["1|rare", "1|reader", "5|rare|once"].map(str::to_owned);
     raid.prepare(start.into_iter().chain((0..HISTORY_MESSAGES).map(|n| format!("5|reader|{n}"))))?;
-    let (rare, whole) = (pipelined("7|rare||1000"), pipelined("7|||1000"));
-    raid.begin()?;
-    everywhere(raid, 100, |n, round| {
-        let line = if n % 2 == 0 { &rare } else { &whole };
-        Next::Say(if round == 0 { once("2|reader") } else { line.clone() })
-    })
+    users(raid, 100, "2|reader", &["7|rare||1000", "7|||1000"].map(pipelined))
 }
 
 /// Acknowledgements of messages that do not exist yet.
 pub fn acks(raid: &mut Raid) -> anyhow::Result<()> {
-    raid.prepare(["1|acker".to_owned()])?;
-    let line = pipelined("9|9223372036854775807");
-    raid.begin()?;
-    users(raid, 100, "2|acker", &line)
+    raid.prepare(["1|acker"])?;
+    users(raid, 100, "2|acker", &[pipelined("9|9223372036854775807")])
 }
 
 /// Each request with a key of its own, of the greatest length.
 pub fn keys(raid: &mut Raid) -> anyhow::Result<()> {
-    raid.prepare(["1|smith".to_owned()])?;
-    raid.begin()?;
+    raid.prepare(["1|smith"])?;
     everywhere(raid, 40, |n, round| {
         let keyed = |key| format!("@{:0>64}|9|9223372036854775807\n", format!("{n}-{round}-{key}"));
         let lines = || (0..256).map(keyed).collect::<String>().into_bytes().into();
@@ -117,7 +97,7 @@ pub fn keys(raid: &mut Raid) -> anyhow::Result<()> {
 /// What an honest script does with `nc`: it sends all of its lines at once. No line may time out behind the others, and no
 /// message may go out under the account that spoke before.
 pub fn pipeline(raid: &mut Raid) -> anyhow::Result<()> {
-    raid.prepare(["1|boss".to_owned(), "1|taken".to_owned()])?;
+    raid.prepare(["1|boss", "1|taken"])?;
     let names = (0..PIPELINED_ACCOUNTS).map(|n| if n % 10 == 9 { "taken".to_owned() } else { format!("u{n}") });
     let lines: String = names.map(|name| format!("1|{name}|pw\n5|boss|I am {name}\n")).collect();
     raid.begin()?;
@@ -146,7 +126,6 @@ pub fn pipeline(raid: &mut Raid) -> anyhow::Result<()> {
 
 /// Accounts that are made, used and deleted without end.
 pub fn churn(raid: &mut Raid) -> anyhow::Result<()> {
-    raid.begin()?;
     everywhere(raid, 100, |n, round| {
         let life = |name| format!("create|{name}\nticket\nticket|end\nlogout\nlogin|{name}\nhelp\ndelete\n");
         let lives: String = (0..20).map(|at| life(format!("u{n}-{round}-{at}"))).collect();

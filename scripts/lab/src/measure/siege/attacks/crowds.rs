@@ -22,9 +22,7 @@ const LOOK_WAIT: Duration = Duration::from_secs(1);
 pub fn deaf(raid: &mut Raid) -> anyhow::Result<()> {
     raid.prepare((0..1_000).map(|n| format!("1|{n:0>60}")))?;
     let (lists, pings) = (pipelined("0|"), pipelined(&format!("12|{}", "x".repeat(8_000))));
-    raid.begin()?;
-    let at = raid.at.clients.clone();
-    Swarm { at: &at, connections: DEAF, reads: false }
+    Swarm { at: raid.at.clients.clone(), connections: DEAF, reads: false }
         .attack(raid, |_, round| Next::Say(if round == 0 { lists.clone() } else { pings.clone() }))
 }
 
@@ -32,7 +30,6 @@ pub fn deaf(raid: &mut Raid) -> anyhow::Result<()> {
 pub fn who(raid: &mut Raid) -> anyhow::Result<()> {
     raid.prepare((0..SESSIONS).map(|n| format!("1|{n:0>60}")))?;
     let line = pipelined("10|.{9}$");
-    raid.begin()?;
     everywhere(raid, SESSIONS, |n, round| match round {
         0 => Next::Say(once(&format!("2|{n:0>60}"))),
         _ if n < 30 => Next::Say(line.clone()),
@@ -42,11 +39,10 @@ pub fn who(raid: &mut Raid) -> anyhow::Result<()> {
 
 /// One account has many sessions at one follower, and is written to from the leader.
 pub fn fanout(raid: &mut Raid) -> anyhow::Result<()> {
-    raid.prepare(["1|crowd".to_owned()])?;
+    raid.prepare(["1|crowd"])?;
     let (login, line) = (once("2|crowd"), pipelined("5|crowd|x"));
-    raid.begin()?;
     let at: Vec<_> = (0..SESSIONS).map(|n| raid.at.clients[usize::from(n >= 3)]).collect();
-    Swarm { at: &at, connections: SESSIONS, reads: true }.attack(raid, |n, round| match round {
+    Swarm { at, connections: SESSIONS, reads: true }.attack(raid, |n, round| match round {
         0 => Next::Say(login.clone()),
         _ if n < 3 => Next::Say(line.clone()),
         _ => Next::Wait,

@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 
 use super::super::raid::{Raid, id_of};
-use super::super::swarm::{Next, everywhere, once, pipelined};
+use super::super::swarm::{Next, everywhere, once, pipelined, users};
 
 /// Members of a large room. All are online.
 const MEMBERS: usize = 1_000;
@@ -29,9 +29,7 @@ pub fn mentions(raid: &mut Raid) -> anyhow::Result<()> {
         format!("send|#big|{signs}"),
         format!("send|#big|{all}"),
     ];
-    let lines = lines.map(|line| pipelined(&line));
-    raid.begin()?;
-    everywhere(raid, 40, |n, round| Next::Say(if round == 0 { once("login|eve") } else { lines[n % 4].clone() }))
+    users(raid, 40, "login|eve", &lines.map(|line| pipelined(&line)))
 }
 
 /// Long corrections that a thousand members are told of, while they all react to that message, and some read it.
@@ -40,7 +38,6 @@ pub fn reactions(raid: &mut Raid) -> anyhow::Result<()> {
     let edits = pipelined(&["x", "y"].map(|text| format!("edit|{id}|{}", text.repeat(8_000))).join("\n"));
     let kinds: String = (0..KINDS).map(|kind| format!("react|{id}|{kind}\n")).collect();
     let (reacts, reads) = (once(&(kinds + &format!("unreact|{id}|0\nunsend|{id}"))), pipelined("history|#big"));
-    raid.begin()?;
     everywhere(raid, MEMBERS + 60, |n, round| {
         Next::Say(match (n.checked_sub(MEMBERS), round) {
             (None, 0) => once(&format!("login|m{n}")),
@@ -58,7 +55,6 @@ pub fn find(raid: &mut Raid) -> anyhow::Result<()> {
     let sent = raid.prepare(["create|seeker".to_owned()].into_iter().chain(sends))?;
     let ids: Vec<&str> = sent.iter().skip(1).filter_map(id_of).collect();
     let searches = ["find|q*", "find|nothing", "find|\"елка елка\"", "find|елка"].map(pipelined);
-    raid.begin()?;
     everywhere(raid, 100, |n, round| match round {
         0 => Next::Say(once("login|seeker")),
         _ if n < 12 => Next::Say(once(&format!("edit|{}|{round} {text}", ids[fastrand::usize(..ids.len())]))),
@@ -77,7 +73,6 @@ pub fn chats(raid: &mut Raid) -> anyhow::Result<()> {
         let choices = "notify|#r2|all\nnotify|#r2|default\nblock|caller\nunblock|caller";
         pipelined(&format!("join|#own{n}\nset|#own{n}|topic|x\nleave|#own{n}\njoin|#own{n}\nend|#own{n}\n{choices}"))
     };
-    raid.begin()?;
     everywhere(raid, 90, |n, round| match round {
         0 => Next::Say(once("login|hoarder")),
         _ if n % 2 == 0 => Next::Say(reads.clone()),
@@ -87,7 +82,7 @@ pub fn chats(raid: &mut Raid) -> anyhow::Result<()> {
 
 /// Accounts with all the subscriptions that they can have, and unread mentions in many rooms. Others subscribe without end.
 pub fn push(raid: &mut Raid) -> anyhow::Result<()> {
-    let key = raid.prepare(["create|caller", "push"].map(str::to_owned))?.pop().context("an answer")?;
+    let key = raid.prepare(["create|caller", "push"])?.pop().context("an answer")?;
     // The cluster's key is a point of the curve, too.
     let keys = format!("{}|{}", key.last.rsplit('|').next().unwrap_or_default(), "A".repeat(22));
     let service = raid.at.push_service;
@@ -99,7 +94,6 @@ pub fn push(raid: &mut Raid) -> anyhow::Result<()> {
     }
     raid.prepare(["login|caller".to_owned()].into_iter().chain(joins()))?;
     let calls = once(&(0..ROOMS).map(|n| format!("send|#r{n}|@all")).collect::<Vec<_>>().join("\n"));
-    raid.begin()?;
     everywhere(raid, 90, |n, round| {
         Next::Say(match (n < 3, round) {
             (true, 0) => once("login|caller"),

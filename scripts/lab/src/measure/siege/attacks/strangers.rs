@@ -1,10 +1,10 @@
 //! Attacks that need no account.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::super::probes;
 use super::super::raid::Raid;
-use super::super::swarm::{Next, Swarm, everywhere, once, pipelined};
+use super::super::swarm::{Next, Swarm, everywhere, flood, once, pipelined};
 
 /// Accounts for a regex to look at.
 const ACCOUNTS: usize = 5_000;
@@ -21,9 +21,7 @@ pub fn nothing(raid: &mut Raid) -> anyhow::Result<()> {
 
 /// Each line takes long to compile.
 pub fn regex(raid: &mut Raid) -> anyhow::Result<()> {
-    let line = pipelined(&format!("0|(?i){}", r"[\w\W]".repeat(1_300)));
-    raid.begin()?;
-    everywhere(raid, 6, |_, _| Next::Say(line.clone()))
+    flood(raid, 6, &format!("0|(?i){}", r"[\w\W]".repeat(1_300)))
 }
 
 /// Each line is short, compiles soon, and takes seconds to match: an automaton has a new state for nearly each letter of a
@@ -32,25 +30,19 @@ pub fn slow_regex(raid: &mut Raid) -> anyhow::Result<()> {
     let mut random = fastrand::Rng::with_seed(1);
     let mut name = || (0..64).map(|_| if random.bool() { '1' } else { '0' }).collect::<String>();
     raid.prepare((0..ACCOUNTS).map(|_| format!("1|{}", name())))?;
-    let line = pipelined("0|(.{1,90}[^0]){9}[^01]");
-    raid.begin()?;
-    everywhere(raid, 6, |_, _| Next::Say(line.clone()))
+    flood(raid, 6, "0|(.{1,90}[^0]){9}[^01]")
 }
 
 /// At the leader alone.
 pub fn pings(raid: &mut Raid) -> anyhow::Result<()> {
     let line = pipelined("12|");
-    raid.begin()?;
-    let leader = [raid.at.clients[0]];
-    Swarm { at: &leader, connections: 300, reads: true }.attack(raid, |_, _| Next::Say(line.clone()))
+    Swarm { at: vec![raid.at.clients[0]], connections: 300, reads: true }.attack(raid, |_, _| Next::Say(line.clone()))
 }
 
 /// Accounts with passwords, and wrong passwords for them.
 pub fn passwords(raid: &mut Raid) -> anyhow::Result<()> {
     probes::invite(raid)?;
-    raid.begin()?;
-    let leader = [raid.at.clients[0]];
-    Swarm { at: &leader, connections: 200, reads: true }.attack(raid, |n, round| {
+    Swarm { at: vec![raid.at.clients[0]], connections: 200, reads: true }.attack(raid, |n, round| {
         let tries: String = (0..5).map(|guess| format!("2|thief{n}-{round}|guess {guess}\n")).collect();
         Next::Say(format!("1|thief{n}-{round}|secret\n{tries}").into_bytes().into())
     })
@@ -59,13 +51,9 @@ pub fn passwords(raid: &mut Raid) -> anyhow::Result<()> {
 /// Connections to the ports between replicas that say nothing.
 pub fn internal(raid: &mut Raid) -> anyhow::Result<()> {
     raid.begin()?;
-    let begun = Instant::now();
-    let interval = Duration::from_secs(1) / DIALS_PER_SECOND;
-    for n in 0.. {
-        drill::pass((begun + interval * n).saturating_duration_since(Instant::now()));
-        if !raid.goes_on()? {
-            break;
-        }
+    let mut due = Duration::ZERO;
+    while raid.goes_on_at(due)? {
+        due += Duration::from_secs(1) / DIALS_PER_SECOND;
         for &port in &raid.at.internal {
             raid.held.push(raid.dial(port, None)?);
         }
@@ -79,21 +67,16 @@ pub fn internal(raid: &mut Raid) -> anyhow::Result<()> {
 
 /// The shortest lines that are refused: each is answered with forty times its bytes.
 pub fn garbage(raid: &mut Raid) -> anyhow::Result<()> {
-    let line = pipelined("x");
-    raid.begin()?;
-    everywhere(raid, 100, |_, _| Next::Say(line.clone()))
+    flood(raid, 100, "x")
 }
 
 /// As pings, with longer answers.
 pub fn status(raid: &mut Raid) -> anyhow::Result<()> {
-    let line = pipelined("11|");
-    raid.begin()?;
-    everywhere(raid, 300, |_, _| Next::Say(line.clone()))
+    flood(raid, 300, "11|")
 }
 
 /// Connections that ask once and leave.
 pub fn connects(raid: &mut Raid) -> anyhow::Result<()> {
     let line = once("12|");
-    raid.begin()?;
     everywhere(raid, 500, |_, round| if round == 0 { Next::Say(line.clone()) } else { Next::Leave })
 }

@@ -21,7 +21,7 @@ const UPLOAD: &str = "POST /users/eve?file=a";
 
 /// Uploads of one account that send a byte a second.
 pub fn slow_uploads(raid: &mut Raid) -> anyhow::Result<()> {
-    raid.prepare(["create|eve".to_owned()])?;
+    raid.prepare(["create|eve"])?;
     let head = http::head(UPLOAD, "eve", FILE_BYTES) + "\r\n";
     raid.begin()?;
     while raid.goes_on()? {
@@ -41,19 +41,17 @@ pub fn slow_uploads(raid: &mut Raid) -> anyhow::Result<()> {
 
 /// Asks for a long file, and never reads it.
 pub fn downloads(raid: &mut Raid) -> anyhow::Result<()> {
-    raid.prepare(["create|eve".to_owned()])?;
+    raid.prepare(["create|eve"])?;
     let sent = http::ask(raid.at.web[0], UPLOAD, "eve", &vec![7; FILE_BYTES], ANSWER_WAIT)?;
     let id = sent.split('|').nth(3).context("the message has an id")?;
     let request: Rc<[u8]> = http::request(&format!("GET /files/{id}"), "eve", b"").into();
-    raid.begin()?;
-    let at = raid.at.web.clone();
-    Swarm { at: &at, connections: DOWNLOADS, reads: false }
+    Swarm { at: raid.at.web.clone(), connections: DOWNLOADS, reads: false }
         .attack(raid, |_, round| if round == 0 { Next::Say(request.clone()) } else { Next::Wait })
 }
 
 /// The longest bodies, with as many alerts, labels, blocks or mentions as fit.
 pub fn alerts(raid: &mut Raid) -> anyhow::Result<()> {
-    raid.prepare(["create|eve".to_owned()])?;
+    raid.prepare(["create|eve"])?;
     let many = |bytes: usize, one: &dyn Fn(usize) -> String| {
         (0..bytes / (one(99_999).len() + 1)).map(one).collect::<Vec<_>>().join(",")
     };
@@ -69,7 +67,6 @@ pub fn alerts(raid: &mut Raid) -> anyhow::Result<()> {
     ];
     let requests: [Rc<[u8]>; 4] =
         requests.map(|(form, body)| http::request(&format!("POST /users/eve{form}"), "eve", body.as_bytes()).into());
-    raid.begin()?;
-    let at = raid.at.web.clone();
-    Swarm { at: &at, connections: 160, reads: true }.attack(raid, |n, _| Next::Say(requests[n % 4].clone()))
+    Swarm { at: raid.at.web.clone(), connections: 160, reads: true }
+        .attack(raid, |n, _| Next::Say(requests[n % 4].clone()))
 }
