@@ -4,7 +4,6 @@
 //! do it. The config adds two files: `tls.ca` with other authorities, and `tls.cert`. So on a replica's host, a certificate without an
 //! authority needs no setting.
 
-use std::fmt::Write as _;
 use std::path::Path;
 use std::sync::Arc;
 use std::{env, fs, io};
@@ -89,7 +88,7 @@ fn system_authorities() -> Result<Vec<CertificateDer<'static>>, Failure> {
 /// Those in a PEM file, of which there must be one.
 fn certificates(path: &Path) -> io::Result<Vec<CertificateDer<'static>>> {
     let pem = config::read_pem(path)?;
-    // One that nobody can read makes the others no worse.
+    // An unreadable certificate is skipped.
     let found: Vec<_> = CertificateDer::pem_slice_iter(&pem).flatten().collect();
     if found.is_empty() {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "there is no certificate in PEM in it"));
@@ -172,37 +171,34 @@ fn explained(error: io::Error, host: &str) -> io::Error {
 
 fn refusal(why: &CertificateError, host: &str) -> String {
     let date = |time: &UnixTime| Millis(time.as_secs().saturating_mul(1000));
-    let mut text = "its certificate ".to_owned();
     // `openssl req -x509` makes certificates that claim to be authorities. For these, the error has no variant.
     let has_no_variant = why.to_string().contains("CaUsedAsEndEntity");
-    let written = match why {
+    let flaw = match why {
         _ if has_no_variant || matches!(why, CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
-            write!(
-                text,
+            format!(
                 "is not trusted; if it is the right one, name a file with it, or with the authority that signed it, in `tls.ca` of the \
              config or in {FILE_VARIABLE}"
             )
         }
         CertificateError::ExpiredContext { not_after, .. } => {
-            write!(text, "has expired, at {}; it must be renewed there", date(not_after))
+            format!("has expired, at {}; it must be renewed there", date(not_after))
         }
         CertificateError::NotValidYetContext { not_before, .. } => {
-            write!(text, "is valid only from {} on; is the clock of this machine right?", date(not_before))
+            format!("is valid only from {} on; is the clock of this machine right?", date(not_before))
         }
         CertificateError::NotValidForNameContext { presented, .. } if presented.is_empty() => {
-            write!(text, "has no `subjectAltName`, which must name {host}")
+            format!("has no `subjectAltName`, which must name {host}")
         }
         CertificateError::NotValidForNameContext { presented, .. } => {
             // `DnsName("chat.example")`, `IpAddress(10.0.0.1)`
             let name =
                 |of: &String| of.split(['(', ')']).nth(1).unwrap_or(of).trim_matches('"').escape_debug().to_string();
             let names: Vec<_> = presented.iter().map(name).collect();
-            write!(text, "is for {}, and not for {host}; connect to a name that it has", names.join(", "))
+            format!("is for {}, and not for {host}; connect to a name that it has", names.join(", "))
         }
-        other => write!(text, "is refused: {other}"),
+        other => format!("is refused: {other}"),
     };
-    written.expect("a String takes any text");
-    text
+    format!("its certificate {flaw}")
 }
 
 #[cfg(test)]

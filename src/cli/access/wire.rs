@@ -60,11 +60,13 @@ impl Greeted {
         .await
     }
 
-    /// Whether the replica serves reads. One that does has just asked a majority, and applied all that was acknowledged before.
-    pub(crate) async fn reads(&mut self) -> io::Result<bool> {
+    /// Connects in plain text, if the replica serves reads. One that does has just asked a majority, and applied all that was
+    /// acknowledged before.
+    pub(crate) async fn serving(address: &str) -> Option<Self> {
+        let mut greeted = Self::open(address, None).await.ok()?;
         // It matches no name.
-        let answer = self.ask("list|^$").await?;
-        Ok(answer.last().is_some_and(|line| line.starts_with("ok|")))
+        let answer = greeted.ask("list|^$").await.ok()?;
+        answer.last()?.starts_with("ok|").then_some(greeted)
     }
 
     async fn line(&mut self) -> io::Result<String> {

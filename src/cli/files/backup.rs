@@ -62,7 +62,7 @@ pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
     }
     let patience = if serves { FETCHED_WITHIN } else { Duration::ZERO };
     let (Backup { last, applied, bytes, files, .. }, missing) =
-        storage::backup(&dir, &args.to, patience, &mut Copying::default().told())?;
+        storage::backup(&dir, &args.to, patience, &mut copy_progress())?;
     if !missing.is_empty() {
         output::tell(&without(&missing));
     }
@@ -93,25 +93,16 @@ fn without(missing: &[Missing]) -> String {
     )
 }
 
-/// How much of the files of messages is copied.
-#[derive(Default)]
-struct Copying(Option<ProgressLine>);
-
-impl Copying {
-    fn told(mut self) -> impl FnMut(u64, u64) {
-        move |done, all| {
-            self.0.get_or_insert_with(|| ProgressLine::of("copying files", all >> 20, "MiB")).at(done >> 20)
-        }
-    }
+/// Shows how much of the files of messages is copied.
+fn copy_progress() -> impl FnMut(u64, u64) {
+    let mut line = None;
+    move |done, all| line.get_or_insert_with(|| ProgressLine::of("copying files", all >> 20, "MiB")).at(done >> 20)
 }
 
 /// Whether the replica has applied everything that was acknowledged before.
 async fn is_current(config: &Config, id: u16) -> bool {
     let Some(replica) = config.replica(id) else { return false };
-    match Greeted::open(&replica.client_address(), None).await {
-        Ok(mut conversation) => conversation.reads().await.unwrap_or(false),
-        Err(_) => false,
-    }
+    Greeted::serving(&replica.client_address()).await.is_some()
 }
 
 /// Restores a backup.
@@ -119,7 +110,7 @@ pub fn restore(args: &RestoreArgs, config: &Path) -> Result<(), Failure> {
     let config = load(config, &args.data)?;
     let (id, dir) = (args.id, config.replica_dir(args.id));
     let (Backup { cluster, replica, last, .. }, lost) =
-        { storage::restore(&args.from, &dir, ReplicaId(id), &mut Copying::default().told())? };
+        storage::restore(&args.from, &dir, ReplicaId(id), &mut copy_progress())?;
     if let Some(first) = lost.first() {
         output::tell(&format!(
             "{} files of messages are missing or damaged in the backup, such as files/{first}: their messages are restored without them",

@@ -148,9 +148,7 @@ async fn ask(config: &Config, id: u16, held: &OwnFiles) -> Result<String, String
 
 /// The report of a replica that serves.
 async fn report_of_server(address: String) -> Option<Report> {
-    let mut conversation = Greeted::open(&address, None).await.ok()?;
-    let serves = conversation.reads().await.ok()?;
-    status::ask(&mut conversation).await.ok().filter(|_| serves)
+    status::ask(&mut Greeted::serving(&address).await?).await.ok()
 }
 
 /// The pure half of [`ask`]. `best`: the report of the newest term, of the replicas that have answered a read.
@@ -160,8 +158,7 @@ fn judge(id: u16, held: &OwnFiles, best: Option<Report>) -> Result<String, Strin
                     copy of something"
             .to_owned());
     };
-    if held.cluster.as_ref().is_some_and(|own| *own != report.cluster) {
-        let own = held.cluster.as_deref().unwrap_or_default();
+    if let Some(own) = held.cluster.as_ref().filter(|own| **own != report.cluster) {
         return Err(format!("the others are cluster {}, this replica's files are of cluster {own}", report.cluster));
     }
     let Some(leader) = report.leader.filter(|leader| *leader != u64::from(id)) else {
