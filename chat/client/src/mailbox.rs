@@ -43,7 +43,7 @@ struct Handed {
     owner: Arc<str>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Inbox {
     /// Shown, and not known to be acknowledged.
     handed: BTreeMap<MessageId, Handed>,
@@ -62,19 +62,6 @@ pub(crate) struct Inbox {
 }
 
 impl Inbox {
-    pub(crate) fn new() -> Inbox {
-        Inbox {
-            handed: BTreeMap::new(),
-            places: 0,
-            received: 0,
-            done_to: 0,
-            era: 0,
-            owner: Arc::from(""),
-            catch_up: CatchUp::Done,
-            ack: None,
-        }
-    }
-
     /// There is another connection or account: earlier messages can no longer be acknowledged.
     pub(crate) fn new_era(&mut self, owner: &str) {
         self.era += 1;
@@ -216,7 +203,7 @@ mod tests {
 
     #[test]
     fn a_short_page_ends_the_catch_up_with_the_pushes_in_order() {
-        let mut mailbox = Inbox::new();
+        let mut mailbox = Inbox::default();
         mailbox.hand_out(MessageId(4));
         mailbox.new_era("");
         mailbox.catch_up = CatchUp::Asked([6, 12, 4, 6].map(message).to_vec());
@@ -226,7 +213,7 @@ mod tests {
 
     #[test]
     fn a_full_page_leaves_the_pushes_to_the_next() {
-        let mut mailbox = Inbox::new();
+        let mut mailbox = Inbox::default();
         let page: Vec<Message> = [900, 901].into_iter().chain(1..=PAGE_MESSAGES).map(message).collect();
         mailbox.catch_up = CatchUp::Asked(page);
         assert_eq!(ids(&mailbox.page(PAGE_MESSAGES)), (1..=PAGE_MESSAGES).collect::<Vec<_>>());

@@ -125,17 +125,12 @@ impl RequestKind {
     }
 }
 
-fn split_key(line: &str) -> (Option<&str>, &str) {
-    match line.strip_prefix('@').and_then(|keyed| keyed.split_once('|')) {
-        Some((key, rest)) => (Some(key), rest),
-        None => (None, line),
-    }
-}
-
 /// The key and the kind of a line.
 pub(crate) fn read(line: &str) -> (Option<&str>, RequestKind) {
-    let (key, rest) = split_key(line);
-    (key, RequestKind::parse(rest))
+    match line.strip_prefix('@').and_then(|keyed| keyed.split_once('|')) {
+        Some((key, rest)) => (Some(key), RequestKind::parse(rest)),
+        None => (None, RequestKind::parse(line)),
+    }
 }
 
 #[cfg(test)]

@@ -171,7 +171,7 @@ impl ClientSession {
             slots: VecDeque::new(),
             first: 0,
             flights: VecDeque::new(),
-            mailbox: Inbox::new(),
+            mailbox: Inbox::default(),
             chats: Chats::default(),
             paused: false,
             careful: false,

@@ -51,15 +51,10 @@ impl RequestSlot {
     pub(super) fn new(line: &[u8], make_key: impl FnOnce() -> String) -> RequestSlot {
         let text = String::from_utf8_lossy(line);
         let (key, kind) = request::read(&text);
-        let key_is_ours = key.is_none() && kind.takes_key();
-        let key = if key_is_ours { Some(make_key()) } else { key.map(str::to_owned) };
-        let mut sent = Vec::with_capacity(line.len());
-        if let (true, Some(key)) = (key_is_ours, &key) {
-            sent.extend_from_slice(format!("@{key}|").as_bytes());
-        }
-        sent.extend_from_slice(line);
+        let own_key = (key.is_none() && kind.takes_key()).then(make_key);
+        let prefix = own_key.as_ref().map_or(String::new(), |key| format!("@{key}|"));
         RequestSlot {
-            line: sent,
+            line: [prefix.as_bytes(), line].concat(),
             kind,
             state: SlotState::Waiting,
             maybe_done: false,
@@ -69,8 +64,8 @@ impl RequestSlot {
             begun_at: None,
             received_before: 0,
             refusal: None,
-            key,
-            key_is_ours,
+            key_is_ours: own_key.is_some(),
+            key: own_key.or(key.map(str::to_owned)),
         }
     }
 
