@@ -119,7 +119,7 @@ pub fn last_follower(cluster: &Cluster, leader: u16) -> u16 {
 
 /// A writer through these replicas, in this order.
 pub fn writer(cluster: &Cluster, account: &str, to: &str, through: &[u16]) -> KeyedWriter {
-    KeyedWriter::new(account, to, through.iter().map(|&id| cluster.address(id)).collect())
+    KeyedWriter::new(account, to, cluster.addresses(through))
 }
 
 /// Runs the program with the cluster's config.

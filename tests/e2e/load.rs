@@ -42,7 +42,7 @@ impl Story {
     /// So many more, through these replicas.
     #[track_caller]
     pub fn goes_on(&mut self, cluster: &Cluster, through: &[u16], count: usize) {
-        self.writer.redirect(through.iter().map(|&id| cluster.address(id)).collect());
+        self.writer.redirect(cluster.addresses(through));
         for _ in 0..count {
             let n = self.told.len();
             let text = format!("message {n}");
@@ -89,7 +89,7 @@ impl Crew {
             drop(Person::new(cluster, 1, name));
             (name.to_owned(), Load::start(writer(cluster, name, "reader", route), AT_ONCE, 0))
         };
-        let all = cluster.ids().into_iter().map(|id| cluster.address(id)).collect();
+        let all = cluster.addresses(&cluster.ids());
         Self { writers: routes.iter().map(begin).collect(), reader: Reader::start("reader", all) }
     }
 

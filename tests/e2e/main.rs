@@ -34,6 +34,7 @@ mod released;
 mod robustness;
 mod rolling;
 mod rooms;
+mod scripted;
 mod secrets;
 mod slow_disks;
 mod slow_readers;

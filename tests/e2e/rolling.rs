@@ -10,11 +10,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicUsize, Ordering};
 use std::thread::{self, JoinHandle};
 
-use drill::{Cluster, ClusterOptions, Host, LineClient, wait_until};
+use drill::{Cluster, ClusterOptions, LineClient, wait_until};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::harness::{PATIENCE, binary, last_follower, said, together};
 use crate::load::Crew;
+use crate::scripted::start_behind;
 
 /// Runs a replica, and starts it again whenever it ends. Once this script is killed, the replica's standard input ends, and so it
 /// ends, too.
@@ -52,18 +53,9 @@ impl Supervised {
     /// With this further line in the config.
     fn start(extra: &str) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let script = |name: &str, text: &str| {
-            let path = folder.path().join(name);
-            fs::write(&path, text).expect("written");
-            path.display().to_string()
-        };
-        script("restart", RESTART);
-        let replica = script("replica", SUPERVISE);
-        let enter = |id: u16| vec!["sh".to_owned(), replica.clone(), id.to_string()];
-        let hosts: Vec<Host> =
-            Host::loopback(3).into_iter().zip(1..).map(|(host, id)| Host { enter: enter(id), ..host }).collect();
+        fs::write(folder.path().join("restart"), RESTART).expect("written");
         let options = ClusterOptions { replicas: 3, extra: extra.to_owned() };
-        let cluster = Cluster::start_on(binary(), &options, &hosts, |_| Ok(())).expect("a fresh cluster");
+        let cluster = start_behind(&folder.path().join("replica"), SUPERVISE, binary(), &options, |_| {});
         Self { cluster, folder }
     }
 

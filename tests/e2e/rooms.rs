@@ -76,7 +76,7 @@ fn five_leaders_die_while_two_speak_and_all_hear_every_line_once_in_order() {
     }
     // Those with low ids lead most often: so most listeners keep their connection.
     let listeners = [("ann", [3, 4, 5]), ("bob", [4, 5, 3]), ("cyd", [5, 3, 4])].map(|(account, route)| {
-        let addresses = route.map(|id| cluster.address(id)).to_vec();
+        let addresses = cluster.addresses(&route);
         let listener = Listener { account, heard: Vec::new() };
         thread::spawn(move || listener.listen(addresses))
     });

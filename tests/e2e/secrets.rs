@@ -5,11 +5,12 @@ use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
-use drill::{Cluster, ClusterOptions, Host, wait_until};
+use drill::{Cluster, ClusterOptions, wait_until};
 
 use crate::harness::{PATIENCE, binary, says, together};
 use crate::load::Crew;
 use crate::released::PROGRAM;
+use crate::scripted::Installed;
 
 const PLAIN: &str = "0123456789abcdef0123456789abcdef\n";
 const WITH_MARK: &str = "\u{feff}0123456789abcdef0123456789abcdef\r\n";
@@ -55,38 +56,18 @@ fn a_cluster_whose_secret_has_white_space_is_upgraded_one_replica_at_a_time() {
 }
 
 fn upgrade(released: &Path, secret: &str, order: [u16; 3]) {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    // It runs this build for a replica with a mark, else the release.
-    let script = folder.path().join("start");
-    let text = format!(
-        "#!/bin/sh\nmark=$0.$1; shift\n[ -e \"$mark\" ] || exec \"$@\"\nshift\nexec {} \"$@\"\n",
-        binary().display()
-    );
-    fs::write(&script, text).expect("written");
-    fs::set_permissions(&script, fs::Permissions::from_mode(0o700)).expect("our own");
-    let enter = |id: u16| vec![script.display().to_string(), id.to_string()];
-    let hosts: Vec<Host> =
-        Host::loopback(3).into_iter().zip(1..).map(|(host, id)| Host { enter: enter(id), ..host }).collect();
-    let prepare = |cluster: &Cluster| {
-        save(cluster, secret);
-        Ok(())
-    };
-    let mut cluster = Cluster::start_on(released, &options(), &hosts, prepare).expect("a fresh cluster");
-    let crew = Crew::start(&cluster, &[("writer", &[3, 2, 1])]);
+    let this_build = format!("exec {} \"$@\"", binary().display());
+    let mut installed = Installed::start(released, &this_build, &options(), |cluster| save(cluster, secret));
+    let crew = Crew::start(&installed.cluster, &[("writer", &[3, 2, 1])]);
     for id in order {
-        assert_eq!(cluster.terminate(id).expect("it ran").code(), Some(0));
-        fs::write(script.with_extension(id.to_string()), "").expect("the folder is ours");
-        cluster.restart(id).expect("it starts");
-        cluster.await_whole().expect("it votes again");
+        installed.install(id, true);
         crew.gets_on();
-        says(&cluster, 0, &["room", "list"]);
+        says(&installed.cluster, 0, &["room", "list"]);
     }
     // Then the file can be corrected, host by host.
-    save(&cluster, PLAIN);
+    save(&installed.cluster, PLAIN);
     for id in order {
-        assert_eq!(cluster.terminate(id).expect("it ran").code(), Some(0));
-        cluster.restart(id).expect("it starts");
-        cluster.await_whole().expect("it votes again");
+        installed.install(id, true);
         crew.gets_on();
     }
     crew.finish();

@@ -6,11 +6,9 @@
 //! Holds: A new release can be installed on one replica at a time.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::PathBuf;
 
 use chat::Command;
-use drill::{Cluster, ClusterOptions, Host, wait_until};
+use drill::{Cluster, ClusterOptions, wait_until};
 use plainsong::consensus::Format;
 use plainsong::machine::Formats;
 use plainsong::machine::formats::FormatStep;
@@ -19,6 +17,7 @@ use rusqlite::Connection;
 use crate::harness::{EXIT_CONFIG, PATIENCE, binary, together};
 use crate::load::Crew;
 use crate::person::Person;
+use crate::scripted::Installed;
 
 const NEWS: FormatStep =
     FormatStep { tables: "CREATE TABLE news (id INTEGER PRIMARY KEY, text TEXT NOT NULL) STRICT;" };
@@ -47,56 +46,19 @@ fn a_later_release() {
     std::process::exit(exit as i32);
 }
 
-/// Three replicas, each behind the script that chooses its release.
-struct Installed {
-    cluster: Cluster,
-    script: PathBuf,
-    _folder: tempfile::TempDir,
-}
-
-impl Installed {
-    fn start() -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let script = folder.path().join("start");
-        let this = std::env::current_exe().expect("this program");
-        let text = format!(
-            "#!/bin/sh\nid=$1; shift\n[ -e \"$0.$id\" ] || exec \"$@\"\nshift\n{ARGUMENTS}=\"$*\" exec {} \
-             --exact upgrades::a_later_release --ignored --nocapture\n",
-            this.display()
-        );
-        fs::write(&script, text).expect("written");
-        fs::set_permissions(&script, fs::Permissions::from_mode(0o700)).expect("it is ours");
-        let enter = |id: u16| vec![script.display().to_string(), id.to_string()];
-        let hosts: Vec<Host> =
-            Host::loopback(3).into_iter().zip(1..).map(|(host, id)| Host { enter: enter(id), ..host }).collect();
-        let options = ClusterOptions { replicas: 3, ..ClusterOptions::default() };
-        let cluster = Cluster::start_on(binary(), &options, &hosts, |_| Ok(())).expect("a fresh cluster");
-        Self { cluster, script, _folder: folder }
-    }
-
-    fn choose(&self, id: u16, is_later: bool) {
-        let mark = self.script.with_extension(id.to_string());
-        if is_later { fs::write(mark, "") } else { fs::remove_file(mark) }.expect("the folder is ours");
-    }
-
-    /// Stops a replica, and starts it with the other release.
-    fn install(&mut self, id: u16, is_later: bool) {
-        assert_eq!(self.cluster.terminate(id).expect("it ran").code(), Some(0));
-        self.choose(id, is_later);
-        self.cluster.restart(id).expect("it starts");
-        self.cluster.await_whole().expect("it votes again");
-    }
-
-    fn has_new_table(&self, id: u16) -> bool {
-        let conn = Connection::open(self.cluster.data_dir(id).join("state.db")).expect("the state's file");
-        conn.table_exists(None, "news").expect("it reads")
-    }
+fn has_new_table(cluster: &Cluster, id: u16) -> bool {
+    let conn = Connection::open(cluster.data_dir(id).join("state.db")).expect("the state's file");
+    conn.table_exists(None, "news").expect("it reads")
 }
 
 #[test]
 fn a_later_release_comes_and_goes_one_replica_at_a_time_until_it_is_used_and_then_stays() {
     let _turn = together();
-    let mut installed = Installed::start();
+    let this = std::env::current_exe().expect("this program");
+    let later =
+        format!("{ARGUMENTS}=\"$*\" exec {} --exact upgrades::a_later_release --ignored --nocapture", this.display());
+    let options = ClusterOptions { replicas: 3, ..ClusterOptions::default() };
+    let mut installed = Installed::start(binary(), &later, &options, |_| {});
     let crew = Crew::start(&installed.cluster, &[("writer", &[3, 2, 1])]);
     upgrade(&mut installed, &crew);
     crew.finish();
@@ -118,7 +80,7 @@ fn upgrade(installed: &mut Installed, crew: &Crew) {
         installed.install(id, true);
         crew.gets_on();
     }
-    assert!(!(1..=3).any(|id| installed.has_new_table(id)), "it comes with the first use");
+    assert!(!(1..=3).any(|id| has_new_table(&installed.cluster, id)), "it comes with the first use");
     let (mut ann, _) = Person::back(&installed.cluster, 2, "ann");
     let erased = wait_until("the first use is allowed", PATIENCE, || match ann.asks(&format!("8|{first}")) {
         answer if answer.starts_with("retry|UPGRADING|") => None,
@@ -128,7 +90,7 @@ fn upgrade(installed: &mut Installed, crew: &Crew) {
     crew.gets_on();
     // From now on the release before is refused, and the data is as it was.
     installed.cluster.terminate(3).expect("it ran");
-    let grown = || (1..=3).all(|id| installed.has_new_table(id)).then_some(());
+    let grown = || (1..=3).all(|id| has_new_table(&installed.cluster, id)).then_some(());
     wait_until("all states have the new table", PATIENCE, grown).expect("they have applied its first use");
     installed.choose(3, false);
     installed.cluster.spawn(3).expect("it is run");
