@@ -11,7 +11,7 @@
 //! A cluster that is new has no previous release: its founding record allows what all founders read.
 //!
 //! # To add a kind of entry
-//! 1. Add a [`FormatStep`] to `STEPS`, with the tables that it needs.
+//! 1. Add the SQL for its tables to `STEPS`.
 //! 2. Let `needs` return the new number for the new command. Until the step is allowed, such a request is refused.
 //!
 //! A step can also change the rules for requests that exist already: they ask for [`chat::Storage::steps`]. Then `wants`
@@ -37,18 +37,12 @@ use chat::{AccountChange, Change, Command, Context, MessageChange, RoomChange, R
 
 use crate::consensus::Format;
 
-/// What one step adds to the formats.
-#[derive(Clone, Copy, Debug)]
-pub struct FormatStep {
-    /// SQL that adds its tables to `state.db`. It runs once, in the transaction that allows the step.
-    pub tables: &'static str,
-}
-
 /// What a build knows beyond version 0.2.0.
 #[derive(Clone, Copy, Debug)]
 pub struct Formats {
-    /// The steps in their order. The first one is number 1.
-    pub steps: &'static [FormatStep],
+    /// The steps in their order; the first one is number 1. Each is the SQL that adds its tables to `state.db`. It runs once, in the
+    /// transaction that allows the step.
+    pub steps: &'static [&'static str],
     /// The step that an entry with this command needs.
     pub needs: fn(&Command) -> Format,
     /// The step whose rules this command should have.
@@ -64,17 +58,14 @@ pub const TIDYING: Format = Format(6);
 /// Web Push.
 pub const PUSHES: Format = Format(chat::SUBSCRIPTIONS);
 
-const STEPS: [FormatStep; 8] = [
-    FormatStep {
-    tables: "
+const STEPS: [&str; 8] = [
+    "
         CREATE TABLE departures (
             room INTEGER NOT NULL, account INTEGER NOT NULL, brought INTEGER NOT NULL, crc INTEGER NOT NULL,
             PRIMARY KEY (room, account, brought)) STRICT, WITHOUT ROWID;
         CREATE INDEX deserted_rooms ON rooms (open) WHERE members = 0;
     ",
-    },
-    FormatStep {
-        tables: "
+    "
         CREATE TABLE notes (
             message INTEGER NOT NULL, kind INTEGER NOT NULL, account INTEGER NOT NULL, number INTEGER NOT NULL, word TEXT NOT NULL,
             crc INTEGER NOT NULL, PRIMARY KEY (message, kind, account, word)) STRICT, WITHOUT ROWID;
@@ -85,20 +76,16 @@ const STEPS: [FormatStep; 8] = [
         CREATE INDEX choosers ON choices (about);
         CREATE TABLE changes (n INTEGER PRIMARY KEY, message INTEGER NOT NULL) STRICT;
     ",
-    },
-    FormatStep { tables: "" },
-    FormatStep { tables: "CREATE INDEX files ON notes (word) WHERE kind = 5;" },
-    FormatStep {
-        tables: "
+    "",
+    "CREATE INDEX files ON notes (word) WHERE kind = 5;",
+    "
         CREATE TABLE notices (
             account INTEGER NOT NULL, kind INTEGER NOT NULL, value INTEGER NOT NULL, crc INTEGER NOT NULL,
             PRIMARY KEY (account, kind)) STRICT, WITHOUT ROWID;
         CREATE INDEX away ON notices (account) WHERE kind = 3;
     ",
-    },
-    FormatStep { tables: "" },
-    FormatStep {
-        tables: "
+    "",
+    "
         CREATE TABLE subscriptions (
             id INTEGER PRIMARY KEY, account INTEGER NOT NULL, pushed INTEGER NOT NULL, ticket TEXT NOT NULL, p256dh TEXT NOT NULL,
             auth TEXT NOT NULL, endpoint TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
@@ -106,8 +93,7 @@ const STEPS: [FormatStep; 8] = [
         CREATE INDEX endpoints ON subscriptions (endpoint);
         CREATE TABLE push_key (n INTEGER PRIMARY KEY, key TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
     ",
-    },
-    FormatStep { tables: "" },
+    "",
 ];
 
 fn needs(command: &Command) -> Format {
@@ -179,7 +165,7 @@ impl Formats {
     }
 
     /// What a state adds to go from one format to a later one. `None`: this build does not know that one.
-    pub fn between(&self, from: Format, to: Format) -> Option<&'static [FormatStep]> {
+    pub fn between(&self, from: Format, to: Format) -> Option<&'static [&'static str]> {
         let [from, to] = [from, to].map(|format| usize::try_from(format.0).ok());
         self.steps.get(from?..to?)
     }
@@ -191,12 +177,11 @@ mod tests {
 
     #[test]
     fn a_state_takes_each_step_once_and_none_that_is_unknown() {
-        const THREE: [FormatStep; 3] =
-            [FormatStep { tables: "a" }, FormatStep { tables: "b" }, FormatStep { tables: "c" }];
+        const THREE: [&str; 3] = ["a", "b", "c"];
         let formats = Formats { steps: &THREE, ..Formats::RELEASED };
         let between = |from, to| {
             let steps = formats.between(Format(from), Format(to));
-            steps.map(|steps| steps.iter().map(|step| step.tables).collect::<String>())
+            steps.map(|steps| steps.concat())
         };
         assert_eq!(between(0, 3).as_deref(), Some("abc"));
         assert_eq!(between(1, 2).as_deref(), Some("b"));

@@ -11,7 +11,6 @@ use chat::Command;
 use drill::{Cluster, ClusterOptions, wait_until};
 use plainsong::consensus::Format;
 use plainsong::machine::Formats;
-use plainsong::machine::formats::FormatStep;
 use rusqlite::Connection;
 
 use crate::harness::{EXIT_CONFIG, PATIENCE, binary, together};
@@ -19,9 +18,8 @@ use crate::load::Crew;
 use crate::person::Person;
 use crate::scripted::Installed;
 
-const NEWS: FormatStep =
-    FormatStep { tables: "CREATE TABLE news (id INTEGER PRIMARY KEY, text TEXT NOT NULL) STRICT;" };
-const STEPS: [FormatStep; Formats::RELEASED.steps.len() + 1] = {
+const NEWS: &str = "CREATE TABLE news (id INTEGER PRIMARY KEY, text TEXT NOT NULL) STRICT;";
+const STEPS: [&str; Formats::RELEASED.steps.len() + 1] = {
     let mut steps = [NEWS; _];
     steps.split_at_mut(Formats::RELEASED.steps.len()).0.copy_from_slice(Formats::RELEASED.steps);
     steps

@@ -108,13 +108,12 @@ mod tests {
 
     use super::*;
     use crate::consensus::{Body, Incarnation, Input};
-    use crate::machine::formats::FormatStep;
     use crate::replica::events::{Action, Ending};
     use crate::replica::testkit::{leader, rests};
     use crate::replica::{Now, Replica};
 
     const EXPIRE: Command = Command::Expire(Date { time: Millis(0), upto: 0 });
-    const STEPS: [FormatStep; 1] = [FormatStep { tables: "" }];
+    const STEPS: [&str; 1] = [""];
     const NEWER: machine::Formats = machine::Formats { steps: &STEPS, needs, wants: needs };
 
     fn needs(command: &Command) -> Format {

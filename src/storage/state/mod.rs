@@ -343,7 +343,7 @@ impl MachineStorage for StateStore {
         let steps = self.formats.between(self.progress.format, format).ok_or(StorageError::Newer)?;
         // So that a step finds in the tables what they hold.
         self.write()?;
-        steps.iter().try_for_each(|step| self.conn.execute_batch(step.tables))?;
+        steps.iter().try_for_each(|step| self.conn.execute_batch(step))?;
         self.progress.format = format;
         Ok(())
     }

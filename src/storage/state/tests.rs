@@ -25,7 +25,6 @@ use super::chat::FORGET_KEYS;
 use crate::consensus::{
     Body, Boot, ClusterId, Entry, Format, Founding, Incarnation, Index, Member, Mode, ReplicaId, Term,
 };
-use crate::machine::formats::FormatStep;
 use crate::machine::{Applied, Formats, MachineStorage, MapMachine, Origin, apply, payload};
 use crate::storage::StorageError;
 use crate::storage::state::recent::memtable::FilingPace;
@@ -504,10 +503,7 @@ fn a_store_can_move_to_its_thread() {
 
 /// A build that knows two steps more; the second fills its table from what is there.
 const LATER: Formats = Formats {
-    steps: &[
-        FormatStep { tables: "CREATE TABLE first (id INTEGER PRIMARY KEY) STRICT;" },
-        FormatStep { tables: "CREATE TABLE texts AS SELECT text FROM messages;" },
-    ],
+    steps: &["CREATE TABLE first (id INTEGER PRIMARY KEY) STRICT;", "CREATE TABLE texts AS SELECT text FROM messages;"],
     ..Formats::RELEASED
 };
 
