@@ -24,7 +24,7 @@ pub fn archive() -> Option<&'static Path> {
         let mut prepare = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/package/prepare.sh"));
         let is_made = prepare.arg(&archive).status().is_ok_and(|status| status.success());
         if !is_made {
-            not_tested("cargo-deb or a clean root cannot be had: is there a network?");
+            not_tested("a clean root cannot be had: is there a network?");
         }
         is_made.then_some(archive)
     });

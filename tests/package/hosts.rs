@@ -84,7 +84,7 @@ impl Drop for Hosts {
         for host in self.all() {
             host.kill();
             // Its thread reads this, or has ended.
-            let _ = fs::write(host.root.at("run/ask"), END);
+            let _ = fs::write(host.root.at("run/ask"), format!("{END}\n"));
         }
     }
 }
@@ -157,8 +157,13 @@ impl Host {
     }
 
     /// What its replica has logged.
+    pub fn whole_log(&self) -> String {
+        fs::read_to_string(self.root.at("run/replica.log")).unwrap_or_default()
+    }
+
+    /// The end of that.
     pub fn log(&self) -> String {
-        let log = fs::read_to_string(self.root.at("run/replica.log")).unwrap_or_default();
+        let log = self.whole_log();
         let lines: Vec<&str> = log.lines().collect();
         lines[lines.len().saturating_sub(30)..].join("\n")
     }
@@ -167,21 +172,25 @@ impl Host {
 
     /// Each question has a thread, because an installation asks for more.
     fn listen(self: &Arc<Self>, all: &[Arc<Host>]) {
-        while let Ok(asked) = fs::read_to_string(self.root.at("run/ask"))
-            && asked != END
-        {
+        // Also for writing, so that it stays open between two questions.
+        let questions = fs::File::options().read(true).write(true).open(self.root.at("run/ask")).expect("it was made");
+        for asked in BufReader::new(questions).lines().map_while(Result::ok).take_while(|asked| asked != END) {
             let (host, all) = (Arc::clone(self), all.to_vec());
             thread::spawn(move || host.answer(&asked, &all));
         }
     }
 
     fn answer(&self, asked: &str, all: &[Arc<Host>]) {
-        let lines: Vec<&str> = asked.lines().collect();
+        let lines: Vec<&str> = asked.split('|').collect();
         let [answer, program, folder, words @ ..] = &lines[..] else { panic!("{asked}") };
         let is_done = match *program {
             "apt" => self.installs(folder, words.last().expect("a package")),
             "scp" => self.copies(folder, words, all),
-            "ssh" => find(all, words[0]).is_some_and(|host| host.tries(&words[1..].join(" ")).status.success()),
+            "ssh" => find(all, words[0]).is_some_and(|host| {
+                let output = host.tries(&words[1..].join(" "));
+                fs::write(self.root.at(&format!("{}.out", &answer[1..])), output.stdout).expect("written");
+                output.status.success()
+            }),
             _ => self.manages(words),
         };
         fs::write(self.root.at(answer.trim_start_matches('/')), if is_done { "0\n" } else { "1\n" })
@@ -223,8 +232,7 @@ impl Host {
     fn start(&self) -> bool {
         let unit =
             fs::read_to_string(self.root.at("usr/lib/systemd/system/plainsong@.service")).expect("it is installed");
-        let start = unit.lines().find_map(|line| line.strip_prefix("ExecStart=")).expect("it starts something");
-        let start = start.replace("%i", &self.id.to_string()).replace("$OPTIONS", "");
+        let start = crate::unit::start_command(&unit, self.id);
         // `StateDirectory=`
         self.run("install -d -m 700 -o plainsong -g plainsong /var/lib/plainsong");
         let socket = self.root.at("run/notify");
@@ -235,7 +243,7 @@ impl Host {
         let user = "setpriv --reuid plainsong --regid plainsong --init-groups --inh-caps +net_bind_service --ambient-caps +net_bind_service";
         let log = fs::File::options().create(true).append(true).open(self.root.at("run/replica.log")).expect("made");
         let mut words: Vec<&str> = user.split(' ').collect();
-        words.extend(start.split_whitespace());
+        words.extend(["sh", "-c", &start]);
         let replica = self.command(&words).env("NOTIFY_SOCKET", "/run/notify").stderr(log).stdin(Stdio::null()).spawn();
         let mut replica = replica.expect("nsenter runs");
         let mut packet = [0; 1024];

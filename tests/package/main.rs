@@ -7,6 +7,7 @@ mod debian;
 mod hosts;
 mod image;
 mod names;
+mod neighbours;
 mod network;
 mod program;
 #[path = "../tier/mod.rs"]

@@ -2,7 +2,10 @@
 # Stands in for `apt`, `scp`, `ssh` and `systemctl` on the hosts of tests/package/hosts.rs, which does what is asked.
 answer=/run/answer.$$
 mkfifo "$answer"
-{ printf '%s\n%s\n%s\n' "$answer" "${0##*/}" "$PWD" && printf '%s\n' "$@"; } >/run/ask
+# One line, in one write: several may ask at once.
+set -- "$answer" "${0##*/}" "$PWD" "$@"
+(IFS='|' && printf '%s\n' "$*") >/run/ask
 read -r code <"$answer"
-rm "$answer"
+[ ! -e "$answer.out" ] || cat "$answer.out"
+rm -f "$answer" "$answer.out"
 exit "$code"

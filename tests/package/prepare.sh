@@ -1,15 +1,13 @@
 #!/bin/sh
-# Prepares what takes long: cargo-deb, and the archive $1 of a root directory with the essential packages of Debian, in which
-# tests/package/debian.rs installs the package.
+# Prepares what takes long: the archive $1 of a root directory with the essential packages of Debian, in which tests/package/debian.rs
+# installs the package. It also has the programs that the package must work with.
 set -eu
-if ! command -v cargo-deb >/dev/null; then
-  # The quickest build of it.
-  CARGO_PROFILE_DEV_OPT_LEVEL=0 CARGO_PROFILE_DEV_DEBUG=0 cargo install --quiet --locked --debug --no-default-features cargo-deb
-fi
-if [ ! -e "$1" ]; then
+packages=adduser,curl,exim4-daemon-light,iproute2,needrestart,nftables
+if [ ! -e "$1" ] || [ "$(cat "$1.packages" 2>/dev/null)" != $packages ]; then
   # In memory, because dpkg waits for the disk after each file.
   if [ -w /dev/shm ]; then export TMPDIR=/dev/shm; fi
   mkdir -p "$(dirname "$1")"
-  mmdebstrap --quiet --format=tar --variant=essential --include=adduser,iproute2,nftables bookworm "$1.new"
+  mmdebstrap --quiet --format=tar --variant=essential --include=$packages bookworm "$1.new"
   mv "$1.new" "$1"
+  echo $packages >"$1.packages"
 fi

@@ -1,4 +1,4 @@
-//! The examples for `away.command`, with a phone's server and a mail program that this test plays.
+//! The examples for `away.command`, with a phone's server that this test plays. tests/package sends a mail through Exim.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -41,21 +41,6 @@ fn a_phone_gets_number_and_senders() {
     assert!(heard.starts_with("POST /topic-2 ") && heard.ends_with("\r\n\r\n3 unread, from ann cyd"), "{heard}");
 }
 
-#[test]
-fn a_mail_goes_to_those_who_have_an_address() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let (mails, sent) = (folder.path().join("mails"), folder.path().join("sent"));
-    fs::write(&mails, "ann ann@chat.example\nbob bob@chat.example\n").expect("written");
-    let mut mail = example("away-mail.sh");
-    // `tee FILE` writes what it is given, as a mail program would send it to that address.
-    mail.env("MAILS", &mails).env("SENDMAIL", "tee").current_dir(folder.path());
-    assert!(mail.status().expect("it runs").success());
-    let text = fs::read_to_string(folder.path().join("bob@chat.example")).expect("it was sent");
-    assert!(text.starts_with("To: bob@chat.example\nSubject: Plainsong: 3 unread, from ann cyd\n"), "{text}");
-    fs::write(&mails, "ann ann@chat.example\n").expect("written");
-    assert!(example("away-mail.sh").env("MAILS", &mails).env("SENDMAIL", &sent).status().expect("it runs").success());
-}
-
 /// Anybody can create these accounts.
 #[test]
 fn a_name_is_not_taken_for_another_one_that_awk_finds_equal() {
@@ -66,7 +51,7 @@ fn a_name_is_not_taken_for_another_one_that_awk_finds_equal() {
         for (name, is_called) in [("10", true), ("bob", true), ("1e1", false), ("010", false), (r"bo\142", false)] {
             let mut command = Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("examples").join(example));
             // Both fail if they call.
-            command.env("SENDMAIL", "false").env("NTFY", "nothing://").env("MAILS", &list).env("TOPICS", &list);
+            command.env("SMTP", "nothing://").env("NTFY", "nothing://").env("MAILS", &list).env("TOPICS", &list);
             let output = command.args([name, "1", "ann"]).output().expect("it runs");
             assert_eq!(!output.status.success(), is_called, "{example} {name}");
         }
