@@ -10,8 +10,8 @@ route:
   group_wait: 10s
   group_interval: 1m
   routes:
-    # A cluster that does not serve cannot say so itself.
-    - matchers: [alertname = PlainsongDoesNotServe]
+    # A cluster that does not serve cannot say so itself, and Alertmanager does not post to a replica whose certificate has expired.
+    - matchers: ['alertname =~ "Plainsong(DoesNotServe|CertificateExpired)"']
       receiver: mail
     # Each crash is a message of its own, at once. `group_interval` is the longest delay of the news that the replica is up again.
     - matchers: [alertname = PlainsongReplicaDown]

@@ -88,3 +88,24 @@ tests:
             exp_annotations:
               summary: the certificate of host1 expires in 13 days
               description: replace the files that `tls` names in the config. The replica uses them without a restart.
+
+  # Certificates of six days that are not renewed. In one cluster, one of two expires after 48 h. In the other one, all do. Then Prometheus
+  # cannot connect, until new ones come after 96 h.
+  - interval: 5m
+    input_series:
+      - { series: 'up{job="plainsong", instance="host1"}', values: 1x1199 }
+      - { series: 'plainsong_serves{job="plainsong", instance="host1"}', values: 1x1199 }
+      - { series: 'up{job="plainsong", instance="host2"}', values: &scraped 1x575 0x575 1x47 }
+      - { series: 'plainsong_serves{job="plainsong", instance="host2"}', values: &serves 1x575 stale _x575 1x47 }
+      - { series: 'plainsong_certificate_days_left{job="plainsong", instance="host2"}', values: &left 1.999-0.003472222x575 stale _x575 6x47 }
+      - { series: 'plainsong_certificate_lifetime_days{job="plainsong", instance="host2"}', values: &life 6x575 stale _x575 6x47 }
+      - { series: 'up{job="plainsong-two", instance="host7"}', values: *scraped }
+      - { series: 'plainsong_serves{job="plainsong-two", instance="host7"}', values: *serves }
+      - { series: 'plainsong_certificate_days_left{job="plainsong-two", instance="host7"}', values: *left }
+      - { series: 'plainsong_certificate_lifetime_days{job="plainsong-two", instance="host7"}', values: *life }
+    promql_expr_test:
+      - { eval_time: 10h, expr: &names 'count by (alertname) (ALERTS{alertstate="firing"})' }
+      - { eval_time: 47h, expr: *names, exp_samples: [{ labels: '{alertname="PlainsongCertificateExpires"}', value: 2 }] }
+      - { eval_time: 49h, expr: *names, exp_samples: [{ labels: '{alertname="PlainsongCertificateExpired"}', value: 2 }] }
+      - { eval_time: 95h, expr: *names, exp_samples: [{ labels: '{alertname="PlainsongCertificateExpired"}', value: 2 }] }
+      - { eval_time: 97h, expr: *names }

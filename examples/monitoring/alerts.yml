@@ -25,9 +25,9 @@ groups:
           summary: replica {{ $labels.replica }} is down{{ if not $value }}, and the cluster survives no further failure{{ end }}
           description: start it again. If it runs, check its network. Its log says why it ended.
 
-      # A replica that does not answer Prometheus counts as one that does not serve.
+      # A replica that does not answer Prometheus counts as one that does not serve, unless Prometheus refuses its certificate.
       - alert: PlainsongDoesNotServe
-        expr: max by (job) (plainsong_serves or up{job=~"plainsong.*"}) == 0
+        expr: max by (job) (plainsong_serves or (up{job=~"plainsong.*"} unless plainsong:certificate_end < time())) == 0
         # Clients wait that long without much harm.
         for: 10s
         labels: { severity: critical }
@@ -127,12 +127,27 @@ groups:
           summary: the newest backup was made {{ $value | humanizeDuration }} ago
           description: run `plainsong backup`, and see what it says.
 
-      # Programs that renew certificates do so about 30 days before the end. So this one was not renewed.
+      # When the certificate expires, Prometheus cannot connect any more. So the last known end is kept until it can.
+      - record: plainsong:certificate_end
+        expr: |
+          time() + 86400 * plainsong_certificate_days_left
+            or last_over_time(plainsong:certificate_end[1d]) and up == 0
+
+      # Programs renew a certificate when a third of its lifetime is left, or earlier. So this one was not renewed.
       - alert: PlainsongCertificateExpires
-        expr: plainsong_certificate_days_left < 14
+        expr: |
+          plainsong_certificate_days_left >= 0 < 14
+            unless plainsong_certificate_days_left > plainsong_certificate_lifetime_days / 4
         labels: { severity: warning }
         annotations:
-          summary: the certificate of {{ $labels.instance }} {{ if lt $value 0.0 }}has expired{{ else }}expires in {{ printf "%.0f" $value }} days{{ end }}
+          summary: the certificate of {{ $labels.instance }} expires in {{ printf "%.0f" $value }} days
+          description: replace the files that `tls` names in the config. The replica uses them without a restart.
+
+      - alert: PlainsongCertificateExpired
+        expr: plainsong:certificate_end < time()
+        labels: { severity: critical }
+        annotations:
+          summary: the certificate of {{ $labels.instance }} has expired, and browsers and Prometheus refuse it
           description: replace the files that `tls` names in the config. The replica uses them without a restart.
 
       # Beyond two seconds, messages get the time of the other replicas. Beyond a minute, old messages may be kept for longer.
@@ -183,6 +198,7 @@ groups:
       - alert: PlainsongNoMetrics
         expr: |
           up{job=~"plainsong.*"} == 0
+            unless plainsong:certificate_end < time()
             unless on (job) ALERTS{alertname=~"Plainsong(ReplicaDown|DoesNotServe)", alertstate="firing"}
         for: 5m
         labels: { severity: warning }

@@ -34,8 +34,8 @@ pub struct Host {
     pub data: u64,
     /// Bytes that are free on their disk.
     pub free: u64,
-    /// How long the certificate is valid, if there is one.
-    pub certificate_days: Option<f64>,
+    /// How long the certificate is still valid, and its whole lifetime, if there is one.
+    pub certificate_days: Option<(f64, f64)>,
     /// Of the newest backup that was made here, if there is one.
     pub backup_age: Option<Duration>,
     /// `limits.files_total`; 0: no limit.
@@ -91,9 +91,10 @@ fn text(condition: &Condition, host: &Host) -> String {
     ] {
         registry.register(name, help, ConstGauge::new(signed(value)));
     }
-    if let Some(days) = host.certificate_days {
+    if let Some((days, lifetime)) = host.certificate_days {
         let help = "Days until the certificate of this replica expires";
         registry.register("certificate_days_left", help, ConstGauge::new(days));
+        registry.register("certificate_lifetime_days", "Days from its begin to its end", ConstGauge::new(lifetime));
     }
     if let Some(age) = host.backup_age {
         let help = "How long ago the newest backup of this replica was made";
@@ -180,7 +181,7 @@ mod tests {
                 slow_turns: 4,
                 data: 7_000,
                 free: 8_000,
-                certificate_days: Some(13.5),
+                certificate_days: Some((13.5, 90.5)),
                 backup_age: Some(Duration::from_secs(60)),
                 files_total: 10,
             },
@@ -205,6 +206,7 @@ mod tests {
             "plainsong_data_bytes 7000",
             "plainsong_disk_free_bytes 8000",
             "plainsong_certificate_days_left 13.5",
+            "plainsong_certificate_lifetime_days 90.5",
             "plainsong_clock_offset_seconds -1.5",
             "plainsong_message_store_seconds_bucket{le=\"0.001\"} 1",
             "plainsong_message_store_seconds_bucket{le=\"0.005\"} 2",

@@ -31,8 +31,8 @@ pub struct Certificates(watch::Receiver<Presented>);
 #[derive(Clone)]
 struct Presented {
     config: Arc<ServerConfig>,
-    /// How many days it is valid, from then on.
-    days_left: Option<(f64, Instant)>,
+    /// How many days it is valid, from then on, and in all.
+    days_left: Option<((f64, f64), Instant)>,
 }
 
 impl Presented {
@@ -65,10 +65,10 @@ impl Certificates {
         Ok(Self(receiver))
     }
 
-    /// How many days the certificate is still valid.
-    pub fn days_left(&self) -> Option<f64> {
-        let (days, since) = self.0.borrow().days_left?;
-        Some(days - since.elapsed().as_secs_f64() / 86_400.0)
+    /// How many days the certificate is still valid, and the days of its whole lifetime.
+    pub fn days_left(&self) -> Option<(f64, f64)> {
+        let ((days, lifetime), since) = self.0.borrow().days_left?;
+        Some((days - since.elapsed().as_secs_f64() / 86_400.0, lifetime))
     }
 
     /// Shakes hands.

@@ -12,6 +12,8 @@ use super::provider;
 
 /// An operator learns of the end of a certificate so long before.
 const SOON: Duration = Duration::from_secs(14 * 24 * 60 * 60);
+/// But only in the last of so many parts of its lifetime. Programs renew a certificate of six days after three or four.
+const LIFETIME_PARTS: u64 = 4;
 
 /// Remarks about the certificates of a file, the replica's own first. `authorities`: those that this machine knows.
 pub(crate) fn remarks(
@@ -27,7 +29,8 @@ pub(crate) fn remarks(
 }
 
 fn remark_on_dates(cert: &CertificateDer<'_>, now: UnixTime) -> Option<String> {
-    let soon = UnixTime::since_unix_epoch(Duration::from_secs(now.as_secs()) + SOON);
+    let notice = validity(cert).map_or(SOON, |valid| SOON.min(Duration::from_secs(valid.lifetime / LIFETIME_PARTS)));
+    let soon = UnixTime::since_unix_epoch(Duration::from_secs(now.as_secs()) + notice);
     match bad_dates(cert, now).or_else(|| bad_dates(cert, soon))? {
         CertificateError::ExpiredContext { not_after, .. } if not_after < now => {
             Some(format!("a certificate in it has expired on {}, so clients refuse it: renew it", date(not_after)))
@@ -54,15 +57,27 @@ fn bad_dates(cert: &CertificateDer<'_>, at: UnixTime) -> Option<CertificateError
     matches!(why, CertificateError::ExpiredContext { .. } | CertificateError::NotValidYetContext { .. }).then_some(why)
 }
 
-/// When the first certificate that expires does so.
-pub(crate) fn end(chain: &[CertificateDer<'_>]) -> Option<UnixTime> {
+/// The dates of a certificate, in seconds.
+pub(crate) struct Validity {
+    /// Unix time.
+    pub end: u64,
+    pub lifetime: u64,
+}
+
+fn validity(cert: &CertificateDer<'_>) -> Option<Validity> {
+    let refusal = |seconds| bad_dates(cert, UnixTime::since_unix_epoch(Duration::from_secs(seconds)));
     // No certificate is valid for ever.
-    let at_last = UnixTime::since_unix_epoch(Duration::from_secs(u64::from(u32::MAX) * 60));
-    let ends = chain.iter().filter_map(|cert| match bad_dates(cert, at_last)? {
-        CertificateError::ExpiredContext { not_after, .. } => Some(not_after),
-        _ => None,
-    });
-    ends.min_by_key(UnixTime::as_secs)
+    let CertificateError::ExpiredContext { not_after, .. } = refusal(u64::from(u32::MAX) * 60)? else { return None };
+    let begin = match refusal(0) {
+        Some(CertificateError::NotValidYetContext { not_before, .. }) => not_before.as_secs(),
+        _ => 0,
+    };
+    Some(Validity { end: not_after.as_secs(), lifetime: not_after.as_secs().saturating_sub(begin) })
+}
+
+/// The dates of the certificate that expires first.
+pub(crate) fn first_to_end(chain: &[CertificateDer<'_>]) -> Option<Validity> {
+    chain.iter().filter_map(validity).min_by_key(|valid| valid.end)
 }
 
 fn date(time: UnixTime) -> String {
@@ -193,6 +208,19 @@ mod tests {
         assert!(at(end + 1).starts_with("a certificate in it has expired on 2030-03-01"), "{}", at(end + 1));
         let early = at(end - 90 * DAY);
         assert!(early.starts_with("a certificate in it is valid only from 2030-01-01 on"), "{early}");
+    }
+
+    #[test]
+    fn a_certificate_of_six_days_is_not_due_before_programs_renew_it() {
+        let mut params = params("chat.example");
+        (params.not_before, params.not_after) = (date_time_ymd(2030, 1, 1), date_time_ymd(2030, 1, 7));
+        let cert = params.self_signed(&key()).expect("a certificate").der().clone();
+        let is_due = |day| {
+            let now = u64::try_from(date_time_ymd(2030, 1, day).unix_timestamp()).expect("after 1970");
+            said(std::slice::from_ref(&cert), &[], &[], UnixTime::since_unix_epoch(Duration::from_secs(now)))
+                .contains("renew")
+        };
+        assert_eq!([1, 5, 6].map(is_due), [false, false, true]);
     }
 
     #[test]

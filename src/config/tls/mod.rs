@@ -109,12 +109,12 @@ impl TlsConfig {
         remarks.into_iter().map(|remark| format!("{}: {remark}", self.cert.display())).collect()
     }
 
-    /// How many days the certificates are still valid: less than 0 if one has expired.
+    /// How many days the certificates are still valid: less than 0 if one has expired. Also the days of its whole lifetime.
     #[must_use]
-    pub fn days_left(&self, pem: &Pem) -> Option<f64> {
+    pub fn days_left(&self, pem: &Pem) -> Option<(f64, f64)> {
         const SECONDS_A_DAY: f64 = 86_400.0;
-        let end = chain::end(&pem::certificates(&pem.cert).ok()?)?;
-        Some((end.as_secs() as f64 - UnixTime::now().as_secs() as f64) / SECONDS_A_DAY)
+        let chain::Validity { end, lifetime } = chain::first_to_end(&pem::certificates(&pem.cert).ok()?)?;
+        Some(((end as f64 - UnixTime::now().as_secs() as f64) / SECONDS_A_DAY, lifetime as f64 / SECONDS_A_DAY))
     }
 
     /// Those of the system and of `ca`.
