@@ -472,7 +472,7 @@ impl OpenReplica<'_> {
         ));
         let (at, contact) = (by_config::address(config, self.replica), self.join.map(str::to_owned));
         actix_rt::spawn(joining::keep_asking(identity.clone(), (me, at), contact, events()));
-        actix_rt::spawn(joining::tell_of_outdated_file(shared.book.subscribe()));
+        actix_rt::spawn(joining::tell_of_outdated_file(identity.clone()));
         let internal =
             self.peers.try_clone().and_then(tokio::net::TcpListener::from_std).map_err(system("cannot listen"))?;
         actix_rt::spawn(peer_listener::listen(

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use actix::Recipient;
-use tokio::sync::watch;
 
 use super::admin;
 use super::admin::AdminAnswer;
@@ -17,6 +16,7 @@ use crate::actors::directory::Book;
 use crate::consensus::{Address, ChangeRefusal, ChangeVerdict, ClusterId, Member, MemberChange};
 use crate::replica::events::Event;
 use crate::wire::admin::{Addresses, Question};
+use crate::wire::handshake::LinkKind;
 
 /// The longest pause between two questions.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
@@ -122,22 +122,27 @@ pub async fn keep_asking(
     }
 }
 
-/// Warns of a config file with an old address of another replica. Each replica corrects its own address in the log
-/// ([`keep_asking`]). So if log and file still differ after a while, the file is wrong.
-pub async fn tell_of_outdated_file(mut book: watch::Receiver<Book>) {
-    let mut told = BTreeMap::new();
+/// Warns of a config file with an old address of another replica: that replica answers where the log says, and not where the file does.
+/// A difference alone proves nothing. Only the replica itself corrects its address in the log ([`keep_asking`]), and it needs a leader.
+pub async fn tell_of_outdated_file(identity: Identity) {
+    let (mut book, mut told) = (identity.shared.book.subscribe(), BTreeMap::new());
+    let answers = async |id, at: &str| identity.dial(at, id, LinkKind::Probe).await.is_ok();
     while book.wait_for(|book| book.alternatives != told).await.is_ok() {
         tokio::time::sleep(CORRECTED_WITHIN).await;
-        let book = book.borrow().clone();
-        for (id, in_file) in book.alternatives.iter().filter(|(id, at)| told.get(*id) != Some(*at)) {
-            if let Some(place) = book.places.get(id) {
-                log::warn!(
-                    "replica {id} is at {}, as the log says, and not at {in_file}: correct its address in this replica's \
-                     config.yaml",
-                    place.replicas
-                );
+        let Book { places, alternatives, .. } = book.borrow().clone();
+        told.retain(|id, at| alternatives.get(id) == Some(at));
+        for (id, in_file) in alternatives {
+            if let Some(in_log) = places.get(&id).map(|place| &place.replicas).filter(|_| !told.contains_key(&id))
+                && answers(id, in_log).await
+            {
+                if !answers(id, &in_file).await {
+                    log::warn!(
+                        "replica {id} is at {in_log}, as the log says, and not at {in_file}: correct its address in this \
+                         replica's config.yaml, or restart replica {id} if it is to move"
+                    );
+                }
+                told.insert(id, in_file);
             }
         }
-        told = book.alternatives;
     }
 }
