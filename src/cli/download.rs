@@ -31,7 +31,7 @@ impl Download {
     /// Saves it in the present folder, and replaces no file there. Returns its name.
     pub(super) async fn save(&self, servers: &Servers, wait: Duration) -> Result<String, Failure> {
         let saved = at_any_replica(servers, wait, async |door| {
-            let web = WebClient::connect(door, servers.tls.clone()).await?;
+            let web = WebClient::connect(door, servers).await?;
             self.get(web).await
         });
         let path = saved.await.map_err(|failure| failure.within(&format!("file {} is not saved", self.id)))?;

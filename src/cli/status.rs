@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::ops::RangeBounds;
 use std::path::Path;
 use std::time::Duration;
 
@@ -56,6 +57,8 @@ pub(super) struct Report {
     pub term: u64,
     /// How many more replicas may fail.
     pub survives: u64,
+    /// The replica that answered has not opened the `tls_port` that the config names.
+    lacks_tls: bool,
 }
 
 const HEADINGS: [&str; 6] = ["ID", "ROLE", "ADDRESS", "STATE", "APPLIED", "LAG"];
@@ -66,7 +69,7 @@ impl Report {
         let (last, lines) = answer.split_last()?;
         let Some(Reply::Ok(Done::Status { replica, leader, term, survives })) = Reply::parse(last) else { return None };
         let (cluster, lines) = (cluster.to_owned(), lines.to_vec());
-        Some(Self { lines, cluster, answered_by: replica, leader, term, survives })
+        Some(Self { lines, cluster, answered_by: replica, leader, term, survives, lacks_tls: false })
     }
 
     /// Its line for each replica.
@@ -152,17 +155,14 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
     let servers = Servers::find(&args.servers, file)?;
     let replication = servers.replication;
     let [silent, stopped] = if args.check { [Exit::CRITICAL; 2] } else { [Exit::Unavailable, Exit::Temporary] };
-    let (report, second) = block_on(settled_report(&servers))?.map_err(|said| {
-        let next = servers.how_to_start(file);
-        Failure::new(silent, format!("no replica answers:\n{said}\n{next}"))
-    })?;
-    output::print(&(report.table(replication) + second.as_deref().unwrap_or_default()))?;
+    let (report, all) = block_on(settled_report(&servers, file))?.map_err(|said| Failure::new(silent, said))?;
+    output::print(&(report.table(replication) + &remarks(&all)))?;
     if report.health(replication).is_err() {
         let next =
             "start the replicas that are down, and free space on full disks; if all is well, ask again in a second";
         return Err(Failure::new(stopped, format!("the cluster does not serve: {next}")));
     }
-    if args.check && second.is_some() {
+    if args.check && second_cluster(&all).is_some() {
         return Err(Failure::new(Exit::WARNING, "a second cluster runs"));
     }
     if args.check && report.survives == 0 {
@@ -173,29 +173,51 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The best report, as soon as one says that the cluster serves, or else after [`ELECTION_WAIT_MAX`]. Also what all show of a second cluster.
-async fn settled_report(servers: &Servers) -> Result<(Report, Option<String>), String> {
+/// What `status` prints, and the releases also if they are equal.
+pub(super) async fn for_report(file: &Path) -> Result<String, Failure> {
+    let servers = Servers::find(&[], file)?;
+    let (report, all) = settled_report(&servers, file).await.map_err(|said| Failure::new(Exit::Unavailable, said))?;
+    let equal = report.release_line(1..2);
+    Ok(report.table(servers.replication) + &equal + &remarks(&all))
+}
+
+/// The best report, as soon as one says that the cluster serves, or else after [`ELECTION_WAIT_MAX`]. Also those of all replicas.
+async fn settled_report(servers: &Servers, file: &Path) -> Result<(Report, Vec<Report>), String> {
     let deadline = Instant::now() + ELECTION_WAIT_MAX;
     let mut ticks = interval(ASK_EVERY);
     loop {
         ticks.tick().await;
-        let reports = reports(servers).await?;
+        let reports: Vec<Report> = reports(servers, file).await?.into_iter().map(|(_, report)| report).collect();
         let best = reports.iter().max_by_key(|report| report.rank()).expect("one has answered");
         if best.health(servers.replication).is_ok() || Instant::now() >= deadline {
-            return Ok((best.clone(), second_cluster(&reports)));
+            return Ok((best.clone(), reports));
         }
     }
 }
 
-/// Fails with the errors of all servers, if none answers.
-async fn reports(servers: &Servers) -> Result<Vec<Report>, String> {
+/// The addresses that answer, with their reports. Fails with the errors of all servers, if none does.
+pub(super) async fn reports(servers: &Servers, file: &Path) -> Result<Vec<(String, Report)>, String> {
     let answers = join_all(servers.addresses.iter().map(|server| report_from(servers, server))).await;
-    if answers.iter().any(Result::is_ok) {
-        return Ok(answers.into_iter().flatten().collect());
+    let (mut reports, mut failures) = (Vec::new(), String::new());
+    for (server, answer) in servers.addresses.iter().zip(answers) {
+        match answer {
+            Ok(report) => reports.push((server.clone(), report)),
+            Err(error) => failures += &format!("  {server}: {error}\n"),
+        }
     }
-    let failures = servers.addresses.iter().zip(answers);
-    let failures = failures.filter_map(|(server, answer)| Some(format!("  {server}: {}", answer.err()?)));
-    Err(failures.collect::<Vec<_>>().join("\n"))
+    if reports.is_empty() {
+        return Err(format!("no replica answers:\n{failures}{}", servers.how_to_start(file)));
+    }
+    Ok(reports)
+}
+
+/// What only the reports of all replicas show.
+fn remarks(reports: &[Report]) -> String {
+    let closed = reports.iter().filter(|report| report.lacks_tls).map(|report| report.answered_by.to_string());
+    let closed = closed.collect::<Vec<_>>().join(", ");
+    let next = "clients with this config reach it only after its restart (`plainsong upgrade --help`)";
+    let closed = (!closed.is_empty()).then(|| format!("`tls_port` is not open yet on replica {closed}: {next}\n"));
+    closed.into_iter().chain(second_cluster(reports)).collect()
 }
 
 /// Names the clusters, if the replicas that have answered, and those that have dialed them, are not all of one.
@@ -217,7 +239,8 @@ fn second_cluster(reports: &[Report]) -> Option<String> {
 }
 
 async fn report_from(servers: &Servers, server: &str) -> io::Result<Report> {
-    ask(&mut servers.open(server).await?).await
+    let (mut conversation, lacks_tls) = servers.open_for_status(server).await?;
+    Ok(Report { lacks_tls, ..ask(&mut conversation).await? })
 }
 
 impl Report {
@@ -245,7 +268,7 @@ impl Report {
         }
         let files = self.files().map(|(count, bytes)| format!("files of messages: {count}, {}\n", size(bytes)));
         text + &files.unwrap_or_default()
-            + &self.release_line()
+            + &self.release_line(2..)
             + &self.learner_line()
             + &self.cluster_line(replication)
     }
@@ -262,10 +285,10 @@ impl Report {
         format!("without a vote: replica {}; {next}\n", learners.join(", "))
     }
 
-    /// Nothing, unless they differ.
-    fn release_line(&self) -> String {
+    /// Nothing, unless there are so many different ones.
+    fn release_line(&self, different: impl RangeBounds<usize>) -> String {
         let releases = self.releases();
-        if releases.len() < 2 {
+        if !different.contains(&releases.len()) {
             return String::new();
         }
         let each = releases.iter().map(|(release, ids)| format!("{release} on {}", ids.join(", ")));

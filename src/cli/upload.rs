@@ -57,7 +57,7 @@ impl Upload {
             return Err(unusable(&NOT_SAVED));
         }
         let sent = at_any_replica(servers, wait, async |door| {
-            let web = WebClient::connect(door, servers.tls.clone()).await?;
+            let web = WebClient::connect(door, servers).await?;
             self.post(web, found.len()).await
         });
         sent.await.map_err(|failure| match failure.exit() {

@@ -19,6 +19,8 @@ use super::{Config, ConfigError, Replication, host_names, host_port, read, resol
 pub struct ClientAddresses {
     /// The `host:port` of each replica, in the file's order.
     pub servers: Vec<String>,
+    /// The `port` of each of them.
+    pub plain: Vec<String>,
     /// They are for TLS.
     pub are_secure: bool,
     /// The certificate that `tls` names. The file may be missing where no replica runs.
@@ -69,10 +71,10 @@ impl Config {
         }
         let are_secure = book.replicas.iter().any(|replica| replica.tls_port.is_some());
         let address = |ClientPort { host, port, tls_port }: &ClientPort| {
-            let port = if are_secure { *tls_port } else { Some(*port) };
-            port.map(|port| host_port(host, port))
+            let used = if are_secure { *tls_port } else { Some(*port) };
+            Some((host_port(host, used?), host_port(host, *port)))
         };
-        let servers = book.replicas.iter().filter_map(address).collect();
+        let (servers, plain) = book.replicas.iter().filter_map(address).unzip();
         let folder = path.parent().unwrap_or(Path::new(""));
         let file = |key: &str| {
             let named = book.tls.get(key)?.as_str().filter(|file| !file.is_empty())?;
@@ -80,7 +82,7 @@ impl Config {
         };
         let (cert, ca) = (file("cert"), file("ca"));
         let replication = serde_yaml::from_value(book.replication).unwrap_or_default();
-        Ok(ClientAddresses { servers, are_secure, cert, ca, replication })
+        Ok(ClientAddresses { servers, plain, are_secure, cert, ca, replication })
     }
 }
 
@@ -126,7 +128,8 @@ mod tests {
         ] {
             std::fs::write(&file, format!("{text}{tls}\n")).expect("written");
             let (servers, replication) = (vec!["b:3".to_owned()], Replication::Quorum);
-            let expected = ClientAddresses { servers, are_secure: true, cert, ca, replication };
+            let expected =
+                ClientAddresses { servers, plain: vec!["b:2".to_owned()], are_secure: true, cert, ca, replication };
             assert_eq!(Config::client_addresses(&file).expect("enough"), expected, "{tls}");
         }
     }

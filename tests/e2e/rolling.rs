@@ -13,7 +13,7 @@ use std::thread::{self, JoinHandle};
 use drill::{Cluster, ClusterOptions, LineClient, wait_until};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::harness::{PATIENCE, binary, last_follower, said, together};
+use crate::harness::{PATIENCE, binary, last_follower, said, says, together};
 use crate::load::Crew;
 use crate::scripted::start_behind;
 
@@ -199,4 +199,24 @@ fn an_upgrade_stops_at_the_first_problem_and_continues_with_the_rest() {
     let printed = String::from_utf8_lossy(&output.stdout);
     let order: Vec<&str> = printed.lines().filter_map(|line| line.split(' ').nth(1)).collect();
     assert_eq!(order, [first, leader].map(|id| id.to_string()), "{}", said(&output));
+}
+
+#[test]
+fn status_and_upgrade_see_replicas_that_have_not_opened_a_new_tls_port() {
+    let _turn = together();
+    // On a busy machine, no disk must count as slow.
+    let supervised = Supervised::start("election_timeout_max_ms: 3000");
+    let cluster = &supervised.cluster;
+    let pair = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
+    fs::write(cluster.dir().join("both.pem"), pair.cert.pem() + &pair.signing_key.serialize_pem()).expect("written");
+    let config =
+        fs::read_to_string(cluster.config()).expect("it is there") + "tls: { cert: both.pem, key: both.pem }\n";
+    fs::write(cluster.config(), config).expect("written");
+    cluster.add_ports("tls_port").expect("written");
+    let before = says(cluster, 0, &["status"]);
+    assert!(before.contains("`tls_port` is not open yet on replica 1, 2, 3"), "{before}");
+    let output = ended(supervised.upgrade(&supervised.restart("{id}"), &["--pause", "0.2"]));
+    assert!(output.status.success() && !said(&output).contains("warning"), "{}", said(&output));
+    let after = says(cluster, 0, &["status"]);
+    assert!(!after.contains("tls_port"), "{after}");
 }

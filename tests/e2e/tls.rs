@@ -180,6 +180,29 @@ fn a_command_trusts_every_replica_of_the_authority_in_the_config() {
     }
 }
 
+#[test]
+fn files_go_to_web_ports_with_the_authorities_of_the_config_also_without_a_tls_port() {
+    let _turn = together();
+    let (pair, tls) = (pair(), "tls: { cert: cert.pem, key: key.pem }");
+    let options = ClusterOptions { replicas: 3, extra: tls.to_owned() };
+    let cluster = Cluster::start_on(binary(), &options, &Host::loopback(3), |cluster| {
+        write(cluster, &pair, &pair);
+        cluster.add_ports("web_port")
+    });
+    let cluster = cluster.expect("a fresh cluster elects a leader");
+    Person::new(&cluster, 1, "bob").expect("quit", "ok|quit");
+    let text = fs::read_to_string(cluster.config()).expect("it is there");
+    let send = |trusted: &str| {
+        fs::write(cluster.dir().join("client.yaml"), text.replace(tls, trusted)).expect("a file");
+        let mut send = command(&["send", "--as", "bob", "bob", "--file", "cert.pem", "--config", "client.yaml"]);
+        send.current_dir(cluster.dir()).output().expect("the binary runs")
+    };
+    let sent = send("tls: { ca: cert.pem }");
+    assert!(sent.status.success(), "{sent:?}");
+    let refused = send("");
+    assert!(refused.status.code() == Some(EXIT_UNAVAILABLE) && said(&refused).contains("`tls.ca`"), "{refused:?}");
+}
+
 /// A connection that trusts this certificate alone. `None`: the port shows another one.
 fn connect(at: SocketAddr, pair: &Pair) -> Option<BufReader<StreamOwned<ClientConnection, TcpStream>>> {
     let mut roots = RootCertStore::empty();

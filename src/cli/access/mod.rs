@@ -46,7 +46,7 @@ pub struct PasswordArg {
 }
 
 /// The addresses of the replicas.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Servers {
     pub addresses: Vec<String>,
     /// Whether all replicas are named, not only a few that know the others.
@@ -55,6 +55,10 @@ pub(super) struct Servers {
     pub replication: Replication,
     /// Speaks TLS with all of them; without it they are spoken to in plain text.
     pub tls: Option<Arc<dyn Tls>>,
+    /// The `port` that belongs to each of `addresses`, if the config names them.
+    plain: Vec<String>,
+    /// `tls.cert` and `tls.ca`. Web ports need them also without a `tls_port`.
+    trusted: [Option<PathBuf>; 2],
 }
 
 impl Servers {
@@ -70,10 +74,10 @@ impl Servers {
                 let unknown =
                     format!("no replica is named; set {SERVERS_VARIABLE}=host:port,host:port, or correct the config");
                 let found = Config::client_addresses(file).map_err(|error| Failure::from(error).within(&unknown))?;
-                let ClientAddresses { servers, are_secure, cert, ca, replication } = found;
+                let ClientAddresses { servers, plain, are_secure, cert, ca, replication } = found;
                 let trusted = || ClientTls::trusting(cert.as_deref(), ca.as_deref());
                 let tls = are_secure.then(trusted).transpose()?;
-                Ok(Servers { addresses: servers, are_all: true, replication, tls })
+                Ok(Servers { addresses: servers, are_all: true, replication, tls, plain, trusted: [cert, ca] })
             }
         }
     }
@@ -95,12 +99,31 @@ impl Servers {
                 return Err(Failure::new(Exit::Usage, why));
             }
         };
-        Ok(Servers { addresses, are_all: false, replication: Replication::default(), tls })
+        Ok(Servers { addresses, tls, ..Servers::default() })
     }
 
     /// Connects to one of them, to ask it something.
     pub(super) async fn open(&self, address: &str) -> io::Result<Greeted> {
         Greeted::open(address, self.tls.clone()).await
+    }
+
+    /// The same for `status` alone, which needs no password. A new `tls_port` is closed until its replica restarts: then this connects
+    /// to `port`, and says so with `true`.
+    pub(super) async fn open_for_status(&self, address: &str) -> io::Result<(Greeted, bool)> {
+        let refused = match self.open(address).await {
+            Err(error) if self.tls.is_some() && error.kind() == io::ErrorKind::ConnectionRefused => error,
+            opened => return Ok((opened?, false)),
+        };
+        let Some((_, plain)) = self.addresses.iter().zip(&self.plain).find(|(known, _)| *known == address) else {
+            return Err(refused);
+        };
+        Ok((Greeted::open(plain, None).await.map_err(|_| refused)?, true))
+    }
+
+    /// TLS for a web port.
+    fn web_tls(&self) -> Result<Arc<dyn Tls>, Failure> {
+        let [cert, ca] = &self.trusted;
+        self.tls.clone().map_or_else(|| ClientTls::trusting(cert.as_deref(), ca.as_deref()), Ok)
     }
 
     /// What to do when none of them answers. `plainsong cluster` is for replicas on this machine that no service runs: the files that it
@@ -244,7 +267,7 @@ mod tests {
     fn only_a_cluster_of_ones_own_is_started_by_hand() {
         let says = |addresses: &[&str], are_all, file: &str| {
             let addresses = addresses.iter().map(|&address| address.to_owned()).collect();
-            let servers = Servers { addresses, are_all, replication: Replication::default(), tls: None };
+            let servers = Servers { addresses, are_all, ..Servers::default() };
             servers.how_to_start(Path::new(file)).split('`').nth(1).unwrap_or_default()
         };
         let here = ["127.0.0.1:5001", "localhost:5002"];

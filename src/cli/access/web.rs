@@ -1,7 +1,6 @@
 //! HTTP at the web ports of the replicas: for files of messages.
 
 use std::io;
-use std::sync::Arc;
 use std::time::Duration;
 
 use base64ct::{Base64, Encoding as _};
@@ -13,18 +12,20 @@ use hyper::header::{AUTHORIZATION, HOST};
 use hyper::http::request::Builder;
 use hyper::{Request, Uri};
 use hyper_util::rt::TokioIo;
-use plainsong_client::{Connection, Tls};
+use plainsong_client::Connection;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Servers;
-use super::tls::ClientTls;
 use crate::cli::{Exit, Failure};
 
 /// How long one replica may take to connect.
 const CONNECT_MAX: Duration = Duration::from_secs(2);
 /// The pause after all replicas were tried.
 const PAUSE: Duration = Duration::from_millis(200);
+
+/// The kind of error of a certificate that is refused.
+const UNSAFE: io::ErrorKind = io::ErrorKind::InvalidData;
 
 /// How a try at one replica ended.
 pub(in crate::cli) enum Tried<T> {
@@ -35,7 +36,8 @@ pub(in crate::cli) enum Tried<T> {
     Later(String),
 }
 
-/// Tries one replica after the other, until one has done or refused it, or the time is up.
+/// Tries one replica after the other, until one has done or refused it, or the time is up. Waiting does not help if no certificate
+/// is trusted.
 pub(in crate::cli) async fn at_any_replica<T>(
     servers: &Servers,
     wait: Duration,
@@ -44,15 +46,27 @@ pub(in crate::cli) async fn at_any_replica<T>(
     let deadline = Instant::now() + wait;
     let (mut last, mut has_answer) = (String::from("no replica answers"), false);
     loop {
-        for door in doors(servers).await {
+        let (doors, mut distrusted) = (doors(servers).await, 0);
+        for door in &doors {
             let left = deadline.saturating_duration_since(Instant::now());
-            match timeout(left, attempt(&door)).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
+            if left.is_zero() {
+                // A try without time would replace the reason by "timed out".
+                break;
+            }
+            match timeout(left, attempt(door)).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
                 Ok(Tried::Done(done)) => return Ok(done),
                 Ok(Tried::Refused(why)) => return Err(Failure::new(Exit::Failed, why)),
                 Ok(Tried::Later(said)) => (last, has_answer) = (said, true),
-                // What a replica said tells more.
-                Err(error) if !has_answer => last = format!("{door}: {error}"),
-                Err(_) => {}
+                Err(error) => {
+                    distrusted += usize::from(error.kind() == UNSAFE);
+                    if distrusted == doors.len() {
+                        return Err(Failure::new(Exit::Unavailable, format!("no safe connection to {door}: {error}")));
+                    }
+                    // What a replica said tells more.
+                    if !has_answer {
+                        last = format!("{door}: {error}");
+                    }
+                }
             }
         }
         if Instant::now() >= deadline {
@@ -69,9 +83,9 @@ pub(in crate::cli) struct WebClient {
 }
 
 impl WebClient {
-    pub(in crate::cli) async fn connect(door: &str, tls: Option<Arc<dyn Tls>>) -> io::Result<Self> {
+    pub(in crate::cli) async fn connect(door: &str, servers: &Servers) -> io::Result<Self> {
         let uri: Uri = door.parse().map_err(io::Error::other)?;
-        let stream = connect(&uri, tls).await?;
+        let stream = connect(&uri, servers).await?;
         let (sender, connection) = handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
         // It ends with the answer, and its error comes with that.
         tokio::spawn(connection);
@@ -86,7 +100,7 @@ impl WebClient {
     }
 }
 
-async fn connect(uri: &Uri, tls: Option<Arc<dyn Tls>>) -> io::Result<Box<dyn Connection>> {
+async fn connect(uri: &Uri, servers: &Servers) -> io::Result<Box<dyn Connection>> {
     let is_secure = uri.scheme_str() == Some("https");
     let host = uri.host().unwrap_or_default();
     let port = uri.port_u16().unwrap_or(if is_secure { 443 } else { 80 });
@@ -95,10 +109,7 @@ async fn connect(uri: &Uri, tls: Option<Arc<dyn Tls>>) -> io::Result<Box<dyn Con
     if !is_secure {
         return Ok(Box::new(stream));
     }
-    let tls = match tls {
-        Some(tls) => tls,
-        None => ClientTls::trusting(None, None).map_err(|failure| io::Error::other(failure.to_string()))?,
-    };
+    let tls = servers.web_tls().map_err(|failure| io::Error::new(UNSAFE, failure.to_string()))?;
     tls.shake_hands(&address, stream).await
 }
 

@@ -22,7 +22,7 @@ pub(super) async fn watch(servers: Servers, id: u64, address: String, events: mp
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
-        let why = match servers.open(&address).await {
+        let why = match servers.open_for_status(&address).await.map(|(open, _)| open) {
             Ok(open) if u64::from(open.replica) != id => format!("replica {} answers at {address}", open.replica),
             Ok(mut open) => {
                 if events.send(UpgradeEvent::News(id, LinkNews::Connected)).await.is_err() {

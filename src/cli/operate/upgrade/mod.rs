@@ -3,7 +3,7 @@
 //! It needs only what every client may ask, so it works with all releases, and without the secret. [`plan`] decides, [`view`] judges the
 //! cluster, [`links`] watches the replicas, and [`command`] runs the operator's command. This module connects them.
 
-mod command;
+pub(super) mod command;
 mod links;
 mod plan;
 #[cfg(test)]
@@ -11,13 +11,11 @@ mod tests;
 mod view;
 
 use std::collections::BTreeMap;
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use futures_util::future::join_all;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
@@ -57,7 +55,7 @@ pub struct UpgradeArgs {
     /// Restart only these replicas
     #[arg(long, value_name = "ID,…", value_delimiter = ',')]
     pub only: Vec<u64>,
-    /// Stop if a command, or after it the replica, makes no progress for so long
+    /// Stop if a replica makes no progress for so long
     #[arg(long, value_name = "SECONDS", default_value = "120", value_parser = seconds)]
     pub timeout: Duration,
     /// Watch the cluster for so long between two restarts
@@ -101,9 +99,12 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
         // Dropped at the end, with all tasks.
         let mut tasks = JoinSet::new();
         for replica in report.replicas() {
-            let known = report.tls_address(replica.id).filter(|_| servers.tls.is_some()).unwrap_or(replica.address);
-            let address = asked.get(&replica.id).map_or(known, String::as_str).to_owned();
-            tasks.spawn(links::watch(servers.clone(), replica.id, address, events_in.clone()));
+            let secure = report.tls_address(replica.id).filter(|_| servers.tls.is_some());
+            let (servers, address) = match asked.get(&replica.id).map(String::as_str).or(secure) {
+                Some(address) => (servers.clone(), address),
+                None => (Servers::default(), replica.address),
+            };
+            tasks.spawn(links::watch(servers, replica.id, address.to_owned(), events_in.clone()));
         }
         carry_out(plan, &places, &args.run, events, &events_in, &mut tasks).await
     })?
@@ -111,21 +112,10 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
 
 /// Asks all known replicas. Returns the best report, and the addresses at which replicas answered.
 async fn look(servers: &Servers, file: &Path) -> Result<(Report, BTreeMap<u64, String>), Failure> {
-    let ask = async |address: &String| -> io::Result<Report> { status::ask(&mut servers.open(address).await?).await };
-    let answers = join_all(servers.addresses.iter().map(ask)).await;
-    let (mut asked, mut reports, mut failures) = (BTreeMap::new(), Vec::new(), String::new());
-    for (address, answer) in servers.addresses.iter().zip(answers) {
-        match answer {
-            Ok(report) => {
-                asked.insert(report.answered_by, address.clone());
-                reports.push(report);
-            }
-            Err(error) => failures += &format!("  {address}: {error}\n"),
-        }
-    }
-    let next = servers.how_to_start(file);
-    let silent = || Failure::new(Exit::Unavailable, format!("no replica answers:\n{failures}{next}"));
-    Ok((reports.into_iter().max_by_key(Report::rank).ok_or_else(silent)?, asked))
+    let reports = status::reports(servers, file).await.map_err(|said| Failure::new(Exit::Unavailable, said))?;
+    let asked = reports.iter().map(|(address, report)| (report.answered_by, address.clone())).collect();
+    let best = reports.into_iter().map(|(_, report)| report).max_by_key(Report::rank);
+    Ok((best.expect("one has answered"), asked))
 }
 
 /// The replicas to restart.

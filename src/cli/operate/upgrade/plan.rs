@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use super::view::{ClusterView, LinkNews};
 use crate::cli::Exit;
+use crate::replica::cluster::releases::RELEASE;
 
 /// How long the cluster may be unwell between two restarts. On a busy machine, a healthy replica is shown as down for a moment.
 const UNWELL_MAX: Duration = Duration::from_secs(10);
@@ -46,7 +47,7 @@ pub(super) enum UpgradeStep {
 pub(super) struct UpgradeTimes {
     /// Between two restarts.
     pub pause: Duration,
-    /// For the command, and then for each sign of progress.
+    /// For each sign of progress.
     pub timeout: Duration,
 }
 
@@ -101,7 +102,7 @@ struct Restart {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum CommandState {
-    Runs { since: Instant },
+    Runs,
     IsEnded,
     Succeeded { at: Instant },
 }
@@ -179,7 +180,7 @@ impl UpgradePlan {
         if self.trouble.is_some() {
             return;
         }
-        if let UpgradePhase::Restarting(Restart { id, command: CommandState::Runs { .. }, .. }) = self.phase {
+        if let UpgradePhase::Restarting(Restart { id, command: CommandState::Runs, .. }) = self.phase {
             let next = format!("waiting for the command for replica {id} to end; Ctrl-C ends it");
             self.steps.push(UpgradeStep::Tell(format!("{why}\n{next}")));
         }
@@ -188,7 +189,7 @@ impl UpgradePlan {
 
     fn end_command(&mut self) {
         if let UpgradePhase::Restarting(restart) = &mut self.phase
-            && let CommandState::Runs { .. } = restart.command
+            && let CommandState::Runs = restart.command
         {
             restart.command = CommandState::IsEnded;
             self.steps.push(UpgradeStep::EndCommand);
@@ -239,7 +240,7 @@ impl UpgradePlan {
         self.steps.push(UpgradeStep::Tell(format!("restarting replica {id} ({host})")));
         self.steps.push(UpgradeStep::Restart(id));
         let release = self.view.release(id).map(str::to_owned);
-        let command = CommandState::Runs { since: now };
+        let command = CommandState::Runs;
         self.phase = UpgradePhase::Restarting(Restart {
             id,
             host,
@@ -257,16 +258,22 @@ impl UpgradePlan {
         let UpgradePhase::Restarting(restart) = &mut self.phase else { return };
         let (id, timeout) = (restart.id, self.times.timeout);
         let seconds = timeout.as_secs_f64();
+        // Also while the command runs: `systemctl restart` returns only when the replica has caught up.
+        if let Some(lag) = self.view.lag(id).filter(|_| restart.gone_at.is_some()) {
+            let (most, least) = restart.lag.unwrap_or((lag, u64::MAX));
+            if lag < least {
+                restart.progress_at = now;
+            }
+            restart.lag = Some((most.max(lag), least.min(lag)));
+        }
         let ended_at = match restart.command {
             CommandState::IsEnded => return,
-            CommandState::Runs { since } if now.duration_since(since) > timeout => {
-                self.trouble.get_or_insert((
-                    format!("the command for replica {id} did not end within {seconds} s"),
-                    Exit::Failed,
-                ));
+            CommandState::Runs if now.duration_since(restart.progress_at) > timeout => {
+                let why = format!("did not end within {seconds} s, in which the replica made no progress");
+                self.trouble.get_or_insert((format!("the command for replica {id} {why}"), Exit::Failed));
                 return self.end_command();
             }
-            CommandState::Runs { .. } => return,
+            CommandState::Runs => return,
             CommandState::Succeeded { at } => at,
         };
         if let Some((why, exit)) = self.trouble.take() {
@@ -280,13 +287,6 @@ impl UpgradePlan {
             }
             return;
         };
-        if let Some(lag) = self.view.lag(id, now).filter(|_| self.view.is_connected(id)) {
-            let (most, least) = restart.lag.unwrap_or((lag, u64::MAX));
-            if lag < least {
-                restart.progress_at = now;
-            }
-            restart.lag = Some((most.max(lag), least.min(lag)));
-        }
         match self.view.fault(now) {
             None => self.restarted(now.duration_since(gone_at), now),
             Some(fault) if now.duration_since(restart.progress_at) > timeout => {
@@ -309,6 +309,14 @@ impl UpgradePlan {
         else {
             return;
         };
+        let stays_other = release.as_deref() == self.view.release(id) && release.as_deref() != Some(RELEASE);
+        let warning = stays_other.then(|| {
+            let runs = release.as_ref().map_or_else(|| "an earlier release".to_owned(), |own| format!("release {own}"));
+            format!(
+                "warning: replica {id} is NOT upgraded: it still runs {runs}, and this program is {RELEASE}. Install the release on \
+                 {host}. If it is installed, the service starts another file: `systemctl cat plainsong@{id}` shows which"
+            )
+        });
         let release = match (release, self.view.release(id)) {
             (Some(before), Some(after)) if before == after => format!(" with release {after}"),
             (Some(before), Some(after)) => format!(" with release {after} instead of {before}"),
@@ -319,6 +327,7 @@ impl UpgradePlan {
         self.steps.push(UpgradeStep::Print(format!(
             "replica {id} ({host}): restarted{release}, caught up after {took:.1} s\n"
         )));
+        self.steps.extend(warning.map(UpgradeStep::Tell));
         self.done.push(id);
         if self.left.is_empty() {
             self.steps.push(UpgradeStep::Finish);

@@ -6,6 +6,7 @@ use super::plan::{UpgradePlan, UpgradeStep, UpgradeTimes};
 use super::view::{ClusterView, LinkNews};
 use crate::cli::Exit;
 use crate::cli::status::Report;
+use crate::replica::cluster::releases::RELEASE;
 
 const STEP: Duration = Duration::from_millis(100);
 const TIMES: UpgradeTimes = UpgradeTimes { pause: Duration::from_secs(5), timeout: Duration::from_secs(60) };
@@ -22,6 +23,8 @@ type Command = fn(u64) -> Done;
 #[derive(Clone, Copy)]
 enum Done {
     Restarts(u64),
+    /// As `systemctl restart`, it returns when the replica has caught up.
+    Awaits,
     Fails,
     Nothing,
     Hangs,
@@ -155,6 +158,16 @@ impl World {
                             Ok(())
                         }
                         Done::Fails => Err("exit status: 3; its last line was: no such unit".to_owned()),
+                        Done::Awaits => {
+                            if self.up_at[at(id)].is_zero() {
+                                self.restart(id, operators);
+                            }
+                            if !self.is_up(id) || self.lag[at(id)] > 0 {
+                                operators[i].runs = Some((self.now, id));
+                                continue;
+                            }
+                            Ok(())
+                        }
                         Done::Nothing => Ok(()),
                         Done::Hangs => {
                             operators[i].runs = Some((END, id));
@@ -254,17 +267,21 @@ fn the_first_problem_stops_the_upgrade() {
 
 #[test]
 fn a_replica_may_catch_up_for_longer_than_the_timeout_while_it_gets_on() {
-    let run = |catches_up| {
+    let run = |catches_up, command: Command| {
         let mut world = World { lag_after: 1_500, catches_up, ..World::new(1) };
-        let mut operators = [Operator::only(&[2], Duration::ZERO, ms(300), 1, Done::Restarts)];
+        let mut operators = [Operator::only(&[2], Duration::ZERO, ms(300), 1, command)];
         world.run(&mut operators);
         let [operator] = operators;
         (operator.end, operator.said)
     };
-    let (end, said) = run(1);
+    let (end, said) = run(1, Done::Restarts);
     assert!(end == Some(Ok(())) && said.contains("caught up after 150.0 s"), "{said}");
-    let (end, said) = run(0);
+    let (end, said) = run(0, Done::Restarts);
     assert!(end == Some(Err(Exit::Failed)) && said.contains("replica 2 lacks 1500 entries"), "{said}");
+    let (end, said) = run(1, |_| Done::Awaits);
+    assert!(end == Some(Ok(())) && said.contains("caught up after 150."), "{said}");
+    let (end, said) = run(0, |_| Done::Awaits);
+    assert!(end == Some(Err(Exit::Failed)) && said.contains("in which the replica made no progress"), "{said}");
 }
 
 #[test]
@@ -282,6 +299,15 @@ fn releases_are_compared_if_the_replicas_name_them() {
     let (_, warning) = restart(["0.2.0", "0.2.0", ""], &[2]);
     assert!(warning.contains("(replica 1: 0.2.0, replica 2: 0.3.0, replica 3: an earlier one)"), "{warning}");
     assert_eq!(restart([""; 3], &[2]).1, "");
+    // The service starts another file than the one that was installed.
+    for (release, runs) in [("0.1.9", "release 0.1.9"), ("", "an earlier release")] {
+        let (said, _) = restart([release; 3], &[2]);
+        assert!(said.contains(&format!("replica 2 is NOT upgraded: it still runs {runs}, and this")), "{said}");
+    }
+    // An upgrade, and a restart for a new config.
+    for release in ["0.2.0", RELEASE] {
+        assert!(!restart([release; 3], &[2]).0.contains("warning"), "{release}");
+    }
 }
 
 #[test]

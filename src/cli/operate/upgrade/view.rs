@@ -68,11 +68,6 @@ impl ClusterView {
         None
     }
 
-    /// Whether the connection to a replica is open.
-    pub(super) fn is_connected(&self, id: u64) -> bool {
-        self.replicas.get(&id).is_some_and(|seen| seen.lost.is_none())
-    }
-
     /// The leader, if a recent report names it.
     pub(super) fn leader(&self, now: Instant) -> Option<u64> {
         self.best(now)?.leader
@@ -96,10 +91,10 @@ impl ClusterView {
             .then(|| format!("warning: the replicas do not all run the same release ({list}): install it on all hosts"))
     }
 
-    /// How many entries a replica lacks to have caught up.
-    pub(super) fn lag(&self, id: u64, now: Instant) -> Option<u64> {
-        let replica = self.best(now)?.replicas().find(|replica| replica.id == id)?;
-        Some(self.lag_of(&replica))
+    /// How many entries a replica lacks to have caught up, by its own report: the others may still know the figure of its last run.
+    pub(super) fn lag(&self, id: u64) -> Option<u64> {
+        let (_, own) = self.replicas.get(&id)?.report.as_ref()?;
+        Some(self.lag_of(&own.replicas().find(|replica| replica.id == id)?))
     }
 
     fn lag_of(&self, replica: &ReplicaLine<'_>) -> u64 {
