@@ -8,6 +8,7 @@ use std::thread;
 
 use clap::{Args, ValueHint};
 
+use super::files::owner;
 use super::{DataArg, Failure, load};
 use crate::cli::terminal::output;
 use crate::config::{Config, Replication, is_built_in, usual_config};
@@ -36,9 +37,17 @@ pub fn run(args: &CheckConfigArgs, named: Option<PathBuf>) -> Result<(), Failure
         return Ok(output::print(&load(&file, &DataArg::default())?.to_yaml(&file)?)?);
     }
     let config = Config::load(&file)?;
-    if !config.secret_file.as_os_str().is_empty() {
-        config.read_secret()?;
+    match config.read_secret() {
+        Ok(_) => {}
+        // The first replica generates it, and only its user can read it.
+        Err(_) if config.secret_file.as_os_str().is_empty() && File::open(config.data_dir.join("secret")).is_err() => {}
+        Err(error) => return Err(error.into()),
     }
+    let tls = config.certificate().into_iter().flat_map(|tls| [&*tls.cert, &*tls.key]);
+    // Elsewhere, it may be a draft.
+    let installed = Some(&*file).filter(|file| file.starts_with("/etc"));
+    let needed: Vec<&Path> = installed.into_iter().chain([&*config.secret_file]).chain(tls).collect();
+    owner::check_readable(&config.data_dir, &needed)?;
     // Names are resolved in parallel: each may take seconds.
     let remarks = thread::scope(|scope| {
         let asked: Vec<_> =

@@ -203,6 +203,7 @@ fn carry_out(cli: Cli) -> Result<(), Failure> {
     match cli.command {
         Verb::Server(args) => {
             let config = read_config(&file, &args.data)?;
+            files::owner::run_as_owner_if_asked(&file, &config, args.id)?;
             config.warn_of_readers(&file);
             if args.supervised {
                 supervised::end_with_standard_input()?;

@@ -34,6 +34,9 @@ const FILE_BYTES_MAX: u64 = 4096;
 const STICKY: u32 = 0o1000;
 /// The name of the generated file in `data_dir`, next to the folders of the replicas.
 const MADE_NAME: &str = "secret";
+/// What to do without a usable `secret_file`. A new secret on one host would lock its replica out.
+const LOST: &str = "copy the file from another host of the cluster: all have the same. Or correct `secret_file`. Only for a new \
+                    cluster, generate one with `openssl rand -hex 32 > FILE`";
 
 /// The cluster's secret. Reads as a `str`, and never prints itself: a config may be logged.
 #[derive(Clone, Default, PartialEq, Eq, Deserialize)]
@@ -155,15 +158,14 @@ fn bad(path: &Path, what: impl Into<String>, advice: &'static str) -> ConfigErro
 }
 
 fn read_given(path: &Path) -> Result<Secret, ConfigError> {
-    let text = File::open(path).and_then(read_text).map_err(|said| {
-        let advice = unread(&said, "correct `secret_file`, or generate a secret with `openssl rand -hex 32 > FILE`");
-        bad(path, format!("the secret cannot be read ({said})"), advice)
-    })?;
+    let text = File::open(path)
+        .and_then(read_text)
+        .map_err(|said| bad(path, format!("the secret cannot be read ({said})"), unread(&said, LOST)))?;
     let line = text.strip_suffix('\n').map_or(&*text, |line| line.strip_suffix('\r').unwrap_or(line));
     let bytes = line.trim().len();
     if bytes < SECRET_BYTES_MIN {
         let what = format!("this secret has {bytes} bytes, and at least {SECRET_BYTES_MIN} are needed");
-        return Err(bad(path, what, "generate one with `openssl rand -hex 32 > FILE`, and give every host the same"));
+        return Err(bad(path, what, LOST));
     }
     Ok(Secret(line.to_owned()))
 }
@@ -374,7 +376,9 @@ mod tests {
         let folder = tempdir().expect("a temporary folder");
         let file = folder.path().join("key");
         let config = Config { secret_file: file.clone(), ..local(&folder) };
-        assert!(config.make_secret().expect_err("there is none").to_string().contains("openssl rand -hex 32"));
+        let lost = config.make_secret().expect_err("there is none").to_string();
+        let (first, _) = lost.split_once("openssl rand -hex 32").expect("it says how to make one");
+        assert!(first.contains("copy the file from another host"), "{lost}");
         for (text, secret) in [
             ("0123456789abcdef", Some("0123456789abcdef")),
             ("0123456789abcdef\n", Some("0123456789abcdef")),

@@ -46,8 +46,16 @@ fn the_image_serves_keeps_its_messages_and_stops_in_time() {
     let folder = folder.path();
     let build = ["build", "--quiet", "--isolation=chroot", "--tag=plainsong", env!("CARGO_MANIFEST_DIR")];
     run(podman(folder).args(build));
+    let in_volume = |script: &str| {
+        let volume = folder.join("root/volumes/messages/_data");
+        run(Command::new("sh").args(["-ec", script]).current_dir(volume))
+    };
     enclosed(|| {
-        for request in ["create|alice", "login|alice"] {
+        for (request, user) in [("create|alice", "65532"), ("login|alice", "65532"), ("login|alice", "0")] {
+            if user == "0" {
+                // As an earlier image has left it.
+                in_volume("chown -R 0:0 .");
+            }
             let mut container = start(folder);
             let connected = wait_until("the image serves", PATIENCE, || {
                 let ended = container.try_wait().expect("our own child");
@@ -61,6 +69,12 @@ fn the_image_serves_keeps_its_messages_and_stops_in_time() {
                 ));
             };
             client.request_ok(request).expect("the account is there when the image starts again");
+            let pid = run(podman(folder).args(["inspect", "--format={{.State.Pid}}", "plainsong"]));
+            let pid = pid.lines().next().expect("a process id");
+            let users =
+                in_volume(&format!("awk '/^Uid/ {{ print $2; print $3; print $4 }}' /proc/{pid}/task/*/status"));
+            let owners = in_volume("find . -printf '%U\\n'");
+            assert!(users.lines().chain(owners.lines()).all(|found| found == user), "{users}{owners}");
             let stopping = Instant::now();
             run(podman(folder).args(["kill", "--signal=TERM", "plainsong"]));
             assert!(container.wait().expect("our own child").success());

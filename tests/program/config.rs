@@ -440,6 +440,18 @@ fn a_secret_file_is_read_by_those_who_need_it_and_no_others() {
 }
 
 #[test]
+fn a_generated_secret_that_no_replica_takes_is_not_called_good() {
+    let (folder, _) = folder_with(TWO_REPLICAS);
+    assert_says(&plainsong(folder.path(), &["check-config"]), 0, &[]);
+    std::fs::create_dir(folder.path().join("data")).expect("made");
+    std::fs::write(folder.path().join("data/secret"), "a secret that the operator has chosen\n").expect("written");
+    set_mode(&folder.path().join("data/secret"), 0o600);
+    for args in [&["check-config"][..], &["server", "-i", "1"]] {
+        assert_says(&plainsong(folder.path(), args), 78, &["the secret is damaged"]);
+    }
+}
+
+#[test]
 fn a_replica_warns_of_a_secret_that_every_user_can_read() {
     let (folder, file) = folder_with(&(TWO_REPLICAS.to_owned() + "secret: 0123456789abcdef\n"));
     set_mode(folder.path(), 0o755);

@@ -109,6 +109,7 @@ async fn is_current(config: &Config, id: u16) -> bool {
 pub fn restore(args: &RestoreArgs, config: &Path) -> Result<(), Failure> {
     let config = load(config, &args.data)?;
     let (id, dir) = (args.id, config.replica_dir(args.id));
+    super::owner::write_as_owner(&dir)?;
     let (Backup { cluster, replica, last, .. }, lost) =
         storage::restore(&args.from, &dir, ReplicaId(id), &mut copy_progress())?;
     if let Some(first) = lost.first() {

@@ -9,7 +9,7 @@ use clap::{ArgGroup, Args};
 use futures_util::future::join_all;
 
 use super::replay::cut;
-use super::{Archived, confirm, impossible};
+use super::{Archived, confirm, impossible, owner};
 use crate::cli::access::wire::Greeted;
 use crate::cli::status;
 use crate::cli::status::Report;
@@ -47,6 +47,7 @@ pub struct RebuildArgs {
 /// Rebuilds the state or the whole replica.
 pub fn run(args: &RebuildArgs, config: &Path) -> Result<(), Failure> {
     let (dir, archive) = args.files.locate(config)?;
+    owner::write_as_owner(&dir)?;
     let from = Sources { log: &dir, archive: archive.as_deref() };
     if args.from_others { from_others(args, &dir, config) } else { state(args, from) }
 }

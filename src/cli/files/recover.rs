@@ -39,6 +39,7 @@ pub struct RecoverArgs {
 /// Asks the other replicas, says what is lost, asks for confirmation, and makes this replica a new cluster.
 pub fn run(args: &RecoverArgs, config: &Path) -> Result<(), Failure> {
     let dir = args.source.locate(config)?;
+    super::owner::write_as_owner(&dir)?;
     let owner = LogReader::open(&dir)?.owner()?;
     let mut opened = storage::open(&dir, owner.member.id, &owner.cluster)?;
     let random = getrandom::u64().map_err(|_| impossible("no random numbers are available"))?;
