@@ -39,6 +39,10 @@ replicas:
   - { id: 4, host: 127.0.0.1, port: 5004, internal_port: 7004, web_port: 8004 }
   - { id: 5, host: 127.0.0.1, port: 5005, internal_port: 7005, web_port: 8005 }
 
+# Replicas that lead only while no other one can, such as one at a distant site: `[3]`. They still store, vote and serve. Give every host
+# the same list.
+avoid_as_leader: []
+
 # The certificate of this host with its intermediate certificates, and its key: two PEM files. With them, `web_port` speaks HTTPS. New
 # files are used within ten seconds, without a restart. Relative paths start at the folder of this config. Without a certificate, clients
 # and browsers connect in plain text.

@@ -405,6 +405,7 @@ impl OpenReplica<'_> {
                 keep,
                 given: self.given.clone(),
                 joins,
+                avoided: by_config::avoided(config),
                 away: by_config::away(config),
                 push: by_config::push(config),
                 formats,
@@ -440,6 +441,7 @@ impl OpenReplica<'_> {
         // Another thread, so that no flood from sessions or peers can delay heartbeats.
         let heartbeat_arbiter = Arbiter::new();
         let timers = Timers::new(me.id, config.election_timeout_min(), config.election_timeout_max());
+        let timers = timers.avoiding(by_config::avoided(config));
         let to = events();
         let election = Election::start_in_arbiter(&heartbeat_arbiter.handle(), |_| Election::new(timers, to));
         let liveness = Liveness::new(me.id, config.silence_max());

@@ -151,6 +151,7 @@ impl Host {
             keep: Keep::default(),
             given: Addresses::default(),
             joins: false,
+            avoided: Vec::new(),
             away: None,
             push: Some(Duration::from_secs(30)),
             formats,

@@ -63,6 +63,7 @@ fn prepare(dir: &Path) -> Prepared {
         keep: Keep::default(),
         given: Addresses::default(),
         joins: false,
+        avoided: Vec::new(),
         away: None,
         push: None,
         formats: Formats::RELEASED,

@@ -33,6 +33,7 @@ use std::time::Duration;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueHint};
 
 use crate::config::{Config, ConfigError, is_built_in, resolve, usual_config};
+use crate::replica::cluster::releases::RELEASE;
 use crate::server;
 pub use exit::Exit;
 use exit::Failure;
@@ -51,7 +52,7 @@ RUST_LOG=debug logs more; NO_COLOR turns colours off.";
 
 /// A replicated, persistent, fault-tolerant chat server that anyone can speak to with nc.
 #[derive(Debug, Parser)]
-#[command(name = "plainsong", version, about, after_help = EXAMPLES, arg_required_else_help = true)]
+#[command(name = "plainsong", version = RELEASE, about, after_help = EXAMPLES, arg_required_else_help = true)]
 struct Cli {
     /// The config file [default: config.yaml in this folder, /etc/plainsong/config.yaml, or else the built-in config]
     #[arg(long, global = true, value_name = "FILE", value_hint = ValueHint::FilePath)]
@@ -124,6 +125,12 @@ enum Verb {
     /// Restarts one replica after the other, as for a new release, while the cluster serves
     #[command(after_help = operate::upgrade::HELP)]
     Upgrade(operate::upgrade::UpgradeArgs),
+    /// Shows which replica led when and why that changed, or hands leadership to another one
+    #[command(after_help = operate::leader::HELP)]
+    Leader(operate::leader::LeaderArgs),
+    /// Prints one text for a ticket: the status, and the releases, configs and logs of all hosts
+    #[command(after_help = operate::report::HELP)]
+    Report(operate::report::ReportArgs),
     /// Lists, creates, suspends or closes accounts, or sets a password, as the operator of the cluster
     #[command(after_help = operate::account::HELP)]
     Account(operate::account::AccountArgs),
@@ -229,6 +236,8 @@ fn carry_out(cli: Cli) -> Result<(), Failure> {
         Verb::Leave(args) => operate::members::remove(&args, &load(&file, &args.operator.data)?, true),
         Verb::Remove(args) => operate::members::remove(&args, &load(&file, &args.operator.data)?, false),
         Verb::Upgrade(args) => operate::upgrade::run(&args, &file),
+        Verb::Leader(args) => operate::leader::run(&args, &load(&file, &args.data)?),
+        Verb::Report(args) => operate::report::run(&args, &load(&file, &args.data)?, &file),
         Verb::Account(args) => operate::account::run(&args, &load(&file, &args.operator.data)?, &file),
         Verb::Room(args) => operate::room::run(&args, &load(&file, &args.operator().data)?),
         Verb::Bench(args) => bench::run(&args, &file),

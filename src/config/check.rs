@@ -43,6 +43,7 @@ pub(super) fn violations(config: &Config) -> Vec<Violation> {
     log(config, &mut found);
     timeouts(config, &mut found);
     replicas(config, &mut found);
+    avoided(config, &mut found);
     tls(config, &mut found);
     web(config, &mut found);
     push(&config.push, &mut found);
@@ -66,6 +67,13 @@ fn names(config: &Config, found: &mut Violations) {
     }
     if config.data_dir.as_os_str().is_empty() {
         found.add(&["data_dir"], "`data_dir` is empty", "name a folder, or remove the key to use `data`");
+    }
+}
+
+fn avoided(config: &Config, found: &mut Violations) {
+    for id in config.avoid_as_leader.iter().filter(|id| config.replica(**id).is_none()) {
+        let what = format!("`avoid_as_leader` names replica {id}, and `replicas` does not");
+        found.add(&["avoid_as_leader"], what, "correct the id, or remove it");
     }
 }
 

@@ -71,6 +71,9 @@ pub struct Config {
     pub peer_tls: PeerTls,
     /// All replicas, by id in ascending order. Never empty after [`Config::load`].
     pub replicas: Vec<ReplicaConfig>,
+    /// The ids of replicas that lead only while no other one can.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub avoid_as_leader: Vec<u16>,
     /// How often the leader sends heartbeats.
     pub heartbeat_interval_ms: u32,
     /// The number of missed heartbeats after which a replica counts as down.
@@ -259,6 +262,7 @@ impl Default for Config {
             secret_file: PathBuf::new(),
             peer_tls: PeerTls::default(),
             replicas: Vec::new(),
+            avoid_as_leader: Vec::new(),
             heartbeat_interval_ms: 50,
             max_missed_heartbeats: 5,
             election_timeout_min_ms: 250,

@@ -80,6 +80,7 @@ peer_tls: always
 replicas:
 - { id: 7, host: '::1', port: 1, internal_port: 2, bind: '::', web_port: 3, web_url: 'https://[::1]:9', tls_port: 4 }
 - { id: 8, host: chat.example, port: 1, internal_port: 2 }
+avoid_as_leader: [8]
 heartbeat_interval_ms: 51
 max_missed_heartbeats: 6
 election_timeout_min_ms: 251

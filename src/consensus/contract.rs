@@ -58,7 +58,7 @@ pub enum Input {
     Gray,
     /// Hand leadership to the replica that is best placed, to stop in good order.
     HandOver,
-    /// Hand leadership to this replica, because the own disk is full. In the mode `primary-backup` it would not help.
+    /// Hand leadership to this replica.
     HandOverTo(ReplicaId),
     /// This run of that replica is proven to have ended: its host refused a connection, or a newer run of it answers.
     Dead(Member, Run),

@@ -19,7 +19,7 @@
 //! | [`cluster`] | who the other replicas are, which of them live, what they say, and how they change |
 //! | [`files`] | which replicas have the files that go with messages |
 //! | [`people`] | logins; for accounts that are away, which programs are run and what is pushed to browsers |
-//! | [`upkeep`] | what comes round by the clock: timeouts, the retention, a shorter log, snapshots, disks, stopping |
+//! | [`upkeep`] | what comes round by the clock: timeouts, the retention, a shorter log, snapshots, disks, who leads, stopping |
 //! | [`fair_use`] | how users share the time of this replica. Other threads use the same rules |
 //!
 //! In each, some files are a part of the [`Replica`], and import it from here. The others know nothing of it.
@@ -73,6 +73,7 @@ use requests::write_queue::WriteQueue;
 use upkeep::clocks::Clocks;
 use upkeep::disks::{Disks, Slowness, Write};
 use upkeep::expiry::{Expiry, ExpiryPace};
+use upkeep::leadership::Leadership;
 use upkeep::log_retention::{Keep, LogRetention};
 use upkeep::warnings::Warnings;
 
@@ -106,6 +107,8 @@ pub struct ReplicaSettings {
     pub given: Addresses,
     /// Started with `--join`.
     pub joins: bool,
+    /// `avoid_as_leader`.
+    pub avoided: Vec<ReplicaId>,
     /// `away.after_minutes`, if a program is to be run.
     pub away: Option<Duration>,
     /// `push.after_seconds`, if there are push services.
@@ -134,6 +137,7 @@ pub struct Replica {
     receipts: Receipts,
     online: Online,
     cluster: Cluster,
+    leadership: Leadership,
     disks: Disks,
     slowness: Slowness,
     state: StateQueue,
@@ -197,6 +201,8 @@ impl Replica {
         let me = settings.me;
         let book = Book::new(&node, me, &settings.given, settings.joins);
         let patience = 2 * settings.election_timeout_max;
+        let mut cluster = Cluster::new(me, node.mode(), book.places.clone(), patience, now.at);
+        cluster.avoided.clone_from(&settings.avoided);
         Self {
             now,
             clocks: Clocks::new(now.at),
@@ -209,7 +215,8 @@ impl Replica {
             registry: Registry::default(),
             receipts: Receipts::default(),
             online: Online::default(),
-            cluster: Cluster::new(me, node.mode(), book.places.clone(), patience, now.at),
+            cluster,
+            leadership: Leadership::default(),
             disks: Disks::new(now.at),
             slowness: Slowness::default(),
             state: StateQueue { handed: node.applied(), owed: 0, stuck: None },

@@ -51,6 +51,7 @@ impl Replica {
     fn status_changed(&mut self, status: NodeStatus) {
         let leader = status.leader.map_or_else(|| "nobody".to_owned(), |id| format!("replica {id}"));
         log::info!("term {}: {:?}, led by {leader}", status.term, status.role);
+        self.note_leader(status);
         self.cluster.set_status(status, self.now.at);
         self.act(Action::Election(ToElection::NodeStatus(status)));
         self.act(Action::Heartbeat(ToHeartbeat::NodeStatus(status)));

@@ -68,6 +68,7 @@ pub fn voter(of: u16, formats: Formats) -> (Replica, Now) {
         keep: Keep::default(),
         given: Addresses::default(),
         joins: false,
+        avoided: Vec::new(),
         away: None,
         push: None,
         formats,

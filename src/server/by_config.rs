@@ -74,6 +74,10 @@ pub(super) fn quota(Config { limits, accounts, .. }: &Config) -> chat::Quota {
     }
 }
 
+pub(super) fn avoided(config: &Config) -> Vec<ReplicaId> {
+    config.avoid_as_leader.iter().copied().map(ReplicaId).collect()
+}
+
 /// How long people are away before `away.command` is run for them.
 pub(super) fn away(config: &Config) -> Option<Duration> {
     let is_wanted = !config.away.command.as_os_str().is_empty();

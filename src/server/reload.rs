@@ -130,6 +130,7 @@ fn needs_restart(running: &Config, read: &Config) -> Vec<&'static str> {
             secret_file,
             peer_tls,
             replicas,
+            avoid_as_leader,
             heartbeat_interval_ms,
             max_missed_heartbeats,
             election_timeout_min_ms,

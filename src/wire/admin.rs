@@ -14,17 +14,28 @@
 //! caller:  rooms||<proof>                                  or, to continue a list, rooms|#ops|<proof>
 //! member:  room|#ops|3|open|ann|<time>|<topic>             after the address book: one line for each room
 //! member:  ok|1                                        accounts in the same way
+//!
+//! caller:  count|#ops|0|<proof>                            the messages of a mailbox after this id
+//! member:  ok|<how many>|<id of the last one>             of one step; 0 at the end
+//!
+//! caller:  leaders|<proof>
+//! member:  leader|<term>|<id>|<time>|<witness>|<why>      one line for each change of the leader, and `ok`
+//!
+//! caller:  lead|2|<proof>                                  replica 2 is to lead
+//! member:  ok                                             or  err|<why not>; `retry` from all but the leader
 //! ```
 //!
 //! The proofs are as in the handshake of links ([`super::handshake`]). The caller proves first.
 
-use chat::{AccountChange, Command};
+use std::fmt;
+
+use chat::{AccountChange, Command, Millis};
 
 use bytes::BytesMut;
 
 use super::fields::{self, PeerField, PeerFields, print, put};
 use super::handshake::{LinkRefusal, VERSION, after_version};
-use crate::consensus::{Address, ClusterId, Index, MemberChange};
+use crate::consensus::{Address, ClusterId, Index, MemberChange, ReplicaId, Term};
 use crate::machine::body::address_text;
 
 /// The caller's first line, without LF. The nonce is drawn for this connection.
@@ -57,6 +68,12 @@ pub enum Question {
     Rooms(String),
     /// The same for accounts.
     Accounts(String),
+    /// For a step in counting the messages of an account or a room, after this id.
+    Count(String, u64),
+    /// For the changes of the leader that the member has seen.
+    Leaders,
+    /// To hand leadership to this replica.
+    Lead(ReplicaId),
 }
 
 variants!(Question {
@@ -65,6 +82,9 @@ variants!(Question {
     "account" Account(command),
     "rooms" Rooms(after),
     "accounts" Accounts(after),
+    "count" Count(name, after),
+    "leaders" Leaders {},
+    "lead" Lead(id),
     else Change
 });
 
@@ -106,6 +126,50 @@ impl Question {
     }
 }
 
+/// A change of the leader, as one replica has seen it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LeaderChange {
+    pub term: Term,
+    pub leader: ReplicaId,
+    /// When the replica learned of it.
+    pub time: Millis,
+    pub witness: Witness,
+    /// A sentence about the leader before.
+    pub why: String,
+}
+
+/// The part of a replica in a change of the leader. A greater one knows the reason better.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Witness {
+    Absent,
+    Follower,
+    Successor,
+    Predecessor,
+}
+
+impl fmt::Display for LeaderChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { term, leader, time, witness, why } = self;
+        write!(f, "leader|{term}|{leader}|{time}|{}|{why}", *witness as u8)
+    }
+}
+
+impl LeaderChange {
+    /// Reads what `Display` prints.
+    pub fn parse(line: &str) -> Option<Self> {
+        const WITNESSES: [Witness; 4] = [Witness::Absent, Witness::Follower, Witness::Successor, Witness::Predecessor];
+        let mut fields = line.strip_prefix("leader|")?.splitn(5, '|');
+        let mut field = || fields.next();
+        Some(Self {
+            term: Term(field()?.parse().ok()?),
+            leader: ReplicaId(field()?.parse().ok()?),
+            time: Millis::parse(field()?)?,
+            witness: *WITNESSES.get(field()?.parse::<usize>().ok()?)?,
+            why: field()?.to_owned(),
+        })
+    }
+}
+
 /// The addresses of all replicas.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Addresses {
@@ -139,13 +203,19 @@ impl Addresses {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::consensus::ReplicaId;
     use crate::machine::body::parse_address;
 
     #[test]
     fn greetings_questions_and_books_are_read_back() {
         assert_eq!(check_greeting(&greeting("here", 0xbeef), "here"), Ok(()));
-        for question in [Question::Book, Question::Found, Question::Change(MemberChange::Remove(ReplicaId(3)))] {
+        for question in [
+            Question::Book,
+            Question::Found,
+            Question::Change(MemberChange::Remove(ReplicaId(3))),
+            Question::Count("#ops".to_owned(), 7),
+            Question::Leaders,
+            Question::Lead(ReplicaId(2)),
+        ] {
             assert_eq!(Question::parse(&question.print()), Some(question));
         }
         let change = Command::parse("operator|@k|13|bob|$argon2id$x").expect("a command");

@@ -196,6 +196,28 @@ fn an_operator_finds_junk_rooms_and_ends_them() {
     says(&cluster, 1, &["room", "end", "#junk007", "--yes"]);
 }
 
+/// Without a terminal, nothing is asked.
+#[test]
+fn a_deletion_says_how_much_is_gone_and_its_command_shows_it_again() {
+    let _turn = together();
+    let cluster = three();
+    let mut ann = Person::new(&cluster, 1, "ann");
+    ann.expect("14|#it's", "ok|join|*");
+    for to in ["#it's", "#it's", "#it's", "ann"] {
+        ann.expect(&format!("5|{to}|hello"), "ok|*");
+    }
+    for (words, gone, messages) in [
+        (["room", "end", "#it's"], "#it's has ended, with 3 messages\n", 3),
+        (["account", "close", "ann"], "ann is deleted, with 1 message\n", 1),
+    ] {
+        let told = says(&cluster, 0, &words);
+        assert!(told.contains(gone), "{told}");
+        let replay = told.lines().last().and_then(|line| line.strip_prefix("plainsong: ")).expect("a command");
+        let shown = Command::new("sh").args(["-c", replay]).current_dir(cluster.dir()).output().expect("sh runs");
+        assert_eq!(String::from_utf8_lossy(&shown.stdout).matches("|hello\n").count(), messages, "{replay}: {shown:?}");
+    }
+}
+
 /// One replica is started again with other rules for accounts. Two accounts have no password.
 #[test]
 fn after_the_rules_for_accounts_were_tightened_the_old_accounts_were_still_open_and_listed() {

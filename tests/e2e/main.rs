@@ -21,6 +21,7 @@ mod files;
 mod floods;
 mod founding;
 mod keys;
+mod leaders;
 mod members;
 mod monitored;
 mod outages;

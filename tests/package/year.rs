@@ -3,10 +3,13 @@
 //! After each step, what `status --check` promises is compared with the truth: one more replica is killed, and a message is sent.
 
 use std::fs;
+use std::io::ErrorKind;
+use std::net::TcpStream;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
+use std::time::Duration;
 
 use drill::{LineClient, wait_until};
 
@@ -166,6 +169,8 @@ fn a_year_by_the_commands_of_the_page_loses_no_message() {
             let end = End(&year.is_over);
             scope.spawn(|| year.writes());
             year.holds("the start");
+            is_closed_over_ipv6(year.hosts.get(1));
+            works_as_root(&year);
             renew(&year.hosts, 1);
             year.does("### The certificate is renewed");
             fills_a_disk(&year);
@@ -177,6 +182,10 @@ fn a_year_by_the_commands_of_the_page_loses_no_message() {
             year.holds("an upgrade");
             moves(&year);
             year.holds("a move");
+            for log in year.hosts.all().map(Host::whole_log) {
+                assert!(!log.contains("correct its address in"), "all files are right: {log}");
+            }
+            reports(&year);
             // It has what was acknowledged before it began.
             let before = year.stored.lock().expect("nobody panics").clone();
             year.does("**A backup**");
@@ -202,6 +211,46 @@ impl Drop for End<'_> {
     fn drop(&mut self) {
         self.0.store(true, Ordering::Relaxed);
     }
+}
+
+/// Nothing listens there. So a port that the firewall leaves open refuses, and one that it closes is silent.
+fn is_closed_over_ipv6(host: &Host) {
+    if !host.tries("ip addr add fd00::1/64 dev eth0 nodad").status.success() {
+        return crate::not_tested("the firewall over IPv6, which this machine lacks");
+    }
+    crate::run(Command::new("ip").args("addr add fd00::fe/64 dev hub nodad".split(' ')));
+    let knock = |port: u16, wait| {
+        let at = format!("[fd00::1]:{port}").parse().expect("an address");
+        TcpStream::connect_timeout(&at, wait).expect_err("nothing listens").kind()
+    };
+    assert_eq!(knock(443, PATIENCE), ErrorKind::ConnectionRefused);
+    assert_eq!([5001, 7001].map(|port| knock(port, Duration::from_millis(300))), [ErrorKind::TimedOut; 2]);
+}
+
+/// The operator is root, and the service is not.
+fn works_as_root(year: &Year) {
+    let host = year.hosts.get(3);
+    for file in ["config.yaml", "secret", "privkey.pem"] {
+        let checked = host.tries(&format!("chgrp root /etc/plainsong/{file}; plainsong check-config"));
+        let said = String::from_utf8_lossy(&checked.stderr);
+        let is_named = said.contains(&format!("{file}: the user plainsong, which owns `data_dir`, cannot read it"));
+        assert!(checked.status.code() == Some(78) && is_named, "{said}");
+        host.run(&format!("chgrp plainsong /etc/plainsong/{file}; plainsong check-config"));
+    }
+    host.run("systemctl stop plainsong@3; plainsong rebuild -i 3 --state --yes");
+    assert_eq!(host.run("find /var/lib/plainsong ! -user plainsong"), "");
+    host.run("systemctl start plainsong@3");
+}
+
+fn reports(year: &Year) {
+    let [one, two] = [1, 2].map(|id| year.hosts.get(id));
+    two.run("echo 'request_timeout_ms: 4000' >> /etc/plainsong/config.yaml");
+    year.does("### Something is wrong");
+    let report = one.run("cat ticket.txt");
+    assert!(report.contains("== Configs\nrequest_timeout_ms: 3000 on 1, 3; 4000 on 2\n\n"), "{report}");
+    assert!(report.contains("$ ssh 10.0.1.3 plainsong --version\nplainsong 0."), "{report}");
+    assert!(report.contains("== Leaders\nSINCE "), "{report}");
+    assert!(!report.contains(one.run("cat /etc/plainsong/secret").trim()));
 }
 
 fn fills_a_disk(year: &Year) {

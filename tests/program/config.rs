@@ -95,6 +95,7 @@ fn values() -> Vec<Bad> {
             "the log is kept whole",
             "before the cluster is founded",
         ),
+        line("avoid_as_leader: §[9]", "names replica 9, and `replicas` does not", "correct the id"),
         line("secret: §fifteen bytes..", "`secret` has only 15 bytes", "openssl rand -hex 32"),
         line("secret: 0123456789abcdef\nsecret_file: §key", "are both set", "keep one"),
         line("cluster: §\"\"", "`cluster` is \"\"", "1 to 64 bytes"),

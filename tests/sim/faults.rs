@@ -5,6 +5,8 @@
 
 use plainsong::consensus::{FoundingState, Mode, NodeRole};
 use plainsong::machine::MachineStorage as _;
+use plainsong::replica::events::Event as Told;
+use plainsong::wire::admin::Question;
 
 use super::connect::USER_TIMEOUT;
 use super::disk::Disk;
@@ -87,6 +89,10 @@ impl World {
         }
         if self.style.moves && self.rng.u8(..) < 40 {
             return self.all_move();
+        }
+        if self.style.leader_moves && self.rng.u8(..) < 120 {
+            let host = self.rng.usize(0..self.style.hosts);
+            return self.move_leader(host);
         }
         if self.style.upgrades && self.rng.u8(..) < 60 {
             let host = self.rng.usize(0..self.style.hosts);
@@ -187,6 +193,16 @@ impl World {
                 self.judge.service.term_is_ordered();
                 self.stop(leader, chat::ByeCode::Draining);
             }
+        }
+    }
+
+    /// `plainsong leader --to`: it asks all replicas.
+    pub fn move_leader(&mut self, to: usize) {
+        self.note(|| format!("an operator wants {} as the leader", id(to)));
+        self.judge.service.term_is_ordered();
+        for host in 0..self.style.hosts {
+            self.sessions += 1;
+            self.tell(host, Told::Asked(self.sessions, Question::Lead(id(to))));
         }
     }
 

@@ -163,6 +163,7 @@ impl World {
             keep: self.style.keep,
             addresses: Addresses { addresses, ..Addresses::default() },
             joins: settings.joins,
+            avoided: self.style.avoided.clone(),
             away: self.style.files.then_some(AWAY),
             push: self.style.pushes.then_some(super::phones::AFTER),
             formats: self.formats(host),

@@ -11,12 +11,13 @@ mod sim;
 #[path = "../tier/mod.rs"]
 mod tier;
 
+use plainsong::consensus::Mode;
 use sim::faults::Fault;
 use sim::hunt::{keep_panics, replay_command, seeds_that_failed, try_seed};
 use sim::run::{Summary, add, run, run_styled};
 use sim::style::{Style, VIEWS_FROM};
 use sim::trace::Trace;
-use sim::world::SECOND;
+use sim::world::{SECOND, World, id};
 use tier::{runs, takes_its_time};
 
 /// Number of seeds.
@@ -29,6 +30,8 @@ const SEEDS_WITH_VIEWS_QUICK: u64 = 16;
 const SEEDS_WITH_MOVES: u64 = 50;
 /// And so many more with Web Push.
 const SEEDS_WITH_PUSHES: u64 = 50;
+/// And so many in each mode with a leader that is moved, or avoided.
+const SEEDS_WITH_LEADER_MOVES: u64 = 12;
 
 fn run_all(seeds: impl Iterator<Item = u64>) -> Summary {
     keep_panics();
@@ -113,6 +116,42 @@ fn leaders_that_die_and_push_services_that_fail_lose_no_push() {
     }
     println!("{all:?}");
     assert!(all["pushes"] > 2 * seeds, "{all:?}");
+}
+
+#[test]
+fn leaders_that_are_moved_and_avoided_among_all_faults_break_no_promise() {
+    let first = first_seed();
+    for seed in (first..first + runs(1, SEEDS_WITH_LEADER_MOVES)).flat_map(|seed| [seed, VIEWS_FROM + seed]) {
+        println!("seed {seed}");
+        let mut rng = fastrand::Rng::with_seed(seed);
+        let drawn = Style::draw(&mut rng);
+        let avoided = (0..drawn.hosts).filter(|_| rng.u8(..3) == 0).map(id).collect();
+        let style = Style { leader_moves: true, avoided, changes: seed % 4 == 0, ..drawn }.in_mode_of(seed);
+        run_styled(seed, Some(style), Trace::off());
+    }
+}
+
+#[test]
+fn the_leader_goes_where_it_is_wanted_and_is_on_an_avoided_host_only_if_it_must() {
+    for mode in [Mode::Quorum, Mode::PrimaryBackup] {
+        let style = Style { hosts: 5, avoided: [0, 1, 2].map(id).into(), mode, ..Style::plain(SECOND) };
+        let mut world = World::new(7, Some(style), Trace::off());
+        let leader_after = |world: &mut World, seconds| {
+            world.run_until(world.now + seconds * SECOND);
+            world.leader().expect("a leader")
+        };
+        assert!(leader_after(&mut world, 3) > 2, "{mode:?}");
+        for (wanted, leads) in [(4, 4), (3, 3), (0, 3)] {
+            world.move_leader(wanted);
+            assert_eq!(leader_after(&mut world, 1), leads, "{mode:?}");
+        }
+        for (crashed, leads) in [(3, 4..5), (4, 0..3)] {
+            world.crash(crashed);
+            assert!(leads.contains(&leader_after(&mut world, 2)), "{mode:?}");
+        }
+        world.start(3);
+        assert_eq!(leader_after(&mut world, 11), 3, "{mode:?}");
+    }
 }
 
 /// Without faults nothing is left unknown; and replicas that stop in good order finish what was asked.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use plainsong::consensus::mode::Core;
-use plainsong::consensus::{Format, Member, Run};
+use plainsong::consensus::{Format, Member, ReplicaId, Run};
 use plainsong::machine::Formats;
 use plainsong::replica::cluster::election::Timers;
 use plainsong::replica::cluster::liveness::Liveness;
@@ -37,6 +37,8 @@ pub struct Given {
     pub keep: Keep,
     pub addresses: Addresses,
     pub joins: bool,
+    /// `avoid_as_leader`
+    pub avoided: Vec<ReplicaId>,
     /// `away.after_minutes`
     pub away: Option<Duration>,
     /// `push.after_seconds`
@@ -62,7 +64,7 @@ pub struct Process {
 
 impl Process {
     pub fn new(node: Core, run: Run, given: Given, now: Now) -> Self {
-        let Given { quota, keep, addresses: given, joins, away, push, formats, allowed } = given;
+        let Given { quota, keep, addresses: given, joins, avoided, away, push, formats, allowed } = given;
         let me = node.me();
         let settings = ReplicaSettings {
             me,
@@ -74,6 +76,7 @@ impl Process {
             keep,
             given,
             joins,
+            avoided: avoided.clone(),
             away,
             push,
             formats,
@@ -84,7 +87,7 @@ impl Process {
             me,
             run,
             replica,
-            timers: Timers::new(me.id, ELECTION_MIN, ELECTION_MAX),
+            timers: Timers::new(me.id, ELECTION_MIN, ELECTION_MAX).avoiding(avoided),
             liveness: Liveness::new(me.id, SILENCE_MAX),
             mailbox: Vec::new(),
             turn_due: false,

@@ -6,7 +6,7 @@
 use std::ops::Range;
 
 use fastrand::Rng;
-use plainsong::consensus::Mode;
+use plainsong::consensus::{Mode, ReplicaId};
 use plainsong::replica::upkeep::log_retention::Keep;
 
 use super::faults::{ALL, Fault};
@@ -59,6 +59,10 @@ pub struct Style {
     pub files: bool,
     /// Clients subscribe to Web Push.
     pub pushes: bool,
+    /// An operator moves the leader now and then.
+    pub leader_moves: bool,
+    /// `avoid_as_leader`
+    pub avoided: Vec<ReplicaId>,
     /// How the cluster is founded.
     pub mode: Mode,
 }
@@ -103,6 +107,8 @@ impl Style {
             large_state: false,
             files: false,
             pushes: false,
+            leader_moves: false,
+            avoided: Vec::new(),
             mode: Mode::Quorum,
         }
     }
@@ -144,6 +150,8 @@ impl Style {
             large_state: false,
             files: false,
             pushes: false,
+            leader_moves: false,
+            avoided: Vec::new(),
             mode: Mode::Quorum,
         }
     }

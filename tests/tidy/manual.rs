@@ -12,7 +12,7 @@ const PAGES: [(&str, usize); 14] = [
     ("ARCHITECTURE.md", 10),
     ("CONTRIBUTING.md", 6),
     ("NOTEBOOK.md", 41),
-    (CHANGELOG, 10),
+    (CHANGELOG, 11),
     ("SECURITY.md", 1),
     ("docs/PROTOCOL.md", 40),
     ("docs/OPERATIONS.md", 25),

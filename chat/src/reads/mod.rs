@@ -79,6 +79,8 @@ pub enum Query {
     AllRooms { after: Option<Name>, limit: usize },
     /// For an operator: accounts by name.
     AllAccounts { after: Option<Name>, limit: usize },
+    /// For an operator: counts the messages in the mailbox of an account or a room, at most `limit`.
+    Count { name: Name, after: MessageId, limit: usize },
     /// What waits for an account that is away.
     Waiting(AccountId),
     /// The messages among these ids.
@@ -135,7 +137,7 @@ impl Query {
             Query::Undelivered { .. } | Query::Feed { .. } => "deliver",
             Query::History { .. } | Query::HistoryRest { .. } => "history",
             Query::Rooms { .. } | Query::AllRooms { .. } => "rooms",
-            Query::AllAccounts { .. } => "accounts",
+            Query::AllAccounts { .. } | Query::Count { .. } => "accounts",
             Query::Waiting(_) | Query::Recent(_) | Query::Noticed(_) => "away",
             Query::Subscription(_) | Query::Subscriptions { .. } | Query::Listeners { .. } | Query::Unpushed(..) => {
                 "push"
@@ -222,6 +224,8 @@ pub enum Answer {
     AllRooms(Vec<RoomListed>),
     /// To [`Query::AllAccounts`].
     AllAccounts(Vec<AccountListed>),
+    /// To [`Query::Count`]: the number of `messages`, and the id after which to go on.
+    Count { messages: usize, last: MessageId },
     /// To [`Query::Waiting`]: `None` if nothing does.
     Waiting(Option<Waiting>),
     /// To [`Query::Recent`], in the order of the question.
@@ -368,6 +372,11 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
         Query::AllRooms { after, limit } => Answer::AllRooms(operator::rooms(storage, after.as_ref(), *limit)?),
         Query::AllAccounts { after, limit } => {
             Answer::AllAccounts(operator::accounts(storage, after.as_ref(), *limit)?)
+        }
+        Query::Count { name, after, limit } => {
+            let page = |id| storage.history(id, None, HistoryPage::After(*after), *limit);
+            let ids = storage.account_id(name)?.map(page).transpose()?.unwrap_or_default();
+            Answer::Count { messages: ids.len(), last: ids.last().copied().unwrap_or(*after) }
         }
         Query::Waiting(account) => Answer::Waiting(away::waiting(storage, *account)?),
         Query::Recent(ids) => Answer::Recent(away::recent(storage, ids)?),

@@ -40,20 +40,20 @@ async fn try_to_ask(address: &str, access: &Access, question: &Question) -> Resu
         places.addresses.push(wire::parse(&receive_line(&mut stream).await?).ok_or(LinkRefusal::NotAReplica)?);
     }
     let said = match question {
-        Question::Account(_) => Some(receive_line(&mut stream).await?),
-        Question::Rooms(_) | Question::Accounts(_) => Some(receive_list(&mut stream).await?),
+        Question::Account(_) | Question::Count(..) | Question::Lead(_) => Some(receive_line(&mut stream).await?),
+        Question::Rooms(_) | Question::Accounts(_) | Question::Leaders => Some(receive_list(&mut stream).await?),
         _ => None,
     };
     Ok(AdminAnswer { verdict, places, said })
 }
 
-/// The lines of rooms or accounts, and the final one.
+/// The lines of rooms, accounts or leaders, and the final one.
 async fn receive_list(stream: &mut PeerStream) -> Result<String, LinkError> {
     let mut lines = String::new();
     loop {
         let line = receive_line(stream).await?;
         lines += &line;
-        if !["room|", "account|"].iter().any(|begin| line.starts_with(begin)) {
+        if !["room|", "account|", "leader|"].iter().any(|begin| line.starts_with(begin)) {
             return Ok(lines);
         }
         lines.push('\n');

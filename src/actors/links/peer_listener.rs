@@ -125,7 +125,10 @@ impl PeerDesk {
                     Err(why.into())
                 }
                 Ok((stream, Caller::Admin(question))) => {
-                    log::info!("{from} asks: {}", question.describe());
+                    // Commands repeat these many times.
+                    let is_routine = matches!(question, Question::Count(..) | Question::Leaders);
+                    let level = if is_routine { log::Level::Debug } else { log::Level::Info };
+                    log::log!(level, "{from} asks: {}", question.describe());
                     desk.converse(stream, question).await
                 }
                 Err(error) => Err(error),

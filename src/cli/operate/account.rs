@@ -21,7 +21,7 @@ use clap::{Args, ValueEnum, ValueHint};
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 
 use super::members::{OperatorArgs, access, ask};
-use super::operate;
+use super::{deletion, operate};
 use crate::actors::threads::hasher;
 use crate::cli::access::first_line;
 use crate::cli::terminal::output;
@@ -106,17 +106,12 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
             return Err(Failure::new(Exit::Usage, "`list` prints all accounts, and takes no name"));
         }
         (None, _) => return Err(Failure::new(Exit::Usage, "name the account")),
+        (Some(name), AccountVerb::Close) => return deletion::run(&args.operator, config, name),
         (Some(name), _) => name,
     };
     let access = access(config)?;
     let (mut made, mut known) = (None, String::new());
-    let change = if args.action == AccountVerb::Close {
-        if !args.operator.yes {
-            output::tell(&format!("this deletes {name} and its mailbox; recipients keep the messages that it sent"));
-        }
-        args.operator.confirm()?;
-        AccountChange::Close
-    } else if args.action == AccountVerb::Suspend {
+    let change = if args.action == AccountVerb::Suspend {
         AccountChange::Suspend
     } else if args.action == AccountVerb::Resume {
         AccountChange::Resume
@@ -157,7 +152,7 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
         AccountVerb::Password => format!("{name} has a new password, and is logged out everywhere"),
         AccountVerb::Suspend => format!("{name} is suspended: `plainsong account resume {name}` ends that"),
         AccountVerb::Resume => format!("{name} can log in again"),
-        AccountVerb::Close | AccountVerb::List => format!("{name} is deleted"),
+        AccountVerb::Close | AccountVerb::List => unreachable!("they have returned"),
     });
     match (&args.to, made) {
         (Some(file), _) => output::tell(&format!("its password is in {}", file.display())),

@@ -110,7 +110,10 @@ pub(crate) async fn ask(
             // Another member may reach the leader. For a change of members, this one has tried that for ten seconds.
             Ok(answer)
                 if answer.verdict == ChangeVerdict::Later
-                    && matches!(question, Question::Account(_) | Question::Rooms(_) | Question::Accounts(_)) =>
+                    && matches!(
+                        question,
+                        Question::Account(_) | Question::Rooms(_) | Question::Accounts(_) | Question::Count(..)
+                    ) =>
             {
                 later = Some((contact.clone(), answer));
             }

@@ -3,8 +3,11 @@
 //! All requests have one key, so the change is made once, however many members are asked.
 
 pub(super) mod account;
+mod deletion;
 pub(super) mod found;
+pub(super) mod leader;
 pub(super) mod members;
+pub(super) mod report;
 pub(super) mod room;
 pub(super) mod upgrade;
 
@@ -17,7 +20,7 @@ use super::{Exit, Failure, block_on};
 use crate::actors::web::random_key;
 use crate::cli::terminal::output;
 use crate::config::Config;
-use crate::consensus::ChangeVerdict;
+use crate::consensus::{ChangeVerdict, Index};
 use crate::wire::admin::Question;
 use members::{OperatorArgs, access, ask};
 
@@ -47,28 +50,34 @@ fn print_all(
     }
 }
 
-/// Makes the change, or says why not.
+/// The word in quotes, for a shell.
+fn quoted(word: &str) -> String {
+    format!("'{}'", word.replace('\'', r"'\''"))
+}
+
+/// Makes the change, or says why not. Returns the member that has made it, and its entry.
 pub(super) fn operate(
     operator: &OperatorArgs,
     config: &Config,
     name: &Name,
     change: AccountChange,
-) -> Result<(), Failure> {
+) -> Result<(String, Index), Failure> {
     let access = access(config)?;
     let key = random_key();
     let question = Question::Account(Command::Operator { key, name: name.clone(), change });
-    let said = block_on(async {
+    let (member, answer) = block_on(async {
         for _ in 1..ENABLED_WITHIN {
-            let said = ask(&operator.contacts(config), &access, &question).await?.1.said.unwrap_or_default();
-            match Reply::parse(&said) {
+            let (member, answer) = ask(&operator.contacts(config), &access, &question).await?;
+            match answer.said.as_deref().and_then(Reply::parse) {
                 Some(Reply::Retry { code, .. }) if code == RetryCode::Upgrading.into() => sleep(ENABLING_PAUSE).await,
-                _ => return Ok(said),
+                _ => return Ok((member, answer)),
             }
         }
-        Ok::<_, Failure>(ask(&operator.contacts(config), &access, &question).await?.1.said.unwrap_or_default())
+        ask(&operator.contacts(config), &access, &question).await
     })??;
+    let said = answer.said.unwrap_or_default();
     match Reply::parse(&said) {
-        Some(Reply::Ok(_)) => Ok(()),
+        Some(Reply::Ok(_)) if let ChangeVerdict::Done(entry) = answer.verdict => Ok((member, entry)),
         Some(Reply::Err { code, text }) => Err(Failure::new(Exit::Failed, format!("{text} ({})", code.as_str()))),
         Some(Reply::Retry { code, text }) if code != RetryCode::Unknown.into() => {
             Err(Failure::new(Exit::Temporary, format!("{text} ({})", code.as_str())))

@@ -1,10 +1,10 @@
 //! `plainsong room`: an operator lists all rooms, and ends one.
 
-use chat::{AccountChange, Name, RoomListed};
+use chat::{Name, RoomListed};
 use clap::{Args, Subcommand};
 
 use super::members::OperatorArgs;
-use super::{operate, print_all};
+use super::{deletion, print_all};
 use crate::cli::Failure;
 use crate::cli::terminal::output;
 use crate::config::Config;
@@ -53,15 +53,7 @@ impl RoomArgs {
 pub fn run(args: &RoomArgs, config: &Config) -> Result<(), Failure> {
     match &args.action {
         RoomVerb::List(operator) => list(operator, config),
-        RoomVerb::End { name, operator } => {
-            if !operator.yes {
-                output::tell(&format!("this deletes {name} and its messages for all members"));
-            }
-            operator.confirm()?;
-            operate(operator, config, name, AccountChange::EndRoom)?;
-            output::tell(&format!("{name} has ended"));
-            Ok(())
-        }
+        RoomVerb::End { name, operator } => deletion::run(operator, config, name),
     }
 }
 

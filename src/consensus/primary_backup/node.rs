@@ -72,9 +72,10 @@ impl BackupNode {
             Input::Loaded(Reader::Peer(id), entries) => self.loaded_for_peer(id, entries),
             Input::Loaded(Reader::State, entries) => self.local.loaded_for_state(entries),
             Input::Applied(index) => self.local.applying.applied_to(index),
-            Input::HandOver => self.hand_over(),
+            Input::HandOver => self.hand_over(None),
+            Input::HandOverTo(id) => self.hand_over(Some(id)),
             // Silence is no death. A disk that hangs or is full holds all members up, whichever of them leads.
-            Input::LeaderLost | Input::Gray | Input::HandOverTo(_) => {}
+            Input::LeaderLost | Input::Gray => {}
             // No other replica could join later: see [`crate::consensus::mode::Core::may_found`].
             Input::Found => {}
             Input::Change(id, _) => {

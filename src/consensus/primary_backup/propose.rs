@@ -44,11 +44,11 @@ impl BackupNode {
         }
     }
 
-    /// A leader that stops names a successor, which proposes a view of all: no replica has to find out that it is gone.
-    pub(super) fn hand_over(&mut self) {
+    /// A leader names a successor, this one or any, which proposes a view of all: no replica has to find out that it is gone.
+    pub(super) fn hand_over(&mut self, to: Option<ReplicaId>) {
         let term = self.term();
         let BackupPart::Leader(lead) = &self.part else { return };
-        let members = self.views.installed.members.iter();
+        let members = self.views.installed.members.iter().filter(|(m, _)| to.is_none_or(|to| m.id == to));
         let me = self.local.me.id;
         let successor = members.map(|(m, _)| m.id).find(|id| *id != me && lead.followers.progress.contains_key(id));
         if let Some(to) = successor {

@@ -35,6 +35,8 @@ pub struct Cluster {
     pub disk_is_full: bool,
     /// The replicas whose disks are slow, and whether each steps aside.
     pub slow_disks: BTreeMap<ReplicaId, bool>,
+    /// `avoid_as_leader`.
+    pub avoided: Vec<ReplicaId>,
     /// Replicas that lack files of messages.
     lacking_files: BTreeSet<ReplicaId>,
     audit: Audit,
@@ -73,6 +75,7 @@ impl Cluster {
             was_in_contact: false,
             disk_is_full: false,
             slow_disks: BTreeMap::new(),
+            avoided: Vec::new(),
             lacking_files: BTreeSet::new(),
             audit: Audit::new(me.id),
             patience,
@@ -246,11 +249,17 @@ impl Cluster {
         up.len() >= needed && up.len() - full < needed
     }
 
-    /// The replica that should lead in place of this one: it has space, and lacks the least.
+    /// The replica that should lead in place of this one: it has space, is not avoided if possible, and lacks the least.
     pub fn successor(&self, applied: Index) -> Option<ReplicaId> {
         let spread = self.spread(applied);
         let others = self.able(&spread).filter(|news| news.id != self.me.id);
-        others.max_by_key(|news| (news.applied, std::cmp::Reverse(news.id))).map(|news| news.id)
+        let fitness = |news: &&PeerNews| (!self.avoided.contains(&news.id), news.applied, std::cmp::Reverse(news.id));
+        others.max_by_key(fitness).map(|news| news.id)
+    }
+
+    /// Whether a replica is up, votes, has a working disk, and is not far behind.
+    pub fn can_lead(&self, id: ReplicaId, applied: Index) -> bool {
+        self.able(&self.spread(applied)).any(|news| news.id == id)
     }
 
     fn is_full(&self, id: ReplicaId) -> bool {

@@ -2,7 +2,8 @@
 //!
 //! - A follower that hears no leader for the shortest election timeout counts the leader as *lost*: it may grant pre-votes.
 //! - At a random time between the shortest and the longest timeout it campaigns itself. The *rank delay* comes on top: a few
-//!   milliseconds for each living replica with a lower id. So the lowest living one usually goes first.
+//!   milliseconds for each living replica with a lower id. So the lowest living one usually goes first. The replicas of
+//!   `avoid_as_leader` come after all others.
 //! - When the connection to the leader has ended, and nothing there answers for its process, that is *evidence* that it is
 //!   gone. Then the leader is lost at once, and only the rank delay is left. Other voters find the evidence a moment earlier or
 //!   later, so the first try may be refused, and is repeated a few times in quick succession.
@@ -38,6 +39,7 @@ pub struct Timers {
     min: Duration,
     max: Duration,
     living: BTreeSet<ReplicaId>,
+    avoided: Vec<ReplicaId>,
     status: Option<NodeStatus>,
     lost_at: Option<Instant>,
     campaign_at: Option<Instant>,
@@ -57,6 +59,7 @@ impl Timers {
             min,
             max,
             living: BTreeSet::from([me]),
+            avoided: Vec::new(),
             status: None,
             lost_at: None,
             campaign_at: None,
@@ -65,6 +68,12 @@ impl Timers {
             gone: None,
             backoff: 1,
         }
+    }
+
+    /// The same, with these replicas as the last to campaign.
+    #[must_use]
+    pub fn avoiding(self, avoided: Vec<ReplicaId>) -> Self {
+        Self { avoided, ..self }
     }
 
     /// Handles news. `random` is between 0 and 1.
@@ -204,7 +213,8 @@ impl Timers {
     }
 
     fn rank_delay(&self) -> Duration {
-        let lower = self.living.range(..self.me).count();
+        let rank = |id: &ReplicaId| (self.avoided.contains(id), *id);
+        let lower = self.living.iter().filter(|id| rank(id) < rank(&self.me)).count();
         RANK_STEP * u32::try_from(lower).unwrap_or(u32::MAX)
     }
 }
@@ -367,5 +377,11 @@ mod tests {
         assert_eq!(timers.next(), None);
         timers.set_status(start, status(NodeRole::Follower, 3, None), 0.5);
         assert_eq!(timers.next(), Some(start + EVIDENCE_RETRY), "there is no leader to wait for");
+    }
+
+    #[test]
+    fn an_avoided_replica_campaigns_after_all_others() {
+        let delay = |me| follower(me, Instant::now()).avoiding(vec![ReplicaId(2)]).rank_delay();
+        assert_eq!([1, 3, 5, 2].map(delay), [0, 1, 3, 4].map(|rank| RANK_STEP * rank));
     }
 }

@@ -1,6 +1,6 @@
 //! What operators and other members ask: for the address book, for a change of members or of an account, to found the cluster.
 
-use chat::{Answer, Command, Name, Outcome, Query};
+use chat::{Answer, Command, MessageId, Name, Outcome, Query};
 
 use super::admin;
 use super::members;
@@ -16,6 +16,8 @@ use crate::wire::admin::{Addresses, Question};
 
 /// Rooms or accounts in one answer to an operator.
 const LISTED: usize = 256;
+/// Messages that are counted in one step.
+const COUNTED: usize = 10_000;
 
 impl Replica {
     pub(crate) fn operator_asks(&mut self, number: u64, question: Question) {
@@ -44,6 +46,12 @@ impl Replica {
                 let after = Name::fold(&after).ok();
                 self.list(number, Query::AllAccounts { after, limit: LISTED });
             }
+            Question::Count(name, after) => match Name::fold_either(&name) {
+                Ok(name) => self.list(number, Query::Count { name, after: MessageId(after), limit: COUNTED }),
+                Err(bad) => self.answer_operator(number, ChangeVerdict::Later, Some(format!("err|{bad}"))),
+            },
+            Question::Leaders => self.list_leaders(number),
+            Question::Lead(id) => self.move_leader(number, id),
         }
     }
 
@@ -81,6 +89,13 @@ impl Replica {
         let lines: Vec<String> = match answer {
             Answer::AllRooms(rooms) => rooms.iter().map(ToString::to_string).collect(),
             Answer::AllAccounts(accounts) => accounts.iter().map(ToString::to_string).collect(),
+            Answer::Count { messages, last } => {
+                return self.answer_operator(
+                    number,
+                    ChangeVerdict::Done(applied),
+                    Some(format!("ok|{messages}|{last}")),
+                );
+            }
             _ => unreachable!("operators ask for nothing else"),
         };
         let said = lines.iter().map(|line| format!("{line}\n")).chain([format!("ok|{}", lines.len())]).collect();

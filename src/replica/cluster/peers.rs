@@ -51,6 +51,7 @@ impl Replica {
 
     pub(crate) fn link_down(&mut self, id: ReplicaId) {
         self.cluster.link_down(id, self.now.at);
+        self.leadership.link_down(id, self.now.at);
         self.formats.link_down(id);
         self.releases.remove(&id);
         self.online.lost(id);
@@ -72,7 +73,10 @@ impl Replica {
                         self.gathering.add(term, payloads, self.now.at);
                     }
                 }
-                PeerLine::Frame(frame) => self.step(Input::Frame(from, frame)),
+                PeerLine::Frame(frame) => {
+                    self.leadership.heard(from.id, &frame);
+                    self.step(Input::Frame(from, frame));
+                }
                 PeerLine::Fetch(fetch) => self.tell_transfer(TransferJob::Read(from.id, fetch)),
                 PeerLine::Chunk(chunk) => self.tell_transfer(TransferJob::Write(from.id, chunk)),
                 PeerLine::File(line) => self.heard_of_file(from.id, line),

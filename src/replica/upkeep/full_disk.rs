@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use chat::ByeCode;
 
-use crate::consensus::{Input, NodeRole};
+use crate::consensus::{Input, Mode, NodeRole};
 use crate::replica::Replica;
 use crate::replica::requests::refusals::no_room_to_follow;
 use crate::session::messages::{News, RetryLater};
@@ -27,12 +27,16 @@ impl Replica {
         self.lead_no_more();
     }
 
-    /// A leader whose disk is full, or too slow, hands over to a replica with a working one, if there is one.
+    /// A leader whose disk is full, or too slow, hands over to a replica with a working one, if there is one. With views that
+    /// would not help: every disk is needed.
     pub(crate) fn lead_no_more(&mut self) {
         if (self.cluster.disk_is_full || self.cluster.steps_aside())
+            && self.node.mode() == Mode::Quorum
             && self.node.status().role == NodeRole::Leader
             && let Some(successor) = self.cluster.successor(self.node.applied())
         {
+            let why = if self.cluster.disk_is_full { "its disk is full" } else { "its disk is slow" };
+            self.leadership.hands_over(why, self.now.at);
             self.step(Input::HandOverTo(successor));
         }
     }

@@ -4,6 +4,8 @@ pub mod clocks;
 pub(super) mod disks;
 pub mod expiry;
 pub(super) mod full_disk;
+mod leader_moves;
+pub(super) mod leadership;
 pub mod log_retention;
 pub(super) mod slow_disk;
 pub(super) mod snapshots;

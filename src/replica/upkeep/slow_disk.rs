@@ -59,6 +59,7 @@ impl Replica {
         if self.cluster.steps_aside() && self.node.status().role == NodeRole::Leader {
             // An orderly change of leader would wait for this disk.
             let hangs = self.disks.outstanding() > self.settings.election_timeout_max;
+            self.leadership.hands_over("its disk is slow", now);
             if hangs { self.step(Input::Gray) } else { self.lead_no_more() }
         }
         if std::mem::take(&mut self.slowness.is_campaign_put_off) && self.cluster.contact().is_none() {
@@ -142,6 +143,7 @@ impl Replica {
 
     /// The election timers say that it is time.
     pub(crate) fn campaign(&mut self) {
+        self.leadership.misses_leader();
         self.slowness.is_campaign_put_off = !self.disks.are_quick() && self.waits_for_disks();
         if !self.slowness.is_campaign_put_off {
             self.step(Input::Campaign);

@@ -56,6 +56,7 @@ impl Replica {
 
     fn upkeep(&mut self) {
         self.look_after_disks();
+        self.avoid_leading();
         self.refuse_expired();
         self.expire_postponed();
         self.tell_clients_of_quorum();
@@ -132,9 +133,13 @@ impl Replica {
         match &mut self.stopping {
             None => {
                 self.stopping = Some(Stopping::HandingOver(self.now.at));
-                // The core does not know which disks are slow.
-                let quick = self.cluster.successor(self.node.applied()).filter(|_| !self.disks.are_quick());
-                self.step(quick.map_or(Input::HandOver, Input::HandOverTo));
+                if self.node.status().role == NodeRole::Leader && !self.cluster.is_alone() {
+                    self.leadership.hands_over("it stops", self.now.at);
+                }
+                // The core does not know which disks are slow, and which replicas are avoided.
+                let knows_better = !self.disks.are_quick() || !self.settings.avoided.is_empty();
+                let best = self.cluster.successor(self.node.applied()).filter(|_| knows_better);
+                self.step(best.map_or(Input::HandOver, Input::HandOverTo));
             }
             // A replica that must stop does not restart.
             Some(Stopping::Draining(_, install)) => *install = None,

@@ -1,4 +1,4 @@
-//! The command that restarts a replica: what it is for each, its output, and its end.
+//! A command of the operator for a replica: what it is for each, its output, and its end.
 
 use std::io::{self, BufRead as _, BufReader, PipeReader, Read as _, Write as _};
 use std::process::{ExitStatus, Stdio};
@@ -7,12 +7,15 @@ use std::thread;
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process_group, setsid};
+use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::process::{Child, Command};
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
 /// Longer lines are printed in parts of this size.
 const LINE_BYTES_MAX: u64 = 64 * 1024;
+/// The most bytes of each output of a command that are kept.
+const CAPTURED_BYTES_MAX: u64 = 64 << 20;
 /// After SIGTERM, the command may take so long before it is killed.
 const END_WITHIN: Duration = Duration::from_secs(3);
 /// The last line is in the pipe when the command has ended. A process that it left behind may keep the pipe open.
@@ -20,7 +23,7 @@ const LAST_LINE_WITHIN: Duration = Duration::from_millis(300);
 
 /// Where a replica is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Whereabouts {
+pub(in crate::cli::operate) struct Whereabouts {
     pub id: u64,
     /// Its address for clients.
     pub address: String,
@@ -28,13 +31,13 @@ pub(super) struct Whereabouts {
 
 impl Whereabouts {
     /// Its host, without a port.
-    pub(super) fn host(&self) -> &str {
+    pub(in crate::cli::operate) fn host(&self) -> &str {
         let host = self.address.rsplit_once(':').map_or(&*self.address, |(host, _)| host);
         host.trim_matches(['[', ']'])
     }
 
     /// Whether a shell and `ssh` take the host and the address as one word each that is no option. They come from the network.
-    pub(super) fn is_plain(&self) -> bool {
+    pub(in crate::cli::operate) fn is_plain(&self) -> bool {
         let host = self.host();
         let is_plain = |char: char| char.is_alphanumeric() || ".-_:%".contains(char);
         let is_port = |port: &str| port.parse::<u16>().is_ok();
@@ -44,21 +47,22 @@ impl Whereabouts {
     }
 
     /// The command for this replica.
-    pub(super) fn fill_in(&self, command: &str) -> String {
+    pub(in crate::cli::operate) fn fill_in(&self, command: &str) -> String {
         let filled = command.replace("{id}", &self.id.to_string()).replace("{host}", self.host());
         filled.replace("{address}", &self.address)
     }
 }
 
 /// Whether the command differs between replicas.
-pub(super) fn names_replica(command: &str) -> bool {
+pub(in crate::cli::operate) fn names_replica(command: &str) -> bool {
     ["{id}", "{host}", "{address}"].iter().any(|name| command.contains(name))
 }
 
 /// Runs a command to its end, or until `end` is notified. Fails with its exit code and the last line of its output.
-pub(super) async fn run(id: u64, command: String, end: Arc<Notify>) -> Result<(), String> {
+pub(in crate::cli::operate) async fn run(id: u64, command: String, end: Arc<Notify>) -> Result<(), String> {
     let (output, input) = io::pipe().map_err(|error| error.to_string())?;
-    let mut child = start(&command, input).map_err(|error| format!("cannot run `sh`: {error}"))?;
+    let started = input.try_clone().and_then(|errors| start(&command, input.into(), errors.into()));
+    let mut child = started.map_err(|error| format!("cannot run `sh`: {error}"))?;
     let (said, mut last) = watch::channel(String::new());
     // A thread, because the reader of standard error may block.
     let printer = thread::Builder::new().name(format!("command-{id}"));
@@ -77,11 +81,38 @@ pub(super) async fn run(id: u64, command: String, end: Arc<Notify>) -> Result<()
     }
 }
 
+/// Runs a command for at most this time. Returns its output, and its errors with the reason why it failed.
+pub(in crate::cli::operate) async fn capture(command: &str, within: Duration) -> (String, String) {
+    async fn read(pipe: Option<impl AsyncRead + Unpin>, into: &mut Vec<u8>) {
+        // An error of a pipe means that it has ended.
+        let _ = pipe.expect("it is a pipe").take(CAPTURED_BYTES_MAX).read_to_end(into).await;
+    }
+    let mut child = match start(command, Stdio::piped(), Stdio::piped()) {
+        Ok(child) => child,
+        Err(error) => return (String::new(), format!("cannot run `sh`: {error}")),
+    };
+    let (mut output, mut errors) = (Vec::new(), Vec::new());
+    let reading = async {
+        tokio::join!(read(child.stdout.take(), &mut output), read(child.stderr.take(), &mut errors));
+        child.wait().await
+    };
+    let failure = match timeout(within, reading).await {
+        Ok(Ok(status)) if status.success() => String::new(),
+        Ok(Ok(status)) => format!("\nfailed: {status}"),
+        Ok(Err(error)) => format!("\nfailed: {error}"),
+        Err(_) => {
+            let _ = end_group(&mut child).await;
+            format!("\nfailed: it did not end within {} s", within.as_secs())
+        }
+    };
+    (String::from_utf8_lossy(&output).into_owned(), String::from_utf8_lossy(&errors).into_owned() + &failure)
+}
+
 /// The command has no terminal, so a question for a password fails at once. It has a process group, so that it can be ended with all
 /// that it has started.
-fn start(command: &str, output: io::PipeWriter) -> io::Result<Child> {
+fn start(command: &str, output: Stdio, errors: Stdio) -> io::Result<Child> {
     let mut shell = Command::new("sh");
-    shell.args(["-c", command]).stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
+    shell.args(["-c", command]).stdin(Stdio::null()).stdout(output).stderr(errors);
     let detach = || setsid().map(drop).map_err(io::Error::from);
     // SAFETY: between `fork` and `exec`, this makes one system call, and allocates nothing.
     #[allow(unsafe_code, reason = "no safe function starts a process in a new session")]

@@ -1,0 +1,197 @@
+//! Which replica has led since when, and why the leader changed, as far as this replica has seen it. Pure: the time is an argument.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use chat::Millis;
+
+use crate::consensus::{Frame, ReplicaId, Term};
+use crate::wire::admin::{LeaderChange, Witness};
+
+/// The changes that a replica remembers.
+const CHANGES_MAX: usize = 100;
+/// A hand-over, and the stop that follows it, are over after this time. An avoided leader tries no more often: each try holds up
+/// writes, and replicas with different configs would pass leadership back and forth.
+const HAND_OVER_TIME: Duration = Duration::from_secs(10);
+
+/// The leaders since the start of this replica.
+#[derive(Debug, Default)]
+pub struct Leadership {
+    /// The oldest first.
+    changes: VecDeque<LeaderChange>,
+    signs: EndOfTerm,
+    /// The leader before the present one has handed over then, and it is not known why.
+    handed_over: Option<(ReplicaId, Instant)>,
+    /// When this replica last handed over because it is avoided.
+    avoided_at: Option<Instant>,
+}
+
+/// What shows why the present leader's term ends.
+#[derive(Debug, Default)]
+struct EndOfTerm {
+    /// This replica is that leader, and began to hand over then.
+    own_reason: Option<(&'static str, Instant)>,
+    /// The leader has asked this replica to take over.
+    was_asked: bool,
+    /// The link to the leader has ended since its last heartbeat.
+    is_gone: bool,
+    /// A replica has campaigned since then. A successor that is asked skips that step.
+    is_missed: bool,
+}
+
+impl Leadership {
+    /// The last known leader.
+    pub fn leader(&self) -> Option<ReplicaId> {
+        self.changes.back().map(|change| change.leader)
+    }
+
+    /// The oldest first.
+    pub fn changes(&self) -> impl Iterator<Item = &LeaderChange> {
+        self.changes.iter()
+    }
+
+    /// This replica leads, and is avoided. Returns whether it is time to hand over.
+    pub fn gives_way(&mut self, now: Instant) -> bool {
+        let is_due = self.avoided_at.is_none_or(|at| now >= at + HAND_OVER_TIME);
+        if is_due {
+            self.avoided_at = Some(now);
+            self.hands_over("`avoid_as_leader` names it", now);
+        }
+        is_due
+    }
+
+    /// This replica leads, and hands over.
+    pub fn hands_over(&mut self, why: &'static str, now: Instant) {
+        if self.own_reason(now) != Some(why) {
+            log::info!("this replica hands leadership over, because {why}");
+            self.signs.own_reason = Some((why, now));
+        }
+    }
+
+    fn own_reason(&self, now: Instant) -> Option<&'static str> {
+        self.signs.own_reason.filter(|(_, at)| now < *at + HAND_OVER_TIME).map(|(why, _)| why)
+    }
+
+    /// A frame has arrived.
+    pub fn heard(&mut self, from: ReplicaId, frame: &Frame) {
+        match frame {
+            Frame::Heartbeat { .. } if Some(from) == self.leader() => {
+                (self.signs.is_gone, self.signs.is_missed) = (false, false);
+            }
+            Frame::PreVote { .. } => self.signs.is_missed = true,
+            Frame::TimeoutNow { .. } => self.signs.was_asked = true,
+            _ => {}
+        }
+    }
+
+    /// This replica campaigns.
+    pub fn misses_leader(&mut self) {
+        self.signs.is_missed = true;
+    }
+
+    /// The link to a replica has ended.
+    pub fn link_down(&mut self, id: ReplicaId, now: Instant) {
+        self.signs.is_gone |= Some(id) == self.leader();
+        if self.handed_over.take_if(|(before, at)| *before == id && now < *at + HAND_OVER_TIME).is_some()
+            && let Some(change) = self.changes.back_mut()
+        {
+            change.why += ", and stopped";
+        }
+    }
+
+    /// A replica leads in a term that may be new.
+    pub fn leads(&mut self, me: ReplicaId, leader: ReplicaId, term: Term, now: Instant, time: Millis) {
+        if self.changes.back().is_some_and(|last| (last.leader, last.term) == (leader, term)) {
+            return;
+        }
+        let (reason, signs) = (self.own_reason(now), std::mem::take(&mut self.signs));
+        let seen = if leader == me { Witness::Successor } else { Witness::Follower };
+        self.handed_over = None;
+        let (witness, why) = match (self.leader(), reason) {
+            (None, _) if leader == me => (seen, format!("replica {me} started, and found no leader")),
+            (None, _) => (Witness::Absent, "it led already when the replicas that answer started".to_owned()),
+            (Some(_), Some(why)) => (Witness::Predecessor, format!("replica {me} handed over, because {why}")),
+            // It may have missed several terms.
+            (Some(before), None) if before == me && leader != me => {
+                (Witness::Absent, format!("replica {me} lost its leadership"))
+            }
+            (Some(before), None) if signs.is_gone && signs.was_asked => {
+                (seen, format!("replica {before} handed over, and stopped"))
+            }
+            (Some(before), None) if signs.is_gone => (seen, format!("replica {before} ended, or its connection did")),
+            (Some(before), None) if signs.is_missed && !signs.was_asked => {
+                (seen, format!("replica {before} was silent: it hung, or lost contact with a majority"))
+            }
+            (Some(before), None) => {
+                self.handed_over = Some((before, now));
+                (seen, format!("replica {before} handed over"))
+            }
+        };
+        if witness != Witness::Absent {
+            log::info!("replica {leader} leads from term {term} on: {why}");
+        }
+        if self.changes.len() == CHANGES_MAX {
+            self.changes.pop_front();
+        }
+        self.changes.push_back(LeaderChange { term, leader, time, witness, why });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::consensus::{Index, Round};
+
+    const ONE: ReplicaId = ReplicaId(1);
+    const TWO: ReplicaId = ReplicaId(2);
+    const BEAT: Frame = Frame::Heartbeat { term: Term(1), round: Round(1), commit: Index(0) };
+    const PRE_VOTE: Frame = Frame::PreVote { term: Term(2), last: Index(1), last_term: Term(1) };
+
+    /// What replica `me` says after replica 2 has followed replica 1.
+    fn why(me: u16, between: impl Fn(&mut Leadership, Instant)) -> (Witness, String) {
+        let (mut leadership, now) = (Leadership::default(), Instant::now() + HAND_OVER_TIME);
+        leadership.leads(ReplicaId(me), ONE, Term(1), now, Millis(7));
+        between(&mut leadership, now);
+        leadership.leads(ReplicaId(me), TWO, Term(2), now, Millis(7));
+        let last = leadership.changes.pop_back().expect("a change");
+        (last.witness, last.why)
+    }
+
+    #[test]
+    fn a_follower_tells_a_crash_from_silence_and_from_a_hand_over() {
+        let crash = why(3, |seen, now| {
+            seen.heard(TWO, &PRE_VOTE);
+            seen.link_down(ONE, now);
+        });
+        assert_eq!(crash, (Witness::Follower, "replica 1 ended, or its connection did".to_owned()));
+        let silence = why(2, |seen, _| seen.misses_leader());
+        assert!(silence.0 == Witness::Successor && silence.1.starts_with("replica 1 was silent"), "{silence:?}");
+        let after_old_trouble = why(3, |seen, now| {
+            seen.heard(TWO, &PRE_VOTE);
+            seen.link_down(ONE, now);
+            seen.heard(ONE, &BEAT);
+        });
+        assert_eq!(after_old_trouble.1, "replica 1 handed over");
+    }
+
+    #[test]
+    fn a_hand_over_that_failed_long_ago_is_no_reason() {
+        let fresh = why(1, |seen, now| seen.hands_over("it stops", now));
+        assert_eq!(fresh, (Witness::Predecessor, "replica 1 handed over, because it stops".to_owned()));
+        assert_eq!(why(1, |seen, now| seen.hands_over("it stops", now - HAND_OVER_TIME)).0, Witness::Absent);
+    }
+
+    #[test]
+    fn only_the_newest_changes_are_kept() {
+        let (mut leadership, now) = (Leadership::default(), Instant::now());
+        (1..=150).for_each(|term| leadership.leads(ONE, TWO, Term(term), now, Millis(7)));
+        assert_eq!((leadership.changes.len(), leadership.changes[0].term), (CHANGES_MAX, Term(51)));
+    }
+
+    #[test]
+    fn replicas_that_avoid_themselves_pass_leadership_on_only_now_and_then() {
+        let (mut leadership, now) = (Leadership::default(), Instant::now());
+        let tries = [0, 1, 9, 10].map(|seconds| leadership.gives_way(now + Duration::from_secs(seconds)));
+        assert_eq!(tries, [true, false, false, true]);
+    }
+}
