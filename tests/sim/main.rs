@@ -25,7 +25,7 @@ const SEEDS: u64 = 300;
 const SEEDS_QUICK: u64 = 16;
 /// Number of seeds in the mode `primary-backup`.
 const SEEDS_WITH_VIEWS: u64 = 150;
-const SEEDS_WITH_VIEWS_QUICK: u64 = 16;
+const SEEDS_WITH_VIEWS_QUICK: u64 = 20;
 /// And so many in which all hosts get new addresses.
 const SEEDS_WITH_MOVES: u64 = 50;
 /// And so many more with Web Push.
