@@ -74,7 +74,7 @@ impl Replica {
                     }
                 }
                 PeerLine::Frame(frame) => {
-                    self.leadership.heard(from.id, &frame);
+                    self.leadership.heard(from.id, &frame, || self.cluster.linked().contains(&from.id));
                     self.step(Input::Frame(from, frame));
                 }
                 PeerLine::Fetch(fetch) => self.tell_transfer(TransferJob::Read(from.id, fetch)),

@@ -13,6 +13,8 @@ const CHANGES_MAX: usize = 100;
 /// A hand-over, and the stop that follows it, are over after this time. An avoided leader tries no more often: each try holds up
 /// writes, and replicas with different configs would pass leadership back and forth.
 const HAND_OVER_TIME: Duration = Duration::from_secs(10);
+/// After a crash, the end of a link can be noticed so much later than the election.
+const LINK_ENDS_WITHIN: Duration = Duration::from_secs(1);
 
 /// The leaders since the start of this replica.
 #[derive(Debug, Default)]
@@ -20,8 +22,8 @@ pub struct Leadership {
     /// The oldest first.
     changes: VecDeque<LeaderChange>,
     signs: EndOfTerm,
-    /// The leader before the present one has handed over then, and it is not known why.
-    handed_over: Option<(ReplicaId, Instant)>,
+    /// If the link to the leader before the present one ends until then, this is the reason of the last change.
+    if_gone: Option<(ReplicaId, Instant, String)>,
     /// When this replica last handed over because it is avoided.
     avoided_at: Option<Instant>,
 }
@@ -33,7 +35,7 @@ struct EndOfTerm {
     own_reason: Option<(&'static str, Instant)>,
     /// The leader has asked this replica to take over.
     was_asked: bool,
-    /// The link to the leader has ended since its last heartbeat.
+    /// The link to the leader has ended, and no heartbeat has come since it is up again.
     is_gone: bool,
     /// A replica has campaigned since then. A successor that is asked skips that step.
     is_missed: bool,
@@ -72,10 +74,10 @@ impl Leadership {
         self.signs.own_reason.filter(|(_, at)| now < *at + HAND_OVER_TIME).map(|(why, _)| why)
     }
 
-    /// A frame has arrived.
-    pub fn heard(&mut self, from: ReplicaId, frame: &Frame) {
+    /// A frame has arrived. The last heartbeats of a leader can do so when it is no longer linked.
+    pub fn heard(&mut self, from: ReplicaId, frame: &Frame, is_linked: impl FnOnce() -> bool) {
         match frame {
-            Frame::Heartbeat { .. } if Some(from) == self.leader() => {
+            Frame::Heartbeat { .. } if Some(from) == self.leader() && (!self.signs.is_gone || is_linked()) => {
                 (self.signs.is_gone, self.signs.is_missed) = (false, false);
             }
             Frame::PreVote { .. } => self.signs.is_missed = true,
@@ -92,10 +94,11 @@ impl Leadership {
     /// The link to a replica has ended.
     pub fn link_down(&mut self, id: ReplicaId, now: Instant) {
         self.signs.is_gone |= Some(id) == self.leader();
-        if self.handed_over.take_if(|(before, at)| *before == id && now < *at + HAND_OVER_TIME).is_some()
+        if let Some((_, _, why)) = self.if_gone.take_if(|(before, until, _)| *before == id && now < *until)
             && let Some(change) = self.changes.back_mut()
         {
-            change.why += ", and stopped";
+            log::info!("replica {} leads from term {} on: {why}", change.leader, change.term);
+            change.why = why;
         }
     }
 
@@ -106,7 +109,9 @@ impl Leadership {
         }
         let (reason, signs) = (self.own_reason(now), std::mem::take(&mut self.signs));
         let seen = if leader == me { Witness::Successor } else { Witness::Follower };
-        self.handed_over = None;
+        let ended = |before| format!("replica {before} ended, or its connection did");
+        let stopped = |before| format!("replica {before} handed over, and stopped");
+        self.if_gone = None;
         let (witness, why) = match (self.leader(), reason) {
             (None, _) if leader == me => (seen, format!("replica {me} started, and found no leader")),
             (None, _) => (Witness::Absent, "it led already when the replicas that answer started".to_owned()),
@@ -115,15 +120,14 @@ impl Leadership {
             (Some(before), None) if before == me && leader != me => {
                 (Witness::Absent, format!("replica {me} lost its leadership"))
             }
-            (Some(before), None) if signs.is_gone && signs.was_asked => {
-                (seen, format!("replica {before} handed over, and stopped"))
-            }
-            (Some(before), None) if signs.is_gone => (seen, format!("replica {before} ended, or its connection did")),
+            (Some(before), None) if signs.is_gone && signs.was_asked => (seen, stopped(before)),
+            (Some(before), None) if signs.is_gone => (seen, ended(before)),
             (Some(before), None) if signs.is_missed && !signs.was_asked => {
+                self.if_gone = Some((before, now + LINK_ENDS_WITHIN, ended(before)));
                 (seen, format!("replica {before} was silent: it hung, or lost contact with a majority"))
             }
             (Some(before), None) => {
-                self.handed_over = Some((before, now));
+                self.if_gone = Some((before, now + HAND_OVER_TIME, stopped(before)));
                 (seen, format!("replica {before} handed over"))
             }
         };
@@ -160,16 +164,17 @@ mod tests {
     #[test]
     fn a_follower_tells_a_crash_from_silence_and_from_a_hand_over() {
         let crash = why(3, |seen, now| {
-            seen.heard(TWO, &PRE_VOTE);
+            seen.heard(TWO, &PRE_VOTE, || true);
             seen.link_down(ONE, now);
+            seen.heard(ONE, &BEAT, || false);
         });
         assert_eq!(crash, (Witness::Follower, "replica 1 ended, or its connection did".to_owned()));
         let silence = why(2, |seen, _| seen.misses_leader());
         assert!(silence.0 == Witness::Successor && silence.1.starts_with("replica 1 was silent"), "{silence:?}");
         let after_old_trouble = why(3, |seen, now| {
-            seen.heard(TWO, &PRE_VOTE);
+            seen.heard(TWO, &PRE_VOTE, || true);
             seen.link_down(ONE, now);
-            seen.heard(ONE, &BEAT);
+            seen.heard(ONE, &BEAT, || true);
         });
         assert_eq!(after_old_trouble.1, "replica 1 handed over");
     }
@@ -193,5 +198,15 @@ mod tests {
         let (mut leadership, now) = (Leadership::default(), Instant::now());
         let tries = [0, 1, 9, 10].map(|seconds| leadership.gives_way(now + Duration::from_secs(seconds)));
         assert_eq!(tries, [true, false, false, true]);
+    }
+
+    #[test]
+    fn a_crash_is_no_silence_if_the_election_is_faster_than_the_end_of_the_link() {
+        let (mut leadership, now) = (Leadership::default(), Instant::now());
+        leadership.leads(TWO, ONE, Term(1), now, Millis(7));
+        leadership.misses_leader();
+        leadership.leads(TWO, TWO, Term(2), now, Millis(7));
+        leadership.link_down(ONE, now);
+        assert_eq!(leadership.changes[1].why, "replica 1 ended, or its connection did");
     }
 }
