@@ -128,16 +128,20 @@ impl Chats {
 
     /// Handles a push that needs no `ack`. Returns it if it is to be shown now.
     pub(crate) fn pushed(&mut self, message: Message) -> Option<Message> {
-        let chat = chat_of(&message.to).to_owned();
+        let chat = chat_of(&message.to);
         if let Some(page) = self.page.as_mut().filter(|page| page.chat == chat) {
             page.pushed.push(message);
             return None;
         }
-        if !self.follows(&chat) {
-            self.miss(chat, message.id);
+        if !self.follows(chat) {
+            self.miss(chat.to_owned(), message.id);
             return None;
         }
-        self.places.entry(chat).or_default().take(message.id, true).then_some(message)
+        let place = match self.places.get_mut(chat) {
+            Some(place) => place,
+            None => self.places.entry(chat.to_owned()).or_default(),
+        };
+        place.take(message.id, true).then_some(message)
     }
 
     /// Handles a direct message that is not shown now.

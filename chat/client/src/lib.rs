@@ -39,12 +39,13 @@
 //! [`Client::history_after`] it, and moves it with [`Client::read`]. Several clients can use one account: each gets the messages that the
 //! others send, with the account itself in `from`.
 //!
-//! `examples/answering_bot.rs` is a whole program.
+//! `examples/answering_bot.rs` is a whole program. A gateway or a bridge also needs [`ClientExtras`] and [`Events::acknowledge`].
 //!
 //! Queues are bounded. So a program must read its [`Events`], or drop them: otherwise the client stops reading from the replica. The
 //! loop that reads events uses [`Client::submit`], not [`Client::request`]: a thousand messages can come before the reply.
 
 mod chats;
+mod extras;
 mod line;
 mod link;
 mod mailbox;
@@ -53,10 +54,13 @@ mod request;
 mod session;
 mod wire;
 
+use std::sync::{Arc, OnceLock};
+
 use tokio::sync::{mpsc, oneshot, watch};
 
 use chat::MessageId;
 use chat::requests::numbers::SEND;
+pub use extras::ClientExtras;
 pub use line::{Chat, ChatEvent, FinalLine, Message, Remark, Verdict};
 use link::{ClientCall, Link};
 pub use options::{ClientOptions, ConnectError, Fetch, Remember, RequestError};
@@ -127,6 +131,7 @@ pub enum End {
 #[derive(Clone, Debug)]
 pub struct Client {
     asks: mpsc::Sender<ClientCall>,
+    cluster: Arc<OnceLock<String>>,
 }
 
 /// The events of a client. If this is dropped, messages stay undelivered.
@@ -143,7 +148,7 @@ impl Client {
     /// Connects to the first replica that greets, within [`ClientOptions::connect_give_up`]. Needs a tokio runtime.
     pub async fn connect(options: ClientOptions) -> Result<(Client, Events), ConnectError> {
         let (link_up, up) = oneshot::channel();
-        let opened = Self::start(options, Some(link_up))?;
+        let opened = Self::start(options, ClientExtras::default(), Some(link_up))?;
         let nobody = || ConnectError::NoReplica { servers: String::new(), why: "the runtime is gone".to_owned() };
         up.await.unwrap_or_else(|_| Err(nobody()))?;
         Ok(opened)
@@ -151,11 +156,17 @@ impl Client {
 
     /// A client that connects in the background, within [`ClientOptions::give_up`]. Needs a tokio runtime.
     pub fn open(options: ClientOptions) -> Result<(Client, Events), ConnectError> {
-        Self::start(options, None)
+        Self::open_with(options, ClientExtras::default())
+    }
+
+    /// As [`Client::open`], with further settings.
+    pub fn open_with(options: ClientOptions, extras: ClientExtras) -> Result<(Client, Events), ConnectError> {
+        Self::start(options, extras, None)
     }
 
     fn start(
         options: ClientOptions,
+        extras: ClientExtras,
         up: Option<oneshot::Sender<Result<(), ConnectError>>>,
     ) -> Result<(Client, Events), ConnectError> {
         if options.servers.is_empty() {
@@ -164,8 +175,20 @@ impl Client {
         let (asks, link_asks) = mpsc::channel(ASKS_MAX);
         let (link_events, events) = mpsc::channel(EVENTS_MAX);
         let (done, link_done) = watch::channel(0);
-        tokio::spawn(Link::new(options, link_asks, link_events, link_done, up).run());
-        Ok((Client { asks }, Events { events, done, given: 0 }))
+        let link = Link::new(options, extras, link_asks, link_events, link_done, up);
+        let cluster = Arc::clone(&link.cluster);
+        tokio::spawn(link.run());
+        Ok((Client { asks, cluster }, Events { events, done, given: 0 }))
+    }
+
+    /// The name of the cluster, from the first [`Event::Connected`] on.
+    pub fn cluster(&self) -> Option<&str> {
+        self.cluster.get().map(String::as_str)
+    }
+
+    /// Fetches the messages that [`ClientExtras::fetching_on_demand`] has left undelivered. They come as [`Event::Message`]s.
+    pub async fn fetch_undelivered(&self) -> Result<(), RequestError> {
+        self.asks.send(ClientCall::Fetch).await.map_err(|_| RequestError::Ended)
     }
 
     /// Sends one line of the protocol, and waits for its reply. Changes get a key, unless the line has one.
@@ -264,7 +287,18 @@ fn account_line(op: &str, name: &str, password: Option<&str>) -> String {
 impl Events {
     /// The next event; `None` after [`Event::Ended`]. This acknowledges the messages before it. Cancel-safe.
     pub async fn next(&mut self) -> Option<Event> {
-        self.done.send_if_modified(|done| std::mem::replace(done, self.given) != self.given);
+        self.acknowledge(self.given);
+        self.next_unacknowledged().await
+    }
+
+    /// The program has handled the first `messages` of all [`Event::Message`]s that it got. Direct ones among them become delivered.
+    pub fn acknowledge(&self, messages: u64) {
+        let messages = messages.min(self.given);
+        self.done.send_if_modified(|done| std::mem::replace(done, messages.max(*done)) < messages);
+    }
+
+    /// As [`Events::next`], but only [`Events::acknowledge`] acknowledges messages. Cancel-safe.
+    pub async fn next_unacknowledged(&mut self) -> Option<Event> {
         let event = self.events.recv().await;
         self.given += u64::from(matches!(event, Some(Event::Message(_))));
         event

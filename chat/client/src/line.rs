@@ -8,6 +8,7 @@ use chat::{Code, Done, ErrCode, MessageId, Millis, Reply, RetryCode, ServerLine}
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ReplicaHello {
     pub(crate) replica: u64,
+    pub(crate) cluster: String,
     /// Random: it differs also between clusters with the same name.
     pub(crate) cluster_id: String,
 }
@@ -131,6 +132,20 @@ impl Message {
             }
             _ => None,
         }
+    }
+}
+
+impl ChatEvent {
+    /// Parses an `event` line.
+    pub fn parse(line: &str) -> Option<ChatEvent> {
+        let ServerLine::Event { chat, time, what, by, value } = ServerLine::parse(line) else { return None };
+        Some(ChatEvent {
+            chat: chat.to_owned(),
+            time,
+            what: what.to_owned(),
+            by: by.to_owned(),
+            value: value.to_owned(),
+        })
     }
 }
 

@@ -9,10 +9,12 @@
 //! | link → reader of events | `EVENTS_MAX`, then `OUTBOX_EVENTS` | nothing more is read from the replica |
 //! | link → replica | what `REQUESTS_MAX` requests need | callers wait |
 
+use std::borrow::Cow;
 use std::collections::{HashMap, VecDeque};
 use std::future::Future;
 use std::io;
 use std::pin::Pin;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
@@ -21,7 +23,7 @@ use tokio::time::{Instant, sleep_until};
 use super::options::{ClientOptions, ConnectError, back_off};
 use super::session::{ClientSession, LinkAction, Reply, RequestId, SERVERS_MAX};
 use super::wire::LineStream;
-use super::{End, Event};
+use super::{ClientExtras, End, Event};
 
 /// Events that may wait in addition to those in the channel.
 const OUTBOX_EVENTS: usize = 64;
@@ -44,6 +46,7 @@ pub(crate) enum ClientCall {
         line: Vec<u8>,
         reply: Option<oneshot::Sender<Reply>>,
     },
+    Fetch,
     Close,
 }
 
@@ -65,6 +68,11 @@ enum LinkState {
 
 pub(crate) struct Link {
     options: ClientOptions,
+    /// The first line of each connection.
+    proxy_line: Option<String>,
+    /// Whether the program has opened the connection. There is no other one then.
+    is_given: bool,
+    pub(crate) cluster: Arc<OnceLock<String>>,
     session: ClientSession,
     asks: mpsc::Receiver<ClientCall>,
     events: mpsc::Sender<Event>,
@@ -123,6 +131,7 @@ impl LinkState {
 impl Link {
     pub(crate) fn new(
         options: ClientOptions,
+        extras: ClientExtras,
         asks: mpsc::Receiver<ClientCall>,
         events: mpsc::Sender<Event>,
         done: watch::Receiver<u64>,
@@ -131,8 +140,14 @@ impl Link {
         let key_prefix: String = std::iter::repeat_with(fastrand::alphanumeric).take(12).collect();
         let now = Instant::now();
         Link {
-            session: ClientSession::new(key_prefix, &options),
-            wire: LinkState::dial(&options, 0, now),
+            session: ClientSession::new(key_prefix, &options).with(&extras),
+            proxy_line: extras.proxy_line,
+            is_given: extras.connection.is_some(),
+            cluster: Arc::default(),
+            wire: match extras.connection {
+                Some(given) => LinkState::Dialing(Box::pin(std::future::ready(Ok(LineStream::over(given))))),
+                None => LinkState::dial(&options, 0, now),
+            },
             options,
             asks,
             events,
@@ -209,14 +224,22 @@ impl Link {
 
     /// Carries out the outputs of the session, reads lines, and updates the clocks.
     fn take_stock(&mut self) {
+        while !self.outbox.is_empty()
+            && let Ok(permit) = self.events.try_reserve()
+            && let Some(event) = self.outbox.pop_front()
+        {
+            permit.send(event);
+        }
         self.carry_out();
+        let now = Instant::now();
         while self.may_read()
             && let LinkState::Open(open) = &mut self.wire
             && let Some(line) = open.take_line()
         {
-            self.heard_at = Instant::now();
+            self.heard_at = now;
             open.greeted_in.get_or_insert(self.heard_at - open.since);
-            self.session.line(&String::from_utf8_lossy(&line));
+            // The strict check is several times faster.
+            self.session.line(&str::from_utf8(&line).map_or_else(|_| String::from_utf8_lossy(&line), Cow::Borrowed));
             self.carry_out();
         }
         let was_owed = std::mem::replace(&mut self.is_owed, self.session.is_owed());
@@ -265,11 +288,14 @@ impl Link {
     }
 
     fn asked(&mut self, ask: ClientCall) {
+        // What the program has acknowledged before it asked is sent before the request.
+        self.session.done(*self.done.borrow());
         match ask {
             ClientCall::Request { line, reply } => {
                 let id = self.session.request(&line);
                 self.callers.extend(reply.map(|reply| (id, reply)));
             }
+            ClientCall::Fetch => self.session.fetch_undelivered(),
             ClientCall::Close => self.is_closing = true,
         }
     }
@@ -277,7 +303,8 @@ impl Link {
     fn happened(&mut self, happened: io::Result<Option<LineStream>>) {
         match happened {
             Ok(None) => {}
-            Ok(Some(open)) => {
+            Ok(Some(mut open)) => {
+                open.output.extend_from_slice(self.proxy_line.as_deref().unwrap_or_default().as_bytes());
                 self.heard_at = open.since;
                 self.wire = LinkState::Open(open);
                 self.session.connected();
@@ -304,6 +331,7 @@ impl Link {
                     }
                 }
                 LinkAction::Up(hello) => {
+                    self.cluster.get_or_init(|| hello.cluster);
                     let again = !std::mem::take(&mut self.is_first);
                     if let Some(up) = self.up.take() {
                         // The caller may have gone. Then the channel of requests ends, too.
@@ -337,7 +365,11 @@ impl Link {
     }
 
     fn tell(&mut self, event: Event) {
-        if !self.events.is_closed() {
+        if self.outbox.is_empty()
+            && let Ok(permit) = self.events.try_reserve()
+        {
+            permit.send(event);
+        } else if !self.events.is_closed() {
             self.outbox.push_back(event);
         }
     }
@@ -376,6 +408,10 @@ impl Link {
         self.trouble_since.get_or_insert(now);
         self.resume_at = None;
         self.session.lost();
+        if self.is_given {
+            self.session.give_up();
+            self.over.get_or_insert(End::GaveUp);
+        }
         self.server = (self.server + 1) % self.options.servers.len();
         self.strikes = self.strikes.saturating_add(1);
         let round = u32::try_from(self.options.servers.len()).unwrap_or(u32::MAX);
@@ -462,6 +498,9 @@ impl Link {
     /// When a silent replica is left, or gets a `ping`.
     fn silence_ends_at(&self) -> Option<Instant> {
         let LinkState::Open(open) = &self.wire else { return None };
+        if self.is_given {
+            return None;
+        }
         let limit = if self.session.is_greeting() {
             HELLO_TIMEOUT
         } else if self.session.is_owed() {

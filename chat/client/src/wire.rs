@@ -18,7 +18,8 @@ use tokio::time::{Instant, timeout};
 /// No replica sends a longer line.
 const SERVER_LINE_BYTES_MAX: usize = 4 << 20;
 
-const READ_BYTES: usize = 64 << 10;
+/// A gateway has thousands of connections, and each uses all of its buffer in turn.
+const READ_BYTES: usize = 8 << 10;
 
 /// If an address of a name is silent for this long, the next one is tried, too: the value of RFC 8305.
 const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
@@ -43,7 +44,8 @@ pub struct LineStream {
     stream: Box<dyn Connection>,
     server: String,
     tls: Option<Arc<dyn Tls>>,
-    address: SocketAddr,
+    /// `None`: the program has opened the connection.
+    address: Option<SocketAddr>,
     input: BytesMut,
     /// [`LineStream::advance`] writes these bytes.
     pub output: BytesMut,
@@ -102,18 +104,22 @@ impl LineStream {
         let stream = timeout(connect_within, connect(&server)).await.map_err(late)??;
         let address = stream.peer_addr()?;
         let stream = timeout(greet_within, speak(stream, &server, tls.as_deref())).await.map_err(late)??;
-        Ok(LineStream {
+        Ok(LineStream { server, tls, address: Some(address), ..LineStream::over(stream) })
+    }
+
+    pub(crate) fn over(stream: Box<dyn Connection>) -> LineStream {
+        LineStream {
             stream,
-            server,
-            tls,
-            address,
+            server: String::new(),
+            tls: None,
+            address: None,
             input: BytesMut::new(),
             output: BytesMut::new(),
             is_flushed: true,
             since: Instant::now(),
             greeted_in: None,
             searched: 0,
-        })
+        }
     }
 
     /// Waits until something was read or written. Cancel-safe.
@@ -159,7 +165,7 @@ impl LineStream {
 
     /// The next line, without its end, if all of it was read.
     pub fn take_line(&mut self) -> Option<BytesMut> {
-        let Some(lf) = self.input[self.searched..].iter().position(|&byte| byte == b'\n') else {
+        let Some(lf) = memchr::memchr(b'\n', &self.input[self.searched..]) else {
             self.searched = self.input.len();
             return None;
         };
@@ -175,8 +181,10 @@ impl LineStream {
     /// Whether the replica greets a second connection in time. It does so at once, even while it holds requests without a leader.
     pub(crate) fn greets_others(&self, limit: Duration) -> impl Future<Output = bool> + Send + use<> {
         let (server, tls, address) = (self.server.clone(), self.tls.clone(), self.address);
-        let greeting =
-            async move { speak(TcpStream::connect(address).await?, &server, tls.as_deref()).await?.read_u8().await };
+        let greeting = async move {
+            let Some(address) = address else { return Ok(()) };
+            speak(TcpStream::connect(address).await?, &server, tls.as_deref()).await?.read_u8().await.map(drop)
+        };
         async move { matches!(timeout(limit, greeting).await, Ok(Ok(_))) }
     }
 }

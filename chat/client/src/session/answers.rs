@@ -5,7 +5,7 @@ use chat::{Done, ErrCode};
 use super::slot::{RequestId, RequestSlot, SlotState};
 use super::{ClientSession, Flight, LinkAction, LinkPhase};
 use crate::Event;
-use crate::line::{FinalLine, Verdict};
+use crate::line::{FinalLine, Remark, Verdict};
 use crate::mailbox::CatchUp;
 use crate::options::Fetch;
 use crate::request::{AccountLogin, RequestKind};
@@ -13,6 +13,12 @@ use crate::request::{AccountLogin, RequestKind};
 impl ClientSession {
     /// The replica answers in the order of the lines.
     pub(super) fn final_line(&mut self, echo: Option<&str>, last: FinalLine) {
+        self.decide_at_end(self.undecided.is_empty() || last.verdict() == Verdict::Ok);
+        // A replica that accepts a `PROXY` line does not answer it, and none refuses the `ack|0` behind it.
+        if self.is_proxy && self.flights.front() == Some(&Flight::Manual) && matches!(last.verdict(), Verdict::Err(_)) {
+            let text = "limits and wrong passwords count for this machine: add it to `web.proxies`".to_owned();
+            return self.tell(Event::Note(Remark { code: "PROXY_REFUSED".to_owned(), text }));
+        }
         let Some(flight) = self.flights.pop_front() else {
             return self.leave("it answered what nobody asked");
         };
@@ -59,7 +65,7 @@ impl ClientSession {
                 if let Some(Done::Login { undelivered: 0, .. }) = last.done() {
                     self.mailbox.catch_up = CatchUp::Done;
                     self.mailbox.forget_marked();
-                } else if self.fetch != Fetch::Nothing {
+                } else if self.fetch != Fetch::Nothing && !self.leaves_undelivered {
                     self.mailbox.catch_up = CatchUp::Wanted;
                 }
             }
@@ -175,12 +181,14 @@ impl ClientSession {
             (RequestKind::Create(who) | RequestKind::Login(who), Done::Create { name } | Done::Login { name, .. }) => {
                 self.speak_for(Some(AccountLogin { name: name.to_owned(), password: who.password.clone() }));
                 self.ask_for_ticket();
-                if self.fetch == Fetch::Waiting && matches!(done, Done::Login { undelivered: 1.., .. }) {
+                let has_mail = matches!(done, Done::Login { undelivered: 1.., .. });
+                self.leaves_undelivered = has_mail && self.fetches_on_demand;
+                if self.fetch == Fetch::Waiting && has_mail && !self.leaves_undelivered {
                     self.mailbox.catch_up = CatchUp::Wanted;
                 }
                 self.follow_chats();
             }
-            (RequestKind::Send, Done::Sent { to, id, .. }) => self.chats.sent(to, id),
+            (RequestKind::Send | RequestKind::About, Done::Sent { to, id, .. }) => self.chats.sent(to, id),
             (RequestKind::Room { leaves: true }, Done::Leave { room } | Done::End { room }) => self.chats.left(room),
             (RequestKind::Logout | RequestKind::Delete, _) => self.speak_for(None),
             (RequestKind::Passwd(new), _) => {

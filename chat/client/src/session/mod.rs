@@ -13,6 +13,7 @@
 //!   previous login. No other request is sent meanwhile.
 
 mod answers;
+mod known;
 mod pushes;
 mod slot;
 #[cfg(test)]
@@ -23,12 +24,12 @@ use std::collections::VecDeque;
 
 use chat::{NoteCode, RetryCode, ServerLine};
 
-use super::Event;
 use super::chats::Chats;
 use super::line::{Chat, ChatEvent, FinalLine, Message, Remark, ReplicaHello};
 use super::mailbox::{CatchUp, Inbox, PAGE_MESSAGES};
 use super::options::{ClientOptions, Fetch, Remember};
 use super::request::{AccountLogin, Class, RequestKind};
+use super::{ClientExtras, Event};
 pub(crate) use slot::RequestId;
 use slot::{RequestSlot, SlotState};
 
@@ -98,6 +99,11 @@ impl Reply {
         self.data.iter().filter_map(|line| Message::parse(line))
     }
 
+    /// What is known about those messages, with [`ClientExtras::known_with_replies`].
+    pub fn known(&self) -> impl Iterator<Item = ChatEvent> {
+        self.data.iter().filter_map(|line| ChatEvent::parse(line))
+    }
+
     /// The chats in the answer to a `chats`.
     pub fn chats(&self) -> impl Iterator<Item = Chat> {
         self.data.iter().filter_map(|line| Chat::parse(line))
@@ -150,6 +156,14 @@ pub(crate) struct ClientSession {
     /// Whether to learn their TLS ports.
     has_tls: bool,
     fetch: Fetch,
+    fetches_on_demand: bool,
+    /// Messages were undelivered at the login, and the program has not asked for them.
+    leaves_undelivered: bool,
+    /// Whether connections begin with a `PROXY` line.
+    is_proxy: bool,
+    keeps_known: bool,
+    /// Events that may belong to the reply that is due: see `known`.
+    undecided: Vec<ChatEvent>,
     learned: Vec<String>,
     key_prefix: String,
     keys: u64,
@@ -179,12 +193,22 @@ impl ClientSession {
             learns: options.learn_servers,
             has_tls: options.tls.is_some(),
             fetch: options.fetch,
+            fetches_on_demand: false,
+            leaves_undelivered: false,
+            is_proxy: false,
+            keeps_known: false,
+            undecided: Vec::new(),
             learned: Vec::new(),
             key_prefix,
             keys: 0,
             progress: 0,
             outputs: VecDeque::new(),
         }
+    }
+
+    pub(crate) fn with(self, extras: &ClientExtras) -> ClientSession {
+        let ClientExtras { keeps_known, fetches_on_demand, .. } = *extras;
+        ClientSession { keeps_known, fetches_on_demand, is_proxy: extras.proxy_line.is_some(), ..self }
     }
 
     // ---- what the link tells --------------------------------------------------------------------------------------
@@ -195,6 +219,7 @@ impl ClientSession {
 
     /// The requests without a reply may have been done.
     pub(crate) fn lost(&mut self) {
+        self.decide_at_end(false);
         self.phase = LinkPhase::Down;
         self.is_away = false;
         self.paused = false;
@@ -224,8 +249,8 @@ impl ClientSession {
                 self.tell(Event::Bye(Remark { code: owned(code.as_str()), text: text.into_owned() }));
                 self.leave("the replica closed the connection");
             }
-            (LinkPhase::Greeting, ServerLine::Hello { version: VERSION, replica, cluster: _, cluster_id }) => {
-                self.greeted(ReplicaHello { replica, cluster_id: owned(cluster_id) });
+            (LinkPhase::Greeting, ServerLine::Hello { version: VERSION, replica, cluster, cluster_id }) => {
+                self.greeted(ReplicaHello { replica, cluster: owned(cluster), cluster_id: owned(cluster_id) });
             }
             (LinkPhase::Greeting, _) => self.leave("it does not greet like a Plainsong replica"),
             (_, ServerLine::Final { key, reply: _ }) => self.final_line(key, FinalLine::from_wire(line, key)),
@@ -248,10 +273,13 @@ impl ClientSession {
                 self.happened(ChatEvent { chat, time, what, by, value: owned(value) });
             }
             (_, ServerLine::Hello { .. }) => self.leave("it greeted twice"),
+            (_, ServerLine::Past { id, time, .. }) => {
+                self.decide_at_past(id, time);
+                self.data(line);
+            }
             (
                 _,
-                ServerLine::Past { .. }
-                | ServerLine::User(_)
+                ServerLine::User(_)
                 | ServerLine::Replica(_)
                 | ServerLine::Door { .. }
                 | ServerLine::Detail { .. }
@@ -281,6 +309,14 @@ impl ClientSession {
     pub(crate) fn done(&mut self, place: u64) {
         self.mailbox.done(place);
         self.pump();
+    }
+
+    /// The program wants the messages that were left undelivered.
+    pub(crate) fn fetch_undelivered(&mut self) {
+        if std::mem::take(&mut self.leaves_undelivered) && self.mailbox.catch_up == CatchUp::Done {
+            self.mailbox.catch_up = CatchUp::Wanted;
+            self.pump();
+        }
     }
 
     /// The pause after `LinkAction::Trouble` is over.

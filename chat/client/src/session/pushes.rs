@@ -12,6 +12,7 @@ use crate::options::Fetch;
 impl ClientSession {
     /// A message was pushed, or printed by `deliver`.
     pub(super) fn message(&mut self, message: Message) {
+        self.decide_at_message(&message);
         if !self.is_received(&message) {
             if let Some(message) = self.chats.pushed(message) {
                 self.overheard(message);
@@ -82,7 +83,7 @@ impl ClientSession {
         if is_over {
             self.chats.left(&event.chat);
         }
-        self.tell(Event::Happened(event));
+        self.tell_or_keep(event);
     }
 
     /// After a login: asks for news in the account's chats.

@@ -7,6 +7,7 @@
 //! Holds: A client with TLS never falls back to plain text.
 
 mod accounts;
+mod extras;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 

@@ -1,0 +1,76 @@
+//! Settings for a client that passes the chat on to another program, as a gateway or a bridge does.
+
+use std::fmt;
+use std::net::{IpAddr, SocketAddr};
+
+use super::wire::Connection;
+
+/// Further settings, for [`Client::open_with`](super::Client::open_with). By default, none has an effect.
+#[derive(Default)]
+pub struct ClientExtras {
+    pub(crate) proxy_line: Option<String>,
+    pub(crate) connection: Option<Box<dyn Connection>>,
+    pub(crate) keeps_known: bool,
+    pub(crate) fetches_on_demand: bool,
+}
+
+impl ClientExtras {
+    /// The client acts for the peer `from`, which has connected to `to`. Each connection begins with a `PROXY` line, so limits and wrong
+    /// passwords count for that peer. A replica without this machine in `web.proxies` serves all the same, after a note `PROXY_REFUSED`.
+    #[must_use]
+    pub fn on_behalf_of(mut self, from: SocketAddr, to: SocketAddr) -> Self {
+        let long = |ip| if let IpAddr::V4(short) = ip { short.to_ipv6_mapped().into() } else { ip };
+        let (family, source, destination) = match (from.ip().to_canonical(), to.ip().to_canonical()) {
+            (source, destination) if source.is_ipv4() && destination.is_ipv4() => ("TCP4", source, destination),
+            (source, destination) => ("TCP6", long(source), long(destination)),
+        };
+        self.proxy_line = Some(format!("PROXY {family} {source} {destination} {} {}\r\n", from.port(), to.port()));
+        self
+    }
+
+    /// The client uses this connection and no other one. It ends when the connection does.
+    #[must_use]
+    pub fn over(mut self, connection: Box<dyn Connection>) -> Self {
+        self.connection = Some(connection);
+        self
+    }
+
+    /// What is known about the messages of a `history` or a `find` comes with the reply: [`Reply::known`](super::Reply::known). It is no
+    /// [`Event::Happened`](super::Event::Happened) then, and neither are the old reactions to messages that the client fetches by itself.
+    #[must_use]
+    pub fn known_with_replies(mut self) -> Self {
+        self.keeps_known = true;
+        self
+    }
+
+    /// Messages that were undelivered at the login stay so, also after a reconnect, until
+    /// [`Client::fetch_undelivered`](super::Client::fetch_undelivered).
+    #[must_use]
+    pub fn fetching_on_demand(mut self) -> Self {
+        self.fetches_on_demand = true;
+        self
+    }
+}
+
+impl fmt::Debug for ClientExtras {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ClientExtras").field("proxy_line", &self.proxy_line).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_addresses_of_a_proxy_line_have_one_family() {
+        for (from, to, line) in [
+            ("192.0.2.7:4000", "10.0.0.1:6667", "PROXY TCP4 192.0.2.7 10.0.0.1 4000 6667\r\n"),
+            ("[::ffff:192.0.2.7]:4000", "[::ffff:10.0.0.1]:6667", "PROXY TCP4 192.0.2.7 10.0.0.1 4000 6667\r\n"),
+            ("[2001:db8::7]:4000", "10.0.0.1:6667", "PROXY TCP6 2001:db8::7 ::ffff:10.0.0.1 4000 6667\r\n"),
+        ] {
+            let [from, to] = [from, to].map(|address| address.parse().expect("an address"));
+            assert_eq!(ClientExtras::default().on_behalf_of(from, to).proxy_line.as_deref(), Some(line));
+        }
+    }
+}

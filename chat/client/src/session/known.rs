@@ -1,0 +1,74 @@
+//! Separates what is known about old messages from what happens now. Both are `event` lines, and a push can come directly before the
+//! lines of a reply. So events wait while a reply with messages is due, and the line of each message takes those that describe it.
+
+use chat::{MessageId, Millis};
+
+use super::{ClientSession, Flight, RequestKind};
+use crate::Event;
+use crate::line::{ChatEvent, Message};
+
+impl ChatEvent {
+    /// Whether it says what is known about this message. An old reaction has the time of its message, and an old edit has no text.
+    fn describes(&self, id: &str, time: Millis) -> bool {
+        let Some(rest) = self.value.strip_prefix(id) else { return false };
+        match self.what.as_str() {
+            "replied" | "file" => rest.starts_with('|'),
+            "mentioned" | "edited" => rest.is_empty(),
+            "reacted" => rest.starts_with('|') && self.time == time,
+            _ => false,
+        }
+    }
+}
+
+impl ClientSession {
+    /// Reports an event, or keeps it until its meaning is clear.
+    pub(super) fn tell_or_keep(&mut self, event: ChatEvent) {
+        let may_describe = match self.flights.front().copied() {
+            Some(Flight::Page | Flight::Chats) => true,
+            Some(Flight::Request(id)) => {
+                self.slot(id).is_some_and(|slot| matches!(slot.kind, RequestKind::Other | RequestKind::Deliver))
+            }
+            _ => false,
+        };
+        if self.keeps_known && may_describe { self.undecided.push(event) } else { self.tell(Event::Happened(event)) }
+    }
+
+    fn take_known(&mut self, id: MessageId, time: Millis) -> Vec<ChatEvent> {
+        let id = id.to_string();
+        self.undecided.extract_if(.., |event| event.what == "created" || event.describes(&id, time)).collect()
+    }
+
+    /// A `msg` line has come. All events before it are reported before it.
+    pub(super) fn decide_at_message(&mut self, message: &Message) {
+        if !self.undecided.is_empty() {
+            let id = message.id.to_string();
+            self.undecided.retain(|event| event.what != "reacted" || !event.describes(&id, message.time));
+            self.tell_undecided();
+        }
+    }
+
+    /// A `past` line has come.
+    pub(super) fn decide_at_past(&mut self, id: MessageId, time: Millis) {
+        if self.undecided.is_empty() {
+            return;
+        }
+        let known = self.take_known(id, time);
+        if let Some(&Flight::Request(request)) = self.flights.front()
+            && let Some(slot) = self.slot(request)
+        {
+            return slot.data.extend(known.iter().map(ChatEvent::to_string));
+        }
+        known.into_iter().filter(|event| event.what != "reacted").for_each(|event| self.tell(Event::Happened(event)));
+    }
+
+    /// The reply has ended. If it is not `whole`, the messages of some old reactions may be missing.
+    pub(super) fn decide_at_end(&mut self, is_whole: bool) {
+        // A pushed `created` has its message directly behind it.
+        self.undecided.retain(|event| event.what != "created" && (is_whole || event.what != "reacted"));
+        self.tell_undecided();
+    }
+
+    fn tell_undecided(&mut self) {
+        std::mem::take(&mut self.undecided).into_iter().for_each(|event| self.tell(Event::Happened(event)));
+    }
+}

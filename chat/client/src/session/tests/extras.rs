@@ -1,0 +1,63 @@
+//! What [`ClientExtras`] change, line by line.
+
+use crate::session::{ClientSession, LinkAction};
+use crate::{ClientExtras, ClientOptions, Event};
+
+/// Gives the session these lines. Returns what it sends and reports.
+fn hears(session: &mut ClientSession, lines: &[&str]) -> Vec<String> {
+    lines
+        .iter()
+        .for_each(|line| session.line(&line.replace("OLD", super::TIME).replace("NOW", "2026-11-21T15:00:00.000Z")));
+    let told = |action| match action {
+        LinkAction::Line(line) => Some(String::from_utf8(line).expect("a request")),
+        LinkAction::Tell(Event::Happened(event)) => Some(format!("{} by {}", event.what, event.by)),
+        LinkAction::Tell(Event::Message(message)) => Some(format!("message {}", message.id)),
+        LinkAction::Tell(Event::Note(note)) => Some(note.code),
+        LinkAction::Reply(_, reply) => {
+            Some(format!("known: {:?}", reply.known().map(|event| event.by).collect::<Vec<_>>()))
+        }
+        _ => None,
+    };
+    std::iter::from_fn(|| session.output()).filter_map(told).collect()
+}
+
+/// Logged in, with one undelivered message.
+fn alice(extras: &ClientExtras) -> ClientSession {
+    let mut session = ClientSession::new("k".to_owned(), &ClientOptions::new(Vec::new())).with(extras);
+    session.connected();
+    session.request(b"login|alice");
+    hears(&mut session, &["hello|1|1|c|0", "ok|ack|0", "ok|login|alice|1", "ok|chats|0"]);
+    session
+}
+
+#[test]
+fn old_reactions_come_with_the_history_and_new_ones_as_events() {
+    let mut session = alice(&ClientExtras::default().known_with_replies());
+    session.request(b"history|#ops");
+    let lines = [
+        "event|#ops|NOW|replied|bob|9|5",
+        "msg|9|bob|#ops|NOW|pushed",
+        "event|#ops|NOW|reacted|new|5|x|2",
+        "event|#ops|OLD|reacted|old|5|x|2",
+        "event|#ops|OLD|edited|editor|5",
+        "past|5|editor|#ops|OLD|text",
+        "ok|history|1",
+    ];
+    let told = ["history|#ops", "replied by bob", "message 9", "reacted by new", r#"known: ["old", "editor"]"#];
+    assert_eq!(hears(&mut session, &lines), told);
+}
+
+#[test]
+fn old_messages_stay_undelivered_until_they_are_wanted_also_at_a_replica_that_refuses_the_proxy_line() {
+    let address = "192.0.2.7:1".parse().expect("an address");
+    let mut session = alice(&ClientExtras::default().fetching_on_demand().on_behalf_of(address, address));
+    session.lost();
+    session.connected();
+    let lines = ["hello|1|2|c|0", "err|BAD_REQUEST|no such op", "ok|ack|0", "ok|login|alice|1", "ok|chats|0"];
+    assert_eq!(hears(&mut session, &lines), ["ack|0", "login|alice", "PROXY_REFUSED", "chats|1000"]);
+    session.fetch_undelivered();
+    assert_eq!(
+        hears(&mut session, &["msg|3|bob|alice|OLD|hi", "ok|deliver|1|0"]),
+        ["deliver|3", "message 3", "history||>0|3"]
+    );
+}
