@@ -31,6 +31,7 @@ peer_tls: between-hosts
 # - `web_port` (optional): for browsers and HTTP. If browsers use another address, perhaps that of a proxy, add it:
 #   `web_url: https://chat.example`.
 # - `tls_port` (optional): like `port`, but with TLS. It needs `tls` below. If a replica has one, `plainsong client` uses no other port.
+# - `irc_port` (optional): for IRC clients (docs/IRC.md). With `tls` below, it speaks only TLS.
 # - `bind: 0.0.0.0` (optional): listens on all addresses. Add it if the host cannot listen on the address that others use for it.
 replicas:
   - { id: 1, host: 127.0.0.1, port: 5001, internal_port: 7001, web_port: 8001 }
@@ -54,7 +55,7 @@ web:
   # Sites whose pages may use the web ports, besides the replicas' own: `[https://chat.example]`.
   origins: []
   # Proxies in front of the web ports, such as `[10.0.0.7, 192.168.0.0/16]`. From these, replicas accept `X-Forwarded-For`, and apply
-  # limits to the addresses in it.
+  # limits to the addresses in it. At `port` and `tls_port`, they accept a first line `PROXY …`, as `plainsong irc` sends it.
   proxies: []
   # `/metrics` answers programs on the replica's own machine (`loopback`), or all clients (`everybody`). A list of addresses and networks,
   # such as `[10.0.0.9, 192.168.0.0/16]`, adds other machines to its own.

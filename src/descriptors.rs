@@ -42,6 +42,14 @@ pub fn make_room(connections: u32, replicas: usize, passing: usize) -> u32 {
     u32::try_from(plan.connections).expect("no more than wanted")
 }
 
+/// Raises the soft limit as far as possible. Returns how many descriptors are left for connections.
+pub fn spare() -> u64 {
+    let hard = getrlimit(Resource::Nofile).maximum;
+    // If that fails, the limit stays as it is.
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: hard, maximum: hard });
+    getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX).saturating_sub(FILES)
+}
+
 fn plan(connections: u32, reserved: u64, soft: u64, hard: u64) -> LimitPlan {
     let soft = soft.max(reserved + u64::from(connections)).min(hard);
     // With almost no descriptors, accept one client, so that somebody notices.

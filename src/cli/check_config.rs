@@ -98,8 +98,9 @@ fn summary(file: &Path, config: &Config) -> String {
         let bind = replica.bind.map(|address| format!(", listening on {address}")).unwrap_or_default();
         let web = config.web_url(replica).map(|url| format!(", browsers {url}")).unwrap_or_default();
         let tls = replica.tls_address().map(|address| format!(", clients with TLS {address}")).unwrap_or_default();
+        let irc = config.irc_url(replica).map(|url| format!(", IRC clients {url}")).unwrap_or_default();
         text += &format!(
-            "replica {}: clients {}, replicas {}{web}{tls}{bind}\n",
+            "replica {}: clients {}, replicas {}{web}{tls}{irc}{bind}\n",
             replica.id,
             replica.client_address(),
             replica.internal_address()

@@ -15,6 +15,7 @@ mod download;
 mod drill;
 mod exit;
 mod files;
+mod irc;
 mod log;
 mod manual;
 mod operate;
@@ -76,6 +77,9 @@ enum Verb {
     /// Sends one message from a script; the exit code says whether it is stored
     #[command(after_help = send::HELP)]
     Send(send::SendArgs),
+    /// Lets IRC clients use the cluster, until SIGTERM
+    #[command(after_help = irc::HELP)]
+    Irc(irc::IrcArgs),
     /// Shows which replicas lead, are up or lag; 75 if the cluster does not serve, 69 if no replica answers
     #[command(after_help = "Examples:\n  plainsong status\n  plainsong status --server 127.0.0.1:5003\n  \
                             until plainsong status > /dev/null 2>&1; do sleep 1; done\n  \
@@ -223,6 +227,7 @@ fn carry_out(cli: Cli) -> Result<(), Failure> {
         Verb::Cluster(args) => cluster::run(&file, &load(&file, &args.data)?),
         Verb::Client(args) => client::run(&args, &file),
         Verb::Send(args) => send::run(&args, &file),
+        Verb::Irc(args) => irc::run(&args, &file),
         Verb::Status(args) => status::run(&args, &file),
         Verb::CheckConfig(args) => check_config::run(&args, cli.config),
         Verb::Log(args) => log::run(&args, &file),

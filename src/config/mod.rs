@@ -92,7 +92,7 @@ pub struct Config {
     pub log: LogConfig,
     /// Rules for accounts.
     pub accounts: Accounts,
-    /// The certificate of `web_port` and `tls_port`, and the authorities that clients trust.
+    /// The certificate of `web_port`, `tls_port` and `irc_port`, and the authorities that clients trust.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsConfig>,
     /// Who may use `web_port`, and how.
@@ -150,6 +150,9 @@ pub struct ReplicaConfig {
     /// The port for clients with TLS, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls_port: Option<u16>,
+    /// The port for IRC clients, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub irc_port: Option<u16>,
 }
 
 /// Limits for clients.
@@ -446,7 +449,7 @@ impl ReplicaConfig {
 
     /// Its ports, each with its key.
     pub(crate) fn ports(&self) -> impl Iterator<Item = (&'static str, u16)> {
-        let optional = [("web_port", self.web_port), ("tls_port", self.tls_port)];
+        let optional = [("web_port", self.web_port), ("tls_port", self.tls_port), ("irc_port", self.irc_port)];
         let optional = optional.into_iter().filter_map(|(key, port)| Some((key, port?)));
         [("port", self.port), ("internal_port", self.internal_port)].into_iter().chain(optional)
     }
@@ -505,6 +508,7 @@ mod tests {
                 web_port: Some(8000 + id),
                 web_url: None,
                 tls_port: None,
+                irc_port: None,
             })
             .collect();
         assert_eq!(shipped, Config { replicas, ..Config::default() });

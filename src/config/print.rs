@@ -78,7 +78,7 @@ replication: primary-backup
 secret_file: /etc/plainsong/'secret' # 1
 peer_tls: always
 replicas:
-- { id: 7, host: '::1', port: 1, internal_port: 2, bind: '::', web_port: 3, web_url: 'https://[::1]:9', tls_port: 4 }
+- { id: 7, host: '::1', port: 1, internal_port: 2, bind: '::', web_port: 3, web_url: 'https://[::1]:9', tls_port: 4, irc_port: 5 }
 - { id: 8, host: chat.example, port: 1, internal_port: 2 }
 avoid_as_leader: [8]
 heartbeat_interval_ms: 51

@@ -1,4 +1,4 @@
-//! Opens the ports for clients: `port`, `tls_port` and `web_port`.
+//! Opens the ports for clients: `port`, `tls_port`, `web_port` and `irc_port`.
 
 use std::net::TcpListener;
 use std::rc::Rc;
@@ -9,6 +9,7 @@ use tokio::sync::watch;
 
 use super::{OpenReplica, ServerError, bind, by_config};
 use crate::actors::clients::client_listener::{Door, DoorLimits, Port, Reception};
+use crate::actors::clients::irc::IrcDoor;
 use crate::actors::directory::Shared;
 use crate::actors::replicator::Replicator;
 use crate::actors::session::Links;
@@ -25,6 +26,7 @@ pub(super) struct Listeners {
     lines: TcpListener,
     secure_lines: Option<TcpListener>,
     web: Option<TcpListener>,
+    irc: Option<TcpListener>,
 }
 
 impl Listeners {
@@ -34,6 +36,7 @@ impl Listeners {
             lines: bind(replica, replica.port)?,
             secure_lines: optional(replica.tls_port)?,
             web: optional(replica.web_port)?,
+            irc: optional(replica.irc_port)?,
         })
     }
 }
@@ -70,7 +73,7 @@ impl OpenReplica<'_> {
             only_sends: false,
         };
         let (door_limits, limits) = watch::channel(self.file.door_limits(session));
-        let reception = Rc::new(Reception::new(limits, links));
+        let reception = Rc::new(Reception::new(limits, links, config.web.networks()));
         let watch = |files: &TlsConfig| Certificates::watch(files.clone(), config.secure_hosts(me));
         let certificates = config.certificate().map(watch).transpose();
         let certificates = certificates.map_err(|error| ServerError::Config(error.to_string()))?;
@@ -84,6 +87,9 @@ impl OpenReplica<'_> {
         open(&self.clients.lines, Port::Lines, &me.client_address())?;
         if let (Some(listener), Some(certificates)) = (&self.clients.secure_lines, &certificates) {
             open(listener, Port::SecureLines(certificates.clone()), &me.tls_address().unwrap_or_default())?;
+        }
+        if let Some(listener) = &self.clients.irc {
+            open(listener, Port::Irc(IrcDoor::new(certificates.clone())), &config.irc_url(me).unwrap_or_default())?;
         }
         if let Some(listener) = &self.clients.web {
             let settings = by_config::web_settings(config, ReplicaId(me.id));

@@ -11,13 +11,15 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 use super::PASSING_MAX;
-use crate::actors::clients::client_listener::DoorLimits;
+use crate::actors::clients::client_listener::{DoorLimits, TURNED_AWAY_MAX};
 use crate::actors::clients::places::PlacesLimit;
 use crate::config::{Config, Limits};
 use crate::descriptors;
 use crate::session::SessionConfig;
 
-fn door_limits(session: SessionConfig, limits: &Limits, replicas: usize) -> DoorLimits {
+fn door_limits(session: SessionConfig, limits: &Limits, config: &Config) -> DoorLimits {
+    let has_irc = config.replicas.iter().any(|replica| replica.irc_port.is_some());
+    let passing = PASSING_MAX + if has_irc { TURNED_AWAY_MAX } else { 0 };
     DoorLimits {
         session: Arc::new(SessionConfig {
             line_bytes: limits.line_bytes as usize,
@@ -27,7 +29,7 @@ fn door_limits(session: SessionConfig, limits: &Limits, replicas: usize) -> Door
             ..session
         }),
         places: PlacesLimit {
-            all: descriptors::make_room(limits.connections, replicas, PASSING_MAX) as usize,
+            all: descriptors::make_room(limits.connections, config.replicas.len(), passing) as usize,
             per_address: NonZeroU32::new(limits.connections_per_address),
         },
     }
@@ -48,7 +50,7 @@ impl<'a> ConfigFile<'a> {
 
     /// The limits of new connections.
     pub(super) fn door_limits(&self, session: SessionConfig) -> DoorLimits {
-        door_limits(session, &self.limits.get(), self.started_with.replicas.len())
+        door_limits(session, &self.limits.get(), self.started_with)
     }
 
     /// Reads the file again. A bad file changes nothing.

@@ -1,6 +1,7 @@
 //! The state of one connection. Events change it (`events.rs`). After each, [`SessionCore::take_turn`] returns what to write, what to ask,
 //! and whether the connection is over.
 
+use core::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -34,6 +35,8 @@ pub struct Turn {
     pub closed: bool,
     /// Wait for the peer no longer.
     pub over: bool,
+    /// The connection of a proxy counts for this address from now on: call [`SessionCore::admitted`].
+    pub client: Option<IpAddr>,
 }
 
 /// How closely the kernel's acknowledgements are watched.
@@ -100,6 +103,8 @@ pub struct SessionCore {
     pub(super) ends_at: Option<Instant>,
 
     // Requests.
+    /// The address of a proxy, until its first line has come.
+    pub(super) proxy: Option<IpAddr>,
     pub(super) input: LineInput,
     pub(super) pace: Option<Pace>,
     /// The first line waits for its token until then.
@@ -149,6 +154,7 @@ impl SessionCore {
             paused: false,
             ticks_at: None,
             ends_at: None,
+            proxy: None,
             input,
             pace,
             paced_until: None,

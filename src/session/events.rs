@@ -1,5 +1,6 @@
 //! The events of a connection. Each ends with [`SessionCore::settle`], which continues all work that can go on.
 
+use core::net::IpAddr;
 use std::time::Instant;
 
 use chat::{AccountId, ByeCode, ErrCode, Refusal, Reply};
@@ -14,6 +15,19 @@ impl SessionCore {
     /// The time. It comes before any other input.
     pub fn at(&mut self, now: Instant) {
         self.now = now;
+    }
+
+    /// The peer is in `web.proxies`, so its first line may name a client. It comes before any bytes.
+    pub fn trust_proxy(&mut self, address: IpAddr) {
+        self.proxy = Some(address);
+    }
+
+    /// Whether that client may have one more connection, or why not. No request begins before this.
+    pub fn admitted(&mut self, verdict: Result<(), &'static str>) {
+        if let Err(why) = verdict {
+            self.end(Some((ByeCode::TooManyConnections, why)));
+        }
+        self.settle();
     }
 
     /// The peer has sent this. It is no more than [`SessionCore::readable`] allowed.

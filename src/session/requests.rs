@@ -10,6 +10,7 @@
 //!
 //! [`Replies`]: crate::session::replies::Replies
 
+use core::net::IpAddr;
 use std::sync::LazyLock;
 
 use bytes::{Bytes, BytesMut};
@@ -39,6 +40,15 @@ static HELP: LazyLock<Bytes> = LazyLock::new(|| {
     lines.freeze()
 });
 
+/// The client in the first line of a proxy, as HAProxy writes it: `PROXY TCP4 192.0.2.7 10.0.0.1 4000 6667`. That line gets no answer.
+fn named_client(line: &str, proxy: IpAddr) -> Option<IpAddr> {
+    match line.strip_prefix("PROXY ")?.split(' ').collect::<Vec<_>>()[..] {
+        ["UNKNOWN", ..] => Some(proxy),
+        ["TCP4" | "TCP6", source, _, _, _] => source.parse().ok(),
+        _ => None,
+    }
+}
+
 impl SessionCore {
     /// Begins requests as far as possible.
     pub(super) fn begin_requests(&mut self) {
@@ -51,6 +61,14 @@ impl SessionCore {
             }
             let Some((came_at, item)) = self.input.next(self.now) else { return };
             self.active = self.now;
+            if let Some(proxy) = self.proxy.take() {
+                let named = if let LineItem::Line(line) = &item { named_client(line, proxy) } else { None };
+                self.turn.client = Some(named.unwrap_or(proxy));
+                if named.is_none() {
+                    self.input.put_back(came_at, item);
+                }
+                return;
+            }
             let verdict = match &mut self.pace {
                 Some(pace) if has_room => pace.verdict(self.now, came_at),
                 _ => pace::PaceVerdict::Begin,
@@ -98,6 +116,7 @@ impl SessionCore {
     fn may_begin(&self) -> bool {
         self.phase == SessionPhase::Serving
             && self.barrier.is_none()
+            && self.turn.client.is_none()
             && (self.replies.is_empty() || !self.front_waits)
             && self.replies.len() < REQUESTS_MAX
             && self.replies.under_way_bytes() < UNDER_WAY_BYTES_MAX

@@ -13,8 +13,8 @@ use crate::insert::insert;
 use crate::list::Mutant;
 
 /// What a copy consists of.
-const FOLDERS: [&str; 7] =
-    ["src", "chat/src", "chat/client/src", "tests/sim", "tests/views", "tests/golden", "tests/tier"];
+const FOLDERS: [&str; 8] =
+    ["src", "chat/src", "chat/client/src", "chat/irc/src", "tests/sim", "tests/views", "tests/golden", "tests/tier"];
 /// Each asks a module of its own which bug is in.
 const LIBRARIES: [&str; 3] = ["src/lib.rs", "chat/src/lib.rs", "chat/client/src/lib.rs"];
 /// Modules of the library that no hunter runs, and those that only its own tests do.
@@ -38,12 +38,13 @@ opt-level = 1
 opt-level = 1
 ";
 /// The files beside them.
-const FILES: [&str; 7] = [
+const FILES: [&str; 8] = [
     "Cargo.toml",
     "Cargo.lock",
     "chat/Cargo.toml",
     "chat/client/Cargo.toml",
     "chat/client/README.md",
+    "chat/irc/Cargo.toml",
     "config.yaml",
     "tests/cores.rs",
 ];

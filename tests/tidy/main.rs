@@ -160,7 +160,8 @@ fn impurities(source: &Source) -> Vec<String> {
         "std::env",
     ];
     let pure = ["chat/src/", "src/consensus/", "src/machine/", "src/replica/", "src/session/", "src/web/", "src/wire/"];
-    if !pure.iter().any(|folder| source.path.starts_with(folder)) {
+    let is_translator = source.path.starts_with("chat/irc/src/") && source.path != "chat/irc/src/driver.rs";
+    if !is_translator && !pure.iter().any(|folder| source.path.starts_with(folder)) {
         return Vec::new();
     }
     IMPURE
@@ -234,7 +235,7 @@ fn files_have_a_header_and_a_bound_and_no_stray_blanks() {
 }
 
 fn long_lists(sources: &[Source]) -> Vec<String> {
-    let is_ours = |path: &str| path.starts_with("src/") || path.starts_with("chat/src/");
+    let is_ours = |path: &str| ["src/", "chat/src/", "chat/irc/src/"].iter().any(|ours| path.starts_with(ours));
     let mut folders: BTreeMap<&str, usize> = BTreeMap::new();
     for source in sources.iter().filter(|source| source.is_rust() && is_ours(&source.path)) {
         let (folder, _) = source.path.rsplit_once('/').expect("it is in a folder");
@@ -361,7 +362,7 @@ fn leftovers(source: &Source) -> Vec<String> {
         ("unwrap()", "say with `expect` which invariant makes it impossible to fail"),
         ("unwrap_err()", "say with `expect_err` which invariant makes it impossible to fail"),
     ];
-    let is_program = ["src/", "chat/src/"].iter().any(|folder| source.path.starts_with(folder));
+    let is_program = ["src/", "chat/src/", "chat/irc/src/"].iter().any(|folder| source.path.starts_with(folder));
     let program = if is_program { source.production() } else { "" };
     let rules = anywhere.map(|rule| (source.code.as_str(), rule)).into_iter();
     rules

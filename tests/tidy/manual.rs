@@ -7,7 +7,7 @@ use crate::markdown::{anchors, code_spans, links, prose};
 use crate::source::{Source, exists, is_word, uses};
 
 /// The pages, and the most kilobytes (1,000 bytes) of each.
-const PAGES: [(&str, usize); 14] = [
+const PAGES: [(&str, usize); 15] = [
     ("README.md", 7),
     ("ARCHITECTURE.md", 10),
     ("CONTRIBUTING.md", 6),
@@ -18,8 +18,9 @@ const PAGES: [(&str, usize); 14] = [
     ("docs/OPERATIONS.md", 25),
     ("docs/PERFORMANCE.md", 5),
     ("docs/SURVIVES.md", 8),
-    ("docs/SECURITY.md", 9),
+    ("docs/SECURITY.md", 10),
     ("docs/GLOSSARY.md", 5),
+    ("docs/IRC.md", 4),
     ("docs/ALERTS.md", 7),
     ("docs/PRODUCTION.md", 9),
 ];

@@ -20,6 +20,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::accept::accept;
+use super::irc::IrcDoor;
 use super::places::{Permit, Places, PlacesLimit, TurnedAway};
 use crate::actors::session::{Links, Peer, Session};
 use crate::actors::web;
@@ -27,6 +28,7 @@ use crate::actors::web::certificates::{Certificates, Greeting};
 use crate::actors::web::{WebDoor, transport};
 use crate::session::SessionConfig;
 use crate::session::messages::SessionId;
+use crate::web::proxies::{Network, is_listed};
 
 /// The kernel probes a connection after so much silence, at this interval, and closes it after so many probes without an answer.
 const KEEPALIVE_IDLE: Duration = Duration::from_secs(60);
@@ -52,13 +54,15 @@ pub struct DoorLimits {
 pub struct Reception {
     limits: watch::Receiver<DoorLimits>,
     links: Links,
+    /// `web.proxies`
+    proxies: Vec<Network>,
     places: Arc<Places>,
     last_session: Cell<u64>,
 }
 
 impl Reception {
-    pub fn new(limits: watch::Receiver<DoorLimits>, links: Links) -> Self {
-        Self { limits, links, places: Arc::default(), last_session: Cell::new(0) }
+    pub fn new(limits: watch::Receiver<DoorLimits>, links: Links, proxies: Vec<Network>) -> Self {
+        Self { limits, links, proxies, places: Arc::default(), last_session: Cell::new(0) }
     }
 
     pub fn limits(&self) -> DoorLimits {
@@ -80,9 +84,12 @@ impl Reception {
     }
 
     fn receive(&self, address: IpAddr, port: &Port) -> Result<Peer, TurnedAway> {
-        let origin = (!port.is_proxy(address)).then(|| address.into());
-        let permit = Permit::take(&self.places, origin, self.limits.borrow().places)?;
-        Ok(Peer { session: self.next_session(), address, permit: Some(permit) })
+        let limit = self.limits.borrow().places;
+        let is_proxy = !matches!(port, Port::Irc(_)) && is_listed(&self.proxies, address);
+        let permit = Permit::take(&self.places, (!is_proxy).then(|| address.into()), limit)?;
+        // At the web port, a header names the client.
+        let proxy = (is_proxy && !matches!(port, Port::Web(_))).then_some(limit);
+        Ok(Peer { session: self.next_session(), address, permit: Some(permit), proxy })
     }
 }
 
@@ -94,15 +101,11 @@ pub enum Port {
     SecureLines(Certificates),
     /// HTTP and WebSockets.
     Web(Rc<WebDoor>),
+    Irc(Rc<IrcDoor>),
 }
 
 impl Port {
-    /// Whether connections from there carry requests of other addresses.
-    fn is_proxy(&self, address: IpAddr) -> bool {
-        matches!(self, Self::Web(door) if door.is_proxy(address))
-    }
-
-    fn serve(&self, stream: TcpStream, peer: Peer, reception: &Reception) {
+    fn serve(&self, stream: TcpStream, peer: Peer, reception: &Rc<Reception>) {
         match self {
             Self::Lines => {
                 let (reader, writer) = stream.into_split();
@@ -127,6 +130,9 @@ impl Port {
             Self::Web(door) => {
                 tokio::task::spawn_local(web::serve(stream, peer.address, Ok(peer), Rc::clone(door)));
             }
+            Self::Irc(door) => {
+                tokio::task::spawn_local(Rc::clone(door).serve_within(stream, peer, Rc::clone(reception)));
+            }
         }
     }
 
@@ -138,7 +144,7 @@ impl Port {
                     web::serve(stream, from.ip(), Err(why), Rc::clone(door)).await;
                 }
             }
-            Self::Lines | Self::SecureLines(_) => drop(turn_away(stream, &self.refusal(why)).await),
+            Self::Lines | Self::SecureLines(_) | Self::Irc(_) => drop(turn_away(stream, &self.refusal(why)).await),
         }
     }
 
@@ -150,6 +156,7 @@ impl Port {
             Self::SecureLines(_) => Bytes::new(),
             Self::Web(door) if door.is_secure() => Bytes::new(),
             Self::Web(_) => crate::web::raw_response("503 Service Unavailable", why.text()),
+            Self::Irc(door) => door.refusal(why),
         }
     }
 }
@@ -223,7 +230,7 @@ fn refuse(stream: TcpStream, port: &Port, why: TurnedAway, seats: &Arc<Semaphore
     }
 }
 
-fn prepare(stream: &TcpStream) -> io::Result<()> {
+pub(super) fn prepare(stream: &TcpStream) -> io::Result<()> {
     let socket = SockRef::from(stream);
     let keepalive =
         TcpKeepalive::new().with_time(KEEPALIVE_IDLE).with_interval(KEEPALIVE_INTERVAL).with_retries(KEEPALIVE_PROBES);

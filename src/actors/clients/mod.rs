@@ -2,5 +2,6 @@
 
 pub(super) mod accept;
 pub mod client_listener;
+pub mod irc;
 pub mod kernel;
 pub mod places;

@@ -13,7 +13,7 @@ use super::io::Io;
 use super::writer::{Outgoing, Writer};
 use super::{Links, turns};
 use crate::actors::clients::kernel::Kernel;
-use crate::actors::clients::places::Permit;
+use crate::actors::clients::places::{Permit, PlacesLimit, TurnedAway};
 use crate::actors::links::random_bits;
 use crate::actors::messages::{JobEnded, SessionNews, SessionOpened};
 use crate::actors::push::keys;
@@ -35,6 +35,8 @@ pub struct Peer {
     pub address: IpAddr,
     /// Counts the connection until it is dropped.
     pub permit: Option<Permit>,
+    /// For a proxy in `web.proxies`, whose first line may name a client: the limit for that one.
+    pub proxy: Option<PlacesLimit>,
 }
 
 pub struct Session {
@@ -59,8 +61,12 @@ impl Session {
     {
         Self::create(|ctx| {
             ctx.spawn(Io::new(reader, Writer::new(writer)));
+            let mut core = SessionCore::new(config, Instant::now());
+            if peer.proxy.is_some() {
+                core.trust_proxy(peer.address);
+            }
             Self {
-                core: SessionCore::new(config, Instant::now()),
+                core,
                 outgoing: Outgoing::default(),
                 news: Vec::new().into_iter(),
                 backlog: Backlog::default(),
@@ -97,7 +103,7 @@ impl Session {
 
     fn carry_out(&mut self, ctx: &mut Context<Self>) {
         loop {
-            let Turn { output, asks, jobs, closed, over } = self.core.take_turn();
+            let Turn { output, asks, jobs, closed, over, client } = self.core.take_turn();
             self.outgoing.put(output);
             if !asks.is_empty() {
                 self.links.replicator.do_send(Event::Submit(self.peer.session, asks));
@@ -109,9 +115,10 @@ impl Session {
             if over {
                 ctx.stop();
             }
-            if jobs.is_empty() {
+            if jobs.is_empty() && client.is_none() {
                 break;
             }
+            client.into_iter().for_each(|client| self.count_for(client, ctx));
             for (slot, job) in jobs {
                 self.start_job(slot, job, ctx);
             }
@@ -154,6 +161,21 @@ impl Session {
         self.links.hasher.do_send(HashJob { slot, request, work, to: ctx.address().recipient() });
     }
 
+    /// A proxy has named its client, or speaks for itself.
+    fn count_for(&mut self, client: IpAddr, ctx: &mut Context<Self>) {
+        self.peer.address = client;
+        self.tell_opened(ctx);
+        let counted = self.peer.permit.as_mut().zip(self.peer.proxy);
+        let verdict = counted.map_or(Ok(()), |(permit, limit)| permit.pass_to(client.into(), limit));
+        self.core.admitted(verdict.map_err(TurnedAway::text));
+    }
+
+    fn tell_opened(&self, ctx: &mut Context<Self>) {
+        let to = ctx.address().recipient();
+        let (session, user) = (self.peer.session, self.peer.address.into());
+        self.links.opened.do_send(SessionOpened { session, to, user, backlog: self.backlog.clone() });
+    }
+
     fn tell_closed(&mut self) {
         if !std::mem::replace(&mut self.closed, true) {
             self.links.replicator.do_send(Event::Closed(self.peer.session));
@@ -174,9 +196,7 @@ impl Actor for Session {
     type Context = Context<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
-        let to = ctx.address().recipient();
-        let (session, user) = (self.peer.session, self.peer.address.into());
-        self.links.opened.do_send(SessionOpened { session, to, user, backlog: self.backlog.clone() });
+        self.tell_opened(ctx);
         self.carry_out(ctx);
     }
 

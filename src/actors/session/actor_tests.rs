@@ -155,7 +155,7 @@ fn the_door_lets_in_so_many_and_counts_them() {
         let address = listener.local_addr().expect("bound");
         let places = PlacesLimit { all: 2, per_address: None };
         let (change, limits) = watch::channel(DoorLimits { session: Arc::new(config()), places });
-        let mut door = Door::new(Rc::new(Reception::new(limits, bench.links.clone())));
+        let mut door = Door::new(Rc::new(Reception::new(limits, bench.links.clone(), Vec::new())));
         door.open(listener, Port::Lines);
         let mut clients = Vec::new();
         for _ in 0..2 {

@@ -142,7 +142,7 @@ impl Bench {
     pub(super) fn peer(&self) -> Peer {
         self.sessions.set(self.sessions.get() + 1);
         let address = "127.0.0.1".parse().expect("an address");
-        Peer { session: SessionId(self.sessions.get()), address, permit: None }
+        Peer { session: SessionId(self.sessions.get()), address, permit: None, proxy: None }
     }
 
     /// A client over a pipe that holds so many bytes.

@@ -329,7 +329,8 @@ impl Posting<'_> {
     fn open(&self) -> SessionPipe {
         let (near, far) = tokio::io::duplex(PIPE_BYTES);
         let (reader, writer) = tokio::io::split(far);
-        let peer = Peer { session: self.door.reception.next_session(), address: self.client, permit: None };
+        let peer =
+            Peer { session: self.door.reception.next_session(), address: self.client, permit: None, proxy: None };
         let config = SessionConfig {
             requests_per_second: None,
             idle: None,

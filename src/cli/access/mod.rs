@@ -192,6 +192,11 @@ pub(super) fn internal_address(text: &str) -> Result<String, String> {
     with_port(text, 7001)
 }
 
+/// Reads the address for IRC clients.
+pub(super) fn irc_address(text: &str) -> Result<String, String> {
+    with_port(text, 6667)
+}
+
 /// Refuses what would look like a replica that is down. `usual`: the port in the advice.
 fn with_port(text: &str, usual: u16) -> Result<String, String> {
     let is_port = |port: &str| port.parse().is_ok_and(|port: u16| port > 0);

@@ -40,6 +40,7 @@ struct ChildReplica {
     port: u16,
     /// The URL for browsers.
     web: Option<String>,
+    irc: Option<String>,
 }
 
 /// All replicas, and the first that failed.
@@ -57,7 +58,7 @@ impl Story {
     pub(super) fn new(config: &Config) -> Self {
         let replicas = config.replicas.iter().map(|replica| {
             let (host, port, web) = (replica.host.clone(), replica.port, config.web_url(replica));
-            (replica.id, ChildReplica { phase: ChildPhase::Starting, host, port, web })
+            (replica.id, ChildReplica { phase: ChildPhase::Starting, host, port, web, irc: config.irc_url(replica) })
         });
         Self {
             cluster: config.cluster.clone(),
@@ -103,8 +104,9 @@ impl Story {
         let second = ready.next().unwrap_or(first);
         self.is_guide_due = false;
         let browser = first.web.as_ref().map(|url| format!("\n  {url}   in a browser")).unwrap_or_default();
+        let irc = first.irc.as_ref().map(|url| format!("\n  {url}   in an IRC client")).unwrap_or_default();
         Some(format!(
-            "the cluster serves. To chat, choose one:{browser}\n  \
+            "the cluster serves. To chat, choose one:{browser}{irc}\n  \
              plainsong client   in two more terminals; or there without a prompt:\n  \
              nc {} {}   and type   create|alice\n  \
              nc {} {}   and type   create|bob   then   send|alice|hello\n\

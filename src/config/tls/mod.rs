@@ -154,11 +154,19 @@ impl Config {
         Ok(remarks)
     }
 
+    /// The address of a replica's `irc_port`, with the scheme that says whether it speaks TLS.
+    #[must_use]
+    pub fn irc_url(&self, replica: &ReplicaConfig) -> Option<String> {
+        let scheme = if self.certificate().is_some() { "ircs" } else { "irc" };
+        replica.irc_port.map(|port| format!("{scheme}://{}", replica.address(port)))
+    }
+
     /// The hosts at which the page and the clients reach a replica with TLS.
     #[must_use]
     pub fn secure_hosts(&self, replica: &ReplicaConfig) -> Vec<String> {
         let web = self.web_url(replica).and_then(|url| host_of(&url));
-        let mut hosts: Vec<String> = web.into_iter().chain(replica.tls_port.map(|_| replica.host.clone())).collect();
+        let mut hosts: Vec<String> =
+            web.into_iter().chain(replica.tls_port.or(replica.irc_port).map(|_| replica.host.clone())).collect();
         hosts.dedup();
         hosts
     }

@@ -98,7 +98,8 @@ impl Registry {
         let (news, writes, queue) = (Vec::new(), 0, DueList::None);
         let session =
             Registered { address, backlog, speaks_for, missed, misses_events, read, news, writes, queue, held_at };
-        self.sessions.insert(id, session);
+        // The session of a proxy is opened a second time, with the address of its client.
+        self.sessions.entry(id).or_insert(session).address = address;
     }
 
     /// The user to whose share of this replica's time the session belongs.

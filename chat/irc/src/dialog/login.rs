@@ -1,0 +1,272 @@
+//! From the first line to the welcome: capabilities, the three ways to log in, and `REGISTER`.
+//!
+//! A client gets 904 or 464 only for a login that is refused for good, because bouncers never try again after these. It never gets 433,
+//! because it would try the name with a `_`, and so create an account.
+
+use base64ct::{Base64, Encoding};
+use chat::{ErrCode, Name};
+use plainsong_client::{FinalLine, Verdict};
+
+use super::{Asked, Dialog, PATIENCE, account_name, code, reason, refusal, sentence};
+use crate::caps::Caps;
+use crate::line::IrcLine;
+use crate::text::cut;
+use crate::writer::{HOST, USER};
+
+/// A part of a SASL response with this length has another one behind it.
+const SASL_PART_BYTES: usize = 400;
+const SASL_BYTES_MAX: usize = 20 * SASL_PART_BYTES;
+/// So much of a `USER` name tells the clients of an account apart.
+const USER_BYTES_MAX: usize = 64;
+
+const VERSION: &str = concat!("plainsong-", env!("CARGO_PKG_VERSION"));
+const HOW_TO_LOG_IN: &str = "log in with SASL PLAIN, or with the server password name:password";
+/// The tokens of 005 besides `NETWORK`. A line has at most 13.
+const SUPPORTED: [&str; 2] = [
+    "CASEMAPPING=ascii CHANTYPES=# PREFIX=(ov)@+ CHANMODES=b,,,int MODES=1 NICKLEN=64 CHANNELLEN=65 TOPICLEN=300",
+    "UTF8ONLY WHOX MONITOR=100 CHATHISTORY=1000 MSGREFTYPES=msgid,timestamp \
+     CLIENTTAGDENY=*,-reply,-draft/reply,-draft/react,-draft/unreact \
+     TARGMAX=JOIN:,PART:,PRIVMSG:4,NOTICE:4,TAGMSG:4,KICK:1,NAMES:1,WHOIS:1",
+];
+
+/// What a client has said before its welcome.
+#[derive(Default)]
+pub(super) struct Arrival {
+    nick: Option<String>,
+    user: Option<String>,
+    pass: Option<String>,
+    /// The welcome waits for `CAP END`.
+    negotiates: bool,
+    /// The SASL response so far.
+    sasl: Option<String>,
+}
+
+impl Dialog {
+    pub(super) fn cap(&mut self, line: &IrcLine) {
+        let (verb, list) = (line.param(0).to_ascii_uppercase(), line.param(1));
+        match verb.as_str() {
+            "LS" => self.out.numeric("CAP", &["LS"], &Caps::offered(list.parse().is_ok_and(|level: u32| level >= 302))),
+            "LIST" => return self.out.numeric("CAP", &["LIST"], &self.out.caps.listed()),
+            "REQ" => {
+                let requested = self.out.caps.requested(list);
+                self.out.numeric("CAP", &[if requested.is_some() { "ACK" } else { "NAK" }], list);
+                self.out.caps = requested.unwrap_or(self.out.caps);
+            }
+            "END" => {}
+            _ => return self.out.numeric("410", &[line.param(0)], "CAP takes LS, LIST, REQ or END"),
+        }
+        self.arrival.iter_mut().for_each(|arrival| arrival.negotiates = verb != "END");
+    }
+
+    /// `PASS`, `NICK` and `USER`.
+    pub(super) fn introduce(&mut self, line: &IrcLine) {
+        let word = line.param(0);
+        match (&mut self.arrival, line.command.as_str()) {
+            (None, "NICK") => self.out.numeric("400", &["NICK"], "your nickname is the name of your account"),
+            (None, _) => self.out.numeric("462", &[], "you are logged in already"),
+            (Some(_), "NICK") if word.is_empty() => self.out.numeric("431", &[], "NICK needs a name"),
+            (Some(arrival), "NICK") => arrival.nick = Some(word.to_owned()),
+            // Some clients send a password with blanks without a colon before it.
+            (Some(arrival), "PASS") => arrival.pass = Some(line.params.join(" ")).filter(|pass| !pass.is_empty()),
+            (Some(_), _) if line.param(3).is_empty() => self.needs_more("USER"),
+            (Some(arrival), _) => arrival.user = Some(cut(word, USER_BYTES_MAX).to_owned()),
+        }
+    }
+
+    pub(super) async fn authenticate(&mut self, part: &str) {
+        let Some(arrival) = self.arrival.as_mut().filter(|_| self.me.is_empty()) else {
+            return self.out.numeric(
+                if self.arrival.is_some() { "907" } else { "462" },
+                &[],
+                "you are logged in already",
+            );
+        };
+        let response = match arrival.sasl.take() {
+            _ if part == "*" => return self.out.numeric("906", &[], "the login was aborted"),
+            _ if part.len() > SASL_PART_BYTES => return self.out.numeric("905", &[], "a part has at most 400 bytes"),
+            None if part.eq_ignore_ascii_case("PLAIN") => {
+                arrival.sasl = Some(String::new());
+                return self.out.server_line(&["AUTHENTICATE", "+"], None);
+            }
+            None => {
+                self.out.numeric("908", &["PLAIN"], "is the only SASL mechanism");
+                return self.out.numeric("904", &[], "set your client to SASL PLAIN");
+            }
+            Some(before) if before.len() >= SASL_BYTES_MAX => return self.out.numeric("904", &[], "this is too long"),
+            Some(before) if part.len() == SASL_PART_BYTES => return arrival.sasl = Some(before + part),
+            Some(before) => before + if part == "+" { "" } else { part },
+        };
+        let plain = Base64::decode_vec(&response).ok().and_then(|bytes| String::from_utf8(bytes).ok());
+        let entered = match plain.unwrap_or_default().split('\0').collect::<Vec<_>>()[..] {
+            [acts_as, name, password] if acts_as.is_empty() || Name::fold(acts_as) == Name::fold(name) => {
+                self.enter("login", name, password).await
+            }
+            _ => return self.out.numeric("904", &[], "SASL PLAIN takes the name and the password of one account"),
+        };
+        match entered {
+            Ok(()) => {
+                self.tell_account();
+                self.out.numeric("903", &[], "SASL authentication successful");
+            }
+            Err(last) => self.out.numeric("904", &[], &sentence(&last)),
+        }
+    }
+
+    fn tell_account(&mut self) {
+        let me = self.me.clone();
+        self.out.numeric("900", &[&format!("{me}!{USER}@{HOST}"), &me], &format!("you are logged in as {me}"));
+    }
+
+    /// Sends a `login` or a `create`. If the cluster does not decide in time, the connection ends, and this never returns.
+    async fn enter(&mut self, request: &str, name: &str, password: &str) -> Asked<()> {
+        let name = account_name(name)?;
+        if password.contains(['\r', '\n', '\0']) {
+            return Err(refusal(ErrCode::WrongPassword));
+        }
+        self.exchange.borrow_mut().login_ends_at = Some(self.now() + PATIENCE);
+        let entered = self.ask(format!("{request}|{name}|{password}")).await;
+        if let Some(last) = entered.as_ref().err().filter(|last| matches!(last.verdict(), Verdict::Retry(_))) {
+            self.end(&reason(last));
+            std::future::pending::<()>().await;
+        }
+        self.exchange.borrow_mut().login_ends_at = None;
+        entered?;
+        (self.me, self.out.nick, self.has_password) = (name.to_string(), name.to_string(), !password.is_empty());
+        Ok(())
+    }
+
+    /// `PASS` is `name:password`, or a password, which may have a colon, too.
+    async fn enter_by_pass(&mut self, nick: &str, pass: &str) -> Asked<()> {
+        if let Some((name, password)) = pass.split_once(':') {
+            let entered = self.enter("login", name, password).await;
+            if entered.is_ok() || Name::fold(name) == Name::fold(nick) {
+                return entered;
+            }
+        }
+        self.enter("login", nick, pass).await
+    }
+
+    /// Enters an account without a password, or creates one. A cluster that hides names does not say which of the two is needed.
+    async fn enter_by_nick(&mut self, nick: &str) -> Asked<()> {
+        let Err(refused) = self.enter("login", nick, "").await else { return Ok(()) };
+        match self.enter("create", nick, "").await {
+            Err(last) if code(&last) != Some(ErrCode::NameTaken) => Err(last),
+            // Another connection has just created it.
+            Err(_) if code(&refused) == Some(ErrCode::NoSuchUser) => self.enter("login", nick, "").await,
+            Err(_) if code(&refused) == Some(ErrCode::WrongPassword) => {
+                Err(FinalLine::new(chat::Refusal::new(ErrCode::WrongPassword, "this account needs its password")))
+            }
+            created => created.map_err(|_| refused),
+        }
+    }
+
+    /// Welcomes a client that has said all that is needed.
+    pub(super) async fn complete_arrival(&mut self) {
+        let Some(Arrival { nick: Some(nick), user: Some(user), pass, negotiates: false, sasl }) = &mut self.arrival
+        else {
+            return;
+        };
+        let (nick, user, pass) = (nick.clone(), user.clone(), pass.clone());
+        if sasl.take().is_some() {
+            self.out.numeric("906", &[], "the login was aborted");
+        }
+        let entered = match &pass {
+            _ if !self.me.is_empty() => Ok(()),
+            Some(pass) => self.enter_by_pass(&nick, pass).await,
+            None => self.enter_by_nick(&nick).await,
+        };
+        match (entered, Name::fold(&nick).and_then(|name| name.may_be_new())) {
+            (Ok(()), _) => self.welcome(user).await,
+            (Err(_), Err(bad)) if pass.is_none() => {
+                self.arrival.iter_mut().for_each(|arrival| arrival.nick = None);
+                self.out.numeric("432", &[&nick], &bad.to_string());
+            }
+            (Err(last), _) => {
+                let why = format!("{}; {HOW_TO_LOG_IN}", sentence(&last));
+                self.out.numeric("464", &[], &why);
+                self.end(&why);
+            }
+        }
+    }
+
+    async fn welcome(&mut self, user: String) {
+        self.arrival = None;
+        self.exchange.borrow_mut().identity = Some((self.me.clone(), user.clone()));
+        // Before 001: a client without majority must not take itself for connected.
+        self.exchange.borrow_mut().login_ends_at = Some(self.now() + PATIENCE);
+        self.find_web_address().await;
+        let chats = match self.chats().await {
+            Ok(chats) => chats,
+            Err(last) => return self.end(&reason(&last)),
+        };
+        self.exchange.borrow_mut().login_ends_at = None;
+        let (server, me) = (self.out.server.clone(), self.me.clone());
+        self.out.numeric("001", &[], &format!("Welcome to Plainsong, {me}!{USER}@{HOST}"));
+        self.out.numeric("002", &[], &format!("Your host is {server}, running version {VERSION}"));
+        self.out.numeric("003", &[], "This server keeps your rooms and messages while you are offline");
+        self.out.addressed("004", &[&server, VERSION, "i", "binotv"], None);
+        self.tell_supported();
+        self.motd();
+        if let Err(last) = self.resume(&chats, &user).await {
+            self.end(&reason(&last));
+        }
+    }
+
+    fn tell_supported(&mut self) {
+        let cluster = self.exchange.borrow().cluster.clone().unwrap_or_default();
+        let escaped = |byte: u8| match byte {
+            b'=' | b'\\' | 0x80.. => format!("\\x{byte:02X}"),
+            _ => char::from(byte).to_string(),
+        };
+        let network: String = cluster.bytes().map(escaped).collect();
+        for tokens in [&format!("{} NETWORK={network}", SUPPORTED[0]), SUPPORTED[1]] {
+            self.out.numeric("005", &tokens.split(' ').collect::<Vec<_>>(), "are supported by this server");
+        }
+    }
+
+    pub(super) fn motd(&mut self) {
+        self.out.numeric("422", &[], "there is no message of the day");
+    }
+
+    pub(super) fn version(&mut self) {
+        let server = self.out.server.clone();
+        self.out.numeric("351", &[VERSION, &server], "the IRC gateway");
+        self.tell_supported();
+    }
+
+    /// `REGISTER account email password`. The address is not used.
+    pub(super) async fn register(&mut self, line: &IrcLine) {
+        let (account, password) = (line.param(0), line.param(2));
+        let nick = self.arrival.as_ref().filter(|_| self.me.is_empty()).map_or(Some(&self.me), |new| new.nick.as_ref());
+        let Some(nick) = nick.cloned() else {
+            return self.out.fail(&["REGISTER", "NEED_NICK", "*"], "send NICK first: it is the name of the account");
+        };
+        let (code, about, why) = if password.is_empty() {
+            return self.needs_more("REGISTER");
+        } else if account != "*" && Name::fold(account) != Name::fold(&nick) {
+            ("ACCOUNT_NAME_MUST_BE_NICK", account, "the name of the account is your nickname".to_owned())
+        } else if self.has_password {
+            ("ALREADY_AUTHENTICATED", &*nick, "this account has a password; change it on the page".to_owned())
+        } else if let Err(bad) = Name::fold(&nick) {
+            ("BAD_ACCOUNT_NAME", &*nick, bad.to_string())
+        } else {
+            let done = match self.me.is_empty() {
+                true => self.enter("create", &nick, password).await,
+                false => self.ask(format!("passwd|{password}")).await.map(drop),
+            };
+            let Err(last) = done else {
+                self.has_password = true;
+                self.out.server_line(&["REGISTER", "SUCCESS", &self.me], Some("the account has this password now"));
+                return self.tell_account();
+            };
+            let code = match code(&last) {
+                Some(ErrCode::NameTaken) => "ACCOUNT_EXISTS",
+                Some(ErrCode::BadName) => "BAD_ACCOUNT_NAME",
+                Some(ErrCode::Forbidden) | None => "TEMPORARILY_UNAVAILABLE",
+                Some(_) => "UNACCEPTABLE_PASSWORD",
+            };
+            (code, &*nick, reason(&last))
+        };
+        self.out.fail(&["REGISTER", code, about], &why);
+    }
+}

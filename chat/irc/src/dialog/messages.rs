@@ -1,0 +1,176 @@
+//! Messages, reactions and erasures from the client. An echo follows the `ok`, so it means that the change is stored.
+
+use chat::limits::MESSAGE_ID_MAX;
+use chat::{Done, ErrCode, MessageId, Name, Refusal};
+use plainsong_client::{FinalLine, Message};
+
+use super::people::AWAY;
+use super::pushes::MessageFacts;
+use super::{Asked, Dialog, chat_name, code, refusal, sentence};
+use crate::caps::Caps;
+use crate::line::IrcLine;
+use crate::text::{CTCP, addressee, without_colours};
+use crate::writer::Author;
+
+/// As in `TARGMAX`.
+const TARGETS_MAX: usize = 4;
+/// Programs send passwords to these names, so no account gets what is sent there.
+const SERVICES: [&str; 2] = ["nickserv", "chanserv"];
+
+/// Reads a `msgid`. The next id is valid, too.
+pub(super) fn message_id(word: &str) -> Option<MessageId> {
+    word.parse().ok().filter(|id| (1..MESSAGE_ID_MAX).contains(id) && !word.starts_with(['+', '0'])).map(MessageId)
+}
+
+/// The text that a `PRIVMSG` or a `NOTICE` is stored with; empty if it has none, and `None` for a CTCP other than `ACTION`.
+fn stored_text(command: &str, text: &str) -> Option<String> {
+    let (before, text) = match text.strip_prefix(CTCP).map(|request| request.strip_suffix(CTCP).unwrap_or(request)) {
+        None => (if command == "NOTICE" { "/notice " } else { "" }, text),
+        Some("ACTION") => ("", ""),
+        Some(request) => ("/me ", request.strip_prefix("ACTION ").filter(|_| command == "PRIVMSG")?),
+    };
+    let text = without_colours(text);
+    Some(if text.is_empty() { text } else { format!("{before}{text}") })
+}
+
+impl Dialog {
+    /// `PRIVMSG`, `NOTICE` and `TAGMSG`. A refused `NOTICE` gets no answer, or two programs could answer each other for ever.
+    pub(super) async fn message(&mut self, line: &IrcLine) {
+        let (command, text) = (line.command.as_str(), stored_text(&line.command, line.param(1)));
+        let original = line.tag("+reply").or(line.tag("+draft/reply"));
+        for (at, typed) in line.param(0).split(',').enumerate().take(TARGETS_MAX + 1) {
+            let chat = chat_name(typed).and_then(|chat| match SERVICES.contains(&chat.as_str()) {
+                true => Err(refusal(ErrCode::NoSuchUser)),
+                false => Ok(chat),
+            });
+            let refused = match (chat, text.as_deref()) {
+                _ if typed.is_empty() => ("411", None, format!("No recipient given ({command})")),
+                _ if at == TARGETS_MAX => ("407", Some(typed), format!("a message has at most {TARGETS_MAX} targets")),
+                (_, Some("")) if command != "TAGMSG" => ("412", None, "No text to send".to_owned()),
+                (Ok(_), None) => ("404", Some(typed), "of CTCP, only ACTION is passed on".to_owned()),
+                (chat, text) => {
+                    let done = match chat {
+                        Ok(chat) if command == "TAGMSG" => self.react(&chat, original, line).await,
+                        Ok(chat) => self.say(&chat, original, text.unwrap_or_default(), command == "NOTICE").await,
+                        Err(last) => Err(last),
+                    };
+                    let Err(last) = done else { continue };
+                    let number = match code(&last) {
+                        Some(ErrCode::NoSuchUser) => "401",
+                        Some(ErrCode::NoSuchRoom) => "403",
+                        _ => "404",
+                    };
+                    (number, Some(typed), sentence(&last))
+                }
+            };
+            if command != "NOTICE" {
+                self.out.numeric(refused.0, refused.1.as_slice(), &refused.2);
+            }
+        }
+    }
+
+    /// The newest message of a chat up to this id.
+    pub(super) async fn message_up_to(&mut self, chat: &str, id: MessageId) -> Asked<Option<Message>> {
+        let behind = id.0.saturating_add(1).min(MESSAGE_ID_MAX);
+        Ok(self.ask(format!("history|{chat}|{behind}|1")).await?.messages().next())
+    }
+
+    /// The message with this `msgid`, if it is in this chat. Requests about a message name no chat, so they would also work in another.
+    async fn message_in(&mut self, chat: &Name, msgid: &str) -> Asked<Option<Message>> {
+        let id = message_id(msgid).unwrap_or_default();
+        Ok(self.message_up_to(chat.as_str(), id).await?.filter(|message| message.id == id))
+    }
+
+    async fn say(&mut self, chat: &Name, original: Option<&str>, text: &str, is_notice: bool) -> Asked<()> {
+        let joined = self.rooms.get(chat.as_str());
+        let calls = addressee(text).zip(joined).is_some_and(|(name, joined)| joined.members.contains(name.as_str()));
+        let text = format!("{}{text}", if calls { "@" } else { "" });
+        let (mut facts, mut replied) = (MessageFacts::default(), None);
+        if let Some(msgid) = original
+            && let Some(Message { id, .. }) = self.message_in(chat, msgid).await?
+        {
+            match self.change(format!("reply|{id}|{text}")).await {
+                // The message has just been erased, or its sender is another account of this name.
+                Err(last) if matches!(code(&last), Some(ErrCode::NoSuchMessage | ErrCode::NoSuchUser)) => {}
+                reply => (replied, facts.replies_to) = (Some(reply?), Some(id.to_string())),
+            }
+        }
+        let reply = match replied {
+            Some(reply) => reply,
+            None => self.change(format!("send|{chat}|{text}")).await?,
+        };
+        let Some(Done::Sent { to, id, time, online }) = reply.final_line.done() else { return Ok(()) };
+        if self.has(Caps::ECHO) {
+            self.show(&Message { id, from: self.me.clone(), to: to.to_owned(), time, text }, &facts);
+        }
+        if !online && !is_notice {
+            self.out.numeric("301", &[to], AWAY);
+        }
+        self.exchange.borrow_mut().landmark(Some(id), None);
+        self.acted(to, id);
+        Ok(())
+    }
+
+    /// Other tags than reactions are dropped.
+    async fn react(&mut self, chat: &Name, original: Option<&str>, line: &IrcLine) -> Asked<()> {
+        for (tag, request) in [("+draft/unreact", "unreact"), ("+draft/react", "react")] {
+            let Some((msgid, reaction)) = original.zip(line.tag(tag)) else { continue };
+            let Some(Message { id, .. }) = self.message_in(chat, msgid).await? else {
+                return Err(FinalLine::new(Refusal::new(ErrCode::NoSuchMessage, "this chat has no such message")));
+            };
+            // An escape in a tag can stand for a line feed.
+            if reaction.contains(char::is_control) {
+                return Err(FinalLine::new(Refusal::new(ErrCode::BadText, "a reaction has no control characters")));
+            }
+            self.change(format!("{request}|{id}|{reaction}")).await?;
+            if self.has(Caps::ECHO) {
+                self.tell_reaction(Author::at(&self.me.clone(), self.date()), chat.as_str(), msgid, tag, reaction);
+            }
+            self.acted(chat.as_str(), id);
+        }
+        Ok(())
+    }
+
+    /// The person has acted on this message, and so has read all that the client has of its chat.
+    fn acted(&mut self, chat: &str, id: MessageId) {
+        self.has_seen(chat, id);
+        self.acted_in.insert(chat.to_owned(), self.newest.get(chat).copied().unwrap_or(id));
+    }
+
+    pub(super) async fn move_read_marks(&mut self) {
+        for (chat, id) in std::mem::take(&mut self.acted_in) {
+            if self.ask(format!("read|{chat}|{id}")).await.is_ok() {
+                self.rooms.entry(chat).and_modify(|joined| joined.read = id.max(joined.read));
+            }
+        }
+    }
+
+    pub(super) async fn redact(&mut self, typed: &str, msgid: &str) {
+        let erased = async {
+            let chat = chat_name(typed)?;
+            let request = match self.message_in(&chat, msgid).await? {
+                Some(_) if chat.is_room() => "erase",
+                Some(message) if message.from == self.me => "unsend",
+                Some(_) => return Err(FinalLine::new(Refusal::new(ErrCode::Forbidden, "this is not your message"))),
+                None if chat.is_room() || self.exists(chat.as_str()).await? => {
+                    return Err(refusal(ErrCode::NoSuchMessage));
+                }
+                None => return Err(refusal(ErrCode::NoSuchUser)),
+            };
+            self.change(format!("{request}|{msgid}")).await.map(|_| chat)
+        };
+        match erased.await {
+            Ok(chat) if self.has(Caps::ECHO) => self.own_line(&["REDACT", chat.as_str(), msgid], None),
+            Ok(_) => {}
+            Err(last) => {
+                let words: &[&str] = match code(&last) {
+                    Some(ErrCode::NoSuchRoom | ErrCode::NoSuchUser | ErrCode::NotAMember) => &["INVALID_TARGET", typed],
+                    Some(ErrCode::NoSuchMessage) => &["UNKNOWN_MSGID", typed, msgid],
+                    Some(_) => &["REDACT_FORBIDDEN", typed, msgid],
+                    None => &["TEMPORARILY_UNAVAILABLE", typed, msgid],
+                };
+                self.out.fail(&[&["REDACT"], words].concat(), &sentence(&last));
+            }
+        }
+    }
+}

@@ -1,0 +1,347 @@
+//! The dialog with one IRC client, as one `async` function. It waits only for the [`IrcExchange`], so it is pure.
+//!
+//! Promises
+//! - Commands take effect in their order: the next one is read when this one is answered.
+//! - Pushes wait while a request is under way. So the lines of a room come behind its `JOIN`, and no push is a part of a labelled answer.
+//! - A name from the client reaches a request only in its folded form, and any other text only as the last field.
+
+mod history;
+mod login;
+mod messages;
+mod modes;
+mod people;
+mod pushes;
+mod rooms;
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::future::poll_fn;
+use std::rc::Rc;
+use std::task::Poll;
+use std::time::{Duration, Instant};
+
+use chat::{ErrCode, MessageId, Millis, Name};
+use plainsong_client::{FinalLine, Reply, Verdict};
+
+use self::login::Arrival;
+use self::people::Watched;
+use self::pushes::MessageFacts;
+use self::rooms::JoinedRoom;
+use crate::caps::Caps;
+use crate::commons::Commons;
+use crate::exchange::{IrcExchange, IrcOrder};
+use crate::line::{IrcFault, IrcLine};
+use crate::writer::{Author, IrcWriter};
+
+/// How long a request is repeated, and a login is tried.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+/// Pages of one list of chats, members or rooms. The rest is left out.
+const PAGES_MAX: usize = 1000;
+
+/// The reply to a request that was done, or the line that says why it was not.
+type Asked<T = Reply> = Result<T, FinalLine>;
+
+/// The sentence of a refusal.
+pub(crate) fn reason(last: &FinalLine) -> String {
+    match last.reply() {
+        chat::Reply::Retry { text, .. } | chat::Reply::Err { text, .. } => text.into_owned(),
+        chat::Reply::Ok(_) => "the replica's answer is unknown to this gateway".to_owned(),
+    }
+}
+
+/// The code of a refusal for good.
+fn code(last: &FinalLine) -> Option<ErrCode> {
+    if let Verdict::Err(code) = last.verdict() { code } else { None }
+}
+
+/// A refusal that the gateway knows without a request.
+fn refusal(code: ErrCode) -> FinalLine {
+    FinalLine::new(chat::Reply::err(code))
+}
+
+/// The folded name of an account or a room. A word that is no name names nothing that exists.
+fn chat_name(typed: &str) -> Asked<Name> {
+    let code = if typed.starts_with('#') { ErrCode::NoSuchRoom } else { ErrCode::NoSuchUser };
+    Name::fold_either(typed).map_err(|_| refusal(code))
+}
+
+fn room_name(typed: &str) -> Asked<Name> {
+    Name::fold_room(typed).map_err(|bad| FinalLine::new(chat::Refusal::from(bad)))
+}
+
+fn account_name(typed: &str) -> Asked<Name> {
+    Name::fold(typed).map_err(|_| refusal(ErrCode::NoSuchUser))
+}
+
+pub(crate) struct Dialog {
+    exchange: Rc<RefCell<IrcExchange>>,
+    commons: Rc<RefCell<Commons>>,
+    out: IrcWriter,
+    /// What the client has said about itself; `None` from 001 on.
+    arrival: Option<Arrival>,
+    /// The account, once it is logged in; else empty.
+    me: String,
+    has_password: bool,
+    /// The web address of the replica.
+    web: Option<String>,
+
+    /// The rooms as the client knows them.
+    rooms: BTreeMap<String, JoinedRoom>,
+    /// Events were lost, so the rooms have to be compared.
+    is_stale: bool,
+    compared_at: Option<Instant>,
+    watched: Watched,
+
+    /// The pushes that came before the last reply, and still wait.
+    pushes_ahead: usize,
+    /// The library's messages so far.
+    messages: u64,
+    /// What is known about messages that are about to come.
+    facts: BTreeMap<MessageId, MessageFacts>,
+    /// The newest message of each chat that the client has, or could fetch at its login.
+    newest: BTreeMap<String, MessageId>,
+    /// Messages up to this one are history for the client, and are not pushed to it.
+    history_to: MessageId,
+    /// The people whose unread messages the client has not fetched yet. Until then, those stay undelivered.
+    unfetched: BTreeSet<String>,
+    /// The person has acted in these chats, and so has read them this far.
+    acted_in: BTreeMap<String, MessageId>,
+}
+
+impl Dialog {
+    pub(crate) fn new(exchange: Rc<RefCell<IrcExchange>>, commons: Rc<RefCell<Commons>>) -> Self {
+        Self {
+            out: IrcWriter::new(Rc::clone(&exchange)),
+            exchange,
+            commons,
+            arrival: Some(Arrival::default()),
+            me: String::new(),
+            has_password: false,
+            web: None,
+            rooms: BTreeMap::new(),
+            is_stale: false,
+            compared_at: None,
+            watched: Watched::default(),
+            pushes_ahead: 0,
+            messages: 0,
+            facts: BTreeMap::new(),
+            newest: BTreeMap::new(),
+            history_to: MessageId(0),
+            unfetched: BTreeSet::new(),
+            acted_in: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) async fn run(mut self) {
+        let cluster = self.until(|exchange| exchange.cluster.clone()).await;
+        self.out.server = if cluster.contains('.') { cluster } else { format!("{cluster}.irc") };
+        loop {
+            self.exchange.borrow_mut().wakes_at = None;
+            self.wait_for_room().await;
+            // The steps that are rare are boxed: their state would be a part of every connection.
+            if self.arrival.is_none() {
+                self.pushes_ahead = self.exchange.borrow().pushes.len();
+                self.show_pushes().await;
+                if self.chores_at(self.now()).is_some_and(|at| at <= self.now()) {
+                    Box::pin(self.do_chores()).await;
+                }
+                self.tell_presence();
+            }
+            let line = self.exchange.borrow_mut().input.next_line();
+            // The lines of a paste move the read mark once.
+            if line.as_ref().is_none_or(|line| line.command != "PRIVMSG") && !self.acted_in.is_empty() {
+                Box::pin(self.move_read_marks()).await;
+            }
+            match line {
+                Some(line) => Box::pin(self.command(&line)).await,
+                None if self.is_at_end() => return,
+                None => self.rest().await,
+            }
+            if self.exchange.borrow().ending.is_some() {
+                return;
+            }
+        }
+    }
+
+    fn is_at_end(&self) -> bool {
+        let exchange = self.exchange.borrow();
+        exchange.is_input_over && exchange.input.waiting() == 0
+    }
+
+    /// Waits until there is something to do.
+    async fn rest(&self) {
+        let (is_welcome, mut has_rested) = (self.arrival.is_none(), false);
+        self.until(|exchange| {
+            exchange.wakes_at = self.chores_at(exchange.now).filter(|_| is_welcome);
+            let has_work = exchange.input.waiting() > 0 || is_welcome && !exchange.pushes.is_empty();
+            (has_work || std::mem::replace(&mut has_rested, true)).then_some(())
+        })
+        .await;
+    }
+
+    async fn command(&mut self, line: &IrcLine) {
+        self.out.begin_answer(line.tag("label"));
+        let command = line.command.as_str();
+        let params_min = match command {
+            "KICK" | "INVITE" | "REDACT" => 2,
+            "JOIN" | "PART" | "TOPIC" | "MODE" | "MONITOR" | "ISON" | "USERHOST" | "CAP" | "AUTHENTICATE" | "PASS" => 1,
+            _ => 0,
+        };
+        match (line.fault, command) {
+            (Some(_), "NOTICE") => {}
+            (Some(IrcFault::TooLong), _) => self.out.numeric("417", &[], "a line has at most 512 bytes"),
+            (Some(IrcFault::NotUtf8), _) => self.out.fail(&[command, "INVALID_UTF8"], "set your client to UTF-8"),
+            // A page in a browser can send a form to any port.
+            (_, "POST" | "GET" | "PUT") if self.arrival.is_some() => self.end("this port speaks IRC, not HTTP"),
+            (_, "QUIT") => self.end("goodbye"),
+            (_, "PONG") => {}
+            (_, "PING") => self.ping(line).await,
+            (_, "CAP" | "AUTHENTICATE" | "PASS") if line.params.len() < params_min => self.needs_more(command),
+            (_, "CAP") => self.cap(line),
+            (_, "AUTHENTICATE") => self.authenticate(line.param(0)).await,
+            (_, "PASS" | "NICK" | "USER") => self.introduce(line),
+            (_, "REGISTER") => self.register(line).await,
+            _ if self.arrival.is_some() => self.out.numeric("451", &[], "log in first: send NICK and USER"),
+            (_, "INVITE") if line.params.is_empty() => self.out.numeric("337", &[], "an invitation never waits here"),
+            _ if line.params.len() < params_min => self.needs_more(command),
+            _ => self.command_of_account(line).await,
+        }
+        self.out.end_answer();
+        self.complete_arrival().await;
+    }
+
+    async fn command_of_account(&mut self, line: &IrcLine) {
+        let list = line.param(0).split(',');
+        match line.command.as_str() {
+            "PRIVMSG" | "NOTICE" | "TAGMSG" => self.message(line).await,
+            "REDACT" => self.redact(line.param(0), line.param(1)).await,
+            "MARKREAD" => self.markread(line).await,
+            "CHATHISTORY" => self.chathistory(line).await,
+            "JOIN" => {
+                for room in list {
+                    self.join(room).await;
+                }
+            }
+            "PART" => {
+                for room in list {
+                    self.part(room).await;
+                }
+            }
+            "KICK" => self.kick(line.param(0), line.param(1)).await,
+            "INVITE" => self.invite(line.param(0), line.param(1)).await,
+            "TOPIC" => self.topic(line).await,
+            "MODE" => self.mode(line).await,
+            "NAMES" => self.names(line.param(0)).await,
+            "LIST" => self.list(line.param(0)).await,
+            "WHO" => self.who(line).await,
+            "WHOIS" => self.whois(line.params.last().map_or("", String::as_str)).await,
+            "ISON" => self.ison(line).await,
+            "USERHOST" => self.userhost(line).await,
+            "MONITOR" => self.monitor(line).await,
+            "LUSERS" => self.lusers().await,
+            "AWAY" if line.param(0).is_empty() => self.out.numeric("305", &[], "you are no longer marked as away"),
+            "AWAY" => self.out.numeric("306", &[], "others see you as away only while you are offline"),
+            "MOTD" => self.motd(),
+            "VERSION" => self.version(),
+            "TIME" => {
+                let (server, date) = (self.out.server.clone(), self.date());
+                self.out.numeric("391", &[&server], &date.to_string());
+            }
+            other => self.out.numeric("421", &[other], "this gateway has no such command"),
+        }
+    }
+
+    /// The `PONG` follows all that has happened at the replica before.
+    async fn ping(&mut self, line: &IrcLine) {
+        let Some(token) = line.params.first() else { return self.out.numeric("409", &[], "PING needs a token") };
+        if self.ask("ping").await.is_ok() && self.arrival.is_none() {
+            self.show_pushes().await;
+            let answer = self.out.answer.take();
+            if self.is_stale {
+                self.compare_rooms().await;
+            }
+            self.check_monitored().await;
+            self.out.answer = answer;
+        }
+        let server = self.out.server.clone();
+        self.out.server_line(&["PONG", &server], Some(token));
+    }
+
+    // ---- what all commands use
+
+    async fn until<T>(&self, mut look: impl FnMut(&mut IrcExchange) -> Option<T>) -> T {
+        poll_fn(|_| look(&mut self.exchange.borrow_mut()).map_or(Poll::Pending, Poll::Ready)).await
+    }
+
+    async fn wait_for_room(&self) {
+        self.until(|exchange| exchange.has_room().then_some(())).await;
+    }
+
+    /// Sends a request, and waits for its reply. The library gives a change its key, and repeats it.
+    async fn ask(&mut self, request: impl Into<String>) -> Asked {
+        self.order(IrcOrder::Ask(request.into()));
+        self.exchange.borrow_mut().awaits_reply = true;
+        let (reply, pushes_ahead) = self.until(|exchange| exchange.reply.take()).await;
+        self.pushes_ahead = pushes_ahead;
+        if reply.final_line.verdict() == Verdict::Ok { Ok(reply) } else { Err(reply.final_line) }
+    }
+
+    /// Asks for a change. What happened before it is shown before its answer.
+    async fn change(&mut self, request: String) -> Asked {
+        let changed = self.ask(request).await;
+        self.show_pushes().await;
+        changed
+    }
+
+    fn order(&self, order: IrcOrder) {
+        self.exchange.borrow_mut().orders.push_back(order);
+    }
+
+    fn end(&self, why: &str) {
+        self.exchange.borrow_mut().end(why);
+    }
+
+    fn now(&self) -> Instant {
+        self.exchange.borrow().now
+    }
+
+    fn date(&self) -> Millis {
+        self.exchange.borrow().date
+    }
+
+    fn has(&self, any: Caps) -> bool {
+        self.out.caps.has(any)
+    }
+
+    /// A line of this account, about something that it has just done.
+    fn own_line(&mut self, words: &[&str], text: Option<&str>) {
+        self.out.line(Author::at(&self.me, self.date()), words, text);
+    }
+
+    fn needs_more(&mut self, command: &str) {
+        self.out.numeric("461", &[command], "this command needs more parameters");
+    }
+
+    /// Refuses a command. `room` and `account` are the names that it has, as the client wrote them.
+    fn refuse(&mut self, command: &str, room: &str, account: &str, last: &FinalLine) {
+        let (number, about) = match code(last) {
+            Some(ErrCode::NoSuchUser) => ("401", account),
+            Some(ErrCode::NoSuchRoom | ErrCode::BadName) => ("403", room),
+            Some(ErrCode::NotAMember) => ("442", room),
+            Some(ErrCode::Forbidden) => (if command == "JOIN" { "473" } else { "482" }, room),
+            Some(ErrCode::TooMany) => ("405", room),
+            _ => ("400", command),
+        };
+        self.out.numeric(number, &[about], &sentence(last));
+    }
+}
+
+/// The reason of a refusal. The replica's advice for these names requests that IRC does not have.
+fn sentence(last: &FinalLine) -> String {
+    match code(last) {
+        Some(ErrCode::NoSuchUser) => "no account has this name".to_owned(),
+        Some(ErrCode::NoSuchRoom) => "no room has this name".to_owned(),
+        Some(ErrCode::NotAMember) => "you are not in this room".to_owned(),
+        _ => reason(last),
+    }
+}

@@ -1,0 +1,130 @@
+//! `MODE`. Every room is `+nt`, a closed one is `+i`, and its owner is `+o`.
+
+use chat::{ErrCode, Refusal};
+use plainsong_client::FinalLine;
+
+use super::{Asked, Dialog, account_name, refusal, room_name};
+use crate::line::IrcLine;
+use crate::writer::Author;
+
+impl Dialog {
+    pub(super) fn owner_changed(&mut self, room: &str, author: Author<'_>, new: &str) {
+        let Some(joined) = self.rooms.get_mut(room) else { return };
+        let new = if joined.members.contains(new) { new } else { "" };
+        match (std::mem::replace(&mut joined.owner, new.to_owned()).as_str(), new) {
+            (old, new) if old == new => {}
+            ("", new) => self.out.line(author, &["MODE", room, "+o", new], None),
+            (old, "") => self.out.line(author, &["MODE", room, "-o", old], None),
+            (old, new) => self.out.line(author, &["MODE", room, "-o+o", old, new], None),
+        }
+    }
+
+    pub(super) fn access_changed(&mut self, room: &str, author: Author<'_>, is_closed: bool) {
+        if self.rooms.get_mut(room).is_some_and(|joined| joined.is_closed.replace(is_closed) != Some(is_closed)) {
+            self.out.line(author, &["MODE", room, if is_closed { "+i" } else { "-i" }], None);
+        }
+    }
+
+    pub(super) async fn mode(&mut self, line: &IrcLine) {
+        let (target, modes) = (line.param(0), line.param(1));
+        if !target.starts_with('#') {
+            return self.own_mode(target, modes);
+        }
+        let (mut names, mut is_set) = (line.params.iter().skip(2).map(String::as_str), true);
+        let (mut old_owner, mut new_owner) = (None, None);
+        if modes.is_empty()
+            && let Err(last) = self.tell_modes(target).await
+        {
+            return self.refuse("MODE", target, "", &last);
+        }
+        for mode in modes.chars() {
+            match (mode, is_set) {
+                ('+' | '-', _) => is_set = mode == '+',
+                ('n' | 't', true) => {}
+                ('i', _) => self.set_access(target, is_set).await,
+                ('o', _) => match names.next() {
+                    None => return self.needs_more("MODE"),
+                    name if is_set => new_owner = name,
+                    name => old_owner = name,
+                },
+                ('b', true) if line.params.len() == 2 => {
+                    let room = room_name(target).map_or(target.to_owned(), |room| room.to_string());
+                    self.out.numeric("368", &[&room], "End of ban list");
+                }
+                _ => self.out.numeric("472", &[&mode.to_string()], "rooms have only the modes +nt, i and o"),
+            }
+        }
+        if let Some(whom) = new_owner.or(old_owner)
+            && let Err(last) = self.hand_over(target, old_owner, new_owner).await
+        {
+            self.refuse_about_member("MODE", target, whom, &last);
+        }
+    }
+
+    async fn tell_modes(&mut self, typed: &str) -> Asked<()> {
+        let room = room_name(typed)?;
+        let is_closed = self.listed_room(room.as_str()).await?.is_closed;
+        self.rooms.entry(room.to_string()).and_modify(|joined| joined.is_closed = Some(is_closed));
+        self.out.addressed("324", &[room.as_str(), if is_closed { "+nti" } else { "+nt" }], None);
+        Ok(())
+    }
+
+    async fn set_access(&mut self, typed: &str, is_closed: bool) {
+        match self.change_room(typed, "set", if is_closed { "|access|closed" } else { "|access|open" }).await {
+            Ok(room) => {
+                self.rooms.entry(room.to_string()).and_modify(|joined| joined.is_closed = Some(is_closed));
+                self.own_line(&["MODE", room.as_str(), if is_closed { "+i" } else { "-i" }], None);
+            }
+            Err(last) => self.refuse("MODE", typed, "", &last),
+        }
+    }
+
+    /// `+o` alone would not tell the owner that it loses the room. So the command must also take its own `o`.
+    async fn hand_over(&mut self, typed: &str, old: Option<&str>, new: Option<&str>) -> Asked<()> {
+        let (room, me) = (room_name(typed)?, self.me.clone());
+        if let Some(new) = new.filter(|_| old.is_some_and(|old| account_name(old).is_ok_and(|old| old.as_str() == me)))
+        {
+            let new = account_name(new)?;
+            self.change_room(typed, "set", &format!("|owner|{new}")).await?;
+            self.owner_changed(room.as_str(), Author::at(&me, self.date()), new.as_str());
+            return Ok(());
+        }
+        let list = self.members(room.as_str()).await?;
+        if list.owner != me {
+            return Err(match list.online.contains_key(&me) {
+                true => FinalLine::new(Refusal::new(ErrCode::Forbidden, "only the owner may do that")),
+                false => refusal(ErrCode::NotAMember),
+            });
+        }
+        let new = new.map(account_name).transpose()?;
+        match new.as_ref().map(|new| new.as_str()) {
+            Some(new) if new == me => {}
+            Some(new) if !list.online.contains_key(new) => {
+                return Err(refusal(if self.exists(new).await? { ErrCode::NotAMember } else { ErrCode::NoSuchUser }));
+            }
+            new => {
+                let line = format!("MODE {room} -o+o {me} {}", new.unwrap_or("NAME"));
+                self.out.numeric("482", &[typed], &format!("a room has one owner; to hand it over, send: {line}"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Clients set `+i` at their start. It has no effect.
+    fn own_mode(&mut self, target: &str, modes: &str) {
+        if !account_name(target).is_ok_and(|name| name.as_str() == self.me) {
+            return self.out.numeric("502", &[], "the modes of others cannot be seen or changed");
+        }
+        if modes.is_empty() {
+            return self.out.addressed("221", &["+i"], None);
+        }
+        let mut sign = '+';
+        for mode in modes.chars() {
+            match mode {
+                '+' | '-' => sign = mode,
+                'i' => self.own_line(&["MODE", &self.me.clone(), &format!("{sign}i")], None),
+                _ => self.out.numeric("472", &[&mode.to_string()], "accounts have only the mode i"),
+            }
+        }
+    }
+}

@@ -1,0 +1,384 @@
+//! Rooms: what the client knows of them, and the commands that enter, leave and list them.
+//!
+//! A change is shown only if the client does not know it yet. So an event that is older than the last list of members does no harm.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chat::limits::CHATS_MAX;
+use chat::{Done, ErrCode, MessageId, Millis, Name, ServerLine};
+use plainsong_client::{Chat, FinalLine};
+
+use super::{Asked, Dialog, PAGES_MAX, account_name, code, refusal, room_name};
+use crate::caps::Caps;
+use crate::line::IrcLine;
+use crate::text::{LINE_BREAK, cut, pattern, without_colours};
+use crate::writer::{Author, HOST, USER};
+
+const TOPIC_BYTES_MAX: usize = 300;
+/// A replica cuts a page of chats short if it is read slowly. So only a very short one counts as the last.
+const CHATS_SURE: usize = 20;
+
+/// A room as the client knows it.
+#[derive(Debug, Default)]
+pub(super) struct JoinedRoom {
+    pub(super) members: BTreeSet<Box<str>>,
+    /// Empty: none.
+    pub(super) owner: String,
+    topic: String,
+    /// `None`: the client has not asked.
+    pub(super) is_closed: Option<bool>,
+    pub(super) read: MessageId,
+    /// The gateway has sent the `JOIN`, and the client's own has not come yet.
+    awaits_join: bool,
+}
+
+/// The answer to `members`.
+#[derive(Debug, Default)]
+pub(super) struct MemberList {
+    /// Whether each is online.
+    pub(super) online: BTreeMap<String, bool>,
+    pub(super) owner: String,
+}
+
+/// A room in the answer to `rooms`.
+pub(super) struct ListedRoom {
+    pub(super) is_closed: bool,
+    topic: String,
+}
+
+fn shown_topic(topic: &str) -> String {
+    cut(&topic.replace(LINE_BREAK, " "), TOPIC_BYTES_MAX).to_owned()
+}
+
+impl Dialog {
+    // ---- questions
+
+    /// All chats of the account, the newest first.
+    pub(super) async fn chats(&mut self) -> Asked<Vec<Chat>> {
+        let (mut chats, mut after) = (BTreeMap::new(), String::new());
+        for _ in 0..PAGES_MAX {
+            let page: Vec<Chat> = self.ask(format!("chats|{after}{CHATS_MAX}")).await?.chats().collect();
+            let Some(last) = page.last() else { break };
+            after = format!(">{}|", last.name);
+            let (known, is_short) = (chats.len(), page.len() < CHATS_SURE);
+            chats.extend(page.into_iter().map(|chat| (chat.name.clone(), chat)));
+            if is_short || chats.len() == known {
+                break;
+            }
+        }
+        let mut chats: Vec<Chat> = chats.into_values().collect();
+        chats.sort_by_key(|chat| std::cmp::Reverse(chat.newest_id()));
+        Ok(chats)
+    }
+
+    pub(super) async fn members(&mut self, room: &str) -> Asked<MemberList> {
+        let (mut list, mut after) = (MemberList::default(), String::new());
+        for _ in 0..PAGES_MAX {
+            let (reply, known) = (self.ask(format!("members|{room}{after}")).await?, list.online.len());
+            for line in &reply.data {
+                let ServerLine::Member { name, owner, online } = ServerLine::parse(line) else { continue };
+                list.online.insert(name.to_owned(), online);
+                if owner {
+                    name.clone_into(&mut list.owner);
+                }
+                after = format!("|>{name}");
+            }
+            let count = list.online.len();
+            if count == known
+                || matches!(reply.final_line.done(), Some(Done::Members { all, .. }) if count as u64 >= all)
+            {
+                break;
+            }
+        }
+        Ok(list)
+    }
+
+    /// `None`: the account is not in this room.
+    async fn members_with_me(&mut self, room: &str) -> Asked<Option<MemberList>> {
+        match self.members(room).await {
+            Err(last) if code(&last).is_none() => Err(last),
+            list => Ok(list.ok().filter(|list| list.online.contains_key(&self.me))),
+        }
+    }
+
+    pub(super) async fn listed_room(&mut self, room: &str) -> Asked<ListedRoom> {
+        let reply = self.ask(format!("rooms|{}", pattern([room]))).await?;
+        let listed = reply.data.iter().find_map(|line| match ServerLine::parse(line) {
+            ServerLine::Room { name, open, topic, .. } if name == room => {
+                Some(ListedRoom { is_closed: !open, topic: shown_topic(topic) })
+            }
+            _ => None,
+        });
+        listed.ok_or_else(|| refusal(ErrCode::NoSuchRoom))
+    }
+
+    // ---- changes, whatever has caused them
+
+    /// Shows that the account is in a room. `is_asked`: the client has sent a `JOIN`. Returns whether the account is still there.
+    pub(super) async fn show_room(&mut self, chat: &Chat, is_asked: bool) -> Asked<bool> {
+        let room = chat.name.as_str();
+        let Some(list) = self.members_with_me(room).await? else { return Ok(false) };
+        let read_at = if self.has(Caps::READ_MARKER) { self.time_of_read(chat).await? } else { None };
+        let members = list.online.keys().map(|name| name.as_str().into()).collect();
+        let (owner, topic) = (list.owner.clone(), shown_topic(&chat.topic));
+        self.tell_join(&self.me.clone(), room, self.date());
+        if !topic.is_empty() {
+            self.out.numeric("332", &[room], &topic);
+        }
+        let joined = JoinedRoom { members, owner, topic, is_closed: None, read: chat.read, awaits_join: !is_asked };
+        self.rooms.insert(room.to_owned(), joined);
+        self.has_seen(room, chat.newest_id());
+        if self.has(Caps::READ_MARKER) {
+            self.tell_read(room, read_at);
+        }
+        if !self.has(Caps::NO_NAMES) {
+            self.tell_names(room, &list);
+        }
+        self.note_presence(&list);
+        Ok(true)
+    }
+
+    /// The same for a room of which only the name is known.
+    pub(super) async fn find_room(&mut self, room: &str, is_asked: bool) -> Asked<bool> {
+        let found = async {
+            let Some(chat) = self.chats().await?.into_iter().find(|chat| chat.name == room) else { return Ok(false) };
+            let is_new = !self.rooms.contains_key(room);
+            let is_there = self.show_room(&chat, is_asked).await?;
+            if is_there && is_new && self.gets_missed() {
+                // What was said before the account joined is not missed at the next login.
+                self.exchange.borrow_mut().landmark(Some(chat.newest_id()), None);
+            }
+            Ok(is_there)
+        };
+        let found = found.await;
+        self.is_stale |= found.is_err();
+        found
+    }
+
+    fn tell_join(&mut self, name: &str, room: &str, time: Millis) {
+        match self.has(Caps::EXTENDED_JOIN) {
+            true => self.out.line(Author::at(name, time), &["JOIN", room, name], Some(name)),
+            false => self.out.line(Author::at(name, time), &["JOIN", room], None),
+        }
+    }
+
+    fn tell_names(&mut self, room: &str, list: &MemberList) {
+        let host = if self.has(Caps::HOSTS) { format!("!{USER}@{HOST}") } else { String::new() };
+        let owner = list.online.keys().filter(|name| **name == list.owner).map(|name| format!("@{name}{host}"));
+        let others = list.online.keys().filter(|name| **name != list.owner).map(|name| format!("{name}{host}"));
+        self.out.list("353", &["=", room], owner.chain(others), " ");
+        self.out.numeric("366", &[room], "End of NAMES list");
+    }
+
+    pub(super) fn member_came(&mut self, room: &str, name: &str, time: Millis) {
+        if self.rooms.get_mut(room).is_some_and(|joined| joined.members.insert(name.into())) {
+            self.tell_join(name, room, time);
+            self.note_newcomer(name);
+        }
+    }
+
+    /// `kick`: the author and the reason, unless the member has left by itself.
+    pub(super) fn member_went(&mut self, room: &str, name: &str, time: Millis, kick: Option<(&str, &str)>) {
+        let Some(joined) = self.rooms.get_mut(room) else { return };
+        if !joined.members.remove(name) {
+            return;
+        }
+        if joined.owner == name {
+            joined.owner.clear();
+        }
+        if name == self.me {
+            self.rooms.remove(room);
+            self.newest.remove(room);
+        }
+        self.forget_presence(name);
+        match kick {
+            Some((by, why)) => self.out.line(Author::at(by, time), &["KICK", room, name], Some(why)),
+            None => self.out.line(Author::at(name, time), &["PART", room], None),
+        }
+    }
+
+    pub(super) fn topic_changed(&mut self, room: &str, author: Author<'_>, topic: &str) {
+        let topic = shown_topic(topic);
+        if let Some(joined) = self.rooms.get_mut(room).filter(|joined| joined.topic != topic) {
+            self.out.line(author, &["TOPIC", room], Some(&topic));
+            joined.topic = topic;
+        }
+    }
+
+    /// Asks for all rooms again, and shows the differences.
+    pub(super) async fn compare_rooms(&mut self) {
+        self.is_stale = self.show_differences().await.is_err();
+        self.compared_at = Some(self.now());
+    }
+
+    async fn show_differences(&mut self) -> Asked<()> {
+        let (chats, me, time) = (self.chats().await?, self.me.clone(), self.date());
+        let names: BTreeSet<&String> = chats.iter().map(|chat| &chat.name).collect();
+        for room in self.rooms.keys().filter(|room| !names.contains(room)).cloned().collect::<Vec<_>>() {
+            // The pages of `chats` can miss a room that gets a message meanwhile.
+            if self.members_with_me(&room).await?.is_none() {
+                self.member_went(&room, &me, time, Some(("", "you are no longer in this room")));
+            }
+        }
+        for chat in chats.iter().filter(|chat| chat.is_room()) {
+            self.wait_for_room().await;
+            let compared = match self.rooms.contains_key(&chat.name) {
+                true => self.compare_room(chat, time).await,
+                false => self.show_room(chat, false).await.map(drop),
+            };
+            // If the account has just left the room, an event says so.
+            compared.or_else(|last| if code(&last).is_some() { Ok(()) } else { Err(last) })?;
+        }
+        Ok(())
+    }
+
+    async fn compare_room(&mut self, chat: &Chat, time: Millis) -> Asked<()> {
+        let (room, server) = (chat.name.as_str(), Author::at("", time));
+        let Some(list) = self.members_with_me(room).await? else { return Ok(()) };
+        let Some(joined) = self.rooms.get(room) else { return Ok(()) };
+        let gone: Vec<_> = joined.members.iter().filter(|name| !list.online.contains_key(&***name)).cloned().collect();
+        let (knows_access, has_read_more) = (joined.is_closed.is_some(), joined.read < chat.read);
+        gone.iter().for_each(|name| self.member_went(room, name, time, None));
+        list.online.keys().for_each(|name| self.member_came(room, name, time));
+        self.owner_changed(room, server, &list.owner);
+        self.topic_changed(room, server, &chat.topic);
+        self.note_presence(&list);
+        if knows_access {
+            let is_closed = self.listed_room(room).await?.is_closed;
+            self.access_changed(room, server, is_closed);
+        }
+        if has_read_more {
+            self.read_moved(room, chat.read).await;
+        }
+        Ok(())
+    }
+
+    // ---- commands
+
+    pub(super) async fn join(&mut self, typed: &str) {
+        if typed == "0" {
+            return self.out.numeric("403", &[typed], "JOIN 0 would leave all rooms on all your devices; use PART");
+        }
+        let joined = async {
+            let room = room_name(typed)?;
+            // irssi closes its window if a room is joined twice. A bot that waits for the answer asks again.
+            if self.rooms.get_mut(room.as_str()).is_some_and(|joined| std::mem::take(&mut joined.awaits_join)) {
+                return Ok(());
+            }
+            self.ask(format!("join|{room}")).await?;
+            if self.find_room(room.as_str(), true).await? { Ok(()) } else { Err(refusal(ErrCode::NotAMember)) }
+        };
+        if let Err(last) = joined.await {
+            self.refuse("JOIN", typed, "", &last);
+        }
+    }
+
+    /// Asks for a change of a room. Returns its folded name.
+    pub(super) async fn change_room(&mut self, typed: &str, request: &str, rest: &str) -> Asked<Name> {
+        let room = room_name(typed)?;
+        self.change(format!("{request}|{room}{rest}")).await?;
+        Ok(room)
+    }
+
+    pub(super) async fn part(&mut self, typed: &str) {
+        match self.change_room(typed, "leave", "").await {
+            Ok(room) => self.member_went(room.as_str(), &self.me.clone(), self.date(), None),
+            Err(last) => self.refuse("PART", typed, "", &last),
+        }
+    }
+
+    pub(super) async fn kick(&mut self, typed: &str, whom: &str) {
+        let kicked = async {
+            let name = account_name(whom)?;
+            Ok((self.change_room(typed, "leave", &format!("|{name}")).await?, name))
+        };
+        match kicked.await {
+            Ok((room, name)) => {
+                let me = self.me.clone();
+                self.member_went(room.as_str(), name.as_str(), self.date(), Some((&me, &me)));
+            }
+            Err(last) => self.refuse_about_member("KICK", typed, whom, &last),
+        }
+    }
+
+    /// Refuses a command that names another member. `NOT_A_MEMBER` can be about either account.
+    pub(super) fn refuse_about_member(&mut self, command: &str, typed: &str, whom: &str, last: &FinalLine) {
+        let is_mine = room_name(typed).is_ok_and(|room| self.rooms.contains_key(room.as_str()));
+        match code(last) {
+            Some(ErrCode::NotAMember) if is_mine => self.out.numeric("441", &[whom, typed], "is not in this room"),
+            _ => self.refuse(command, typed, whom, last),
+        }
+    }
+
+    pub(super) async fn invite(&mut self, whom: &str, typed: &str) {
+        let invited = async {
+            let name = account_name(whom)?;
+            Ok((self.change_room(typed, "join", &format!("|{name}")).await?, name))
+        };
+        let (room, name) = match invited.await {
+            Ok(names) => names,
+            Err(last) => return self.refuse("INVITE", typed, whom, &last),
+        };
+        if self.rooms.get(room.as_str()).is_some_and(|joined| joined.members.contains(name.as_str())) {
+            return self.out.numeric("443", &[whom, typed], "is in this room already");
+        }
+        self.out.addressed("341", &[name.as_str(), room.as_str()], None);
+        self.member_came(room.as_str(), name.as_str(), self.date());
+    }
+
+    pub(super) async fn topic(&mut self, line: &IrcLine) {
+        let typed = line.param(0);
+        let answered = async {
+            if let Some(topic) = line.params.get(1).map(|topic| shown_topic(&without_colours(topic))) {
+                let room = self.change_room(typed, "set", &format!("|topic|{topic}")).await?;
+                self.own_line(&["TOPIC", room.as_str()], Some(&topic));
+                self.rooms.entry(room.to_string()).and_modify(|joined| joined.topic = topic);
+                return Ok(());
+            }
+            let room = room_name(typed)?;
+            match self.listed_room(room.as_str()).await?.topic.as_str() {
+                "" => self.out.numeric("331", &[room.as_str()], "this room has no topic"),
+                topic => self.out.numeric("332", &[room.as_str()], topic),
+            }
+            Ok(())
+        };
+        if let Err(last) = answered.await {
+            self.refuse("TOPIC", typed, "", &last);
+        }
+    }
+
+    pub(super) async fn names(&mut self, typed: &str) {
+        if let Ok(room) = room_name(typed)
+            && let Ok(list) = self.members(room.as_str()).await
+        {
+            return self.tell_names(room.as_str(), &list);
+        }
+        self.out.numeric("366", &[typed], "End of NAMES list");
+    }
+
+    /// `masks`: with commas between them; empty for all rooms.
+    pub(super) async fn list(&mut self, masks: &str) {
+        let wanted = if masks.is_empty() { String::new() } else { pattern(masks.to_lowercase().split(',')) };
+        let mut after = String::new();
+        self.out.numeric("321", &["Channel"], "Users Name");
+        for _ in 0..PAGES_MAX {
+            self.wait_for_room().await;
+            let reply = match self.ask(format!("rooms|{after}{wanted}")).await {
+                Ok(reply) => reply,
+                Err(last) => {
+                    self.refuse("LIST", masks, "", &last);
+                    break;
+                }
+            };
+            for line in &reply.data {
+                let ServerLine::Room { name, members, topic, .. } = ServerLine::parse(line) else { continue };
+                self.out.numeric("322", &[name, &members.to_string()], &shown_topic(topic));
+                after = format!(">{name}|");
+            }
+            if !matches!(reply.final_line.done(), Some(Done::Rooms { shown, matching }) if shown < matching) {
+                break;
+            }
+        }
+        self.out.numeric("323", &[], "End of LIST");
+    }
+}

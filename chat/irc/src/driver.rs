@@ -1,0 +1,206 @@
+//! Moves the bytes of an IRC connection, and carries out the orders of its [`Translator`].
+
+use std::cell::RefCell;
+use std::future::poll_fn;
+use std::io;
+use std::mem::MaybeUninit;
+use std::pin::{Pin, pin};
+use std::rc::Rc;
+use std::task::{Context, Poll};
+use std::time::{Duration, Instant, SystemTime};
+
+use chat::Millis;
+use plainsong_client::{Client, ClientExtras, ClientOptions, End, Event, Events, Fetch, Remember};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
+use tokio::sync::Notify;
+use tokio::time::{interval, sleep_until, timeout};
+
+use crate::commons::Commons;
+use crate::dialog::PATIENCE;
+use crate::exchange::IrcOrder;
+use crate::translator::Translator;
+
+const READ_BYTES_MAX: usize = 4096;
+/// The time limit for each step of the end: the last output, the last `ack`, and the client's own close.
+const LINGER: Duration = Duration::from_secs(2);
+/// How often the kernel is asked during the first of them.
+const KERNEL_EVERY: Duration = Duration::from_millis(10);
+
+/// Serves the IRC connections of one thread.
+#[derive(Debug, Default)]
+pub struct Gateway {
+    commons: Rc<RefCell<Commons>>,
+    /// A new answer to `who`.
+    news: Notify,
+}
+
+struct IrcConnection<'g, S, K> {
+    gateway: &'g Gateway,
+    stream: S,
+    unacknowledged: K,
+    /// Nothing reaches the client any more. The commands that it has sent are still carried out: a script does not wait for answers.
+    is_broken: bool,
+    translator: Translator,
+    client: Client,
+    events: Events,
+}
+
+impl Gateway {
+    /// Serves one connection to its end, with a client of these replicas.
+    ///
+    /// `unacknowledged` tells how many of the bytes that `stream` has taken are not in the peer's kernel yet. A write must be complete:
+    /// `stream` is not flushed.
+    pub async fn serve(
+        &self,
+        stream: impl AsyncRead + AsyncWrite + Unpin,
+        unacknowledged: impl Fn() -> io::Result<u64>,
+        replicas: ClientOptions,
+        extras: ClientExtras,
+    ) {
+        // A ticket for each connection would displace those of the account's other devices.
+        let options =
+            ClientOptions { give_up: PATIENCE, fetch: Fetch::Missed, remember: Remember::Password, ..replicas };
+        let (client, events) = match Client::open_with(options, extras.known_with_replies().fetching_on_demand()) {
+            Ok(opened) => opened,
+            Err(error) => return log::error!("an IRC client cannot be served: {error}"),
+        };
+        let translator = Translator::new(Rc::clone(&self.commons), Instant::now());
+        let mut connection =
+            IrcConnection { gateway: self, stream, unacknowledged, is_broken: false, translator, client, events };
+        connection.converse().await;
+        connection.close().await;
+    }
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin, K: Fn() -> io::Result<u64>> IrcConnection<'_, S, K> {
+    async fn converse(&mut self) {
+        let news = &self.gateway.news;
+        let (mut alarm, mut has_news) = (pin!(sleep_until(self.translator.deadline().into())), pin!(news.notified()));
+        while !self.translator.is_over() {
+            poll_fn(|task| {
+                self.translator.at(Instant::now(), Millis::from_system_time(SystemTime::now()));
+                let deadline = self.translator.deadline().into();
+                // An alarm that is too early does no harm, and setting it takes time.
+                if deadline < alarm.deadline() || alarm.is_elapsed() {
+                    alarm.as_mut().reset(deadline);
+                }
+                let is_woken = has_news.as_mut().poll(task).is_ready();
+                if is_woken {
+                    has_news.set(news.notified());
+                }
+                let has_input = self.read(task) | self.take_events(task);
+                let is_ready = has_input || self.write(task) || is_woken || alarm.as_mut().poll(task).is_ready();
+                if is_ready { Poll::Ready(()) } else { Poll::Pending }
+            })
+            .await;
+            if self.translator.asks_kernel() {
+                self.ask_kernel();
+            }
+            let mut goes_on = true;
+            while goes_on {
+                self.translator.run();
+                self.carry_out().await;
+                goes_on = poll_fn(|task| Poll::Ready(self.write(task))).await;
+            }
+        }
+    }
+
+    fn ask_kernel(&mut self) {
+        let lacks = (self.unacknowledged)().ok().filter(|_| !self.is_broken);
+        self.is_broken = lacks.is_none();
+        self.translator.kernel_lacks(lacks.unwrap_or(u64::MAX));
+    }
+
+    /// Returns whether something came.
+    fn read(&mut self, task: &mut Context<'_>) -> bool {
+        let mut bytes = [MaybeUninit::uninit(); READ_BYTES_MAX];
+        let mut heard = ReadBuf::uninit(&mut bytes);
+        // An error is the end of the input, too.
+        let has_come =
+            self.translator.wants_bytes() && Pin::new(&mut self.stream).poll_read(task, &mut heard).is_ready();
+        if has_come {
+            self.translator.heard(heard.filled());
+        }
+        has_come
+    }
+
+    /// Returns whether there were any.
+    fn take_events(&mut self, task: &mut Context<'_>) -> bool {
+        if !self.translator.wants_events() {
+            return false;
+        }
+        let Poll::Ready(first) = pin!(self.events.next_unacknowledged()).poll(task) else { return false };
+        self.translator.event(first.unwrap_or(Event::Ended(End::GaveUp)), self.client.cluster());
+        while self.translator.wants_events()
+            && let Some(event) = self.events.try_next()
+        {
+            self.translator.event(event, self.client.cluster());
+        }
+        true
+    }
+
+    /// Writes what the socket takes. Returns whether the translator can go on because of that.
+    fn write(&mut self, task: &mut Context<'_>) -> bool {
+        let mut goes_on = false;
+        while !self.translator.output().is_empty() {
+            let output = self.translator.output();
+            let taken = match (!self.is_broken).then(|| Pin::new(&mut self.stream).poll_write(task, &output)) {
+                Some(Poll::Pending) => break,
+                Some(Poll::Ready(Ok(taken @ 1..))) => taken,
+                Some(Poll::Ready(_)) | None => {
+                    self.is_broken = true;
+                    output.len()
+                }
+            };
+            drop(output);
+            goes_on |= self.translator.wrote(taken);
+        }
+        goes_on
+    }
+
+    /// If the library has ended, its last event says so.
+    async fn carry_out(&mut self) {
+        while let Some(order) = self.translator.next_order() {
+            match order {
+                IrcOrder::Ask(line) => drop(self.client.submit(line).await),
+                IrcOrder::Acknowledge(messages) => self.events.acknowledge(messages),
+                IrcOrder::FetchUndelivered => drop(self.client.fetch_undelivered().await),
+                IrcOrder::WakeAll => self.gateway.news.notify_waiters(),
+                IrcOrder::Warn(text) => log::warn!("{text}"),
+            }
+        }
+    }
+
+    /// The socket is closed last. By then, the client's messages are delivered, and its account is offline.
+    async fn close(mut self) {
+        let _ = timeout(LINGER, self.write_last_lines()).await;
+        self.translator.closed();
+        let _ = timeout(LINGER, async {
+            self.carry_out().await;
+            // An `ack` that is under way is answered before the `ping`, and so the next one is sent before the `quit`.
+            let _ = (self.client.submit("ping").await, self.client.submit("quit").await);
+            while self.events.next_unacknowledged().await.is_some() {}
+        })
+        .await;
+        let Self { mut stream, client, events, .. } = self;
+        drop((client, events));
+        // Closing a socket with unread input resets the connection, and the last lines would be lost.
+        let _ = timeout(LINGER, async {
+            stream.shutdown().await?;
+            tokio::io::copy(&mut stream, &mut tokio::io::sink()).await
+        })
+        .await;
+    }
+
+    async fn write_last_lines(&mut self) {
+        let mut looks = interval(KERNEL_EVERY);
+        loop {
+            self.ask_kernel();
+            poll_fn(|task| Poll::Ready(self.write(task))).await;
+            if self.is_broken || self.translator.output().is_empty() && !self.translator.awaits_kernel() {
+                return;
+            }
+            looks.tick().await;
+        }
+    }
+}

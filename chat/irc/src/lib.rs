@@ -1,0 +1,36 @@
+//! The IRC gateway: it translates between IRC and the line protocol, and decides nothing about the chat. Each IRC connection has a
+//! client of the library `plainsong-client`. `docs/IRC.md` describes what users see.
+//!
+//! ```text
+//! IRC client ── bytes ──> driver ── bytes, events, time ──> Translator ── polls ──> Dialog
+//!                           ^ │ <── output, orders ──────────────┘
+//!                  events   │ v  requests
+//!                      plainsong-client ── a replica
+//! ```
+//!
+//! Only `driver` does I/O. The rest is pure:
+//!
+//! ```text
+//! translator     one connection: its deadlines, its end, and what the client's kernel has
+//! dialog         its commands and pushes, as one `async` function
+//! exchange       what passes between those two
+//! commons        what all connections share: who is online, where each client left off, the newest lines
+//! writer  line   lines to the client; lines from it
+//! text  caps     texts in both directions; capabilities
+//! ```
+
+mod caps;
+mod commons;
+mod dialog;
+mod driver;
+mod exchange;
+mod line;
+#[cfg(test)]
+mod tests;
+mod text;
+mod translator;
+mod writer;
+
+pub use driver::Gateway;
+pub use line::{IrcFault, IrcFramer, IrcLine};
+pub use translator::closing_line;

@@ -1,0 +1,131 @@
+//! Reads the lines of an IRC client. Any bytes give lines, in bounded memory. A bad line keeps its command and its label, so that the
+//! refusal can name them.
+
+use bytes::{Buf, BytesMut};
+
+/// The tags of a line, with their `@` and the blank behind them.
+const TAGS_BYTES_MAX: usize = 4096;
+/// The rest of a line, without its CR LF.
+pub(crate) const BODY_BYTES_MAX: usize = 510;
+/// No more of a line is kept. It is too long with so many bytes.
+const KEPT_BYTES_MAX: usize = TAGS_BYTES_MAX + BODY_BYTES_MAX + 1;
+
+/// A line of IRC.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct IrcLine {
+    /// Names and values, without escapes. A tag without a value has an empty one.
+    pub tags: Vec<(String, String)>,
+    /// The sender that the line names, without its `:`.
+    pub source: Option<String>,
+    /// In upper case.
+    pub command: String,
+    /// The parameters.
+    pub params: Vec<String>,
+    /// Why the line must be refused.
+    pub fault: Option<IrcFault>,
+}
+
+/// What is wrong with a line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IrcFault {
+    /// The tags have more than 4,096 bytes, or the rest more than 512.
+    TooLong,
+    /// It is not UTF-8.
+    NotUtf8,
+}
+
+impl IrcLine {
+    /// Reads a line without its end.
+    pub fn parse(bytes: &[u8]) -> Self {
+        let tags_end = || bytes.iter().position(|byte| *byte == b' ').map_or(bytes.len(), |blank| blank + 1);
+        let tags_bytes = if bytes.starts_with(b"@") { tags_end() } else { 0 };
+        let is_too_long = tags_bytes > TAGS_BYTES_MAX || bytes.len() - tags_bytes > BODY_BYTES_MAX;
+        let not_utf8 = || str::from_utf8(bytes).is_err().then_some(IrcFault::NotUtf8);
+        let fault = is_too_long.then_some(IrcFault::TooLong).or_else(not_utf8);
+        let text = String::from_utf8_lossy(bytes);
+        let mut rest = &*text;
+        let tags = if rest.starts_with('@') { &next_word(&mut rest)[1..] } else { "" };
+        let tags = tags.split(';').filter(|tag| !tag.is_empty()).map(|tag| tag.split_once('=').unwrap_or((tag, "")));
+        let tags = tags.map(|(name, value)| (name.to_owned(), unescaped(value))).collect();
+        rest = rest.trim_start_matches(' ');
+        let source = rest.starts_with(':').then(|| next_word(&mut rest)[1..].to_owned());
+        let command = next_word(&mut rest).to_ascii_uppercase();
+        let mut params = Vec::new();
+        while !rest.is_empty() && !rest.starts_with(':') {
+            params.push(next_word(&mut rest).to_owned());
+        }
+        params.extend(rest.strip_prefix(':').map(str::to_owned));
+        Self { tags, source, command, params, fault }
+    }
+
+    /// The value of a tag, unless it is empty. Of several with one name, the last counts.
+    pub fn tag(&self, name: &str) -> Option<&str> {
+        let (_, value) = self.tags.iter().rfind(|(known, _)| known == name)?;
+        Some(value.as_str()).filter(|value| !value.is_empty())
+    }
+
+    /// A parameter; empty if it is missing.
+    pub(crate) fn param(&self, at: usize) -> &str {
+        self.params.get(at).map_or("", String::as_str)
+    }
+}
+
+/// Takes a word and the blanks behind it.
+fn next_word<'a>(rest: &mut &'a str) -> &'a str {
+    let (word, behind) = rest.split_once(' ').unwrap_or((rest, ""));
+    *rest = behind.trim_start_matches(' ');
+    word
+}
+
+fn unescaped(value: &str) -> String {
+    let mut chars = value.chars();
+    let next = || match chars.next()? {
+        '\\' => chars.next().map(|escaped| match escaped {
+            ':' => ';',
+            's' => ' ',
+            'r' => '\r',
+            'n' => '\n',
+            other => other,
+        }),
+        plain => Some(plain),
+    };
+    std::iter::from_fn(next).collect()
+}
+
+/// Splits the bytes of a connection into lines. CR and LF each end one, and empty lines are dropped.
+#[derive(Debug, Default)]
+pub struct IrcFramer {
+    /// Bytes that were not looked at.
+    unread: BytesMut,
+    /// The beginning of the next line.
+    begun: Vec<u8>,
+}
+
+impl IrcFramer {
+    /// Takes more bytes.
+    pub fn add(&mut self, bytes: &[u8]) {
+        self.unread.extend_from_slice(bytes);
+    }
+
+    /// The bytes that wait for [`IrcFramer::next_line`].
+    pub fn waiting(&self) -> usize {
+        self.unread.len()
+    }
+
+    /// The next line; `None` if more bytes are needed.
+    pub fn next_line(&mut self) -> Option<IrcLine> {
+        while !self.unread.is_empty() {
+            let end = self.unread.iter().position(|byte| matches!(byte, b'\r' | b'\n'));
+            let kept = end.unwrap_or(self.unread.len()).min(KEPT_BYTES_MAX - self.begun.len());
+            self.begun.extend_from_slice(&self.unread[..kept]);
+            self.unread.advance(end.map_or(self.unread.len(), |end| end + 1));
+            if end.is_some() {
+                let line = IrcLine::parse(&std::mem::take(&mut self.begun));
+                if !line.command.is_empty() || line.fault.is_some() {
+                    return Some(line);
+                }
+            }
+        }
+        None
+    }
+}

@@ -1,0 +1,264 @@
+//! The translator without sockets, for what depends on the time, on the client's kernel, or on lost events. The stories in `tests/irc`
+//! play all commands against real replicas.
+
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use chat::{MessageId, Millis};
+use plainsong_client::{ChatEvent, Event, FinalLine, Message, Remark, Reply};
+
+use crate::commons::Commons;
+use crate::exchange::IrcOrder;
+use crate::text::{has_name, pieces, without_call, without_colours};
+use crate::translator::Translator;
+
+const TIME: &str = "2026-11-21T14:40:00.000Z";
+
+/// One connection, and its replica.
+struct Rig {
+    translator: Translator,
+    commons: Rc<RefCell<Commons>>,
+    now: Instant,
+    orders: VecDeque<IrcOrder>,
+    output: String,
+}
+
+impl Rig {
+    fn new(commons: Rc<RefCell<Commons>>, now: Instant) -> Self {
+        let translator = Translator::new(Rc::clone(&commons), now);
+        let mut rig = Self { translator, commons, now, orders: VecDeque::new(), output: String::new() };
+        rig.event(Event::Connected { replica: 1, server: String::new(), again: false });
+        rig
+    }
+
+    /// Alice, in `#ops` with bob. Its newest message is 10, and is read.
+    fn alice(caps: &str) -> Self {
+        let mut rig = Self::new(Rc::default(), Instant::now());
+        rig.says(&format!("CAP REQ :{caps}\nNICK alice\nUSER u 0 * :u\nCAP END"));
+        rig.answers("login|alice|", "ok|login|alice|0");
+        rig.answers("status", "ok|status|1|1|1|0");
+        rig.answers("chats|1000", "chat|#ops|10|TIME|10|0|\nok|chats|1");
+        rig.answers("members|#ops", "member|bob|owner|online\nmember|alice|member|online\nok|members|#ops|2|2");
+        assert!(rig.lines().iter().any(|line| line.contains(" 366 ")));
+        if rig.orders.pop_front_if(|order| *order == IrcOrder::FetchUndelivered).is_some() {
+            rig.answers("ping", "ok|ping|");
+        }
+        rig
+    }
+
+    fn run(&mut self) {
+        self.translator.at(self.now, Millis(0));
+        self.translator.run();
+        self.orders.extend(std::iter::from_fn(|| self.translator.next_order()));
+        let output = String::from_utf8(self.translator.output().to_vec()).expect("only UTF-8 is sent");
+        self.translator.wrote(output.len());
+        self.output += &output;
+    }
+
+    fn waits(&mut self, seconds: u64) {
+        self.now += Duration::from_secs(seconds);
+        self.run();
+    }
+
+    fn says(&mut self, lines: &str) {
+        self.translator.heard(format!("{lines}\n").as_bytes());
+        self.run();
+    }
+
+    fn event(&mut self, event: Event) {
+        self.translator.event(event, Some("chat"));
+        self.run();
+    }
+
+    fn pushes(&mut self, line: &str) {
+        let line = line.replace("TIME", TIME);
+        let event = Message::parse(&line).map(Event::Message).or_else(|| ChatEvent::parse(&line).map(Event::Happened));
+        self.event(event.expect("a push"));
+    }
+
+    #[track_caller]
+    fn answers(&mut self, request: &str, reply: &str) {
+        assert_eq!(self.orders.pop_front(), Some(IrcOrder::Ask(request.to_owned())));
+        let mut data: Vec<String> = reply.replace("TIME", TIME).lines().map(str::to_owned).collect();
+        let last = data.pop().expect("a final line");
+        let final_line = FinalLine::new(chat::Reply::parse(&last).expect("a final line"));
+        self.event(Event::Reply(Reply { data, key: None, final_line }));
+    }
+
+    /// The output since the last call.
+    fn lines(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.output).lines().map(|line| line.replace("!u@plainsong", "")).collect()
+    }
+
+    fn bookmark(&self) -> Option<u64> {
+        self.commons.borrow().bookmark("alice", "u", self.now).map(|id| id.0)
+    }
+}
+
+#[test]
+fn a_login_that_the_cluster_does_not_decide_is_never_called_wrong() {
+    for refusal in [None, Some("retry|SLOW_DOWN|wait")] {
+        let mut rig = Rig::new(Rc::default(), Instant::now());
+        rig.says("AUTHENTICATE PLAIN\nAUTHENTICATE AGFsaWNlAHdyb25n\nCAP END");
+        rig.waits(9);
+        assert_eq!(rig.lines(), [":chat.irc AUTHENTICATE +"]);
+        refusal.iter().for_each(|refusal| rig.answers("login|alice|wrong", refusal));
+        rig.waits(1);
+        let lines = rig.lines();
+        assert!(lines.len() == 1 && lines[0].starts_with("ERROR :Closing link: "), "{lines:?}");
+        assert!(rig.translator.is_over());
+    }
+}
+
+#[test]
+fn a_silent_client_gets_a_ping_after_90_seconds_and_is_gone_60_later() {
+    let mut rig = Rig::alice("batch");
+    for answers in [true, false] {
+        assert_eq!(rig.translator.deadline(), rig.now + Duration::from_secs(90));
+        rig.waits(90);
+        rig.waits(59);
+        assert_eq!(rig.lines(), ["PING :plainsong"]);
+        if answers {
+            rig.says("PONG :plainsong");
+        }
+    }
+    rig.waits(1);
+    assert_eq!(rig.lines(), ["ERROR :Closing link: no answer to PING"]);
+}
+
+#[test]
+fn ack_and_bookmark_follow_the_kernel_and_the_bookmark_lasts_a_week() {
+    let mut rig = Rig::alice("server-time");
+    rig.pushes("msg|11|bob|#ops|TIME|one");
+    rig.pushes("msg|12|bob|alice|TIME|two");
+    rig.translator.kernel_lacks(1);
+    rig.run();
+    assert_eq!((rig.orders.pop_front(), rig.bookmark()), (None, Some(11)));
+    rig.translator.kernel_lacks(0);
+    rig.run();
+    assert_eq!((rig.orders.pop_front(), rig.bookmark()), (Some(IrcOrder::Acknowledge(2)), Some(12)));
+    rig.now += Duration::from_secs(7 * 24 * 60 * 60 - 1);
+    assert_eq!(rig.bookmark(), Some(12));
+    rig.now += Duration::from_secs(1);
+    assert_eq!(rig.bookmark(), None);
+}
+
+#[test]
+fn an_account_has_few_bookmarks_and_none_moves_back() {
+    let (mut commons, now) = (Commons::default(), Instant::now());
+    (0..100).for_each(|n| commons.set_bookmark("alice", &n.to_string(), MessageId(5), now));
+    commons.set_bookmark("alice", "99", MessageId(4), now);
+    assert_eq!(["0", "99"].map(|user| commons.bookmark("alice", user, now)), [None, Some(MessageId(5))]);
+}
+
+#[test]
+fn after_lost_events_only_the_differences_are_shown() {
+    let mut rig = Rig::alice("batch");
+    rig.event(Event::Note(Remark { code: "EVENTS_MISSED".to_owned(), text: String::new() }));
+    rig.answers("chats|1000", "chat|#ops|10|TIME|10|0|new\nok|chats|1");
+    rig.answers("members|#ops", "member|carol|owner|online\nmember|alice|member|online\nok|members|#ops|2|2");
+    let differences =
+        [":bob PART #ops", ":carol JOIN #ops", ":chat.irc MODE #ops +o carol", ":chat.irc TOPIC #ops :new"];
+    assert_eq!(rig.lines(), differences);
+    rig.pushes("event|#ops|TIME|joined|carol|");
+    assert_eq!(rig.lines(), [""; 0], "the list was newer than this event");
+}
+
+#[test]
+fn no_command_is_read_during_a_change_and_no_push_is_part_of_its_answer() {
+    let mut rig = Rig::alice("echo-message labeled-response batch");
+    rig.says("@label=a PRIVMSG #ops :one\nPRIVMSG #ops :two");
+    rig.pushes("msg|11|bob|#ops|TIME|before");
+    assert_eq!(rig.orders.len(), 1);
+    rig.answers("send|#ops|one", "ok|sent|#ops|12|TIME");
+    assert_eq!(rig.lines(), [":bob PRIVMSG #ops :before", "@label=a :alice PRIVMSG #ops :one"]);
+    rig.answers("send|#ops|two", "retry|NO_QUORUM|no majority");
+    assert_eq!(rig.lines(), [":chat.irc 404 alice #ops :no majority"]);
+    rig.answers("read|#ops|12", "ok|read|#ops|12");
+}
+
+#[test]
+fn a_page_by_time_has_all_of_its_last_millisecond() {
+    let mut rig = Rig::alice("draft/chathistory");
+    rig.says("CHATHISTORY AFTER #ops timestamp=2026-01-01T00:00:00.000Z 1");
+    rig.answers("history|#ops|>2026-01-01T00:00:00.000Z|1", "past|5|bob|#ops|TIME|a\nok|history|1");
+    rig.answers(
+        "history|#ops|>5|100",
+        "past|6|bob|#ops|TIME|b\npast|7|bob|#ops|2026-11-21T14:40:00.001Z|c\nok|history|2",
+    );
+    assert_eq!(rig.lines(), [":bob PRIVMSG #ops :a", ":bob PRIVMSG #ops :b"]);
+}
+
+#[test]
+fn one_connection_asks_who_for_all() {
+    let mut rig = Rig::alice("away-notify");
+    rig.answers("who", "user|alice\nok|who|1");
+    assert_eq!(rig.lines(), [":bob AWAY :offline; messages wait"]);
+    assert!(!rig.commons.borrow_mut().claim_who(rig.now + Duration::from_secs(4)));
+    assert_eq!(rig.orders.pop_front(), Some(IrcOrder::WakeAll));
+    rig.commons.borrow_mut().publish(["bob".to_owned()].into());
+    rig.run();
+    assert_eq!(rig.lines(), [":bob AWAY"]);
+}
+
+#[test]
+fn a_file_is_its_address_or_its_name() {
+    let mut rig = Rig::alice("batch");
+    let file = |rig: &mut Rig, id: u64, text: &str| {
+        rig.pushes(&format!("event|#ops|TIME|file|bob|{id}|48213|image/png|load.png"));
+        rig.pushes(&format!("msg|{id}|bob|#ops|TIME|{text}"));
+        rig.lines()
+    };
+    assert_eq!(file(&mut rig, 11, "load.png"), [":bob PRIVMSG #ops :load.png (a file, 48 kB; open the page)"]);
+    rig.event(Event::Connected { replica: 2, server: String::new(), again: true });
+    rig.answers("status", "door|1|web|http://one\ndoor|2|web|https://two\nok|status|2|1|1|0");
+    rig.answers("chats|1000", "chat|#ops|11|TIME|10|0|\nok|chats|1");
+    rig.answers("members|#ops", "member|bob|owner|online\nmember|alice|member|online\nok|members|#ops|2|2");
+    assert_eq!(file(&mut rig, 12, "since noon"), [":bob PRIVMSG #ops :since noon https://two/files/12"]);
+}
+
+#[test]
+fn no_line_is_too_long_and_a_bad_one_costs_only_itself() {
+    let mut rig = Rig::alice("batch");
+    let text = "größer als 😀 ".repeat(200) + &"ä".repeat(600);
+    rig.pushes(&format!("msg|11|bob|#ops|TIME|/me {text}"));
+    rig.pushes(&format!("event|#ops|TIME|edited|bob|11|{text}"));
+    rig.says(&format!("{}\nPRIVMSG #ops :{}\nNOTICE #ops :{text}", "Ä".repeat(250), "x".repeat(497)));
+    rig.translator.heard(b"PRIVMSG #ops :\xff\n");
+    rig.run();
+    assert!(rig.output.split_inclusive('\n').all(|line| line.len() <= 512 && line.ends_with("\r\n")));
+    let lines = rig.lines();
+    let [parts @ .., edit, unknown, long, bad] = &lines[..] else { panic!("{lines:?}") };
+    let parts =
+        parts.iter().map(|line| line.trim_start_matches(":bob PRIVMSG #ops :\x01ACTION ").trim_end_matches('\x01'));
+    assert_eq!(parts.collect::<String>().replace(' ', ""), text.replace(' ', ""));
+    assert!(edit.ends_with('…') && unknown.contains(" 421 ") && long.contains(" 417 "), "{lines:?}");
+    assert!(bad.starts_with(":chat.irc FAIL PRIVMSG INVALID_UTF8 :") && rig.orders.is_empty());
+}
+
+#[test]
+fn texts() {
+    assert_eq!(pieces("one two three", 7).collect::<Vec<_>>(), ["one two", "three"]);
+    assert_eq!(pieces("äää", 3).collect::<Vec<_>>(), ["ä"; 3]);
+    assert_eq!(without_colours("\x0304,12red\x03, \x02bold\x0f \x03123 \x04ff00aaz"), "red, bold 3 z");
+    assert!(has_name("hi Alice!", "alice") && !has_name("malice", "alice"));
+    for (line, shown) in
+        [("@Bob: hi", "Bob: hi"), ("@bob's", "bob's"), ("@bobby hi", "@bobby hi"), ("hi @bob", "hi @bob")]
+    {
+        assert_eq!(without_call(line, |name| name == "bob"), shown);
+    }
+}
+
+#[test]
+fn connections_share_the_lines_of_a_message_only_if_they_are_the_same() {
+    let mut rig = Rig::alice("batch");
+    rig.pushes("msg|11|bob|#ops|TIME|one");
+    rig.pushes("msg|11|bob|#ops|TIME|one");
+    rig.pushes("msg|11|bob|#ops|TIME|edited");
+    assert_eq!(rig.lines(), ["one", "one", "edited"].map(|text| format!(":bob PRIVMSG #ops :{text}")));
+    rig.says("CAP REQ message-tags");
+    rig.pushes("msg|11|bob|#ops|TIME|edited");
+    assert_eq!(rig.lines()[1], "@msgid=11 :bob PRIVMSG #ops :edited");
+}

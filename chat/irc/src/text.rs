@@ -1,0 +1,105 @@
+//! Texts and names in both directions: colours, lengths, calls, and patterns.
+
+use chat::Name;
+
+/// A line break inside a text.
+pub(crate) const LINE_BREAK: char = '\u{2028}';
+/// Begins and ends a CTCP request.
+pub(crate) const CTCP: char = '\x01';
+
+/// The text without the codes for colours, bold type and the like.
+pub(crate) fn without_colours(text: &str) -> String {
+    let mut plain = String::with_capacity(text.len());
+    let mut chars = text.chars();
+    while let Some(char) = chars.next() {
+        match char {
+            '\x03' => chars = behind_colour(chars.as_str(), 2, u8::is_ascii_digit).chars(),
+            '\x04' => chars = behind_colour(chars.as_str(), 6, u8::is_ascii_hexdigit).chars(),
+            '\x02' | '\x0f' | '\x11' | '\x16' | '\x1d' | '\x1e' | '\x1f' => {}
+            _ => plain.push(char),
+        }
+    }
+    plain
+}
+
+/// Skips `foreground[,background]`.
+fn behind_colour(text: &str, digits_max: usize, is_digit: fn(&u8) -> bool) -> &str {
+    let digits = |text: &str| text.bytes().take(digits_max).take_while(is_digit).count();
+    let rest = &text[digits(text)..];
+    match rest.strip_prefix(',') {
+        Some(background) if digits(text) > 0 && digits(background) > 0 => &background[digits(background)..],
+        _ => rest,
+    }
+}
+
+/// The beginning of a text, without a part of a character.
+pub(crate) fn cut(text: &str, bytes_max: usize) -> &str {
+    &text[..text.floor_char_boundary(bytes_max)]
+}
+
+/// A text as one line, which ends with `…` if it was cut.
+pub(crate) fn one_line(text: &str, bytes_max: usize) -> String {
+    let line = text.replace(LINE_BREAK, " ");
+    if line.len() <= bytes_max { line } else { format!("{}…", cut(&line, bytes_max - '…'.len_utf8())) }
+}
+
+/// The parts of a line that each fit, cut between words where that is possible. None is empty.
+pub(crate) fn pieces(mut line: &str, bytes_max: usize) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        if line.len() <= bytes_max {
+            return Some(std::mem::take(&mut line)).filter(|last| !last.is_empty());
+        }
+        let (piece, rest) = match cut(line, bytes_max + 1).rfind(' ') {
+            Some(blank @ 1..) => (&line[..blank], &line[blank + 1..]),
+            _ => line.split_at(line.floor_char_boundary(bytes_max)),
+        };
+        line = rest;
+        Some(piece)
+    })
+}
+
+/// Whether the name is a word of the text, in any case.
+pub(crate) fn has_name(text: &str, name: &str) -> bool {
+    let text = text.to_lowercase();
+    text.match_indices(name).any(|(at, _)| {
+        !text[..at].ends_with(char::is_alphanumeric) && !text[at + name.len()..].starts_with(char::is_alphanumeric)
+    })
+}
+
+/// The name in a line that begins with `bob: ` or `bob, `.
+pub(crate) fn addressee(line: &str) -> Option<Name> {
+    Name::fold(line.split_once(' ')?.0.strip_suffix([':', ','])?).ok()
+}
+
+/// The line without the `@` at its beginning, if the name of a member follows.
+pub(crate) fn without_call(line: &str, is_member: impl Fn(&str) -> bool) -> &str {
+    let Some(rest) = line.strip_prefix('@') else { return line };
+    let word = rest.split([' ', '\t', ':', ',', '!', '?']).next().unwrap_or_default();
+    let bare = word.split(['\'', '’']).next().unwrap_or_default().trim_end_matches(['.', ';', ')']);
+    if [word, bare].iter().any(|name| Name::fold(name).is_ok_and(|name| is_member(name.as_str()))) {
+        rest
+    } else {
+        line
+    }
+}
+
+/// The length of a file, for people.
+pub(crate) fn size(bytes: u64) -> String {
+    match bytes {
+        0..1_000 => format!("{bytes} bytes"),
+        1_000..999_500 => format!("{} kB", (bytes + 500) / 1_000),
+        _ => format!("{:.1} MB", bytes as f64 / 1e6),
+    }
+}
+
+/// A regex for the names that match one of these masks, in which `*` and `?` stand for other characters.
+pub(crate) fn pattern<'a>(masks: impl IntoIterator<Item = &'a str>) -> String {
+    let escaped = |char: char| match char {
+        '*' => ".*".to_owned(),
+        '?' => ".".to_owned(),
+        _ if r"\.+()|[]{}^$".contains(char) => format!(r"\{char}"),
+        _ => char.to_string(),
+    };
+    let masks: Vec<String> = masks.into_iter().map(|mask| mask.chars().map(escaped).collect()).collect();
+    format!("^(?:{})$", masks.join("|"))
+}

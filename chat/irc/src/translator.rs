@@ -1,0 +1,251 @@
+//! One IRC connection: bytes, events and the time go in, and output and orders come out. It runs the [`Dialog`], and keeps what must
+//! go on while that waits: deadlines, the end of the connection, and what the client's kernel has.
+//!
+//! | queue | bound | when it is full |
+//! |---|---|---|
+//! | commands | `INPUT_BYTES_HIGH` | the socket is not read |
+//! | output | `OUTPUT_BYTES_HIGH`, and one answer | commands and pushes wait |
+//! | pushes | `PUSHES_HIGH` | the replica is not read, and loses no message |
+//! | pushes before a reply | `PUSHED_BYTES_MAX` | the connection ends |
+
+use std::cell::{Ref, RefCell};
+use std::pin::Pin;
+use std::rc::Rc;
+use std::task::{Context, Waker};
+use std::time::{Duration, Instant};
+
+use bytes::{Buf, BytesMut};
+use chat::Millis;
+use plainsong_client::Event;
+
+use crate::commons::Commons;
+use crate::dialog::{Dialog, reason};
+use crate::exchange::{IrcExchange, IrcOrder};
+use crate::line::BODY_BYTES_MAX;
+use crate::text::cut;
+
+/// A silent client gets a `PING` after this time, and is gone after that one.
+const PING_AFTER: Duration = Duration::from_secs(90);
+const GONE_AFTER: Duration = Duration::from_secs(150);
+/// The kernel is asked about new output within this time, or after half of it if the connection is at work anyway.
+const KERNEL_PAUSE: Duration = Duration::from_millis(200);
+
+/// A new connection ends when replicas have had no place for it so many times.
+const REFUSALS_MAX: usize = 5;
+
+const INPUT_BYTES_HIGH: usize = 4096;
+const PUSHES_HIGH: usize = 256;
+const PUSHED_BYTES_MAX: usize = 16 << 20;
+/// The memory of a push, without its text.
+const PUSH_BYTES: usize = 256;
+/// The buffer of the output is released if it is empty and larger.
+const UNUSED_BYTES_MAX: usize = 64 * 1024;
+
+/// The last line of a connection.
+pub fn closing_line(why: &str) -> String {
+    format!("{}\r\n", cut(&format!("ERROR :Closing link: {why}"), BODY_BYTES_MAX))
+}
+
+pub(crate) struct Translator {
+    exchange: Rc<RefCell<IrcExchange>>,
+    commons: Rc<RefCell<Commons>>,
+    /// `None` after the last line.
+    dialog: Option<Pin<Box<dyn Future<Output = ()>>>>,
+    opened_at: Instant,
+    heard_at: Instant,
+    is_pinged: bool,
+    /// When to ask the kernel at the latest.
+    kernel_at: Option<Instant>,
+    /// Why the last replica has closed the connection.
+    bye: Option<String>,
+    refusals: usize,
+}
+
+impl Translator {
+    pub(crate) fn new(commons: Rc<RefCell<Commons>>, now: Instant) -> Self {
+        let exchange = Rc::new(RefCell::new(IrcExchange::new(now)));
+        let dialog = Box::pin(Dialog::new(Rc::clone(&exchange), Rc::clone(&commons)).run());
+        let (opened_at, heard_at) = (now, now);
+        Self {
+            exchange,
+            commons,
+            dialog: Some(dialog),
+            opened_at,
+            heard_at,
+            is_pinged: false,
+            kernel_at: None,
+            bye: None,
+            refusals: 0,
+        }
+    }
+
+    /// The time. It comes before any other input.
+    pub(crate) fn at(&mut self, now: Instant, date: Millis) {
+        let exchange = &mut *self.exchange.borrow_mut();
+        (exchange.now, exchange.date) = (now, date);
+    }
+
+    pub(crate) fn wants_bytes(&self) -> bool {
+        let exchange = self.exchange.borrow();
+        !exchange.is_input_over && exchange.input.waiting() < INPUT_BYTES_HIGH
+    }
+
+    /// The client has sent this. Nothing: it has closed its sending side.
+    pub(crate) fn heard(&mut self, bytes: &[u8]) {
+        let mut exchange = self.exchange.borrow_mut();
+        exchange.input.add(bytes);
+        exchange.is_input_over = bytes.is_empty();
+        (self.heard_at, self.is_pinged) = (exchange.now, false);
+        // This may be a `QUIT`. Output to a client that has gone resets the connection, and the kernel says nothing after that.
+        self.kernel_at = self.kernel_at.map(|_| exchange.now);
+    }
+
+    pub(crate) fn wants_events(&self) -> bool {
+        let exchange = self.exchange.borrow();
+        exchange.ending.is_none() && (exchange.awaits_reply || exchange.pushes.len() < PUSHES_HIGH)
+    }
+
+    /// An event of the library. `cluster`: the name that it knows.
+    pub(crate) fn event(&mut self, event: Event, cluster: Option<&str>) {
+        let exchange = &mut *self.exchange.borrow_mut();
+        let text_bytes = match event {
+            Event::Message(ref message) => message.text.len(),
+            Event::Happened(ref happened) => happened.value.len(),
+            Event::Connected { .. } => {
+                (exchange.cluster, self.bye) = (cluster.map(str::to_owned), None);
+                0
+            }
+            Event::Note(ref note) if note.code == "EVENTS_MISSED" => 0,
+            Event::Note(note) if note.code == "LOGGED_OUT" => return exchange.end(&note.text),
+            Event::Note(note) if note.code == "PROXY_REFUSED" => {
+                let is_logged = std::mem::replace(&mut self.commons.borrow_mut().is_distrust_logged, true);
+                return exchange.orders.extend((!is_logged).then_some(IrcOrder::Warn(note.text)));
+            }
+            Event::Reply(reply) => {
+                (exchange.reply, exchange.awaits_reply) = (Some((reply, exchange.pushes.len())), false);
+                return;
+            }
+            Event::Bye(bye) => {
+                self.refusals += usize::from(exchange.cluster.is_none() && bye.code == "TOO_MANY_CONNECTIONS");
+                if self.refusals == REFUSALS_MAX {
+                    exchange.end(&bye.text);
+                }
+                return self.bye = Some(bye.text);
+            }
+            Event::LoginLost(last) => return exchange.end(&reason(&last)),
+            Event::Ended(_) => {
+                return exchange.end(self.bye.as_deref().unwrap_or("no replica answers; try again later"));
+            }
+            Event::Note(_) | Event::Chats(_) | Event::Disconnected { .. } | Event::LoginKept(_) | Event::Other(_) => {
+                return;
+            }
+        };
+        if exchange.pushes.len() < PUSHES_HIGH {
+            exchange.pushed_bytes = 0;
+        }
+        exchange.pushed_bytes += PUSH_BYTES + text_bytes;
+        exchange.pushes.push_back(event);
+        if exchange.pushed_bytes > PUSHED_BYTES_MAX {
+            exchange.end("too many messages have waited for an answer of the cluster; connect again");
+        }
+    }
+
+    /// Does all that can be done now.
+    pub(crate) fn run(&mut self) {
+        let Some(dialog) = &mut self.dialog else { return };
+        // The dialog waits only for the exchange, so it needs no waker.
+        let is_over = dialog.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready();
+        let exchange = &mut *self.exchange.borrow_mut();
+        let now = exchange.now;
+        if exchange.login_ends_at.is_some_and(|at| at <= now) {
+            exchange.end("the cluster cannot check the login now; try again later");
+        } else if self.heard_at + GONE_AFTER <= now {
+            exchange.end("no answer to PING");
+        } else if exchange.identity.is_none() && self.opened_at + GONE_AFTER <= now {
+            exchange.end("the login took too long");
+        } else if !self.is_pinged && self.heard_at + PING_AFTER <= now {
+            self.is_pinged = true;
+            exchange.output.extend_from_slice(b"PING :plainsong\r\n");
+        }
+        if !exchange.landmarks.is_empty() {
+            self.kernel_at.get_or_insert(now + KERNEL_PAUSE);
+        }
+        if is_over || exchange.ending.is_some() {
+            let line = closing_line(exchange.ending.as_deref().unwrap_or("goodbye"));
+            exchange.output.extend_from_slice(line.as_bytes());
+            self.dialog = None;
+        }
+    }
+
+    /// Whether the output has its last line.
+    pub(crate) fn is_over(&self) -> bool {
+        self.dialog.is_none()
+    }
+
+    pub(crate) fn next_order(&mut self) -> Option<IrcOrder> {
+        self.exchange.borrow_mut().orders.pop_front()
+    }
+
+    pub(crate) fn output(&self) -> Ref<'_, [u8]> {
+        Ref::map(self.exchange.borrow(), |exchange| &*exchange.output)
+    }
+
+    /// The socket has taken so much of the output. Returns whether the dialog may have waited for that.
+    pub(crate) fn wrote(&mut self, bytes: usize) -> bool {
+        let exchange = &mut *self.exchange.borrow_mut();
+        let (had_room, was_large) = (exchange.has_room(), exchange.output.capacity() > UNUSED_BYTES_MAX);
+        if bytes == exchange.output.len() {
+            exchange.output.clear()
+        } else {
+            exchange.output.advance(bytes)
+        }
+        exchange.written += bytes as u64;
+        if exchange.output.is_empty() && was_large {
+            exchange.output = BytesMut::new();
+        }
+        !had_room
+    }
+
+    /// When to call [`Translator::run`] again, if nothing happens before.
+    pub(crate) fn deadline(&self) -> Instant {
+        let exchange = self.exchange.borrow();
+        let silence_ends_at = self.heard_at + if self.is_pinged { GONE_AFTER } else { PING_AFTER };
+        let login_by = exchange.identity.is_none().then(|| self.opened_at + GONE_AFTER);
+        let others = [login_by, exchange.login_ends_at, exchange.wakes_at, self.kernel_at];
+        others.into_iter().flatten().fold(silence_ends_at, Instant::min)
+    }
+
+    /// Whether something depends on output that the client's kernel may lack.
+    pub(crate) fn awaits_kernel(&self) -> bool {
+        !self.exchange.borrow().landmarks.is_empty()
+    }
+
+    /// Whether it is time for [`Translator::kernel_lacks`].
+    pub(crate) fn asks_kernel(&self) -> bool {
+        self.kernel_at.is_some_and(|at| at <= self.exchange.borrow().now + KERNEL_PAUSE / 2)
+    }
+
+    /// The client's kernel has all that was written, but for so many bytes.
+    pub(crate) fn kernel_lacks(&mut self, bytes: u64) {
+        let exchange = &mut *self.exchange.borrow_mut();
+        let (arrived, mut newest, mut messages) = (exchange.written.saturating_sub(bytes), None, None);
+        while let Some(landmark) = exchange.landmarks.pop_front_if(|landmark| landmark.end <= arrived) {
+            (newest, messages) = (newest.max(landmark.newest), messages.max(landmark.messages));
+        }
+        if let (Some(newest), Some((account, user))) = (newest, &exchange.identity) {
+            self.commons.borrow_mut().set_bookmark(account, user, newest, exchange.now);
+        }
+        exchange.orders.extend(messages.map(IrcOrder::Acknowledge));
+        self.kernel_at = None;
+    }
+
+    /// The connection has ended. The week of its bookmark begins now.
+    pub(crate) fn closed(&mut self) {
+        let (exchange, mut commons) = (self.exchange.borrow(), self.commons.borrow_mut());
+        if let Some((account, user)) = &exchange.identity
+            && let Some(newest) = commons.bookmark(account, user, self.opened_at)
+        {
+            commons.set_bookmark(account, user, newest, exchange.now);
+        }
+    }
+}

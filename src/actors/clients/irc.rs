@@ -1,0 +1,96 @@
+//! A port for IRC clients: `irc_port` of a replica, or that of `plainsong irc`. The crate `plainsong-irc` translates.
+//!
+//! In a replica, each IRC connection has a session of its own, through a pipe in memory. That session has the client's address, so
+//! limits and wrong passwords count as at the other ports. The connection ends with it.
+
+use std::net::IpAddr;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use plainsong_client::{ClientExtras, ClientOptions};
+use plainsong_irc::{Gateway, closing_line};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::timeout;
+
+use super::accept::accept;
+use super::client_listener::{Reception, TURNED_AWAY_LINGER, prepare, turn_away};
+use super::kernel::Kernel as _;
+use super::places::{Permit, Places, PlacesLimit, TurnedAway};
+use crate::actors::session::{Peer, Session, turns};
+use crate::actors::web::certificates::{Certificates, Greeting};
+use crate::actors::web::channel::Channel;
+use crate::actors::web::transport;
+
+/// The pipe to a session takes a burst of pushes, as the kernel's buffer of a socket does.
+const PIPE_BYTES: usize = 64 * 1024;
+
+/// The state that all connections at the port share.
+pub struct IrcDoor {
+    gateway: Gateway,
+    certificates: Option<Certificates>,
+}
+
+impl IrcDoor {
+    /// With a certificate, it speaks only TLS.
+    pub fn new(certificates: Option<Certificates>) -> Rc<Self> {
+        Rc::new(Self { gateway: Gateway::default(), certificates })
+    }
+
+    /// The answer to a connection of which nothing is read. TLS carries no text before its handshake.
+    pub(super) fn refusal(&self, why: TurnedAway) -> Bytes {
+        if self.certificates.is_some() { Bytes::new() } else { closing_line(why.text()).into() }
+    }
+
+    /// Serves a client of this replica.
+    pub(super) async fn serve_within(self: Rc<Self>, stream: TcpStream, mut peer: Peer, reception: Rc<Reception>) {
+        let (_permit, address) = (peer.permit.take(), peer.address);
+        let Some(channel) = self.greet(stream).await else { return };
+        let (near, far) = tokio::io::duplex(PIPE_BYTES);
+        let (reader, writer) = tokio::io::split(far);
+        Session::start(peer, reader, writer, reception.limits().session, reception.links());
+        let replica = ClientOptions::new(vec!["this replica".to_owned()]);
+        self.translate(channel, address, replica, ClientExtras::default().over(Box::new(near))).await;
+    }
+
+    /// Serves clients for ever, each with a connection to one of these replicas. The current thread must run a local set.
+    pub async fn serve_alone(self: Rc<Self>, listener: TcpListener, replicas: ClientOptions, connections_max: usize) {
+        let (places, limit) = (Arc::<Places>::default(), PlacesLimit { all: connections_max, per_address: None });
+        loop {
+            let (stream, from) = accept(&listener).await;
+            let Ok(here) = prepare(&stream).and_then(|()| stream.local_addr()) else { continue };
+            let Ok(permit) = Permit::take(&places, Some(from.ip().into()), limit) else {
+                let _ =
+                    stream.into_std().map(|mut full| std::io::Write::write(&mut full, &self.refusal(TurnedAway::Full)));
+                continue;
+            };
+            let (door, replicas) = (Rc::clone(&self), replicas.clone());
+            tokio::task::spawn_local(async move {
+                if let Some(channel) = door.greet(stream).await {
+                    door.translate(channel, from.ip(), replicas, ClientExtras::default().on_behalf_of(from, here))
+                        .await;
+                }
+                drop(permit);
+            });
+        }
+    }
+
+    async fn greet(&self, stream: TcpStream) -> Option<Channel> {
+        let Some(certificates) = &self.certificates else { return Some(Channel::Left(stream.into())) };
+        match certificates.accept(stream).await {
+            Greeting::Secure(channel) => Some(channel),
+            Greeting::NotTls(stream) => {
+                let line = closing_line("this port speaks TLS; turn it on in your client");
+                let _ = timeout(TURNED_AWAY_LINGER, turn_away(stream, line.as_bytes())).await;
+                None
+            }
+            Greeting::Failed => None,
+        }
+    }
+
+    async fn translate(&self, channel: Channel, address: IpAddr, replicas: ClientOptions, extras: ClientExtras) {
+        let (stream, kernel) = transport::lines(channel);
+        let serving = self.gateway.serve(stream, || kernel.unacknowledged(), replicas, extras);
+        turns::in_passes(|| address.into(), "an IRC connection", Box::pin(serving)).await;
+    }
+}
