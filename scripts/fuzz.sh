@@ -22,7 +22,7 @@ cargo +nightly fuzz --version >/dev/null 2>&1 || missing 'cargo-fuzz: cargo inst
 # The versions that the program is built with.
 cp Cargo.lock fuzz/
 failed=0
-for target in client_line peer_line log_row config server_line; do
+for target in client_line peer_line log_row config server_line irc_line; do
   mkdir -p "fuzz/found/$target"
   if cargo +nightly fuzz run "$target" "fuzz/found/$target" "fuzz/corpus/$target" -- -max_total_time="$seconds" \
     -rss_limit_mb=1024 -timeout=10 -print_final_stats=1; then

@@ -20,6 +20,7 @@ mod failover;
 mod files;
 mod floods;
 mod founding;
+mod irc;
 mod keys;
 mod leaders;
 mod members;

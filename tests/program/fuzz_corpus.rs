@@ -55,3 +55,8 @@ fn configs() {
 fn server_lines() {
     run("server_line", bodies::server_line::run);
 }
+
+#[test]
+fn irc_lines() {
+    run("irc_line", bodies::irc_line::run);
+}

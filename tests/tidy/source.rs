@@ -8,13 +8,14 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 /// Folders that are made, not written.
-const MADE: [&str; 8] = [
+const MADE: [&str; 9] = [
     "target",
     "data",
     "fuzz/target",
     "fuzz/artifacts",
     "fuzz/found",
     "tests/browser/node_modules",
+    "tests/irc/node_modules",
     "tests/lint/node_modules",
     "tests/push/node_modules",
 ];
