@@ -16,6 +16,7 @@ mod fill;
 mod find;
 mod history;
 mod http;
+mod irc;
 mod load;
 mod proc;
 mod resources;
@@ -58,6 +59,8 @@ enum What {
     Find(find::Args),
     /// A cluster with a long history: how it starts, catches up and serves, compared with an empty one.
     History(history::Args),
+    /// Many connections in one room: deliveries a second and their delay, at the plain port and at the IRC port.
+    Irc(irc::Args),
     /// Requests in a large room, and of an account in many rooms.
     Rooms(stores::Rooms),
     /// How fast log and state store messages, and the time of a `history`. The files are kept, for `plainsong verify`.
@@ -83,6 +86,7 @@ fn main() -> anyhow::Result<()> {
         What::Files(args) => files::run(&args),
         What::Find(args) => find::run(&args),
         What::History(args) => history::run(&args),
+        What::Irc(args) => irc::run(&args),
         What::Rooms(args) => stores::rooms(&args),
         What::Storage(args) => stores::storage(&args),
         What::Tls(args) => tls::run(&args),

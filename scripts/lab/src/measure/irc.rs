@@ -1,0 +1,140 @@
+//! Many connections in one room, at the plain port and at the IRC port of one replica: deliveries a second at full load, and their delay
+//! at a steady pace. The senders are at the leader's plain port both times.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, ensure};
+use drill::{Cluster, ClusterOptions, Host, LineClient, pass, wait_until};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::net::TcpStream;
+
+use super::times::Times;
+use super::{ANSWER_WAIT, binary, follower, proc};
+
+#[derive(clap::Args)]
+pub struct Args {
+    /// How many connections, each of its own account.
+    #[arg(long, default_value_t = 1_000)]
+    clients: usize,
+    /// How many seconds each load lasts.
+    #[arg(long, default_value_t = 5)]
+    seconds: u64,
+    /// How many messages are under way at full load.
+    #[arg(long, default_value_t = 64)]
+    in_flight: u64,
+}
+
+/// The steady pace: 20 lines a second.
+const PAUSE: Duration = Duration::from_millis(50);
+/// A message ends with the microseconds since the start if its delay counts, and otherwise with this.
+const UNTIMED: &str = "a line of usual length, which nobody has to look at.";
+
+pub fn run(args: &Args) -> anyhow::Result<()> {
+    let (count, options) = (proc::within_limit(args.clients)?, ClusterOptions { replicas: 3, ..Default::default() });
+    let cluster = Cluster::start_on(&binary()?, &options, &Host::loopback(3), |cluster| cluster.add_ports("irc_port"))?;
+    let (at, names) = (follower(&cluster)?, || (0..count).map(|n| format!("client{n}")));
+    let mut sender = cluster.connect(cluster.await_leader()?, ANSWER_WAIT)?;
+    sender.request_all(names().chain(["sender".to_owned()]).map(|name| format!("create|{name}")))?;
+    sender.request_all([String::new()].into_iter().chain(names()).map(|name| format!("join|#all|{name}")))?;
+    let irc = cluster.port(at, "irc_port").context("it has an IRC port")?;
+    let mut rates = Vec::new();
+    for (port, address) in [("plain", cluster.address(at)), ("irc", irc)] {
+        let (rate, cpu, times) = load(args, count, (address, port == "irc"), &mut sender, || proc::cpu(&cluster, at))?;
+        let memory = cluster.resident_bytes(at)? >> 20;
+        println!(
+            "irc|port={port}|open={count}|deliveries_a_second={rate:.0}|cpu_ns_each={cpu:.0}|mib={memory}|{times}"
+        );
+        rates.push(rate);
+    }
+    println!("irc|share_of_plain={:.2}", rates[1] / rates[0]);
+    Ok(())
+}
+
+/// Returns deliveries a second, the replica's nanoseconds for each, and the delays at the steady pace.
+fn load(
+    args: &Args,
+    count: usize,
+    (address, is_irc): (SocketAddr, bool),
+    sender: &mut LineClient,
+    cpu: impl Fn() -> anyhow::Result<Duration>,
+) -> anyhow::Result<(f64, f64, Times)> {
+    let (start, heard, long) = (Instant::now(), Arc::new(AtomicU64::new(0)), Duration::from_secs(args.seconds));
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let mut listeners = Vec::new();
+    for n in 0..count {
+        let stream = runtime.block_on(enter(address, is_irc, n))?;
+        listeners.push(runtime.spawn(listen(stream, start, Arc::clone(&heard))));
+    }
+    let listening = std::thread::spawn(move || {
+        let delays = listeners.into_iter().map(|listener| runtime.block_on(listener)?);
+        delays.collect::<anyhow::Result<Vec<_>>>().map(|delays| Times(delays.concat()))
+    });
+    let all_have = |sent: u64| {
+        wait_until("all have it", ANSWER_WAIT, || (heard.load(Relaxed) >= sent * count as u64).then_some(()))
+    };
+    let (since, cpu_before, mut sent) = (Instant::now(), cpu()?, 0);
+    while since.elapsed() < long {
+        ensure!(!listening.is_finished(), "a replica closed a connection");
+        // The readers are never more than some rounds behind.
+        if sent > heard.load(Relaxed) / count as u64 + 2 * args.in_flight {
+            pass(Duration::from_millis(1));
+            continue;
+        }
+        sender.request_all((0..args.in_flight).map(|_| format!("send|#all|{UNTIMED}")))?;
+        sent += args.in_flight;
+    }
+    all_have(sent)?;
+    let deliveries = (sent * count as u64) as f64;
+    let (rate, each) =
+        (deliveries / since.elapsed().as_secs_f64(), (cpu()? - cpu_before).as_nanos() as f64 / deliveries);
+    let since = Instant::now();
+    for n in 1..=long.div_duration_f64(PAUSE) as u32 {
+        sender.request_ok(&format!("send|#all|at {}", start.elapsed().as_micros()))?;
+        pass((PAUSE * n).saturating_sub(since.elapsed()));
+    }
+    sender.request_ok("send|#all|the end")?;
+    Ok((rate, each, listening.join().expect("a panic aborts")?))
+}
+
+/// Logs in. An IRC client has the capabilities that make its lines longest, and fetches no history.
+async fn enter(address: SocketAddr, is_irc: bool, n: usize) -> anyhow::Result<BufReader<TcpStream>> {
+    let caps = "CAP REQ :message-tags server-time account-tag away-notify draft/chathistory";
+    let (login, last) = match is_irc {
+        true => (format!("{caps}\r\nNICK client{n}\r\nUSER u 0 * u\r\nCAP END\r\nPING in\r\n"), " PONG "),
+        false => (format!("login|client{n}\n"), "ok|login|"),
+    };
+    let (mut stream, mut line) =
+        (BufReader::with_capacity(32 * 1024, TcpStream::connect(address).await?), String::new());
+    stream.write_all(login.as_bytes()).await?;
+    while !line.contains(last) {
+        line.clear();
+        ensure!(stream.read_line(&mut line).await? > 0, "a replica closed a connection");
+    }
+    Ok(stream)
+}
+
+/// Counts the untimed messages. Returns the delays of the others.
+async fn listen(
+    mut stream: BufReader<TcpStream>,
+    start: Instant,
+    heard: Arc<AtomicU64>,
+) -> anyhow::Result<Vec<Duration>> {
+    let (mut line, mut delays) = (String::new(), Vec::new());
+    loop {
+        line.clear();
+        ensure!(stream.read_line(&mut line).await? > 0, "a replica closed a connection");
+        let text = line.trim_end();
+        if text.ends_with(UNTIMED) {
+            heard.fetch_add(1, Relaxed);
+        } else if text.ends_with("the end") {
+            return Ok(delays);
+        } else if text.starts_with("PING") {
+            stream.write_all(b"PONG here\r\n").await?;
+        } else if let Some(Ok(micros)) = text.rsplit_once("at ").map(|(_, micros)| micros.parse()) {
+            delays.push(start.elapsed().saturating_sub(Duration::from_micros(micros)));
+        }
+    }
+}
