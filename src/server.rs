@@ -120,8 +120,10 @@ pub fn run(file: &Path, config: &Config, id: u16, join: Option<&str>) -> Result<
     signals::outlive_log_rotation()?;
     let file = ConfigFile::new(file, config);
     let Some(replica) = config.replica(id) else {
-        let known: Vec<_> = config.replicas.iter().map(|replica| replica.id.to_string()).collect();
-        return Err(ServerError::NoSuchReplica { id, known: known.join(", ") });
+        return Err(ServerError::NoSuchReplica {
+            id,
+            known: chat::listed(config.replicas.iter().map(|replica| replica.id)),
+        });
     };
     if join.is_some() && config.replication == Replication::PrimaryBackup {
         return Err(ServerError::Config(

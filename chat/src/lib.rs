@@ -34,6 +34,7 @@ pub mod limits;
 pub use grammar::code::{ByeCode, Code, ErrCode, NoteCode, RetryCode};
 pub use grammar::field::split_field;
 pub use grammar::line::{Framer, Line, LineItem};
+pub use grammar::listed;
 pub use grammar::refusal::Refusal;
 pub use grammar::reply::{Done, Reply, Role};
 pub use grammar::server_line::{ReplicaLine, ServerLine};

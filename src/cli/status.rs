@@ -9,7 +9,7 @@ use std::ops::RangeBounds;
 use std::path::Path;
 use std::time::Duration;
 
-use chat::{Done, ReplicaLine, Reply, Role, ServerLine};
+use chat::{Done, ReplicaLine, Reply, Role, ServerLine, listed};
 use clap::Args;
 use futures_util::future::join_all;
 use tokio::time::{Instant, interval};
@@ -93,12 +93,17 @@ impl Report {
         })
     }
 
-    /// What the answer says about a replica, such as its `release`.
-    pub(super) fn detail(&self, id: u64, of: &str) -> Option<&str> {
-        self.lines.iter().find_map(|line| match ServerLine::parse(line) {
-            ServerLine::Detail { replica, what, value } if replica == id && what == of => Some(value),
+    /// The replicas about which the answer has this detail, each with its value.
+    fn details(&self, of: &'static str) -> impl Iterator<Item = (u64, &str)> {
+        self.lines.iter().filter_map(move |line| match ServerLine::parse(line) {
+            ServerLine::Detail { replica, what, value } if what == of => Some((replica, value)),
             _ => None,
         })
+    }
+
+    /// What the answer says about a replica, such as its `release`.
+    pub(super) fn detail(&self, id: u64, of: &'static str) -> Option<&str> {
+        self.details(of).find(|(replica, _)| *replica == id).map(|(_, value)| value)
     }
 
     /// The greatest of several reports is the best: of the highest term with a leader, if possible the leader's own.
@@ -111,30 +116,14 @@ impl Report {
         self.says(id, "disk", "full")
     }
 
-    fn says(&self, id: u64, what: &str, value: &str) -> bool {
-        let detail = ServerLine::Detail { replica: id, what, value };
-        self.lines.iter().any(|line| ServerLine::parse(line) == detail)
+    fn says(&self, id: u64, what: &'static str, value: &str) -> bool {
+        self.details(what).any(|detail| detail == (id, value))
     }
 
     /// The files of messages that the replica has which answered: how many, and their bytes.
     fn files(&self) -> Option<(u64, u64)> {
-        let files = self.lines.iter().find_map(|line| match ServerLine::parse(line) {
-            ServerLine::Detail { what: "files", value, .. } => Some(value),
-            _ => None,
-        })?;
-        let (count, bytes) = files.split_once(' ')?;
+        let (count, bytes) = self.details("files").next()?.1.split_once(' ')?;
         Some((count.parse().ok()?, bytes.parse().ok()?))
-    }
-
-    /// The release of each replica that has said it.
-    fn releases(&self) -> BTreeMap<&str, Vec<String>> {
-        let mut releases = BTreeMap::<_, Vec<_>>::new();
-        for line in &self.lines {
-            if let ServerLine::Detail { replica, what: "release", value } = ServerLine::parse(line) {
-                releases.entry(value).or_default().push(replica.to_string());
-            }
-        }
-        releases
     }
 
     /// The replicas that vote, and whether each is up.
@@ -213,8 +202,7 @@ pub(super) async fn reports(servers: &Servers, file: &Path) -> Result<Vec<(Strin
 
 /// What only the reports of all replicas show.
 fn remarks(reports: &[Report]) -> String {
-    let closed = reports.iter().filter(|report| report.lacks_tls).map(|report| report.answered_by.to_string());
-    let closed = closed.collect::<Vec<_>>().join(", ");
+    let closed = listed(reports.iter().filter(|report| report.lacks_tls).map(|report| report.answered_by));
     let next = "clients with this config reach it only after its restart (`plainsong upgrade --help`)";
     let closed = (!closed.is_empty()).then(|| format!("`tls_port` is not open yet on replica {closed}: {next}\n"));
     closed.into_iter().chain(second_cluster(reports)).collect()
@@ -225,15 +213,11 @@ fn second_cluster(reports: &[Report]) -> Option<String> {
     let mut clusters = BTreeMap::<&str, BTreeSet<u64>>::new();
     for report in reports.iter().filter(|report| report.cluster != BLANK) {
         clusters.entry(&report.cluster).or_default().insert(report.answered_by);
-        for line in &report.lines {
-            if let ServerLine::Detail { replica, what: STRANGER, value } = ServerLine::parse(line) {
-                clusters.entry(value).or_default().insert(replica);
-            }
+        for (replica, cluster) in report.details(STRANGER) {
+            clusters.entry(cluster).or_default().insert(replica);
         }
     }
-    let each = clusters.iter().map(|(cluster, ids)| {
-        format!("replica {} of cluster {cluster}", ids.iter().map(u64::to_string).collect::<Vec<_>>().join(", "))
-    });
+    let each = clusters.iter().map(|(cluster, ids)| format!("replica {} of cluster {cluster}", listed(ids)));
     let next = "messages do not pass between them. Stop the replicas that `recover` was told are lost, and move their data aside";
     (clusters.len() > 1).then(|| format!("a second cluster runs: {}\n{next}\n", each.collect::<Vec<_>>().join("; ")))
 }
@@ -277,21 +261,22 @@ impl Report {
     /// stays like this, and the cluster survives no more failures than before.
     fn learner_line(&self) -> String {
         let learners = self.replicas().filter(|replica| replica.up && replica.role == Role::Learner);
-        let learners: Vec<_> = learners.map(|replica| replica.id.to_string()).collect();
+        let learners = listed(learners.map(|replica| replica.id));
         if learners.is_empty() || self.voters().next().is_none() {
             return String::new();
         }
         let next = "if this lasts, restart each with --join (`plainsong server --help`)";
-        format!("without a vote: replica {}; {next}\n", learners.join(", "))
+        format!("without a vote: replica {learners}; {next}\n")
     }
 
     /// Nothing, unless there are so many different ones.
     fn release_line(&self, different: impl RangeBounds<usize>) -> String {
-        let releases = self.releases();
+        let mut releases = BTreeMap::<_, Vec<_>>::new();
+        self.details("release").for_each(|(id, release)| releases.entry(release).or_default().push(id));
         if !different.contains(&releases.len()) {
             return String::new();
         }
-        let each = releases.iter().map(|(release, ids)| format!("{release} on {}", ids.join(", ")));
+        let each = releases.iter().map(|(release, ids)| format!("{release} on {}", listed(ids)));
         format!("releases: {}\n", each.collect::<Vec<_>>().join("; "))
     }
 
@@ -317,13 +302,12 @@ impl Report {
             Replication::PrimaryBackup => of,
         };
         if of == 0 {
-            let down = self.replicas().filter(|replica| !replica.up).map(|replica| replica.id.to_string());
-            let down: Vec<String> = down.collect();
+            let down: Vec<u64> = self.replicas().filter(|replica| !replica.up).map(|replica| replica.id).collect();
             let all = self.replicas().count();
             let up = all - down.len();
             let next = match &down[..] {
                 [] => "the replicas' logs say why".to_owned(),
-                down => format!("it waits for replica {}", down.join(", ")),
+                down => format!("it waits for replica {}", listed(down)),
             };
             return Err(format!(
                 "it is not founded yet; {up} of {all} {} up, and the first start needs all: {next}",
@@ -335,8 +319,7 @@ impl Report {
         }
         let full: Vec<_> = self.voters().filter(|(id, is_up)| *is_up && self.is_full(*id)).map(|(id, _)| id).collect();
         if up - full.len() < needed {
-            let ids = full.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
-            return Err(format!("the disks of these replicas are full, so nothing can be stored: {ids}"));
+            return Err(format!("the disks of these replicas are full, so nothing can be stored: {}", listed(full)));
         }
         if self.leader.is_none() {
             return Err(format!("{up} of {of} are up, but there is no leader yet"));

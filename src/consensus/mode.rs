@@ -60,6 +60,10 @@ impl Core {
         either!(self, node => node.status())
     }
 
+    fn quorum(&self) -> Option<&consensus::Node> {
+        if let Self::Quorum(node) = self { Some(node) } else { None }
+    }
+
     fn local(&self) -> &Local {
         either!(self, node => node.local())
     }
@@ -141,10 +145,7 @@ impl Core {
 
     /// What [`Input::Found`] would come to. A view has all of the config from the start: who is missing could never join.
     pub fn may_found(&self) -> ChangeVerdict {
-        match self {
-            Self::Quorum(node) => node.may_found(),
-            Self::PrimaryBackup(_) => ChangeVerdict::Refused(ChangeRefusal::FixedMembers),
-        }
+        self.quorum().map_or(ChangeVerdict::Refused(ChangeRefusal::FixedMembers), consensus::Node::may_found)
     }
 
     /// Whether a follower is offered a copy of the state, or waits for one. With views none is: the log is kept whole.
@@ -154,18 +155,12 @@ impl Core {
 
     /// How far the slowest follower that a leader feeds has come, for the sake of a log that is cut.
     pub fn slowest_followed(&self) -> Option<Index> {
-        match self {
-            Self::Quorum(node) => node.slowest_followed(),
-            Self::PrimaryBackup(_) => None,
-        }
+        self.quorum()?.slowest_followed()
     }
 
     /// Whether a copy of the state holds what this log lacks.
     pub fn wants(&self, snapshot: &Snapshot) -> bool {
-        match self {
-            Self::Quorum(node) => node.wants(snapshot),
-            Self::PrimaryBackup(_) => false,
-        }
+        self.quorum().is_some_and(|node| node.wants(snapshot))
     }
 
     /// Who has to hold an entry: most of the voters, or all members of the view that is known to be installed.

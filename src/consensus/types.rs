@@ -4,8 +4,8 @@ use std::fmt;
 
 use bytes::Bytes;
 
-macro_rules! number {
-    ($(#[$doc:meta])* $name:ident) => {
+macro_rules! numbers {
+    ($($(#[$doc:meta])* $name:ident,)*) => {$(
         $(#[$doc])*
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub struct $name(pub u64);
@@ -29,35 +29,24 @@ macro_rules! number {
                 self.0.fmt(f)
             }
         }
-    };
+    )*};
 }
 
-number!(
+numbers! {
     /// A term of office: at most one leader each.
-    Term
-);
-number!(
+    Term,
     /// A position in the replicated log. The first entry, the founding record, is 1; 0 is "before the log".
-    Index
-);
-number!(
+    Index,
     /// How often this incarnation has started. Durable before the first word to a peer.
-    Boot
-);
-number!(
+    Boot,
     /// Names one batch handed to the store; see [`crate::consensus::Output::Persist`].
-    Ticket
-);
-number!(
+    Ticket,
     /// A round of heartbeats; reads wait for one begun after them.
-    Round
-);
-
-number!(
+    Round,
     /// Which kinds of entries a build reads, and a log may have. Releases number the steps by which they add kinds; 0 is all that
     /// version 0.2.0 knew. A build that reads a format reads all before it.
-    Format
-);
+    Format,
+}
 
 /// Which replica of the address book. Stable for the life of the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -58,9 +58,8 @@ impl Replica {
     }
 
     fn voters_changed(&mut self, membership: &Membership) {
-        let voters: Vec<String> = membership.voters.iter().map(|m| m.id.to_string()).collect();
-        if !voters.is_empty() {
-            log::info!("voters: {}", voters.join(", "));
+        if !membership.voters.is_empty() {
+            log::info!("voters: {}", chat::listed(membership.voters.iter().map(|voter| voter.id)));
         }
         self.cluster.voters.clone_from(&membership.voters);
         self.publish_members();

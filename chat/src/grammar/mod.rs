@@ -10,3 +10,8 @@ pub(super) mod refusal;
 pub(super) mod reply;
 pub(super) mod server_line;
 pub(super) mod time;
+
+/// For people: `1, 2, 3`.
+pub fn listed(items: impl IntoIterator<Item: ToString>) -> String {
+    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
+}

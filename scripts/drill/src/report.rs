@@ -26,10 +26,8 @@ pub struct Report {
 impl Report {
     /// Nothing lost, doubled or reordered, the writer got through each time, and no other promise was broken.
     pub fn passes(&self) -> bool {
-        self.verdict.passes()
-            && !self.gaps.is_empty()
-            && self.gaps.iter().all(Option::is_some)
-            && self.broken.is_empty()
+        let got_through = !self.gaps.is_empty() && self.gaps.iter().all(Option::is_some);
+        self.verdict.passes() && got_through && self.broken.is_empty()
     }
 
     /// The fields after the drill's name and `pass` or `fail`, in the order of the line.
@@ -46,8 +44,7 @@ impl Report {
             }
         };
         let counts = [("sent", sent), ("acked", acked), ("lost", lost), ("doubled", doubled), ("reordered", reordered)];
-        let mut fields: Vec<(String, String)> =
-            counts.iter().map(|(name, count)| ((*name).to_owned(), count.to_string())).collect();
+        let mut fields = counts.map(|(name, count)| (name.to_owned(), count.to_string())).to_vec();
         fields.push(("gap_ms".to_owned(), gaps));
         fields.push(("unexpected".to_owned(), unexpected.to_string()));
         fields.extend(self.facts.iter().cloned());

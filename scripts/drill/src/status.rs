@@ -80,18 +80,13 @@ fn parse_replica(line: &str) -> Result<ReplicaStatus, DrillError> {
     let &["replica", id, role, address, up, applied, lag] = fields.as_slice() else {
         return Err(bad("a data line of status"));
     };
-    if !matches!(role, "leader" | "follower" | "candidate" | "learner") {
-        return Err(bad("an unknown role"));
+    if !matches!((role, up), ("leader" | "follower" | "candidate" | "learner", "up" | "down")) {
+        return Err(bad("an unknown role or state"));
     }
-    let up = match up {
-        "up" => true,
-        "down" => false,
-        _ => return Err(bad("neither up nor down")),
-    };
     let number = |field: &str| field.parse::<u64>().map_err(|_| bad("not a number"));
     let id = id.parse().map_err(|_| bad("not a replica id"))?;
     let (applied, lag) = (number(applied)?, number(lag)?);
-    Ok(ReplicaStatus { id, role: role.to_owned(), address: address.to_owned(), up, applied, lag })
+    Ok(ReplicaStatus { id, role: role.to_owned(), address: address.to_owned(), up: up == "up", applied, lag })
 }
 
 #[cfg(test)]

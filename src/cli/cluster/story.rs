@@ -153,8 +153,7 @@ impl Story {
     /// The replicas that still run, as part of a sentence.
     pub(super) fn running(&self) -> String {
         let running = self.replicas.iter().filter(|(_, replica)| replica.phase != ChildPhase::Ended);
-        let names: Vec<_> = running.map(|(id, _)| format!("replica {id}")).collect();
-        names.join(", ")
+        chat::listed(running.map(|(id, _)| format!("replica {id}")))
     }
 
     /// The result, when nothing is left to supervise. If each replica was asked to end, that is no failure.

@@ -10,7 +10,7 @@ mod others;
 
 use std::path::Path;
 
-use chat::Millis;
+use chat::{Millis, listed};
 use clap::Args;
 
 use super::{Source, confirm, impossible};
@@ -86,7 +86,7 @@ fn first_step(lost: &[u16]) -> String {
     format!(
         "First make sure that replica {} cannot start again with its disk: disable the service there, and move the data aside.\n\
          Replicas that return with their old data can serve people as a second cluster, whose messages never arrive in this one.\n",
-        lost.iter().map(u16::to_string).collect::<Vec<_>>().join(", ")
+        listed(lost.iter())
     )
 }
 

@@ -85,8 +85,5 @@ fn done(contact: &str, missing: &[&ReplicaConfig]) -> String {
 }
 
 fn ids(replicas: &[&ReplicaConfig]) -> String {
-    match replicas {
-        [] => "none".to_owned(),
-        some => some.iter().map(|replica| replica.id.to_string()).collect::<Vec<_>>().join(", "),
-    }
+    if replicas.is_empty() { "none".to_owned() } else { chat::listed(replicas.iter().map(|replica| replica.id)) }
 }

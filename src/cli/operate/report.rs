@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-use chat::Millis;
+use chat::{Millis, listed};
 use clap::Args;
 use futures_util::future::join_all;
 use serde_yaml::Value;
@@ -118,7 +118,6 @@ fn this_program(file: &Path) -> String {
 
 /// The settings that differ, each with its values and the replicas that have them.
 fn compare(hosts: &[HostReport]) -> String {
-    let list = |ids: &[u16]| ids.iter().map(u16::to_string).collect::<Vec<_>>().join(", ");
     let read = hosts.iter().filter_map(|host| Some((host.id, settings("", host.config.as_ref()?))));
     let configs: BTreeMap<u16, BTreeMap<String, String>> =
         read.map(|(id, all)| (id, all.into_iter().collect())).collect();
@@ -129,17 +128,17 @@ fn compare(hosts: &[HostReport]) -> String {
             values.entry(config.get(key).map_or("not set", String::as_str)).or_default().push(*id);
         }
         if values.len() > 1 {
-            let each: Vec<_> = values.iter().map(|(value, ids)| format!("{value} on {}", list(ids))).collect();
+            let each: Vec<_> = values.iter().map(|(value, ids)| format!("{value} on {}", listed(ids))).collect();
             text += &(output::column(&format!("{key}: {}", each.join("; "))) + "\n");
         }
     }
     let (known, unknown): (Vec<u16>, Vec<u16>) =
         hosts.iter().map(|host| host.id).partition(|id| configs.contains_key(id));
     if text.is_empty() && !known.is_empty() {
-        text = format!("equal on {}; secrets are not compared\n", list(&known));
+        text = format!("equal on {}; secrets are not compared\n", listed(&known));
     }
     if !unknown.is_empty() {
-        text += &format!("not read on {}\n", list(&unknown));
+        text += &format!("not read on {}\n", listed(&unknown));
     }
     text
 }

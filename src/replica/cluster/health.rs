@@ -128,8 +128,7 @@ impl Replica {
         if !founders.is_empty() {
             return format!("the first start of the cluster waits for replica {}", founders.join(", "));
         }
-        let down = status.replicas.iter().filter(|replica| !replica.up).map(|replica| replica.id.to_string());
-        let down = down.collect::<Vec<_>>().join(", ");
+        let down = chat::listed(status.replicas.iter().filter(|replica| !replica.up).map(|replica| replica.id));
         if down.is_empty() {
             "waits for a leader".to_owned()
         } else {

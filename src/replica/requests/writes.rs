@@ -5,11 +5,11 @@ use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
-use chat::{Command, Date, MessageId, Name, Outcome, RetryCode};
+use chat::{Command, Date, MessageId, Name, Outcome, RetryCode, listed};
 
 use super::refusals::retry;
 use super::write_queue::{HeldWrite, Waiter};
-use crate::consensus::{Format, Frame, Input, NodeRole, ReplicaId};
+use crate::consensus::{Format, Frame, Input, NodeRole};
 use crate::machine;
 use crate::replica::Replica;
 use crate::replica::delivery::receipts::Gathered;
@@ -219,7 +219,7 @@ impl Replica {
             let text = "the cluster is enabling this new request; nothing was done, try again";
             return Some(retry(RetryCode::Upgrading, text));
         }
-        let ids = missing.iter().map(ReplicaId::to_string).collect::<Vec<_>>().join(", ");
+        let ids = listed(missing.iter());
         let text = format!(
             "the first request of this kind needs all replicas, with a release that knows it; nothing was done; missing: {ids}"
         );

@@ -84,7 +84,7 @@ impl Warnings {
         // One or two replicas never have a margin, which is no news.
         let is_due = self.is_thin.look(may_fail == 0 && !missing.is_empty(), now, patience);
         if self.is_thin.now {
-            let ids = missing.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+            let ids = chat::listed(missing.iter());
             let text = format!(
                 "the next failure stops the cluster: these replicas are down, full, behind, or were never asked to join: {ids}"
             );

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow, ensure};
 use drill::pass;
-use socket2::{Domain, Socket, Type};
 use tungstenite::protocol::WebSocketConfig;
 use tungstenite::{Message, WebSocket, client::client_with_config};
 
@@ -87,8 +86,7 @@ pub fn run(crowd: Crowd, args: &Args) -> anyhow::Result<()> {
 
 /// From one of the addresses that loopback has, so that their ports are enough.
 fn connect(to: SocketAddr, n: usize) -> anyhow::Result<TcpStream> {
-    let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
-    socket.bind(&SocketAddr::from((Ipv4Addr::new(127, 0, 0, u8::try_from(n / PER_ADDRESS + 2)?), 0)).into())?;
+    let socket = proc::socket_at(Ipv4Addr::new(127, 0, 0, u8::try_from(n / PER_ADDRESS + 2)?), None)?;
     socket.connect(&to.into())?;
     socket.set_read_timeout(Some(ANSWER_WAIT))?;
     socket.set_tcp_nodelay(true)?;

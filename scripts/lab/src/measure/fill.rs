@@ -66,7 +66,7 @@ pub fn stopped(entries: &[u64], said: &Said) -> anyhow::Result<Cluster> {
         let fillings: Vec<_> = replicas.into_iter().zip(entries).map(start).collect();
         fillings.into_iter().try_for_each(|filling| filling.join().expect("filling does not panic"))
     })?;
-    println!("filled|bytes_per_entry={}", proc::bytes_in(&cluster.data_dir(1))? / entries[0]);
+    println!("filled|bytes_per_entry={}", proc::bytes_in(&cluster, 1, "")? / entries[0]);
     Ok(cluster)
 }
 

@@ -2,12 +2,13 @@
 
 use std::fs;
 use std::io::Write as _;
-use std::path::Path;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use drill::{Cluster, pass};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use socket2::{Domain, Socket, Type};
 
 /// `/proc` counts time in these, on every Linux.
 const TICKS_PER_SECOND: u64 = 100;
@@ -42,13 +43,13 @@ pub fn load_average() -> anyhow::Result<String> {
     Ok(text.split_whitespace().take(3).collect::<Vec<_>>().join(" "))
 }
 
-/// The bytes of all files in a directory.
-pub fn bytes_in(dir: &Path) -> anyhow::Result<u64> {
-    let mut sum = 0;
-    for file in fs::read_dir(dir)? {
-        sum += file?.metadata()?.len();
-    }
-    Ok(sum)
+/// The bytes of the files in a replica's folder whose names begin so.
+pub fn bytes_in(cluster: &Cluster, id: u16, prefix: &str) -> anyhow::Result<u64> {
+    let files = fs::read_dir(cluster.data_dir(id))?.flatten();
+    files
+        .filter(|file| file.file_name().to_string_lossy().starts_with(prefix))
+        .map(|file| Ok(file.metadata()?.len()))
+        .sum()
 }
 
 /// Waits until writes to the disk are quick again. What was written and removed before can make them slow for some seconds, also after
@@ -98,4 +99,12 @@ pub fn within_limit(wanted: usize) -> anyhow::Result<usize> {
     let possible = usize::try_from(limit.maximum.unwrap_or(needed))?.saturating_sub(DESCRIPTORS_BESIDE);
     println!("{possible} connections only: the hard limit of `ulimit -n` is {}", possible + DESCRIPTORS_BESIDE);
     Ok(possible.min(wanted))
+}
+
+/// A socket at this address of loopback, with this size of its receive buffer.
+pub fn socket_at(source: Ipv4Addr, receive_bytes: Option<usize>) -> anyhow::Result<Socket> {
+    let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
+    socket.bind(&SocketAddr::from((source, 0)).into())?;
+    receive_bytes.map(|bytes| socket.set_recv_buffer_size(bytes)).transpose()?;
+    Ok(socket)
 }

@@ -55,10 +55,7 @@ pub fn disk(args: &Disk) -> anyhow::Result<()> {
     pass(Duration::from_secs(1));
     for id in cluster.ids() {
         cluster.terminate(id)?;
-        println!(
-            "disk|replica={id}|messages={acked}|bytes_per_message={}",
-            proc::bytes_in(&cluster.data_dir(id))? / acked
-        );
+        println!("disk|replica={id}|messages={acked}|bytes_per_message={}", proc::bytes_in(&cluster, id, "")? / acked);
     }
     Ok(())
 }

@@ -9,16 +9,15 @@ mod raid;
 mod swarm;
 mod verdict;
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, anyhow};
 use clap::builder::PossibleValuesParser;
 use drill::{Cluster, ClusterOptions, Host, STATUS_WAIT, Status, pass};
-use socket2::{Domain, Socket, Type};
 
 use super::load::{Answer, Load, Shape};
 use super::proc;
@@ -87,8 +86,7 @@ fn besiege(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv4Ad
     // What the attack before left to the disk is not this one's.
     proc::settle_disk()?;
     // It is bound and does not listen, so each push fails at once.
-    let service = Socket::new(Domain::IPV4, Type::STREAM, None)?;
-    service.bind(&SocketAddr::from((Ipv4Addr::LOCALHOST, 0)).into())?;
+    let service = proc::socket_at(Ipv4Addr::LOCALHOST, None)?;
     let push_service = service.local_addr()?.as_socket().context("it has an address")?;
     let push = format!("push: {{ hosts: ['{push_service}'], after_seconds: 2 }}");
     let options = ClusterOptions { replicas: REPLICAS, extra: if attack.pushes { push } else { String::new() } };
@@ -116,13 +114,9 @@ fn besiege(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv4Ad
     attack.probe.prepare(&cluster)?;
     let mut raid = Raid::new(ports, source, time, ready, begins);
     let attacker = thread::spawn(move || (attack.raid)(&mut raid).map(|()| raid));
-    match is_ready.recv_timeout(PREPARE_WAIT) {
-        Ok(()) => {}
-        Err(RecvTimeoutError::Disconnected) => {
-            attacker.join().expect("an attacker does not panic")?;
-            anyhow::bail!("the attack did not begin");
-        }
-        Err(RecvTimeoutError::Timeout) => anyhow::bail!("the attack is not prepared in time"),
+    if let Err(silence) = is_ready.recv_timeout(PREPARE_WAIT) {
+        anyhow::ensure!(silence == RecvTimeoutError::Disconnected, "the attack is not prepared in time");
+        return attacker.join().expect("an attacker does not panic").and(Err(anyhow!("the attack did not begin")));
     }
     let before = Look::at(&cluster, &Status::parse(&observer.request("11|")?)?)?;
     let resident = resident_mib(&cluster)?;

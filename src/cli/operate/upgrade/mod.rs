@@ -124,7 +124,7 @@ fn places(report: &Report, args: &UpgradeArgs) -> Result<Vec<Whereabouts>, Failu
     let mut places: Vec<Whereabouts> = all.collect();
     places.sort_by_key(|place| place.id);
     if let Some(unknown) = args.only.iter().find(|id| places.iter().all(|place| place.id != **id)) {
-        let known = places.iter().map(|place| place.id.to_string()).collect::<Vec<_>>().join(", ");
+        let known = chat::listed(places.iter().map(|place| place.id));
         return Err(Failure::new(Exit::Usage, format!("--only: there is no replica {unknown}; there are {known}")));
     }
     places.retain(|place| args.only.is_empty() || args.only.contains(&place.id));

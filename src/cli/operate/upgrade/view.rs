@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use chat::{ReplicaLine, Role};
+use chat::{ReplicaLine, Role, listed};
 
 use crate::cli::status::Report;
 
@@ -85,8 +85,7 @@ impl ClusterView {
         let releases: Vec<_> =
             self.replicas.keys().map(|id| (id, self.release(*id).unwrap_or("an earlier one"))).collect();
         let is_mixed = releases.iter().any(|(_, release)| *release != releases[0].1);
-        let list =
-            releases.iter().map(|(id, release)| format!("replica {id}: {release}")).collect::<Vec<_>>().join(", ");
+        let list = listed(releases.iter().map(|(id, release)| format!("replica {id}: {release}")));
         is_mixed
             .then(|| format!("warning: the replicas do not all run the same release ({list}): install it on all hosts"))
     }

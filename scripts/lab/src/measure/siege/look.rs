@@ -1,6 +1,5 @@
 //! What a cluster has come to, seen from outside: terms, entries, bytes.
 
-use std::fs;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -9,8 +8,6 @@ use drill::{Cluster, Status};
 use super::verdict::Figures;
 
 const MIB: f64 = 1024.0 * 1024.0;
-/// The files of the log begin with this.
-const LOG_FILES: &str = "log.db";
 
 /// The cluster as its leader sees it, and the bytes of the leader's log.
 pub struct Look {
@@ -24,14 +21,7 @@ impl Look {
     pub fn at(cluster: &Cluster, status: &Status) -> anyhow::Result<Self> {
         let leader = status.this;
         let applied = status.replica(leader).context("the leader is in its own status")?.applied;
-        let mut log_bytes = 0;
-        for file in fs::read_dir(cluster.data_dir(leader))? {
-            let file = file?;
-            if file.file_name().to_string_lossy().starts_with(LOG_FILES) {
-                log_bytes += file.metadata()?.len();
-            }
-        }
-        Ok(Self { term: status.term, applied, log_bytes })
+        Ok(Self { term: status.term, applied, log_bytes: crate::proc::bytes_in(cluster, leader, "log.db")? })
     }
 
     /// Each new term is a leader that lost its office, also where the same replica won it again.

@@ -1,17 +1,16 @@
 //! Additional measurements during some attacks.
 
 use std::io::{BufRead, BufReader, Write};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::thread::{self, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use drill::{Cluster, LineClient, Reply, Status};
-use socket2::{Domain, Socket, Type};
 
 use super::raid::{Raid, SOURCE};
 use super::verdict::Figures;
-use crate::http;
+use crate::{http, proc};
 
 /// How many honest users log in during an attack, from their own address and from the attacker's.
 pub const LOGINS: u32 = 79;
@@ -160,10 +159,8 @@ fn deliver(address: SocketAddr, time: Duration) -> anyhow::Result<Option<Duratio
 }
 
 fn connect(to: SocketAddr, source: Ipv4Addr, receive_bytes: Option<usize>) -> anyhow::Result<TcpStream> {
-    let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
-    socket.bind(&SocketAddr::new(IpAddr::V4(source), 0).into())?;
-    if let Some(bytes) = receive_bytes {
-        socket.set_recv_buffer_size(bytes)?;
+    let socket = proc::socket_at(source, receive_bytes)?;
+    if receive_bytes.is_some() {
         socket.set_tcp_mss(SEGMENT_BYTES)?;
     }
     socket.connect_timeout(&to.into(), LOGIN_WAIT).context("connect")?;

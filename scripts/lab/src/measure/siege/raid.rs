@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, anyhow};
 use drill::{LineClient, Reply};
 use rustix::process::nice;
-use socket2::{Domain, Socket, Type};
 
 use crate::{ANSWER_WAIT, proc};
 
@@ -104,12 +103,8 @@ impl Raid {
     /// A connection from the attacker's address that does not wait for the other side. `receive_bytes` is the size of its receive
     /// buffer, where it matters.
     pub fn dial(&self, to: SocketAddr, receive_bytes: Option<usize>) -> anyhow::Result<TcpStream> {
-        let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
+        let socket = proc::socket_at(self.source, receive_bytes)?;
         socket.set_nonblocking(true)?;
-        socket.bind(&SocketAddr::from((self.source, 0)).into())?;
-        if let Some(bytes) = receive_bytes {
-            socket.set_recv_buffer_size(bytes)?;
-        }
         // A connection that this side closes is reset: its port is free again at once.
         socket.set_linger(Some(Duration::ZERO))?;
         match socket.connect(&to.into()) {
