@@ -38,7 +38,13 @@ pub struct Origin {
 
 impl fmt::Display for Origin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}.{}", self.member, self.boot, self.n)
+        // Each message passes here, and `write!` takes twice as long for a number.
+        let mut digits = itoa::Buffer::new();
+        f.write_str(digits.format(self.member.id.0))?;
+        write!(f, ".{:x}.", self.member.incarnation.0)?;
+        f.write_str(digits.format(self.boot.0))?;
+        f.write_str(".")?;
+        f.write_str(digits.format(self.n))
     }
 }
 

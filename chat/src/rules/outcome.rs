@@ -135,8 +135,11 @@ impl fmt::Display for Outcome {
         match self {
             Outcome::Created(id) => write!(f, "ok|created|{id}"),
             Outcome::Deleted => f.write_str("ok|deleted"),
-            Outcome::Sent { id, online: true, .. } => write!(f, "ok|sent|{id}"),
-            Outcome::Sent { id, online: false, .. } => write!(f, "ok|queued|{id}"),
+            // The digest of each message has this, so it avoids `write!`.
+            Outcome::Sent { id, online, .. } => {
+                f.write_str(if *online { "ok|sent|" } else { "ok|queued|" })?;
+                f.write_str(itoa::Buffer::new().format(id.0))
+            }
             Outcome::Joined(members) => write!(f, "ok|joined|{members}"),
             Outcome::Left => f.write_str("ok|left"),
             Outcome::RoomSet => f.write_str("ok|set"),
