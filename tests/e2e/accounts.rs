@@ -14,6 +14,7 @@ use sha2::{Digest as _, Sha256};
 use crate::harness::{await_log, binary, said, says, shared, start, three, together, with_web_ports};
 use crate::person::{Person, matches};
 use crate::web::{basic, post, web};
+use crate::tier::takes_its_time;
 
 /// The ticket that a connection is given.
 fn ticket(person: &mut Person) -> String {
@@ -173,6 +174,9 @@ fn a_closed_name_goes_to_nobody_and_a_free_one_is_announced_to_those_who_knew_it
 
 #[test]
 fn an_operator_finds_junk_rooms_and_ends_them() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = three();
     let (mut eve, mut ann) = (Person::new(&cluster, 1, "eve"), Person::new(&cluster, 2, "ann"));

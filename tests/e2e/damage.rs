@@ -12,6 +12,7 @@ use rusqlite::Connection;
 
 use crate::harness::{PATIENCE, last_follower, start, three, together};
 use crate::person::Person;
+use crate::tier::takes_its_time;
 
 /// The name that drills give their cluster.
 const CLUSTER: &str = "drill";
@@ -40,6 +41,9 @@ fn states_set_aside(cluster: &Cluster, id: u16) -> usize {
 /// 3. Another one flips while a replica serves. In the same process it derives its state again.
 #[test]
 fn a_flipped_bit_in_the_state_is_never_shown_and_heals_by_itself() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     for replicas in [3, 1] {
         let mut cluster = start(replicas, "");

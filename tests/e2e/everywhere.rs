@@ -128,6 +128,9 @@ fn presence_is_there_with_the_login_and_gone_soon_after_logout_or_close() {
 fn logins_that_are_cut_off_leave_nobody_online() {
     const LOGINS: u64 = 400;
     const ROUND_TRIPS: u64 = 20;
+    if !takes_its_time() {
+        return;
+    }
     let cluster = shared();
     let mut ann = Person::new(&cluster, 1, "cut-ann");
     drop(Person::new(&cluster, 2, "cut-bob"));

@@ -43,7 +43,7 @@ fn leaders_in_a_row_die_under_load_and_nothing_is_lost_doubled_or_reordered() {
     let _turn = together();
     let mut cluster = five();
     let crew = Crew::start(&cluster, &[("w1", &[5, 4, 3, 2, 1]), ("w2", &[4, 3, 2, 1, 5]), ("w3", &[3, 2, 1, 5, 4])]);
-    kill_leaders(&mut cluster, runs(3, 10), || crew.gets_on());
+    kill_leaders(&mut cluster, runs(2, 10), || crew.gets_on());
     crew.finish();
 }
 
@@ -126,7 +126,7 @@ fn all_five_die_at_once_under_load_and_everything_acknowledged_is_there_in_any_o
     drop(Person::new(&cluster, 1, "load"));
     drop(Person::new(&cluster, 1, "hall"));
     let load = Load::start(writer(&cluster, "load", "hall", &[2, 5, 1, 4, 3]), AT_ONCE, 0);
-    for order in [[1, 2, 3, 4, 5], [5, 4, 3, 2, 1], [3, 5, 1, 4, 2]] {
+    for order in [[3, 5, 1, 4, 2], [1, 2, 3, 4, 5], [5, 4, 3, 2, 1]].into_iter().take(runs(1, 3)) {
         load.await_acks(STEADY).expect("it gets on");
         cluster.kill_all(&cluster.ids()).expect("all were running");
         order.iter().for_each(|&id| cluster.restart(id).expect("it comes back"));

@@ -19,7 +19,7 @@ use crate::tier::{runs, takes_its_time};
 use crate::web::{basic, post, web};
 
 /// Files that are sent while replicas die: so many, of up to so many bytes.
-const FILES_QUICK: usize = 30;
+const FILES_QUICK: usize = 10;
 const FILES: usize = 200;
 const BYTES_MAX: usize = 10 << 20;
 /// What no message has is gone a minute later.
@@ -150,6 +150,9 @@ fn files_are_whole_and_once_on_every_replica_while_each_dies_in_turn() {
 
 #[test]
 fn with_views_files_are_whole_and_once_on_every_replica_while_each_dies_in_turn() {
+    if !takes_its_time() {
+        return;
+    }
     files_survive("replication: primary-backup");
 }
 
@@ -280,6 +283,9 @@ fn a_file_is_shown_only_to_those_who_can_read_its_message_and_never_runs() {
 
 #[test]
 fn a_wiped_replica_counts_as_spare_only_with_all_files() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = with_web_ports("");
     let mut ann = Person::at(&cluster, 1);

@@ -6,6 +6,7 @@ use drill::{Cluster, wait_until};
 
 use crate::harness::{PATIENCE, binary, last_follower, run, says, start, together};
 use crate::load::Crew;
+use crate::tier::takes_its_time;
 
 /// On a busy machine, late heartbeats must cause no election.
 const UNHURRIED: &str = "election_timeout_min_ms: 1500\nelection_timeout_max_ms: 2000\nmax_missed_heartbeats: 30";
@@ -51,6 +52,9 @@ fn the_leader_moves_while_clients_write_and_each_change_has_its_reason() {
 
 #[test]
 fn an_avoided_replica_does_not_lead_and_a_report_shows_the_config_that_differs() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = start(3, &format!("{UNHURRIED}\navoid_as_leader: [1, 2]"));
     let await_third = |cluster: &Cluster| {
@@ -79,7 +83,8 @@ fn an_avoided_replica_does_not_lead_and_a_report_shows_the_config_that_differs()
     let report = says(&cluster, 0, &["report", "--via", &via]);
     for part in [
         "replica 3 leads, term",
-        "because `avoid_as_leader` names it",
+        // Only the replica that handed over knows why, and it may be the one that is down.
+        &format!("replica {stand_in} handed over"),
         "== Configs\nlimits.list: 1000 on 1; 7 on 3\nnot read on 2\n",
         concat!("plainsong --version\nplainsong ", env!("CARGO_PKG_VERSION")),
         "log of plainsong@3",

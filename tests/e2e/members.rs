@@ -9,6 +9,7 @@ use drill::{Cluster, Status, free_ports};
 
 use crate::harness::{EXIT_CONFIG, EXIT_UNAVAILABLE, Killed, PATIENCE, binary, said, says, three, together};
 use crate::load::Story;
+use crate::tier::takes_its_time;
 
 /// Waited for: a replica that has just begun to lead may not have applied the change.
 #[track_caller]
@@ -91,6 +92,9 @@ fn a_dead_replica_is_removed_unless_the_quorum_would_be_lost_and_told_so_when_it
 
 #[test]
 fn a_second_process_under_an_id_ends_and_the_first_serves_on() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = three();
     // Replica 1 dials no other; replica 3 dials all. The second process has a blank directory, a copy, or the same one.

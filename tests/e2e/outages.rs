@@ -141,6 +141,9 @@ fn timed(person: &mut Person, request: &str, promised: Duration) -> String {
 
 #[test]
 fn a_wiped_replica_does_not_vote_from_nothing_and_comes_back_as_a_learner() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = five();
     let mut story = Story::begin(&cluster);
@@ -170,6 +173,9 @@ fn a_wiped_replica_does_not_vote_from_nothing_and_comes_back_as_a_learner() {
 
 #[test]
 fn a_restored_old_copy_of_a_disk_breaks_nothing_that_was_acknowledged() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = five();
     let mut story = Story::begin(&cluster);

@@ -16,6 +16,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::harness::{PATIENCE, binary, last_follower, said, says, together};
 use crate::load::Crew;
 use crate::scripted::start_behind;
+use crate::tier::takes_its_time;
 
 /// Runs a replica, and starts it again whenever it ends. Once this script is killed, the replica's standard input ends, and so it
 /// ends, too.
@@ -145,6 +146,9 @@ impl Watch {
 
 #[test]
 fn a_cluster_is_restarted_while_a_client_writes_and_a_second_upgrade_stops() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let supervised = Supervised::start("");
     let crew = Crew::start(&supervised.cluster, &[("writer", &[3, 2, 1])]);
@@ -178,6 +182,9 @@ fn a_cluster_is_restarted_while_a_client_writes_and_a_second_upgrade_stops() {
 
 #[test]
 fn an_upgrade_stops_at_the_first_problem_and_continues_with_the_rest() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let supervised = Supervised::start("replication: primary-backup");
     let leader = supervised.cluster.await_leader().expect("it serves");
@@ -203,6 +210,9 @@ fn an_upgrade_stops_at_the_first_problem_and_continues_with_the_rest() {
 
 #[test]
 fn status_and_upgrade_see_replicas_that_have_not_opened_a_new_tls_port() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     // On a busy machine, no disk must count as slow.
     let supervised = Supervised::start("election_timeout_max_ms: 3000");

@@ -62,6 +62,9 @@ fn lines(from: impl Read + Send + 'static) -> mpsc::Receiver<String> {
 
 #[test]
 fn a_chat_over_tls_outlives_replicas_that_hang_and_die() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let pair = pair();
     let mut cluster = start(&pair);

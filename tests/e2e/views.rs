@@ -4,6 +4,7 @@ use drill::Cluster;
 
 use crate::harness::{EXIT_CONFIG, PATIENCE, REQUEST_TIMEOUT, says, start, together};
 use crate::load::Story;
+use crate::tier::takes_its_time;
 
 /// Messages between two harms.
 const STEADY: usize = 12;
@@ -24,6 +25,9 @@ fn await_whole(cluster: &Cluster) {
 
 #[test]
 fn the_last_of_three_serves_and_leads_first_after_a_total_stop_in_every_order_of_return() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let (mut cluster, mut story) = three();
     for (round, order) in ORDERS.into_iter().enumerate() {
@@ -46,6 +50,9 @@ fn the_last_of_three_serves_and_leads_first_after_a_total_stop_in_every_order_of
 
 #[test]
 fn a_member_that_hangs_blocks_all_writes_and_nothing_is_lost_or_doubled_when_it_goes_on() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let (mut cluster, mut story) = three();
     story.goes_on(&cluster, &[1, 2, 3], STEADY);

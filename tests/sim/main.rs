@@ -22,10 +22,10 @@ use tier::{runs, takes_its_time};
 
 /// Number of seeds.
 const SEEDS: u64 = 300;
-const SEEDS_QUICK: u64 = 16;
+const SEEDS_QUICK: u64 = 8;
 /// Number of seeds in the mode `primary-backup`.
 const SEEDS_WITH_VIEWS: u64 = 150;
-const SEEDS_WITH_VIEWS_QUICK: u64 = 20;
+const SEEDS_WITH_VIEWS_QUICK: u64 = 8;
 /// And so many in which all hosts get new addresses.
 const SEEDS_WITH_MOVES: u64 = 50;
 /// And so many more with Web Push.
@@ -73,7 +73,9 @@ fn keep_their_word(seeds: std::ops::Range<u64>) {
     let count = (seeds.end - seeds.start) as f64;
     let all = run_all(seeds);
     println!("{all:?}");
-    let little: Vec<_> = SOMETHING.iter().filter(|(name, least)| (all[*name] as f64) < least * count).collect();
+    // A few worlds may lack what is rare.
+    let is_little = |(name, least): &&(&str, f64)| (all[*name] as f64) < least * count && runs(*least >= 1.0, true);
+    let little: Vec<_> = SOMETHING.iter().filter(is_little).collect();
     assert!(little.is_empty(), "not even {little:?}");
 }
 
@@ -108,7 +110,10 @@ fn clusters_whose_hosts_all_get_new_addresses_serve_again() {
 
 #[test]
 fn leaders_that_die_and_push_services_that_fail_lose_no_push() {
-    let (first, seeds, mut all) = (first_seed(), runs(4, SEEDS_WITH_PUSHES), Summary::default());
+    if !takes_its_time() {
+        return;
+    }
+    let (first, seeds, mut all) = (first_seed(), SEEDS_WITH_PUSHES, Summary::default());
     for seed in first..first + seeds {
         println!("seed {seed}");
         let style = Style { pushes: true, ..Style::draw(&mut fastrand::Rng::with_seed(seed)) };
@@ -133,6 +138,9 @@ fn leaders_that_are_moved_and_avoided_among_all_faults_break_no_promise() {
 
 #[test]
 fn the_leader_goes_where_it_is_wanted_and_is_on_an_avoided_host_only_if_it_must() {
+    if !takes_its_time() {
+        return;
+    }
     for mode in [Mode::Quorum, Mode::PrimaryBackup] {
         let style = Style { hosts: 5, avoided: [0, 1, 2].map(id).into(), mode, ..Style::plain(SECOND) };
         let mut world = World::new(7, Some(style), Trace::off());
@@ -176,7 +184,7 @@ fn seeds_that_failed_once_do_not_fail_again() {
 
 #[test]
 fn a_seed_run_twice_gives_the_same_trace() {
-    for seed in (1..=runs(2, 5)).chain(VIEWS_FROM..VIEWS_FROM + runs(1, 3)) {
+    for seed in (VIEWS_FROM..VIEWS_FROM + runs(1, 3)).chain(1..=runs(0, 5)) {
         let (one, other) = (run(seed, Trace::kept()).1, run(seed, Trace::kept()).1);
         assert!(one.text().len() > 10_000, "the trace says nothing");
         assert!(one.text() == other.text(), "seed {seed}");

@@ -17,6 +17,7 @@ use drill::Cluster;
 
 use super::{Raw, alone, cluster, within};
 use crate::harness::together;
+use crate::tier::takes_its_time;
 
 type Words = BTreeMap<String, String>;
 
@@ -105,6 +106,9 @@ fn names_and_logins() {
 
 #[test]
 fn rooms_and_people() {
+    if !takes_its_time() {
+        return;
+    }
     play_both("rooms");
 }
 

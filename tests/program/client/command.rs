@@ -7,6 +7,7 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use super::fake::{Fake, PATIENCE, msg};
+use crate::tier::takes_its_time;
 
 /// The command, connected to these replicas and with both ends piped.
 fn start(replicas: &[&Fake], args: &[&str]) -> Child {
@@ -142,6 +143,9 @@ async fn a_reader_that_goes_away_is_no_failure() {
 
 #[tokio::test]
 async fn nobody_there_is_69() {
+    if !takes_its_time() {
+        return;
+    }
     let gone = Fake::listen(1).await;
     let address = gone.address();
     drop(gone);

@@ -3,6 +3,7 @@
 //! Holds: `plainsong client` and the page send each message once and show it once when their replica dies.
 
 use super::{PATIENCE, alone, ask, bob, client, cluster};
+use crate::tier::takes_its_time;
 
 #[test]
 fn the_replica_is_killed_and_another_takes_over_where_it_ended() {
@@ -29,6 +30,9 @@ fn the_replica_is_killed_and_another_takes_over_where_it_ended() {
 
 #[test]
 fn a_message_to_a_replica_that_fell_silent_went_to_another() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = alone();
     let mut cluster = cluster();
     let mut bob = bob(&cluster);
@@ -46,6 +50,9 @@ fn a_message_to_a_replica_that_fell_silent_went_to_another() {
 
 #[test]
 fn an_outage_was_two_lines_and_what_was_written_meanwhile_arrived() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = alone();
     let mut cluster = cluster();
     let mut alice = client(&cluster, &["--login", "alice"]);
