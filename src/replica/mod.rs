@@ -65,6 +65,7 @@ use people::activity::Activity;
 use people::away::Away;
 use people::logins::Logins;
 use people::pushes::Pushes;
+use requests::bystanders::Bystanders;
 use requests::gathering::Gathering;
 use requests::meter::Meter;
 use requests::postponed::Postponed;
@@ -132,6 +133,7 @@ pub struct Replica {
     /// The leader to which requests were sent last.
     sent_to: Option<(Term, ReplicaId)>,
     gathering: Gathering,
+    bystanders: Bystanders,
     reads: ReadQueue,
     registry: Registry,
     receipts: Receipts,
@@ -211,6 +213,7 @@ impl Replica {
             postponed: Postponed::default(),
             sent_to: None,
             gathering: Gathering::default(),
+            bystanders: Bystanders::default(),
             reads: ReadQueue::default(),
             registry: Registry::default(),
             receipts: Receipts::default(),
@@ -393,7 +396,14 @@ impl Replica {
         if !told.is_empty() {
             self.act(Action::Tell(told));
         }
-        self.actions.extend(commits.into_iter().map(|(id, lines)| Action::Send(id, lines)));
+        let may_wait = self.node.mode() == Mode::Quorum && self.stopping.is_none();
+        for (id, lines) in commits {
+            if may_wait && !self.online.has_any_at(id) && self.bystanders.can_wait(id, self.node.last(), self.now.at) {
+                self.to_peers.insert(id, lines);
+            } else {
+                self.act(Action::Send(id, lines));
+            }
+        }
     }
 }
 

@@ -68,6 +68,7 @@ impl Replica {
             match line {
                 PeerLine::Frame(Frame::Forward { term, payloads }) => {
                     let status = self.node.status();
+                    self.bystanders.forwarded.insert(from.id, self.now.at);
                     // Meant for another leader: its sender has sent, or will send, everything to that one.
                     if status.role == NodeRole::Leader && status.term == term {
                         self.gathering.add(term, payloads, self.now.at);
@@ -137,10 +138,12 @@ impl Replica {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::consensus::{Boot, Incarnation};
+    use crate::consensus::{Boot, DurableIndex, Incarnation, Term};
     use crate::machine::Formats;
+    use crate::replica::Now;
     use crate::replica::events::Event;
-    use crate::replica::testkit::{leader, rests};
+    use crate::replica::testkit::{leader, member, rests, voter};
+    use crate::wire::Presence;
 
     /// Else each step of a read waited for a timer: a `list` once took 0.2 s on an idle replica.
     #[test]
@@ -155,5 +158,53 @@ mod tests {
         let (_, actions) = rests(&mut replica, now);
         let has_frame = |lines: &[PeerLine]| lines.iter().any(|line| matches!(line, PeerLine::Frame(_)));
         assert!(matches!(&actions[..], [Action::Send(ReplicaId(2), lines)] if has_frame(lines)), "{actions:?}");
+    }
+
+    /// The followers that are sent a commit after replica `from` has said this.
+    fn told(replica: &mut Replica, now: Now, from: u16, line: PeerLine) -> Vec<u16> {
+        replica.handle(now, Event::Lines(member(from), vec![line]));
+        let (_, actions) = rests(replica, now);
+        let last = replica.node.last();
+        let commits =
+            |line: &PeerLine| matches!(line, PeerLine::Frame(Frame::Append { commit, .. }) if *commit == last);
+        let to = |action| match action {
+            Action::Send(ReplicaId(id), lines) if lines.iter().any(commits) => Some(id),
+            _ => None,
+        };
+        actions.into_iter().filter_map(to).collect()
+    }
+
+    #[test]
+    fn a_follower_hears_of_a_commit_at_once_unless_it_has_no_client() {
+        let ((mut replica, mut now), term) = (voter(3, Formats::RELEASED), Term(1));
+        let replica = &mut replica;
+        for id in [2, 3] {
+            replica.handle(now, Event::LinkUp(Introduction { member: member(id), ..replica.introduction() }));
+        }
+        replica.handle(now, Event::Campaign);
+        rests(replica, now);
+        told(replica, now, 2, PeerLine::Frame(Frame::PreVoteReply { term, granted: true }));
+        told(replica, now, 2, PeerLine::Frame(Frame::VoteReply { term, granted: true }));
+        let acknowledges = |replica: &mut Replica, now, id| {
+            let matched = DurableIndex::claimed_by_peer(replica.node.last());
+            told(replica, now, id, PeerLine::Frame(Frame::AppendOk { term, matched }))
+        };
+        assert_eq!([2, 3].map(|id| acknowledges(replica, now, id)), [[2], [3]], "the entry that opens the term");
+
+        let writes = |replica: &mut Replica, now| {
+            told(replica, now, 2, PeerLine::Frame(Frame::Forward { term, payloads: vec!["a write".into()] }));
+            acknowledges(replica, now, 2)
+        };
+        assert_eq!(writes(replica, now), [2]);
+        let question = Frame::PreVote { term: Term(2), last: replica.node.last(), last_term: term };
+        assert_eq!(told(replica, now, 3, PeerLine::Frame(question)), [3], "before any other line");
+
+        assert_eq!(writes(replica, now), [2]);
+        now.at += Duration::from_millis(250);
+        assert_eq!(told(replica, now, 2, PeerLine::Clock(now.wall)), [3], "with the next upkeep");
+
+        let online = vec![chat::Name::fold("ann").expect("a name")];
+        told(replica, now, 3, PeerLine::Presence(Presence { online, ..Presence::default() }));
+        assert_eq!(writes(replica, now), [2, 3]);
     }
 }

@@ -51,6 +51,11 @@ impl Online {
         self.here.len() + self.elsewhere.values().map(BTreeSet::len).sum::<usize>()
     }
 
+    /// Whether any account is online at that other replica.
+    pub fn has_any_at(&self, id: ReplicaId) -> bool {
+        self.elsewhere.get(&id).is_some_and(|there| !there.is_empty())
+    }
+
     /// The first lines on a new link.
     pub fn all_here(&self) -> [Presence; 2] {
         let online = self.here.keys().cloned().collect();

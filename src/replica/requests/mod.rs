@@ -1,6 +1,7 @@
 //! The way of a request: what a session asks, until it is answered; and the order of those that wait.
 
 pub(super) mod admission;
+pub(crate) mod bystanders;
 pub(crate) mod gathering;
 pub(crate) mod meter;
 pub(super) mod postponed;

@@ -156,6 +156,7 @@ impl Replica {
             })
             .collect();
         self.step(Input::Propose(stamped));
+        self.bystanders.proposed = Some(self.node.last());
     }
 
     // --- the outcome -------------------------------------------------------------------------------------------

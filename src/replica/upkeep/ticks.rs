@@ -55,6 +55,7 @@ impl Replica {
     }
 
     fn upkeep(&mut self) {
+        self.bystanders.proposed = None;
         self.look_after_disks();
         self.avoid_leading();
         self.refuse_expired();

@@ -1,0 +1,27 @@
+//! A *bystander* is a follower without clients. It hears of a commit with the next line that it is sent anyway, or with a heartbeat.
+//!
+//! A line of its own would take a write and a wake-up for each follower: up to a tenth of the cost of a lone message.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use crate::consensus::{Index, ReplicaId};
+
+/// A follower has a client for so long after it has forwarded a write. A `POST` has no account online.
+const CLIENT_STAYS: Duration = Duration::from_secs(10);
+
+/// What the leader knows of them, besides which accounts are online there.
+#[derive(Debug, Default)]
+pub struct Bystanders {
+    /// When each follower last forwarded a write.
+    pub forwarded: BTreeMap<ReplicaId, Instant>,
+    /// The last entry that a client proposed, until the next upkeep. The commit of any other entry is urgent.
+    pub proposed: Option<Index>,
+}
+
+impl Bystanders {
+    /// Whether that follower can wait for the news of a commit, while the log ends with `last`.
+    pub fn can_wait(&self, id: ReplicaId, last: Index, now: Instant) -> bool {
+        self.proposed == Some(last) && self.forwarded.get(&id).is_none_or(|at| *at + CLIENT_STAYS <= now)
+    }
+}
