@@ -2,7 +2,8 @@
 //!
 //! A round costs the replicas as much as six messages in it. So while the log is not committed, proposals gather for the next round.
 //! After a round with many, their senders are answered, and are likely to send more at once: the next round waits for most of them.
-//! One or two clients never wait for that. With distant replicas or slow disks, rounds overlap again after [`IN_ROUND_MAX`].
+//! One or two clients never wait for that. With distant replicas or slow disks, rounds overlap again after [`IN_ROUND`]. The more
+//! proposals the last round had, the longer the waits: hundreds of clients need longer to answer, and a round takes longer anyway.
 
 use std::time::{Duration, Instant};
 
@@ -10,11 +11,13 @@ use bytes::Bytes;
 
 use crate::consensus::Term;
 
-/// The longest wait for the end of a round, and the longest wait after it.
-const IN_ROUND_MAX: Duration = Duration::from_millis(2);
-const AFTER_ROUND_MAX: Duration = Duration::from_millis(1);
+/// The longest wait for the end of a round, and the longest wait after it: at least, and for each proposal of the last round.
+const IN_ROUND: (Duration, Duration) = (Duration::from_millis(2), Duration::from_micros(100));
+const AFTER_ROUND: (Duration, Duration) = (Duration::from_millis(1), Duration::from_micros(40));
+/// The limit of each.
+const WAIT_MAX: Duration = Duration::from_millis(8);
 /// Proposals of this many bytes go at once: waiting would gain nothing.
-const BYTES_MAX: usize = 32 << 10;
+const BYTES_MAX: usize = 128 << 10;
 
 #[derive(Debug, Default)]
 pub struct Gathering {
@@ -38,7 +41,7 @@ impl Gathering {
         }
         self.bytes += payloads.iter().map(Bytes::len).sum::<usize>();
         self.payloads.extend(payloads);
-        self.due.get_or_insert(now + IN_ROUND_MAX);
+        self.due = self.due.or(Some(now + self.wait(IN_ROUND)));
     }
 
     /// The proposals for this term, unless they wait. Call it in each turn, so that it notices the end of a round.
@@ -46,7 +49,8 @@ impl Gathering {
         let mut are_few = true;
         if !is_in_round {
             let most = (self.last + self.payloads.len()) * 3 / 4;
-            let (count, until) = *self.awaited.get_or_insert((most, now + AFTER_ROUND_MAX));
+            let awaited = (most, now + self.wait(AFTER_ROUND));
+            let (count, until) = *self.awaited.get_or_insert(awaited);
             (are_few, self.due) = (self.payloads.len() < count, self.due.and(Some(until)));
         }
         if now < self.due? && are_few && self.bytes < BYTES_MAX {
@@ -54,6 +58,10 @@ impl Gathering {
         }
         let gathered = std::mem::replace(self, Self { term: self.term, last: self.payloads.len(), ..Self::default() });
         (gathered.term == term).then_some(gathered.payloads)
+    }
+
+    fn wait(&self, (least, each): (Duration, Duration)) -> Duration {
+        each.saturating_mul(u32::try_from(self.last).unwrap_or(u32::MAX)).clamp(least, WAIT_MAX)
     }
 }
 
@@ -78,7 +86,7 @@ mod tests {
         assert_eq!(gathering.take(Term(1), true, now), None);
         assert_eq!(sizes(gathering.take(Term(1), false, now)), [1, 2]);
         assert_eq!(gathering.due, None);
-        assert_eq!(sizes(gathered(&[1], now).take(Term(1), true, now + IN_ROUND_MAX)), [1]);
+        assert_eq!(sizes(gathered(&[1], now).take(Term(1), true, now + IN_ROUND.0)), [1]);
         assert_eq!(sizes(gathered(&[1, BYTES_MAX], now).take(Term(1), true, now)), [1, BYTES_MAX]);
     }
 
@@ -94,7 +102,8 @@ mod tests {
         };
         assert!(after(1, 1, Duration::ZERO) && after(2, 1, Duration::ZERO));
         assert!(!after(16, 11, Duration::ZERO) && after(16, 12, Duration::ZERO));
-        assert!(after(16, 1, AFTER_ROUND_MAX));
+        assert!(after(16, 1, AFTER_ROUND.0) && !after(100, 1, AFTER_ROUND.0));
+        assert!(after(100, 1, 100 * AFTER_ROUND.1) && after(10_000, 1, WAIT_MAX));
     }
 
     #[test]
