@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 use actix::Recipient;
 use chat::{ErrCode, Refusal};
 
-use super::worker::{LOWEST, be_nice};
+use super::worker::be_nice;
 use crate::actors::messages::JobEnded;
 use crate::actors::stopwatch::cpu_time;
 use crate::replica::events::{Event, StateNews};
@@ -33,6 +33,9 @@ use crate::session::jobs::JobDone;
 use crate::session::messages::Slot;
 use crate::session::search::{Found, Search, Stop, search_all, search_among};
 use crate::storage::{NamesReader, PROPOSED_MAX, Proposed, StorageError, WordIndex};
+
+/// A third of the weight of other threads. With the lowest priority, the index would fall behind on a machine that is always busy.
+const NICENESS: i32 = 5;
 
 /// The processor time of one search. To match a million names with an ordinary pattern takes 0.3 to 0.6 s. It is no wall-clock time,
 /// so that a busy machine does not refuse a good pattern.
@@ -118,7 +121,7 @@ fn run(
     replicator: &Recipient<Event>,
     desk: &mut SearchQueue,
 ) {
-    be_nice(LOWEST, "long searches");
+    be_nice(NICENESS, "long searches");
     let mut census = require_password.then(Census::default);
     loop {
         while desk.is_idle()

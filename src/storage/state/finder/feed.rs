@@ -12,7 +12,7 @@ use chat::{AccountId, FileName, MessageId, Text};
 /// The oldest messages are dropped beyond this [`Indexable::bytes`].
 const BYTES_MAX: u64 = 4 << 20;
 /// So many are worth waking the index's thread before the next commit.
-const MESSAGES_DUE: usize = 2_048;
+const MESSAGES_DUE: usize = 1_024;
 
 /// What the index needs of a message.
 #[derive(Debug)]
