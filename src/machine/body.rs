@@ -170,15 +170,15 @@ fn parse_members(list: &str) -> Option<Vec<Member>> {
 
 /// What [`Member`] prints: the id, a dot, the incarnation in hexadecimal.
 pub fn parse_member(text: &str) -> Option<Member> {
-    let (id, incarnation) = text.split_once('.')?;
+    let (id, incarnation) = split_at(text, b'.')?;
     let id = ReplicaId(u16::try_from(parse_decimal(id)?).ok()?);
     Some(Member { id, incarnation: Incarnation(parse_hex(incarnation)?) })
 }
 
 /// Digits alone (`u64::from_str` would also take a leading `+`), and below 2^63, which is all that SQLite can keep.
 pub(super) fn parse_decimal(text: &str) -> Option<u64> {
-    let number = text.bytes().all(|b| b.is_ascii_digit()).then(|| text.parse::<i64>().ok())??;
-    u64::try_from(number).ok()
+    let add = |number: i64, byte: u8| number.checked_mul(10)?.checked_add(char::from(byte).to_digit(10)?.into());
+    text.bytes().try_fold(0, add).filter(|_| !text.is_empty()).map(i64::cast_unsigned)
 }
 
 pub(super) fn parse_hex(text: &str) -> Option<u64> {
@@ -188,6 +188,12 @@ pub(super) fn parse_hex(text: &str) -> Option<u64> {
         return None;
     }
     digits.bytes().try_fold(0, |number, byte| Some(number << 4 | u64::from(char::from(byte).to_digit(16)?)))
+}
+
+/// As `split_once` with this ASCII character, without its search: each entry has several fields of a few bytes.
+pub(super) fn split_at(text: &str, separator: u8) -> Option<(&str, &str)> {
+    let at = text.bytes().position(|byte| byte == separator)?;
+    Some((&text[..at], &text[at + 1..]))
 }
 
 #[cfg(test)]

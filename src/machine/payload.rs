@@ -10,12 +10,12 @@
 //! there is no recipient. It also stamps the quota, if the command is limited (see [`chat::Quota`]). The rest comes
 //! from the client's replica, and the leader does not change it.
 
-use std::fmt::{self, Write as _};
+use std::fmt::Write as _;
 
 use bytes::{Bytes, BytesMut};
 use chat::Quota;
 
-use super::body::{parse_decimal, parse_member};
+use super::body::{parse_decimal, parse_member, split_at};
 use crate::consensus::{Boot, Member};
 
 const ONLINE: u8 = b'+';
@@ -34,18 +34,6 @@ pub struct Origin {
     pub boot: Boot,
     /// Which of the proposals of that start.
     pub n: u64,
-}
-
-impl fmt::Display for Origin {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Each message passes here, and `write!` takes twice as long for a number.
-        let mut digits = itoa::Buffer::new();
-        f.write_str(digits.format(self.member.id.0))?;
-        write!(f, ".{:x}.", self.member.incarnation.0)?;
-        f.write_str(digits.format(self.boot.0))?;
-        f.write_str(".")?;
-        f.write_str(digits.format(self.n))
-    }
 }
 
 /// What a payload says.
@@ -69,8 +57,21 @@ pub struct BadPayload;
 /// A payload that is not stamped yet: as if the recipient were not online.
 pub fn encode(origin: Origin, command_line: &str) -> BytesMut {
     let mut payload = BytesMut::with_capacity(PREFIX_BYTES_MAX + command_line.len());
+    // Each message passes here, and `write!` is slow for numbers.
+    let [mut id, mut boot, mut n] = [itoa::Buffer::new(); 3];
+    let incarnation = origin.member.incarnation.0;
+    let hex: [u8; 16] = std::array::from_fn(|at| b"0123456789abcdef"[(incarnation >> (60 - 4 * at)) as usize & 15]);
+    let zeros = (incarnation | 1).leading_zeros() as usize / 4;
     payload.extend_from_slice(&[NOT_ONLINE]);
-    write!(payload, "{origin}|").expect("a BytesMut grows");
+    for (field, end) in [
+        (id.format(origin.member.id.0).as_bytes(), b'.'),
+        (&hex[zeros..], b'.'),
+        (boot.format(origin.boot.0).as_bytes(), b'.'),
+        (n.format(origin.n).as_bytes(), b'|'),
+    ] {
+        payload.extend_from_slice(field);
+        payload.extend_from_slice(&[end]);
+    }
     payload.extend_from_slice(command_line.as_bytes());
     payload
 }
@@ -92,7 +93,7 @@ pub fn stamp_into(block: &mut BytesMut, payload: &[u8], quota: Quota, is_online:
         block.extend_from_slice(payload);
         return;
     };
-    let (origin, _stamped_before) = prefix.split_once(';').unwrap_or((prefix, ""));
+    let (origin, _stamped_before) = split_at(prefix, b';').unwrap_or((prefix, ""));
     let online = chat::recipient(command).is_some_and(is_online);
     block.extend_from_slice(&[if online { ONLINE } else { NOT_ONLINE }]);
     block.extend_from_slice(origin.as_bytes());
@@ -113,7 +114,7 @@ pub fn decode(payload: &[u8]) -> Result<Proposal<'_>, BadPayload> {
         (None, None) => return Err(BadPayload),
     };
     let (origin, command) = chat::split_field(rest).ok_or(BadPayload)?;
-    let (origin, quota) = match origin.split_once(';') {
+    let (origin, quota) = match split_at(origin, b';') {
         Some((origin, quota)) => (origin, Quota::parse(quota).ok_or(BadPayload)?),
         None => (origin, Quota::NONE),
     };

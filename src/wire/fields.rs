@@ -89,10 +89,9 @@ pub fn decimal(digits: &[u8]) -> Option<u64> {
     if digits.is_empty() || digits.len() > 19 {
         return None;
     }
-    digits.iter().try_fold(0_u64, |sum, b| {
-        let digit = b.is_ascii_digit().then(|| u64::from(b - b'0'))?;
-        sum.checked_mul(10)?.checked_add(digit).filter(|n| i64::try_from(*n).is_ok())
-    })
+    // So many digits fit into 64 bits.
+    let number = digits.iter().try_fold(0, |sum, b| b.is_ascii_digit().then(|| 10 * sum + u64::from(b - b'0')));
+    number.filter(|number| i64::try_from(*number).is_ok())
 }
 
 pub fn hex(text: &str) -> Option<u128> {

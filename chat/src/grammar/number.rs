@@ -2,8 +2,8 @@
 
 /// The number that the digits represent, if it fits.
 pub(crate) fn parse(digits: &str) -> Option<u64> {
-    let plain = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
-    if plain { digits.parse().ok() } else { None }
+    let add = |number: u64, byte: u8| number.checked_mul(10)?.checked_add(char::from(byte).to_digit(10)?.into());
+    digits.bytes().try_fold(0, add).filter(|_| !digits.is_empty())
 }
 
 #[cfg(test)]

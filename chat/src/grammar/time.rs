@@ -49,21 +49,19 @@ impl Millis {
         let day = day - (153 * month + 2) / 5 + 1;
         let (year, month) = (400 * era + year + month / 10, (month + 2) % 12 + 1);
         let mut text = *b"0000-00-00T00:00:00.000Z";
-        for (place, number) in [
-            (0..4, year),
-            (5..7, month),
-            (8..10, day),
-            (11..13, of_day / 3_600_000),
-            (14..16, of_day / 60_000 % 60),
-            (17..19, of_day / 1_000 % 60),
-            (20..23, of_day % 1_000),
-        ] {
-            let mut left = number;
-            for digit in text[place].iter_mut().rev() {
-                *digit += (left % 10) as u8;
-                left /= 10;
-            }
-        }
+        let mut put = |at: usize, number: u64| {
+            text[at..at + 2].copy_from_slice(&[b'0' + (number / 10) as u8, b'0' + (number % 10) as u8]);
+        };
+        let seconds = of_day / 1_000;
+        put(0, year / 100);
+        put(2, year % 100);
+        put(5, month);
+        put(8, day);
+        put(11, seconds / 3_600);
+        put(14, seconds / 60 % 60);
+        put(17, seconds % 60);
+        put(20, of_day % 1_000 / 10);
+        text[22] += (of_day % 10) as u8;
         text
     }
 

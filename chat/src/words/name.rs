@@ -6,19 +6,20 @@
 
 use std::borrow::{Borrow, Cow};
 use std::fmt;
-use std::sync::Arc;
 
 use precis_profiles::UsernameCaseMapped;
 use precis_profiles::precis_core::profile::{PrecisFastInvocation, Rules as _};
+use smol_str::SmolStr;
 use unicode_script::{Script, UnicodeScript};
 
 use crate::grammar::control::has_control;
 use crate::limits::NAME_BYTES_MAX;
 use crate::{ErrCode, Refusal};
 
-/// The folded name of an account, or of a room, which begins with `#`. Cheap to clone; ordered by bytes.
+/// The folded name of an account, or of a room, which begins with `#`. Cheap to clone; ordered by bytes. A usual name
+/// needs no allocation.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Name(Arc<str>);
+pub struct Name(SmolStr);
 
 /// Why a word is not a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -140,7 +141,7 @@ impl Name {
     /// Folds an ASCII name without the tables: PRECIS allows `!` to `~`, and makes letters lower case.
     fn fold_ascii(typed: &str) -> Result<Self, BadName> {
         check_shape(typed)?;
-        let name: Arc<str> = if typed.bytes().any(|byte| byte.is_ascii_uppercase()) {
+        let name: SmolStr = if typed.bytes().any(|byte| byte.is_ascii_uppercase()) {
             typed.to_ascii_lowercase().into()
         } else {
             typed.into()
@@ -226,7 +227,9 @@ fn check_shape(name: &str) -> Result<(), BadName> {
         [] => Err(BadName::Empty),
         [b'#' | b'@', ..] => Err(BadName::Leading),
         bytes if bytes.len() > NAME_BYTES_MAX => Err(BadName::TooLong),
-        bytes if bytes.iter().any(|byte| b"|> ".contains(byte)) || has_control(name) => Err(BadName::Forbidden),
+        bytes if bytes.iter().any(|byte| matches!(byte, b'|' | b'>' | b' ')) || has_control(name) => {
+            Err(BadName::Forbidden)
+        }
         _ => Ok(()),
     }
 }
@@ -395,7 +398,8 @@ mod tests {
     /// to folds to itself.
     #[test]
     fn every_character_folds_to_itself_or_not_at_all() {
-        for char in (0..=u32::from(char::MAX)).filter_map(char::from_u32) {
+        let step = if std::env::var_os("PLAINSONG_TIER").is_some() { 1 } else { 7 };
+        for char in (0..=u32::from(char::MAX)).step_by(step).filter_map(char::from_u32) {
             for typed in [format!("{char}"), format!("a{char}"), format!("א{char}")] {
                 if let Ok(name) = Name::fold(&typed) {
                     assert_eq!(Name::fold(name.as_str()).as_ref(), Ok(&name), "{typed:?}");

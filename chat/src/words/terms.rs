@@ -97,16 +97,14 @@ pub(crate) fn terms(text: &str) -> Vec<String> {
 pub fn each_term(text: &str, buffer: &mut String, mut visit: impl FnMut(&str)) {
     buffer.clear();
     if text.is_ascii() {
-        buffer.extend([text, " "]);
+        buffer.push_str(text);
         buffer.make_ascii_lowercase();
-        let mut first = 0;
-        for (at, byte) in buffer.bytes().enumerate() {
-            if !IN_ASCII_WORD[usize::from(byte)] {
-                if first < at {
-                    visit(&buffer[first..at]);
-                }
-                first = at + 1;
-            }
+        let (mut rest, is_in_word) = (buffer.as_str(), |byte: u8| IN_ASCII_WORD[usize::from(byte)]);
+        while let Some(first) = rest.bytes().position(is_in_word) {
+            rest = &rest[first..];
+            let end = rest.bytes().position(|byte| !is_in_word(byte)).unwrap_or(rest.len());
+            visit(&rest[..end]);
+            rest = &rest[end..];
         }
         return;
     }

@@ -20,12 +20,7 @@ impl Replica {
 
     /// Answers an operator: the changes that this replica has seen.
     pub(crate) fn list_leaders(&mut self, number: u64) {
-        let lines = self.leadership.changes().map(|change| {
-            format!(
-                "{change}
-"
-            )
-        });
+        let lines = self.leadership.changes().map(|change| format!("{change}\n"));
         let said = lines.chain(["ok".to_owned()]).collect();
         self.answer_operator(number, ChangeVerdict::Done(self.node.commit()), Some(said));
     }

@@ -4,14 +4,11 @@ use rusqlite::{Connection, ToSql};
 
 use crate::storage::error::StorageError;
 
-/// Rows of one statement. The rest is inserted one by one.
-const ROWS: usize = 16;
+/// The rows of each statement.
+const ROWS: [usize; 4] = [64, 16, 4, 1];
 
 /// The statements for a table with so many columns.
-pub(in crate::storage) struct Inserts<const COLUMNS: usize> {
-    one: String,
-    many: String,
-}
+pub(in crate::storage) struct Inserts<const COLUMNS: usize>([String; ROWS.len()]);
 
 /// Takes the values of one row.
 pub(in crate::storage) type Values<'a, const COLUMNS: usize> =
@@ -23,7 +20,7 @@ impl<const COLUMNS: usize> Inserts<COLUMNS> {
         let row = format!("({})", ["?"; COLUMNS].join(","));
         // Without `OR FAIL`, SQLite copies each page that it changes, to undo the statement alone. The caller undoes the transaction.
         let sql = |rows| format!("INSERT OR FAIL INTO {table} VALUES {}", vec![row.as_str(); rows].join(","));
-        Self { one: sql(1), many: sql(ROWS) }
+        Self(ROWS.map(sql))
     }
 
     pub fn run<T>(
@@ -32,7 +29,7 @@ impl<const COLUMNS: usize> Inserts<COLUMNS> {
         mut rows: impl ExactSizeIterator<Item = T>,
         values: impl Fn(T, Values<'_, COLUMNS>) -> rusqlite::Result<()>,
     ) -> Result<(), StorageError> {
-        for (sql, count) in [(&self.many, ROWS), (&self.one, 1)] {
+        for (sql, count) in self.0.iter().zip(ROWS) {
             if rows.len() < count {
                 continue;
             }
