@@ -10,7 +10,7 @@ use crate::source::{Source, exists, is_word, uses};
 const PAGES: [(&str, usize); 15] = [
     ("README.md", 7),
     ("ARCHITECTURE.md", 10),
-    ("CONTRIBUTING.md", 6),
+    ("CONTRIBUTING.md", 7),
     ("NOTEBOOK.md", 41),
     (CHANGELOG, 11),
     ("SECURITY.md", 1),

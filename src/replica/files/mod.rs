@@ -20,8 +20,9 @@
 //! # If the leader dies during an upload
 //! - A client at another replica notices only a pause. The file does not pass through the leader, and its message is sent again to the new
 //!   one, like every write (`requests/write_queue.rs`).
-//! - A client at the leader loses its connection, and uploads again elsewhere. Under the same `Idempotency-Key` there is one message,
-//!   even if the first one was stored. The part that had arrived is removed when that replica starts again.
+//! - A client at the leader loses its connection, and must upload again elsewhere; the page and `plainsong send` do so. Under the same
+//!   `Idempotency-Key` there is one message, even if the first one was stored. The part that had arrived is removed when that replica
+//!   starts again.
 //!
 //! # Promises
 //! - A replica that has applied a message fetches the file that it lacks, from whichever other one has it.
