@@ -309,7 +309,8 @@ mod tests {
     fn heard(wire: &[u8]) -> (String, Frames) {
         let mut whole = (BytesMut::new(), Frames::new(100));
         whole.1.hear(wire, &mut whole.0);
-        for size in [1, 2, 3, 7] {
+        // A megabyte in single bytes takes seconds.
+        for size in [1, 2, 3, 7].map(|size| size * (1 + wire.len() / 10_000)) {
             let mut pieces = (BytesMut::new(), Frames::new(100));
             wire.chunks(size).for_each(|piece| pieces.1.hear(piece, &mut pieces.0));
             assert_eq!((&pieces.0, pieces.1.end), (&whole.0, whole.1.end), "in pieces of {size}");

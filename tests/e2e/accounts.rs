@@ -13,8 +13,8 @@ use sha2::{Digest as _, Sha256};
 
 use crate::harness::{await_log, binary, said, says, shared, start, three, together, with_web_ports};
 use crate::person::{Person, matches};
-use crate::web::{basic, post, web};
 use crate::tier::takes_its_time;
+use crate::web::{basic, post, web};
 
 /// The ticket that a connection is given.
 fn ticket(person: &mut Person) -> String {

@@ -90,6 +90,9 @@ fn a_mailbox_is_read_as_it_was_and_damage_is_named_and_made_good() {
 /// 1. Two of three disks are taken for lost, and the third is recovered. 2. The two come back after all.
 #[test]
 fn a_recovered_replica_serves_alone_refuses_who_is_left_behind_and_fills_who_comes_blank() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = three();
     Person::new(&cluster, 1, "ann").sends("ann", "before");
@@ -202,6 +205,9 @@ fn out_of_one_backup_a_replica_and_then_a_cluster_come_back_with_all_that_was_ac
 /// `recover` wanted the address of another replica, which such a cluster never had. With `primary-backup` it refused every disk.
 #[test]
 fn the_backup_of_a_cluster_of_one_replica_becomes_a_cluster_again_also_at_another_address() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     for mode in ["quorum", "primary-backup"] {
         let mut cluster = start(1, &format!("replication: {mode}"));
@@ -274,6 +280,9 @@ fn write_wrong_ports(cluster: &Cluster) {
 /// A cluster that serves, or would with this replica, is not lost: to recover one of its disks would make two clusters.
 #[test]
 fn a_replica_is_not_recovered_while_the_others_serve_or_would_with_it_whatever_the_config_says() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = three();
     let right = fs::read_to_string(cluster.config()).expect("a config");

@@ -19,7 +19,7 @@ use crate::tier::{runs, takes_its_time};
 use crate::web::{basic, post, web};
 
 /// Files that are sent while replicas die: so many, of up to so many bytes.
-const FILES_QUICK: usize = 10;
+const FILES_QUICK: usize = 8;
 const FILES: usize = 200;
 const BYTES_MAX: usize = 10 << 20;
 /// What no message has is gone a minute later.
@@ -332,6 +332,9 @@ fn a_file_is_sent_from_a_shell() {
 /// Each was compared with the files that were there before any of them.
 #[test]
 fn uploads_that_come_at_once_do_not_exceed_the_total() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = team();
     let head = format!("HTTP/1.1\r\nHost: x\r\nConnection: close\r\n{}", basic("ann:secret-of-ann"));
@@ -358,6 +361,9 @@ fn uploads_that_come_at_once_do_not_exceed_the_total() {
 
 #[test]
 fn slow_uploads_of_one_account_refuse_no_alert_and_no_file_of_another() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = team();
     Person::at(&cluster, 1).expect("1|slow", "ok|create|slow");
@@ -411,6 +417,9 @@ fn a_file_that_disappears_is_fetched_and_one_that_no_replica_has_ends_no_backup(
 
 #[test]
 fn a_refusal_does_not_wait_for_the_body_and_names_its_cause() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = team();
     let at = web(&cluster, 1);

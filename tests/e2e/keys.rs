@@ -21,6 +21,9 @@ const RACES_BEFORE_KILL: usize = 40;
 /// the middle the leader dies. Each is answered, both are told the same id, and the mailbox holds one of each.
 #[test]
 fn two_connections_race_with_one_key_while_the_leader_dies() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = five();
     let leader = cluster.await_leader().expect("a leader");

@@ -21,6 +21,9 @@ fn await_reason(cluster: &Cluster, why: &str) {
 
 #[test]
 fn the_leader_moves_while_clients_write_and_each_change_has_its_reason() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = start(3, UNHURRIED);
     let crew = Crew::start(&cluster, &[("ann", &[1, 2, 3]), ("bob", &[3, 2, 1])]);

@@ -141,6 +141,9 @@ fn a_client_that_cannot_trust_a_replica_says_what_to_do() {
 /// reported an outage when that replica was down.
 #[test]
 fn a_command_trusts_every_replica_of_the_authority_in_the_config() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut authority = CertificateParams::default();
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

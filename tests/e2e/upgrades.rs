@@ -17,6 +17,7 @@ use crate::harness::{EXIT_CONFIG, PATIENCE, binary, together};
 use crate::load::Crew;
 use crate::person::Person;
 use crate::scripted::Installed;
+use crate::tier::takes_its_time;
 
 const NEWS: &str = "CREATE TABLE news (id INTEGER PRIMARY KEY, text TEXT NOT NULL) STRICT;";
 const STEPS: [&str; Formats::RELEASED.steps.len() + 1] = {
@@ -51,6 +52,9 @@ fn has_new_table(cluster: &Cluster, id: u16) -> bool {
 
 #[test]
 fn a_later_release_comes_and_goes_one_replica_at_a_time_until_it_is_used_and_then_stays() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let this = std::env::current_exe().expect("this program");
     let later =

@@ -79,6 +79,9 @@ fn a_member_that_hangs_blocks_all_writes_and_nothing_is_lost_or_doubled_when_it_
 
 #[test]
 fn the_tools_read_a_log_whose_ids_leap_with_each_view() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let (mut cluster, mut story) = three();
     for victim in [1, 2] {

@@ -36,6 +36,8 @@ pub fn hunt(copy: &Path, program: &Path, mutant: &Mutant, seeds: u64) -> Result<
         _ => command.args(["first_broken", "--exact", "--ignored", "--nocapture"]),
     };
     command.env("PLAINSONG_MUTANT", &mutant.name).env("HUNT_SEEDS", seeds.to_string());
+    // Some of the unit tests that find a bug take their time.
+    command.env("PLAINSONG_TIER", "ci");
     command.current_dir(copy).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.spawn().map_err(|why| format!("{hunter} does not start: {why}"))?;
     let mut out = child.stdout.take().expect("it is piped");

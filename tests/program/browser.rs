@@ -79,6 +79,9 @@ fn driver() -> Option<Command> {
 
 #[test]
 fn the_logic_of_the_page_holds_by_itself() {
+    if !takes_its_time() {
+        return;
+    }
     let Some(mut node) = node() else {
         return skipped("there is no `node`");
     };

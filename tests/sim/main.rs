@@ -74,7 +74,7 @@ fn keep_their_word(seeds: std::ops::Range<u64>) {
     let all = run_all(seeds);
     println!("{all:?}");
     // A few worlds may lack what is rare.
-    let is_little = |(name, least): &&(&str, f64)| (all[*name] as f64) < least * count && runs(*least >= 1.0, true);
+    let is_little = |(name, least): &&(&str, f64)| (all[*name] as f64) < least * count && runs(*least > 1.0, true);
     let little: Vec<_> = SOMETHING.iter().filter(is_little).collect();
     assert!(little.is_empty(), "not even {little:?}");
 }
@@ -165,6 +165,9 @@ fn the_leader_goes_where_it_is_wanted_and_is_on_an_avoided_host_only_if_it_must(
 /// Without faults nothing is left unknown; and replicas that stop in good order finish what was asked.
 #[test]
 fn replicas_that_stop_in_good_order_finish_what_was_asked() {
+    if !takes_its_time() {
+        return;
+    }
     for faults in [Vec::new(), vec![Fault::RollingRestart]] {
         let style = Style { faults, ..Style::plain(20 * SECOND) };
         let (summary, _) = run_styled(7, Some(style.clone()), Trace::off());

@@ -24,6 +24,7 @@ use crate::session::limits::window::HELD_BYTES_MAX;
 use crate::session::limits::{DRAIN, LINGER};
 use crate::session::messages::{News, SessionId};
 use crate::session::tests::testkit::config;
+use crate::tier::takes_its_time;
 
 /// A pipe's end that counts how often it is asked for bytes.
 struct Counted {
@@ -121,6 +122,9 @@ fn an_end_is_told_once_the_kernel_has_acknowledged_what_was_pushed() {
 
 #[test]
 fn a_drained_connection_that_takes_nothing_is_given_up() {
+    if !takes_its_time() {
+        return;
+    }
     run(async {
         let bench = Bench::new();
         let mut client = Watched::start(&bench, 10, config());
@@ -154,6 +158,9 @@ fn what_only_the_clock_brings_comes_to_a_connection_where_nothing_else_happens()
 
 #[test]
 fn a_peer_that_takes_a_byte_at_a_time_gets_every_reply() {
+    if !takes_its_time() {
+        return;
+    }
     run(async {
         let bench = Bench::new();
         let mut client = Watched::start(&bench, 1, config());

@@ -13,6 +13,7 @@ use super::guesses::{FREE_FAILURES, PAUSE};
 use super::hash_queue::{HashQueue, HashRequest, Hashed, JOBS_MAX, Purpose, TICK, TURN_WAIT_MAX};
 use super::user::ClientAddress;
 use crate::session::jobs::JobDone;
+use crate::tier::takes_its_time;
 
 const HASH: Duration = Duration::from_millis(25);
 const THREADS: usize = 2;
@@ -140,6 +141,9 @@ impl World {
 #[test]
 fn a_company_that_reconnects_after_an_outage_gets_in() {
     const PEOPLE: usize = 3_000;
+    if !takes_its_time() {
+        return;
+    }
     for (is_office, is_one_account) in [(true, false), (false, false), (true, true)] {
         let mut world = World::new();
         for n in 0..PEOPLE {
@@ -258,6 +262,9 @@ fn logins(world: &mut World, from: usize, again: &mut impl FnMut(&mut World, usi
 fn a_flood_stops_no_login() {
     /// What a login waits for when it is next: a hash under way, and its own.
     const AT_ONCE: Duration = Duration::from_millis(4 * 25);
+    if !takes_its_time() {
+        return;
+    }
     let mut names = 1000;
     let mut guess = |world: &mut World, client: usize| {
         names += 1;

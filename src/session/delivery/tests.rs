@@ -14,7 +14,7 @@ use crate::session::core::Watch;
 use crate::session::limits::PAGE_MESSAGES;
 use crate::session::messages::{News, PushKind, What};
 use crate::session::tests::testkit::{World, assert_lines, ids, last};
-use crate::tier::runs;
+use crate::tier::{runs, takes_its_time};
 
 /// Connection 0 speaks for eve, who sends; bob exists; connection 1 speaks for nobody.
 fn eve_and_bob() -> World {
@@ -107,6 +107,9 @@ fn pushes_that_were_not_told_one_by_one_are_read_from_the_mailbox() {
 /// Each `deliver` once searched all messages that the account had sent since its last push.
 #[test]
 fn what_a_connection_sent_is_not_searched() {
+    if !takes_its_time() {
+        return;
+    }
     let mut world = eve_and_bob();
     world.say(1, "2|bob");
     for has_push_behind in [true, false] {

@@ -8,6 +8,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::consensus::{Batch, Body, Entry, ReplicaId, Term};
 use crate::storage::{Goal, Opened, Sources, open, replay};
+use crate::tier::takes_its_time;
 
 const ME: ReplicaId = ReplicaId(1);
 
@@ -126,6 +127,9 @@ fn without_room_for_a_second_state_the_log_is_cut_all_the_same() {
 
 #[test]
 fn the_log_waits_for_a_tool_that_reads_an_earlier_base_state() {
+    if !takes_its_time() {
+        return;
+    }
     let dir = dir();
     let mut opened = filled(dir.path(), 500);
     let mark = advance(dir.path(), 200).expect("it can go");

@@ -14,6 +14,7 @@ use crate::consensus::{
     Member, Membership, Mode, Recovered, ReplicaId, Run, Term, View, ViewId, Views,
 };
 use crate::storage::StorageError;
+use crate::tier::takes_its_time;
 
 const ID: ReplicaId = ReplicaId(3);
 const ALL: usize = usize::MAX;
@@ -297,6 +298,9 @@ fn a_crash_after_any_write_keeps_all_of_it() {
 /// Commits overwrite the zeros, and whatever of them stands behind the last commit is taken for the log's end.
 #[test]
 fn a_reserved_write_ahead_log_reads_as_one_that_was_not_and_does_not_grow() {
+    if !takes_its_time() {
+        return;
+    }
     let (live, copy) = (dir(), dir());
     let mut log = filled(live.path(), 2);
     log.reserve().expect("there is room");

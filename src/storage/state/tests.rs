@@ -29,7 +29,7 @@ use crate::machine::{Applied, Formats, MachineStorage, MapMachine, Origin, apply
 use crate::storage::StorageError;
 use crate::storage::state::recent::memtable::FilingPace;
 use crate::storage::state::tables::rows;
-use crate::tier::runs;
+use crate::tier::{runs, takes_its_time};
 
 const ME: Member = Member { id: ReplicaId(3), incarnation: Incarnation(u64::MAX) };
 const NAMES: [&str; 6] = ["ann", "bob", "cyd", "dan", "eve", "zoë"];
@@ -197,7 +197,7 @@ fn compare(model: &MapMachine, state: &StateStore) {
 fn at_random_it_is_the_state_in_memory() {
     // Rollbacks and reopens that found rows of one generation in both places: the tables, and the memory.
     let (mut rolled_back, mut reopened, mut expired) = (0_u64, 0, 0);
-    let seeds = runs(10, 28);
+    let seeds = runs(4, 28);
     for seed in 0..seeds {
         let dir = dir();
         let mut script = Script::new(seed);
@@ -237,8 +237,14 @@ fn at_random_it_is_the_state_in_memory() {
         compare(&model, &state);
         assert_tidy(&state);
     }
-    assert!(expired > seeds, "{expired} messages went with the retention");
-    assert!(rolled_back > seeds / 8 && reopened > seeds / 8, "{rolled_back} and {reopened} in the middle of filing");
+    // A few seeds may lack what is rare.
+    if takes_its_time() {
+        assert!(expired > seeds, "{expired} messages went with the retention");
+        assert!(
+            rolled_back > seeds / 8 && reopened > seeds / 8,
+            "{rolled_back} and {reopened} in the middle of filing"
+        );
+    }
 }
 
 fn is_filing(state: &StateStore) -> bool {
@@ -310,6 +316,9 @@ fn lived(dir: &Path, seed: u64, entries: usize, batch: usize) -> (Vec<Entry>, Ma
 
 #[test]
 fn a_state_that_lost_its_tail_is_some_earlier_one_and_catches_up() {
+    if !takes_its_time() {
+        return;
+    }
     let (live, copy) = (dir(), dir());
     let (history, model, state) = lived(live.path(), 77, 600, 10);
     let wal = fs::metadata(live.path().join("state.db-wal")).expect("it is there").len();

@@ -2,6 +2,7 @@
 
 use super::pty::Terminal;
 use super::{PATIENCE, alone, ask, bob, client, cluster};
+use crate::tier::takes_its_time;
 
 const LOG: &str = "log: 13|worker|restarted\n\n\tat main (a.rs:4)\n/quit\ndelete\n";
 const LOG_AS_MESSAGE: &str = "log: 13|worker|restarted\u{2028}\u{2028}\tat main (a.rs:4)\u{2028}/quit\u{2028}delete";
@@ -60,6 +61,9 @@ fn cells_of_a_spreadsheet_neither_deleted_nor_made_an_account() {
 fn two_hundred_pasted_lines_go_out_once_and_in_order_while_others_talk() {
     const LINES: usize = 200;
     const TALK: usize = 40;
+    if !takes_its_time() {
+        return;
+    }
     let _turn = alone();
     let cluster = cluster();
     let mut listener = bob(&cluster);

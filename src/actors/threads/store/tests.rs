@@ -12,6 +12,7 @@ use crate::actors::testkit;
 use crate::consensus::{Body, Index, ReplicaId, Term};
 use crate::replica::fair_use::user::User;
 use crate::storage::{self, Opened};
+use crate::tier::takes_its_time;
 
 fn listener() -> (Recipient<Event>, UnboundedReceiver<Event>) {
     testkit::listener(&Arbiter::current())
@@ -219,6 +220,9 @@ async fn damage_met_at_once_is_told_by_the_thread() {
 async fn the_write_ahead_log_is_copied_beside_its_writer() {
     /// In one commit they are 3 MB of pages: enough for the copier, and too few for the writer.
     const MANY: u64 = 80_000;
+    if !takes_its_time() {
+        return;
+    }
     let (dir, opened) = logged(2);
     let (me, (to, mut heard)) = (opened.recovered.me, listener());
     let (access, thread) = start(dir.path(), opened.state, me, to).expect("a thread");
@@ -238,6 +242,9 @@ async fn the_write_ahead_log_is_copied_beside_its_writer() {
 fn what_was_prefetched_needs_no_disk() {
     // More than SQLite keeps in memory.
     const COUNT: u64 = 20_000;
+    if !takes_its_time() {
+        return;
+    }
     let text = "x".repeat(1_500);
     let (dir, Opened { state: mut store, recovered, log, dir: lock }) = logged(COUNT);
     store.begin().expect("it begins");

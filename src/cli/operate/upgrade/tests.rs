@@ -7,6 +7,7 @@ use super::view::{ClusterView, LinkNews};
 use crate::cli::Exit;
 use crate::cli::status::Report;
 use crate::replica::cluster::releases::RELEASE;
+use crate::tier::takes_its_time;
 
 const STEP: Duration = Duration::from_millis(100);
 const TIMES: UpgradeTimes = UpgradeTimes { pause: Duration::from_secs(5), timeout: Duration::from_secs(60) };
@@ -348,6 +349,9 @@ fn two_at_once(seed: u64, begins_within: u64) -> (World, [Operator; 2]) {
 #[test]
 fn two_upgrades_never_take_two_replicas_down_and_one_of_them_stops() {
     const RUNS: u64 = 30;
+    if !takes_its_time() {
+        return;
+    }
     for begins_within in [1, 20_000] {
         let mut stopped = 0;
         for seed in 0..RUNS {

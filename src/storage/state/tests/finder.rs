@@ -223,7 +223,7 @@ fn among_many_messages_a_search_takes_no_time() {
     world.play(&["ann#2|5|#calm|the disk is new"]);
     // Each of her rooms is a part of what she asks.
     world.play(&(0..300).map(|n| format!("ann#2|14|#r{n}")).collect::<Vec<_>>());
-    let lines: Vec<_> = (0..runs(50_000, 200_000))
+    let lines: Vec<_> = (0..runs(10_000, 200_000))
         .map(|n| format!("bob#3|5|#loud|{} of db{n} is full", ["the disk", "the queue", "a cache"][n % 3]))
         .collect();
     world.play(&lines);
@@ -333,7 +333,7 @@ fn the_index_proposes_all_that_the_state_confirms() {
         "d* in:bob",
         "disk after:100 before:600",
     ];
-    for seed in 0..runs(2, 12) as u64 {
+    for seed in 0..runs(1, 12) as u64 {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "|1|cyd", "ann#2|14|#ops", "bob#3|14|#ops"]);
         world.part_size = Some(random.u64(500..8_000));
