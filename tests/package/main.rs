@@ -38,6 +38,16 @@ fn not_tested(why: &str) {
     let _ = writeln!(io::stderr(), "\nNOT TESTED: {why}");
 }
 
+/// A socket with a timeout fails at any signal, such as that of a child that has ended.
+fn uninterrupted<T>(mut receive: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+    loop {
+        match receive() {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            received => return received,
+        }
+    }
+}
+
 /// Runs a command that must succeed. Returns both of its outputs.
 #[track_caller]
 fn run(command: &mut Command) -> String {

@@ -46,7 +46,7 @@ fn answer(server: &UdpSocket) {
     server.set_read_timeout(Some(PATIENCE)).expect("not zero");
     let mut packet = [0; 512];
     for _ in 0..QUESTIONS_MAX {
-        let Ok((length @ 1.., from)) = server.recv_from(&mut packet) else { return };
+        let Ok((length @ 1.., from)) = crate::uninterrupted(|| server.recv_from(&mut packet)) else { return };
         let name = packet[HEAD..].iter().position(|byte| *byte == 0).expect("a name ends");
         let end = HEAD + name + 5;
         let is_a = packet[end - 3] == A;

@@ -11,7 +11,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::program::folder;
 use crate::tier::takes_its_time;
-use crate::{PATIENCE, has, run};
+use crate::{PATIENCE, has, run, uninterrupted};
 
 const UNIT: &str = include_str!("../../packaging/plainsong@.service");
 
@@ -60,7 +60,7 @@ fn the_start_of_release_0_2_is_complete_at_once() {
         let mut service = service.args(["-c", &start]).env("RELEASE", release).env("NOTIFY_SOCKET", &socket).spawn();
         for line in expected.iter().flat_map(|line| [line, "BARRIER=1"]) {
             let mut packet = [0; 1024];
-            let length = manager.recv(&mut packet).expect("it is notified");
+            let length = uninterrupted(|| manager.recv(&mut packet)).expect("it is notified");
             assert_eq!(String::from_utf8_lossy(&packet[..length]), line, "{release}");
         }
         assert!(service.as_mut().expect("sh runs").wait().expect("our own child").success());
@@ -96,7 +96,7 @@ impl Service {
     fn await_line(&self, line: &str) -> String {
         let mut packet = [0; 1024];
         loop {
-            let length = self.manager.recv(&mut packet).expect("it is notified");
+            let length = uninterrupted(|| self.manager.recv(&mut packet)).expect("it is notified");
             let text = String::from_utf8_lossy(&packet[..length]);
             if text.lines().any(|found| found == line) {
                 let status = text.lines().find_map(|line| line.strip_prefix("STATUS="));
