@@ -160,13 +160,15 @@ mod tests {
         let attach = Attach { hello, stream: PeerStream::Plain(stream), alive: oneshot::channel().0 };
         heartbeat.send(attach).await.expect("it lives");
 
-        // Without an `await`, the reactor of this thread polls no socket.
-        far.write_all(b"clock|5\n").expect("it reads");
+        // Without an `await`, the reactor of this thread polls no socket. The first read of a socket may need no reactor.
         let give_up = Instant::now() + LINE_WAIT;
         let is_line = |event: &Event| matches!(event, Event::Lines(from, _) if from.id.0 == 2);
-        while !heard.try_recv().is_ok_and(|event| is_line(&event)) {
-            assert!(Instant::now() < give_up, "no line came");
-            std::thread::yield_now();
+        for _ in 0..3 {
+            far.write_all(b"clock|5\n").expect("it reads");
+            while !heard.try_recv().is_ok_and(|event| is_line(&event)) {
+                assert!(Instant::now() < give_up, "no line came");
+                std::thread::yield_now();
+            }
         }
         heartbeat_arbiter.stop();
     }

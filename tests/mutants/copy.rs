@@ -13,8 +13,17 @@ use crate::insert::insert;
 use crate::list::Mutant;
 
 /// What a copy consists of.
-const FOLDERS: [&str; 8] =
-    ["src", "chat/src", "chat/client/src", "chat/irc/src", "tests/sim", "tests/views", "tests/golden", "tests/tier"];
+const FOLDERS: [&str; 9] = [
+    "src",
+    "chat/src",
+    "chat/client/src",
+    "chat/irc/src",
+    "tests/sim",
+    "tests/views",
+    "tests/golden",
+    "tests/tier",
+    "tests/senders",
+];
 /// Each asks a module of its own which bug is in.
 const LIBRARIES: [&str; 3] = ["src/lib.rs", "chat/src/lib.rs", "chat/client/src/lib.rs"];
 /// Modules of the library that no hunter runs, and those that only its own tests do.

@@ -325,14 +325,17 @@ mod tests {
     #[test]
     fn a_user_that_was_idle_does_not_wait_for_a_thousand_that_flood() {
         let mut queue = FairQueue::default();
-        for user in 0..1_000 {
+        for user in 1..1_000 {
             (0..10).for_each(|n| queue.push(account(user), 4, n));
         }
         for _ in 0..5_500 {
             queue.pop();
         }
-        queue.push(account(5_000), 4, 0);
-        assert_eq!(queue.pop(), Some((account(5_000), 0)));
+        // At another address, and at theirs.
+        for idle in [5_000, 0].map(account) {
+            queue.push(idle, 4, 0);
+            assert_eq!(queue.pop(), Some((idle, 0)));
+        }
     }
 
     #[test]

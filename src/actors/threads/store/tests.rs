@@ -153,8 +153,10 @@ async fn while_the_state_must_be_read_from_the_disk_the_thread_applies() {
     at_once(&access, &entries(me, 1, 1));
     access.applier.lock().expect("no panic").was_applied_at_once(AT_ONCE_TIME_MAX);
     at_once(&access, &entries(me, 2, 2));
+    let begun = Instant::now();
     access.applier.lock().expect("no panic").was_applied_at_once(2 * AT_ONCE_TIME_MAX);
-    assert!(access.apply_at_once(&entries(me, 3, 3)).is_none());
+    at_once(&access, &entries(me, 3, 3));
+    assert!(begun.elapsed() >= AT_ONCE_PAUSE_MAX, "it has paused");
 }
 
 #[actix_rt::test]
