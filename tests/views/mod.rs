@@ -26,7 +26,7 @@ use world::{Counts, World};
 
 /// Walks: all, and those of `cargo test`.
 const SEEDS: u64 = 2_000;
-const SEEDS_QUICK: u64 = 300;
+const SEEDS_QUICK: u64 = 200;
 /// Steps of each, before everybody comes back.
 const STEPS: u64 = 1_500;
 

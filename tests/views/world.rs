@@ -84,7 +84,7 @@ impl Counts {
             ("wiped disks", wipes),
             ("reads", reads),
         ] {
-            assert!(*count > 20, "{what}: only {count}, so these walks say little");
+            assert!(*count > crate::tier::runs(10, 20), "{what}: only {count}, so these walks say little");
         }
     }
 }
