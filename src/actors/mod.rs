@@ -33,7 +33,7 @@
 //! | Session → Matcher, and back | a search for names; [`messages::JobEnded`] | 256 jobs | `retry\|BUSY` for the newest job of the user with most |
 //! | Replicator → Store (log) | [`LogJob`](crate::replica::events::LogJob) | batches: the in-flight windows of followers and the origins' windows | proposals are held, then refused |
 //! | Replicator → Store (state) | [`StateJob`](crate::replica::events::StateJob) | `APPLYING_BYTES_MAX`; queries: `QUERIES_IN_FLIGHT_MAX` | the core hands over no more |
-//! | Replicator → state, no message | [`threads::store::StateAccess::apply`] | 16 entries that touch 64 messages, if all earlier jobs are answered | they are sent as a job |
+//! | Replicator → state, no message | [`threads::store::StateAccess::apply`] | 32 entries that touch 64 messages, if all earlier jobs are answered | they are sent as a job |
 //! | Replicator → prefetching threads | a query, before the state gets it | `PREFETCHES_MAX` | users share the threads |
 //! | Replicator → Transfer | [`TransferJob`](crate::replica::events::TransferJob) | chunks that were asked for: `PIECES_ASKED` a follower | its fetcher asks for no more |
 //! | Replicator → file threads | [`FileJob`](crate::replica::events::FileJob) | two files a replica, a part of each | its fetcher asks for no more |
@@ -43,7 +43,7 @@
 //! | Replicator → Archivist | what may leave the log | 1 | the next one waits |
 //! | Store (state) → Copier | there was a commit; up to where to sync | one a commit | — |
 //! | all threads → Replicator | [`Event`](crate::replica::events::Event) | one for each job | — |
-//! | Replicator → the link's writer | lines, into its [`links::open_link::Outbox`] | the follower's in-flight window, the origin's window | `LINK_OUT_BYTES_MAX`: the link is cut |
+//! | Replicator → a link | lines that its socket does not take, in its [`links::open_link::Outbox`] | the follower's in-flight window, the origin's window | `LINK_OUT_BYTES_MAX`: the link is cut |
 //! | the link's reader → Replicator | [`links::open_link::FromLink`] | one chunk of the socket (`send().await`) | the socket is not read |
 //! | listener → Replicator | [`links::admin::AdminCall`] | [`links::peer_listener::ADMINS_MAX`] conversations | the caller must ask again |
 //! | Replicator → dialers, links | [`directory::Book`] | a watch: the newest | — |

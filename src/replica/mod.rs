@@ -343,7 +343,7 @@ impl Replica {
     pub fn turn(&mut self, now: Now) -> Vec<Action> {
         self.now = now;
         self.look_at_the_time();
-        // The node's outputs go first. Sessions and peers are told last, so their news include the entries that are applied at once.
+        // The node's outputs go first. Sessions are told last, so their news include the entries that are applied at once.
         while self.has_news && self.actions.is_empty() {
             self.send_writes();
             self.propose_gathered();
@@ -360,6 +360,10 @@ impl Replica {
             } else {
                 // This can make more possible: a new leader is sent what waited.
                 self.carry_out(outputs);
+                // Peers write and apply entries at the same time as this replica, not after it.
+                let own = std::mem::take(&mut self.actions);
+                self.send_lines();
+                self.actions.extend(own);
             }
         }
         std::mem::take(&mut self.actions)
@@ -387,23 +391,21 @@ impl Replica {
         if std::mem::replace(&mut self.removed, removed) != removed {
             self.publish_members();
         }
-        let lines = std::mem::take(&mut self.to_peers);
-        // Lines that only report a commit go last: each write to a socket takes time, and clients wait for the other lines.
-        let (commits, others): (Vec<_>, Vec<_>) = lines.into_iter().partition(|(_, lines)| only_commits(lines));
-        self.actions.extend(others.into_iter().map(|(id, lines)| Action::Send(id, lines)));
+        self.send_lines();
         self.heartbeats.flush(&self.node, self.now.at, &mut self.actions);
         let told = self.registry.flush(self.now.at);
         if !told.is_empty() {
             self.act(Action::Tell(told));
         }
+    }
+
+    /// Those for [bystanders](requests::bystanders) stay.
+    fn send_lines(&mut self) {
         let may_wait = self.node.mode() == Mode::Quorum && self.stopping.is_none();
-        for (id, lines) in commits {
-            if may_wait && !self.online.has_any_at(id) && self.bystanders.can_wait(id, self.node.last(), self.now.at) {
-                self.to_peers.insert(id, lines);
-            } else {
-                self.act(Action::Send(id, lines));
-            }
-        }
+        let is_bystander =
+            |id| !self.online.has_any_at(id) && self.bystanders.can_wait(id, self.node.last(), self.now.at);
+        let due = self.to_peers.extract_if(.., |id, lines| !(may_wait && only_commits(lines) && is_bystander(*id)));
+        self.actions.extend(due.map(|(id, lines)| Action::Send(id, lines)));
     }
 }
 

@@ -1,12 +1,16 @@
-//! An open link: two tasks that move lines between the socket and the actors, and the queue of unsent lines.
+//! An open link. Its owner writes lines to the socket at once, so that the peer works on them while the owner goes on. One task writes
+//! what the socket did not take, and another one reads.
 
+use std::future::poll_fn;
 use std::io;
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::task::{Context, Poll, Waker, ready};
 
 use actix::Recipient;
-use bytes::BytesMut;
+use bytes::{Buf as _, BytesMut};
 use log::Level;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWrite as _};
 use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinHandle;
 
@@ -63,7 +67,8 @@ impl OpenLink {
             LinkKind::Data => (wire::limits::LINE_BYTES_MAX, LINK_OUT_BYTES_MAX, Level::Warn),
             LinkKind::Heartbeat | LinkKind::Probe => (HEARTBEAT_LINE_BYTES_MAX, HEARTBEAT_OUT_BYTES_MAX, Level::Debug),
         };
-        let outbox = Arc::new(Outbox::new(out_bytes_max));
+        let (read, write) = stream.into_split();
+        let outbox = Arc::new(Outbox::new(write, out_bytes_max));
         let news = {
             let outbox = Arc::clone(&outbox);
             move |lines| FromLink { member, lines, outbox: Arc::clone(&outbox) }
@@ -73,11 +78,10 @@ impl OpenLink {
                 log::log!(level, "{} link to replica {}: {error}", wire::print("", &kind), member.id);
             }
         };
-        let (read, write) = stream.into_split();
         let writer = {
             let (outbox, owner, news) = (Arc::clone(&outbox), owner.clone(), news.clone());
             actix_rt::spawn(async move {
-                log(Level::Debug, outbox.write_to(write).await);
+                log(Level::Debug, outbox.write_the_rest().await);
                 owner.do_send(news(None));
             })
         };
@@ -95,54 +99,76 @@ impl OpenLink {
     }
 }
 
-/// The unsent lines of a link. The writer task takes all at once.
-#[derive(Debug)]
+/// The sending side of a link.
 pub struct Outbox {
-    bytes: Mutex<BytesMut>,
+    unsent: Mutex<Unsent>,
     bytes_max: usize,
-    filled: Notify,
+    stuck: Notify,
+}
+
+struct Unsent {
+    bytes: BytesMut,
+    socket: PeerWriter,
+    /// The socket has not taken everything. Until it has, only the task writes.
+    is_stuck: bool,
 }
 
 impl Outbox {
-    fn new(bytes_max: usize) -> Self {
-        Self { bytes: Mutex::default(), bytes_max, filled: Notify::new() }
+    fn new(socket: PeerWriter, bytes_max: usize) -> Self {
+        Self {
+            unsent: Mutex::new(Unsent { bytes: BytesMut::new(), socket, is_stuck: false }),
+            bytes_max,
+            stuck: Notify::new(),
+        }
     }
 
-    fn lock(&self) -> MutexGuard<'_, BytesMut> {
-        self.bytes.lock().expect("no thread panics while it holds this: a panic aborts")
+    fn lock(&self) -> MutexGuard<'_, Unsent> {
+        self.unsent.lock().expect("no thread panics while it holds this: a panic aborts")
     }
 
-    /// Adds lines, or returns `false` if too much is unsent.
+    /// Sends lines, or returns `false` if too much is unsent. It never waits.
     pub fn put(&self, lines: &[PeerLine]) -> bool {
-        let mut bytes = self.lock();
-        if bytes.len() >= self.bytes_max {
+        let mut unsent = self.lock();
+        if unsent.bytes.len() >= self.bytes_max {
             return false;
         }
         for line in lines {
-            wire::encode(line, &mut bytes);
+            wire::encode(line, &mut unsent.bytes);
         }
-        drop(bytes);
-        self.filled.notify_one();
+        // After an error, the task meets one too, and reports it.
+        if !unsent.is_stuck
+            && !matches!(unsent.poll_write(&mut Context::from_waker(Waker::noop())), Poll::Ready(Ok(())))
+        {
+            unsent.is_stuck = true;
+            self.stuck.notify_one();
+        }
         true
     }
 
-    /// Writes all unsent lines at once, until the connection fails. Two buffers take turns, so a busy link allocates nothing.
-    async fn write_to(&self, mut socket: PeerWriter) -> io::Result<()> {
-        let mut bytes = BytesMut::new();
+    /// Runs until the connection fails.
+    async fn write_the_rest(&self) -> io::Result<()> {
         loop {
-            std::mem::swap(&mut bytes, &mut *self.lock());
-            if bytes.is_empty() {
-                self.filled.notified().await;
-                continue;
-            }
-            socket.write_all(&bytes).await?;
-            // The TLS session may have a buffer.
-            socket.flush().await?;
-            bytes.clear();
-            if bytes.capacity() > BUFFER_BYTES_KEPT {
-                bytes = BytesMut::new();
+            self.stuck.notified().await;
+            poll_fn(|task| self.lock().poll_write(task)).await?;
+        }
+    }
+}
+
+impl Unsent {
+    fn poll_write(&mut self, task: &mut Context<'_>) -> Poll<io::Result<()>> {
+        while !self.bytes.is_empty() {
+            match ready!(Pin::new(&mut self.socket).poll_write(task, &self.bytes))? {
+                0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
+                taken => self.bytes.advance(taken),
             }
         }
+        // The TLS session may have a buffer.
+        ready!(Pin::new(&mut self.socket).poll_flush(task))?;
+        if self.bytes.try_reclaim(BUFFER_BYTES_KEPT + 1) {
+            self.bytes = BytesMut::new();
+        }
+        self.is_stuck = false;
+        Poll::Ready(Ok(()))
     }
 }
 
@@ -227,23 +253,51 @@ mod tests {
     #[actix_rt::test]
     async fn a_line_longer_than_any_client_line_does_not_end_the_link() {
         for peer_tls in [PeerTls::BetweenHosts, PeerTls::Always] {
-            passes_a_long_line(pair(peer_tls).await).await;
+            passes(pair(peer_tls).await, vec![forward(1, crate::replica::delivery::receipts::RECEIPTS_BYTES_MAX)])
+                .await;
         }
     }
 
-    async fn passes_a_long_line((near, far): (PeerStream, PeerStream)) {
-        let payload = Bytes::from(vec![b'x'; crate::replica::delivery::receipts::RECEIPTS_BYTES_MAX]);
-        let sent = PeerLine::Frame(Frame::Forward { term: Term(1), payloads: vec![payload; 3] });
-        let outbox = Outbox::new(LINK_OUT_BYTES_MAX);
-        outbox.put(std::slice::from_ref(&sent));
+    /// More than the kernel takes at once.
+    #[actix_rt::test]
+    async fn what_the_socket_does_not_take_follows_in_order() {
+        for peer_tls in [PeerTls::BetweenHosts, PeerTls::Always] {
+            passes(pair(peer_tls).await, (0..200).map(|term| forward(term, 50_000)).collect()).await;
+        }
+    }
+
+    #[actix_rt::test]
+    async fn a_line_is_sent_before_any_task_runs() {
+        let (near, far) = pair(PeerTls::BetweenHosts).await;
+        let PeerStream::Plain(mut far) = far else { panic!("it is not encrypted") };
+        let (_unused, near) = near.into_split();
+        let outbox = Outbox::new(near, LINK_OUT_BYTES_MAX);
+        assert!(outbox.put(&[forward(1, 1)]) && outbox.lock().bytes.is_empty());
+        far.read_u8().await.expect("it has come");
+    }
+
+    fn forward(term: u64, bytes: usize) -> PeerLine {
+        PeerLine::Frame(Frame::Forward { term: Term(term), payloads: vec![Bytes::from(vec![b'x'; bytes]); 3] })
+    }
+
+    async fn passes((near, far): (PeerStream, PeerStream), sent: Vec<PeerLine>) {
+        let (_unused, near) = near.into_split();
+        let outbox = Outbox::new(near, LINK_OUT_BYTES_MAX);
+        assert!(sent.chunks(1).all(|line| outbox.put(line)));
         let (told, mut heard) = tokio::sync::mpsc::unbounded_channel();
         let reading =
             read_from(far.into_split().0, wire::limits::LINE_BYTES_MAX, async |lines| told.send(lines).is_ok());
-        let (_unused, near) = near.into_split();
+        let hearing = async {
+            let mut all = Vec::new();
+            while all.len() < sent.len() {
+                all.extend(heard.recv().await.expect("the reader lives"));
+            }
+            all
+        };
         tokio::select! {
             ended = reading => panic!("the link ended: {ended:?}"),
-            ended = outbox.write_to(near) => panic!("the link ended: {ended:?}"),
-            lines = heard.recv() => assert_eq!(lines, Some(vec![sent])),
+            ended = outbox.write_the_rest() => panic!("the link ended: {ended:?}"),
+            all = hearing => assert!(all == sent, "other lines have come"),
         }
     }
 }
