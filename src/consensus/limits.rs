@@ -4,7 +4,7 @@
 pub const WINDOW_BYTES: usize = 8 << 20;
 /// Once its oldest entry has this age, in milliseconds, the window shrinks to [`OLD_WINDOW_BYTES`]: a follower that still needs it is
 /// not close behind. Two clocks measure the age. If they differ, the window is smaller or larger, and nothing else changes.
-pub const WINDOW_AGE_MS: u64 = 5_000;
+pub const WINDOW_AGE_MS: u64 = 250;
 /// See [`WINDOW_AGE_MS`].
 pub const OLD_WINDOW_BYTES: usize = 1 << 20;
 /// At most so many bytes of entries in one append.

@@ -144,10 +144,15 @@ pub(super) fn open_beside(path: &Path, sync: Sync, cache_kib: u32) -> Result<Con
     Ok(conn)
 }
 
-/// What a reader or a full disk leaves in the write-ahead log, a later commit copies.
+/// What a reader, a query of this connection or a full disk leaves in the write-ahead log, a later commit copies.
 fn checkpoint(wal: &mut Wal) -> rusqlite::Result<()> {
     match wal.checkpoint() {
-        Err(error) if error.sqlite_error_code() == Some(ErrorCode::DatabaseBusy) || is_full(&error) => Ok(()),
+        Err(error)
+            if matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked)) =>
+        {
+            Ok(())
+        }
+        Err(error) if is_full(&error) => Ok(()),
         done => done,
     }
 }

@@ -51,7 +51,7 @@ const STATE_COMMIT_BYTES: usize = 2 << 20;
 /// On a full disk, the thread goes on without a commit up to so many bytes.
 const PUT_OFF_BYTES_MAX: usize = 4 * STATE_COMMIT_BYTES;
 /// The limits of what is applied at once: the serving thread waits for it, at most a millisecond.
-const AT_ONCE_ENTRIES_MAX: usize = 16;
+const AT_ONCE_ENTRIES_MAX: usize = 32;
 const AT_ONCE_BYTES_MAX: usize = 16 << 10;
 /// Messages that these entries change. An `ack` can mark a million messages, which takes seconds. A leader that stands still for so
 /// long is deposed.
@@ -213,7 +213,6 @@ impl LogThread {
             match next_job(&self.queue, rests_at) {
                 Ok(LogJob::Probe) => self.probe(),
                 Err(RecvTimeoutError::Timeout) => {
-                    fatal(self.store.rest(), "shrink the cache of the log");
                     memory::give_back();
                     rests_at = None;
                 }

@@ -20,6 +20,7 @@
 mod base;
 mod check;
 mod meta;
+mod read_lock;
 mod reader;
 mod recover;
 mod rows;
@@ -36,6 +37,7 @@ use crate::machine::body::BodyKind;
 use crate::storage::db;
 use crate::storage::error::StorageError;
 use crate::storage::number::{Bits, Num, number, numbers};
+use read_lock::ReadLock;
 
 pub(super) use base::{begin_behind, make_another};
 pub(super) use check::Checker;
@@ -52,6 +54,7 @@ pub struct LogStore {
     conn: Connection,
     /// As of the last commit.
     head: Head,
+    read_lock: ReadLock,
 }
 
 /// What is known of the log without a read.
@@ -84,11 +87,6 @@ impl LogStore {
         self.conn.path().map_or(Ok(()), |file| db::reserve(Path::new(file)))
     }
 
-    /// Gives up most of the memory that a burst has filled.
-    pub fn rest(&self) -> Result<(), StorageError> {
-        db::shrink_cache(&self.conn, recover::CACHE_KIB)
-    }
-
     /// Makes the batches durable: one transaction, one fsync for all of them. Nothing to write costs nothing. After an error,
     /// none of them is in the file.
     pub fn write(&mut self, batches: &[Batch]) -> Result<(), StorageError> {
@@ -97,6 +95,9 @@ impl LogStore {
         }
         db::execute(&self.conn, "BEGIN IMMEDIATE", [])?;
         let written = self.fill(batches).and_then(|head| {
+            let bytes = batches.iter().flat_map(|batch| &batch.append).map(Entry::size).sum();
+            // Rows that are swept change pages, too.
+            self.read_lock.before_commit(&self.conn, if self.is_unswept() { usize::MAX } else { bytes })?;
             db::execute(&self.conn, "COMMIT", [])?;
             Ok(head)
         });
@@ -106,6 +107,7 @@ impl LogStore {
                 Ok(())
             }
             Err(error) => {
+                self.read_lock.release(&self.conn)?;
                 // After some errors (a full disk) SQLite has done it already.
                 if !self.conn.is_autocommit() {
                     self.conn.execute_batch("ROLLBACK")?;
@@ -154,6 +156,7 @@ impl LogStore {
     /// Returns whether more is left.
     pub fn sweep(&mut self) -> Result<bool, StorageError> {
         if self.is_unswept() {
+            self.read_lock.release(&self.conn)?;
             let tx = self.conn.transaction_with_behavior(TransactionBehavior::Immediate)?;
             let swept = base::sweep(&tx, self.head.swept, self.head.base.index, base::SWEEP_ROWS)?;
             tx.commit()?;

@@ -27,8 +27,8 @@ use crate::storage::number::{Bits, Num, number, numbers};
 /// newest.
 const TAIL_ROWS: u64 = 1024;
 
-/// SQLite's page cache for the log. It is written at its end and read near it.
-pub(super) const CACHE_KIB: u32 = 8 << 10;
+/// SQLite's page cache for the log. It is written at its end, and rarely read. A small one stays in the processor's cache.
+const CACHE_KIB: u32 = 1 << 10;
 
 /// Opens or creates `log.db`. `applied` in the result is 0: the log does not know it.
 pub(in crate::storage) fn open(
@@ -81,7 +81,7 @@ fn open_file(dir: &Path, replica: ReplicaId, cluster: &str) -> Result<(LogStore,
         views: views::load(&conn)?,
     };
     let swept = base::swept(&conn, &base)?;
-    Ok((LogStore { conn, head: Head { meta, tail, base, swept } }, recovered))
+    Ok((LogStore { conn, head: Head { meta, tail, base, swept }, read_lock: super::ReadLock::default() }, recovered))
 }
 
 /// Creates what is missing and counts this start, in one synced transaction.

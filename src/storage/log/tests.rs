@@ -256,6 +256,21 @@ fn a_write_is_one_commit_and_nothing_is_none() {
     assert_eq!(full, 2, "FULL: a commit is one fsync");
 }
 
+/// They share a read lock, which keeps SQLite from copying the write-ahead log.
+#[test]
+fn small_commits_are_seen_by_others_and_the_write_ahead_log_stays_small() {
+    let dir = dir();
+    let mut log = filled(dir.path(), 1);
+    let other = rusqlite::Connection::open(dir.path().join(super::FILE)).expect("it opens");
+    for index in 2..1_500 {
+        log.write(&[appending([command(index, 1)])]).expect("the log takes it");
+        let last = other.query_row("SELECT max(idx) FROM entries", [], |row| row.get::<_, u32>(0));
+        assert_eq!(u64::from(last.expect("it reads")), index);
+    }
+    let bytes = fs::metadata(dir.path().join("log.db-wal")).expect("it is there").len();
+    assert!(bytes < 5 << 20, "{bytes}");
+}
+
 #[test]
 fn a_full_disk_changes_nothing_and_can_be_tried_again() {
     let dir = dir();
