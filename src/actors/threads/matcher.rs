@@ -9,8 +9,8 @@
 //! the thread by the time that their searches take, not by their number. The next long search of a user gives way to users that had
 //! none lately.
 //!
-//! While no search waits, and before each `find`, the thread brings the index of messages up to date (`storage::WordIndex`). The state's
-//! thread says when there are new ones.
+//! The thread also keeps the index of messages up to date (`storage::WordIndex`). The state's thread says when there are new ones. Then
+//! the index goes first, also in the middle of a search.
 //!
 //! Where every account needs a password, the thread also counts those that have none, while no search waits.
 
@@ -47,6 +47,9 @@ const LONG: Duration = Duration::from_millis(100);
 
 /// Steps of the index before a search of messages: some 100,000 messages. The state is searched for those that it still lacks.
 const CATCH_UP_STEPS: usize = 128;
+
+/// Steps of the index before and during any search, each time that the state has grown. An index that is being built takes no more.
+const KEEP_UP_STEPS: usize = 8;
 
 /// A long search counts as recent until its weight has fallen to this, which takes a minute.
 const LATELY: f32 = 0.5;
@@ -137,7 +140,8 @@ fn run(
         if matches!(job.search, Search::Messages(..)) && !names.is_held_up() {
             (0..CATCH_UP_STEPS).all(|_| index.catch_up());
         }
-        let begun = cpu_time();
+        desk.keep_up(names, &mut index);
+        let begun = desk.searched();
         let found = perform(names, &mut index, &job, desk).unwrap_or_else(|error| {
             if error.is_state_unusable() {
                 log::error!("{error}");
@@ -148,7 +152,7 @@ fn run(
             Found::Busy
         });
         job.to.do_send(JobEnded { slot: job.slot, done: JobDone::Found(found) });
-        desk.charge(job.user, cpu_time().saturating_sub(begun), Instant::now());
+        desk.charge(job.user, desk.searched().saturating_sub(begun), Instant::now());
     }
 }
 
@@ -182,10 +186,11 @@ fn perform(
     job: &SearchJob,
     desk: &mut SearchQueue,
 ) -> Result<Found, StorageError> {
-    let (begun, end) = (cpu_time(), Instant::now() + SEARCH_MAX);
-    let may_go_on = || {
+    let (begun, end) = (desk.searched(), Instant::now() + SEARCH_MAX);
+    let mut may_go_on = |index: &mut WordIndex| {
         desk.take_in();
-        let taken = cpu_time().saturating_sub(begun);
+        desk.keep_up(names, index);
+        let taken = desk.searched().saturating_sub(begun);
         match () {
             () if taken > SEARCH_CPU_MAX => Err(Stop::Slow),
             () if taken > LONG && desk.gives_way(job.user, Instant::now()) => Err(Stop::Busy),
@@ -194,7 +199,7 @@ fn perform(
         }
     };
     match &job.search {
-        Search::Among(pattern, names) => Ok(search_among(pattern, names, may_go_on)),
+        Search::Among(pattern, names) => Ok(search_among(pattern, names, || may_go_on(index))),
         Search::Messages(scope, wanted, before) => Ok(match index.propose(scope, wanted, *before, may_go_on) {
             Ok(Proposed { ids, messages, changes }) => {
                 Found::Messages { has_more: ids.len() == PROPOSED_MAX, ids, searched_to: messages, changes }
@@ -207,7 +212,7 @@ fn perform(
         }),
         Search::All { .. } if names.is_held_up() => Ok(Found::Busy),
         Search::All { pattern, after, limit, now } => {
-            search_all(&names.view(now)?, pattern.as_ref(), after.as_ref(), *limit, may_go_on)
+            search_all(&names.view(now)?, pattern.as_ref(), after.as_ref(), *limit, || may_go_on(index))
         }
     }
 }
@@ -217,11 +222,28 @@ struct SearchQueue {
     jobs: FairQueue<SearchJob>,
     /// The long searches of each user.
     long: Recent<User>,
+    /// The state has new messages.
+    has_grown: bool,
+    /// The processor time of [`Self::keep_up`], for which no user pays.
+    indexed: Duration,
 }
 
 impl SearchQueue {
     fn new(inbox: Receiver<Option<SearchJob>>) -> Self {
-        Self { inbox, jobs: FairQueue::default(), long: Recent::default() }
+        Self { inbox, jobs: FairQueue::default(), long: Recent::default(), has_grown: false, indexed: Duration::ZERO }
+    }
+
+    fn keep_up(&mut self, names: &NamesReader, index: &mut WordIndex) {
+        if std::mem::take(&mut self.has_grown) && !names.is_held_up() {
+            let begun = cpu_time();
+            (0..KEEP_UP_STEPS).all(|_| index.catch_up());
+            self.indexed += cpu_time() - begun;
+        }
+    }
+
+    /// A clock for the time of searches.
+    fn searched(&self) -> Duration {
+        cpu_time() - self.indexed
     }
 
     /// Waits until there is a job, or the state has grown. `false`: nothing more will come.
@@ -255,6 +277,7 @@ impl SearchQueue {
     }
 
     fn put(&mut self, job: Option<SearchJob>) {
+        self.has_grown |= job.is_none();
         let Some(job) = job else { return };
         self.jobs.push(job.user, 1, job);
         if self.jobs.len() > JOBS_MAX

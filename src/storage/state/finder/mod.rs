@@ -100,19 +100,38 @@ impl WordIndex {
         self.step(|finder, source| Ok(finder.catch_up(source)? || finder.renew(source)?))
     }
 
-    /// Messages that may be wanted, older than `before`. `may_go_on` is asked before each part.
+    /// Messages that may be wanted, older than `before`. `may_go_on` is asked before each part, and may [catch up](Self::catch_up).
     pub fn propose<E>(
         &mut self,
         scope: &Scope,
         wanted: &Wanted,
         before: MessageId,
-        may_go_on: impl FnMut() -> Result<(), E>,
+        mut may_go_on: impl FnMut(&mut Self) -> Result<(), E>,
     ) -> Result<Proposed, E> {
         let Some((_, finder)) = &self.open else { return Ok(Proposed::default()) };
-        finder.propose(&IndexQuery::new(scope, wanted), (scope.after, before), may_go_on).unwrap_or_else(|error| {
-            self.fails(&error);
-            Ok(Proposed::default())
-        })
+        let (question, after) = (IndexQuery::new(scope, wanted), scope.after);
+        let (messages, changes, mut ids) =
+            (MessageId(finder.newest.part.upto), finder.changes, Vec::<MessageId>::new());
+        // Meanwhile these only gain messages, and the newest one may be written.
+        let parts: Vec<Segment> = finder.parts.iter().chain([&finder.newest.part]).copied().collect();
+        for part in parts.iter().rev().filter(|part| part.oldest < before.0) {
+            // This part and those before it have only older messages.
+            if part.upto <= after.0 || ids.get(PROPOSED_MAX - 1).is_some_and(|last| last.0 > part.upto) {
+                break;
+            }
+            may_go_on(self)?;
+            let found = self.open.as_ref().map(|(_, finder)| finder.search(part, &question));
+            let Some(Ok(found)) = found.map(|found| found.map_err(|error| self.fails(&error))) else {
+                return Ok(Proposed::default());
+            };
+            ids.extend(
+                found.into_iter().rev().filter(|id| after < *id && *id < before && *id <= messages).take(PROPOSED_MAX),
+            );
+            ids.sort_unstable_by_key(|id| Reverse(*id));
+            ids.dedup();
+            ids.truncate(PROPOSED_MAX);
+        }
+        Ok(Proposed { ids, messages, changes })
     }
 
     fn step(&mut self, work: impl FnOnce(&mut Finder, &mut IndexSource) -> Result<bool, StorageError>) -> bool {
@@ -266,35 +285,11 @@ impl Finder {
         self.file.commit(Reached { applied: source.applied()?, changes: self.changes })
     }
 
-    /// The inner error is that of `may_go_on`.
-    fn propose<E>(
-        &self,
-        question: &IndexQuery,
-        (after, before): (MessageId, MessageId),
-        mut may_go_on: impl FnMut() -> Result<(), E>,
-    ) -> Result<Result<Proposed, E>, StorageError> {
-        let (mut ids, newest) = (Vec::<MessageId>::new(), &self.newest);
-        for part in self.parts.iter().chain([&newest.part]).rev().filter(|part| part.oldest < before.0) {
-            // This part and those before it have only older messages.
-            if part.upto <= after.0 || ids.get(PROPOSED_MAX - 1).is_some_and(|last| last.0 > part.upto) {
-                break;
-            }
-            if let Err(stop) = may_go_on() {
-                return Ok(Err(stop));
-            }
-            let found = question.answer(part.after, |words| {
-                if part.number == newest.part.number {
-                    Ok(newest.lists.of(words))
-                } else {
-                    self.file.lists(part, words)
-                }
-            })?;
-            ids.extend(found.into_iter().rev().filter(|id| after < *id && *id < before).take(PROPOSED_MAX));
-            ids.sort_unstable_by_key(|id| Reverse(*id));
-            ids.dedup();
-            ids.truncate(PROPOSED_MAX);
-        }
-        Ok(Ok(Proposed { ids, messages: MessageId(newest.part.upto), changes: self.changes }))
+    fn search(&self, part: &Segment, question: &IndexQuery) -> Result<Vec<MessageId>, StorageError> {
+        let is_newest = part.number == self.newest.part.number;
+        question.answer(part.after, |words| {
+            if is_newest { Ok(self.newest.lists.of(words)) } else { self.file.lists(part, words) }
+        })
     }
 }
 

@@ -106,7 +106,7 @@ impl World {
     }
 }
 
-fn goes_on() -> Result<(), Infallible> {
+fn goes_on(_: &mut WordIndex) -> Result<(), Infallible> {
     Ok(())
 }
 
@@ -284,11 +284,28 @@ fn the_index_knows_the_largest_ids() {
     assert_eq!(world.found(&mut world.index(), ANN, "\"disk full\""), [1 << 62, 3]);
 }
 
+/// What comes meanwhile is left to the state, and the next search has it.
+#[test]
+fn the_index_catches_up_during_a_search() {
+    let mut world = World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|disk"]).in_small_parts();
+    let mut finder = world.index();
+    world.play(&["ann#2|5|ann|disk"]);
+    while finder.catch_up() {}
+    let (_, wanted, scope) = world.scope(ANN, "disk");
+    let Ok(proposed) = finder.propose(&scope, &wanted, MessageId(u64::MAX), |finder| {
+        world.play(&["ann#2|5|ann|disk"]);
+        while finder.catch_up() {}
+        goes_on(finder)
+    });
+    assert_eq!((proposed.ids, proposed.messages), (vec![MessageId(4), MessageId(3)], MessageId(4)));
+    assert_eq!(world.found(&mut finder, ANN, "disk"), [6, 5, 4, 3]);
+}
+
 #[test]
 fn a_search_can_be_interrupted() {
     let world = World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|disk"]);
     let (mut finder, (_, wanted, scope)) = (world.index(), world.scope(ANN, "disk"));
-    assert_eq!(finder.propose(&scope, &wanted, scope.before, || Err("enough")), Err("enough"));
+    assert_eq!(finder.propose(&scope, &wanted, scope.before, |_| Err("enough")), Err("enough"));
     assert_eq!(world.found(&mut finder, ANN, "disk"), [3], "the index can still be used");
 }
 
