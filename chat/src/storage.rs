@@ -329,8 +329,8 @@ pub trait Storage {
     /// The memory of the key for the account, or for [`OPERATOR`](crate::OPERATOR).
     fn key(&self, account: AccountId, key: &Key) -> Result<Option<KeyMemory>, Self::Error>;
 
-    /// Stores a key, and removes the oldest beyond `keep` of that account. `at` is the entry's index: it orders the
-    /// keys.
+    /// Stores a key that the account does not have, and removes its oldest beyond `keep`. `at` is the entry's index: it orders
+    /// the keys.
     fn insert_key(
         &mut self,
         account: AccountId,

@@ -328,9 +328,7 @@ impl<T> Storage for Maps<T> {
 
     fn insert_key(&mut self, account: AccountId, key: &Key, at: u64, memory: &KeyMemory, keep: usize) -> Sure<()> {
         let keys = if account == OPERATOR { &mut self.operators } else { &mut self.living(account).keys };
-        if let Some((before, _)) = keys.by_key.insert(key.clone(), (at, memory.clone())) {
-            keys.by_age.remove(&before);
-        }
+        assert!(keys.by_key.insert(key.clone(), (at, memory.clone())).is_none(), "the key is new");
         keys.by_age.insert(at, key.clone());
         while keys.by_age.len() > keep {
             if let Some((_, oldest)) = keys.by_age.pop_first() {

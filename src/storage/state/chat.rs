@@ -205,7 +205,6 @@ impl Storage for StateStore {
         keep: usize,
     ) -> Result<(), StorageError> {
         self.assert_open();
-        let known = self.key(account, key)?.is_some();
         let KeyMemory { request, outcome, time } = memory;
         KEYS.put(&self.conn, [account.0, at, time.0, *request], [key.as_str(), outcome])?;
         if account == OPERATOR {
@@ -213,11 +212,11 @@ impl Storage for StateStore {
         }
         let accounts = self.accounts.get_mut();
         let living = accounts.by_id(&self.conn, account)?.expect("the rules remember keys of living accounts only");
-        let beyond = (living.row.keys + u64::from(!known)).saturating_sub(keep as u64);
+        let beyond = (living.row.keys + 1).saturating_sub(keep as u64);
         if beyond > 0 {
             db::execute(&self.conn, FORGET_KEYS, [Num(account.0), Num::bound(beyond)])?;
         }
-        living.count(|row| row.keys = row.keys + u64::from(!known) - beyond);
+        living.count(|row| row.keys = row.keys + 1 - beyond);
         Ok(())
     }
 
