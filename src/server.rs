@@ -79,6 +79,7 @@ const _: () = assert!(
 
 /// Why a replica does not run, or has stopped.
 #[derive(Debug, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages say it")]
 pub enum ServerError {
     #[error("no replica {id} in the config: it names {known}; choose one with -i, or add it to `replicas`")]
     NoSuchReplica { id: u16, known: String },

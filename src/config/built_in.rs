@@ -8,8 +8,8 @@ use std::{fs, io};
 use super::ConfigError;
 use super::paths::data_home;
 
-/// The text of the shipped file.
-pub(super) const TEXT: &str = include_str!("../../config.yaml");
+/// The text of the shipped file. By a link, because a published package has only the files in its folder.
+pub(super) const TEXT: &str = include_str!("built_in.yaml");
 
 /// The file that a program looks for if none is named,
 const USUAL_FILE: &str = "config.yaml";

@@ -443,12 +443,12 @@ impl ReplicaConfig {
     }
 
     /// One of its ports, as `host:port`.
-    pub(crate) fn address(&self, port: u16) -> String {
+    pub fn address(&self, port: u16) -> String {
         host_port(&self.host, port)
     }
 
     /// Its ports, each with its key.
-    pub(crate) fn ports(&self) -> impl Iterator<Item = (&'static str, u16)> {
+    pub fn ports(&self) -> impl Iterator<Item = (&'static str, u16)> {
         let optional = [("web_port", self.web_port), ("tls_port", self.tls_port), ("irc_port", self.irc_port)];
         let optional = optional.into_iter().filter_map(|(key, port)| Some((key, port?)));
         [("port", self.port), ("internal_port", self.internal_port)].into_iter().chain(optional)
@@ -458,7 +458,7 @@ impl ReplicaConfig {
     /// can.
     ///
     /// All ports listen on `bind` where it is set. A name other than `localhost` may lead anywhere.
-    pub(crate) fn exposed(&self) -> Option<(&'static str, String)> {
+    pub fn exposed(&self) -> Option<(&'static str, String)> {
         match self.bind {
             _ if self.has_public_host() => Some(("host", self.host.clone())),
             Some(ip) if !is_loopback(ip) => Some(("bind", ip.to_string())),

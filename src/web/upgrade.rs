@@ -1,12 +1,13 @@
 //! How a request becomes a WebSocket (RFC 6455, section 4.2).
 
+use base64ct::{Base64, Encoding as _};
 use bytes::Bytes;
 use hyper::header::{
     CONNECTION, HeaderMap, HeaderName, HeaderValue, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_VERSION,
     UPGRADE,
 };
 use hyper::{Response, StatusCode};
-use tungstenite::handshake::derive_accept_key;
+use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
 use super::text;
 
@@ -28,9 +29,15 @@ pub fn answer(headers: &HeaderMap) -> Response<Bytes> {
         .status(StatusCode::SWITCHING_PROTOCOLS)
         .header(CONNECTION, "upgrade")
         .header(UPGRADE, "websocket")
-        .header(SEC_WEBSOCKET_ACCEPT, derive_accept_key(key.as_bytes()))
+        .header(SEC_WEBSOCKET_ACCEPT, accept_key(key.as_bytes()))
         .body(Bytes::new())
         .expect("Base64 is a header")
+}
+
+/// RFC 6455, section 4.2.2. The same function of tungstenite needs several more packages.
+fn accept_key(key: &[u8]) -> String {
+    let signed = [key, b"258EAFA5-E914-47DA-95CA-C5AB0DC85B11"].concat();
+    Base64::encode_string(digest(&SHA1_FOR_LEGACY_USE_ONLY, &signed).as_ref())
 }
 
 #[cfg(test)]

@@ -41,7 +41,7 @@ fn a_later_release() {
     let arguments = std::env::var(ARGUMENTS).expect("the script sets it");
     LATER.rehearse();
     plainsong::logging::init();
-    let exit = plainsong::cli::run(["plainsong"].into_iter().chain(arguments.split(' ')));
+    let exit = plainsong_cli::run(["plainsong"].into_iter().chain(arguments.split(' ')));
     std::process::exit(exit as i32);
 }
 

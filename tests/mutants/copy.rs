@@ -27,21 +27,23 @@ const FOLDERS: [&str; 9] = [
 /// Each asks a module of its own which bug is in.
 const LIBRARIES: [&str; 3] = ["src/lib.rs", "chat/src/lib.rs", "chat/client/src/lib.rs"];
 /// Modules of the library that no hunter runs, and those that only its own tests do.
-const LEFT_OUT: [&str; 4] = ["cli", "logging", "panics", "server"];
+const LEFT_OUT: [&str; 3] = ["logging", "panics", "server"];
 const UNIT_ALONE: [&str; 6] = ["actors", "config", "descriptors", "memory", "storage", "web"];
-const MAIN: &str = "src/main.rs";
 const VERSION: (&str, &str) = ("\nversion = \"0.3.0\"", "\nversion = \"0.3.0-mutants\"");
-const PROGRAM: [&str; 6] = [
+const PROGRAM: [&str; 7] = [
     ", \"scripts/drill\"",
     ", \"scripts/lab\"",
     "drill = { package = \"plainsong-drill\", path = \"scripts/drill\" }\n",
     "default-run = \"plainsong\"\n",
-    "[[bin]]\nname = \"plainsong\"\npath = \"src/main.rs\"\ntest = false\n",
+    "[lib]\nname = \"plainsong_cli\"\npath = \"cli/lib.rs\"\ndoctest = false\n",
+    "[[bin]]\nname = \"plainsong\"\npath = \"cli/main.rs\"\ntest = false\ndoc = false\n",
     "[[bench]]\nname = \"instructions\"\npath = \"benches/instructions/main.rs\"\nharness = false\n",
 ];
 /// A simulation tries five times the seeds in the same time.
 const OPTIMISED: &str = "
 [profile.dev.package.plainsong]
+opt-level = 1
+[profile.dev.package.plainsong-server]
 opt-level = 1
 [profile.dev.package.plainsong-chat]
 opt-level = 1
@@ -79,7 +81,7 @@ impl Copy {
         let copy = Self { root: target.join("mutants"), target };
         let mut written = BTreeSet::new();
         for folder in FOLDERS {
-            for path in files(&package.join(folder)).into_iter().filter(|path| !path.ends_with(MAIN)) {
+            for path in files(&package.join(folder)) {
                 let name = path.strip_prefix(package).expect("below the package").to_string_lossy().replace('\\', "/");
                 match String::from_utf8(fs::read(&path).map_err(|why| format!("{name}: {why}"))?) {
                     Ok(text) => copy.write(&mut written, &name, mutated(&name, &text, mutants, all)?),
@@ -165,7 +167,8 @@ pub fn mutated(name: &str, text: &str, mutants: &[Mutant], all: bool) -> Result<
     // The others are built as a whole.
     let is_ours = name == LIBRARIES[0];
     let is_left_out = |line: &&str| {
-        let module = line.trim_start_matches("pub ").strip_prefix("mod ").and_then(|rest| rest.strip_suffix(';'));
+        let rest = ["mod ", "use "].iter().find_map(|word| line.trim_start_matches("pub ").strip_prefix(word));
+        let module = rest.and_then(|rest| rest.split([';', ':']).next());
         let is_out = |module: &str| LEFT_OUT.contains(&module) || !all && UNIT_ALONE.contains(&module);
         is_ours && module.is_some_and(is_out)
     };

@@ -7,8 +7,8 @@ use std::sync::OnceLock;
 
 use crate::run;
 
-/// What `src/main.rs` imports.
-const LIBRARIES: [&str; 2] = ["plainsong", "rustix"];
+/// What `cli/main.rs` imports.
+const LIBRARIES: [&str; 3] = ["plainsong", "plainsong_cli", "rustix"];
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -29,7 +29,7 @@ pub fn static_program() -> &'static Path {
         let built = std::env::current_exe().expect("a test knows its own path");
         let mut link = Command::new("rustc");
         link.args([
-            "src/main.rs",
+            "cli/main.rs",
             "--crate-name=plainsong",
             "--edition=2024",
             "-Ctarget-feature=+crt-static",
@@ -46,7 +46,7 @@ pub fn static_program() -> &'static Path {
 
 /// The files of [`LIBRARIES`] that this test was linked with. Only cargo knows which they are. It builds nothing, and prints one object a
 /// line.
-fn libraries() -> [PathBuf; 2] {
+fn libraries() -> [PathBuf; 3] {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.args(["test", "--no-run", "--offline", "--test=package", "--message-format=json"]).current_dir(root());
     // What cargo tells tests about their package. Build scripts of some libraries watch these variables, and would run again.

@@ -20,7 +20,7 @@ fn a_wrong_import_is_found_with_its_line_and_reason() {
         "{found:?}"
     );
     assert_eq!(failures(wrong_imports, "src/consensus/log/mod.rs", "use chat::Name;").len(), 1);
-    assert_eq!(failures(wrong_imports, "src/actors/peer.rs", "use crate::cli::Exit;").len(), 1);
+    assert_eq!(failures(wrong_imports, "src/actors/peer.rs", "use crate::server::run;").len(), 1);
     assert_eq!(failures(wrong_imports, "src/novel.rs", "").len(), 1);
     assert!(
         failures(wrong_imports, "src/consensus/log/mod.rs", "// crate::chat\n#[cfg(test)]\nuse crate::config;")
@@ -49,7 +49,7 @@ fn a_circle_of_imports_is_named_file_by_file() {
 
 #[test]
 fn actix_and_impurity_are_found_where_they_may_not_be() {
-    assert_eq!(failures(strangers_to_actix, "src/cli/status.rs", "use actix::Actor;").len(), 1);
+    assert_eq!(failures(strangers_to_actix, "cli/status.rs", "use actix::Actor;").len(), 1);
     assert!(failures(strangers_to_actix, "src/actors/peer.rs", "use actix::Actor;").is_empty());
     assert_eq!(failures(impurities, "src/consensus/quorum/node.rs", "let now = Instant::now();").len(), 1);
     assert_eq!(failures(impurities, "chat/src/rules.rs", "use std::fs;").len(), 1);

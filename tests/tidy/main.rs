@@ -31,7 +31,7 @@ const SHELLS: [&str; 4] =
     ["src/actors/election.rs", "src/actors/heartbeat.rs", "src/actors/replicator.rs", "src/actors/session/actor.rs"];
 const SHELL_LINES_MAX: usize = 250;
 
-/// Which modules each module may import. `*` is everything but `cli` and `server`.
+/// Which modules each module may import. `*` is everything but `server`.
 const MAY_IMPORT: &[(&str, &[&str], &str)] = &[
     ("consensus", &[], "the core stands alone, so that it can be run in simulated time and examined by itself"),
     ("machine", &["consensus", "chat"], "applying is pure: it depends on the entry and the state alone"),
@@ -52,9 +52,7 @@ const MAY_IMPORT: &[(&str, &[&str], &str)] = &[
     ("web", &["replica", "session", "text", "chat"], "what the web door decides is text and types, no sockets"),
     ("panics", &[], "the panic hook is set up before anything else is there"),
     ("server", &["*"], "the server joins the parts"),
-    ("cli", &["*", "server"], "the command line can start anything"),
-    ("lib", &["*", "server", "cli"], "the root of the library"),
-    ("main", &["*", "server", "cli"], "the program"),
+    ("lib", &["*", "server"], "the root of the library"),
 ];
 
 /// Folders of which each file imports only files below it.
@@ -76,14 +74,14 @@ const MAY_SLEEP: &[(&str, &str)] = &[
     ("src/storage/backup.rs", "a replica does not tell another process when it has fetched a file"),
     ("src/server.rs", "a full disk tells nobody when it has room again"),
     (
-        "src/cli/operate/mod.rs",
+        "cli/operate/mod.rs",
         "that a new kind of change is enabled is told to nobody who is not a replica: it asks again",
     ),
-    ("src/cli/operate/found.rs", "that a founding is done is told to nobody who is not a replica: it asks again"),
+    ("cli/operate/found.rs", "that a founding is done is told to nobody who is not a replica: it asks again"),
     ("src/actors/web/files.rs", "that files are enabled is told to nobody who is not a replica: it asks again"),
-    ("src/cli/access/web.rs", "the pause after a round of replicas of which none answers"),
-    ("src/cli/bench/sender.rs", "the pause after a round of replicas of which none answers"),
-    ("src/cli/supervised.rs", "an orphan's deadline: the event it waits for ends the process"),
+    ("cli/access/web.rs", "the pause after a round of replicas of which none answers"),
+    ("cli/bench/sender.rs", "the pause after a round of replicas of which none answers"),
+    ("cli/supervised.rs", "an orphan's deadline: the event it waits for ends the process"),
     (
         "scripts/drill/src/wait.rs",
         "the one place where a drill looks again, what it examines pushes no events, or lets a time pass that is its subject",
@@ -112,8 +110,7 @@ fn wrong_imports(source: &Source) -> Vec<String> {
             source.path
         )];
     };
-    let is_allowed =
-        |name: &str| name == module || may.contains(&name) || may.contains(&"*") && name != "server" && name != "cli";
+    let is_allowed = |name: &str| name == module || may.contains(&name) || may.contains(&"*") && name != "server";
     imports(source.production())
         .into_iter()
         .filter(|(_, name)| !is_allowed(name))
@@ -235,7 +232,7 @@ fn files_have_a_header_and_a_bound_and_no_stray_blanks() {
 }
 
 fn long_lists(sources: &[Source]) -> Vec<String> {
-    let is_ours = |path: &str| ["src/", "chat/src/", "chat/irc/src/"].iter().any(|ours| path.starts_with(ours));
+    let is_ours = |path: &str| ["src/", "cli/", "chat/src/", "chat/irc/src/"].iter().any(|ours| path.starts_with(ours));
     let mut folders: BTreeMap<&str, usize> = BTreeMap::new();
     for source in sources.iter().filter(|source| source.is_rust() && is_ours(&source.path)) {
         let (folder, _) = source.path.rsplit_once('/').expect("it is in a folder");
@@ -255,7 +252,9 @@ const NAMED_AS_IN_THE_LIBRARY: [&str; 3] = ["Event", "Message", "Reply"];
 
 fn namesakes(sources: &[Source]) -> Vec<String> {
     let (mut first, mut failures) = (BTreeMap::new(), Vec::new());
-    for source in sources.iter().filter(|source| ["src/", "chat/"].iter().any(|ours| source.path.starts_with(ours))) {
+    for source in
+        sources.iter().filter(|source| ["src/", "cli/", "chat/"].iter().any(|ours| source.path.starts_with(ours)))
+    {
         let (code, is_library) = (source.production(), source.path.starts_with("chat/client/"));
         for at in ["struct ", "enum ", "trait ", "type "].into_iter().flat_map(|word| uses(code, word)) {
             let is_nested = code[..at].rsplit('\n').next().is_some_and(|line| line.starts_with(' '));
@@ -278,7 +277,7 @@ fn no_two_types_have_one_name() {
 
 /// Requests are written by name, but in the one place that has their numbers. So a new one is in one place, too.
 fn numbers_of_requests(source: &Source) -> Vec<String> {
-    let is_ours = ["src/", "chat/"].iter().any(|folder| source.path.starts_with(folder));
+    let is_ours = ["src/", "cli/", "chat/"].iter().any(|folder| source.path.starts_with(folder));
     if !is_ours || !source.is_rust() || source.path == "chat/src/requests/mod.rs" {
         return Vec::new();
     }
@@ -353,7 +352,7 @@ fn shells_are_thin() {
 }
 
 fn leftovers(source: &Source) -> Vec<String> {
-    let panics = "it panics when the reader has gone, and a panic aborts: use `cli::output`";
+    let panics = "it panics when the reader has gone, and a panic aborts: use `cli/terminal/output.rs`";
     let anywhere =
         [("todo!", "a stub called done"), ("unimplemented!", "a stub called done"), ("dbg!", "a finding of yesterday")];
     let in_the_program = [
@@ -362,7 +361,8 @@ fn leftovers(source: &Source) -> Vec<String> {
         ("unwrap()", "say with `expect` which invariant makes it impossible to fail"),
         ("unwrap_err()", "say with `expect_err` which invariant makes it impossible to fail"),
     ];
-    let is_program = ["src/", "chat/src/", "chat/irc/src/"].iter().any(|folder| source.path.starts_with(folder));
+    let is_program =
+        ["src/", "cli/", "chat/src/", "chat/irc/src/"].iter().any(|folder| source.path.starts_with(folder));
     let program = if is_program { source.production() } else { "" };
     let rules = anywhere.map(|rule| (source.code.as_str(), rule)).into_iter();
     rules

@@ -11,7 +11,7 @@ const PAGES: [(&str, usize); 15] = [
     ("README.md", 7),
     ("ARCHITECTURE.md", 10),
     ("CONTRIBUTING.md", 7),
-    ("NOTEBOOK.md", 41),
+    ("NOTEBOOK.md", 42),
     (CHANGELOG, 11),
     ("SECURITY.md", 1),
     ("docs/PROTOCOL.md", 40),

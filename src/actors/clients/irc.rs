@@ -8,6 +8,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::future::LocalBoxFuture;
 use plainsong_client::{ClientExtras, ClientOptions};
 use plainsong_irc::{Gateway, closing_line};
 use tokio::net::{TcpListener, TcpStream};
@@ -54,7 +55,18 @@ impl IrcDoor {
     }
 
     /// Serves clients for ever, each with a connection to one of these replicas. The current thread must run a local set.
-    pub async fn serve_alone(self: Rc<Self>, listener: TcpListener, replicas: ClientOptions, connections_max: usize) {
+    ///
+    /// In a box, so that it is compiled here: the caller's package is not optimised.
+    pub fn serve_alone(
+        self: Rc<Self>,
+        listener: TcpListener,
+        replicas: ClientOptions,
+        connections_max: usize,
+    ) -> LocalBoxFuture<'static, ()> {
+        Box::pin(self.accept_all(listener, replicas, connections_max))
+    }
+
+    async fn accept_all(self: Rc<Self>, listener: TcpListener, replicas: ClientOptions, connections_max: usize) {
         let (places, limit) = (Arc::<Places>::default(), PlacesLimit { all: connections_max, per_address: None });
         loop {
             let (stream, from) = accept(&listener).await;

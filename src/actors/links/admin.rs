@@ -18,7 +18,7 @@ use crate::wire::handshake::{LinkRefusal, Side, Transcript};
 const ASK_TIMEOUT: Duration = Duration::from_secs(13);
 
 /// Listener → Replicator: a question. There are at most [`super::peer_listener::ADMINS_MAX`] at a time.
-pub struct AdminCall {
+pub(crate) struct AdminCall {
     pub question: Question,
     pub answer: oneshot::Sender<AdminAnswer>,
 }

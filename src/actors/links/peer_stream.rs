@@ -44,12 +44,12 @@ const NOT_TLS: &str =
 /// What a replica, or a command of an operator, needs for a connection to an internal port.
 #[derive(Clone, Debug)]
 pub struct Access {
-    pub credentials: Credentials,
-    pub encryption: Encryption,
+    pub(crate) credentials: Credentials,
+    pub(crate) encryption: Encryption,
 }
 
 impl Access {
-    pub fn new(config: &Config, secret: &str) -> Self {
+    pub(crate) fn new(config: &Config, secret: &str) -> Self {
         let bare = without_padding(secret);
         let mut credentials = Credentials::new(&config.cluster, bare);
         if bare != secret {

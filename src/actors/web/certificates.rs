@@ -66,13 +66,13 @@ impl Certificates {
     }
 
     /// How many days the certificate is still valid, and the days of its whole lifetime.
-    pub fn days_left(&self) -> Option<(f64, f64)> {
+    pub(crate) fn days_left(&self) -> Option<(f64, f64)> {
         let ((days, lifetime), since) = self.0.borrow().days_left?;
         Some((days - since.elapsed().as_secs_f64() / 86_400.0, lifetime))
     }
 
     /// Shakes hands.
-    pub async fn accept(&self, stream: TcpStream) -> Greeting {
+    pub(crate) async fn accept(&self, stream: TcpStream) -> Greeting {
         let mut first = [0];
         match timeout(HANDSHAKE_MAX, stream.peek(&mut first)).await {
             Ok(Ok(1)) if first == [HANDSHAKE] => {}

@@ -42,7 +42,7 @@ use tokio::time::timeout;
 
 use self::certificates::{Certificates, Greeting};
 use self::channel::{Channel, socket};
-pub(crate) use self::post::random_key;
+pub use self::post::random_key;
 use super::messages::Examine;
 use super::session::{Peer, Session, turns};
 use crate::actors::clients::client_listener::{Reception, TURNED_AWAY_LINGER, turn_away};

@@ -147,7 +147,7 @@ pub(super) async fn send(
 }
 
 /// A key for a change whose sender has given none.
-pub(crate) fn random_key() -> Key {
+pub fn random_key() -> Key {
     let random: String = std::iter::repeat_with(fastrand::alphanumeric).take(KEY_CHARS).collect();
     Key::new(&random).expect("letters and digits")
 }

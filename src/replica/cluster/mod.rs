@@ -12,5 +12,5 @@ pub(crate) mod members;
 pub(super) mod operators;
 pub(super) mod peers;
 pub mod releases;
-pub(crate) mod strangers;
+pub mod strangers;
 pub(crate) mod twins;

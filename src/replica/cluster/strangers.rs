@@ -13,7 +13,7 @@ const GONE_AFTER: Duration = Duration::from_secs(5);
 pub const STRANGER: &str = "stranger";
 
 #[derive(Debug, Default)]
-pub struct Strangers(BTreeMap<ReplicaId, (ClusterId, Instant)>);
+pub(crate) struct Strangers(BTreeMap<ReplicaId, (ClusterId, Instant)>);
 
 impl Strangers {
     pub fn seen(&mut self, id: ReplicaId, cluster: ClusterId, now: Instant) {

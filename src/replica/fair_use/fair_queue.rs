@@ -191,7 +191,9 @@ impl<Key: Copy + Eq + Hash, Inner: Default> Shares<Key, Inner> {
             share.rank.0 = self.now + share.rank.0.saturating_sub(self.now) / 4;
             share.jobs > 0 || share.rank.0 > self.now
         });
-        self.order = self.order.values().map(|key| (self.shares[key].rank, *key)).collect();
+        for key in std::mem::take(&mut self.order).into_values() {
+            self.order.insert(self.shares[&key].rank, key);
+        }
         self.fades_in = FADES_AFTER.max(2 * self.order.len());
     }
 

@@ -1,0 +1,300 @@
+//! The addresses of the replicas, whether to use TLS, and the password of the account: what a client needs.
+//!
+//! A client needs no secret, and reads only `replicas`, `tls.cert` and `tls.ca` from the config. A password is never an argument,
+//! because every user of the machine can read arguments.
+
+pub(super) mod tls;
+pub(super) mod web;
+pub(super) mod wire;
+
+use std::fmt::Display;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{env, fs};
+
+use clap::{Args, ValueHint};
+
+use super::{Exit, Failure};
+use crate::terminal::output;
+use plainsong::config::{
+    ClientAddresses, Config, Replication, is_built_in, is_host, is_readable_by_all, unread, without_brackets,
+    without_password,
+};
+use plainsong_client::{ClientOptions, ConnectError, Tls};
+use tls::ClientTls;
+use wire::Greeted;
+
+/// The addresses of the replicas, separated by commas, instead of the config.
+const SERVERS_VARIABLE: &str = "PLAINSONG_SERVERS";
+
+const BUILT_IN: &str = "no config.yaml here: using the built-in config, for a cluster on this machine; \
+                        PLAINSONG_SERVERS=host:port,host:port names another one";
+
+/// What stands before the address of a `tls_port`.
+const TLS_SCHEME: &str = "tls://";
+
+/// The password of the account.
+pub(super) const PASSWORD_VARIABLE: &str = "PLAINSONG_PASSWORD";
+
+/// `--password-file`
+#[derive(Debug, Args)]
+pub struct PasswordArg {
+    /// Read the password from the first line of this file [default: the variable PLAINSONG_PASSWORD]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub password_file: Option<PathBuf>,
+}
+
+/// The addresses of the replicas.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Servers {
+    pub addresses: Vec<String>,
+    /// Whether all replicas are named, not only a few that know the others.
+    pub are_all: bool,
+    /// The mode of replication, if the config says it.
+    pub replication: Replication,
+    /// Speaks TLS with all of them; without it they are spoken to in plain text.
+    pub tls: Option<Arc<dyn Tls>>,
+    /// The `port` that belongs to each of `addresses`, if the config names them.
+    plain: Vec<String>,
+    /// `tls.cert` and `tls.ca`. Web ports need them also without a `tls_port`.
+    trusted: [Option<PathBuf>; 2],
+}
+
+impl Servers {
+    /// The addresses on the command line, else in the variable, else in the config.
+    pub(super) fn find(named: &[String], file: &Path) -> Result<Servers, Failure> {
+        match variable(SERVERS_VARIABLE) {
+            _ if !named.is_empty() => Self::named(&named.join(",")),
+            Some(list) => Self::named(&list).map_err(|failure| failure.within(SERVERS_VARIABLE)),
+            None => {
+                if is_built_in(file) {
+                    output::remark(BUILT_IN);
+                }
+                let unknown =
+                    format!("no replica is named; set {SERVERS_VARIABLE}=host:port,host:port, or correct the config");
+                let found = Config::client_addresses(file).map_err(|error| Failure::from(error).within(&unknown))?;
+                let ClientAddresses { servers, plain, are_secure, cert, ca, replication } = found;
+                let trusted = || ClientTls::trusting(cert.as_deref(), ca.as_deref());
+                let tls = are_secure.then(trusted).transpose()?;
+                Ok(Servers { addresses: servers, are_all: true, replication, tls, plain, trusted: [cert, ca] })
+            }
+        }
+    }
+
+    /// Those in a list with commas.
+    fn named(list: &str) -> Result<Servers, Failure> {
+        let (mut addresses, mut secure_ones) = (Vec::new(), 0);
+        for named in list.split(',').map(str::trim).filter(|named| !named.is_empty()) {
+            let bare = named.strip_prefix(TLS_SCHEME);
+            secure_ones += usize::from(bare.is_some());
+            addresses.push(address(bare.unwrap_or(named)).map_err(|why| Failure::new(Exit::Usage, why))?);
+        }
+        let tls = match secure_ones {
+            _ if addresses.is_empty() => return Err(ConnectError::NoServers.into()),
+            0 => None,
+            all if all == addresses.len() => Some(ClientTls::trusting(None, None)?),
+            _ => {
+                let why = "some replicas are named with tls://, and others without: a client speaks TLS with all of them, or with none";
+                return Err(Failure::new(Exit::Usage, why));
+            }
+        };
+        Ok(Servers { addresses, tls, ..Servers::default() })
+    }
+
+    /// Connects to one of them, to ask it something.
+    pub(super) async fn open(&self, address: &str) -> io::Result<Greeted> {
+        Greeted::open(address, self.tls.clone()).await
+    }
+
+    /// The same for `status` alone, which needs no password. A new `tls_port` is closed until its replica restarts: then this connects
+    /// to `port`, and says so with `true`.
+    pub(super) async fn open_for_status(&self, address: &str) -> io::Result<(Greeted, bool)> {
+        let refused = match self.open(address).await {
+            Err(error) if self.tls.is_some() && error.kind() == io::ErrorKind::ConnectionRefused => error,
+            opened => return Ok((opened?, false)),
+        };
+        let Some((_, plain)) = self.addresses.iter().zip(&self.plain).find(|(known, _)| *known == address) else {
+            return Err(refused);
+        };
+        Ok((Greeted::open(plain, None).await.map_err(|_| refused)?, true))
+    }
+
+    /// TLS for a web port.
+    fn web_tls(&self) -> Result<Arc<dyn Tls>, Failure> {
+        let [cert, ca] = &self.trusted;
+        self.tls.clone().map_or_else(|| ClientTls::trusting(cert.as_deref(), ca.as_deref()), Ok)
+    }
+
+    /// What to do when none of them answers. `plainsong cluster` is for replicas on this machine that no service runs: the files that it
+    /// makes as root would be closed to the service.
+    pub(super) fn how_to_start(&self, file: &Path) -> &'static str {
+        let is_here = |address: &String| address.starts_with("127.") || address.starts_with("localhost:");
+        if !self.are_all {
+            "start them, or name another replica with --server"
+        } else if !file.starts_with("/etc") && self.addresses.iter().all(is_here) {
+            "start the cluster with `plainsong cluster`, or name a replica with --server"
+        } else {
+            "start the replicas on their hosts, with `systemctl start plainsong@ID`"
+        }
+    }
+
+    /// Options for a client of these replicas.
+    pub(super) fn options(self) -> ClientOptions {
+        let mut options = ClientOptions::new(self.addresses);
+        (options.learn_servers, options.tls) = (!self.are_all, self.tls);
+        options
+    }
+}
+
+impl PasswordArg {
+    /// The password, if there is one.
+    pub(super) fn read(&self) -> Result<Option<String>, Failure> {
+        match &self.password_file {
+            Some(path) => first_line(path).map(Some),
+            None => Ok(variable(PASSWORD_VARIABLE).as_deref().and_then(line_of).map(str::to_owned)),
+        }
+    }
+}
+
+/// The password in a file. Warns if other users can read it.
+pub(super) fn first_line(path: &Path) -> Result<String, Failure> {
+    const NEXT: &str = "name a file whose first line is the password";
+    let unusable = |why: &dyn Display, next: &str| {
+        Failure::new(Exit::NoInput, format!("{}: cannot read a password ({why}): {next}", path.display()))
+    };
+    let text = fs::read_to_string(path).map_err(|error| unusable(&error, unread(&error, NEXT)))?;
+    if is_readable_by_all(path) {
+        let file = path.display();
+        output::tell(&format!("{file} holds a password, and every user of this machine can read it: `chmod o-r` it"));
+    }
+    line_of(&text).map(str::to_owned).ok_or_else(|| unusable(&"its first line is empty", NEXT))
+}
+
+/// The first line, without the byte order mark with which editors on Windows begin a file. White space at its end stays: a replica
+/// ignores it, unless the account has a password with it.
+fn line_of(text: &str) -> Option<&str> {
+    text.trim_start_matches('\u{feff}').lines().next().filter(|line| !line.is_empty())
+}
+
+/// The value of a variable, unless it is empty.
+pub(super) fn variable(name: &str) -> Option<String> {
+    env::var(name).ok().filter(|value| !value.is_empty())
+}
+
+/// Reads the address of a replica for clients.
+fn address(text: &str) -> Result<String, String> {
+    with_port(text, 5001)
+}
+
+/// Reads the address of a replica for other replicas.
+pub(super) fn internal_address(text: &str) -> Result<String, String> {
+    with_port(text, 7001)
+}
+
+/// Reads the address for IRC clients.
+pub(super) fn irc_address(text: &str) -> Result<String, String> {
+    with_port(text, 6667)
+}
+
+/// Refuses what would look like a replica that is down. `usual`: the port in the advice.
+fn with_port(text: &str, usual: u16) -> Result<String, String> {
+    let is_port = |port: &str| port.parse().is_ok_and(|port: u16| port > 0);
+    let why = match text.rsplit_once(':') {
+        Some((host, port)) if is_host(without_brackets(host)) && is_port(port) => return Ok(text.to_owned()),
+        _ if text.contains("://") => "is a URL",
+        _ if text.contains([' ', ';']) => "has no comma between two addresses",
+        _ if is_host(without_brackets(text)) => "has no port",
+        _ => "is no address",
+    };
+    let named = without_password(text);
+    Err(format!("{named:?} {why}: write HOST:PORT, as in chat.example:{usual} or [::1]:{usual}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_are_read_as_people_type_them() {
+        for (list, addresses) in [
+            ("a:1, b:2,,", &["a:1", "b:2"][..]),
+            ("[::1]:5001", &["[::1]:5001"]),
+            ("::1:5001", &["::1:5001"]),
+            ("my_host.example.:65535", &["my_host.example.:65535"]),
+        ] {
+            assert_eq!(Servers::named(list).expect(list).addresses, addresses);
+        }
+    }
+
+    #[test]
+    fn a_mistyped_address_is_wrong_usage_and_no_cluster_that_is_down() {
+        for (list, why) in [
+            ("http://127.0.0.1:8001", "\"http://127.0.0.1:8001\" is a URL: write HOST:PORT"),
+            ("https://cron:secret@a.example/rooms", "\"…@a.example/rooms\" is a URL"),
+            ("TLS://a:1", "is a URL"),
+            ("a:1,chat.example", "\"chat.example\" has no port"),
+            ("127.0.0.1", "has no port"),
+            ("2001:db8::5", "has no port"),
+            ("[::1]", "has no port"),
+            ("tls://a", "\"a\" has no port"),
+            ("a:1 b:2", "has no comma"),
+            ("a:1;b:2", "has no comma"),
+            ("a:1b:2", "is no address"),
+            ("a:0", "is no address"),
+            ("a:65536", "is no address"),
+            ("a:5001/", "is no address"),
+            (":5001", "is no address"),
+            (",", "no replica is named"),
+        ] {
+            let refused = Servers::named(list).expect_err(list);
+            assert!(refused.exit() == Exit::Usage && refused.to_string().contains(why), "{list}: {refused}");
+        }
+    }
+
+    #[test]
+    fn a_password_is_the_first_line_however_it_was_saved() {
+        for text in ["geheim", "geheim\n", "geheim\r\n\r\n", "\u{feff}geheim\r\n", "geheim\nnotes"] {
+            assert_eq!(line_of(text), Some("geheim"), "{text:?}");
+        }
+        assert!(line_of("").is_none() && line_of("\ngeheim").is_none() && line_of("\u{feff}").is_none());
+    }
+
+    #[test]
+    fn what_is_named_on_the_command_line_needs_no_file() {
+        let named = ["a:1".to_owned()];
+        let servers = Servers::find(&named, Path::new("/no/such/file")).expect("named");
+        assert_eq!(servers.addresses, named);
+        assert!(servers.options().learn_servers, "it may be one of many");
+    }
+
+    #[test]
+    fn only_a_cluster_of_ones_own_is_started_by_hand() {
+        let says = |addresses: &[&str], are_all, file: &str| {
+            let addresses = addresses.iter().map(|&address| address.to_owned()).collect();
+            let servers = Servers { addresses, are_all, ..Servers::default() };
+            servers.how_to_start(Path::new(file)).split('`').nth(1).unwrap_or_default()
+        };
+        let here = ["127.0.0.1:5001", "localhost:5002"];
+        assert_eq!(says(&here, true, ""), "plainsong cluster");
+        assert_eq!(says(&here, true, "config.yaml"), "plainsong cluster");
+        let service = "systemctl start plainsong@ID";
+        assert_eq!(says(&here, true, "/etc/plainsong/config.yaml"), service);
+        assert_eq!(says(&["127.0.0.1:5001", "10.0.0.2:5001"], true, "config.yaml"), service);
+        assert_eq!(says(&here, false, "config.yaml"), "", "they are not those of the config");
+    }
+
+    #[test]
+    fn a_client_speaks_tls_with_all_replicas_or_with_none() {
+        let find = |named: &[&str]| {
+            Servers::find(
+                &named.iter().map(|&address| address.to_owned()).collect::<Vec<_>>(),
+                Path::new("/no/such/file"),
+            )
+        };
+        let servers = find(&["tls://a:1", "tls://b:2"]).expect("named");
+        assert_eq!((servers.addresses.join(","), servers.tls.is_some()), ("a:1,b:2".to_owned(), true));
+        assert!(find(&["a:1", "b:2"]).expect("named").tls.is_none());
+        assert!(find(&["tls://a:1", "b:2"]).is_err_and(|failure| failure.exit() == Exit::Usage));
+    }
+}

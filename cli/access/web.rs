@@ -1,0 +1,133 @@
+//! HTTP at the web ports of the replicas: for files of messages.
+
+use std::io;
+use std::time::Duration;
+
+use base64ct::{Base64, Encoding as _};
+use bytes::Bytes;
+use chat::ServerLine;
+use http_body_util::combinators::UnsyncBoxBody;
+use hyper::client::conn::http1::{SendRequest, handshake};
+use hyper::header::{AUTHORIZATION, HOST};
+use hyper::http::request::Builder;
+use hyper::{Request, Uri};
+use hyper_util::rt::TokioIo;
+use plainsong_client::Connection;
+use tokio::net::TcpStream;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::Servers;
+use crate::{Exit, Failure};
+
+/// How long one replica may take to connect.
+const CONNECT_MAX: Duration = Duration::from_secs(2);
+/// The pause after all replicas were tried.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// The kind of error of a certificate that is refused.
+const UNSAFE: io::ErrorKind = io::ErrorKind::InvalidData;
+
+/// How a try at one replica ended.
+pub(crate) enum Tried<T> {
+    Done(T),
+    /// No replica would answer otherwise.
+    Refused(String),
+    /// Another one may do it.
+    Later(String),
+}
+
+/// Tries one replica after the other, until one has done or refused it, or the time is up. Waiting does not help if no certificate
+/// is trusted.
+pub(crate) async fn at_any_replica<T>(
+    servers: &Servers,
+    wait: Duration,
+    attempt: impl AsyncFn(&str) -> io::Result<Tried<T>>,
+) -> Result<T, Failure> {
+    let deadline = Instant::now() + wait;
+    let (mut last, mut has_answer) = (String::from("no replica answers"), false);
+    loop {
+        let (doors, mut distrusted) = (doors(servers).await, 0);
+        for door in &doors {
+            let left = deadline.saturating_duration_since(Instant::now());
+            if left.is_zero() {
+                // A try without time would replace the reason by "timed out".
+                break;
+            }
+            match timeout(left, attempt(door)).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
+                Ok(Tried::Done(done)) => return Ok(done),
+                Ok(Tried::Refused(why)) => return Err(Failure::new(Exit::Failed, why)),
+                Ok(Tried::Later(said)) => (last, has_answer) = (said, true),
+                Err(error) => {
+                    distrusted += usize::from(error.kind() == UNSAFE);
+                    if distrusted == doors.len() {
+                        return Err(Failure::new(Exit::Unavailable, format!("no safe connection to {door}: {error}")));
+                    }
+                    // What a replica said tells more.
+                    if !has_answer {
+                        last = format!("{door}: {error}");
+                    }
+                }
+            }
+        }
+        if Instant::now() >= deadline {
+            return Err(Failure::new(Exit::Temporary, format!("The last answer: {last}")));
+        }
+        sleep(PAUSE).await;
+    }
+}
+
+/// A connection to a web port.
+pub(crate) struct WebClient {
+    pub sender: SendRequest<UnsyncBoxBody<Bytes, io::Error>>,
+    host: String,
+}
+
+impl WebClient {
+    pub(crate) async fn connect(door: &str, servers: &Servers) -> io::Result<Self> {
+        let uri: Uri = door.parse().map_err(io::Error::other)?;
+        let stream = connect(&uri, servers).await?;
+        let (sender, connection) = handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
+        // It ends with the answer, and its error comes with that.
+        tokio::spawn(connection);
+        let host = uri.authority().map_or_else(String::new, |authority| authority.as_str().to_owned());
+        Ok(Self { sender, host })
+    }
+
+    /// A request of an account. `secret`: its password or a ticket.
+    pub(crate) fn request(&self, path: &str, account: &str, secret: &str) -> Builder {
+        let login = Base64::encode_string(format!("{account}:{secret}").as_bytes());
+        Request::builder().uri(path).header(HOST, &self.host).header(AUTHORIZATION, format!("Basic {login}"))
+    }
+}
+
+async fn connect(uri: &Uri, servers: &Servers) -> io::Result<Box<dyn Connection>> {
+    let is_secure = uri.scheme_str() == Some("https");
+    let host = uri.host().unwrap_or_default();
+    let port = uri.port_u16().unwrap_or(if is_secure { 443 } else { 80 });
+    let address = format!("{host}:{port}");
+    let stream = timeout(CONNECT_MAX, TcpStream::connect(&address)).await??;
+    if !is_secure {
+        return Ok(Box::new(stream));
+    }
+    let tls = servers.web_tls().map_err(|failure| io::Error::new(UNSAFE, failure.to_string()))?;
+    tls.shake_hands(&address, stream).await
+}
+
+/// The web ports of all replicas, by the first one that answers: those that it knows to be up come first.
+async fn doors(servers: &Servers) -> Vec<String> {
+    for address in &servers.addresses {
+        let Ok(mut conversation) = servers.open(address).await else { continue };
+        let Ok(answer) = conversation.ask("status|").await else { continue };
+        let (mut up, mut doors) = (Vec::new(), Vec::new());
+        for line in &answer {
+            match ServerLine::parse(line) {
+                ServerLine::Replica(replica) if replica.up => up.push(replica.id),
+                ServerLine::Door { replica, kind: "web", address } => doors.push((replica, address.to_owned())),
+                _ => {}
+            }
+        }
+        doors.sort_by_key(|(replica, _)| !up.contains(replica));
+        return doors.into_iter().map(|(_, address)| address).collect();
+    }
+    Vec::new()
+}

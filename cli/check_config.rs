@@ -1,0 +1,143 @@
+//! `plainsong check-config`: checks a config and summarises it, or prints all its settings.
+
+use std::fs::{self, File};
+use std::io::{ErrorKind, Read as _};
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::thread;
+
+use clap::{Args, ValueHint};
+
+use super::files::owner;
+use super::{DataArg, Failure, load};
+use crate::terminal::output;
+use plainsong::config::{Config, Replication, is_built_in, usual_config};
+use plainsong::consensus::majority::majority;
+
+/// `plainsong check-config`
+#[derive(Debug, Args)]
+pub struct CheckConfigArgs {
+    /// The file to check, instead of --config
+    #[arg(value_hint = ValueHint::FilePath)]
+    pub file: Option<PathBuf>,
+    /// Print all settings as a config file, without the secret
+    #[arg(long)]
+    pub print: bool,
+}
+
+/// Checks a config. `named`: the file of `--config`.
+pub fn run(args: &CheckConfigArgs, named: Option<PathBuf>) -> Result<(), Failure> {
+    let file = args.file.clone().or(named).unwrap_or_else(|| {
+        let usual = usual_config();
+        // The shell has just made it: `plainsong check-config --print > config.yaml`.
+        let is_new = args.print && fs::metadata(&usual).is_ok_and(|found| found.len() == 0);
+        if is_new { PathBuf::new() } else { usual }
+    });
+    if args.print {
+        return Ok(output::print(&load(&file, &DataArg::default())?.to_yaml(&file)?)?);
+    }
+    let config = Config::load(&file)?;
+    match config.read_secret() {
+        Ok(_) => {}
+        // The first replica generates it, and only its user can read it.
+        Err(_) if config.secret_file.as_os_str().is_empty() && File::open(config.data_dir.join("secret")).is_err() => {}
+        Err(error) => return Err(error.into()),
+    }
+    let tls = config.certificate().into_iter().flat_map(|tls| [&*tls.cert, &*tls.key]);
+    // Elsewhere, it may be a draft.
+    let installed = Some(&*file).filter(|file| file.starts_with("/etc"));
+    let needed: Vec<&Path> = installed.into_iter().chain([&*config.secret_file]).chain(tls).collect();
+    owner::check_readable(&config.data_dir, &needed)?;
+    // Names are resolved in parallel: each may take seconds.
+    let remarks = thread::scope(|scope| {
+        let asked: Vec<_> =
+            config.replicas.iter().map(|replica| scope.spawn(|| config.remark_on_host(replica))).collect();
+        asked.into_iter().filter_map(|one| one.join().expect("a panic aborts")).collect::<Vec<_>>()
+    });
+    let remarks = remarks.into_iter().chain(config.remark_on_signup()).chain(config.remark_on_secret(false)?);
+    let remarks = remarks.chain(config.remarks_on_certificate()?).chain(remark_on_away(&config.away.command));
+    let remarks: String = remarks.map(|remark| format!("look at {remark}\n")).collect();
+    Ok(output::print(&(summary(&file, &config) + &remarks))?)
+}
+
+/// Why the program for people who are away cannot be started. Otherwise only the log says it, when somebody is away.
+fn remark_on_away(program: &Path) -> Option<String> {
+    let mut begin = Vec::new();
+    let why = match fs::metadata(program) {
+        _ if program.as_os_str().is_empty() => return None,
+        Err(error) if error.kind() == ErrorKind::NotFound => "is not on this host: put it there, or correct the name",
+        Ok(found) if !found.is_file() || found.permissions().mode() & 0o111 == 0 => "cannot be executed: `chmod +x` it",
+        Ok(_) if File::open(program).and_then(|file| file.take(256).read_to_end(&mut begin)).is_ok() => {
+            // The system would look for an interpreter whose name ends with this character.
+            let line = begin.split(|byte| *byte == b'\n').next().filter(|line| line.starts_with(b"#!"));
+            line.filter(|line| line.ends_with(b"\r"))?;
+            "has the line ends of Windows: remove them with `sed -i 's/\\r$//'`"
+        }
+        _ => return None,
+    };
+    Some(format!("`away.command`: {} {why}", program.display()))
+}
+
+/// A summary of the file, in which the user can notice mistakes.
+fn summary(file: &Path, config: &Config) -> String {
+    let replicas = config.replicas.len();
+    let majority = majority(replicas);
+    let (must, may_fail) = match config.replication {
+        Replication::Quorum => (format!("{majority} of them must agree"), replicas - majority),
+        Replication::PrimaryBackup => ("all that have not crashed must agree".to_owned(), replicas - 1),
+    };
+    let name =
+        if is_built_in(file) { "no config.yaml here: the built-in config".into() } else { file.display().to_string() };
+    let mut text = format!(
+        "{name}: good\ncluster {}: {replicas} replicas; {must}, {may_fail} may fail\ndata in {}\nsecret in {}\n",
+        config.cluster,
+        config.data_dir.display(),
+        config.secret_place(),
+    );
+    for replica in &config.replicas {
+        let bind = replica.bind.map(|address| format!(", listening on {address}")).unwrap_or_default();
+        let web = config.web_url(replica).map(|url| format!(", browsers {url}")).unwrap_or_default();
+        let tls = replica.tls_address().map(|address| format!(", clients with TLS {address}")).unwrap_or_default();
+        let irc = config.irc_url(replica).map(|url| format!(", IRC clients {url}")).unwrap_or_default();
+        text += &format!(
+            "replica {}: clients {}, replicas {}{web}{tls}{irc}{bind}\n",
+            replica.id,
+            replica.client_address(),
+            replica.internal_address()
+        );
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_program_that_cannot_be_started_is_remarked_on() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let program = folder.path().join("away.sh");
+        let said = || remark_on_away(&program).unwrap_or_default();
+        assert!(said().contains("away.sh is not on this host"), "{}", said());
+        fs::write(&program, "#!/bin/sh\r\n").expect("written");
+        assert!(said().contains("`chmod +x` it"), "{}", said());
+        fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("it is ours");
+        assert!(said().contains("line ends of Windows"), "{}", said());
+        fs::write(&program, "#!/bin/sh\ntrue\r\n").expect("written");
+        assert_eq!(said(), "");
+        assert_eq!(remark_on_away(Path::new("")), None);
+    }
+
+    #[test]
+    fn the_summary_counts() {
+        let config = Config::load(Path::new("")).expect("the shipped config.yaml is sound");
+        let text = summary(Path::new("config.yaml"), &config);
+        assert!(text.contains("5 replicas; 3 of them must agree, 2 may fail"), "{text}");
+        assert!(
+            text.contains(
+                "replica 4: clients 127.0.0.1:5004, replicas 127.0.0.1:7004, browsers http://127.0.0.1:8004\n"
+            ),
+            "{text}"
+        );
+    }
+}

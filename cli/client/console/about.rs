@@ -1,0 +1,208 @@
+//! Corrections, reactions and replies: which message is meant, and how they are shown.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Instant;
+
+use chat::MessageId;
+use plainsong_client::Message;
+
+use super::{Awaited, Console};
+use crate::client::page::INDENT;
+use crate::client::rooms::chat_of;
+use plainsong::text::{LINE_SEPARATOR, one_line, size};
+
+/// Messages of all chats that can be meant.
+const RECENT_MAX: usize = 200;
+/// The begin of a message that says which one it is.
+const QUOTE_CHARS: usize = 60;
+
+/// The newest messages that were shown or sent.
+#[derive(Debug, Default)]
+pub(super) struct ShownMessages {
+    messages: VecDeque<(String, Message)>,
+    /// What was said about messages that come next.
+    pub ahead: BTreeMap<MessageId, Ahead>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Ahead {
+    /// The message to which this one replies.
+    replies_to: Option<MessageId>,
+    /// Name and length of its file.
+    file: Option<String>,
+    /// It mentions this account.
+    is_call: bool,
+    /// Each with the accounts that reacted so.
+    reactions: BTreeMap<String, String>,
+}
+
+impl ShownMessages {
+    fn find(&self, id: MessageId) -> Option<&Message> {
+        self.messages.iter().map(|(_, message)| message).find(|message| message.id == id)
+    }
+
+    pub(super) fn is_call(&self, id: MessageId) -> bool {
+        self.ahead.get(&id).is_some_and(|ahead| ahead.is_call)
+    }
+
+    /// What was said about a message of an answer, as lines below it.
+    pub(super) fn facts(&mut self, id: MessageId) -> Vec<String> {
+        let Ahead { replies_to, file, reactions, .. } = self.ahead.remove(&id).unwrap_or_default();
+        let reactions = reactions.into_values().collect::<Vec<_>>().join("  ");
+        let facts = [
+            replies_to.map(|original| format!("replies to {original}")),
+            file.map(|file| format!("file: {file}")),
+            Some(reactions).filter(|reactions| !reactions.is_empty()),
+        ];
+        facts.into_iter().flatten().map(|fact| format!("{INDENT}{fact}")).collect()
+    }
+
+    /// The newest message of a chat, or an older one, that is mine or not. `back`: 1 is the newest.
+    fn nth(&self, chat: &str, back: usize, is_meant: impl Fn(&Message) -> bool) -> Option<&Message> {
+        let of_chat = self.messages.iter().rev().filter(|(of, message)| of == chat && is_meant(message));
+        of_chat.map(|(_, message)| message).nth(back.checked_sub(1)?)
+    }
+}
+
+/// A message in a few words.
+fn quoted(message: &Message) -> String {
+    let text: String = message.text.replace(LINE_SEPARATOR, " / ").chars().take(QUOTE_CHARS).collect();
+    let more = if message.text.chars().count() > QUOTE_CHARS { "…" } else { "" };
+    format!("{}: {}{more}", message.from, text)
+}
+
+/// A reaction with the accounts that are known to have it, of `count` in all. `is_back`: the one that is named took it back.
+fn reacted(by: &str, how: &str, count: usize, is_back: bool) -> String {
+    let names: Vec<&str> = if is_back { Vec::new() } else { by.split(',').collect() };
+    match (&names[..], count.saturating_sub(names.len())) {
+        ([], more) => format!("{how} {more}"),
+        (names, 0) => format!("{how} {}", names.join(", ")),
+        (names, more) => format!("{how} {} and {more} more", names.join(", ")),
+    }
+}
+
+/// `66000|image/png|graph.png`
+fn file_in_words(value: &str) -> Option<String> {
+    let mut fields = value.splitn(3, '|');
+    let (bytes, _, name) = (fields.next()?.parse::<u64>().ok()?, fields.next()?, fields.next()?);
+    Some(format!("{name}, {}", size(bytes)))
+}
+
+/// `^3 text`: the third newest message.
+fn counted(rest: &str) -> (usize, &str) {
+    let Some(marked) = rest.strip_prefix('^') else { return (1, rest) };
+    let (count, text) = marked.split_once(' ').unwrap_or((marked, ""));
+    count.parse().map_or((1, rest), |count| (count, text.trim_start()))
+}
+
+impl Console {
+    /// A message was shown, or sent from here.
+    pub(super) fn remember_message(&mut self, message: &Message) {
+        let chat = chat_of(message, self.account.as_deref().unwrap_or_default()).to_owned();
+        self.recent.messages.push_back((chat, message.clone()));
+        if self.recent.messages.len() > RECENT_MAX {
+            self.recent.messages.pop_front();
+        }
+    }
+
+    /// Messages with these ids, separated by commas, are gone.
+    pub(super) fn forget_messages(&mut self, ids: &str) {
+        let ids: Vec<MessageId> = ids.split(',').filter_map(|id| id.parse().ok().map(MessageId)).collect();
+        self.recent.messages.retain(|(_, message)| !ids.contains(&message.id));
+    }
+
+    /// `/edit`, `/unsend`, `/react`, `/unreact` and `/reply` mean the newest message that fits.
+    pub(super) fn about(&mut self, word: &str, rest: &str, now: Instant) {
+        let (Some(chat), Some(me)) = (self.to.clone(), self.account.clone()) else {
+            return self.say_aside("in which chat? /to #ROOM or /to NAME first");
+        };
+        let (back, value) = counted(rest);
+        if word == "/unsend" && !value.is_empty() {
+            return self.say_aside("/unsend takes your last message back, and /unsend ^3 your third newest");
+        }
+        if word != "/unsend" && value.is_empty() {
+            let what = if word.ends_with("react") { "an emoji or a short word" } else { "a text" };
+            return self.say_aside(&format!("{word} needs {what}; {word} ^3 … means the third newest message"));
+        }
+        let edits = matches!(word, "/edit" | "/unsend");
+        let Some(meant) = self.recent.nth(&chat, back, |message| (message.from == me) == edits) else {
+            let whose = if edits { "of yours" } else { "of somebody else" };
+            return self.say_aside(&format!("no message {whose} was shown here"));
+        };
+        let (id, line) = (meant.id, quoted(meant));
+        let text = one_line(value);
+        match word {
+            "/edit" => {
+                self.say_aside(&format!("replaces {line}"));
+                self.ask_for(format!("edit|{id}|{text}"), Awaited::About, now);
+            }
+            "/unsend" => {
+                self.say_aside(&format!("takes back {line}; the log of the servers keeps the text"));
+                self.ask_for(format!("unsend|{id}"), Awaited::About, now);
+                self.forget_messages(&id.to_string());
+            }
+            "/react" | "/unreact" => {
+                let no_longer = if word == "/react" { "" } else { "no longer " };
+                self.say_aside(&format!("{no_longer}{value} for {line}"));
+                self.ask_for(format!("{}|{id}|{value}", &word[1..]), Awaited::About, now);
+            }
+            _ => {
+                self.say_aside(&format!("replies to {line}"));
+                self.ask_for(format!("reply|{id}|{text}"), Awaited::Message { to: chat, text }, now);
+            }
+        }
+    }
+
+    /// What others say about a message. `value` begins with its id.
+    pub(super) fn said_about(&mut self, chat: &str, what: &str, by: &str, value: &str) {
+        let (id, value) = value.split_once('|').unwrap_or((value, ""));
+        let id = MessageId(id.parse().unwrap_or(0));
+        let (how, count) = value.split_once('|').unwrap_or((value, ""));
+        let is_opening = self.opening.as_ref().is_some_and(|opening| opening.chat == chat);
+        let is_answer = matches!(self.asked.front(), Some((Awaited::Messages | Awaited::Search(_), _)));
+        let is_change = !matches!(what, "replied" | "mentioned" | "file") && !is_opening && !is_answer;
+        let Some(message) = self.recent.find(id).map(quoted).filter(|_| is_change) else {
+            let ahead = self.recent.ahead.entry(id).or_default();
+            match (what, count.parse().unwrap_or(0)) {
+                ("replied", _) => ahead.replies_to = how.parse().ok().map(MessageId),
+                ("file", _) => ahead.file = file_in_words(value),
+                ("mentioned", _) => ahead.is_call = true,
+                ("edited", _) => {}
+                (_, 0) => drop(ahead.reactions.remove(how)),
+                (_, count) => {
+                    ahead.reactions.insert(how.to_owned(), reacted(by, how, count, what == "unreacted"));
+                }
+            }
+            if self.recent.ahead.len() > RECENT_MAX {
+                self.recent.ahead.pop_first();
+            }
+            return;
+        };
+        if self.to.as_deref() != Some(chat) {
+            return;
+        }
+        match what {
+            "edited" if !value.is_empty() => {
+                self.say_aside(&format!("{by} corrected it: {}", value.replace(LINE_SEPARATOR, " / ")));
+            }
+            "reacted" => self.say_aside(&format!("{by} {how} for {message}")),
+            "unreacted" => self.say_aside(&format!("{by} took {how} back, for {message}")),
+            _ => {}
+        }
+    }
+
+    /// Shows what is known about a message: above it to which one it replies, and below it its reactions.
+    pub(super) fn show_with(&mut self, message: MessageId, show: impl FnOnce(&mut Self)) {
+        let Ahead { replies_to, file, reactions, .. } = self.recent.ahead.remove(&message).unwrap_or_default();
+        if let Some(original) = replies_to.and_then(|to| self.recent.find(to)).map(quoted) {
+            self.say_aside(&format!("to {original}"));
+        }
+        show(self);
+        if let Some(file) = file {
+            self.say_aside(&format!("  file {message}: {file}"));
+        }
+        if !reactions.is_empty() {
+            self.say_aside(&format!("  {}", reactions.into_values().collect::<Vec<_>>().join("  ")));
+        }
+    }
+}

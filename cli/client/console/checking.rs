@@ -1,0 +1,95 @@
+//! What is typed while a password is being checked.
+//!
+//! It may be the password, typed before the prompt has asked for it. So it answers the question if one comes. Otherwise commands and requests
+//! are carried out after the check, if that was successful. The rest stays in the line, hidden: it is never sent without another Enter.
+
+use std::time::Instant;
+
+use super::{Awaited, Console, OpenPrompt};
+use crate::client::commands::{full_word, names_op};
+use crate::client::editor::TypedLine;
+
+impl OpenPrompt {
+    pub(super) fn takes_password(&self) -> bool {
+        match self {
+            OpenPrompt::Password { .. } | OpenPrompt::NewPassword { .. } | OpenPrompt::Again { .. } => true,
+            OpenPrompt::Confirm { .. } => false,
+        }
+    }
+}
+
+impl Console {
+    /// Whether a request with a password, or a login, has no reply yet.
+    pub(super) fn is_checking(&self) -> bool {
+        self.question.is_none() && self.asked.iter().any(|(what, _)| what.takes_password())
+    }
+
+    /// Whether the line is a command, or a request while no chat is open. Another line may be a password.
+    pub(super) fn is_order(&self, line: &str) -> bool {
+        let is_command = !self.is_raw && line.starts_with('/') && !line.starts_with("//");
+        is_command || self.to.is_none() && names_op(line)
+    }
+
+    /// Whether the line that is being typed may be a password.
+    pub(super) fn is_veiled(&self) -> bool {
+        let text = self.editor.text();
+        self.is_early && (text.contains('\n') || !self.is_order(text))
+    }
+
+    /// Handles a line that was entered during the check.
+    pub(super) fn entered_early(&mut self, line: &TypedLine, now: Instant) {
+        let word = line.text.split(' ').next().unwrap_or_default().to_lowercase();
+        match full_word(&word) {
+            // These do not need the account.
+            "/quit" | "quit" if self.entered.is_empty() && !line.is_pasted => return self.leave(now),
+            "/help" | "/status" if !self.is_raw && !line.is_pasted => return self.word(&line.text, now),
+            _ => {}
+        }
+        self.are_pasted |= self.to.is_some() && (line.is_pasted || line.text.contains('\n'));
+        self.entered.extend(line.text.lines().map(str::to_owned));
+        self.has_waited = true;
+        if !self.service.is_hopeful() {
+            self.say_aside("not done yet: the password is checked first. Ctrl-D leaves");
+        }
+    }
+
+    /// Handles the end of the check.
+    pub(super) fn checked(&mut self, is_done: bool, now: Instant) {
+        if is_done || self.question.is_some() {
+            self.go_on(now);
+        } else {
+            self.give_back();
+        }
+        if self.is_veiled() && self.question.is_none() && !self.is_checking() {
+            self.say_aside(
+                "what you typed while the password was checked is not sent, and hidden: Enter shows it, Ctrl-C discards it",
+            );
+        }
+    }
+
+    /// Asks for the password of an account. If the line was begun during the check, it is the begin of the password.
+    pub(super) fn ask_password(&mut self, name: String) {
+        let is_begun = self.is_early && self.entered.is_empty() && !self.is_order(self.editor.text());
+        if self.question.is_none() && !is_begun {
+            self.half_typed = self.editor.take();
+        }
+        self.question = Some(OpenPrompt::Password { name });
+    }
+
+    /// Puts the lines that waited into the line again, before what is half typed.
+    pub(super) fn give_back(&mut self) {
+        if self.entered.is_empty() {
+            return;
+        }
+        let mut lines: Vec<String> = self.entered.drain(..).collect();
+        lines.extend(Some(self.editor.take().text).filter(|text| !text.is_empty()));
+        self.editor.put(TypedLine { text: lines.join("\n"), is_pasted: std::mem::take(&mut self.are_pasted) });
+        (self.is_early, self.has_waited) = (true, false);
+    }
+}
+
+impl Awaited {
+    fn takes_password(&self) -> bool {
+        matches!(self, Awaited::Login { .. } | Awaited::Password)
+    }
+}

@@ -1,0 +1,153 @@
+//! `/file` sends a file to the open chat, and `/save` saves one. Both go over HTTP, with a ticket of the account.
+
+use std::iter;
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use chat::{Done, MessageId, Name};
+use plainsong_client::Reply;
+
+use super::{Awaited, Console};
+use crate::client::page::refusal;
+use crate::download::Download;
+use crate::upload::Upload;
+use plainsong::random_key;
+
+/// A transfer that waits for a ticket.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Wish {
+    Send(PathBuf, Option<String>),
+    Save(MessageId),
+}
+
+/// A transfer that runs while the conversation goes on.
+#[derive(Debug)]
+pub(in crate::client) enum FileTransfer {
+    Upload(Upload),
+    Download(Download),
+}
+
+impl Console {
+    pub(super) fn file(&mut self, typed: &str, now: Instant) {
+        if self.to.is_none() || self.account.is_none() {
+            return self.say_aside("to which chat? /to #ROOM or /to NAME first");
+        }
+        if typed.is_empty() {
+            return self
+                .say_aside("which file? /file PATH; most terminals write the path when a file is dropped on them");
+        }
+        let (path, text) = path_and_text(typed, std::env::home_dir().as_deref(), Path::is_file);
+        self.wish(Wish::Send(path, text), now);
+    }
+
+    pub(super) fn save(&mut self, typed: &str, now: Instant) {
+        match (typed.parse(), &self.account) {
+            (Ok(id), Some(_)) => self.wish(Wish::Save(MessageId(id)), now),
+            (_, None) => self.say_aside("log in first"),
+            _ => self.say_aside("which file? /save ID, with the number that stands before the file"),
+        }
+    }
+
+    fn wish(&mut self, wish: Wish, now: Instant) {
+        match self.ticket.clone() {
+            Some(ticket) => self.begin(wish, &ticket),
+            None => self.ask_for("ticket".to_owned(), Awaited::Ticket(wish), now),
+        }
+    }
+
+    /// The answer to a `ticket`.
+    pub(super) fn ticket_came(&mut self, wish: Wish, reply: &Reply) {
+        match reply.final_line.done() {
+            Some(Done::Ticket { ticket }) => {
+                let ticket = ticket.0.to_owned();
+                self.begin(wish, &ticket);
+                self.ticket = Some(ticket);
+            }
+            _ => self.say_aside(&format!("not done: {}", refusal(&reply.final_line))),
+        }
+    }
+
+    fn begin(&mut self, wish: Wish, ticket: &str) {
+        let (Some(account), secret) = (self.account.clone(), ticket.to_owned()) else { return };
+        let transfer = match wish {
+            Wish::Save(id) => FileTransfer::Download(Download { id, account, secret }),
+            Wish::Send(path, text) => {
+                let Some(Ok(to)) = self.to.as_deref().map(Name::fold_either) else { return };
+                self.say_aside(&format!("sending {} to {to}", path.display()));
+                FileTransfer::Upload(Upload { path, text, to, key: random_key(), sender: account, secret })
+            }
+        };
+        self.transfers.push_back(transfer);
+    }
+}
+
+/// What was typed behind `/file`: a path, as a person or a terminal writes it, in quotes or with a backslash before each sign; and the text
+/// for the message. Without quotes, the longest path that is there counts.
+fn path_and_text(typed: &str, home: Option<&Path>, is_there: impl Fn(&Path) -> bool) -> (PathBuf, Option<String>) {
+    let full = |path: &str| match (path.strip_prefix("~/"), home) {
+        (Some(rest), Some(home)) => home.join(rest),
+        _ => path.into(),
+    };
+    let text = |rest: &str| Some(rest.trim().to_owned()).filter(|rest| !rest.is_empty());
+    if let Some((path, rest)) = first_word(typed).filter(|_| typed.starts_with(['\'', '"'])) {
+        return (full(&path), text(rest));
+    }
+    let plain = |path: &str| full(&unescaped(path));
+    let ends = iter::once(typed.len()).chain(typed.rmatch_indices(' ').map(|(at, _)| at));
+    let mut tries = ends.map(|end| typed.split_at(end)).map(|(path, rest)| (plain(path), text(rest)));
+    tries.find(|(path, _)| is_there(path)).unwrap_or_else(|| (plain(typed), None))
+}
+
+/// The first word, as a shell reads it, and what follows. Nothing if a quote is open.
+fn first_word(typed: &str) -> Option<(String, &str)> {
+    let (mut word, mut open) = (String::new(), None);
+    let mut chars = typed.char_indices();
+    while let Some((at, char)) = chars.next() {
+        match open {
+            None if char == ' ' => return Some((word, &typed[at..])),
+            None if matches!(char, '\'' | '"') => open = Some(char),
+            Some(quote) if char == quote => open = None,
+            None | Some('"') if char == '\\' => word.extend(chars.next().map(|(_, escaped)| escaped)),
+            _ => word.push(char),
+        }
+    }
+    open.is_none().then_some((word, ""))
+}
+
+/// Without the backslashes that terminals write before blanks, brackets and the like.
+fn unescaped(path: &str) -> String {
+    let mut chars = path.chars();
+    iter::from_fn(|| chars.next().map(|char| if char == '\\' { chars.next().unwrap_or(char) } else { char })).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_is_read_as_terminals_write_it_and_may_have_a_text() {
+        let there = ["/tmp/a b.png", "/tmp/c (1).png", "/tmp/it's.png", "/home/ann/a.png", "/tmp/a"].map(PathBuf::from);
+        let read = |typed| {
+            let (path, text) = path_and_text(typed, Some(Path::new("/home/ann")), |path| there.contains(&path.into()));
+            (path.display().to_string(), text.unwrap_or_default())
+        };
+        for (typed, path, text) in [
+            ("graph.png", "graph.png", ""),
+            ("no such.png", "no such.png", ""),
+            ("'/tmp/a b.png'", "/tmp/a b.png", ""),
+            ("'/tmp/a b.png' the load", "/tmp/a b.png", "the load"),
+            ("\"/tmp/it's.png\"", "/tmp/it's.png", ""),
+            ("/tmp/a\\ b.png", "/tmp/a b.png", ""),
+            ("/tmp/c\\ \\(1\\).png", "/tmp/c (1).png", ""),
+            ("/tmp/c\\ \\(1\\).png the load", "/tmp/c (1).png", "the load"),
+            (r"'/tmp/it'\''s.png' the load", "/tmp/it's.png", "the load"),
+            ("'/tmp/a", "'/tmp/a", ""),
+            ("/tmp/a\\ b.png the load", "/tmp/a b.png", "the load"),
+            ("/tmp/a b.png the load", "/tmp/a b.png", "the load"),
+            ("/tmp/a the load", "/tmp/a", "the load"),
+            ("~/a.png it's here", "/home/ann/a.png", "it's here"),
+        ] {
+            assert_eq!(read(typed), (path.to_owned(), text.to_owned()), "{typed}");
+        }
+    }
+}

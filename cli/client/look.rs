@@ -1,0 +1,100 @@
+//! Makes text safe for a terminal, and converts events to lines of the protocol for `--raw` and for pipes.
+
+use std::borrow::Cow;
+
+use chat::Done;
+
+use plainsong_client::{Event, Reply};
+
+/// Whether the character could command a terminal, or hide or reorder text: control characters (Unicode Cc) except tab, line and paragraph
+/// separators, bidirectional and other format overrides. Joiners are harmless: scripts and emoji need them.
+pub(crate) fn is_harmful(char: char) -> bool {
+    (char.is_control() && char != '\t')
+        || matches!(char,
+            '\u{61c}' | '\u{180e}' | '\u{200b}' | '\u{200e}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
+            | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e0fff}')
+}
+
+/// Replaces harmful characters by `\u{…}`. All text from outside passes this before it goes to a terminal.
+pub(crate) fn harmless(text: &str) -> Cow<'_, str> {
+    if !text.contains(is_harmful) {
+        return Cow::Borrowed(text);
+    }
+    let mut safe = String::with_capacity(text.len() + 16);
+    for char in text.chars() {
+        if is_harmful(char) {
+            safe.extend(char.escape_unicode());
+        } else {
+            safe.push(char);
+        }
+    }
+    Cow::Owned(safe)
+}
+
+/// The lines of the protocol for an event.
+pub(super) fn raw_lines(event: &Event) -> Vec<String> {
+    match event {
+        Event::Message(message) => vec![message.to_string()],
+        Event::Happened(event) => vec![event.to_string()],
+        Event::Reply(Reply { data, key, final_line }) => {
+            let key = key.as_ref().map_or(String::new(), |key| format!("@{key}|"));
+            data.iter().cloned().chain([format!("{key}{final_line}")]).collect()
+        }
+        Event::Note(remark) => vec![format!("note|{remark}")],
+        Event::Other(line) => vec![line.clone()],
+        Event::Bye(_)
+        | Event::Chats(_)
+        | Event::Connected { .. }
+        | Event::Disconnected { .. }
+        | Event::LoginLost(_)
+        | Event::LoginKept(_)
+        | Event::Ended(_) => Vec::new(),
+    }
+}
+
+/// The text for an event that is no line of the protocol: it belongs on standard error.
+pub(super) fn status_line(event: &Event) -> Option<String> {
+    let status_line = match event {
+        Event::Connected { replica, server, again: true } => format!("now on replica {replica} ({server})"),
+        Event::Disconnected { server, why } => format!("lost {server}: {why}; looking for another replica"),
+        Event::Bye(remark) => format!("the replica says goodbye: {} ({})", remark.text, remark.code),
+        Event::LoginLost(last) => format!("could not log in again, so no account is logged in: {last}"),
+        Event::LoginKept(last) => match last.done() {
+            Some(Done::Login { name, .. }) => format!("still logged in as {name}"),
+            _ => return None,
+        },
+        _ => return None,
+    };
+    Some(harmless(&status_line).into_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use plainsong_client::FinalLine;
+
+    #[test]
+    fn nothing_that_others_wrote_can_command_the_terminal() {
+        for (text, safe) in [
+            ("hi", "hi"),
+            ("a\tb|c", "a\tb|c"),
+            ("\x1b]0;owned\x07", r"\u{1b}]0;owned\u{7}"),
+            ("\u{9b}2J", r"\u{9b}2J"),
+            ("a\rb\nc\x7f", r"a\u{d}b\u{a}c\u{7f}"),
+            ("\u{202e}gpj.exe\u{2069}", r"\u{202e}gpj.exe\u{2069}"),
+            ("\u{feff}\u{200b}\u{e0041}", r"\u{feff}\u{200b}\u{e0041}"),
+            ("👩\u{200d}🚀 क्\u{200d}ष é", "👩\u{200d}🚀 क्\u{200d}ष é"),
+        ] {
+            assert_eq!(harmless(text), safe);
+        }
+        let why = Event::Disconnected { server: "\x1b[2J".to_owned(), why: "x".to_owned() };
+        assert!(!status_line(&why).expect("told").contains('\x1b'), "standard error may be a terminal");
+    }
+
+    #[test]
+    fn raw_lines_are_the_protocols_own() {
+        let final_line = FinalLine::new(Done::List { shown: 1, matching: 1 });
+        let list = Event::Reply(Reply { data: vec!["user|al".to_owned()], key: Some("k".to_owned()), final_line });
+        assert_eq!(raw_lines(&list), ["user|al", "@k|ok|list|1|1"]);
+    }
+}

@@ -1,0 +1,205 @@
+//! Reads and writes the terminal for the [`Console`], which decides. Restores its modes at the end, also after SIGTERM. The client ends when
+//! the terminal is closed.
+
+use std::io;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use rustix::process::{Signal, kill_current_process_group};
+use rustix::termios::{
+    InputModes, LocalModes, OptionalActions, SpecialCodeIndex, Termios, tcgetattr, tcgetwinsize, tcsetattr,
+};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::mpsc;
+use tokio::time::{sleep_until, timeout};
+
+use super::console::{Console, FileTransfer};
+use super::keys::{ESCAPE, Keyboard, LEAVE_PASTES, MARK_PASTES};
+use super::page::Typesetter;
+use super::recall;
+use super::screen::Screen;
+use crate::access::{Servers, variable};
+use crate::terminal::output;
+use plainsong_client::{Client, Events};
+
+/// Bytes within this time belong together: a paste without marks comes in several reads.
+const TOGETHER: Duration = Duration::from_millis(20);
+
+const READ_BYTES: usize = 16 << 10;
+
+const IDLE: Duration = Duration::from_secs(3600);
+
+/// How long to try to send or save a file.
+const TRANSFER_MAX: Duration = Duration::from_secs(120);
+
+/// Events that are shown before the prompt is drawn again.
+const EVENTS_AT_ONCE: usize = 256;
+
+/// The previous modes. While this value exists, every key is read at once.
+struct Raw(Termios);
+
+impl Raw {
+    fn enter() -> io::Result<Raw> {
+        let found = tcgetattr(io::stdin())?;
+        let mut raw = found.clone();
+        raw.input_modes -=
+            InputModes::BRKINT | InputModes::ICRNL | InputModes::IGNCR | InputModes::INLCR | InputModes::IXON;
+        raw.local_modes -= LocalModes::ECHO | LocalModes::ICANON | LocalModes::IEXTEN | LocalModes::ISIG;
+        raw.special_codes[SpecialCodeIndex::VMIN] = 1;
+        raw.special_codes[SpecialCodeIndex::VTIME] = 0;
+        tcsetattr(io::stdin(), OptionalActions::Now, &raw)?;
+        output::print(MARK_PASTES)?;
+        Ok(Raw(found))
+    }
+}
+
+impl Drop for Raw {
+    fn drop(&mut self) {
+        // The terminal may be gone.
+        let _ = output::print(LEAVE_PASTES);
+        let _ = tcsetattr(io::stdin(), OptionalActions::Now, &self.0);
+    }
+}
+
+pub(super) struct Login {
+    pub name: String,
+    pub password: Option<String>,
+}
+
+pub(super) async fn run(
+    client: Client,
+    events: Events,
+    login: Option<Login>,
+    is_raw: bool,
+    servers: &Servers,
+) -> io::Result<()> {
+    let (past, history) = recall::open();
+    let has_colour = !is_raw && variable("NO_COLOR").is_none();
+    let page = Typesetter::new(has_colour, TimeZone::system(), Timestamp::now());
+    let (columns, rows) = size();
+    let now = Instant::now();
+    let mut console = Console::new(is_raw, Screen::new(columns, rows), page, past, now);
+    if let Some(Login { name, password }) = login {
+        console.log_in(&name, password.as_deref(), now);
+    }
+    let (mut terminated, mut hung_up) = (signal(SignalKind::terminate())?, signal(SignalKind::hangup())?);
+    let raw = Raw::enter()?;
+    tokio::select! {
+        ended = converse(&client, events, console, raw, history.as_deref(), servers) => ended,
+        _ = terminated.recv() => Ok(()),
+        _ = hung_up.recv() => Ok(()),
+    }
+}
+
+async fn converse(
+    client: &Client,
+    mut events: Events,
+    mut console: Console,
+    mut raw: Raw,
+    history: Option<&Path>,
+    servers: &Servers,
+) -> io::Result<()> {
+    let (sender, mut arrivals) = mpsc::channel(1);
+    tokio::spawn(read(sender));
+    let mut resized = signal(SignalKind::window_change())?;
+    let mut output = tokio::io::stdout();
+    let (mut keys, mut is_read, mut is_closing) = (Keyboard::default(), true, false);
+    let mut transfers = FuturesUnordered::new();
+    loop {
+        while let Some(one) = console.take_transfer() {
+            transfers.push(transfer(one, servers));
+        }
+        output.write_all(console.text().as_bytes()).await?;
+        output.flush().await?;
+        if let Some(path) = history {
+            console.take_kept().iter().for_each(|line| recall::add(path, line));
+        }
+        if console.take_suspended() {
+            drop(raw);
+            // A terminal would stop the whole process group, too.
+            kill_current_process_group(Signal::TSTP)?;
+            raw = Raw::enter()?;
+            continue;
+        }
+        if console.is_over(Instant::now()) {
+            break;
+        }
+        let deadline = console.deadline().unwrap_or_else(|| Instant::now() + IDLE);
+        let request = console.request().map(str::to_owned);
+        tokio::select! {
+            arrived = arrivals.recv(), if is_read => match arrived {
+                Some(bytes) => keys.read(&bytes).into_iter().for_each(|key| console.press(key, Instant::now())),
+                None => {
+                    is_read = false;
+                    console.leave(Instant::now());
+                }
+            },
+            // This acknowledges the messages before, which were written.
+            event = events.next() => {
+                let more = std::iter::from_fn(|| events.try_next()).take(EVENTS_AT_ONCE);
+                event.into_iter().chain(more).for_each(|event| console.hear(&event, Instant::now()));
+            }
+            // If the client has ended, its events say so.
+            _ = client.submit(request.as_deref().unwrap_or_default()), if request.is_some() => console.requested(),
+            Some(said) = transfers.next() => said.iter().for_each(|said| console.say_aside(said)),
+            () = client.close(), if console.is_leaving() && !is_closing => is_closing = true,
+            () = sleep_until(deadline.into()) => console.tick(Instant::now()),
+            _ = resized.recv() => {
+                let (columns, rows) = size();
+                console.resize(columns, rows);
+            }
+        }
+    }
+    output.write_all(console.farewell().as_bytes()).await?;
+    // From now on Ctrl-C ends the process.
+    drop(raw);
+    if !transfers.is_empty() {
+        output.write_all(b"a file is still under way; Ctrl-C ends that\n").await?;
+    }
+    output.flush().await?;
+    while let Some(said) = transfers.next().await {
+        output.write_all(format!("{}\n", said.as_deref().unwrap_or("sent")).as_bytes()).await?;
+        output.flush().await?;
+    }
+    Ok(())
+}
+
+/// Sends or saves a file. Returns the text about it: none for a file that was sent, because its message comes like one from another
+/// device.
+async fn transfer(one: FileTransfer, servers: &Servers) -> Option<String> {
+    match one {
+        FileTransfer::Upload(upload) => upload.send(servers, TRANSFER_MAX).await.err().map(|why| why.to_string()),
+        FileTransfer::Download(download) => {
+            let saved = download.save(servers, TRANSFER_MAX).await;
+            Some(saved.map_or_else(|failure| failure.to_string(), |name| format!("saved: {name}")))
+        }
+    }
+}
+
+async fn read(arrivals: mpsc::Sender<Vec<u8>>) {
+    let mut input = tokio::io::stdin();
+    let mut bytes = vec![0; READ_BYTES];
+    // An error means that the terminal was closed.
+    while let Ok(mut length @ 1..) = input.read(&mut bytes).await {
+        // Otherwise a key that is held down would never be passed on.
+        while length > 1
+            && length < READ_BYTES
+            && bytes[0] != ESCAPE
+            && let Ok(Ok(more @ 1..)) = timeout(TOGETHER, input.read(&mut bytes[length..])).await
+        {
+            length += more;
+        }
+        if arrivals.send(bytes[..length].to_vec()).await.is_err() {
+            return;
+        }
+    }
+}
+
+fn size() -> (usize, usize) {
+    tcgetwinsize(io::stdout()).map_or((0, 0), |size| (size.ws_col.into(), size.ws_row.into()))
+}

@@ -1,0 +1,152 @@
+//! The output of `plainsong cluster`: the replicas' lines, each with its id, and the supervisor's own.
+//!
+//! Separate threads print. So a reader that has stopped (`plainsong cluster | less`) blocks neither the supervision nor Ctrl-C. It only
+//! pushes back on the replicas.
+
+use std::fs::File;
+use std::io::{self, BufRead as _, BufReader, Read, Write};
+use std::os::fd::AsFd;
+use std::sync::mpsc::{self, Receiver, Sender};
+use std::thread;
+use std::time::Duration;
+
+use rustix::termios::tcgetwinsize;
+use tokio::process::Child;
+
+use crate::terminal::follow_up;
+use plainsong::text::pieces;
+
+/// Longer lines are printed in parts of this size.
+const LINE_BYTES_MAX: u64 = 64 * 1024;
+
+/// How long the last lines may take to reach the terminal.
+const FINISH_WAIT_MAX: Duration = Duration::from_secs(1);
+
+/// Colours that are readable on dark and light backgrounds, used in turn.
+const COLOURS: [&str; 5] = ["\x1b[36m", "\x1b[32m", "\x1b[33m", "\x1b[35m", "\x1b[34m"];
+const PLAIN: &str = "\x1b[0m";
+
+/// A narrower terminal breaks the rows by itself.
+const COLUMNS_MIN: usize = 40;
+
+/// Prints lines.
+pub(super) struct LinePrinter {
+    own: Sender<String>,
+    /// Each thread has a copy until it ends.
+    printing: Sender<()>,
+}
+
+/// Starts the thread for the supervisor's own lines. The receiver is for [`finish`].
+pub(super) fn start() -> io::Result<(LinePrinter, Receiver<()>)> {
+    let (own, lines) = mpsc::channel::<String>();
+    let (printing, finished) = mpsc::channel();
+    let copy = printing.clone();
+    thread::Builder::new().name("printer".to_owned()).spawn(move || {
+        let _printing = copy;
+        for line in lines {
+            // If the terminal is closed, the replicas continue to serve.
+            let _ = io::stdout().write_all(&printed(None, line.as_bytes(), columns(io::stdout())));
+        }
+    })?;
+    Ok((LinePrinter { own, printing }, finished))
+}
+
+/// Waits until everything is printed, or the reader is gone.
+pub(super) fn finish(lines: LinePrinter, finished: &Receiver<()>) {
+    drop(lines);
+    let _ = finished.recv_timeout(FINISH_WAIT_MAX);
+}
+
+impl LinePrinter {
+    /// Prints a text of the supervisor.
+    pub(super) fn say(&self, text: &str) {
+        for line in follow_up::complete(text).lines() {
+            // The thread ends only after this sender.
+            let _ = self.own.send(line.to_owned());
+        }
+    }
+
+    /// Prints the log of a replica until it ends.
+    pub(super) fn pass_on(&self, id: u16, child: &mut Child) -> io::Result<()> {
+        let Some(log) = child.stderr.take() else { return Ok(()) };
+        let (log, copy) = (File::from(log.into_owned_fd()?), self.printing.clone());
+        thread::Builder::new().name(format!("log-{id}")).spawn(move || {
+            let _printing = copy;
+            each_line(log, |line| {
+                let _ = io::stderr().write_all(&printed(Some(id), line, columns(io::stderr())));
+            });
+        })?;
+        Ok(())
+    }
+}
+
+fn each_line(source: impl Read, mut print: impl FnMut(&[u8])) {
+    let mut source = BufReader::new(source);
+    let mut line = Vec::new();
+    // An error of a pipe means that it has ended.
+    while let Ok(1..) = (&mut source).take(LINE_BYTES_MAX).read_until(b'\n', &mut line) {
+        print(line.strip_suffix(b"\n").unwrap_or(&line));
+        line.clear();
+    }
+}
+
+/// The width, if it is a terminal.
+fn columns(stream: impl AsFd) -> Option<usize> {
+    tcgetwinsize(stream).ok().map(|size| if size.ws_col == 0 { 80 } else { size.ws_col.into() })
+}
+
+/// The line as it is printed, with the id of the replica. For a terminal, which has `columns`, it is wrapped and coloured.
+fn printed(id: Option<u16>, line: &[u8], columns: Option<usize>) -> Vec<u8> {
+    let name = id.map_or("[cluster]".to_owned(), |id| format!("[{id}]"));
+    let Some(columns) = columns else { return [name.as_bytes(), b" ", line, b"\n"].concat() };
+    let indent = " ".repeat(name.len() + 1);
+    let line = String::from_utf8_lossy(line);
+    let line = brief(&line).filter(|_| std::env::var_os("RUST_LOG").is_none()).unwrap_or(line.into_owned());
+    let rows =
+        pieces(&line, columns.saturating_sub(indent.len()).max(COLUMNS_MIN)).join(format!("\n{indent}").as_str());
+    // <https://no-color.org>: set and not empty means none.
+    let has_colour = std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
+    let name = match id {
+        Some(id) if has_colour => format!("{}{name}{PLAIN}", COLOURS[usize::from(id) % COLOURS.len()]),
+        _ => name,
+    };
+    format!("{name} {rows}\n").into_bytes()
+}
+
+/// A line of a log without its time and place: `[2026-12-20T14:47:32.664Z WARN  plainsong::replica] text` becomes `WARN text`.
+fn brief(line: &str) -> Option<String> {
+    let (head, text) = line.strip_prefix('[')?.split_once("] ")?;
+    Some(format!("{} {text}", head.split_whitespace().nth(1)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_line_of_a_log_is_cut_between_words_where_a_person_reads_it() {
+        let logged = "[2026-12-20T14:47:32.664Z WARN  plainsong::replica::upkeep] the next failure [1] stops it";
+        assert_eq!(brief(logged).as_deref(), Some("WARN the next failure [1] stops it"));
+        assert_eq!((brief("thread panicked"), brief("[odd] line")), (None, None));
+        let line =
+            "WARN the config holds the secret, and every user of this machine can read it: `chmod o-r` it, or move it";
+        let rows = printed(None, line.as_bytes(), Some(80));
+        let expected = "[cluster] WARN the config holds the secret, and every user of this machine can\n          \
+                        read it: `chmod o-r` it, or move it\n";
+        assert_eq!(String::from_utf8_lossy(&rows), expected);
+        assert_eq!(
+            printed(Some(3), line.as_bytes(), None),
+            format!("[3] {line}\n").as_bytes(),
+            "a file keeps it whole"
+        );
+    }
+
+    #[test]
+    fn lines_are_cut_at_their_bound_and_lose_nothing() {
+        let long = vec![b'x'; usize::try_from(LINE_BYTES_MAX).expect("fits") + 1];
+        let source = [&long[..], b"\n\nlast"].concat();
+        let mut lengths = Vec::new();
+        each_line(&source[..], |line| lengths.push(line.len()));
+        assert_eq!(lengths, [long.len() - 1, 1, 0, 4]);
+    }
+}

@@ -1,0 +1,161 @@
+//! `plainsong cluster`: runs every replica of the config on this machine, as child processes in the foreground.
+//!
+//! Promises
+//! - It prints the output of the replicas, line by line, with their ids.
+//! - If a replica ends, it says so, and the others continue.
+//! - Ctrl-C or SIGTERM shuts all of them down within a time limit. A second Ctrl-C kills them.
+//! - No replica outlives this process, however it ends (see `supervised.rs`, the other end of that pipe).
+//!
+//! It does not restart replicas. The last lines of a replica that crashed are important, and a user who tests crashes
+//! does not want it back.
+//!
+//! [`child`] runs one process, [`watch`] looks at the cluster like a client, [`lines`] prints, and [`story`] decides
+//! what to print. This module connects them.
+
+mod child;
+mod lines;
+mod story;
+mod watch;
+
+use std::io;
+use std::net::TcpListener;
+use std::path::Path;
+use std::time::Duration;
+
+use rustix::process::Signal;
+use tokio::signal::unix::{self, SignalKind, signal};
+use tokio::sync::{mpsc, watch as latest};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use self::lines::LinePrinter;
+use self::story::{ChildEvent, Story};
+use super::{Exit, Failure, block_on};
+use plainsong::config::{Config, ReplicaConfig};
+
+/// How long replicas may take to end after SIGTERM. They hand leadership over and finish the requests in flight, within
+/// the request timeout. This is several times its default.
+const STOP_WAIT_MAX: Duration = Duration::from_secs(15);
+
+/// How long to wait for the system to end processes that were killed.
+const KILL_WAIT_MAX: Duration = Duration::from_secs(5);
+
+/// Events that may wait for the supervisor. Beyond that, senders wait.
+const EVENTS_MAX: usize = 256;
+
+/// Runs every replica of `config`, which was read from `file`, until asked to stop.
+pub fn run(file: &Path, config: &Config) -> Result<(), Failure> {
+    let (lines, finished) = lines::start()?;
+    let result = block_on(supervise(file, config, &lines))?;
+    lines::finish(lines, &finished);
+    result
+}
+
+async fn supervise(file: &Path, config: &Config, lines: &LinePrinter) -> Result<(), Failure> {
+    let mut stop = StopSignals::listen()?;
+    let (events_in, mut events) = mpsc::channel(EVENTS_MAX);
+    // The children get only the signals that follow this one.
+    let (orders, orders_out) = latest::channel(Signal::CONT);
+    // Dropped at the end of this function, with all tasks: a child whose task is dropped is killed.
+    let mut tasks = JoinSet::new();
+
+    let mut story = Story::new(config);
+    lines.say(&story.opening());
+    if let Some(remark) = config.remark_on_signup() {
+        lines.say(&remark);
+    }
+    for replica in &config.replicas {
+        if let Some(address) = taken_address(replica) {
+            story.hear(ChildEvent::Taken { id: replica.id, address }).iter().for_each(|line| lines.say(line));
+            continue;
+        }
+        let cannot = |error| {
+            let said = format!("cannot start replica {} ({error}): was the program moved?", replica.id);
+            Failure::new(Exit::Io, said)
+        };
+        let mut child = child::start(replica.id, file, &config.data_dir).map_err(cannot)?;
+        lines.pass_on(replica.id, &mut child)?;
+        tasks.spawn(child::mind(replica.id, child, orders_out.clone(), events_in.clone()));
+        tasks.spawn(watch::readiness(replica.id, replica.client_address(), events_in.clone()));
+    }
+    let addresses = config.replicas.iter().map(|replica| replica.client_address()).collect();
+    tasks.spawn(watch::leadership(addresses, events_in));
+
+    loop {
+        if let Some(verdict) = story.verdict() {
+            end_all(&orders, &mut events, &mut story, lines, &mut stop).await;
+            return verdict;
+        }
+        tokio::select! {
+            Some(event) = events.recv() => story.hear(event).iter().for_each(|line| lines.say(line)),
+            () = stop.asked() => {
+                lines.say("stopping all replicas; press Ctrl-C again to kill them");
+                end_all(&orders, &mut events, &mut story, lines, &mut stop).await;
+                let others = config.replicas.iter().filter(|replica| taken_address(replica).is_some());
+                let others: Vec<_> = others.map(|replica| format!("replica {}", replica.id)).collect();
+                if !others.is_empty() {
+                    lines.say(&format!("still there, because started apart from this command: {}", others.join(", ")));
+                }
+                return Ok(());
+            }
+        }
+    }
+}
+
+/// An address of the replica at which another program already listens. The replica would notice this itself, but until
+/// then that program, perhaps a replica with the same id, would be taken for it and reported as up.
+fn taken_address(replica: &ReplicaConfig) -> Option<String> {
+    let host = replica.bind.map_or_else(|| replica.host.clone(), |address| address.to_string());
+    let is_taken = |port| {
+        let listening = TcpListener::bind((host.as_str(), port));
+        listening.is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
+    };
+    replica.ports().find(|(_, port)| is_taken(*port)).map(|(_, port)| replica.address(port))
+}
+
+/// Ends the replicas that still run: SIGTERM, then, after [`STOP_WAIT_MAX`] or when asked again, SIGKILL.
+async fn end_all(
+    orders: &latest::Sender<Signal>,
+    events: &mut mpsc::Receiver<ChildEvent>,
+    story: &mut Story,
+    lines: &LinePrinter,
+    stop: &mut StopSignals,
+) {
+    orders.send_replace(Signal::TERM);
+    let why = tokio::select! {
+        ended = timeout(STOP_WAIT_MAX, all_ended(events, story, lines)) => match ended {
+            Ok(()) => return,
+            Err(_) => format!(", because they did not stop within {} s", STOP_WAIT_MAX.as_secs()),
+        },
+        () = stop.asked() => String::new(),
+    };
+    lines.say(&format!("killed{why}: {}", story.running()));
+    orders.send_replace(Signal::KILL);
+    if timeout(KILL_WAIT_MAX, all_ended(events, story, lines)).await.is_err() {
+        lines.say(&format!("killed, but still there: {}", story.running()));
+    }
+}
+
+async fn all_ended(events: &mut mpsc::Receiver<ChildEvent>, story: &mut Story, lines: &LinePrinter) {
+    while !story.all_ended() {
+        let Some(event) = events.recv().await else { return };
+        if let ChildEvent::Ended { .. } = event {
+            story.hear(event).iter().for_each(|line| lines.say(line));
+        }
+    }
+}
+
+/// The signals that ask for the end: Ctrl-C, SIGTERM, and a terminal that was closed.
+struct StopSignals([unix::Signal; 3]);
+
+impl StopSignals {
+    fn listen() -> io::Result<Self> {
+        Ok(Self([signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?, signal(SignalKind::hangup())?]))
+    }
+
+    /// Waits for one of them.
+    async fn asked(&mut self) {
+        let [interrupt, terminate, hangup] = &mut self.0;
+        tokio::select! { _ = interrupt.recv() => {}, _ = terminate.recv() => {}, _ = hangup.recv() => {} }
+    }
+}

@@ -1,0 +1,291 @@
+//! The state of the replicas as the supervisor knows it, the lines about it, and the decision when to end. Pure: events
+//! in, lines out.
+
+use std::collections::BTreeMap;
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
+
+use super::super::{Exit, Failure};
+use super::watch::READY_WAIT_MAX;
+use plainsong::config::Config;
+
+/// An event of a replica.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum ChildEvent {
+    /// Another program listens at one of its addresses, so it was not started.
+    Taken { id: u16, address: String },
+    /// It greets its clients.
+    Ready { id: u16 },
+    /// It has not greeted in time.
+    NotReady { id: u16, why: String },
+    /// Its process has ended; with the status, or the system's error.
+    Ended { id: u16, status: Result<ExitStatus, String> },
+    /// It is the leader, as far as the replica that was asked knows.
+    Leads { id: u64, term: u64 },
+    /// No replica that was asked knows a leader.
+    NobodyLeads,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ChildPhase {
+    Starting,
+    Ready,
+    Silent,
+    Ended,
+}
+
+struct ChildReplica {
+    phase: ChildPhase,
+    host: String,
+    port: u16,
+    /// The URL for browsers.
+    web: Option<String>,
+    irc: Option<String>,
+}
+
+/// All replicas, and the first that failed.
+pub(super) struct Story {
+    cluster: String,
+    replicas: BTreeMap<u16, ChildReplica>,
+    first_failure: Option<(String, Exit)>,
+    has_leader: bool,
+    /// The guide is printed once.
+    is_guide_due: bool,
+}
+
+impl Story {
+    /// All of them are starting.
+    pub(super) fn new(config: &Config) -> Self {
+        let replicas = config.replicas.iter().map(|replica| {
+            let (host, port, web) = (replica.host.clone(), replica.port, config.web_url(replica));
+            (replica.id, ChildReplica { phase: ChildPhase::Starting, host, port, web, irc: config.irc_url(replica) })
+        });
+        Self {
+            cluster: config.cluster.clone(),
+            replicas: replicas.collect(),
+            first_failure: None,
+            has_leader: false,
+            is_guide_due: true,
+        }
+    }
+
+    /// The first line.
+    pub(super) fn opening(&self) -> String {
+        format!("starting the {} replicas of {}; Ctrl-C ends them", self.replicas.len(), self.cluster)
+    }
+
+    /// Handles an event, and returns the line about it. Late events about a replica that has ended are ignored.
+    pub(super) fn hear(&mut self, event: ChildEvent) -> Vec<String> {
+        match event {
+            ChildEvent::Leads { .. } => self.has_leader = true,
+            ChildEvent::NobodyLeads => self.has_leader = false,
+            _ => {}
+        }
+        let news = match event {
+            ChildEvent::Taken { id, address } => self.taken(id, &address),
+            ChildEvent::Ready { id } => self
+                .enter(id, ChildPhase::Ready)
+                .map(|replica| format!("replica {id} is up: nc {} {}", replica.host, replica.port)),
+            ChildEvent::NotReady { id, why } => self
+                .enter(id, ChildPhase::Silent)
+                .map(|_| format!("replica {id} does not answer after {} s: {why}", READY_WAIT_MAX.as_secs())),
+            ChildEvent::Ended { id, status } => self.ended(id, status),
+            ChildEvent::Leads { id, term } => Some(format!("replica {id} leads (term {term})")),
+            ChildEvent::NobodyLeads => Some("no replica leads".to_owned()),
+        };
+        news.into_iter().chain(self.guide()).collect()
+    }
+
+    /// The next commands to type, when a replica leads and none is still starting.
+    fn guide(&mut self) -> Option<String> {
+        let is_starting = self.replicas.values().any(|replica| replica.phase == ChildPhase::Starting);
+        let mut ready = self.replicas.values().filter(|replica| replica.phase == ChildPhase::Ready);
+        let first = ready.next().filter(|_| self.is_guide_due && self.has_leader && !is_starting)?;
+        let second = ready.next().unwrap_or(first);
+        self.is_guide_due = false;
+        let browser = first.web.as_ref().map(|url| format!("\n  {url}   in a browser")).unwrap_or_default();
+        let irc = first.irc.as_ref().map(|url| format!("\n  {url}   in an IRC client")).unwrap_or_default();
+        Some(format!(
+            "the cluster serves. To chat, choose one:{browser}{irc}\n  \
+             plainsong client   in two more terminals; or there without a prompt:\n  \
+             nc {} {}   and type   create|alice\n  \
+             nc {} {}   and type   create|bob   then   send|alice|hello\n\
+             warnings appear here; the whole log: RUST_LOG=info plainsong cluster",
+            first.host, first.port, second.host, second.port
+        ))
+    }
+
+    fn enter(&mut self, id: u16, phase: ChildPhase) -> Option<&ChildReplica> {
+        let replica = self.replicas.get_mut(&id).filter(|replica| replica.phase != ChildPhase::Ended)?;
+        replica.phase = phase;
+        Some(replica)
+    }
+
+    fn taken(&mut self, id: u16, address: &str) -> Option<String> {
+        let how = format!("{address} is in use");
+        self.enter(id, ChildPhase::Ended)?;
+        self.first_failure.get_or_insert((how.clone(), Exit::Unavailable));
+        Some(format!("replica {id} is not started: {how}; `ss -ltnp` shows which process"))
+    }
+
+    fn ended(&mut self, id: u16, status: Result<ExitStatus, String>) -> Option<String> {
+        let (how, failure) = described(&status);
+        self.enter(id, ChildPhase::Ended)?;
+        if let Some(exit) = failure {
+            self.first_failure.get_or_insert((how.clone(), exit));
+        }
+        let left = self.replicas.values().filter(|replica| replica.phase != ChildPhase::Ended).count();
+        // A replica that ended by itself has said what to do.
+        let is_killed = status.is_ok_and(|status| status.signal().is_some());
+        let next = if is_killed && left > 0 {
+            format!("\n  to start it again: plainsong server -i {id}")
+        } else {
+            String::new()
+        };
+        Some(format!("replica {id} ended: {how}; {left} still run{}{next}", if left == 1 { "s" } else { "" }))
+    }
+
+    /// Whether all replicas have ended.
+    pub(super) fn all_ended(&self) -> bool {
+        self.replicas.values().all(|replica| replica.phase == ChildPhase::Ended)
+    }
+
+    /// The replicas that still run, as part of a sentence.
+    pub(super) fn running(&self) -> String {
+        let running = self.replicas.iter().filter(|(_, replica)| replica.phase != ChildPhase::Ended);
+        chat::listed(running.map(|(id, _)| format!("replica {id}")))
+    }
+
+    /// The result, when nothing is left to supervise. If each replica was asked to end, that is no failure.
+    pub(super) fn verdict(&mut self) -> Option<Result<(), Failure>> {
+        if self.all_ended() {
+            return Some(match self.first_failure.take() {
+                Some((first, exit)) => {
+                    let said = format!("no replica runs; the first that failed: {first}; the lines above say more");
+                    Err(Failure::new(exit, said))
+                }
+                None => Ok(()),
+            });
+        }
+        let lost = |replica: &ChildReplica| matches!(replica.phase, ChildPhase::Silent | ChildPhase::Ended);
+        self.replicas.values().all(lost).then(|| {
+            let next = "see their lines above; is `host` in the config this machine?";
+            let said = format!("no replica answers after {} s: {next}", READY_WAIT_MAX.as_secs());
+            Err(Failure::new(Exit::Unavailable, said))
+        })
+    }
+}
+
+/// How a process ended, and the kind of failure, if it failed.
+fn described(status: &Result<ExitStatus, String>) -> (String, Option<Exit>) {
+    match status {
+        Err(why) => (format!("unknown ({why})"), Some(Exit::Failed)),
+        Ok(status) => match (status.code(), status.signal()) {
+            (Some(0), _) => ("exit code 0".to_owned(), None),
+            (Some(code), _) => {
+                let exit = Exit::from_code(code);
+                (format!("exit code {code} ({})", exit.meaning()), Some(exit))
+            }
+            (None, Some(signal)) => (format!("signal {signal}{}", signal_name(signal)), Some(Exit::Failed)),
+            (None, None) => (status.to_string(), Some(Exit::Failed)),
+        },
+    }
+}
+
+fn signal_name(signal: i32) -> &'static str {
+    match signal {
+        6 => " (aborted: a bug, or a disk that failed; see its last lines)",
+        9 => " (killed)",
+        15 => " (terminated)",
+        _ => "",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn story() -> Story {
+        let text = b"replicas:\n- {id: 1, host: localhost, port: 5001, internal_port: 7001, web_port: 8001}\n\
+                     - {id: 2, host: localhost, port: 5002, internal_port: 7002}\n";
+        Story::new(&Config::parse(text).expect("sound"))
+    }
+
+    fn ended(id: u16, raw: i32) -> ChildEvent {
+        ChildEvent::Ended { id, status: Ok(ExitStatus::from_raw(raw)) }
+    }
+
+    #[test]
+    fn a_replica_that_is_up_says_how_to_speak_to_it() {
+        assert_eq!(story().hear(ChildEvent::Ready { id: 2 }), ["replica 2 is up: nc localhost 5002"]);
+    }
+
+    #[test]
+    fn what_to_type_next_is_said_once_all_are_up_and_one_leads() {
+        let mut story = story();
+        assert_eq!(story.hear(ChildEvent::Ready { id: 1 }).len(), 1);
+        assert_eq!(story.hear(ChildEvent::Leads { id: 1, term: 1 }).len(), 1, "replica 2 is still starting");
+        let said = story.hear(ChildEvent::Ready { id: 2 }).join("\n");
+        assert!(said.contains("nc localhost 5001   and type   create|alice"), "{said}");
+        assert!(said.contains("nc localhost 5002   and type   create|bob"), "{said}");
+        assert!(said.contains("http://localhost:8001   in a browser"), "{said}");
+        let columns = said.lines().map(|line| "[cluster] ".len() + line.len()).max();
+        assert!(columns <= Some(80), "{said}");
+        assert_eq!(story.hear(ChildEvent::Leads { id: 2, term: 2 }), ["replica 2 leads (term 2)"], "once");
+    }
+
+    #[test]
+    fn one_that_ends_leaves_the_others_running() {
+        let mut story = story();
+        assert_eq!(
+            story.hear(ended(1, 9)),
+            ["replica 1 ended: signal 9 (killed); 1 still runs\n  to start it again: plainsong server -i 1"]
+        );
+        assert!(story.verdict().is_none());
+        assert_eq!(story.running(), "replica 2");
+        assert!(story.hear(ChildEvent::Ready { id: 1 }).is_empty(), "it is not up again");
+    }
+
+    #[test]
+    fn when_all_have_ended_the_first_failure_is_the_reason() {
+        let mut story = story();
+        assert_eq!(story.hear(ended(2, 69 << 8)), ["replica 2 ended: exit code 69 (unavailable); 1 still runs"]);
+        story.hear(ended(1, 1 << 8));
+        let error = story.verdict().expect("nothing runs").expect_err("they failed");
+        assert_eq!(error.exit(), Exit::Unavailable);
+        assert!(error.to_string().contains("exit code 69"), "{error}");
+    }
+
+    #[test]
+    fn a_replica_whose_port_is_taken_is_not_waited_for() {
+        let mut story = story();
+        let taken = ChildEvent::Taken { id: 1, address: "localhost:5001".to_owned() };
+        assert_eq!(
+            story.hear(taken),
+            ["replica 1 is not started: localhost:5001 is in use; `ss -ltnp` shows which process"]
+        );
+        assert_eq!(story.running(), "replica 2");
+        story.hear(ended(2, 0));
+        let error = story.verdict().expect("nothing runs").expect_err("one could not start");
+        assert_eq!(error.exit(), Exit::Unavailable);
+    }
+
+    #[test]
+    fn replicas_that_ended_well_are_no_failure() {
+        let mut story = story();
+        story.hear(ended(1, 0));
+        story.hear(ended(2, 0));
+        assert!(matches!(story.verdict(), Some(Ok(()))));
+    }
+
+    #[test]
+    fn a_cluster_that_nobody_can_reach_is_given_up() {
+        let mut story = story();
+        let silent = |id| ChildEvent::NotReady { id, why: "connection refused".to_owned() };
+        assert_eq!(story.hear(silent(1)), ["replica 1 does not answer after 30 s: connection refused"]);
+        assert!(story.verdict().is_none(), "replica 2 may still come up");
+        story.hear(silent(2));
+        let error = story.verdict().expect("given up").expect_err("nobody answers");
+        assert_eq!(error.exit(), Exit::Unavailable);
+    }
+}

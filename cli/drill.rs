@@ -1,0 +1,92 @@
+//! `plainsong drill NAME`: runs one fault drill on a separate cluster, and prints one verdict line on stdout.
+
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::builder::{PossibleValue, PossibleValuesParser};
+use clap::{Args, ValueHint};
+
+use super::{Exit, Failure};
+use crate::terminal::output;
+use drill::report::as_field;
+use drill::stage::Options;
+use drill::{DRILLS, Drill, DrillError, Needs, enclosure, picture};
+
+/// The longest drill: a day.
+const SECONDS_MAX: u64 = 86_400;
+
+/// The drill and its options.
+#[derive(Args, Clone, Debug)]
+pub struct DrillArgs {
+    /// The drill to run.
+    #[arg(value_parser = names())]
+    pub name: String,
+    /// Messages that the writer sends, at least
+    #[arg(long, default_value_t = 400, value_parser = clap::value_parser!(u32).range(10..))]
+    pub messages: u32,
+    /// Seconds of a pause or a cut, in drills that have one (10 by default), or of the whole `soak` (600)
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=SECONDS_MAX))]
+    pub seconds: Option<u64>,
+    /// The seed for random places, in drills that damage files [default: random]
+    #[arg(long)]
+    pub seed: Option<u64>,
+    /// Draw the drill as a timeline into this file
+    #[arg(long, value_name = "FILE")]
+    pub svg: Option<PathBuf>,
+    /// The program of the replicas, such as an earlier release [default: this one]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub program: Option<PathBuf>,
+    /// Keep the replicas' data and logs, and print where they are
+    #[arg(long)]
+    pub keep: bool,
+    /// The drill runs in its own namespaces already.
+    #[arg(long, hide = true)]
+    pub enclosed: bool,
+}
+
+fn names() -> PossibleValuesParser {
+    let value = |drill: &Drill| PossibleValue::new(drill.name).help(drill.claim);
+    PossibleValuesParser::new(DRILLS.iter().map(value))
+}
+
+/// Runs the drill. It is no failure if this machine cannot run it.
+pub fn run(args: &DrillArgs) -> Result<(), Failure> {
+    let drill = DRILLS.iter().find(|drill| drill.name == args.name);
+    let drill = drill.expect("the parser accepts only names from the table");
+    let tell = |verdict, why: &str| output::print(&format!("drill|{}|{verdict}|{}\n", drill.name, as_field(why)));
+    let passes = match attempt(drill, args) {
+        Ok(passes) => passes,
+        Err(DrillError::Skip(why)) => tell("skip", &why).map(|()| true)?,
+        // If the cluster could not even be driven, the drill has not passed. The verdict must say so.
+        Err(error) => tell("fail", &error.to_string()).map(|()| false)?,
+    };
+    if passes { Ok(()) } else { Err(Failure::new(Exit::Failed, "the drill did not pass")) }
+}
+
+fn attempt(drill: &Drill, args: &DrillArgs) -> Result<bool, DrillError> {
+    if drill.needs != Needs::Nothing && !args.enclosed {
+        let is_network = matches!(drill.needs, Needs::Network | Needs::NetworkIfPermitted);
+        match enclosure::enter(is_network) {
+            DrillError::Skip(why) if drill.needs == Needs::NetworkIfPermitted => {
+                eprintln!("plainsong: no links can be cut: {why}");
+            }
+            impossible => return Err(impossible),
+        }
+    }
+    let binary = args.program.clone().map_or_else(std::env::current_exe, Ok);
+    let binary = binary.map_err(DrillError::io("find the program file"))?;
+    let options = Options {
+        messages: args.messages as usize,
+        lasting: args.seconds.map_or(drill.lasting, Duration::from_secs),
+        seed: args.seed.unwrap_or_else(|| fastrand::u64(..)),
+        keep: args.keep,
+        enclosed: args.enclosed,
+    };
+    let (report, timeline) = drill::run(drill, &binary, &options)?;
+    if let Some(file) = &args.svg {
+        fs::write(file, picture::svg(&report, &timeline)).map_err(DrillError::io("write the picture"))?;
+    }
+    output::print(&format!("{report}\n")).map_err(DrillError::io("print the verdict"))?;
+    Ok(report.passes())
+}

@@ -1,0 +1,161 @@
+//! Exit codes, and why a subcommand failed. Scripts can rely on the codes.
+
+use std::error::Error;
+use std::io;
+use std::process::ExitCode;
+
+use plainsong_client::ConnectError;
+
+use plainsong::config::ConfigError;
+use plainsong::server::ServerError;
+use plainsong::storage::StorageError;
+
+/// An exit code. The numbers are those of BSD's `sysexits.h`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Exit {
+    /// Done: the reader of standard output has enough (`plainsong log -i 1 | head`).
+    Done = 0,
+    /// Failed, without a more specific code.
+    Failed = 1,
+    /// The command line is wrong. (Clap ends the process with this by itself.)
+    Usage = 2,
+    /// Files are damaged.
+    Data = 65,
+    /// The named files do not exist, or this user may not read them.
+    NoInput = 66,
+    /// Nothing answers, or a port is in use.
+    Unavailable = 69,
+    /// Reading or writing failed.
+    Io = 74,
+    /// Not now, perhaps later: there is no leader, or the replica still runs.
+    Temporary = 75,
+    /// The config is missing or wrong.
+    Config = 78,
+}
+
+impl Exit {
+    /// Monitoring systems read 1 as a warning.
+    pub const WARNING: Self = Self::Failed;
+    /// Monitoring systems read 2 as critical.
+    pub const CRITICAL: Self = Self::Usage;
+
+    /// The failure for an exit code of one of our own processes.
+    #[must_use]
+    pub fn from_code(code: i32) -> Self {
+        const KNOWN: [Exit; 7] =
+            [Exit::Usage, Exit::Data, Exit::NoInput, Exit::Unavailable, Exit::Io, Exit::Temporary, Exit::Config];
+        KNOWN.into_iter().find(|&exit| exit as i32 == code).unwrap_or(Self::Failed)
+    }
+
+    /// Its meaning in two words.
+    #[must_use]
+    pub fn meaning(self) -> &'static str {
+        match self {
+            Self::Done => "done",
+            Self::Failed => "failed",
+            Self::Usage => "wrong usage",
+            Self::Data => "damaged files",
+            Self::NoInput => "no such files",
+            Self::Unavailable => "unavailable",
+            Self::Io => "input or output failed",
+            Self::Temporary => "no leader",
+            Self::Config => "bad config",
+        }
+    }
+}
+
+impl From<Exit> for ExitCode {
+    fn from(exit: Exit) -> Self {
+        Self::from(exit as u8)
+    }
+}
+
+/// Why a subcommand failed: a text that says what to do, and the exit code.
+#[derive(Debug, thiserror::Error)]
+#[error("{said}")]
+pub struct Failure {
+    exit: Exit,
+    said: String,
+}
+
+impl Failure {
+    pub(super) fn new(exit: Exit, said: impl Into<String>) -> Self {
+        Self { exit, said: said.into() }
+    }
+
+    /// An error with its causes. Some errors name theirs already.
+    pub(super) fn of(exit: Exit, error: &dyn Error) -> Self {
+        let mut said = error.to_string();
+        let mut cause = error.source();
+        while let Some(error) = cause {
+            let why = format!(": {error}");
+            if !said.ends_with(&why) {
+                said += &why;
+            }
+            cause = error.source();
+        }
+        Self { exit, said }
+    }
+
+    /// The same failure, and before it what failed.
+    pub(super) fn within(self, what: &str) -> Self {
+        Self { said: format!("{what}: {self}"), ..self }
+    }
+
+    /// The exit code for it.
+    #[must_use]
+    pub fn exit(&self) -> Exit {
+        self.exit
+    }
+}
+
+impl From<ConfigError> for Failure {
+    fn from(error: ConfigError) -> Self {
+        Self::of(Exit::Config, &error)
+    }
+}
+
+impl From<io::Error> for Failure {
+    fn from(error: io::Error) -> Self {
+        let exit = if error.kind() == io::ErrorKind::BrokenPipe { Exit::Done } else { Exit::Io };
+        Self::of(exit, &error)
+    }
+}
+
+impl From<ConnectError> for Failure {
+    fn from(error: ConnectError) -> Self {
+        let exit = if error == ConnectError::NoServers { Exit::Usage } else { Exit::Unavailable };
+        Self::of(exit, &error)
+    }
+}
+
+impl From<StorageError> for Failure {
+    fn from(error: StorageError) -> Self {
+        let exit = match error {
+            StorageError::NoLog(_) | StorageError::Forbidden(_) | StorageError::NoBackup(_) => Exit::NoInput,
+            StorageError::InUse { .. } => Exit::Temporary,
+            _ if error.is_damage() => Exit::Data,
+            _ => Exit::Io,
+        };
+        Self::of(exit, &error)
+    }
+}
+
+impl From<ServerError> for Failure {
+    fn from(error: ServerError) -> Self {
+        let exit = match error {
+            ServerError::NoSuchReplica { .. }
+            | ServerError::Config(_)
+            | ServerError::NotLetIn(_)
+            | ServerError::OtherRelease(_)
+            | ServerError::Removed { .. } => Exit::Config,
+            ServerError::PortTaken { .. } | ServerError::Twin { .. } => Exit::Unavailable,
+            ServerError::Storage(_)
+            | ServerError::DiskFull
+            | ServerError::PortClosed(_)
+            | ServerError::System { .. } => Exit::Io,
+        };
+        Self::new(exit, error.to_string())
+    }
+}

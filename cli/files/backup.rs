@@ -1,0 +1,146 @@
+//! `plainsong backup` copies a replica's files, `plainsong restore` makes a data directory of the copy.
+//!
+//! A backup is made while the replica runs. If the replica serves, the backup contains everything that any replica had
+//! acknowledged before it began: the command first asks for a read, and the replica answers only when it has applied
+//! all of that.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use chat::Message;
+use clap::{Args, ValueHint};
+
+use super::Source;
+use crate::access::wire::Greeted;
+use crate::terminal::output;
+use crate::terminal::progress::ProgressLine;
+use crate::{DataArg, Failure, block_on, load};
+use plainsong::config::Config;
+use plainsong::consensus::ReplicaId;
+use plainsong::storage::{self, Backup, Missing};
+
+/// A replica that serves notices and fetches a file that it lacks within this time, if another one has it.
+const FETCHED_WITHIN: Duration = Duration::from_secs(6);
+/// Messages whose files are missing.
+const NAMED_MAX: usize = 1_000;
+
+/// `plainsong backup`
+#[derive(Args, Debug)]
+pub struct BackupArgs {
+    #[command(flatten)]
+    pub source: Source,
+    /// The folder for the backup. It must not exist yet
+    #[arg(long, value_name = "FOLDER", value_hint = ValueHint::DirPath)]
+    pub to: PathBuf,
+}
+
+/// `plainsong restore`
+#[derive(Args, Debug)]
+pub struct RestoreArgs {
+    /// The backup
+    #[arg(long, value_name = "FOLDER", value_hint = ValueHint::DirPath)]
+    pub from: PathBuf,
+    /// The replica that gets the files; its data directory must be empty. It may be another one than in the backup
+    #[arg(short, long, value_name = "ID")]
+    pub id: u16,
+    #[command(flatten)]
+    pub data: DataArg,
+}
+
+/// Makes a backup.
+pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
+    let dir = args.source.locate(config)?;
+    let serves = match args.source.id {
+        Some(id) => block_on(is_current(&load(config, &args.source.data)?, id))?,
+        None => false,
+    };
+    if !serves {
+        output::tell(
+            "this replica does not serve: the backup has only what is on its disk, and may lack newer acknowledged messages",
+        );
+    }
+    let patience = if serves { FETCHED_WITHIN } else { Duration::ZERO };
+    let (Backup { last, applied, bytes, files, .. }, missing) =
+        storage::backup(&dir, &args.to, patience, &mut copy_progress())?;
+    if !missing.is_empty() {
+        output::tell(&without(&missing));
+    }
+    let to = args.to.display();
+    let mib = bytes >> 20;
+    let files = match files.0 {
+        0 => String::new(),
+        count => format!(", files: {count}"),
+    };
+    Ok(output::print(&format!("{to}: entries up to {last}, the state after entry {applied}{files}, {mib} MiB\n"))?)
+}
+
+/// Names the files that are not in a backup.
+fn without(missing: &[Missing]) -> String {
+    let mut lines = Vec::new();
+    for (hash, messages) in missing {
+        lines.extend(messages.is_empty().then(|| format!("  a message that is just being sent: files/{hash}")));
+        lines.extend(messages.iter().map(|(Message { id, from, to, .. }, name)| {
+            format!("  message {id} in {to}, from {from}: {} (files/{hash})", output::column(name.as_str()))
+        }));
+    }
+    let more = lines.drain(NAMED_MAX.min(lines.len())..).count();
+    lines.extend((more > 0).then(|| format!("  and {more} more")));
+    format!(
+        "the backup has all messages, but not these files, which are missing or damaged on this replica:\n{}\n\
+         if an earlier backup has them, copy them into the folder `files` of any replica; or the senders erase the messages",
+        lines.join("\n")
+    )
+}
+
+/// Shows how much of the files of messages is copied.
+fn copy_progress() -> impl FnMut(u64, u64) {
+    let mut line = None;
+    move |done, all| line.get_or_insert_with(|| ProgressLine::of("copying files", all >> 20, "MiB")).at(done >> 20)
+}
+
+/// Whether the replica has applied everything that was acknowledged before.
+async fn is_current(config: &Config, id: u16) -> bool {
+    let Some(replica) = config.replica(id) else { return false };
+    Greeted::serving(&replica.client_address()).await.is_some()
+}
+
+/// Restores a backup.
+pub fn restore(args: &RestoreArgs, config: &Path) -> Result<(), Failure> {
+    let config = load(config, &args.data)?;
+    let (id, dir) = (args.id, config.replica_dir(args.id));
+    super::owner::write_as_owner(&dir)?;
+    let (Backup { cluster, replica, last, .. }, lost) =
+        storage::restore(&args.from, &dir, ReplicaId(id), &mut copy_progress())?;
+    if let Some(first) = lost.first() {
+        output::tell(&format!(
+            "{} files of messages are missing or damaged in the backup, such as files/{first}: their messages are restored without them",
+            lost.len()
+        ));
+    }
+    if cluster != config.cluster {
+        output::tell(&format!(
+            "the backup is of cluster {cluster:?}, but the config names {:?}: correct it",
+            config.cluster
+        ));
+    }
+    // The cluster of the backup may have had more replicas than the config has.
+    let memberships = storage::open(&dir, ReplicaId(id), &cluster)?.recovered.memberships;
+    let voters = memberships.last().into_iter().flat_map(|(_, membership)| &membership.voters);
+    let mut others: BTreeSet<u16> =
+        config.replicas.iter().map(|one| one.id).chain(voters.map(|one| one.id.0)).collect();
+    others.remove(&id);
+    let held = format!("{} holds the backup of replica {replica}, up to entry {last}\n", dir.display());
+    let next = if others.is_empty() {
+        format!("now: plainsong recover --force -i {id}; then start it\n")
+    } else {
+        let lost: Vec<_> = others.iter().map(u16::to_string).collect();
+        format!(
+            "where the other replicas serve: start it; it is filled, and votes again\n\
+             where all of them are lost: plainsong recover --force -i {id} --lost {}; start it; then start the others on empty folders\n",
+            lost.join(",")
+        )
+    };
+    let again = "after recover, passwords that were replaced since the backup are valid again: plainsong account password NAME\n";
+    Ok(output::advise(&(held + &next + again))?)
+}

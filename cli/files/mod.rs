@@ -1,0 +1,92 @@
+//! What the operator's tools (`log`, `replay`, `verify`, `rebuild`, `recover`, `backup`) share: finding the files of a replica, and
+//! asking for confirmation.
+
+pub(super) mod backup;
+pub(super) mod owner;
+pub(super) mod rebuild;
+pub(super) mod recover;
+pub(super) mod replay;
+pub(super) mod verify;
+
+use std::io::{self, IsTerminal as _};
+use std::path::{Path, PathBuf};
+
+use clap::{ArgGroup, Args, ValueHint};
+
+use super::{DataArg, Exit, Failure, load};
+use crate::terminal::output;
+
+/// The replica whose files a tool uses.
+#[derive(Args, Debug, Default)]
+#[group(skip)]
+#[command(group = ArgGroup::new("whose").required(true))]
+pub struct Source {
+    /// The replica, by its id in the config
+    #[arg(short, long, value_name = "ID", group = "whose")]
+    pub id: Option<u16>,
+    #[command(flatten)]
+    pub data: DataArg,
+    /// A replica's folder, instead of -i and the config
+    #[arg(value_name = "DIR", group = "whose", conflicts_with = "dir", value_hint = ValueHint::DirPath)]
+    pub folder: Option<PathBuf>,
+}
+
+impl Source {
+    /// The replica's folder. A replica that is no longer in the config may still have files.
+    pub(super) fn locate(&self, config: &Path) -> Result<PathBuf, Failure> {
+        if let Some(folder) = &self.folder {
+            return Ok(folder.clone());
+        }
+        let id = self.id.expect("the command line has one of the two");
+        let config = load(config, &self.data)?;
+        let dir = config.replica_dir(id);
+        if config.replica(id).is_none() && dir.try_exists().is_ok_and(|exists| !exists) {
+            let next = "choose another id with -i, or another folder with --data";
+            let said = format!("no replica {id} in the config, and no log in {}: {next}", dir.display());
+            return Err(Failure::new(Exit::Config, said));
+        }
+        Ok(dir)
+    }
+}
+
+/// The replica whose log a tool reads, with the entries that were removed from it.
+#[derive(Args, Debug, Default)]
+#[group(skip)]
+pub struct Archived {
+    #[command(flatten)]
+    pub source: Source,
+    /// The folder of the archive [default: the replica's, in `log.archive` of the config]
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    pub archive: Option<PathBuf>,
+}
+
+impl Archived {
+    /// The folders of the replica and of its archive, if there is one.
+    pub(super) fn locate(&self, config: &Path) -> Result<(PathBuf, Option<PathBuf>), Failure> {
+        let archive = match (&self.archive, self.source.id) {
+            (Some(dir), _) => Some(dir.clone()),
+            (None, Some(id)) => load(config, &self.source.data)?.archive_dir(id),
+            (None, None) => None,
+        };
+        Ok((self.source.locate(config)?, archive))
+    }
+}
+
+/// The failure of a tool that cannot do what was asked. The sentence says why, and what to do.
+pub(super) fn impossible(why: impl Into<String>) -> Failure {
+    Failure::new(Exit::Failed, why)
+}
+
+/// Fails unless the operator types this word. Without a terminal, only `--yes` confirms, because nobody reads the question.
+pub(super) fn confirm(word: &str, is_given: bool) -> Result<(), Failure> {
+    if is_given {
+        return Ok(());
+    }
+    if !io::stdin().is_terminal() {
+        return Err(impossible("nothing was changed: standard input is not a terminal; to confirm, use --yes"));
+    }
+    match output::ask(&format!("type {word:?} to continue: "))?.trim() {
+        typed if typed == word => Ok(()),
+        _ => Err(impossible("nothing was changed: another word was typed")),
+    }
+}

@@ -1,0 +1,103 @@
+//! Root, and the user of the replicas, which owns their folders. A file that root makes there is closed to the service, and a file that
+//! root can read may be closed to it, too.
+//!
+//! These calls change the user of one thread, and of the threads that it starts. A command has no others when it makes them.
+
+use std::fs::{self, File, Metadata};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{self, Path};
+use std::{io, thread};
+
+use rustix::process::{Gid, Uid, geteuid};
+use rustix::thread::{
+    CapabilitySet, CapabilitySets, capabilities, set_capabilities, set_keep_capabilities, set_thread_groups,
+    set_thread_res_gid, set_thread_res_uid,
+};
+
+use crate::access::variable;
+use crate::{Exit, Failure};
+use plainsong::config::Config;
+
+/// Set by the container image.
+const AS_OWNER_VARIABLE: &str = "PLAINSONG_AS_OWNER";
+
+/// The user and the group of a folder.
+#[derive(Clone, Copy)]
+struct FolderOwner(Uid, Gid);
+
+impl FolderOwner {
+    /// Of this folder, or of the one in which it would be made. `None` unless this is root, and the owner is not.
+    fn of(folder: &Path) -> Option<Self> {
+        let found = path::absolute(folder).ok()?.ancestors().find_map(|folder| fs::metadata(folder).ok())?;
+        (geteuid().is_root() && found.uid() != 0).then(|| Self(Uid::from_raw(found.uid()), group(&found)))
+    }
+
+    /// Gives up root for good.
+    fn take_place(self, groups: &[Gid]) -> rustix::io::Result<()> {
+        let Self(user, group) = self;
+        set_thread_groups(groups)?;
+        set_thread_res_gid(group, group, group)?;
+        set_thread_res_uid(user, user, user)
+    }
+
+    /// Its name and its groups, if the files of this host have it.
+    fn account(self) -> Option<(String, Vec<Gid>)> {
+        let [users, groups] = ["/etc/passwd", "/etc/group"].map(|file| fs::read_to_string(file).unwrap_or_default());
+        let id = |line: &str| line.split(':').nth(2)?.parse::<u32>().ok();
+        let name = users.lines().find(|line| id(line) == Some(self.0.as_raw()))?.split(':').next()?;
+        let has_it = |line: &&str| line.rsplit(':').next().is_some_and(|all| all.split(',').any(|one| one == name));
+        Some((name.to_owned(), groups.lines().filter(has_it).filter_map(id).map(Gid::from_raw).collect()))
+    }
+}
+
+fn group(of: &Metadata) -> Gid {
+    Gid::from_raw(of.gid())
+}
+
+fn unchanged(folder: &Path, error: rustix::io::Errno) -> Failure {
+    let folder = folder.display();
+    Failure::new(Exit::NoInput, format!("cannot act as the owner of {folder} ({error}): run this as that user"))
+}
+
+/// From here on, the files that root makes belong to the owner of this folder. Root keeps its rights, so it still reads its own backup.
+pub(super) fn write_as_owner(folder: &Path) -> Result<(), Failure> {
+    let Some(FolderOwner(user, group)) = FolderOwner::of(folder) else { return Ok(()) };
+    let change = || {
+        let rights = capabilities(None)?;
+        set_thread_res_gid(None, group, None)?;
+        set_thread_res_uid(None, user, None)?;
+        set_capabilities(None, rights)
+    };
+    change().map_err(|error| unchanged(folder, error))
+}
+
+/// In a container, a replica runs as the owner of its folder: a new volume belongs to a user, and an old one to root. It keeps the group
+/// of the config, which may be mounted from a host, and the right to ports below 1024.
+pub(crate) fn run_as_owner_if_asked(file: &Path, config: &Config, id: u16) -> Result<(), Failure> {
+    let folder = config.replica_dir(id);
+    let Some(owner) = variable(AS_OWNER_VARIABLE).and_then(|_| FolderOwner::of(&folder)) else { return Ok(()) };
+    let groups: Vec<Gid> = fs::metadata(file).iter().map(group).filter(|group| !group.is_root()).collect();
+    let change = || {
+        let kept = capabilities(None)?.permitted & CapabilitySet::NET_BIND_SERVICE;
+        set_keep_capabilities(true)?;
+        owner.take_place(&groups)?;
+        set_capabilities(None, CapabilitySets { effective: kept, permitted: kept, inheritable: CapabilitySet::empty() })
+    };
+    change().map_err(|error| unchanged(&folder, error))
+}
+
+/// Fails if root can read one of these files, and the user that owns `data_dir` cannot.
+pub(crate) fn check_readable(data_dir: &Path, files: &[&Path]) -> Result<(), Failure> {
+    let Some(owner) = FolderOwner::of(data_dir).filter(|_| data_dir.exists()) else { return Ok(()) };
+    let Some((name, groups)) = owner.account() else { return Ok(()) };
+    let is_closed =
+        |file: &&&Path| File::open(file).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
+    let look = || owner.take_place(&groups).ok().and_then(|()| files.iter().find(is_closed));
+    let Some(file) = thread::scope(|scope| scope.spawn(look).join().expect("a panic aborts")) else { return Ok(()) };
+    let (file, group) = (file.display(), owner.1.as_raw());
+    let said = format!(
+        "{file}: the user {name}, which owns `data_dir`, cannot read it, so a replica would not start: `chgrp {group} {file}`, `chmod \
+         g+r {file}`, and let that user enter its folder"
+    );
+    Err(Failure::new(Exit::Config, said))
+}

@@ -1,0 +1,214 @@
+//! `plainsong rebuild`: replaces damaged files of one replica, from its own log or from the other replicas.
+//!
+//! Promises: the replica must be stopped. Nothing is deleted: replaced files are set aside. The whole replica is
+//! replaced only if the others have just shown that they serve without it.
+
+use std::path::Path;
+
+use clap::{ArgGroup, Args};
+use futures_util::future::join_all;
+
+use super::replay::cut;
+use super::{Archived, confirm, impossible, owner};
+use crate::access::wire::Greeted;
+use crate::status;
+use crate::status::Report;
+use crate::terminal::output;
+use crate::terminal::progress::ProgressLine;
+use crate::{Exit, Failure, block_on, load};
+use plainsong::config::Config;
+use plainsong::consensus::{Index, ReplicaId};
+use plainsong::machine::MachineStorage as _;
+use plainsong::storage::{
+    DataDir, Goal, History, LogReader, Scratch, Sources, StateSource, StateView, StorageError, replay,
+};
+
+/// `plainsong rebuild`
+#[derive(Args, Debug)]
+#[group(skip)]
+#[command(group = ArgGroup::new("what").required(true))]
+pub struct RebuildArgs {
+    #[command(flatten)]
+    pub files: Archived,
+    /// Only the state, from the replica's own log
+    #[arg(long, group = "what")]
+    pub state: bool,
+    /// Everything, from the other replicas: this one starts blank, and the others fill it
+    #[arg(long, group = "what")]
+    pub from_others: bool,
+    /// Continue even if the others do not answer: messages that only this replica has may be lost for good
+    #[arg(long, requires = "from_others", conflicts_with = "state")]
+    pub force: bool,
+    /// Do not ask for confirmation
+    #[arg(short, long)]
+    pub yes: bool,
+}
+
+/// Rebuilds the state or the whole replica.
+pub fn run(args: &RebuildArgs, config: &Path) -> Result<(), Failure> {
+    let (dir, archive) = args.files.locate(config)?;
+    owner::write_as_owner(&dir)?;
+    let from = Sources { log: &dir, archive: archive.as_deref() };
+    if args.from_others { from_others(args, &dir, config) } else { state(args, from) }
+}
+
+// --- the state -----------------------------------------------------------------------------------------------
+
+fn state(args: &RebuildArgs, from: Sources<'_>) -> Result<(), Failure> {
+    let dir = from.log;
+    let history = History::open(dir, from.archive)?;
+    let log = history.log();
+    let owner = log.owner()?;
+    let mut files = DataDir::open(dir, owner.member.id)?;
+    // Entries that a state has applied are committed, even if it applied them wrongly. If the state cannot be read, it
+    // is unknown what is committed, and nothing else may be applied.
+    let known = StateView::open(dir).ok().flatten().filter(|view| view.belongs_to(&owner));
+    let known = known.map(|view| (view.store().applied(), view.store().digest()));
+    let known = known.filter(|(applied, _)| *applied > Index(0) && *applied <= log.last().unwrap_or_default());
+    // Otherwise the replica derives the state at its start, and so without the archive.
+    let used = if known.is_some() { &history } else { &History::open(dir, None)? };
+    let Some(origin) = StateSource::find(used, dir)? else {
+        let why = format!("{}; `plainsong rebuild --from-others -i ID` has the others send a copy of it", cut(used));
+        return Err(impossible(why));
+    };
+    let known = known.filter(|(applied, _)| *applied >= origin.at);
+    output::tell(&format!("the state of replica {} is set aside, and derived again from its log", owner.member.id));
+    confirm("yes", args.yes)?;
+    let derived = match known {
+        None => None,
+        Some((applied, digest)) => {
+            let folder = Scratch::new_in(dir)?;
+            let mut state = origin.state(folder.path(), &owner)?;
+            let mut progress = ProgressLine::new("rebuilding", applied.0 - origin.at.0);
+            replay(from, &mut state, Goal::index(applied), &mut |index| progress.at(index.0 - origin.at.0))?;
+            let found = state.digest();
+            state.finish(folder.path())?;
+            Some((folder, applied, digest, found))
+        }
+    };
+    let aside = files.set_aside_state("rebuild")?;
+    let mut report = format!("the old state is in {}\n", aside.display());
+    match derived {
+        None => report += "the new one is derived from the log when the replica starts\n",
+        Some((folder, applied, old, new)) => {
+            files.install_state(folder.path())?;
+            report += &format!("the new one is as of entry {applied}, digest {new:016x}\n");
+            if old != new {
+                report += &format!("the old one had digest {old:016x}: it did not match the log\n");
+            }
+        }
+    }
+    Ok(output::print(&report)?)
+}
+
+// --- all of it -----------------------------------------------------------------------------------------------
+
+fn from_others(args: &RebuildArgs, dir: &Path, config: &Path) -> Result<(), Failure> {
+    let Some(id) = args.files.source.id else {
+        return Err(impossible("the config names the others: name the replica with -i, not its folder"));
+    };
+    if dir.try_exists().is_ok_and(|exists| !exists) {
+        return Err(StorageError::NoLog(dir.to_owned()).into());
+    }
+    let config = load(config, &args.files.source.data)?;
+    let mut files = DataDir::open(dir, ReplicaId(id))?;
+    // A damaged log may not contain them.
+    let log = LogReader::open(dir);
+    let held = OwnFiles {
+        cluster: log.as_ref().ok().and_then(|log| log.cluster().ok().flatten()).map(|cluster| cluster.to_string()),
+        applied: StateView::open(dir).ok().flatten().map_or(Index(0), |view| view.store().applied()),
+    };
+    drop(log);
+    match &block_on(ask(&config, id, &held))? {
+        Ok(told) => output::tell(told),
+        Err(why) if args.force => output::tell(&format!("{why}. Continuing because of --force")),
+        Err(why) => return Err(Failure::new(Exit::Unavailable, format!("nothing was changed: {why}"))),
+    }
+    output::tell(&format!(
+        "all files of replica {id} are set aside in {}; when it starts, it is blank, and the others fill it",
+        dir.display()
+    ));
+    confirm("yes", args.yes)?;
+    let aside = files.set_aside("rebuild")?;
+    Ok(output::advise(&format!("the old files are in {}\nnow: plainsong server -i {id}\n", aside.display()))?)
+}
+
+/// The facts in this replica's own files.
+#[derive(Debug)]
+struct OwnFiles {
+    cluster: Option<String>,
+    applied: Index,
+}
+
+/// Whether the others serve without this one: a sentence that says so, or the reason why not.
+async fn ask(config: &Config, id: u16, held: &OwnFiles) -> Result<String, String> {
+    let others: Vec<_> = config.replicas.iter().filter(|replica| replica.id != id).collect();
+    let reports = join_all(others.iter().map(|replica| report_of_server(replica.client_address()))).await;
+    judge(id, held, reports.into_iter().flatten().max_by_key(|report| report.term))
+}
+
+/// The report of a replica that serves.
+async fn report_of_server(address: String) -> Option<Report> {
+    status::ask(&mut Greeted::serving(&address).await?).await.ok()
+}
+
+/// The pure half of [`ask`]. `best`: the report of the newest term, of the replicas that have answered a read.
+fn judge(id: u16, held: &OwnFiles, best: Option<Report>) -> Result<String, String> {
+    let Some(report) = best else {
+        return Err("none of the other replicas serves: without a majority of them this one's files may be the last \
+                    copy of something"
+            .to_owned());
+    };
+    if let Some(own) = held.cluster.as_ref().filter(|own| **own != report.cluster) {
+        return Err(format!("the others are cluster {}, this replica's files are of cluster {own}", report.cluster));
+    }
+    let Some(leader) = report.leader.filter(|leader| *leader != u64::from(id)) else {
+        return Err("the others know no leader except this replica: try again in a second".to_owned());
+    };
+    let applied = report.applied(leader).unwrap_or(0);
+    if Index(applied) < held.applied {
+        let own = held.applied;
+        return Err(format!("the leader, replica {leader}, has applied {applied} entries, this replica {own}"));
+    }
+    let warning = match report.survives {
+        0 => ". Until this replica has caught up, one more failure stops them",
+        _ => "",
+    };
+    Ok(format!("the others serve without it: replica {leader} leads, and has applied {applied} entries{warning}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn held() -> OwnFiles {
+        OwnFiles { cluster: Some("00ff".to_owned()), applied: Index(40) }
+    }
+
+    fn said(leader: u64, applied: u64, survives: u64, cluster: &str) -> Option<Report> {
+        let answer = [
+            format!("replica|1|leader|127.0.0.1:5001|up|{applied}|0"),
+            "replica|2|follower|127.0.0.1:5002|down|3|37".to_owned(),
+            format!("ok|status|3|{leader}|7|{survives}"),
+        ];
+        Report::parse(cluster, &answer)
+    }
+
+    #[test]
+    fn a_replica_is_given_up_only_beside_others_that_serve_the_same_without_it() {
+        assert!(judge(2, &held(), said(1, 40, 1, "00ff")).expect("they serve").contains("replica 1 leads"));
+        assert!(judge(2, &held(), said(1, 40, 0, "00ff")).expect("they serve").contains("one more failure"));
+        for (said, why) in [
+            (None, "none of the other replicas serves"),
+            (said(1, 40, 1, "0bad"), "cluster 0bad"),
+            (said(2, 40, 1, "00ff"), "no leader"),
+            (said(0, 40, 1, "00ff"), "no leader"),
+            (said(1, 39, 1, "00ff"), "has applied 39 entries, this replica 40"),
+        ] {
+            let refused = judge(2, &held(), said).expect_err(why);
+            assert!(refused.contains(why), "{refused}");
+        }
+        let unreadable = OwnFiles { cluster: None, applied: Index(0) };
+        assert!(judge(2, &unreadable, said(1, 40, 1, "00ff")).is_ok());
+    }
+}

@@ -1,0 +1,218 @@
+//! `plainsong recover --force`: founds a new cluster of one replica, when a majority of the disks is lost.
+//!
+//! Promise: nothing is changed while another replica reports that the cluster serves, or could serve. Silence proves
+//! nothing: a wrong port looks like a lost disk. So the operator must name each replica that does not answer.
+//!
+//! `consensus::founding::refounding` decides the changes to the log, and has the reasons. One transaction makes all of them. So
+//! after a crash, the replica is as before, or fully recovered.
+
+mod others;
+
+use std::path::Path;
+
+use chat::{Millis, listed};
+use clap::Args;
+
+use super::{Source, confirm, impossible};
+use crate::terminal::output;
+use crate::{Failure, block_on, load};
+use plainsong::config::{Config, ConfigError};
+use plainsong::consensus::{ClusterId, Index, Member, Recovered, refound};
+use plainsong::storage::{self, LogReader};
+
+/// `plainsong recover`
+#[derive(Args, Debug)]
+pub struct RecoverArgs {
+    #[command(flatten)]
+    pub source: Source,
+    /// Confirms that the majority is lost for good. Do not use it for any other reason
+    #[arg(long, required = true)]
+    pub force: bool,
+    /// Replicas that do not answer because they are lost for good. Name only those whose processes have certainly ended
+    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    pub lost: Vec<u16>,
+    /// Do not ask for confirmation
+    #[arg(short, long)]
+    pub yes: bool,
+}
+
+/// Asks the other replicas, says what is lost, asks for confirmation, and makes this replica a new cluster.
+pub fn run(args: &RecoverArgs, config: &Path) -> Result<(), Failure> {
+    let dir = args.source.locate(config)?;
+    super::owner::write_as_owner(&dir)?;
+    let owner = LogReader::open(&dir)?.owner()?;
+    let mut opened = storage::open(&dir, owner.member.id, &owner.cluster)?;
+    let random = getrandom::u64().map_err(|_| impossible("no random numbers are available"))?;
+    let now = Millis::from_system_time(std::time::SystemTime::now());
+    let batch = refound(&opened.recovered, now.0, ClusterId(random)).map_err(|error| impossible(error.to_string()))?;
+    let told = ask_others(&opened.recovered, of_cluster(args, config, &owner.cluster)?.as_ref(), &args.lost)?;
+    output::tell(&(first_step(&args.lost) + &told + &warning(&opened.recovered, &owner.cluster)));
+    confirm(&owner.cluster, args.yes)?;
+    opened.log.write(&[batch])?;
+    let me = opened.recovered.me.id;
+    Ok(output::print(&format!(
+        "replica {me} is a cluster of its own: {}\n\
+         start it, then start each other replica on an empty folder: it is filled, and votes again\n",
+        ClusterId(random)
+    ))?)
+}
+
+/// The config, if it exists and describes this cluster. It is optional only if the folder is named.
+fn of_cluster(args: &RecoverArgs, config: &Path, cluster: &str) -> Result<Option<Config>, Failure> {
+    match load(config, &args.source.data) {
+        Ok(config) => Ok(Some(config).filter(|config| config.cluster == cluster)),
+        Err(ConfigError::Missing { .. }) if args.source.folder.is_some() => Ok(None),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// The reports of the other replicas, as lines to print.
+fn ask_others(disk: &Recovered, config: Option<&Config>, lost: &[u16]) -> Result<String, Failure> {
+    let (addresses, here) = (others::addresses(disk, config), others::Here::new(disk));
+    // With a config that names no other replica, `lost` must name them.
+    if addresses.is_empty() && config.is_none() && here.has_others() {
+        let why = "nothing was changed: the other replicas cannot be asked whether they serve, because no address of them is \
+                   known: name the cluster's file with --config";
+        return Err(impossible(why));
+    }
+    let asked = block_on(others::ask(addresses))?;
+    others::judge(&here, &asked, lost).map_err(|why| impossible(format!("nothing was changed: {why}")))
+}
+
+fn first_step(lost: &[u16]) -> String {
+    if lost.is_empty() {
+        return String::new();
+    }
+    format!(
+        "First make sure that replica {} cannot start again with its disk: disable the service there, and move the data aside.\n\
+         Replicas that return with their old data can serve people as a second cluster, whose messages never arrive in this one.\n",
+        listed(lost.iter())
+    )
+}
+
+fn warning(disk: &Recovered, name: &str) -> String {
+    let Recovered { me, last, applied, .. } = *disk;
+    let term = disk.term_starts.last().map_or(0, |(term, _)| term.0);
+    let empty = Vec::new();
+    let voters = disk.memberships.last().map_or(&empty, |(_, membership)| &membership.voters);
+    let others: Vec<String> = voters.iter().filter(|voter| **voter != me).map(Member::to_string).collect();
+    let mut text = format!(
+        "replica {me} of cluster {name} is to go on alone, as a cluster with a new id.\n\
+         It holds entries up to {last}, of term {term}. What was acknowledged behind that is lost.\n"
+    );
+    text += match voters.iter().find(|voter| voter.id == me.id) {
+        Some(voter) if *voter == me => "",
+        Some(_) => "It holds a backup, or had to start blank: what it lacks is lost. Is there no other disk?\n",
+        None => "It did not vote, so it may lack many acknowledged messages. Is there no other disk?\n",
+    };
+    if applied < last {
+        let from = Index(applied.0 + 1);
+        text += &format!(
+            "It applied them up to {applied}. Entries {from} to {last} may never have been acknowledged; they are kept.\n"
+        );
+    }
+    text += &match others.is_empty() {
+        true => "No other replica votes.\n".to_owned(),
+        false => format!("No longer members: {}. They can join with empty disks.\n", others.join(", ")),
+    };
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use plainsong::consensus::{
+        Batch, Body, Entry, Format, Founding, FoundingState, Incarnation, Mode, ReplicaId, Term,
+    };
+    use plainsong::machine::apply;
+
+    /// The config of three replicas, of which none runs: nothing listens on these ports.
+    fn config(dir: &Path) -> std::path::PathBuf {
+        let file = dir.join("config.yaml");
+        let row = |id| format!("  - {{ id: {id}, host: 127.0.0.1, port: {id}, internal_port: 1{id} }}\n");
+        let text = format!("cluster: choir\nreplicas:\n{}{}{}", row(1), row(2), row(3));
+        std::fs::write(&file, text).expect("written");
+        file
+    }
+
+    fn args(dir: &Path) -> RecoverArgs {
+        let source = Source { folder: Some(dir.to_owned()), ..Source::default() };
+        RecoverArgs { source, force: true, lost: vec![2, 3], yes: true }
+    }
+
+    /// A replica 1 of three, with four entries, of which three are applied.
+    fn founded(dir: &Path) -> Member {
+        let mut opened = storage::open(dir, ReplicaId(1), "choir").expect("a new folder");
+        let me = opened.recovered.me;
+        let other = |id| Member { id: ReplicaId(id), incarnation: Incarnation(id.into()) };
+        let members = vec![me, other(2), other(3)];
+        let record = Founding { cluster: ClusterId(0xc0ffee), mode: Mode::Quorum, members, format: Format(0) };
+        let bodies = [(0, Body::Founding(record)), (1, Body::Noop), (1, Body::Noop), (2, Body::Noop)];
+        let entry = |((term, body), index)| Entry { index: Index(index), term: Term(term), time: 7, body };
+        let append: Vec<Entry> = bodies.into_iter().zip(1..).map(entry).collect();
+        opened.state.begin().expect("a transaction");
+        for entry in &append[..3] {
+            apply(&mut opened.state, entry, &mut Vec::new()).expect("it applies");
+        }
+        let founding = Some(FoundingState::Sealed);
+        opened.log.write(&[Batch { founding, append, ..Batch::default() }]).expect("written");
+        opened.state.commit().expect("written");
+        me
+    }
+
+    #[test]
+    fn the_disk_of_a_recovered_replica_says_so_ever_after() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let me = founded(folder.path());
+        run(&args(folder.path()), &config(folder.path())).expect("recovered");
+        let found = storage::open(folder.path(), ReplicaId(1), "choir").expect("it opens").recovered;
+        assert_eq!((found.me, found.last, found.applied), (me, Index(5), Index(3)));
+        assert_eq!(found.hard_state.term, Term(3));
+        let (index, membership) = found.memberships.last().expect("two");
+        assert_eq!((*index, &membership.voters[..]), (Index(5), &[me][..]));
+        assert_eq!(membership.removed.iter().map(|member| member.id.0).collect::<Vec<_>>(), [2, 3]);
+        let first = found.cluster.expect("a new id");
+        assert_ne!(Some(first), found.record.map(|record| record.cluster));
+        // And again, should it come to that.
+        run(&args(folder.path()), &config(folder.path())).expect("recovered");
+        let found = storage::open(folder.path(), ReplicaId(1), "choir").expect("it opens").recovered;
+        assert_eq!(found.hard_state.term, Term(4));
+        assert_ne!(found.cluster, Some(first));
+    }
+
+    #[test]
+    fn what_may_be_lost_is_told() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        founded(folder.path());
+        let found = storage::open(folder.path(), ReplicaId(1), "choir").expect("it opens").recovered;
+        let said = warning(&found, "choir");
+        for part in ["up to 4, of term 2", "Entries 4 to 4 may never", "No longer members: 2.2, 3.3."] {
+            assert!(said.contains(part), "{said}");
+        }
+        for (id, words) in [(1, "It holds a backup, or had to start blank"), (9, "It did not vote")] {
+            let me = Member { id: ReplicaId(id), incarnation: Incarnation(9) };
+            assert!(warning(&Recovered { me, ..found.clone() }, "choir").contains(words));
+        }
+    }
+
+    #[test]
+    fn a_blank_replica_has_nothing_to_recover_and_one_that_runs_is_left_alone() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let opened = storage::open(folder.path(), ReplicaId(1), "choir").expect("a new folder");
+        let error = run(&args(folder.path()), &config(folder.path())).expect_err("in use");
+        assert_eq!(error.exit(), crate::Exit::Temporary, "{error}");
+        drop(opened);
+        let error = run(&args(folder.path()), &config(folder.path())).expect_err("blank");
+        assert!(error.to_string().contains("nothing to recover"), "{error}");
+    }
+
+    #[test]
+    fn without_an_address_to_ask_nothing_is_changed() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        founded(folder.path());
+        let error = run(&args(folder.path()), Path::new("none")).expect_err("who knows");
+        assert!(error.to_string().contains("--config"), "{error}");
+        let found = storage::open(folder.path(), ReplicaId(1), "choir").expect("it opens").recovered;
+        assert_eq!(found.last, Index(4));
+    }
+}

@@ -1,0 +1,239 @@
+//! Asks the other replicas whether the cluster is really lost, before one of its replicas becomes a new cluster.
+//!
+//! They are asked on the port for clients, which needs no secret. An answer alone does not prove that the cluster
+//! serves: the rest of a lost majority answers, too. The proof is a leader, or a majority of voters that are up,
+//! including this one.
+//!
+//! Silence proves nothing. With wrong ports in the config:
+//!   1. Every connection is refused, although replicas 2 and 3 serve.
+//!   2. Replica 1 becomes a new cluster.
+//!   3. Clients write to both clusters.
+//!
+//! The addresses in the log can be outdated, too. So only the operator can say that a silent replica is lost.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use futures_util::future::join_all;
+
+use crate::access::wire::Greeted;
+use crate::status::{self, Report};
+use plainsong::config::{Config, ReplicaConfig};
+use plainsong::consensus::Recovered;
+use plainsong::consensus::majority::majority;
+
+/// The stopped replica with this disk.
+#[derive(Debug)]
+pub(super) struct Here {
+    id: u16,
+    /// Whether it is a voter.
+    votes: bool,
+    /// The other voters.
+    others: BTreeSet<u16>,
+    /// The cluster's id.
+    cluster: String,
+}
+
+impl Here {
+    pub(super) fn new(disk: &Recovered) -> Self {
+        let cluster = disk.cluster.or(disk.record.as_ref().map(|record| record.cluster));
+        let voters = disk.memberships.last().map(|(_, membership)| &membership.voters[..]).unwrap_or_default();
+        Self {
+            id: disk.me.id.0,
+            votes: voters.contains(&disk.me),
+            others: voters.iter().map(|voter| voter.id.0).filter(|id| *id != disk.me.id.0).collect(),
+            cluster: cluster.map(|cluster| cluster.to_string()).unwrap_or_default(),
+        }
+    }
+
+    /// Whether the cluster had other replicas.
+    pub(super) fn has_others(&self) -> bool {
+        !self.others.is_empty()
+    }
+}
+
+/// The report of one replica, or the error.
+#[derive(Debug)]
+pub(super) struct OtherReport {
+    id: u16,
+    address: String,
+    answer: io::Result<Report>,
+}
+
+/// The replicas' addresses for clients: from the config, and from the log, which knows replicas that joined later or have moved. Also
+/// those of this replica: the process from which a backup was made may still serve there.
+pub(super) fn addresses(disk: &Recovered, config: Option<&Config>) -> Vec<(u16, String)> {
+    let by_config = config.iter().flat_map(|config| &config.replicas);
+    let by_config = by_config.map(|replica| (replica.id, ReplicaConfig::client_address(replica)));
+    let by_log = disk.memberships.last().into_iter().flat_map(|(_, membership)| &membership.addresses);
+    let by_log = by_log.map(|address| (address.id.0, address.clients.clone()));
+    let mut all: Vec<_> = by_config.chain(by_log).collect();
+    all.sort_unstable();
+    all.dedup();
+    all
+}
+
+/// Asks all of them at the same time.
+pub(super) async fn ask(addresses: Vec<(u16, String)>) -> Vec<OtherReport> {
+    join_all(addresses.into_iter().map(async |(id, address)| {
+        let answer = async { status::ask(&mut Greeted::open(&address, None).await?).await }.await;
+        OtherReport { id, address, answer }
+    }))
+    .await
+}
+
+/// Decides whether the cluster of this disk is lost. Returns the lines to print about the others, or the reason why the
+/// cluster is not lost, or may not be. `lost` are the replicas that the operator has named.
+pub(super) fn judge(here: &Here, asked: &[OtherReport], lost: &[u16]) -> Result<String, String> {
+    let mut told = String::new();
+    for OtherReport { id, address, answer } in asked {
+        match answer {
+            Ok(_) if *id == here.id => {
+                return Err(format!("a process still runs as this replica, at {address}: end it first"));
+            }
+            Err(error) if error.kind() == io::ErrorKind::ResourceBusy => {
+                return Err(format!("a replica runs at {address} and accepts no connection now ({error}): try again"));
+            }
+            // It is stopped.
+            Err(_) if *id == here.id => {}
+            Err(error) => told += &format!("Replica {id} does not answer at {address}: {error}.\n"),
+            Ok(Report { leader: Some(leader), .. }) => {
+                return Err(format!(
+                    "replica {id} answers at {address}, and says that replica {leader} leads: there is a cluster that serves. \
+                     To have this replica filled by it: `plainsong rebuild --from-others`"
+                ));
+            }
+            Ok(report) if report.cluster == here.cluster => {
+                told += &format!(
+                    "Replica {id} answers at {address}, and reaches no majority. It is left behind: end it, and set its \
+                     files aside.\n"
+                );
+            }
+            Ok(_) => told += &format!("Replica {id} answers at {address}, and is blank or of another cluster.\n"),
+        }
+    }
+    let reports = asked.iter().filter_map(|asked| asked.answer.as_ref().ok());
+    let reports: Vec<&Report> = reports.filter(|report| report.cluster == here.cluster).collect();
+    if let Some(why) = reports.iter().find_map(|report| could_serve(here, report, &reports)) {
+        return Err(why);
+    }
+    let is_known = |id: &u16| lost.contains(id) || reports.iter().any(|report| report.answered_by == u64::from(*id));
+    // The disk may be an old copy. The config can name replicas that joined later.
+    let mut unknown: BTreeSet<u16> = here.others.iter().copied().chain(asked.iter().map(|one| one.id)).collect();
+    unknown.retain(|id| *id != here.id && !is_known(id));
+    if unknown.is_empty() { Ok(told) } else { Err(unproven(&told, &unknown)) }
+}
+
+/// Why silent replicas do not count as lost, and what the operator can do.
+fn unproven(told: &str, silent: &BTreeSet<u16>) -> String {
+    let ids: Vec<String> = silent.iter().map(u16::to_string).collect();
+    format!(
+        "no replica of this cluster answers as {}. That does not prove a loss: the addresses may be wrong, or the network broken. If \
+         they serve, there would be two clusters.\n{told}If their processes have ended for certain, and their disks are lost: add \
+         --lost {}",
+        ids.join(" or "),
+        ids.join(",")
+    )
+}
+
+/// Whether the voters that `report` knows will have a majority when this replica is started.
+fn could_serve(here: &Here, report: &Report, all: &[&Report]) -> Option<String> {
+    // A replica that does not answer here may be in reach of another one.
+    let mut is_up: BTreeMap<u64, bool> = report.voters().collect();
+    for (id, up) in all.iter().flat_map(|report| report.voters()) {
+        is_up.entry(id).and_modify(|known| *known |= up);
+    }
+    is_up.entry(here.id.into()).and_modify(|known| *known = here.votes);
+    let up: Vec<String> = is_up.iter().filter(|(_, up)| **up).map(|(id, _)| id.to_string()).collect();
+    (up.len() >= majority(is_up.len())).then(|| {
+        format!(
+            "replicas {} are a majority of {} voters: start this replica, and they serve. If the others are to be given up, \
+             end them first",
+            up.join(", "),
+            is_up.len()
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CLUSTER: &str = "00ff";
+
+    fn here() -> Here {
+        Here { id: 1, votes: true, others: BTreeSet::from([2, 3]), cluster: CLUSTER.to_owned() }
+    }
+
+    /// What replica `id` of so many says, if these are up.
+    fn says(id: u16, cluster: &str, leader: u16, voters: u16, up: &[u16]) -> OtherReport {
+        let row = |of: u16| {
+            let (role, state) = (if of == leader { "leader" } else { "follower" }, up.contains(&of));
+            format!("replica|{of}|{role}|h:{of}|{}|4|0", if state { "up" } else { "down" })
+        };
+        let mut lines: Vec<String> = (1..=voters).map(row).collect();
+        lines.push(format!("ok|status|{id}|{leader}|7|0"));
+        let report = Report::parse(cluster, &lines).expect("a status");
+        OtherReport { id, address: format!("h:{id}"), answer: Ok(report) }
+    }
+
+    fn silent(id: u16, kind: io::ErrorKind) -> OtherReport {
+        OtherReport { id, address: format!("h:{id}"), answer: Err(kind.into()) }
+    }
+
+    #[test]
+    fn a_cluster_that_serves_is_not_left() {
+        for (asked, why) in [
+            (vec![silent(2, io::ErrorKind::TimedOut), says(3, CLUSTER, 2, 3, &[2, 3])], "replica 2 leads"),
+            (vec![says(2, "0bad", 2, 1, &[2])], "replica 2 leads"),
+            (vec![silent(2, io::ErrorKind::ResourceBusy)], "accepts no connection"),
+            (vec![says(1, CLUSTER, 1, 1, &[1])], "a process still runs as this replica"),
+        ] {
+            let refused = judge(&here(), &asked, &[2, 3]).expect_err(why);
+            assert!(refused.contains(why), "{refused}");
+        }
+    }
+
+    /// Two of five that are left elect no leader, but with this replica they would.
+    #[test]
+    fn a_majority_that_only_lacks_this_replica_is_not_lost() {
+        let refused = judge(&here(), &[says(2, CLUSTER, 0, 3, &[2])], &[3]).expect_err("two of three");
+        assert!(refused.contains("replicas 1, 2 are a majority of 3 voters"), "{refused}");
+        assert!(judge(&here(), &[says(2, CLUSTER, 0, 5, &[2, 4])], &[3]).is_err(), "4 is reached by 2 alone");
+        assert!(judge(&here(), &[says(2, CLUSTER, 0, 5, &[2]), says(3, CLUSTER, 0, 5, &[3])], &[3]).is_err());
+        let wiped = Here { votes: false, ..here() };
+        assert!(judge(&wiped, &[says(2, CLUSTER, 0, 3, &[1, 2])], &[3]).is_ok(), "this disk is not that of the voter");
+    }
+
+    #[test]
+    fn a_lost_majority_is_told_replica_by_replica() {
+        let refused = io::ErrorKind::ConnectionRefused;
+        let asked = [says(2, CLUSTER, 0, 5, &[2]), says(3, "-", 0, 5, &[3]), silent(4, refused), silent(5, refused)];
+        let told = judge(&here(), &asked, &[3, 4, 5]).expect("lost");
+        for part in ["Replica 2 answers at h:2, and reaches no majority", "Replica 3 answers at h:3, and is blank"] {
+            assert!(told.contains(part), "{told}");
+        }
+        assert!(told.contains("Replica 5 does not answer at h:5: connection refused"), "{told}");
+        let alone = Here { others: BTreeSet::new(), ..here() };
+        assert_eq!(judge(&alone, &[], &[]), Ok(String::new()));
+    }
+
+    /// 1. The config has wrong ports. 2. All connections are refused, or a process of another cluster answers there.
+    #[test]
+    fn a_replica_is_lost_only_if_the_operator_names_it() {
+        let refused = io::ErrorKind::ConnectionRefused;
+        for (asked, lost, silent) in [
+            (vec![silent(2, refused), silent(3, refused)], &[][..], "--lost 2,3"),
+            (vec![silent(2, refused), silent(3, refused)], &[3], "--lost 2"),
+            (vec![says(2, CLUSTER, 0, 5, &[2]), says(3, "-", 0, 3, &[3])], &[], "--lost 3"),
+            (vec![says(2, CLUSTER, 0, 5, &[2]), silent(4, refused)], &[3], "--lost 4"),
+            (vec![], &[2], "--lost 3"),
+        ] {
+            let why = judge(&here(), &asked, lost).expect_err("not proven");
+            assert!(why.ends_with(silent), "{why}");
+        }
+        assert!(judge(&here(), &[silent(2, refused), silent(3, refused)], &[2, 3]).is_ok());
+        let elsewhere = OtherReport { id: 3, ..says(2, CLUSTER, 0, 5, &[2]) };
+        assert!(judge(&here(), &[elsewhere], &[2]).is_err(), "replica 2 answers where 3 should be");
+    }
+}

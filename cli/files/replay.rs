@@ -1,0 +1,169 @@
+//! `plainsong replay`: derives the state after any entry of the log, in a separate directory.
+//!
+//! It only reads the source, and can run next to the replica. If the directory already contains a state, it is shown
+//! without a new replay.
+
+use std::fs;
+use std::io::{self, BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+use chat::{HistoryPage, MessageId, Millis, Name, Storage as _};
+use clap::{Args, ValueHint};
+
+use super::{Archived, impossible};
+use crate::terminal::output;
+use crate::terminal::progress::ProgressLine;
+use crate::terminal::time::past;
+use crate::{Exit, Failure};
+use plainsong::consensus::Index;
+use plainsong::machine::MachineStorage as _;
+use plainsong::storage::{Goal, History, LogReader, Scratch, Sources, StateSource, StateStore, StateView, replay};
+
+/// Messages of a mailbox that are read at a time.
+const PAGE_MESSAGES: usize = 1_000;
+
+/// `plainsong replay`
+#[derive(Args, Debug)]
+pub struct ReplayArgs {
+    #[command(flatten)]
+    pub files: Archived,
+    /// The directory for the state: a new one, or one that an earlier replay filled
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    pub into: PathBuf,
+    /// Up to this entry
+    #[arg(long, value_name = "INDEX")]
+    pub to_index: Option<u64>,
+    /// Up to the last entry with this time or an earlier one. Write 2026-11-21T09:30:00Z, '2026-11-21 09:30' (local time), 2026-11-21
+    /// (its midnight) or 2h (ago)
+    #[arg(long, value_name = "TIME", value_parser = past, conflicts_with = "to_index")]
+    pub until: Option<Millis>,
+    /// Print the messages that this account had received by then, or those of this '#room', one `msg|` line each
+    #[arg(long, value_name = "NAME", value_parser = Name::fold_either)]
+    pub mailbox: Option<Name>,
+}
+
+/// Replays the log, and shows the result.
+pub fn run(args: &ReplayArgs, config: &Path) -> Result<(), Failure> {
+    let (dir, archive) = args.files.locate(config)?;
+    let from = Sources { log: &dir, archive: archive.as_deref() };
+    let view = match StateView::open(&args.into)? {
+        Some(view) => shown_again(args, view)?,
+        None => {
+            fill(from, args)?;
+            StateView::open(&args.into)?.ok_or_else(|| Failure::new(Exit::Data, "the new state has disappeared"))?
+        }
+    };
+    let summary = summary(&dir, &view)?;
+    let Some(mailbox) = &args.mailbox else { return Ok(output::print(&summary)?) };
+    output::tell(&summary);
+    print_mailbox(view.store(), mailbox, &mut BufWriter::new(io::stdout().lock()))
+}
+
+/// Does not continue an earlier replay, because it cannot check whether that state belongs to this log.
+fn shown_again(args: &ReplayArgs, view: StateView) -> Result<StateView, Failure> {
+    let (into, applied) = (args.into.display(), view.store().applied());
+    if args.to_index.is_some_and(|index| Index(index) != applied) || args.until.is_some() {
+        let what = format!("{into} already contains a state, after entry {applied}: name a new directory with --into");
+        return Err(impossible(what));
+    }
+    output::tell(&format!("{into} already contains a state; it is shown"));
+    Ok(view)
+}
+
+fn fill(from: Sources<'_>, args: &ReplayArgs) -> Result<(), Failure> {
+    let history = History::open(from.log, from.archive)?;
+    let origin = StateSource::find(&history, from.log)?.ok_or_else(|| impossible(cut(&history)))?;
+    let goal = goal(&history, &origin, from.log, args)?;
+    let mut progress = ProgressLine::new("replaying", goal.apply_to.0 - origin.at.0);
+    // A state under its final name is complete: the next run shows it, and does not replay again.
+    fs::create_dir_all(&args.into)?;
+    let folder = Scratch::new_in(&args.into)?;
+    let mut state = origin.state(folder.path(), &history.log().owner()?)?;
+    replay(from, &mut state, goal, &mut |index| progress.at(index.0 - origin.at.0))?;
+    let file = state.finish(folder.path())?;
+    if let Some(name) = file.file_name() {
+        fs::rename(&file, args.into.join(name))?;
+    }
+    Ok(())
+}
+
+fn goal(history: &History, origin: &StateSource, dir: &Path, args: &ReplayArgs) -> Result<Goal, Failure> {
+    let last = history.last()?;
+    // The entries that the replica has applied are committed. Later ones may be committed or replaced.
+    let committed = StateView::open(dir).ok().flatten().map(|view| view.store().applied());
+    let asked = args.to_index.map(Index);
+    if let Some(asked) = asked.filter(|asked| *asked > last) {
+        return Err(impossible(format!("the log ends at entry {last}: there is no entry {asked}")));
+    }
+    let index = asked.unwrap_or(committed.unwrap_or(last)).min(last);
+    if committed.is_none_or(|committed| index > committed) {
+        let known = committed.unwrap_or_default();
+        output::tell(&format!("the entries after {known} may not be committed: this replica does not know"));
+    }
+    let found = match args.until {
+        None => Some(index),
+        // Between the base and the first entry of the log, there is only the base state.
+        Some(until) => history.last_at(until.0, index)?.or((origin.time <= until.0).then_some(origin.at)),
+    };
+    match (found, args.until) {
+        (Some(Index(0)), Some(until)) => Err(impossible(format!("all entries are later than {until}"))),
+        (Some(found), _) if found >= origin.at => Ok(Goal::index(found)),
+        _ => Err(impossible(format!(
+            "the first state that can be derived is the one after entry {}, of {}: earlier entries were removed from the \
+             log. If they were archived, name the folder with --archive",
+            origin.at,
+            Millis(origin.time)
+        ))),
+    }
+}
+
+/// Why no state can be derived from this log.
+pub(crate) fn cut(history: &History) -> String {
+    let first = history.first().map_or_else(|_| "a later one".to_owned(), |first| first.to_string());
+    format!(
+        "the log begins at entry {first}, and the state there is not kept, so no later one can be derived. A replica keeps \
+         it while `log.keep_entries` or `log.keep_days` is set and the disk has room for a second state. `plainsong \
+         verify` still checks all that is there; if the earlier entries were archived, name the folder with --archive"
+    )
+}
+
+fn summary(dir: &Path, view: &StateView) -> Result<String, Failure> {
+    let state = view.store();
+    let applied = state.applied();
+    let log = LogReader::open(dir)?;
+    let time = match (log.read(applied, applied, 0)?.first(), log.base()?) {
+        (Some(entry), _) => Millis(entry.time).to_string(),
+        (None, base) if base.index == applied => Millis(base.time).to_string(),
+        (None, _) => "before the log".to_owned(),
+    };
+    Ok(format!(
+        "entry     {applied}\ntime      {time}\ndigest    {:016x}\naccounts  {}\nrooms     {}\nmessages  {}\n",
+        state.digest(),
+        state.accounts_count()?,
+        state.rooms_count()?,
+        state.messages_count()?
+    ))
+}
+
+/// Prints the messages that the account received or that were said in the room, oldest first, without erased ones.
+fn print_mailbox(state: &StateStore, name: &Name, out: &mut impl Write) -> Result<(), Failure> {
+    let Some(owner) = state.account_id(name)? else { return Err(impossible(format!("there was no {name} then"))) };
+    let (mut after, mut count) = (MessageId(0), 0);
+    loop {
+        let ids = state.history(owner, None, HistoryPage::After(after), PAGE_MESSAGES)?;
+        let Some(last) = ids.last() else { break };
+        after = *last;
+        for id in ids {
+            if let Some(message) = state.in_view(owner, id)?.filter(|message| message.to == *name) {
+                let line = message.line();
+                out.write_all(&output::stored(line.strip_suffix(b"\n").unwrap_or(&line)))?;
+                out.write_all(b"\n")?;
+                count += 1;
+            }
+        }
+    }
+    out.flush()?;
+    let undelivered = state.undelivered_count(owner)?;
+    output::tell(&format!("{count} messages, {undelivered} of them undelivered"));
+    Ok(())
+}

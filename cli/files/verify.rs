@@ -1,0 +1,198 @@
+//! `plainsong verify`: checks a replica's files, and the state against the log.
+//!
+//! In the log it checks the checksum and form of each row, that no entry is missing, that terms never decrease, and the
+//! lists next to the entries. In the state it checks the checksum of each row, and compares the state, table by table, with
+//! a new one that is derived from the log. If the beginning of the log was removed and not archived, the new one is derived
+//! from the base state. Without one, this comparison is impossible, and the command says so.
+//!
+//! It can run next to the replica. The log is replayed to the state's position at the start, then to its position at
+//! the end, and the states are compared there. Later entries are checked, but not applied.
+
+use std::error::Error;
+use std::path::{Path, PathBuf};
+
+use clap::{Args, ValueHint};
+
+use super::{Archived, impossible};
+use crate::terminal::output;
+use crate::terminal::progress::ProgressLine;
+use crate::{Exit, Failure};
+use plainsong::consensus::Index;
+use plainsong::machine::MachineStorage as _;
+use plainsong::storage::{
+    self, FileStore, Goal, History, LogReader, Scratch, Sources, StateSource, StateView, StorageError, replay,
+};
+use plainsong::text::size;
+
+/// Entries that are checked in one transaction.
+const SCRUB_ROWS: u64 = 1 << 14;
+
+/// `plainsong verify`
+#[derive(Args, Debug)]
+pub struct VerifyArgs {
+    #[command(flatten)]
+    pub files: Archived,
+    /// The folder for a second state of the same size, which is removed at the end [default: next to the replica's
+    /// folder]
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    pub scratch: Option<PathBuf>,
+}
+
+/// Checks the files, and prints what is sound. Damage is an error.
+pub fn run(args: &VerifyArgs, config: &Path) -> Result<(), Failure> {
+    let (dir, archive) = args.files.locate(config)?;
+    let from = Sources { log: &dir, archive: archive.as_deref() };
+    let report = verify(from, args.scratch.as_deref()).map_err(|error| advised(error, &dir))?;
+    Ok(output::print(&report)?)
+}
+
+/// The failure for an error, with advice if it is about damage.
+fn advised(error: Box<dyn Error>, dir: &Path) -> Failure {
+    let error = match error.downcast::<StorageError>() {
+        Ok(error) if matches!(*error, StorageError::FilesLacking(..)) => {
+            return Failure::new(Exit::Data, error.to_string());
+        }
+        Ok(error) if !error.is_damage() => return (*error).into(),
+        Ok(error) => error,
+        Err(other) => return impossible(other.to_string()),
+    };
+    let next = if error.is_state_unusable() {
+        format!("plainsong rebuild --state {}", dir.display())
+    } else {
+        "plainsong rebuild --from-others -i ID".to_owned()
+    };
+    Failure::new(Exit::Data, format!("{error}\nnext: stop the replica, then: {next}"))
+}
+
+fn verify(from: Sources<'_>, scratch: Option<&Path>) -> Result<String, Box<dyn Error>> {
+    let dir = from.log;
+    let history = History::open(dir, from.archive)?;
+    let log = history.log();
+    let owner = log.owner()?;
+    let (reaches, first, last) = (history.first()?, log.first()?, log.last()?);
+    let applied = match StateView::open(dir)? {
+        Some(view) if !view.belongs_to(&owner) => return Err(StorageError::OtherState.into()),
+        Some(view) => view.store().applied(),
+        None => Index(0),
+    };
+    if applied > log.last()? {
+        return Err(StorageError::LogBehindState { last, applied }.into());
+    }
+    if applied < first.prev() {
+        return Err(StorageError::StateLost { base: first.prev(), applied }.into());
+    }
+    let (checked, state) = match StateSource::find(&history, dir)?.filter(|origin| origin.at <= applied) {
+        _ if applied == Index(0) => (first.prev(), "state  none yet: the replica derives it at its start\n".to_owned()),
+        Some(origin) => compare(from, log, applied, origin, scratch)?,
+        None => (first.prev(), own_rows(dir, reaches)?),
+    };
+    let end = scrub(log, checked.next())?;
+    let entries = (end.0 + 1).saturating_sub(first.0);
+    let mut report = format!("log    {entries} entries, {first} to {end}: sound\n");
+    if reaches < first && applied > Index(0) && reaches == Index(1) {
+        report += &format!("archive  {} entries, {reaches} to {}: sound\n", first.0 - reaches.0, first.prev());
+    }
+    report += &state;
+    report += &files(dir)?;
+    Ok(format!("{report}sound\n"))
+}
+
+/// Checks the files that go with messages.
+fn files(dir: &Path) -> Result<String, Box<dyn Error>> {
+    let (wanted, store) = (storage::files_of(dir)?, FileStore::of(dir));
+    if wanted.is_empty() {
+        return Ok(String::new());
+    }
+    let all: u64 = wanted.iter().map(|(_, bytes)| bytes).sum();
+    let mut progress = ProgressLine::of("checking the files of messages", all >> 20, "MiB");
+    let (mut checked, mut bad) = (0, Vec::new());
+    for (hash, bytes) in &wanted {
+        if store.is_sound(*hash)? != Some(true) {
+            bad.push(*hash);
+        }
+        checked += bytes;
+        progress.at(checked >> 20);
+    }
+    drop(progress);
+    // Their messages can have been erased meanwhile.
+    if !bad.is_empty() {
+        let now = storage::files_of(dir)?;
+        bad.retain(|hash| now.iter().any(|(wanted, _)| wanted == hash));
+    }
+    if let Some(first) = bad.first() {
+        Err(StorageError::FilesLacking(bad.len(), *first).into())
+    } else {
+        Ok(format!("files  {}, {}: sound\n", wanted.len(), size(all)))
+    }
+}
+
+/// Replays into a scratch state, and compares. Returns the last entry that was read, and a line about the state.
+fn compare(
+    from: Sources<'_>,
+    log: &LogReader,
+    applied: Index,
+    origin: StateSource,
+    scratch: Option<&Path>,
+) -> Result<(Index, String), Box<dyn Error>> {
+    let (dir, begin) = (from.log, origin.at);
+    let folder = Scratch::new_in(scratch.unwrap_or(beside(dir)))?;
+    let mut state = origin.state(folder.path(), &log.owner()?)?;
+    let mut progress = ProgressLine::new("verifying", applied.0 - begin.0);
+    replay(from, &mut state, Goal::index(applied), &mut |index| progress.at(index.0 - begin.0))?;
+    drop(progress);
+    let view = StateView::open(dir)?.ok_or("the state was moved away just now")?;
+    let applied = view.store().applied();
+    replay(from, &mut state, Goal::index(applied), &mut |_| {})?;
+    // The log can go on without the entries that were read.
+    drop(origin);
+    if applied < state.applied() {
+        return Err("the state was derived again just now: verify it again".into());
+    }
+    let (found, given) = (view.store().digest(), state.digest());
+    let difference = view.first_difference(&state)?;
+    if found != given || difference.is_some() {
+        let row = difference.map_or_else(|| "its digest".to_owned(), |difference| difference.to_string());
+        return Err(StorageError::corrupt_state(format!(
+            "after entry {applied} it does not match the log: digest {found:016x} instead of {given:016x}; the first \
+             difference is in {row}"
+        ))
+        .into());
+    }
+    // What is in front of the base state was not read.
+    let checked = if begin > log.base()?.index { log.base()?.index } else { applied };
+    Ok((checked, format!("state  after entry {applied}, digest {found:016x}: it matches the log\n")))
+}
+
+/// Checks each row of a state that cannot be derived from its log.
+fn own_rows(dir: &Path, first: Index) -> Result<String, Box<dyn Error>> {
+    let Some(view) = StateView::open(dir)? else { return Ok("state  none\n".to_owned()) };
+    view.first_difference(view.store())?;
+    let (applied, digest) = (view.store().applied(), view.store().digest());
+    Ok(format!(
+        "state  after entry {applied}, digest {digest:016x}: each row is what was written; not compared with the log, \
+         which begins at entry {first}\n"
+    ))
+}
+
+/// Checks the log from an entry to its end, and returns the last entry. A running replica may truncate its log
+/// meanwhile.
+fn scrub(log: &LogReader, from: Index) -> Result<Index, Box<dyn Error>> {
+    let mut end = from.prev();
+    // A scrub also reads the entry before.
+    let mut next = Some(from.max(log.first()?.min(log.last()?).next()));
+    let mut progress = ProgressLine::new("checking the log", log.last()?.0);
+    while let Some(from) = next {
+        let scrubbed = log.scrub(from, SCRUB_ROWS)?;
+        end = Index(from.0 + scrubbed.rows - 1).max(end);
+        next = scrubbed.next;
+        progress.at(end.0);
+    }
+    Ok(end)
+}
+
+fn beside(dir: &Path) -> &Path {
+    match dir.parent() {
+        Some(parent) if !parent.as_os_str().is_empty() => parent,
+        Some(_) | None => Path::new("."),
+    }
+}

@@ -1,0 +1,71 @@
+//! `plainsong irc`: the IRC gateway in a process of its own. Its connections outlast the death of a replica.
+
+use std::path::{Path, PathBuf};
+
+use clap::{Args, ValueHint};
+use tokio::net::TcpListener;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::task::LocalSet;
+
+use super::access::Servers;
+use super::{Exit, Failure, block_on};
+use plainsong::Certificates;
+use plainsong::IrcDoor;
+use plainsong::config::TlsConfig;
+use plainsong::descriptors;
+
+/// As many as a replica serves by default.
+const CONNECTIONS_MAX: u64 = 20_000;
+/// Of one client: its own, that to a replica, and one that checks whether the replica is still there.
+const DESCRIPTORS_EACH: u64 = 3;
+
+pub(super) const HELP: &str = "\
+Add this machine to `web.proxies` of the replicas, or their limits count all IRC clients as one. `irc_port` in the config runs the \
+gateway inside a replica instead.
+
+Examples:
+  plainsong irc --listen 127.0.0.1:6667
+  plainsong irc --listen 0.0.0.0:6697 --cert fullchain.pem --key privkey.pem";
+
+/// `plainsong irc`
+#[derive(Debug, Args)]
+pub struct IrcArgs {
+    /// Accept IRC clients at this address
+    #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:6667", value_parser = super::access::irc_address)]
+    pub listen: String,
+    /// Connect to this replica instead of those of the config; may be repeated
+    #[arg(long = "server", value_name = "HOST:PORT")]
+    pub servers: Vec<String>,
+    /// Speak only TLS with IRC clients, with the certificate in this PEM file
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "key")]
+    pub cert: Option<PathBuf>,
+    /// The private key of that certificate
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "cert")]
+    pub key: Option<PathBuf>,
+}
+
+/// Runs until SIGTERM or SIGINT.
+pub fn run(args: &IrcArgs, file: &Path) -> Result<(), Failure> {
+    let replicas = Servers::find(&args.servers, file)?.options();
+    let connections_max = (descriptors::spare() / DESCRIPTORS_EACH).clamp(1, CONNECTIONS_MAX) as usize;
+    block_on(LocalSet::new().run_until(async {
+        let files =
+            args.cert.clone().zip(args.key.clone()).map(|(cert, key)| TlsConfig { cert, key, ..TlsConfig::default() });
+        let certificates = files.map(|files| Certificates::watch(files, Vec::new())).transpose();
+        let certificates = certificates.map_err(|error| Failure::of(Exit::Config, &error))?;
+        let unusable = |error| Failure::new(Exit::Unavailable, format!("cannot listen on {}: {error}", args.listen));
+        let listener = TcpListener::bind(&args.listen).await.map_err(unusable)?;
+        let (mut term, mut int) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+        let address = listener.local_addr()?;
+        if certificates.is_none() && !address.ip().is_loopback() {
+            log::warn!("other machines can reach {address}, where passwords are not encrypted: use --cert and --key");
+        }
+        log::info!("serving IRC clients on {address}");
+        tokio::select! {
+            () = IrcDoor::new(certificates).serve_alone(listener, replicas, connections_max) => {}
+            _ = term.recv() => {}
+            _ = int.recv() => {}
+        }
+        Ok(())
+    }))?
+}

@@ -1,0 +1,259 @@
+//! Selects the entries that `plainsong log` prints. Pure.
+
+use chat::{Change, Command, Millis, Name};
+use clap::{Args, ValueEnum};
+
+use crate::terminal::time::past;
+use plainsong::consensus::{Body, Entry, Index};
+use plainsong::machine::payload;
+
+/// The kind of an entry, with its word on the command line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum EntryKind {
+    /// The start of a term
+    Noop,
+    /// The founding record
+    Founding,
+    /// A change of the voters
+    Voters,
+    /// Entries of a later release are allowed
+    Allow,
+    /// A new account
+    Create,
+    /// The deletion of an account
+    Delete,
+    /// A message
+    Send,
+    /// The removal of messages from a mailbox
+    Erase,
+    /// A new password
+    Passwd,
+    /// A ticket that was created or revoked
+    Ticket,
+    /// An operator's change of an account
+    Operator,
+    /// Messages that a client confirmed
+    Ack,
+    /// What replicas noticed about accounts: logins, and which are away
+    Notice,
+    /// A room that was joined, left, changed or deleted
+    Room,
+    /// An edit of a message, or a reaction to it
+    Message,
+    /// Which messages alert an account, and who can write to it
+    Choice,
+    /// Subscriptions to Web Push, and what was pushed
+    Push,
+    /// Delivery receipts and read marks
+    Mark,
+    /// Messages that the retention removed
+    Expire,
+    /// Entries that this version cannot read
+    Other,
+}
+
+/// The selection. An entry must meet all conditions.
+#[derive(Args, Clone, Debug, Default)]
+pub struct Filter {
+    /// From this entry on
+    #[arg(long, value_name = "INDEX")]
+    pub from: Option<u64>,
+    /// Up to this entry
+    #[arg(long, value_name = "INDEX")]
+    pub to: Option<u64>,
+    /// From this time on: begins after the last entry that is older. Write 2026-11-21T09:30:00Z, '2026-11-21 09:30' (local time),
+    /// 2026-11-21 (its midnight) or 2h (ago)
+    #[arg(long, value_name = "TIME", value_parser = past)]
+    pub since: Option<Millis>,
+    /// Up to the last entry with this time or an earlier one
+    #[arg(long, value_name = "TIME", value_parser = past)]
+    pub until: Option<Millis>,
+    /// Only entries by this account, and messages to it (without delivery receipts, which name no accounts); or the
+    /// entries of this room: '#ops'
+    #[arg(long, value_name = "NAME", value_parser = Name::fold_either)]
+    pub account: Option<Name>,
+    /// Only entries of this kind; may be repeated
+    #[arg(long, value_name = "KIND")]
+    pub kind: Vec<EntryKind>,
+}
+
+impl Filter {
+    /// Whether only positions and times are selected, so that every entry in between is printed.
+    pub fn is_range(&self) -> bool {
+        self.account.is_none() && self.kind.is_empty()
+    }
+
+    /// The same filter, with positions instead of times. Times can go back where a clock was corrected. So a time
+    /// stands for the latest such position: `last_at` returns the last entry with a time or an earlier one. `--until`
+    /// prints exactly what a replay applies.
+    pub fn by_place<E>(&self, last_at: impl Fn(Millis) -> Result<Index, E>) -> Result<Self, E> {
+        let before =
+            self.since.and_then(|since| since.0.checked_sub(1)).map(|time| last_at(Millis(time))).transpose()?;
+        let until = self.until.map(last_at).transpose()?;
+        let from = before.map(|before| before.next().0).max(self.from);
+        let to = until.map(|until| until.0).into_iter().chain(self.to).min();
+        Ok(Self { from, to, since: None, until: None, ..self.clone() })
+    }
+
+    /// Whether the entry is selected. Times count only after [`Filter::by_place`].
+    pub fn wants(&self, entry: &Entry) -> bool {
+        if !(self.from.unwrap_or(0)..=self.to.unwrap_or(u64::MAX)).contains(&entry.index.0) {
+            return false;
+        }
+        if self.is_range() {
+            return true;
+        }
+        let command = command(&entry.body);
+        let of_kind = self.kind.is_empty() || self.kind.contains(&kind(&entry.body, command.as_ref()));
+        let of_account = |account: &Name| command.as_ref().is_some_and(|command| concerns(command, account));
+        of_kind && self.account.as_ref().is_none_or(of_account)
+    }
+}
+
+/// The command of an entry, if it has one that this version can read.
+pub(super) fn command(body: &Body) -> Option<Command> {
+    match body {
+        Body::Command(bytes) => Command::parse(payload::decode(bytes).ok()?.command),
+        Body::Noop | Body::Founding(_) | Body::Membership(_) | Body::Allow(_) => None,
+    }
+}
+
+fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
+    match (body, command) {
+        (Body::Noop, _) => EntryKind::Noop,
+        (Body::Founding(_), _) => EntryKind::Founding,
+        (Body::Membership(_), _) => EntryKind::Voters,
+        (Body::Allow(_), _) => EntryKind::Allow,
+        (Body::Command(_), None) => EntryKind::Other,
+        (Body::Command(_), Some(command)) => match command {
+            Command::Create { .. } => EntryKind::Create,
+            Command::Delete { .. } => EntryKind::Delete,
+            Command::Send { .. } => EntryKind::Send,
+            Command::Erase { .. } => EntryKind::Erase,
+            Command::Passwd { .. } => EntryKind::Passwd,
+            Command::Ticket { .. } => EntryKind::Ticket,
+            Command::Operator { .. } => EntryKind::Operator,
+            Command::Ack { .. } => EntryKind::Ack,
+            Command::Change { change: Change::Room(_), .. } => EntryKind::Room,
+            Command::Change { change: Change::Message(_), .. } => EntryKind::Message,
+            Command::Change { change: Change::Choice(_) | Change::Tidying(_), .. } => EntryKind::Choice,
+            Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => EntryKind::Push,
+            Command::Mark { .. } => EntryKind::Mark,
+            Command::Notice { .. } => EntryKind::Notice,
+            Command::Expire(_) => EntryKind::Expire,
+        },
+    }
+}
+
+/// Whether the account sent this command or receives the message; or whether it concerns the room.
+fn concerns(command: &Command, account: &Name) -> bool {
+    match command {
+        Command::Create { name, .. } | Command::Operator { name, .. } => name == account,
+        Command::Send { speaker, to, .. } => speaker.name == *account || to == account,
+        Command::Delete { speaker, .. }
+        | Command::Erase { speaker, .. }
+        | Command::Passwd { speaker, .. }
+        | Command::Ticket { speaker, .. }
+        | Command::Ack { speaker, .. } => speaker.name == *account,
+        Command::Change { speaker, change, .. } => speaker.name == *account || change.concerns(account),
+        Command::Mark { .. } | Command::Notice { .. } | Command::Pushed(_) | Command::Expire(_) => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use plainsong::consensus::{Membership, Term};
+
+    /// One entry of each kind, a second apart.
+    fn entries() -> Vec<Entry> {
+        let commands = [
+            "|1|bob",
+            "bob#5|@k|5|alice|hi",
+            "alice#3|5|bob|hi",
+            "bob#5|8|7",
+            "alice#3|9|7|",
+            "|mark|5:7-7",
+            "|expire|1763717400125|9",
+            "bob#5|14|#ops|eve",
+            "alice#3|5|#ops|hi",
+            "operator|@k|13|carol|$x",
+        ];
+        let bodies = [Body::Noop, Body::Membership(Membership::default()), Body::Command("what".into())];
+        let commands = commands.map(|line| Body::Command(format!("+1.a0.7.41|{line}").into()));
+        let entry =
+            |(body, index): (Body, u64)| Entry { index: Index(index), term: Term(1), time: 1_000 * index, body };
+        bodies.into_iter().chain(commands).zip(1..).map(entry).collect()
+    }
+
+    fn wanted(filter: &Filter) -> Vec<u64> {
+        entries().iter().filter(|entry| filter.wants(entry)).map(|entry| entry.index.0).collect()
+    }
+
+    #[test]
+    fn without_a_filter_all_is_wanted() {
+        assert_eq!(wanted(&Filter::default()), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
+    }
+
+    #[test]
+    fn bounds_are_part_of_what_they_bound() {
+        assert_eq!(wanted(&Filter { from: Some(3), to: Some(5), ..Filter::default() }), [3, 4, 5]);
+    }
+
+    #[test]
+    fn a_time_is_the_latest_place_of_it() {
+        let last_at = |time: Millis| if time.0 < 5_000 { Ok::<_, ()>(Index(4)) } else { Ok(Index(8)) };
+        let times = Filter { since: Some(Millis(5_000)), until: Some(Millis(9_999)), ..Filter::default() };
+        assert_eq!(times.by_place(last_at).map(|filter| wanted(&filter)), Ok(vec![5, 6, 7, 8]));
+        let both = Filter { from: Some(6), to: Some(7), ..times };
+        assert_eq!(both.by_place(last_at).map(|filter| wanted(&filter)), Ok(vec![6, 7]));
+        let all = Filter { since: Some(Millis(0)), ..Filter::default() };
+        assert_eq!(all.by_place(last_at).map(|filter| wanted(&filter).len()), Ok(13));
+    }
+
+    #[test]
+    fn an_account_is_who_does_it_or_is_sent_it() {
+        let of = |name: &str| Filter { account: Some(Name::from_stored(name)), ..Filter::default() };
+        assert_eq!(wanted(&of("bob")), [4, 5, 6, 7, 11]);
+        assert_eq!(wanted(&of("alice")), [5, 6, 8, 12]);
+        assert_eq!(wanted(&of("eve")), [11]);
+        assert_eq!(wanted(&of("#ops")), [11, 12]);
+        assert_eq!(wanted(&of("carol")), [13], "or what an operator does to it");
+        assert_eq!(wanted(&of("nobody")), [] as [u64; 0]);
+    }
+
+    #[test]
+    fn kinds_are_told_apart_and_go_together_with_all_else() {
+        let of = |kind: &[EntryKind]| Filter { kind: kind.to_vec(), ..Filter::default() };
+        let all = EntryKind::value_variants();
+        let each: Vec<Vec<u64>> = all.iter().map(|kind| wanted(&of(&[*kind]))).collect();
+        assert_eq!(
+            each,
+            [
+                vec![1],
+                vec![],
+                vec![2],
+                vec![],
+                vec![4],
+                vec![],
+                vec![5, 6, 12],
+                vec![7],
+                vec![],
+                vec![],
+                vec![13],
+                vec![8],
+                vec![],
+                vec![11],
+                vec![],
+                vec![],
+                vec![],
+                vec![9],
+                vec![10],
+                vec![3]
+            ]
+        );
+        assert_eq!(wanted(&of(&[EntryKind::Noop, EntryKind::Send])), [1, 5, 6, 12]);
+        let both = Filter { account: Some(Name::from_stored("bob")), from: Some(6), ..of(&[EntryKind::Send]) };
+        assert_eq!(wanted(&both), [6]);
+    }
+}

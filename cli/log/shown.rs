@@ -1,0 +1,116 @@
+//! The text of an entry as `plainsong log` prints it: as it is stored, but without the hashes of passwords and tickets, and the keys
+//! and endpoints of Web Push. A copy of this output must not help to guess a password, or to ring a phone. Pure.
+
+use std::borrow::Cow;
+
+use chat::{AccountChange, Change, Command, PushChange, TicketHash};
+
+use super::filter::command;
+use plainsong::consensus::Body;
+use plainsong::machine::body;
+
+/// Stands in the field of a hash. So a line keeps the number of its fields.
+const HIDDEN: &[u8] = b"(hidden)";
+
+/// The line of a body, without LF.
+pub fn line(of: &Body) -> Cow<'_, [u8]> {
+    let stored = body::line(of);
+    match (of, command(of)) {
+        (Body::Command(_), Some(command)) if ends_with_hash(&command) => {
+            let hash = stored.iter().rposition(|byte| *byte == b'|').map_or(0, |at| at + 1);
+            Cow::Owned([&stored[..hash], HIDDEN].concat())
+        }
+        (Body::Command(_), Some(Command::Change { change: Change::Push(change), .. })) => {
+            let (secret, shown): (String, &[&[u8]]) = match change {
+                PushChange::Key(key) => (key.as_str().to_owned(), &[HIDDEN; 2]),
+                PushChange::Login(ticket, None) => (format!("{ticket}|end"), &[HIDDEN, b"end"]),
+                PushChange::Login(ticket, Some(device)) => (format!("{ticket}|{}", device.as_str()), &[HIDDEN; 4]),
+            };
+            Cow::Owned([&stored[..stored.len() - secret.len()], &shown.join(&b'|')].concat())
+        }
+        (Body::Command(_), None) => Cow::Owned(without_hashes(&stored)),
+        _ => stored,
+    }
+}
+
+/// Whether the last field is a hash. A hash contains no `|`.
+fn ends_with_hash(command: &Command) -> bool {
+    match command {
+        Command::Create { password, .. } => password.is_some(),
+        Command::Operator { change, .. } => match change {
+            AccountChange::Create(_) | AccountChange::Password(_) => true,
+            AccountChange::Close | AccountChange::EndRoom | AccountChange::Suspend | AccountChange::Resume => false,
+        },
+        Command::Passwd { .. } | Command::Ticket { .. } => true,
+        Command::Delete { .. }
+        | Command::Send { .. }
+        | Command::Erase { .. }
+        | Command::Ack { .. }
+        | Command::Change { .. }
+        | Command::Mark { .. }
+        | Command::Notice { .. }
+        | Command::Pushed(_)
+        | Command::Expire(_) => false,
+    }
+}
+
+/// For a command of a later release, which may have a hash in any field.
+fn without_hashes(stored: &[u8]) -> Vec<u8> {
+    let is_hash = |field: &[u8]| {
+        field.starts_with(b"$") || std::str::from_utf8(field).is_ok_and(|field| TicketHash::parse(field).is_some())
+    };
+    let shown = stored.split(|byte| *byte == b'|').map(|field| if is_hash(field) { HIDDEN } else { field });
+    shown.collect::<Vec<_>>().join(&b'|')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn shown(command: &str) -> String {
+        let body = Body::Command(format!("+1.a0.7.41;a9|{command}").into());
+        let line = String::from_utf8(line(&body).into_owned()).expect("text");
+        line.strip_prefix("+1.a0.7.41;a9|").expect("the origin is shown").to_owned()
+    }
+
+    /// `plainsong log --kind operator` printed them, and its output was sent to others.
+    #[test]
+    fn no_hash_is_printed_and_each_line_keeps_its_fields() {
+        let (phc, ticket) = ("$argon2id$v=19$m=19456,t=2,p=1$c2FsdA$aGFzaA", "ab".repeat(32));
+        for command in [
+            format!("|1|bob|{phc}"),
+            format!("bob#12|13|{phc}"),
+            format!("operator|@k|1|bob|{phc}"),
+            format!("operator|@k|13|bob|{phc}"),
+            format!("bob#12|22|{ticket}"),
+            format!("bob#12|22|end|{ticket}"),
+        ] {
+            let (before, _) = command.rsplit_once('|').expect("fields");
+            assert_eq!(shown(&command), format!("{before}|(hidden)"));
+        }
+        assert_eq!(shown(&format!("bob#12|99|{phc}|{ticket}|x")), "bob#12|99|(hidden)|(hidden)|x", "a later release");
+    }
+
+    #[test]
+    fn no_key_and_no_endpoint_of_web_push_is_printed() {
+        let (ticket, point, auth) = ("ab".repeat(32), "B".repeat(87), "A".repeat(22));
+        for (args, hidden) in [
+            (format!("key|{point}|private"), "key|(hidden)|(hidden)"),
+            (format!("{ticket}|end"), "(hidden)|end"),
+            (format!("{ticket}|{point}|{auth}|https://a/b|c"), "(hidden)|(hidden)|(hidden)|(hidden)"),
+        ] {
+            assert_eq!(shown(&format!("bob#12|31|{args}")), format!("bob#12|31|{hidden}"));
+        }
+    }
+
+    #[test]
+    fn all_else_is_printed_as_it_is_stored() {
+        for command in
+            ["|1|bob", "operator|@k|4|bob", "bob#12|5|alice|$argon2id$x", "bob#12|5|alice|a|$b", "bob#12|99|a||b", ""]
+        {
+            assert_eq!(shown(command), command);
+        }
+        assert_eq!(&*line(&Body::Noop), b"noop");
+        assert_eq!(&*line(&Body::Command(b"\xff|$x"[..].into())), b"\xff|(hidden)");
+    }
+}

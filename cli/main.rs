@@ -1,0 +1,41 @@
+//! The program `plainsong`: sets up the process, and runs the command line. Everything else is in the libraries.
+
+use std::process::ExitCode;
+
+use plainsong::{logging, panics};
+use rustix::fs::Mode;
+
+fn main() -> ExitCode {
+    // The program writes messages, password hashes and secrets. Only its user may read them, whichever library creates
+    // the file.
+    rustix::process::umask(Mode::RWXG | Mode::RWXO);
+    #[cfg(all(target_env = "gnu", target_feature = "crt-static"))]
+    plugins::disable();
+    panics::install_hook();
+    logging::init();
+    plainsong_cli::run(std::env::args_os()).into()
+}
+
+/// Only for a program with the C library in it, as `scripts/package.sh` builds it. For names of hosts and users, that library loads the plugins
+/// in /etc/nsswitch.conf, and they load the C library of the machine. If that is of another release, the program crashes.
+#[cfg(all(target_env = "gnu", target_feature = "crt-static"))]
+mod plugins {
+    use std::ffi::{CStr, c_char, c_int};
+
+    #[allow(unsafe_code)]
+    unsafe extern "C" {
+        fn __nss_configure_lookup(database: *const c_char, services: *const c_char) -> c_int;
+    }
+
+    /// From here on, hosts are found in /etc/hosts and by DNS, and users in /etc/passwd.
+    pub fn disable() {
+        let databases: [(&CStr, &CStr); 2] = [(c"hosts", c"files dns"), (c"passwd", c"files")];
+        for (database, services) in databases {
+            #[allow(unsafe_code)]
+            // SAFETY: both texts live for ever, and there are no other threads yet. It fails only without memory.
+            unsafe {
+                __nss_configure_lookup(database.as_ptr(), services.as_ptr());
+            }
+        }
+    }
+}

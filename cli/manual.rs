@@ -1,0 +1,97 @@
+//! `plainsong completions` and `plainsong man`: the command line's description of itself, for shells and for `man`.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use clap::error::ErrorKind;
+use clap::{Args, CommandFactory as _, ValueHint};
+use clap_complete::Shell;
+
+use super::Cli;
+use crate::terminal::output;
+
+/// `plainsong completions`
+#[derive(Args, Debug)]
+pub struct CompletionsArgs {
+    /// The shell
+    pub shell: Shell,
+}
+
+/// `plainsong man`
+#[derive(Args, Debug)]
+pub struct ManArgs {
+    /// The page of this subcommand, instead of that of plainsong
+    pub subcommand: Option<String>,
+    /// Write all pages into this folder
+    #[arg(long, value_name = "FOLDER", conflicts_with = "subcommand", value_hint = ValueHint::DirPath)]
+    pub to: Option<PathBuf>,
+}
+
+/// Prints a completion script for a shell.
+pub fn completions(args: &CompletionsArgs) -> io::Result<()> {
+    let mut text = Vec::new();
+    clap_complete::generate(args.shell, &mut Cli::command(), "plainsong", &mut text);
+    output::print(&String::from_utf8_lossy(&text))
+}
+
+/// Prints a page in roff, or writes all pages.
+pub fn man(args: &ManArgs) -> io::Result<()> {
+    let all = described();
+    match &args.to {
+        Some(folder) => write_all(&all, folder),
+        None => output::print(&page(all, args.subcommand.as_deref())?),
+    }
+}
+
+fn described() -> clap::Command {
+    // There is no page for `plainsong help`.
+    let mut all = Cli::command().disable_help_subcommand(true);
+    // Gives the subcommands their whole names, and `--config`.
+    all.build();
+    all
+}
+
+fn page(mut all: clap::Command, subcommand: Option<&str>) -> io::Result<String> {
+    let name = subcommand.unwrap_or_default();
+    let found = if name.is_empty() { Some(&all) } else { all.find_subcommand(name) };
+    let Some(found) = found.cloned() else {
+        let why = format!("no subcommand {name}: `plainsong help` lists them");
+        all.error(ErrorKind::InvalidSubcommand, why).exit();
+    };
+    let mut text = Vec::new();
+    manual(found).render(&mut text)?;
+    Ok(String::from_utf8_lossy(&text).into_owned())
+}
+
+fn manual(command: clap::Command) -> clap_mangen::Man {
+    clap_mangen::Man::new(command).source(Cli::command().render_version().trim_end())
+}
+
+/// Also the pages of subcommands of subcommands, to which the others refer.
+fn write_all(command: &clap::Command, folder: &Path) -> io::Result<()> {
+    command.get_subcommands().filter(|one| !one.is_hide_set()).try_for_each(|one| write_all(one, folder))?;
+    manual(command.clone()).generate_to(folder).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_shows_the_whole_command_and_links_to_pages_that_exist() {
+        let account = page(described(), Some("account")).expect("rendered");
+        assert!(account.contains("\n\\fBplainsong account\\fR [\\fB\\-\\-config\\fR]"), "{account}");
+        let folder = tempfile::tempdir().expect("a folder");
+        write_all(&described(), folder.path()).expect("written");
+        let mut links = 0;
+        for entry in folder.path().read_dir().expect("it lists") {
+            let text = std::fs::read_to_string(entry.expect("it lists").path()).expect("text");
+            assert!(text.contains(concat!("\"plainsong ", env!("CARGO_PKG_VERSION"))), "{text}");
+            for name in text.lines().filter_map(|line| line.strip_suffix("(1)")) {
+                links += 1;
+                assert!(folder.path().join(format!("{}.1", name.replace('\\', ""))).exists(), "{name}");
+            }
+        }
+        assert!(links > 20, "{links}");
+    }
+}

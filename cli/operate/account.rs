@@ -1,0 +1,206 @@
+//! `plainsong account`: an operator lists all accounts, creates one, sets another password, suspends one, or closes it.
+//!
+//! The cluster's secret proves to any member that this is an operator, as for `plainsong remove`.
+//!
+//! Promises
+//! - A change is made once, however many members are asked: all requests have the same key.
+//! - Only the hash of a password leaves this process. A password is never an argument, because every user of the
+//!   machine can read arguments.
+//! - With `--to`, the password is on the disk before the account has it. So no account has a password that nobody knows.
+
+mod generated;
+mod list;
+mod start;
+
+use std::fs;
+use std::io::{self, IsTerminal as _};
+use std::path::{Path, PathBuf};
+
+use chat::{AccountChange, Name, Password, PasswordHash};
+use clap::{Args, ValueEnum, ValueHint};
+use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
+
+use super::members::{OperatorArgs, access, ask};
+use super::{deletion, operate};
+use crate::access::first_line;
+use crate::terminal::output;
+use crate::{Exit, Failure, block_on};
+use plainsong::config::Config;
+use plainsong::hash_password;
+use plainsong::wire::admin::Question;
+
+pub(crate) const HELP: &str = "\
+Any member of the cluster can make the change. It needs the cluster's secret, so run this as the user of the replicas.
+
+Examples:
+  plainsong account create bob            (asks for the password)
+  plainsong account create cron --generate --to ~/.plainsong --join '#ops'
+  plainsong account create alerts --ticket --join '#ops'
+  plainsong account password bob          (also logs bob out everywhere)
+  plainsong account list
+  plainsong account suspend bob           (`resume` ends that)
+  plainsong account close bob
+
+`list` prints name, last login, `active` or `suspended`, and rooms, separated by tabs. A login within an hour after another one is \
+not noted. An account in more than 24 rooms has several lines.
+
+Exit codes: 0 done, 1 refused, 66 no password file, 69 no replica answers, 74 the file of --to cannot be written, \
+75 outcome unknown, 78 bad config.";
+
+/// The change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum AccountVerb {
+    /// Create the account
+    Create,
+    /// Set another password. This revokes the account's tickets and logs out its sessions
+    #[value(alias = "passwd")]
+    Password,
+    /// Print all accounts: name, last login, whether it is suspended, rooms
+    List,
+    /// End its connections, refuse its logins and direct messages to it; it keeps password, rooms and messages
+    Suspend,
+    /// End the suspension
+    Resume,
+    /// Delete the account and its mailbox, and log out its sessions
+    Close,
+}
+
+/// `plainsong account`
+#[derive(Args, Debug)]
+pub struct AccountArgs {
+    /// What to do
+    pub action: AccountVerb,
+    /// The account; not for `list`
+    #[arg(value_parser = Name::fold)]
+    pub name: Option<Name>,
+    /// Read the new password from the first line of this file [default: asks at a terminal, or reads standard input]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub password_file: Option<PathBuf>,
+    /// Generate a password, and print it
+    #[arg(long, conflicts_with = "password_file")]
+    pub generate: bool,
+    /// Write the generated password to this new file, which only you can read, instead of printing it
+    #[arg(long, value_name = "FILE", requires = "generate", value_hint = ValueHint::FilePath)]
+    pub to: Option<PathBuf>,
+    /// Join this room with the account; may be repeated (quote '#ops', because # begins a comment). A new room alerts its members to
+    /// every message, and belongs to the next account that joins
+    #[arg(long = "join", value_name = "ROOM", value_parser = Name::fold_room)]
+    pub rooms: Vec<Name>,
+    /// Print a ticket, which a program uses like a password; without another option, nothing else logs in
+    #[arg(long)]
+    pub ticket: bool,
+    #[command(flatten)]
+    pub operator: OperatorArgs,
+}
+
+/// Changes the account. `file`: the config, in which clients find the replicas.
+pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failure> {
+    let is_plain =
+        matches!(args.action, AccountVerb::List | AccountVerb::Suspend | AccountVerb::Resume | AccountVerb::Close);
+    if is_plain && (args.generate || args.password_file.is_some() || args.ticket || !args.rooms.is_empty()) {
+        return Err(Failure::new(Exit::Usage, "this needs no password, ticket or room"));
+    }
+    let name = match (&args.name, args.action) {
+        (None, AccountVerb::List) => return list::run(&args.operator, config),
+        (Some(_), AccountVerb::List) => {
+            return Err(Failure::new(Exit::Usage, "`list` prints all accounts, and takes no name"));
+        }
+        (None, _) => return Err(Failure::new(Exit::Usage, "name the account")),
+        (Some(name), AccountVerb::Close) => return deletion::run(&args.operator, config, name),
+        (Some(name), _) => name,
+    };
+    let access = access(config)?;
+    let (mut made, mut known) = (None, String::new());
+    let change = if args.action == AccountVerb::Suspend {
+        AccountChange::Suspend
+    } else if args.action == AccountVerb::Resume {
+        AccountChange::Resume
+    } else {
+        let is_new = args.action == AccountVerb::Create;
+        if is_new {
+            name.may_be_chosen().map_err(|bad| refused(bad.to_string()))?;
+        }
+        let typed = match &args.password_file {
+            _ if args.generate => made.insert(generated::password()?).clone(),
+            None if args.ticket => generated::password()?,
+            Some(path) => first_line(path)?,
+            None => read_password(name)?,
+        };
+        let hash = hashed(&typed)?;
+        known = typed;
+        if is_new { AccountChange::Create(hash) } else { AccountChange::Password(hash) }
+    };
+    if let (Some(file), Some(password)) = (&args.to, &made) {
+        // Without a member there is no change, and so no file.
+        block_on(ask(&args.operator.contacts(config), &access, &Question::Book))??;
+        generated::store(password, file)?;
+    }
+    if let Err(failure) = operate(&args.operator, config, name, change) {
+        match &args.to {
+            // No account has this password.
+            Some(file) if failure.exit() == Exit::Failed => drop(fs::remove_file(file)),
+            Some(file) => {
+                let file = file.display();
+                output::tell(&format!("{file} holds the password: repeat the command with `--password-file {file}`"));
+            }
+            None => {}
+        }
+        return Err(failure);
+    }
+    output::tell(&match args.action {
+        AccountVerb::Create => format!("the account {name} is made"),
+        AccountVerb::Password => format!("{name} has a new password, and is logged out everywhere"),
+        AccountVerb::Suspend => format!("{name} is suspended: `plainsong account resume {name}` ends that"),
+        AccountVerb::Resume => format!("{name} can log in again"),
+        AccountVerb::Close | AccountVerb::List => unreachable!("they have returned"),
+    });
+    match (&args.to, made) {
+        (Some(file), _) => output::tell(&format!("its password is in {}", file.display())),
+        (None, Some(password)) => output::print(&format!("{password}\n"))?,
+        (None, None) => {}
+    }
+    start::run(args, name, &known, file)
+}
+
+fn refused(why: impl Into<String>) -> Failure {
+    Failure::new(Exit::Failed, why)
+}
+
+fn hashed(typed: &str) -> Result<PasswordHash, Failure> {
+    let password = Password::chosen(typed).map_err(|refusal| refused(refusal.text))?;
+    let password =
+        password.ok_or_else(|| refused("the password is empty: nothing was changed; --generate makes one"))?;
+    Ok(hash_password(&password)?)
+}
+
+/// At a terminal, the password is typed twice, because it is not shown. A script gives it once.
+fn read_password(name: &Name) -> Result<String, Failure> {
+    if !io::stdin().is_terminal() {
+        return Ok(output::ask("")?);
+    }
+    let _silent = Silent::enter()?;
+    let typed = output::ask(&format!("new password of {name}: "))?;
+    let again = output::ask("repeat it: ")?;
+    if typed == again { Ok(typed) } else { Err(refused("the two passwords differ: try again")) }
+}
+
+/// The previous settings of the terminal. While this value exists, the terminal does not show what is typed.
+struct Silent(Termios);
+
+impl Silent {
+    fn enter() -> io::Result<Self> {
+        let found = tcgetattr(io::stdin())?;
+        let mut silent = found.clone();
+        silent.local_modes -= LocalModes::ECHO;
+        silent.local_modes |= LocalModes::ECHONL;
+        tcsetattr(io::stdin(), OptionalActions::Flush, &silent)?;
+        Ok(Self(found))
+    }
+}
+
+impl Drop for Silent {
+    fn drop(&mut self) {
+        // If the terminal is gone, there is nothing to restore.
+        let _ = tcsetattr(io::stdin(), OptionalActions::Now, &self.0);
+    }
+}

@@ -1,0 +1,28 @@
+//! `plainsong account list`.
+
+use chat::AccountListed;
+
+use crate::Failure;
+use crate::operate::members::OperatorArgs;
+use crate::operate::print_all;
+use crate::terminal::output;
+use plainsong::config::Config;
+use plainsong::wire::admin::Question;
+
+/// Prints one part of the list after the other.
+pub fn run(operator: &OperatorArgs, config: &Config) -> Result<(), Failure> {
+    print_all(operator, config, Question::Accounts, |line| {
+        let account = AccountListed::parse(line)?;
+        Some((row(&account), account.name))
+    })
+}
+
+/// Separated by tabs, so that `cut` finds the columns.
+fn row(account: &AccountListed) -> String {
+    let AccountListed { name, login, suspended, rooms } = account;
+    let login = login.map_or_else(|| "-".to_owned(), |time| time.to_string());
+    let state = if *suspended { "suspended" } else { "active" };
+    let rooms = if rooms.is_empty() { "-".to_owned() } else { rooms.join(" ") };
+    let [name, rooms] = [name, &rooms].map(|text| output::column(text));
+    format!("{name}\t{login}\t{state}\t{rooms}\n")
+}

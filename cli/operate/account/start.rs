@@ -1,0 +1,64 @@
+//! What a program's new account needs before its first message: its rooms, and a ticket. A room that it makes is for alerts, and for
+//! people to own.
+
+use std::path::Path;
+
+use chat::{Done, ErrCode, Name, Reply};
+use plainsong_client::{Client, Fetch, Remember, RequestError, Verdict};
+
+use super::AccountArgs;
+use crate::access::Servers;
+use crate::send::judge;
+use crate::terminal::output;
+use crate::{Exit, Failure, block_on};
+
+/// Logs in with the password, joins the rooms, and prints the ticket.
+pub(super) fn run(args: &AccountArgs, name: &Name, password: &str, file: &Path) -> Result<(), Failure> {
+    if args.rooms.is_empty() && !args.ticket {
+        return Ok(());
+    }
+    let name = name.as_str();
+    let mut options = Servers::find(&[], file)?.options();
+    (options.fetch, options.remember) = (Fetch::Nothing, Remember::Password);
+    let starting = async {
+        let (client, events) = Client::connect(options).await?;
+        drop(events);
+        let ended = |error: RequestError| Failure::of(Exit::Unavailable, &error);
+        let entered = client.login(name, Some(password)).await.map_err(ended)?;
+        judge(&entered, &format!("{name} cannot log in"), "")?;
+        for room in &args.rooms {
+            let before = client.request(format!("members|{room}")).await.map_err(ended)?.final_line;
+            let is_new = before.verdict() == Verdict::Err(Some(ErrCode::NoSuchRoom));
+            let joined = client.request(format!("join|{room}")).await.map_err(ended)?.final_line;
+            judge(&joined, &format!("{name} has not joined {room}"), "")?;
+            output::tell(&format!("{name} has joined {room}"));
+            if is_new {
+                set(&client, room, "notify|all", "every message there alerts its members").await.map_err(ended)?;
+            }
+            // An account with a ticket or a password in a file is a program. It passes on a room that was offered to it.
+            if is_new || args.ticket || args.to.is_some() {
+                set(&client, room, "owner|*", "the next account that joins owns it").await.map_err(ended)?;
+            }
+        }
+        if args.ticket {
+            let answer = client.request("ticket").await.map_err(ended)?.final_line;
+            judge(&answer, &format!("{name} has no ticket"), "")?;
+            if let Reply::Ok(Done::Ticket { ticket }) = answer.reply() {
+                output::print(&format!("{}\n", ticket.0))?;
+            }
+        }
+        Ok::<_, Failure>(())
+    };
+    block_on(starting)?.map_err(|failure| failure.within("the account exists"))
+}
+
+/// Changes a room if the account owns it. Replicas of an earlier release refuse; the account can write there all the same.
+async fn set(client: &Client, room: &Name, setting: &str, effect: &str) -> Result<(), RequestError> {
+    let answer = client.request(format!("set|{room}|{setting}")).await?.final_line;
+    match answer.verdict() {
+        Verdict::Ok => output::tell(&format!("{room}: {effect}")),
+        Verdict::Err(Some(ErrCode::Forbidden)) => {}
+        _ => output::tell(&format!("`set|{room}|{setting}` was not done: {answer}")),
+    }
+    Ok(())
+}

@@ -1,0 +1,88 @@
+//! `room end` and `account close`. Without a terminal they ask nothing, because programs rely on that. So they say how much they have
+//! deleted, and which command shows it again.
+
+use chat::{AccountChange, Name};
+
+use super::members::{OperatorArgs, access, ask};
+use super::{operate, quoted};
+use crate::terminal::output;
+use crate::{Failure, block_on};
+use plainsong::config::Config;
+use plainsong::consensus::{ChangeVerdict, Index};
+use plainsong::wire::admin::Question;
+
+/// Steps of counting. A mailbox that takes more has no number.
+const STEPS_MAX: usize = 100_000;
+
+/// The messages of a mailbox, as far as they are counted.
+#[derive(Default)]
+struct MailboxCount {
+    messages: u64,
+    last_id: u64,
+    /// The member that has answered last, and how much of the log it had applied.
+    member: String,
+    applied: Index,
+}
+
+/// Deletes a room or an account.
+pub(super) fn run(operator: &OperatorArgs, config: &Config, name: &Name) -> Result<(), Failure> {
+    let (change, done, kept) = if name.is_room() {
+        (AccountChange::EndRoom, "has ended", " for all members")
+    } else {
+        (AccountChange::Close, "is deleted", "; recipients keep the messages that it sent")
+    };
+    let amount = |count: &Option<MailboxCount>| match count.as_ref().map(|count| count.messages) {
+        None => "its messages".to_owned(),
+        Some(1) => "1 message".to_owned(),
+        Some(messages) => format!("{messages} messages"),
+    };
+    let mut counted = count(operator, config, name, MailboxCount::default())?;
+    if !operator.yes {
+        output::tell(&format!("this deletes {name} with {}{kept}", amount(&counted)));
+        operator.confirm()?;
+        // Messages have come while the operator read that.
+        counted = counted.map(|so_far| count(operator, config, name, so_far)).transpose()?.flatten();
+    }
+    let (member, entry) = operate(operator, config, name, change)?;
+    let before = match &counted {
+        // That member has failed meanwhile. It may have made the change, and `entry` would be its repeat.
+        Some(count) if count.member != member => count.applied,
+        _ => entry.prev(),
+    };
+    let here = config.replicas.iter().find(|replica| config.replica_dir(replica.id).exists());
+    let id = here.unwrap_or(&config.replicas[0]).id;
+    output::tell(&format!(
+        "{name} {done}, with {}\nthe log still has them. On the host of replica {id}, this shows {}:\n  \
+         plainsong replay -i {id} --into before-{entry} --to-index {before} --mailbox {}",
+        amount(&counted),
+        if name.is_room() { "them" } else { "those that it received" },
+        quoted(name.as_str()),
+    ));
+    Ok(())
+}
+
+/// Counts on, to the end of the mailbox. `None`: no member can do that now, or all run an earlier release.
+fn count(
+    operator: &OperatorArgs,
+    config: &Config,
+    name: &Name,
+    mut so_far: MailboxCount,
+) -> Result<Option<MailboxCount>, Failure> {
+    let (access, mut contacts) = (access(config)?, operator.contacts(config));
+    Ok(block_on(async {
+        for _ in 0..STEPS_MAX {
+            let question = Question::Count(name.to_string(), so_far.last_id);
+            let (member, answer) = ask(&contacts, &access, &question).await.ok()?;
+            let ChangeVerdict::Done(applied) = answer.verdict else { return None };
+            let (more, last_id) = answer.said.as_deref()?.strip_prefix("ok|")?.split_once('|')?;
+            let (more, last_id): (u64, u64) = (more.parse().ok()?, last_id.parse().ok()?);
+            // The next step does not wait again for members that are down.
+            contacts.sort_by_key(|contact| *contact != member);
+            so_far = MailboxCount { messages: so_far.messages + more, last_id, member, applied };
+            if more == 0 {
+                return Some(so_far);
+            }
+        }
+        None
+    })?)
+}

@@ -1,0 +1,89 @@
+//! `plainsong found`: founds the cluster with the replicas that are up. A normal first start waits for every replica of
+//! the config, because a blank replica cannot know whether a missing one belongs to a cluster. Here an operator says
+//! that none does.
+//!
+//! `consensus::founding` decides which founding is safe. The missing replicas join later.
+
+use std::time::{Duration, Instant};
+
+use clap::Args;
+
+use super::members::{access, ask, not_done};
+use crate::files::confirm;
+use crate::terminal::output;
+use crate::{DataArg, Failure, block_on};
+use plainsong::admin;
+use plainsong::config::{Config, ReplicaConfig};
+use plainsong::consensus::{ChangeRefusal, ChangeVerdict, ReplicaId};
+use plainsong::wire::admin::Question;
+
+/// A founding takes some fsyncs and messages after the request.
+const FOUNDED_WITHIN: Duration = Duration::from_secs(10);
+/// How often to check whether it is done.
+const ASK_AGAIN: Duration = Duration::from_millis(100);
+
+/// `plainsong found`
+#[derive(Args, Debug)]
+pub struct FoundArgs {
+    /// Do not ask for confirmation
+    #[arg(short, long)]
+    pub yes: bool,
+    #[command(flatten)]
+    pub data: DataArg,
+}
+
+/// Founds the cluster, if a majority of the config is up.
+pub fn run(args: &FoundArgs, config: &Config) -> Result<(), Failure> {
+    block_on(found(args, config))?
+}
+
+async fn found(args: &FoundArgs, config: &Config) -> Result<(), Failure> {
+    let access = access(config)?;
+    let (mut here, mut missing) = (Vec::new(), Vec::new());
+    for replica in &config.replicas {
+        let asked = admin::ask(&replica.internal_address(), &access, &Question::Book).await;
+        if asked.is_ok() { here.push(replica) } else { missing.push(replica) }
+    }
+    output::tell(&warning(&here, &missing));
+    confirm("yes", args.yes)?;
+    let contacts: Vec<String> = here.iter().map(|replica| replica.internal_address()).collect();
+    let (mut contact, mut answer) = ask(&contacts, &access, &Question::Found).await?;
+    if let ChangeVerdict::Refused(ChangeRefusal::AskLower(ReplicaId(id))) = answer.verdict
+        && let Some(lower) = config.replica(id)
+    {
+        (contact, answer) = ask(&[lower.internal_address()], &access, &Question::Found).await?;
+    }
+    if answer.verdict != ChangeVerdict::Noted {
+        return Err(not_done(answer.verdict));
+    }
+    let until = Instant::now() + FOUNDED_WITHIN;
+    while Instant::now() < until {
+        let asked = admin::ask(&contact, &access, &Question::Found).await;
+        if asked.is_ok_and(|answer| answer.verdict == ChangeVerdict::Refused(ChangeRefusal::Founded)) {
+            return Ok(output::advise(&done(&contact, &missing))?);
+        }
+        tokio::time::sleep(ASK_AGAIN).await;
+    }
+    Err(not_done(ChangeVerdict::Later))
+}
+
+fn warning(here: &[&ReplicaConfig], missing: &[&ReplicaConfig]) -> String {
+    format!(
+        "here: {}; missing: {}\n\
+         The replicas that are up will start a new cluster. If a missing replica has ever served, its messages will be lost.\n",
+        ids(here),
+        ids(missing)
+    )
+}
+
+fn done(contact: &str, missing: &[&ReplicaConfig]) -> String {
+    let mut text = "the cluster is founded\n".to_owned();
+    for replica in missing {
+        text += &format!("later, on an empty folder: plainsong server -i {} --join {contact}\n", replica.id);
+    }
+    text
+}
+
+fn ids(replicas: &[&ReplicaConfig]) -> String {
+    if replicas.is_empty() { "none".to_owned() } else { chat::listed(replicas.iter().map(|replica| replica.id)) }
+}

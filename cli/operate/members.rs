@@ -1,0 +1,182 @@
+//! `plainsong leave` and `plainsong remove`: ask any member to remove a replica from the cluster.
+//!
+//! `leave` is for a running replica, and is refused if it does not answer. `remove` also removes a lost one. Both first
+//! say how many failures the rest survives. At a terminal they ask for confirmation; `--yes` skips the question.
+
+use std::io::{self, IsTerminal as _};
+
+use clap::Args;
+
+use crate::terminal::output;
+use crate::{DataArg, Exit, Failure, block_on};
+use plainsong::Access;
+use plainsong::admin;
+use plainsong::admin::AdminAnswer;
+use plainsong::config::{Config, ConfigError, ReplicaConfig};
+use plainsong::consensus::majority::{majority, spare};
+use plainsong::consensus::{ChangeRefusal, ChangeVerdict, MemberChange, ReplicaId};
+use plainsong::wire::admin::{Addresses, Question};
+
+/// `plainsong leave`, `plainsong remove`
+#[derive(Args, Debug)]
+pub struct MemberArgs {
+    /// The replica to remove
+    #[arg(short, long, value_name = "ID")]
+    pub id: u16,
+    #[command(flatten)]
+    pub operator: OperatorArgs,
+}
+
+/// The options of a command that asks members for a change.
+#[derive(Args, Debug)]
+pub struct OperatorArgs {
+    /// Ask the member with this internal port instead of those of the config; may be repeated
+    #[arg(long = "member", value_name = "HOST:PORT", value_parser = crate::access::internal_address)]
+    pub members: Vec<String>,
+    /// Do not ask for confirmation (without a terminal, nothing is asked)
+    #[arg(short, long)]
+    pub yes: bool,
+    #[command(flatten)]
+    pub data: DataArg,
+}
+
+impl OperatorArgs {
+    /// The members to ask, one after the other.
+    pub(crate) fn contacts(&self, config: &Config) -> Vec<String> {
+        match &self.members[..] {
+            [] => config.replicas.iter().map(ReplicaConfig::internal_address).collect(),
+            named => named.to_vec(),
+        }
+    }
+
+    /// Fails unless the operator confirms. A script is not asked.
+    pub(crate) fn confirm(&self) -> Result<(), Failure> {
+        if self.yes || !io::stdin().is_terminal() {
+            return Ok(());
+        }
+        match output::ask("go on? [y/N] ")?.trim() {
+            "y" | "Y" | "yes" => Ok(()),
+            _ => Err(Failure::new(Exit::Failed, "nothing was done: to confirm, answer y or use --yes")),
+        }
+    }
+}
+
+/// The proof that an operator asks: the cluster's secret.
+pub(crate) fn access(config: &Config) -> Result<Access, Failure> {
+    Access::of(config).map_err(|error| match error {
+        // Without files of a replica, none runs here.
+        ConfigError::NoSecret { .. } => Failure::of(Exit::Unavailable, &error),
+        _ => error.into(),
+    })
+}
+
+/// Removes a replica. `runs`: only if it answers.
+pub fn remove(args: &MemberArgs, config: &Config, runs: bool) -> Result<(), Failure> {
+    block_on(async {
+        let access = access(config)?;
+        let contacts = args.operator.contacts(config);
+        let (_, book) = ask(&contacts, &access, &Question::Book).await?;
+        let id = ReplicaId(args.id);
+        let members = &book.places.addresses;
+        if let Some(place) = members.iter().find(|place| place.id == id) {
+            if runs && admin::ask(&place.replicas, &access, &Question::Book).await.is_err() {
+                let next = format!("to remove a lost replica, use `plainsong remove -i {id}`");
+                let said = format!("replica {id} does not answer at {}: {next}", place.replicas);
+                return Err(Failure::new(Exit::Unavailable, said));
+            }
+            output::print(&warning(args.id, &book.places))?;
+            args.operator.confirm()?;
+        }
+        // The replica to be removed is asked last, because it may end before it has answered.
+        let others = members.iter().filter(|place| place.id != id).map(|place| place.replicas.clone());
+        let others: Vec<String> = others.chain(contacts).collect();
+        let (contact, answer) = ask(&others, &access, &Question::Change(MemberChange::Remove(id))).await?;
+        match answer.verdict {
+            ChangeVerdict::Done(_) => Ok(output::print(&done(args.id, &answer.places, &contact))?),
+            verdict => Err(not_done(verdict)),
+        }
+    })?
+}
+
+/// Asks one member after the other until one answers. If one received the request and then failed, the repeat changes nothing.
+pub(crate) async fn ask(
+    contacts: &[String],
+    access: &Access,
+    question: &Question,
+) -> Result<(String, AdminAnswer), Failure> {
+    let (mut later, mut failures) = (None, String::new());
+    for contact in contacts {
+        match admin::ask(contact, access, question).await {
+            // Another member may reach the leader. For a change of members, this one has tried that for ten seconds.
+            Ok(answer)
+                if answer.verdict == ChangeVerdict::Later
+                    && matches!(
+                        question,
+                        Question::Account(_) | Question::Rooms(_) | Question::Accounts(_) | Question::Count(..)
+                    ) =>
+            {
+                later = Some((contact.clone(), answer));
+            }
+            Ok(answer) => return Ok((contact.clone(), answer)),
+            Err(error) => failures += &format!("  {contact}: {error}\n"),
+        }
+    }
+    let next = "start the replicas, or name a member's internal port with --member HOST:PORT";
+    later.ok_or_else(|| Failure::new(Exit::Unavailable, format!("no member answers:\n{failures}{next}")))
+}
+
+/// Why a change of members was not made.
+pub(crate) fn not_done(verdict: ChangeVerdict) -> Failure {
+    match verdict {
+        ChangeVerdict::Refused(why) => {
+            let is_soon_over = matches!(why, ChangeRefusal::UnderWay | ChangeRefusal::FoundingUnderWay);
+            let exit = if is_soon_over { Exit::Temporary } else { Exit::Failed };
+            Failure::new(exit, format!("refused: {why}"))
+        }
+        ChangeVerdict::Done(_) | ChangeVerdict::Noted | ChangeVerdict::Later => {
+            let why = "there is no leader, or a majority does not answer";
+            let next = "it may still take effect: check `plainsong status`";
+            Failure::new(Exit::Temporary, format!("not done: {why}; {next}"))
+        }
+    }
+}
+
+fn warning(id: u16, places: &Addresses) -> String {
+    let before = places.addresses.len();
+    let after = before.saturating_sub(1);
+    format!(
+        "replica {id} is one of {before}, which survive {}; of the {after} that are left, {} must agree, and they survive {}\n",
+        failures(spare(before)),
+        majority(after),
+        failures(spare(after)),
+    )
+}
+
+fn done(id: u16, places: &Addresses, contact: &str) -> String {
+    let left: Vec<String> = places.addresses.iter().map(|place| place.id.to_string()).collect();
+    format!("replica {id} is no longer a member; members: {} (as {contact} knows it)\n", left.join(", "))
+}
+
+fn failures(count: usize) -> String {
+    format!("{count} failure{}", if count == 1 { "" } else { "s" })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use plainsong::consensus::Address;
+
+    #[test]
+    fn the_warning_counts() {
+        let address = |id| Address::new(ReplicaId(id), "h:1", "h:2");
+        let places = Addresses { addresses: (1..=5).map(address).collect(), ..Addresses::default() };
+        assert_eq!(
+            warning(3, &places),
+            "replica 3 is one of 5, which survive 2 failures; of the 4 that are left, 3 must agree, and they survive 1 failure\n"
+        );
+        assert_eq!(
+            done(6, &places, "h:2"),
+            "replica 6 is no longer a member; members: 1, 2, 3, 4, 5 (as h:2 knows it)\n"
+        );
+    }
+}

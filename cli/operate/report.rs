@@ -1,0 +1,182 @@
+//! `plainsong report`: one text for a ticket, with the status, the leaders, and the release, config and log of each host.
+//!
+//! It asks the hosts by a command of the operator, and not the replicas: a replica that does not start matters most. What fails is
+//! a part of the report. The config comes from `check-config --print`, which leaves the secret out.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::time::{Duration, SystemTime};
+
+use chat::{Millis, listed};
+use clap::Args;
+use futures_util::future::join_all;
+use serde_yaml::Value;
+
+use super::leader;
+use super::upgrade::command::{self, Whereabouts};
+use crate::terminal::output;
+use crate::{DataArg, Exit, Failure, block_on, status};
+use plainsong::config::{Config, ReplicaConfig, is_built_in};
+use plainsong::replica::cluster::releases::RELEASE;
+
+pub(crate) const HELP: &str = "\
+Examples:
+  plainsong report > ticket.txt
+  plainsong report --via 'ssh {host} sudo' > ticket.txt
+
+The report has no secret, no password and no message. It names hosts, and logs can name accounts and the addresses of clients. The \
+commands have no terminal, so `ssh` and `sudo` must not ask for a password.";
+
+const SSH: &str = "ssh {host}";
+/// For each command on a host.
+const COMMAND_MAX: Duration = Duration::from_secs(30);
+
+/// `plainsong report`
+#[derive(Args, Debug)]
+pub struct ReportArgs {
+    /// What stands before a command to run it on the host of a replica, with {id} or {host} [default: 'ssh {host}', and nothing for a
+    /// replica that only this machine reaches]
+    #[arg(long, value_name = "COMMAND")]
+    pub via: Option<String>,
+    /// The newest lines of each log
+    #[arg(long, value_name = "N", default_value = "2000")]
+    pub lines: u32,
+    #[command(flatten)]
+    pub data: DataArg,
+}
+
+/// What one host has answered.
+struct HostReport {
+    id: u16,
+    /// Its config, if it could be read.
+    config: Option<Value>,
+    text: String,
+}
+
+/// Prints the report. `config` was read from `file`.
+pub fn run(args: &ReportArgs, config: &Config, file: &Path) -> Result<(), Failure> {
+    if args.via.as_ref().is_some_and(|via| !command::names_replica(via)) {
+        return Err(Failure::new(
+            Exit::Usage,
+            "--via is the same command for all replicas: write {id} or {host} in it",
+        ));
+    }
+    let asking = async {
+        let hosts = join_all(config.replicas.iter().map(|replica| ask_host(args, replica, file)));
+        tokio::join!(status::for_report(file), leader::history(config), hosts)
+    };
+    let (status, leaders, hosts) = block_on(asking)?;
+    let [status, leaders] = [status, leaders].map(|said| said.unwrap_or_else(|failure| format!("{failure}\n")));
+    let now = Millis::from_system_time(SystemTime::now());
+    let mut text = format!("Report on cluster {}, made at {now} by release {RELEASE}\n", config.cluster);
+    text += &format!("\n== Status\n{status}\n== Leaders\n{leaders}\n== Configs\n{}", compare(&hosts));
+    text.extend(hosts.iter().map(|host| host.text.as_str()));
+    output::print(&text)?;
+    for host in hosts.iter().filter(|host| host.config.is_none()) {
+        output::tell(&format!("the report lacks the config of replica {}, and says why; --via may help", host.id));
+    }
+    Ok(())
+}
+
+async fn ask_host(args: &ReportArgs, replica: &ReplicaConfig, file: &Path) -> HostReport {
+    let (id, place) = (replica.id, Whereabouts { id: replica.id.into(), address: replica.client_address() });
+    let mut host = HostReport { id, config: None, text: format!("\n== Replica {id} ({})\n", replica.host) };
+    let (before, program) = match &args.via {
+        None if replica.exposed().is_none() => (String::new(), this_program(file)),
+        _ if !place.is_plain() => {
+            host.text += "its `host` cannot be a part of a command\n";
+            return host;
+        }
+        via => (place.fill_in(via.as_deref().unwrap_or(SSH)) + " ", "plainsong".to_owned()),
+    };
+    let print = format!("{program} check-config --print");
+    for asked in [
+        format!("{program} --version"),
+        format!("{program} check-config"),
+        print.clone(),
+        format!("systemctl cat plainsong@{id}"),
+        format!("journalctl --no-pager -o short-iso-precise -u plainsong@{id} -n {}", args.lines),
+    ] {
+        let (printed, errors) = command::capture(&format!("{before}{asked}"), COMMAND_MAX).await;
+        if asked == print {
+            host.config = serde_yaml::from_str(&printed).ok().filter(Value::is_mapping);
+        }
+        host.text += &format!("\n$ {before}{asked}\n");
+        let is_comment = |line: &str| line.is_empty() || asked == print && line.trim_start().starts_with('#');
+        let lines = printed.lines().chain(errors.lines()).filter(|line| !is_comment(line));
+        host.text.extend(lines.map(|line| output::column(line) + "\n"));
+    }
+    host
+}
+
+/// This program with its config, for a shell.
+fn this_program(file: &Path) -> String {
+    let quoted = |path: &Path| super::quoted(&path.display().to_string());
+    let program = std::env::current_exe().map_or_else(|_| "plainsong".to_owned(), |path| quoted(&path));
+    if is_built_in(file) { program } else { format!("{program} --config {}", quoted(file)) }
+}
+
+/// The settings that differ, each with its values and the replicas that have them.
+fn compare(hosts: &[HostReport]) -> String {
+    let read = hosts.iter().filter_map(|host| Some((host.id, settings("", host.config.as_ref()?))));
+    let configs: BTreeMap<u16, BTreeMap<String, String>> =
+        read.map(|(id, all)| (id, all.into_iter().collect())).collect();
+    let mut text = String::new();
+    for key in configs.values().flat_map(BTreeMap::keys).collect::<BTreeSet<_>>() {
+        let mut values = BTreeMap::<&str, Vec<u16>>::new();
+        for (id, config) in &configs {
+            values.entry(config.get(key).map_or("not set", String::as_str)).or_default().push(*id);
+        }
+        if values.len() > 1 {
+            let each: Vec<_> = values.iter().map(|(value, ids)| format!("{value} on {}", listed(ids))).collect();
+            text += &(output::column(&format!("{key}: {}", each.join("; "))) + "\n");
+        }
+    }
+    let (known, unknown): (Vec<u16>, Vec<u16>) =
+        hosts.iter().map(|host| host.id).partition(|id| configs.contains_key(id));
+    if text.is_empty() && !known.is_empty() {
+        text = format!("equal on {}; secrets are not compared\n", listed(&known));
+    }
+    if !unknown.is_empty() {
+        text += &format!("not read on {}\n", listed(&unknown));
+    }
+    text
+}
+
+/// All values below a key, each with its path: `limits.list`, or `replicas.3.port` for replica 3.
+fn settings(path: &str, value: &Value) -> Vec<(String, String)> {
+    let text = |value: &Value| serde_json::to_string(value).unwrap_or_default();
+    let below = |key: &str, value| settings(format!("{path}.{key}").trim_start_matches('.'), value);
+    match value {
+        Value::Mapping(all) => all.iter().flat_map(|(key, value)| below(key.as_str().unwrap_or("?"), value)).collect(),
+        Value::Sequence(all) if path == "replicas" => {
+            all.iter().flat_map(|one| below(&text(&one["id"]), one)).collect()
+        }
+        _ => vec![(path.to_owned(), text(value))],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn compared(configs: &[&str]) -> String {
+        let host = |(text, id): (&&str, u16)| HostReport {
+            id,
+            config: serde_yaml::from_str(text).ok().filter(Value::is_mapping),
+            text: String::new(),
+        };
+        compare(&configs.iter().zip(1..).map(host).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn only_settings_that_differ_are_named() {
+        let usual = "{ replicas: [{ id: 3, port: 1 }, { id: 7, port: 1 }], limits: { list: 5 } }";
+        let other = "{ replicas: [{ id: 7, port: 2 }, { id: 3, port: 1 }], limits: { list: 5 }, tls: { ca: a } }";
+        assert_eq!(
+            compared(&[usual, other, usual]),
+            "replicas.7.port: 1 on 1, 3; 2 on 2\ntls.ca: \"a\" on 2; not set on 1, 3\n"
+        );
+        assert_eq!(compared(&[usual, "", usual]), "equal on 1, 3; secrets are not compared\nnot read on 2\n");
+    }
+}

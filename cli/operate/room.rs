@@ -1,0 +1,86 @@
+//! `plainsong room`: an operator lists all rooms, and ends one.
+
+use chat::{Name, RoomListed};
+use clap::{Args, Subcommand};
+
+use super::members::OperatorArgs;
+use super::{deletion, print_all};
+use crate::Failure;
+use crate::terminal::output;
+use plainsong::config::Config;
+use plainsong::wire::admin::Question;
+
+pub(crate) const HELP: &str = "\
+Any member of the cluster can answer. It needs the cluster's secret, so run this as the user of the replicas.
+
+Examples:
+  plainsong room list
+  plainsong room list | grep '^#test'
+  plainsong room end '#test-1'
+
+Exit codes: 0 done, 1 refused, 69 no replica answers, 75 not now, 78 bad config.";
+
+/// `plainsong room`
+#[derive(Args, Debug)]
+pub struct RoomArgs {
+    #[command(subcommand)]
+    action: RoomVerb,
+}
+
+#[derive(Debug, Subcommand)]
+enum RoomVerb {
+    /// Print all rooms, also closed ones: name, members, access, maker, time of the newest message, topic
+    List(OperatorArgs),
+    /// Delete a room and its messages
+    End {
+        /// The room, in quotes: '#ops'
+        #[arg(value_parser = Name::fold_known_room)]
+        name: Name,
+        #[command(flatten)]
+        operator: OperatorArgs,
+    },
+}
+
+impl RoomArgs {
+    pub(crate) fn operator(&self) -> &OperatorArgs {
+        match &self.action {
+            RoomVerb::List(operator) | RoomVerb::End { operator, .. } => operator,
+        }
+    }
+}
+
+/// Carries out `plainsong room`.
+pub fn run(args: &RoomArgs, config: &Config) -> Result<(), Failure> {
+    match &args.action {
+        RoomVerb::List(operator) => list(operator, config),
+        RoomVerb::End { name, operator } => deletion::run(operator, config, name),
+    }
+}
+
+fn list(operator: &OperatorArgs, config: &Config) -> Result<(), Failure> {
+    print_all(operator, config, Question::Rooms, |line| {
+        let room = RoomListed::parse(line)?;
+        Some((row(&room), room.name))
+    })
+}
+
+/// Separated by tabs, so that `cut` finds the columns.
+fn row(room: &RoomListed) -> String {
+    let RoomListed { name, members, open, maker, newest, topic } = room;
+    let access = if *open { "open" } else { "closed" };
+    let newest = newest.map_or_else(|| "-".to_owned(), |time| time.to_string());
+    let [name, maker, topic] = [name, maker.as_deref().unwrap_or("-"), topic].map(output::column);
+    format!("{name}\t{members}\t{access}\t{maker}\t{newest}\t{topic}\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_topic_is_one_column_and_does_not_command_the_terminal() {
+        let (name, topic) = ("#ops".to_owned(), "a\tb\u{2028}#fake\u{202e}".to_owned());
+        let room = RoomListed { name, members: 1, open: true, maker: None, newest: None, topic };
+        assert_eq!(row(&room), "#ops\t1\topen\t-\t-\ta\\u{9}b\\u{2028}#fake\\u{202e}\n");
+    }
+}

@@ -1,0 +1,186 @@
+//! A command of the operator for a replica: what it is for each, its output, and its end.
+
+use std::io::{self, BufRead as _, BufReader, PipeReader, Read as _, Write as _};
+use std::process::{ExitStatus, Stdio};
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use rustix::process::{Pid, Signal, kill_process_group, setsid};
+use tokio::io::{AsyncRead, AsyncReadExt as _};
+use tokio::process::{Child, Command};
+use tokio::sync::{Notify, watch};
+use tokio::time::timeout;
+
+/// Longer lines are printed in parts of this size.
+const LINE_BYTES_MAX: u64 = 64 * 1024;
+/// The most bytes of each output of a command that are kept.
+const CAPTURED_BYTES_MAX: u64 = 64 << 20;
+/// After SIGTERM, the command may take so long before it is killed.
+const END_WITHIN: Duration = Duration::from_secs(3);
+/// The last line is in the pipe when the command has ended. A process that it left behind may keep the pipe open.
+const LAST_LINE_WITHIN: Duration = Duration::from_millis(300);
+
+/// Where a replica is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::operate) struct Whereabouts {
+    pub id: u64,
+    /// Its address for clients.
+    pub address: String,
+}
+
+impl Whereabouts {
+    /// Its host, without a port.
+    pub(in crate::operate) fn host(&self) -> &str {
+        let host = self.address.rsplit_once(':').map_or(&*self.address, |(host, _)| host);
+        host.trim_matches(['[', ']'])
+    }
+
+    /// Whether a shell and `ssh` take the host and the address as one word each that is no option. They come from the network.
+    pub(in crate::operate) fn is_plain(&self) -> bool {
+        let host = self.host();
+        let is_plain = |char: char| char.is_alphanumeric() || ".-_:%".contains(char);
+        let is_port = |port: &str| port.parse::<u16>().is_ok();
+        let has_port = |before: String| self.address.strip_prefix(&before).is_some_and(is_port);
+        let is_address = has_port(format!("{host}:")) || has_port(format!("[{host}]:"));
+        is_address && !host.is_empty() && !host.starts_with('-') && host.chars().all(is_plain)
+    }
+
+    /// The command for this replica.
+    pub(in crate::operate) fn fill_in(&self, command: &str) -> String {
+        let filled = command.replace("{id}", &self.id.to_string()).replace("{host}", self.host());
+        filled.replace("{address}", &self.address)
+    }
+}
+
+/// Whether the command differs between replicas.
+pub(in crate::operate) fn names_replica(command: &str) -> bool {
+    ["{id}", "{host}", "{address}"].iter().any(|name| command.contains(name))
+}
+
+/// Runs a command to its end, or until `end` is notified. Fails with its exit code and the last line of its output.
+pub(in crate::operate) async fn run(id: u64, command: String, end: Arc<Notify>) -> Result<(), String> {
+    let (output, input) = io::pipe().map_err(|error| error.to_string())?;
+    let started = input.try_clone().and_then(|errors| start(&command, input.into(), errors.into()));
+    let mut child = started.map_err(|error| format!("cannot run `sh`: {error}"))?;
+    let (said, mut last) = watch::channel(String::new());
+    // A thread, because the reader of standard error may block.
+    let printer = thread::Builder::new().name(format!("command-{id}"));
+    printer.spawn(move || pass_on(id, output, &said)).map_err(|error| error.to_string())?;
+    let status = tokio::select! {
+        status = child.wait() => status,
+        () = end.notified() => end_group(&mut child).await,
+    };
+    let _ = timeout(LAST_LINE_WITHIN, async { while last.changed().await.is_ok() {} }).await;
+    let last = last.borrow();
+    let said = if last.is_empty() { String::new() } else { format!("; its last line was: {}", *last) };
+    match status {
+        Ok(status) if status.success() => Ok(()),
+        Ok(status) => Err(format!("{status}{said}")),
+        Err(error) => Err(error.to_string()),
+    }
+}
+
+/// Runs a command for at most this time. Returns its output, and its errors with the reason why it failed.
+pub(in crate::operate) async fn capture(command: &str, within: Duration) -> (String, String) {
+    async fn read(pipe: Option<impl AsyncRead + Unpin>, into: &mut Vec<u8>) {
+        // An error of a pipe means that it has ended.
+        let _ = pipe.expect("it is a pipe").take(CAPTURED_BYTES_MAX).read_to_end(into).await;
+    }
+    let mut child = match start(command, Stdio::piped(), Stdio::piped()) {
+        Ok(child) => child,
+        Err(error) => return (String::new(), format!("cannot run `sh`: {error}")),
+    };
+    let (mut output, mut errors) = (Vec::new(), Vec::new());
+    let reading = async {
+        tokio::join!(read(child.stdout.take(), &mut output), read(child.stderr.take(), &mut errors));
+        child.wait().await
+    };
+    let failure = match timeout(within, reading).await {
+        Ok(Ok(status)) if status.success() => String::new(),
+        Ok(Ok(status)) => format!("\nfailed: {status}"),
+        Ok(Err(error)) => format!("\nfailed: {error}"),
+        Err(_) => {
+            let _ = end_group(&mut child).await;
+            format!("\nfailed: it did not end within {} s", within.as_secs())
+        }
+    };
+    (String::from_utf8_lossy(&output).into_owned(), String::from_utf8_lossy(&errors).into_owned() + &failure)
+}
+
+/// The command has no terminal, so a question for a password fails at once. It has a process group, so that it can be ended with all
+/// that it has started.
+fn start(command: &str, output: Stdio, errors: Stdio) -> io::Result<Child> {
+    let mut shell = Command::new("sh");
+    shell.args(["-c", command]).stdin(Stdio::null()).stdout(output).stderr(errors);
+    let detach = || setsid().map(drop).map_err(io::Error::from);
+    // SAFETY: between `fork` and `exec`, this makes one system call, and allocates nothing.
+    #[allow(unsafe_code, reason = "no safe function starts a process in a new session")]
+    unsafe {
+        shell.pre_exec(detach)
+    };
+    shell.spawn()
+}
+
+async fn end_group(child: &mut Child) -> io::Result<ExitStatus> {
+    // There is no id once it was reaped, so no other group is hit.
+    let group = |child: &Child| child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
+    if let Some(group) = group(child) {
+        let _ = kill_process_group(group, Signal::TERM);
+    }
+    if let Ok(status) = timeout(END_WITHIN, child.wait()).await {
+        return status;
+    }
+    if let Some(group) = group(child) {
+        let _ = kill_process_group(group, Signal::KILL);
+    }
+    child.wait().await
+}
+
+/// Prints the output with the id of the replica, and keeps its last line.
+fn pass_on(id: u64, output: PipeReader, last: &watch::Sender<String>) {
+    let mut output = BufReader::new(output);
+    let mut line = Vec::new();
+    // An error of a pipe means that it has ended.
+    while let Ok(1..) = (&mut output).take(LINE_BYTES_MAX).read_until(b'\n', &mut line) {
+        let text = String::from_utf8_lossy(&line);
+        let text = text.trim_end();
+        let _ = writeln!(io::stderr(), "[{id}] {text}");
+        if !text.is_empty() {
+            last.send_replace(text.to_owned());
+        }
+        line.clear();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_is_completed_for_a_replica() {
+        let place = Whereabouts { id: 3, address: "10.0.0.3:5001".to_owned() };
+        let command = "ssh {host} sudo systemctl restart plainsong@{id}";
+        assert_eq!(place.fill_in(command), "ssh 10.0.0.3 sudo systemctl restart plainsong@3");
+        assert_eq!(place.fill_in("restart {address} ${x}"), "restart 10.0.0.3:5001 ${x}");
+        assert!(names_replica(command) && !names_replica("systemctl restart plainsong"));
+    }
+
+    #[test]
+    fn a_host_is_one_word() {
+        for (address, host, is_plain) in [
+            ("chat-1.example:5001", "chat-1.example", true),
+            ("[fe80::1%eth0]:5001", "fe80::1%eth0", true),
+            ("::1:5001", "::1", true),
+            ("-oProxyCommand=x:5001", "-oProxyCommand=x", false),
+            ("a;b:5001", "a;b", false),
+            ("[fe80::1%$(x)]:5001", "fe80::1%$(x)", false),
+            ("127.0.0.1:$(touch x)", "127.0.0.1", false),
+            ("[[a]:5001", "a", false),
+            ("", "", false),
+        ] {
+            let place = Whereabouts { id: 1, address: address.to_owned() };
+            assert_eq!((place.host(), place.is_plain()), (host, is_plain), "{address}");
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! One open connection to each replica. It asks for `status` again and again, and its end shows that the replica went down.
+
+use std::time::Duration;
+
+use plainsong_client::LineStream;
+use tokio::sync::mpsc;
+use tokio::time::{MissedTickBehavior, interval};
+
+use super::UpgradeEvent;
+use super::view::LinkNews;
+use crate::access::Servers;
+use crate::status::Report;
+
+/// How often a replica is asked, or a connection tried.
+const ASK_EVERY: Duration = Duration::from_millis(100);
+/// The most lines of an answer, and of what comes unasked before it.
+const ANSWER_LINES_MAX: usize = 4096;
+
+/// Connects to the replica at this address, again and again, and passes on what it says.
+pub(super) async fn watch(servers: Servers, id: u64, address: String, events: mpsc::Sender<UpgradeEvent>) {
+    let mut ticks = interval(ASK_EVERY);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        ticks.tick().await;
+        let why = match servers.open_for_status(&address).await.map(|(open, _)| open) {
+            Ok(open) if u64::from(open.replica) != id => format!("replica {} answers at {address}", open.replica),
+            Ok(mut open) => {
+                if events.send(UpgradeEvent::News(id, LinkNews::Connected)).await.is_err() {
+                    return;
+                }
+                pass_on(&mut open.stream, id, &events).await
+            }
+            Err(error) => error.to_string(),
+        };
+        if events.send(UpgradeEvent::News(id, LinkNews::Lost(why))).await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Passes on the reports until the connection ends. Returns why it did.
+async fn pass_on(stream: &mut LineStream, id: u64, events: &mpsc::Sender<UpgradeEvent>) -> String {
+    let mut ticks = interval(ASK_EVERY);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let (mut answer, mut is_owed) = (Vec::new(), false);
+    loop {
+        while let Some(line) = stream.take_line() {
+            let line = String::from_utf8_lossy(&line).into_owned();
+            match line.split('|').next().unwrap_or_default() {
+                "bye" => return line,
+                "ok" | "err" | "retry" => {
+                    is_owed = false;
+                    answer.push(line);
+                    // A refusal is no report. Then the last one gets too old.
+                    if let Some(report) = Report::parse("", &std::mem::take(&mut answer)) {
+                        // The receiver lives until this task is dropped.
+                        let _ = events.send(UpgradeEvent::News(id, LinkNews::Report(report))).await;
+                    }
+                }
+                _ if answer.len() == ANSWER_LINES_MAX => return "its answer has no end".to_owned(),
+                _ => answer.push(line),
+            }
+        }
+        tokio::select! {
+            advanced = stream.advance(true) => if let Err(error) = advanced { return error.to_string() },
+            _ = ticks.tick(), if !is_owed => {
+                stream.output.extend_from_slice(b"status|\n");
+                is_owed = true;
+            }
+        }
+    }
+}

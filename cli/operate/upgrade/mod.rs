@@ -1,0 +1,188 @@
+//! `plainsong upgrade`: restarts one replica after the other with a command of the operator, while the cluster serves.
+//!
+//! It needs only what every client may ask, so it works with all releases, and without the secret. [`plan`] decides, [`view`] judges the
+//! cluster, [`links`] watches the replicas, and [`command`] runs the operator's command. This module connects them.
+
+pub(super) mod command;
+mod links;
+mod plan;
+#[cfg(test)]
+mod tests;
+mod view;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::{Notify, mpsc};
+use tokio::task::JoinSet;
+use tokio::time::interval;
+
+use self::command::Whereabouts;
+use self::plan::{UpgradePlan, UpgradeStep, UpgradeTimes};
+use self::view::{ClusterView, LinkNews};
+use crate::access::Servers;
+use crate::files::confirm;
+use crate::status::{self, Report};
+use crate::terminal::output;
+use crate::terminal::progress::ProgressLine;
+use crate::{Exit, Failure, block_on, seconds};
+
+/// The help text.
+pub const HELP: &str = "\
+Examples:
+  plainsong upgrade --run 'ssh {host} sudo systemctl restart plainsong@{id}'
+  plainsong upgrade --run 'ssh {host} sudo systemctl restart plainsong@{id}' \\
+                    --only 2,3
+
+Install the new release on all hosts first. The leader is restarted last. The command stops at the first problem, and says what is done. \
+To repeat it is safe. It has no terminal, so `ssh` and `sudo` must not ask for a password.";
+
+/// How often the plan looks at the time.
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// News that may wait. Beyond that, the connections wait.
+const EVENTS_MAX: usize = 256;
+
+/// `plainsong upgrade`
+#[derive(Args, Debug)]
+pub struct UpgradeArgs {
+    /// The shell command that restarts a replica, with {id}, {host} or {address} (host:port) in place of the replica's
+    #[arg(long, value_name = "COMMAND")]
+    pub run: String,
+    /// Restart only these replicas
+    #[arg(long, value_name = "ID,…", value_delimiter = ',')]
+    pub only: Vec<u64>,
+    /// Stop if a replica makes no progress for so long
+    #[arg(long, value_name = "SECONDS", default_value = "120", value_parser = seconds)]
+    pub timeout: Duration,
+    /// Watch the cluster for so long between two restarts
+    #[arg(long, value_name = "SECONDS", default_value = "5", value_parser = seconds)]
+    pub pause: Duration,
+    /// Do not ask for confirmation if the cluster is too small to serve meanwhile
+    #[arg(short, long)]
+    pub yes: bool,
+    /// Ask this replica instead of those of the config; may be repeated
+    #[arg(long = "server", value_name = "HOST:PORT")]
+    pub servers: Vec<String>,
+}
+
+/// What has happened.
+#[derive(Debug)]
+enum UpgradeEvent {
+    News(u64, LinkNews),
+    CommandEnded(Result<(), String>),
+}
+
+/// Restarts the replicas.
+pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
+    if !command::names_replica(&args.run) {
+        let next = "write {id} or {host} where the id or the host of the replica belongs";
+        return Err(Failure::new(Exit::Usage, format!("--run is the same command for all replicas: {next}")));
+    }
+    let servers = Servers::find(&args.servers, file)?;
+    block_on(async {
+        let (report, asked) = look(&servers, file).await?;
+        let places = places(&report, args)?;
+        let is_small = report.survives == 0 && report.replicas().count() < 3;
+        if is_small {
+            output::tell("this cluster is too small to lose a replica: the chat stops during each restart");
+            confirm("yes", args.yes)?;
+        }
+        let ids = report.replicas().map(|replica| replica.id);
+        let left = places.iter().map(|place| (place.id, place.host().to_owned())).collect();
+        let times = UpgradeTimes { pause: args.pause, timeout: args.timeout };
+        let plan = UpgradePlan::new(ClusterView::new(ids, is_small), left, times, fastrand::u64(..), Instant::now());
+        let (events_in, events) = mpsc::channel(EVENTS_MAX);
+        // Dropped at the end, with all tasks.
+        let mut tasks = JoinSet::new();
+        for replica in report.replicas() {
+            let secure = report.tls_address(replica.id).filter(|_| servers.tls.is_some());
+            let (servers, address) = match asked.get(&replica.id).map(String::as_str).or(secure) {
+                Some(address) => (servers.clone(), address),
+                None => (Servers::default(), replica.address),
+            };
+            tasks.spawn(links::watch(servers, replica.id, address.to_owned(), events_in.clone()));
+        }
+        carry_out(plan, &places, &args.run, events, &events_in, &mut tasks).await
+    })?
+}
+
+/// Asks all known replicas. Returns the best report, and the addresses at which replicas answered.
+async fn look(servers: &Servers, file: &Path) -> Result<(Report, BTreeMap<u64, String>), Failure> {
+    let reports = status::reports(servers, file).await.map_err(|said| Failure::new(Exit::Unavailable, said))?;
+    let asked = reports.iter().map(|(address, report)| (report.answered_by, address.clone())).collect();
+    let best = reports.into_iter().map(|(_, report)| report).max_by_key(Report::rank);
+    Ok((best.expect("one has answered"), asked))
+}
+
+/// The replicas to restart.
+fn places(report: &Report, args: &UpgradeArgs) -> Result<Vec<Whereabouts>, Failure> {
+    let all = report.replicas().map(|replica| Whereabouts { id: replica.id, address: replica.address.to_owned() });
+    let mut places: Vec<Whereabouts> = all.collect();
+    places.sort_by_key(|place| place.id);
+    if let Some(unknown) = args.only.iter().find(|id| places.iter().all(|place| place.id != **id)) {
+        let known = chat::listed(places.iter().map(|place| place.id));
+        return Err(Failure::new(Exit::Usage, format!("--only: there is no replica {unknown}; there are {known}")));
+    }
+    places.retain(|place| args.only.is_empty() || args.only.contains(&place.id));
+    match places.iter().find(|place| !place.is_plain()) {
+        Some(Whereabouts { id, address }) => {
+            let next = "correct `host` in its config, and restart it by hand";
+            Err(Failure::new(Exit::Failed, format!("replica {id} has the address {address:?}: {next}")))
+        }
+        None => Ok(places),
+    }
+}
+
+async fn carry_out(
+    mut plan: UpgradePlan,
+    places: &[Whereabouts],
+    run: &str,
+    mut events: mpsc::Receiver<UpgradeEvent>,
+    events_in: &mpsc::Sender<UpgradeEvent>,
+    tasks: &mut JoinSet<()>,
+) -> Result<(), Failure> {
+    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    let mut ticks = interval(LOOK_EVERY);
+    let end = Arc::new(Notify::new());
+    let mut shown: Option<ProgressLine> = None;
+    loop {
+        for step in plan.steps(Instant::now()) {
+            match step {
+                UpgradeStep::Restart(id) => {
+                    let place = places.iter().find(|place| place.id == id).expect("the plan has these replicas");
+                    let (command, end, events) = (place.fill_in(run), Arc::clone(&end), events_in.clone());
+                    tasks.spawn(async move {
+                        let result = command::run(id, command, end).await;
+                        // The receiver lives until this task is dropped.
+                        let _ = events.send(UpgradeEvent::CommandEnded(result)).await;
+                    });
+                }
+                UpgradeStep::EndCommand => end.notify_one(),
+                UpgradeStep::Tell(text) => output::tell(&text),
+                UpgradeStep::Print(text) => output::print(&text)?,
+                UpgradeStep::Finish => {
+                    plan.view.mixed_releases().iter().for_each(|warning| output::tell(warning));
+                    return Ok(());
+                }
+                UpgradeStep::Stop(why, exit) => return Err(Failure::new(exit, why)),
+            }
+        }
+        match plan.progress() {
+            Some((most, got)) => shown.get_or_insert_with(|| ProgressLine::new("catching up", most)).at(got),
+            None => shown = None,
+        }
+        tokio::select! {
+            Some(event) = events.recv() => match event {
+                UpgradeEvent::News(id, news) => plan.hear(id, news, Instant::now()),
+                UpgradeEvent::CommandEnded(result) => plan.command_ended(result, Instant::now()),
+            },
+            _ = ticks.tick() => {}
+            _ = interrupt.recv() => plan.interrupted(),
+            _ = terminate.recv() => plan.interrupted(),
+        }
+    }
+}

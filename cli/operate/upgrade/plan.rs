@@ -1,0 +1,358 @@
+//! Decides which replica is restarted next, when, and when to stop. Pure: news and the time go in, steps come out.
+//!
+//! The servers have no lock for upgrades. These rules keep two upgrades from taking two replicas down at the same time:
+//!
+//! - All upgrades restart in the same order: followers by id, the leader last. Two that begin at the same moment restart the same
+//!   replica.
+//! - A restart ends the connections of all upgrades. One that did not ask for it stops.
+//! - An upgrade watches the cluster before its first restart, for longer than another one waits between two.
+
+use std::time::{Duration, Instant};
+
+use super::view::{ClusterView, LinkNews};
+use crate::Exit;
+use plainsong::replica::cluster::releases::RELEASE;
+
+/// How long the cluster may be unwell between two restarts. On a busy machine, a healthy replica is shown as down for a moment.
+const UNWELL_MAX: Duration = Duration::from_secs(10);
+/// A replica that was asked to end closes its connections within this time.
+const GONE_WITHIN: Duration = Duration::from_secs(5);
+/// If a replica is not well so long after its restart, the operator is told why.
+const TELL_AFTER: Duration = Duration::from_secs(10);
+/// In pauses: the watch before the first restart, without and with its random part, which parts two upgrades that begin at the same
+/// moment.
+const WATCH: [f64; 2] = [2.0, 3.0];
+/// The same for the watch between two restarts.
+const WATCH_BETWEEN: [f64; 2] = [1.0, 1.25];
+
+/// What to do next.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum UpgradeStep {
+    /// Run the command for this replica.
+    Restart(u64),
+    /// End the command that runs.
+    EndCommand,
+    /// Tell the operator.
+    Tell(String),
+    /// Print a result.
+    Print(String),
+    /// All replicas are restarted.
+    Finish,
+    /// Stop: why, and the exit code.
+    Stop(String, Exit),
+}
+
+/// The times that the operator may choose.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct UpgradeTimes {
+    /// Between two restarts.
+    pub pause: Duration,
+    /// For each sign of progress.
+    pub timeout: Duration,
+}
+
+impl UpgradeTimes {
+    fn watch(&self, [least, most]: [f64; 2], random: &mut fastrand::Rng) -> Duration {
+        self.pause.mul_f64(least + random.f64() * (most - least))
+    }
+}
+
+/// See the module's header.
+#[derive(Debug)]
+pub(super) struct UpgradePlan {
+    pub view: ClusterView,
+    times: UpgradeTimes,
+    random: fastrand::Rng,
+    /// The replicas that are left, by id, with their hosts.
+    left: Vec<(u64, String)>,
+    done: Vec<u64>,
+    has_begun: bool,
+    phase: UpgradePhase,
+    /// Why to stop, with the exit code.
+    trouble: Option<(String, Exit)>,
+    steps: Vec<UpgradeStep>,
+}
+
+#[derive(Debug)]
+enum UpgradePhase {
+    /// Until nothing has happened for the time `pause`.
+    Watching {
+        pause: Duration,
+        leader: Option<u64>,
+        well_since: Option<Instant>,
+        well_at: Instant,
+    },
+    Restarting(Restart),
+}
+
+#[derive(Debug)]
+struct Restart {
+    id: u64,
+    host: String,
+    release: Option<String>,
+    command: CommandState,
+    /// When its connection ended.
+    gone_at: Option<Instant>,
+    /// The largest and the smallest number of entries that it lacked.
+    lag: Option<(u64, u64)>,
+    progress_at: Instant,
+    /// The operator was told why it takes long.
+    is_told: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum CommandState {
+    Runs,
+    IsEnded,
+    Succeeded { at: Instant },
+}
+
+impl UpgradePlan {
+    /// Restarts these replicas, each with its host.
+    pub(super) fn new(
+        view: ClusterView,
+        mut replicas: Vec<(u64, String)>,
+        times: UpgradeTimes,
+        seed: u64,
+        now: Instant,
+    ) -> Self {
+        replicas.sort();
+        let mut random = fastrand::Rng::with_seed(seed);
+        let pause = times.watch(WATCH, &mut random);
+        let phase = UpgradePhase::Watching { pause, leader: None, well_since: None, well_at: now };
+        let why = format!("watching the cluster for {:.0} s, in case another upgrade runs", pause.as_secs_f64().ceil());
+        let steps = vec![UpgradeStep::Tell(why)];
+        Self { view, times, random, left: replicas, done: vec![], has_begun: false, phase, trouble: None, steps }
+    }
+
+    /// Takes in the news of a connection.
+    pub(super) fn hear(&mut self, id: u64, news: LinkNews, now: Instant) {
+        let Some(why) = self.view.hear(id, news, now) else { return };
+        let again = format!(
+            "replica {id} went down again after its restart ({why}): does another upgrade run? If not, look at its log"
+        );
+        let exit = if self.has_begun { Exit::Failed } else { Exit::Temporary };
+        let said = match &mut self.phase {
+            UpgradePhase::Restarting(restart) if restart.id == id => {
+                if restart.gone_at.is_none() {
+                    restart.gone_at = Some(now);
+                    restart.progress_at = now;
+                    return;
+                }
+                again
+            }
+            UpgradePhase::Restarting(Restart { id: asked, .. }) => format!(
+                "replica {id} went down ({why}), and replica {asked} was to be restarted: does the command restart the wrong \
+                 replica, or does another upgrade run?"
+            ),
+            UpgradePhase::Watching { .. } if self.done.last() == Some(&id) => again,
+            UpgradePhase::Watching { .. } => {
+                format!(
+                    "replica {id} went down ({why}), but not by this upgrade: another one runs, or the replica crashed"
+                )
+            }
+        };
+        self.stop(said, exit);
+    }
+
+    /// The command has ended, or could not be started.
+    pub(super) fn command_ended(&mut self, result: Result<(), String>, now: Instant) {
+        let UpgradePhase::Restarting(restart) = &mut self.phase else { return };
+        restart.command = CommandState::Succeeded { at: now };
+        restart.progress_at = now;
+        if let Err(why) = result {
+            let said = format!("the command for replica {} failed: {why}", restart.id);
+            self.stop(said, Exit::Failed);
+        }
+    }
+
+    /// The operator wants to stop. A command is not cut off before the second request.
+    pub(super) fn interrupted(&mut self) {
+        let is_again = self.trouble.is_some();
+        self.stop("interrupted".to_owned(), Exit::Failed);
+        if is_again {
+            self.end_command();
+        }
+    }
+
+    /// The first reason counts.
+    fn stop(&mut self, why: String, exit: Exit) {
+        if self.trouble.is_some() {
+            return;
+        }
+        if let UpgradePhase::Restarting(Restart { id, command: CommandState::Runs, .. }) = self.phase {
+            let next = format!("waiting for the command for replica {id} to end; Ctrl-C ends it");
+            self.steps.push(UpgradeStep::Tell(format!("{why}\n{next}")));
+        }
+        self.trouble = Some((why, exit));
+    }
+
+    fn end_command(&mut self) {
+        if let UpgradePhase::Restarting(restart) = &mut self.phase
+            && let CommandState::Runs = restart.command
+        {
+            restart.command = CommandState::IsEnded;
+            self.steps.push(UpgradeStep::EndCommand);
+        }
+    }
+
+    /// How many entries the restarted replica lacked, and how many of them it has got.
+    pub(super) fn progress(&self) -> Option<(u64, u64)> {
+        let UpgradePhase::Restarting(Restart { lag: Some((most, least)), .. }) = self.phase else { return None };
+        (most > 0).then_some((most, most - least))
+    }
+
+    /// What to do now, in this order.
+    pub(super) fn steps(&mut self, now: Instant) -> Vec<UpgradeStep> {
+        match self.phase {
+            UpgradePhase::Restarting(_) => self.go_on_restarting(now),
+            UpgradePhase::Watching { .. } => self.watch(now),
+        }
+        std::mem::take(&mut self.steps)
+    }
+
+    fn watch(&mut self, now: Instant) {
+        let UpgradePhase::Watching { pause, leader, well_since, well_at } = &mut self.phase else { return };
+        let (pause, fault, leads) = (*pause, self.view.fault(now), self.view.leader(now));
+        if fault.is_some() || *leader != leads {
+            (*leader, *well_since) = (leads, None);
+        }
+        if fault.is_none() {
+            *well_at = now;
+        }
+        let (since, unwell) = (*well_since.get_or_insert(now), now.duration_since(*well_at));
+        if let Some((why, exit)) = self.trouble.take() {
+            return self.finish_with(why, exit);
+        }
+        match fault {
+            Some(why) if unwell > UNWELL_MAX => {
+                self.finish_with(why, if self.has_begun { Exit::Failed } else { Exit::Temporary });
+            }
+            None if now.duration_since(since) >= pause => self.restart_next(leads, now),
+            _ => {}
+        }
+    }
+
+    /// The leader is last, because each change of leadership holds up the chat for a moment.
+    fn restart_next(&mut self, leader: Option<u64>, now: Instant) {
+        let follower = self.left.iter().position(|(id, _)| Some(*id) != leader);
+        let (id, host) = self.left.remove(follower.unwrap_or(0));
+        self.steps.push(UpgradeStep::Tell(format!("restarting replica {id} ({host})")));
+        self.steps.push(UpgradeStep::Restart(id));
+        let release = self.view.release(id).map(str::to_owned);
+        let command = CommandState::Runs;
+        self.phase = UpgradePhase::Restarting(Restart {
+            id,
+            host,
+            release,
+            command,
+            gone_at: None,
+            lag: None,
+            progress_at: now,
+            is_told: false,
+        });
+        self.has_begun = true;
+    }
+
+    fn go_on_restarting(&mut self, now: Instant) {
+        let UpgradePhase::Restarting(restart) = &mut self.phase else { return };
+        let (id, timeout) = (restart.id, self.times.timeout);
+        let seconds = timeout.as_secs_f64();
+        // Also while the command runs: `systemctl restart` returns only when the replica has caught up.
+        if let Some(lag) = self.view.lag(id).filter(|_| restart.gone_at.is_some()) {
+            let (most, least) = restart.lag.unwrap_or((lag, u64::MAX));
+            if lag < least {
+                restart.progress_at = now;
+            }
+            restart.lag = Some((most.max(lag), least.min(lag)));
+        }
+        let ended_at = match restart.command {
+            CommandState::IsEnded => return,
+            CommandState::Runs if now.duration_since(restart.progress_at) > timeout => {
+                let why = format!("did not end within {seconds} s, in which the replica made no progress");
+                self.trouble.get_or_insert((format!("the command for replica {id} {why}"), Exit::Failed));
+                return self.end_command();
+            }
+            CommandState::Runs => return,
+            CommandState::Succeeded { at } => at,
+        };
+        if let Some((why, exit)) = self.trouble.take() {
+            return self.finish_with(why, exit);
+        }
+        let Some(gone_at) = restart.gone_at else {
+            if now.duration_since(ended_at) > GONE_WITHIN.min(timeout) {
+                let why =
+                    format!("the command for replica {id} succeeded, but did not restart it: correct the command");
+                self.finish_with(why, Exit::Failed);
+            }
+            return;
+        };
+        match self.view.fault(now) {
+            None => self.restarted(now.duration_since(gone_at), now),
+            Some(fault) if now.duration_since(restart.progress_at) > timeout => {
+                let next = format!("look at the log of replica {id}");
+                let why = format!("no progress for {seconds} s: {fault}; {next}");
+                self.finish_with(why, Exit::Failed);
+            }
+            Some(fault) if !restart.is_told && now.duration_since(gone_at) > TELL_AFTER => {
+                restart.is_told = true;
+                self.steps.push(UpgradeStep::Tell(format!("still waiting: {fault}")));
+            }
+            Some(_) => {}
+        }
+    }
+
+    fn restarted(&mut self, took: Duration, now: Instant) {
+        let pause = self.times.watch(WATCH_BETWEEN, &mut self.random);
+        let watching = UpgradePhase::Watching { pause, leader: None, well_since: None, well_at: now };
+        let UpgradePhase::Restarting(Restart { id, host, release, .. }) = std::mem::replace(&mut self.phase, watching)
+        else {
+            return;
+        };
+        let stays_other = release.as_deref() == self.view.release(id) && release.as_deref() != Some(RELEASE);
+        let warning = stays_other.then(|| {
+            let runs = release.as_ref().map_or_else(|| "an earlier release".to_owned(), |own| format!("release {own}"));
+            format!(
+                "warning: replica {id} is NOT upgraded: it still runs {runs}, and this program is {RELEASE}. Install the release on \
+                 {host}. If it is installed, the service starts another file: `systemctl cat plainsong@{id}` shows which"
+            )
+        });
+        let release = match (release, self.view.release(id)) {
+            (Some(before), Some(after)) if before == after => format!(" with release {after}"),
+            (Some(before), Some(after)) => format!(" with release {after} instead of {before}"),
+            (None, Some(after)) => format!(" with release {after}"),
+            (_, None) => String::new(),
+        };
+        let took = took.as_secs_f64();
+        self.steps.push(UpgradeStep::Print(format!(
+            "replica {id} ({host}): restarted{release}, caught up after {took:.1} s\n"
+        )));
+        self.steps.extend(warning.map(UpgradeStep::Tell));
+        self.done.push(id);
+        if self.left.is_empty() {
+            self.steps.push(UpgradeStep::Finish);
+        }
+    }
+
+    /// Says what is done, and how to continue.
+    fn finish_with(&mut self, why: String, exit: Exit) {
+        let list = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(",");
+        let mut left: Vec<u64> = self.left.iter().map(|(id, _)| *id).collect();
+        let mut said = why;
+        if let UpgradePhase::Restarting(Restart { id, gone_at, .. }) = self.phase {
+            left.push(id);
+            left.sort_unstable();
+            if gone_at.is_some() {
+                said += &format!("\nreplica {id} was restarted, but has not caught up yet");
+            }
+        }
+        let next = "next: when `plainsong status` shows that all replicas are well, repeat the command";
+        said += &match &self.done[..] {
+            [] => format!("\nno replica is done\n{next}"),
+            done => {
+                format!("\ndone: {}; not done: {}\n{next}, with `--only {1}` for the rest", list(done), list(&left))
+            }
+        };
+        self.steps.push(UpgradeStep::Stop(said, exit));
+    }
+}

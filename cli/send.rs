@@ -1,0 +1,225 @@
+//! `plainsong send`: sends one message from a script. The exit code says whether it is stored.
+//!
+//! Promises
+//! - Exit code 0 means that the message is stored. After 75 or 69, the same command with the same key may be repeated:
+//!   the message is stored only once. A long text is several messages, and the command continues where it stopped.
+//! - The text is complete before the account logs in, so a slow program on the pipe does not keep the account online.
+//! - The sender's own messages are not affected: nothing is shown, and nothing counts as delivered.
+
+use std::io::{self, IsTerminal, Read};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use chat::{ErrCode, Key, Name, Reply};
+use clap::{Args, ValueHint};
+use plainsong_client::{Client, Fetch, FinalLine, Remember, RequestError, Verdict};
+use tokio::time::timeout;
+
+use super::access::{PASSWORD_VARIABLE, PasswordArg, Servers, variable};
+use super::client::harmless;
+use super::upload::Upload;
+use super::{Exit, Failure, block_on};
+use crate::terminal::output;
+use plainsong::config::{LINE_BYTES_MAX, LINE_BYTES_MIN};
+use plainsong::random_key;
+use plainsong::text;
+
+/// Variables with the name of the system's user; cron sets the first.
+const USER_VARIABLES: [&str; 2] = ["LOGNAME", "USER"];
+
+/// The whole exchange may take this many times `--wait`. The client starts its own time limit again with each
+/// successful login, and a cluster may accept a login and still refuse to store.
+const WAITS_MAX: u32 = 2;
+
+/// A longer input is hardly meant. Of a shorter one, the beginning and the end are sent.
+const INPUT_BYTES_MAX: u64 = 64 << 20;
+
+pub(super) const HELP: &str = "\
+Several lines are one message. If it is stored, nothing is printed, because cron mails all output. A text that is too long for one \
+message is sent in several; of more than 64 KiB, the beginning and the end.
+
+The account must exist, and be a member of the room. Its password comes from --password-file or the variable \
+PLAINSONG_PASSWORD. Of the config, only `replicas` and `tls` are read; PLAINSONG_SERVERS=host:port,host:port replaces it. \
+It uses TLS when `plainsong client` does.
+
+Examples (quote '#ops', because # begins a comment):
+  plainsong send --as cron alice 'the backup is done'
+  df -h / | plainsong send --as cron --password-file ~/.plainsong '#ops'
+  plainsong send --as cron --file graph.png '#ops' 'the load of today'
+  plainsong send --as cron --key \"backup-$(date +%F)\" alice -- \"$text\"
+
+On a host without this program:
+  curl -f -u cron:secret -d 'disk 3 is full' http://127.0.0.1:8001/rooms/ops
+
+Exit codes: 0 stored, 1 refused, 2 wrong usage, 66 a file cannot be read, 69 no replica answers, 74 standard input failed, \
+75 no answer in time: try again with the key that is printed, 78 bad config.";
+
+/// `plainsong send`
+#[derive(Debug, Args)]
+pub struct SendArgs {
+    /// The account that receives the message, or a room that the sender has joined: '#ops'
+    #[arg(value_parser = Name::fold_either)]
+    pub to: Name,
+    /// The message [default: standard input]
+    pub text: Option<String>,
+    /// Send this file; the text, if there is one, stands beside it
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub file: Option<PathBuf>,
+    /// The account that sends the message [default: the name of the system's user]
+    #[arg(long = "as", value_name = "NAME", value_parser = Name::fold)]
+    pub sender: Option<Name>,
+    /// Identifies the message: it is stored only once, however often it is sent with the same key [default: random]
+    #[arg(long, value_parser = Key::new)]
+    pub key: Option<Key>,
+    #[command(flatten)]
+    pub password: PasswordArg,
+    /// How long to look for a replica, and how long to wait for an answer
+    #[arg(long, value_name = "SECONDS", default_value = "30", value_parser = super::seconds)]
+    pub wait: Duration,
+}
+
+/// Sends one message, and returns once it is stored.
+pub fn run(args: &SendArgs, file: &Path) -> Result<(), Failure> {
+    let unknown = || Failure::new(Exit::Usage, "the sender is unknown: name an account with --as NAME");
+    let system_user = || USER_VARIABLES.into_iter().find_map(variable);
+    let sender = args.sender.as_ref().map(Name::to_string).or_else(system_user).ok_or_else(unknown)?;
+    let password = args.password.read()?;
+    let servers = Servers::find(&[], file)?;
+    let key = args.key.clone().unwrap_or_else(random_key);
+    if let Some(path) = &args.file {
+        let secret = password.unwrap_or_default();
+        let (text, to) = (args.text.clone(), args.to.clone());
+        let upload = Upload { path: path.clone(), text, to, key: key.clone(), sender, secret };
+        return block_on(upload.send(&servers, args.wait))?.map_err(|failure| repeated(failure, &key));
+    }
+    let mut options = servers.options();
+    (options.connect_give_up, options.give_up) = (args.wait, args.wait);
+    (options.fetch, options.remember) = (Fetch::Nothing, Remember::Password);
+    let text = match &args.text {
+        Some(text) => text.clone().into_bytes(),
+        None => read_text()?,
+    };
+    let text = text::read(&text).map_err(|not| Failure::of(Exit::Failed, &not).within("not sent"))?;
+    if text.is_empty() {
+        return Err(Failure::new(Exit::Failed, "not sent: the text is empty"));
+    }
+    let text = text::shortened(&text);
+    let storing = async {
+        let (client, events) =
+            Client::connect(options).await.map_err(|error| Failure::from(error).within("not sent"))?;
+        // The client acknowledges only messages that a reader of events has seen.
+        drop(events);
+        let storing = store(&client, &sender, password.as_deref(), &args.to, &key, &text);
+        let late = Failure::new(Exit::Temporary, "No replica has answered in time");
+        timeout(args.wait * WAITS_MAX, storing).await.unwrap_or(Err(late))
+    };
+    block_on(storing)?.map_err(|failure| repeated(failure, &key))
+}
+
+/// What to do if it is not known whether the message is stored.
+fn repeated(failure: Failure, key: &Key) -> Failure {
+    match failure.exit() {
+        Exit::Temporary => {
+            let next = format!("send it again with --key {key}: it is stored only once");
+            Failure::new(Exit::Temporary, format!("not known to be stored. {failure}\n{next}"))
+        }
+        _ => failure,
+    }
+}
+
+async fn store(
+    client: &Client,
+    sender: &str,
+    password: Option<&str>,
+    to: &Name,
+    key: &Key,
+    text: &str,
+) -> Result<(), Failure> {
+    let ended = |error: RequestError| Failure::of(Exit::Usage, &error).within("not sent");
+    let entered = client.login(sender, password).await.map_err(ended)?;
+    let next = match entered.verdict() {
+        Verdict::Err(Some(ErrCode::WrongPassword)) if password.is_none() => {
+            format!("; --password-file FILE or {PASSWORD_VARIABLE} gives one")
+        }
+        Verdict::Err(Some(ErrCode::NoSuchUser)) => format!("; `plainsong account create {sender}` makes it"),
+        _ => String::new(),
+    };
+    judge(&entered, &format!("not sent: {sender} cannot log in"), &next)?;
+    let mut lines = text::parts(text, to, key, LINE_BYTES_MAX as usize);
+    let mut at = 0;
+    while let Some(line) = lines.get(at) {
+        let last = client.request(line).await.map_err(ended)?.final_line;
+        if last.verdict() == Verdict::Err(Some(ErrCode::TooLong))
+            && at == 0
+            && let Some(shorter) = shorter(line, |line_bytes| text::parts(text, to, key, line_bytes))
+        {
+            lines = shorter;
+            continue;
+        }
+        let next = match last.verdict() {
+            Verdict::Err(Some(ErrCode::NotAMember)) => {
+                format!("; enter it once: echo 'join|{to}' | plainsong client --login {sender}")
+            }
+            _ => String::new(),
+        };
+        judge(&last, &format!("not sent to {to}"), &next)?;
+        at += 1;
+    }
+    Ok(())
+}
+
+/// The same text in shorter lines than the one that was refused. The limit of the replicas is not known: its default is found
+/// exactly, and any other one up to half of it.
+fn shorter(refused: &str, parts: impl Fn(usize) -> Vec<String>) -> Option<Vec<String>> {
+    let lengths = std::iter::successors(Some(LINE_BYTES_MAX / 2), |length| Some(length / 2));
+    let lengths = lengths.take_while(|length| *length >= LINE_BYTES_MIN);
+    lengths.map(|length| parts(length as usize)).find(|lines| lines.iter().all(|line| line.len() < refused.len()))
+}
+
+/// A `retry` is a temporary failure. The failure for an `err` says what was refused, why, and what to do next.
+pub(super) fn judge(last: &FinalLine, what: &str, next: &str) -> Result<(), Failure> {
+    let in_words = |code: &str, text: &str| harmless(&format!("{text} ({code})")).into_owned();
+    match last.reply() {
+        Reply::Ok(_) => Ok(()),
+        // An earlier try at another replica may have succeeded.
+        Reply::Retry { code, text } => {
+            Err(Failure::new(Exit::Temporary, format!("The last answer: {}", in_words(code.as_str(), &text))))
+        }
+        Reply::Err { code, text } => {
+            Err(Failure::new(Exit::Failed, format!("{what}: {}{next}", in_words(code.as_str(), &text))))
+        }
+    }
+}
+
+/// Reads standard input to its end.
+fn read_text() -> Result<Vec<u8>, Failure> {
+    if io::stdin().is_terminal() {
+        output::tell("type the message; Ctrl-D at the start of a line sends it");
+    }
+    let mut text = Vec::new();
+    let length = io::stdin().lock().take(INPUT_BYTES_MAX + 1).read_to_end(&mut text)?;
+    if length as u64 > INPUT_BYTES_MAX {
+        let why = "not sent: the text has more than 64 MiB; send its end, for example with: tail -c 60000";
+        return Err(Failure::new(Exit::Failed, why));
+    }
+    Ok(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser as _;
+
+    use crate::Cli;
+
+    #[test]
+    fn an_argument_cannot_add_a_field() {
+        let is_taken =
+            |arguments: &[&str]| Cli::try_parse_from([&["plainsong", "send"][..], arguments].concat()).is_ok();
+        assert!(is_taken(&["#Ops", "--as", "Bob", "--key", "k"]));
+        for arguments in
+            [&["bob|hi"][..], &["#ops|hi"], &["x", "--as", "bob\n4"], &["x", "--as", "#ops"], &["x", "--key", "k|4"]]
+        {
+            assert!(!is_taken(arguments), "{arguments:?}");
+        }
+    }
+}

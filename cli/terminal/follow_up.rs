@@ -1,0 +1,104 @@
+//! Commands in a text that the reader should type next, such as `plainsong status`. They are printed with the path of
+//! the program and with the `--config` and `--data` of this run.
+
+use std::path::PathBuf;
+use std::sync::OnceLock;
+
+use clap::{ArgMatches, CommandFactory};
+
+use crate::Cli;
+
+/// The options of this run.
+static GIVEN: OnceLock<Given> = OnceLock::new();
+
+/// The parts of this run's command line that the next one needs, too.
+#[derive(Debug, Default)]
+struct Given {
+    program: Option<String>,
+    config: Option<String>,
+    data: Option<String>,
+}
+
+/// Stores the options of this run.
+pub(crate) fn keep(given: &ArgMatches) {
+    let path = |of: &ArgMatches, option| {
+        let path = of.try_get_one::<PathBuf>(option).ok().flatten();
+        path.map(|path| quoted(&path.display().to_string()))
+    };
+    let options = Given {
+        // Without a slash, the shell found the program, and will find it again.
+        program: std::env::args().next().filter(|program| program.contains('/')).map(|program| quoted(&program)),
+        config: path(given, "config"),
+        data: given.subcommand().and_then(|(_, of)| path(of, "dir")),
+    };
+    // There is one run in a process. A second one would have the same options.
+    let _ = GIVEN.set(options);
+}
+
+/// The text, with completed commands.
+pub(crate) fn complete(text: &str) -> String {
+    GIVEN.get().map_or_else(|| text.to_owned(), |given| given.complete(text))
+}
+
+impl Given {
+    fn complete(&self, text: &str) -> String {
+        let (cli, mut completed, mut copied) = (Cli::command(), String::new(), 0);
+        for (at, name) in text.match_indices("plainsong ") {
+            let rest = &text[at + name.len()..];
+            let word = rest.split(|char: char| !char.is_ascii_lowercase() && char != '-').next().unwrap_or_default();
+            let is_in_word = text[..at].ends_with(|char: char| char.is_alphanumeric() || "/-_.".contains(char));
+            let Some(subcommand) = cli.find_subcommand(word).filter(|_| !is_in_word) else { continue };
+            completed += &format!("{}{} {word}", &text[copied..at], self.program.as_deref().unwrap_or("plainsong"));
+            copied = at + name.len() + word.len();
+            let line = text[copied..].split(['`', '\n', ';']).next().unwrap_or_default();
+            let takes_data = subcommand.get_arguments().any(|arg| arg.get_long() == Some("data"));
+            // A command that names a folder in the data directory does not need `--data`.
+            let data = self.data.as_ref().filter(|data| takes_data && !line.contains(data.as_str()));
+            for (option, value) in [("--config", self.config.as_ref()), ("--data", data)] {
+                completed.extend(value.filter(|_| !line.contains(option)).map(|value| format!(" {option} {value}")));
+            }
+        }
+        completed + &text[copied..]
+    }
+}
+
+/// The word, quoted for a shell if necessary.
+fn quoted(word: &str) -> String {
+    let is_plain = |char: char| char.is_alphanumeric() || "/._-+:@%,=".contains(char);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_that_is_advised_works_where_this_one_did() {
+        let given = Given { program: None, config: Some("test.yaml".to_owned()), data: Some("/tmp/d".to_owned()) };
+        for (text, completed) in [
+            (
+                "start it with `plainsong cluster`, or",
+                "start it with `plainsong cluster --config test.yaml --data /tmp/d`, or",
+            ),
+            ("check `plainsong status`", "check `plainsong status --config test.yaml`"),
+            ("next: plainsong server -i 3\n", "next: plainsong server --config test.yaml --data /tmp/d -i 3\n"),
+            ("plainsong rebuild --state /tmp/d/1", "plainsong rebuild --config test.yaml --state /tmp/d/1"),
+            ("cluster plainsong: 5 replicas of plainsong", "cluster plainsong: 5 replicas of plainsong"),
+            ("/opt/plainsong status", "/opt/plainsong status"),
+        ] {
+            assert_eq!(given.complete(text), completed);
+            assert_eq!(Given::default().complete(text), text);
+        }
+    }
+
+    #[test]
+    fn the_program_is_named_as_it_was_called() {
+        let given = Given { program: Some("target/release/plainsong".to_owned()), ..Given::default() };
+        assert_eq!(given.complete("`plainsong status`"), "`target/release/plainsong status`");
+        assert_eq!(quoted("my config.yaml"), "'my config.yaml'");
+    }
+}

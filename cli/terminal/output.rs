@@ -1,0 +1,78 @@
+//! Standard output, and lines for a person on standard error. A reader that went away (`… | head`) has what it wanted: that is
+//! no failure. (`println!` would panic there, and a panic aborts this program.)
+
+use std::borrow::Cow;
+use std::io::{self, BufRead as _, IsTerminal as _, Write};
+use std::sync::{LazyLock, OnceLock};
+
+use super::follow_up;
+use crate::client::harmless;
+
+/// A remark that is printed only if the command fails.
+static REMARK: OnceLock<&str> = OnceLock::new();
+
+/// Prints the text and flushes it.
+pub(crate) fn print(text: &str) -> io::Result<()> {
+    let mut out = io::stdout().lock();
+    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        other => other,
+    }
+}
+
+/// What users wrote, as one column of a row: it neither begins another column or row, nor commands a terminal.
+pub(crate) fn column(text: &str) -> String {
+    harmless(text).replace('\t', r"\u{9}")
+}
+
+/// A stored line without its LF, for standard output. A terminal gets it as a [`column()`], a program as it is.
+pub(crate) fn stored(line: &[u8]) -> Cow<'_, [u8]> {
+    static IS_READ_BY_PERSON: LazyLock<bool> = LazyLock::new(|| !cfg!(test) && io::stdout().is_terminal());
+    if *IS_READ_BY_PERSON { column(&String::from_utf8_lossy(line)).into_bytes().into() } else { line.into() }
+}
+
+/// Prints a text that names commands to type next.
+pub(crate) fn advise(text: &str) -> io::Result<()> {
+    print(&follow_up::complete(text))
+}
+
+/// Tells a person something, on standard error. If that is closed, nothing can be reported.
+pub(crate) fn tell(text: &str) {
+    for line in follow_up::complete(text).lines() {
+        let _ = writeln!(io::stderr(), "plainsong: {line}");
+    }
+}
+
+/// Tells a remark at a terminal. Elsewhere it is told only if the command fails, because cron mails each line.
+pub(crate) fn remark(text: &'static str) {
+    if io::stderr().is_terminal() {
+        tell(text);
+    } else {
+        // There is one remark in a run.
+        let _ = REMARK.set(text);
+    }
+}
+
+/// Tells why the command failed.
+pub(crate) fn tell_failure(text: &str) {
+    if let Some(remark) = REMARK.get() {
+        tell(remark);
+    }
+    tell(text);
+}
+
+/// Replaces the row that shows progress. Nothing is printed where standard error is no terminal.
+pub(crate) fn overwrite(row: &str) {
+    if io::stderr().is_terminal() {
+        let _ = write!(io::stderr(), "\r{row}\x1b[K");
+    }
+}
+
+/// Asks a person, and reads a line.
+pub(crate) fn ask(question: &str) -> io::Result<String> {
+    let mut out = io::stderr().lock();
+    out.write_all(question.as_bytes()).and_then(|()| out.flush())?;
+    let mut answer = String::new();
+    io::stdin().lock().read_line(&mut answer)?;
+    Ok(answer.trim_end_matches(['\r', '\n']).to_owned())
+}
