@@ -152,7 +152,7 @@ mod tests {
 
     #[test]
     fn every_file_of_the_folder_is_served_and_they_are_small() {
-        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/src/web/page");
+        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/web/page");
         let there = std::fs::read_dir(folder).expect("the folder is there").flatten();
         for name in there.filter_map(|file| file.file_name().into_string().ok()) {
             assert!(file(&format!("/{name}")).is_some(), "{name} is not in FILES");

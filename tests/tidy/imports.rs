@@ -4,7 +4,7 @@ use crate::source::{is_word, uses};
 
 /// The module of ours that a file belongs to: `src/storage/log/mod.rs` to `storage`.
 pub fn module(path: &str) -> Option<&str> {
-    let first = path.strip_prefix("src/")?.split('/').next()?;
+    let first = path.strip_prefix("src/").filter(|rest| *rest != "Cargo.toml")?.split('/').next()?;
     Some(first.strip_suffix(".rs").unwrap_or(first))
 }
 

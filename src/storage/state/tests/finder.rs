@@ -298,7 +298,7 @@ fn the_index_catches_up_during_a_search() {
         goes_on(finder)
     });
     assert_eq!((proposed.ids, proposed.messages), (vec![MessageId(4), MessageId(3)], MessageId(4)));
-    assert_eq!(world.found(&mut finder, ANN, "disk"), [6, 5, 4, 3]);
+    assert_eq!(world.found(&mut finder, ANN, "disk"), [7, 6, 5, 4, 3], "one came before each of three parts");
 }
 
 #[test]
