@@ -16,8 +16,9 @@ const IN_ROUND: (Duration, Duration) = (Duration::from_millis(2), Duration::from
 const AFTER_ROUND: (Duration, Duration) = (Duration::from_millis(1), Duration::from_micros(40));
 /// The limit of each.
 const WAIT_MAX: Duration = Duration::from_millis(8);
-/// Proposals of this many bytes go at once: while the disks write them, the processors can work on the next round.
-const BYTES_MAX: usize = 32 << 10;
+/// Proposals of this many bytes go at once: while the disks write them, the processors can work on the next round. With less, the
+/// state is rarely idle under load, and each of the queries of a `find` waits for it.
+const BYTES_MAX: usize = 64 << 10;
 
 #[derive(Debug, Default)]
 pub struct Gathering {
