@@ -73,11 +73,8 @@ const MAY_SLEEP: &[(&str, &str)] = &[
     ("src/actors/threads/store.rs", "a full disk tells nobody when it has room again"),
     ("src/storage/backup.rs", "a replica does not tell another process when it has fetched a file"),
     ("src/server.rs", "a full disk tells nobody when it has room again"),
-    (
-        "cli/operate/mod.rs",
-        "that a new kind of change is enabled is told to nobody who is not a replica: it asks again",
-    ),
-    ("cli/operate/found.rs", "that a founding is done is told to nobody who is not a replica: it asks again"),
+    ("cli/operate/mod.rs", "replicas tell no command when a new kind of change is enabled: it asks again"),
+    ("cli/operate/found.rs", "replicas tell no command when a founding is done: it asks again"),
     ("src/actors/web/files.rs", "that files are enabled is told to nobody who is not a replica: it asks again"),
     ("cli/access/web.rs", "the pause after a round of replicas of which none answers"),
     ("cli/bench/sender.rs", "the pause after a round of replicas of which none answers"),

@@ -1,6 +1,6 @@
 //! Keeps SQLite's read lock from one small commit to the next.
 //!
-//! A commit takes and releases it with four system calls, which are a twentieth of the cost of a lone message. SQLite keeps it as long
+//! A commit takes and releases it with four system calls, which are 3 % of the cost of a lone message. SQLite keeps it as long
 //! as a query has not ended. Then it cannot copy the write-ahead log into the file, so some commits do without.
 
 use rusqlite::Connection;
