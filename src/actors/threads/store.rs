@@ -274,7 +274,7 @@ fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
                     }
                 }
                 (jobs.is_empty() || applier.group(jobs))
-                    && (queries.due_in() != Some(Duration::ZERO) || applier.answer(&mut queries))
+                    && (!queries.are_due() || applier.answer(&mut queries))
                     && (!applier.is_commit_due() || applier.commit())
             }
             Err(RecvTimeoutError::Timeout) if is_resting => applier.rest(),
@@ -308,6 +308,10 @@ impl Queries {
         let pause = self.pause.filter(|(user, _)| self.waiting.users().all(|other| other == *user));
         let wait = || pause.map_or(Duration::ZERO, |(_, end)| end.saturating_duration_since(Instant::now()));
         (!self.waiting.is_empty()).then(wait)
+    }
+
+    fn are_due(&self) -> bool {
+        self.due_in() == Some(Duration::ZERO)
     }
 }
 
@@ -536,6 +540,7 @@ impl Applier {
         let (mut news, mut stopwatch) = (Vec::new(), Stopwatch::start(Instant::now()));
         let end = stopwatch.now() + QUERIES_TIME_MAX;
         while stopwatch.now() < end
+            && queries.are_due()
             && let Some((user, StateQuery { number, query, .. })) = queries.waiting.pop()
         {
             let answer = self.until_there_is_room(|applier| {

@@ -144,6 +144,21 @@ async fn neither_entries_nor_other_users_wait_behind_all_queries() {
     assert!(before_her_last < 18, "she waits for less than one of his for each of hers: {:?}", &order[..30]);
 }
 
+#[actix_rt::test]
+async fn the_query_of_another_user_does_not_end_a_pause() {
+    let (dir, opened) = logged(1);
+    let (me, (to, _heard)) = (opened.recovered.me, listener());
+    let (access, _thread) = start(dir.path(), opened.state, me, to).expect("a thread");
+    let [eve, ann] = [1, 2].map(|host| User::from(core::net::IpAddr::from([10, 0, 0, host])));
+    let mut queries = Queries { pause: Some((eve, Instant::now() + Duration::from_secs(3600))), ..Queries::default() };
+    queries.waiting.charge(eve, micros(QUERY_LONG));
+    for (number, user) in (1..).zip([eve, ann]) {
+        queries.waiting.push(user, 1, StateQuery { number, user, query: chat::Query::Barrier });
+    }
+    assert!(queries.are_due() && access.applier.lock().expect("no panic").answer(&mut queries));
+    assert_eq!(Vec::from_iter(queries.waiting.users()), [eve]);
+}
+
 /// The serving thread would wait for the disk, and all clients with it.
 #[actix_rt::test]
 async fn while_the_state_must_be_read_from_the_disk_the_thread_applies() {
