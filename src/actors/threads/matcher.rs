@@ -309,11 +309,39 @@ fn refuse(job: SearchJob) {
 #[cfg(test)]
 mod tests {
     use actix::Arbiter;
-    use chat::{AccountId, Name, Pattern};
+    use chat::{AccountId, Command, MessageId, Millis, Name, Pattern, Quota, Request, Scope};
 
     use super::*;
     use crate::actors::testkit::listener;
+    use crate::consensus::ReplicaId;
     use crate::replica::fair_use::user::ClientAddress;
+
+    #[actix_rt::test]
+    async fn the_index_keeps_up_during_a_search() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let mut opened = crate::storage::open(dir.path(), ReplicaId(1), "plainsong").expect("it opens");
+        let state = &mut opened.state;
+        let (names, mut index) = (state.names_reader().expect("a reader"), state.index().expect("an index"));
+        state.begin().expect("it begins");
+        for (at, line) in (1..).zip(["|1|ann", "ann#1|5|ann|disk"]) {
+            let (command, effects) = (Command::parse(line).expect("a command"), &mut Vec::<chat::Effect>::new());
+            chat::apply(state, at, Millis(at), true, &Quota::NONE, &command, effects).expect("the state takes it");
+        }
+        state.feed_index();
+        let (jobs, inbox) = sync_channel(1);
+        Matcher { jobs }.state_has_grown();
+
+        let (to, _heard) = listener(&Arbiter::current());
+        let search = Search::Among(Pattern::new("a").expect("short"), vec![Name::from_stored("ann"); 1_000]);
+        let job = SearchJob { slot: Slot(0), search, to, user: User::Replica, queued: Instant::now() };
+        perform(&names, &mut index, &job, &mut SearchQueue::new(inbox)).expect("it searches");
+
+        let Ok(Request::Find(wanted)) = chat::requests::parse("27|disk", true).request else { panic!("no search") };
+        let (mailboxes, after, before) = (vec![AccountId(1)], MessageId(0), MessageId(u64::MAX));
+        let scope = Scope { mailboxes, from: None, with: None, after, before, is_followed: false };
+        let proposed = index.propose(&scope, &wanted, before, |_| Ok::<(), Stop>(()));
+        assert_eq!(proposed.ok().map(|proposed| proposed.ids), Some(vec![MessageId(2)]));
+    }
 
     #[actix_rt::test]
     async fn one_user_takes_no_place_and_no_turn_from_another() {

@@ -35,17 +35,23 @@ impl Indexable {
 /// All messages of the state after one id, up to some other.
 #[derive(Debug, Default)]
 pub(super) struct FeedQueue {
-    /// `None`: none has come yet.
-    after: Option<u64>,
+    after: u64,
     messages: VecDeque<Indexable>,
     bytes: u64,
 }
 
 impl FeedQueue {
+    fn after(after: u64) -> Self {
+        Self { after, ..Self::default() }
+    }
+
+    fn newest(&self) -> u64 {
+        self.messages.back().map_or(self.after, |last| last.id.0)
+    }
+
     fn push(&mut self, said: Indexable) {
-        // Earlier ones may be anywhere below it. Older ones come again after a rollback.
-        let newest = self.messages.back().map_or(*self.after.get_or_insert(said.id.0), |last| last.id.0);
-        if said.id.0 > newest {
+        // Older ones come again after a rollback.
+        if said.id.0 > self.newest() {
             self.bytes += said.bytes();
             self.messages.push_back(said);
         }
@@ -56,7 +62,7 @@ impl FeedQueue {
 
     fn pop(&mut self) -> Option<Indexable> {
         let said = self.messages.pop_front()?;
-        (self.after, self.bytes) = (Some(said.id.0), self.bytes - said.bytes());
+        (self.after, self.bytes) = (said.id.0, self.bytes - said.bytes());
         Some(said)
     }
 
@@ -65,14 +71,14 @@ impl FeedQueue {
         while self.messages.front().is_some_and(|first| first.id.0 <= id) {
             self.pop();
         }
-        self.after = self.after.map(|after| after.max(id));
+        self.after = self.after.max(id);
     }
 
     /// The next messages after one, until they have so many bytes. `None`: it does not have them.
     pub fn take(&mut self, after: u64, bytes: u64) -> Option<Vec<Indexable>> {
         self.drop_upto(after);
         let left = self.bytes.saturating_sub(bytes);
-        (self.after? == after).then(|| std::iter::from_fn(|| (self.bytes > left).then(|| self.pop())?).collect())
+        (self.after == after).then(|| std::iter::from_fn(|| (self.bytes > left).then(|| self.pop())?).collect())
     }
 }
 
@@ -94,8 +100,9 @@ pub(in crate::storage) struct Feed {
 }
 
 impl Feed {
-    pub(super) fn connect(&self) -> SharedQueue {
-        *self.queue.lock() = FeedQueue::default();
+    /// `newest`: the last message that the state has now.
+    pub(super) fn connect(&self, newest: u64) -> SharedQueue {
+        *self.queue.lock() = FeedQueue::after(newest);
         self.queue.clone()
     }
 
@@ -115,13 +122,11 @@ impl Feed {
     pub fn hand_over(&mut self) -> bool {
         let Ok(mut queue) = self.queue.0.try_lock() else { return false };
         let before = queue.messages.len();
-        if let Some(after) = self.pending.after {
-            // Unless some were dropped, it is the id of the newest one there.
-            if queue.messages.back().map_or(queue.after, |last| Some(last.id.0)).is_none_or(|newest| newest < after) {
-                *queue = FeedQueue { after: Some(after), ..FeedQueue::default() };
-            }
-            std::iter::from_fn(|| self.pending.pop()).for_each(|said| queue.push(said));
+        // Some were dropped before they were handed over.
+        if queue.newest() < self.pending.after {
+            *queue = FeedQueue::after(self.pending.after);
         }
+        std::iter::from_fn(|| self.pending.pop()).for_each(|said| queue.push(said));
         before < MESSAGES_DUE && queue.messages.len() >= MESSAGES_DUE
     }
 }

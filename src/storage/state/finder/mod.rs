@@ -24,6 +24,7 @@ use chat::{MessageId, Scope, Wanted};
 
 use super::StateStore;
 use crate::storage::error::StorageError;
+use crate::storage::number::number;
 use draft::Draft;
 use feed::SharedQueue;
 pub(super) use feed::{Feed, Indexable};
@@ -79,7 +80,9 @@ pub struct Proposed {
 impl StateStore {
     /// The index of this state, for another thread.
     pub fn index(&self) -> Result<WordIndex, StorageError> {
-        let (state, feed) = (self.path()?.to_owned(), self.feed.connect());
+        self.buffer.borrow_mut().write(&self.conn)?;
+        let newest = number(&self.conn, "SELECT id FROM messages ORDER BY id DESC LIMIT 1", [])?;
+        let (state, feed) = (self.path()?.to_owned(), self.feed.connect(newest.unwrap_or(0)));
         Ok(WordIndex { state, feed, part_size: PART_SIZE, open: None, is_failing: false })
     }
 

@@ -257,13 +257,14 @@ fn while_the_index_cannot_be_written_all_else_goes_on() {
 
 #[test]
 fn the_index_does_not_wait_for_a_commit() {
-    let mut world = World::new(&["|expire|0|0", "|1|ann"]);
-    let mut finder = world.index();
-    world.play(&["ann#2|5|ann|first"]);
-    world.apply(&["ann#2|5|ann|disk"; 100]);
-    assert!(!world.state.feed_index(), "few wait for the next commit");
-    while finder.catch_up() {}
-    assert_eq!(world.found(&mut finder, ANN, "disk").len(), 100);
+    for before_the_start in ["|1|bob", "ann#2|5|ann|first"] {
+        let mut world = World::new(&["|expire|0|0", "|1|ann", before_the_start, "|1|cyd"]);
+        let mut finder = world.index();
+        world.apply(&["ann#2|5|ann|disk"; 100]);
+        assert!(!world.state.feed_index(), "few wait for the next commit");
+        while finder.catch_up() {}
+        assert_eq!(world.found(&mut finder, ANN, "disk").len(), 100, "{before_the_start}");
+    }
 }
 
 #[test]
