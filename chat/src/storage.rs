@@ -430,6 +430,9 @@ pub trait Storage {
     /// Messages whose text was replaced after so many changes: for an index beside the storage. Others may be among them.
     fn changed_after(&self, n: u64, limit: usize) -> Result<Vec<MessageId>, Self::Error>;
 
+    /// The number of those changes.
+    fn changes_count(&self) -> Result<u64, Self::Error>;
+
     /// What an account has chosen, each with the account or chat that it is about, in ascending order.
     fn choices(&self, account: AccountId) -> Result<Vec<(AccountId, Choice)>, Self::Error>;
 

@@ -182,6 +182,10 @@ pub struct Scope {
     pub before: MessageId,
     /// The state records which messages have changed, so an index can follow.
     pub is_followed: bool,
+    /// These mailboxes have no newer message. An index that reaches so far lacks none of them.
+    pub newest: MessageId,
+    /// The same for [`Storage::changes_count`].
+    pub changes: u64,
 }
 
 /// Where to look, for this account.
@@ -209,7 +213,12 @@ pub(crate) fn scope<S: Storage>(storage: &S, me: &Speaker, wanted: &Wanted) -> O
             before = storage.history(mailbox, None, HistoryPage::After(earlier), 1)?.into_iter().fold(before, Ord::min);
         }
     }
-    Ok(Scope { mailboxes, from, with, after, before, is_followed: storage.steps() >= ABOUT })
+    let mut newest = storage.history(me.id, None, HistoryPage::Before(MessageId(u64::MAX)), 1)?.pop();
+    for mailbox in &mailboxes {
+        newest = newest.max(storage.room(*mailbox)?.map(|room| room.newest));
+    }
+    let (is_followed, changes) = (storage.steps() >= ABOUT, storage.changes_count()?);
+    Ok(Scope { mailboxes, from, with, after, before, is_followed, newest: newest.unwrap_or_default(), changes })
 }
 
 /// Of the first of these messages, those that the account sees, and that are wanted. Returns the others, too.

@@ -483,6 +483,10 @@ impl<T> Storage for Maps<T> {
         Ok(self.facts.edited().take(limit).collect())
     }
 
+    fn changes_count(&self) -> Sure<u64> {
+        Ok(self.facts.edited().count() as u64)
+    }
+
     fn choices(&self, account: AccountId) -> Sure<Vec<(AccountId, Choice)>> {
         Ok(self.choices.of(account).collect())
     }

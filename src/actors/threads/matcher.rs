@@ -309,7 +309,7 @@ fn refuse(job: SearchJob) {
 #[cfg(test)]
 mod tests {
     use actix::Arbiter;
-    use chat::{AccountId, Command, MessageId, Millis, Name, Pattern, Quota, Request, Scope};
+    use chat::{AccountId, Answer, Command, MessageId, Millis, Name, Pattern, Query, Quota, Request, Speaker};
 
     use super::*;
     use crate::actors::testkit::listener;
@@ -337,9 +337,9 @@ mod tests {
         perform(&names, &mut index, &job, &mut SearchQueue::new(inbox)).expect("it searches");
 
         let Ok(Request::Find(wanted)) = chat::requests::parse("27|disk", true).request else { panic!("no search") };
-        let (mailboxes, after, before) = (vec![AccountId(1)], MessageId(0), MessageId(u64::MAX));
-        let scope = Scope { mailboxes, from: None, with: None, after, before, is_followed: false };
-        let proposed = index.propose(&scope, &wanted, before, |_| Ok::<(), Stop>(()));
+        let query = Query::Scope(Speaker { id: AccountId(1), name: Name::from_stored("ann") }, wanted.clone());
+        let Ok(Answer::Scope(scope)) = chat::answer(state, &query) else { panic!("no scope") };
+        let proposed = index.propose(&scope, &wanted, scope.before, |_| Ok::<(), Stop>(()));
         assert_eq!(proposed.ok().map(|proposed| proposed.ids), Some(vec![MessageId(2)]));
     }
 

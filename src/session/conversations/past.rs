@@ -65,8 +65,14 @@ pub async fn find(me: Me, speaker: Speaker, wanted: Wanted) -> Conclusion {
     let mut before = scope.before;
     let mut proposed = me.search(Search::Messages(scope.clone().into(), wanted.clone(), before)).await?;
     let Found::Messages { searched_to, changes, .. } = proposed else { return Err(wrong(&proposed)) };
-    let mut ids = newest(&me, &speaker, &wanted, &scope, (searched_to.max(scope.after), before)).await?;
-    ids.extend(changed(&me, &speaker, &wanted, changes, searched_to).await?);
+    // Under load, each question to the state waits for a batch of entries. Most often the index lacks nothing.
+    let mut ids = Vec::new();
+    if searched_to < scope.newest {
+        ids = newest(&me, &speaker, &wanted, &scope, (searched_to.max(scope.after), before)).await?;
+    }
+    if changes < scope.changes {
+        ids.extend(changed(&me, &speaker, &wanted, changes, searched_to).await?);
+    }
     loop {
         let Found::Messages { ids: some, has_more, .. } = proposed else { return Err(wrong(&proposed)) };
         let oldest = some.last().copied();

@@ -503,6 +503,10 @@ impl Storage for StateStore {
         Ok(changes.into_iter().map(|[_, id]| MessageId(id)).collect())
     }
 
+    fn changes_count(&self) -> Result<u64, StorageError> {
+        if self.steps() < FACTS_SINCE { Ok(0) } else { finder::last_change(&self.conn) }
+    }
+
     fn choices(&self, account: AccountId) -> Result<Vec<(AccountId, Choice)>, StorageError> {
         let found = self.choices_where("WHERE account = ?1 ORDER BY about, kind", [Num::bound(account.0)])?;
         Ok(found.into_iter().map(|(_, about, choice)| (about, choice)).collect())

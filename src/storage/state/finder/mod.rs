@@ -32,7 +32,7 @@ pub(in crate::storage) use file::FILE;
 use file::{IndexFile, Reached, Segment, damaged};
 use question::IndexQuery;
 use source::{IndexSource, STEP_BYTES};
-pub(super) use source::{changed, changes};
+pub(super) use source::{changed, changes, last_change};
 
 /// The [`Segment::size`] at which a part is full. To make it again takes some 50 ms.
 const PART_SIZE: u64 = 6 << 20;

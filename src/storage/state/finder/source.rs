@@ -55,8 +55,7 @@ impl IndexSource {
     }
 
     pub fn last_change(&self) -> Result<u64, StorageError> {
-        let last = if self.has_changes { number(&self.conn, "SELECT max(n) FROM changes", [])? } else { None };
-        Ok(last.unwrap_or(0))
+        if self.has_changes { last_change(&self.conn) } else { Ok(0) }
     }
 
     pub fn changes(&self, after: u64, limit: usize) -> Result<Vec<[u64; 2]>, StorageError> {
@@ -145,6 +144,11 @@ impl IndexSource {
 pub(in crate::storage) fn changed(conn: &Connection, id: MessageId) -> Result<(), StorageError> {
     db::execute(conn, "INSERT INTO changes (message) VALUES (?1)", [Num(id.0)])?;
     db::execute(conn, "DELETE FROM changes WHERE n <= last_insert_rowid() - ?1", [Num(CHANGES_KEPT)])
+}
+
+/// Its number; 0 if there was none.
+pub(in crate::storage) fn last_change(conn: &Connection) -> Result<u64, StorageError> {
+    Ok(number(conn, "SELECT max(n) FROM changes", [])?.unwrap_or(0))
 }
 
 /// The next changes after one: the number of each, and its message.

@@ -267,6 +267,30 @@ fn the_index_does_not_wait_for_a_commit() {
     }
 }
 
+/// `find` asks the state for the rest only then.
+#[test]
+fn the_scope_tells_whether_the_index_lacks_something() {
+    let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|14|#ops", "bob#3|14|#ops"]);
+    let mut finder = world.index();
+    for (line, lacked) in [
+        ("bob#3|5|ann|disk", [true, false]),
+        ("bob#3|5|#ops|disk", [true, false]),
+        ("ann#2|5|bob|disk", [true, false]),
+        ("bob#3|5|bob|disk", [false, false]),
+        ("ann#2|23|8|queue", [false, true]),
+    ] {
+        world.play(&[line]);
+        let (_, wanted, scope) = world.scope(ANN, "disk");
+        let lacks = |finder: &mut WordIndex| {
+            let Ok(proposed) = finder.propose(&scope, &wanted, scope.before, goes_on);
+            [proposed.messages < scope.newest, proposed.changes < scope.changes]
+        };
+        assert_eq!(lacks(&mut finder), lacked, "{line}");
+        while finder.catch_up() {}
+        assert_eq!(lacks(&mut finder), [false, false], "{line}");
+    }
+}
+
 #[test]
 fn what_the_feed_has_dropped_is_read_from_the_file() {
     let mut world = World::new(&["|expire|0|0", "|1|ann"]);
