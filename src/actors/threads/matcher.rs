@@ -1,4 +1,4 @@
-//! Searches names for `list` and `who`, and the index for `find`, on a separate thread with a low priority.
+//! Searches names for `list` and `who`, and the index for `find`, on a separate thread with a lower priority.
 //!
 //! Why: a regex of a few bytes over 5,000 names took the state's thread 5 to 9 s, and compiling one took the serving thread 28 ms.
 //!
@@ -34,8 +34,9 @@ use crate::session::messages::Slot;
 use crate::session::search::{Found, Search, Stop, search_all, search_among};
 use crate::storage::{NamesReader, PROPOSED_MAX, Proposed, StorageError, WordIndex};
 
-/// A third of the weight of other threads. With the lowest priority, the index would fall behind on a machine that is always busy.
-const NICENESS: i32 = 5;
+/// Four fifths of the weight of other threads. With a third, on a machine that is always busy, the index falls behind by 7,000 messages
+/// while it writes a part, and each `find` waits for it.
+const NICENESS: i32 = 1;
 
 /// The processor time of one search. To match a million names with an ordinary pattern takes 0.3 to 0.6 s. It is no wall-clock time,
 /// so that a busy machine does not refuse a good pattern.
