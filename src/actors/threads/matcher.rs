@@ -1,4 +1,4 @@
-//! Searches names for `list` and `who`, and the index for `find`, on a separate thread with a lower priority.
+//! This thread searches names for `list` and `who`, and the index for `find`. Its priority is slightly lower than that of serving.
 //!
 //! Why: a regex of a few bytes over 5,000 names took the state's thread 5 to 9 s, and compiling one took the serving thread 28 ms.
 //!
