@@ -5,10 +5,11 @@
 use clap::Command;
 
 /// The headings, each with its subcommands in the order in which they are listed.
-const GROUPS: [(&str, &[&str]); 8] = [
+const GROUPS: [(&str, &[&str]); 9] = [
     ("Run", &["cluster", "server", "irc", "check-config"]),
     ("Chat", &["client", "send"]),
     ("Accounts and rooms", &["account", "room", "message", "forget"]),
+    ("Move in and out", &["import", "export"]),
     ("Manage the cluster", &["status", "leader", "upgrade", "found", "leave", "remove"]),
     ("Back up and repair", &["backup", "restore", "verify", "rebuild", "recover"]),
     ("Investigate", &["log", "replay", "report"]),

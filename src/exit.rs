@@ -5,7 +5,7 @@ use std::io;
 use std::process::ExitCode;
 
 use plainsong_client::ConnectError;
-
+use plainsong_migration::MigrationError;
 use plainsong_server::config::ConfigError;
 use plainsong_server::server::ServerError;
 use plainsong_storage::StorageError;
@@ -137,6 +137,20 @@ impl From<StorageError> for Failure {
             StorageError::InUse { .. } => Exit::Temporary,
             _ if error.is_damage() => Exit::Data,
             _ => Exit::Io,
+        };
+        Self::of(exit, &error)
+    }
+}
+
+impl From<MigrationError> for Failure {
+    fn from(error: MigrationError) -> Self {
+        let exit = match error {
+            MigrationError::Storage(error) => return error.into(),
+            MigrationError::Io(error) if error.kind() == io::ErrorKind::BrokenPipe => return error.into(),
+            MigrationError::NoInput { .. } => Exit::NoInput,
+            MigrationError::Damaged(_) => Exit::Data,
+            MigrationError::Refused(_) => Exit::Failed,
+            MigrationError::Io(_) | MigrationError::Sorting(_) => Exit::Io,
         };
         Self::of(exit, &error)
     }

@@ -154,6 +154,12 @@ enum CliCommand {
     /// Remove deleted messages and files from the disks of all replicas
     #[command(after_help = operator::forget::HELP)]
     Forget(operator::forget::ForgetArgs),
+    /// Import a team's history from an export of Slack or Mattermost
+    #[command(after_help = operator::import::HELP)]
+    Import(operator::import::ImportArgs),
+    /// Export the whole chat or one person's messages in Mattermost's format, or one room as Markdown
+    #[command(after_help = files::export::HELP)]
+    Export(files::export::ExportArgs),
     /// Measure how fast the cluster acknowledges messages
     #[command(after_help = "Examples:\n  plainsong bench\n  plainsong bench -n 1 --duration 5\n  \
                             plainsong bench --failover --duration 60   (kill the leader while it runs)\n  \
@@ -274,6 +280,8 @@ fn execute(cli: Cli) -> Result<(), Failure> {
         CliCommand::Room(args) => operator::room::run(&args, &load(&file, &args.operator().data)?),
         CliCommand::Message(args) => operator::message::run(&args, &load(&file, &args.operator().data)?),
         CliCommand::Forget(args) => operator::forget::run(&args, &load(&file, &args.operator.data)?),
+        CliCommand::Import(args) => operator::import::run(&args, &load(&file, &args.operator.data)?),
+        CliCommand::Export(args) => files::export::run(&args, &file),
         CliCommand::Bench(args) => bench::run(&args, &file),
         CliCommand::Completions(args) => Ok(manual::completions(&args)?),
         CliCommand::Man(args) => Ok(manual::man(&args)?),

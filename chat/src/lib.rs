@@ -34,9 +34,9 @@ pub mod limits;
 /// The traits that [`Storage`] combines. Import them to call storage methods on a concrete type.
 pub mod prelude {
     pub use crate::{
-        AccountStorage, ActivityStorage, ChoiceStorage, FactStorage, InboxStorage, KeyStorage, MailboxStorage,
-        MemberStorage, MessageStorage, PagingStorage, RetentionStorage, RoomStorage, StorageBase, SubscriptionStorage,
-        TicketStorage,
+        AccountStorage, ActivityStorage, ChoiceStorage, FactStorage, ImportStorage, InboxStorage, KeyStorage,
+        MailboxStorage, MemberStorage, MessageStorage, PagingStorage, RetentionStorage, RoomStorage, StorageBase,
+        SubscriptionStorage, TicketStorage,
     };
 }
 
@@ -53,6 +53,7 @@ pub use reads::answer;
 pub use reads::answers::{Answer, LoggedIn, RenderedMessage};
 pub use reads::away::{RecentMessage, UnreadSummary};
 pub use reads::erasable::{ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget};
+pub use reads::imports::{ImportInquiry, ImportStatus};
 pub use reads::paging::{ConfirmedPage, DueWork, PagingAnswer, PagingQuery, Schedule};
 pub use reads::query::{Credential, Query};
 pub use reads::shown::ShownRanges;
@@ -90,6 +91,7 @@ pub use storage::activity::{ActivityRecord, ActivityStorage};
 pub use storage::base::StorageBase;
 pub use storage::choices::ChoiceStorage;
 pub use storage::facts::FactStorage;
+pub use storage::imports::ImportStorage;
 pub use storage::inboxes::InboxStorage;
 pub use storage::keys::{IdempotencyRecord, KeyStorage, OPERATOR};
 pub use storage::mailboxes::{HistoryPage, HistoryPosition, MailboxItem, MailboxStorage, Received};
@@ -105,6 +107,9 @@ pub use storage::subscriptions::{Subscribed, SubscriptionStorage};
 pub use storage::tickets::TicketStorage;
 pub use types::fact::{Choice, Fact, Facts, Level, Reaction};
 pub use types::file::{File, FileHash, FileKind, FileName};
+pub use types::import::{
+    IMPORT_FORMAT, ImportId, ImportProgress, ImportRecord, ImportSettings, ImportStep, ImportedMessage,
+};
 pub use types::key::{BadKey, Key};
 pub use types::mention::Mentions;
 pub use types::message::{AccountId, IdRange, Message, MessageId, MessageIds};

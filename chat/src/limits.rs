@@ -146,6 +146,15 @@ pub const EXPIRE_MESSAGES_MAX: usize = 32;
 /// The number of clock regressions that are remembered: messages with an earlier time than their predecessor. The newest are kept.
 pub const CLOCK_REGRESSIONS_MAX: usize = 1024;
 
+/// The number of places where an import has made the times in one mailbox go back that a search by time allows for. The newest count.
+pub const BACKDATED_MESSAGES_MAX: usize = 256;
+
+/// The number of an account's ranges of imported direct messages that are kept from counting as unread. The newest count.
+pub const QUIET_RANGES_MAX: usize = 256;
+
+/// The maximum number of remembered ids that one record drops at the end of an import.
+pub const IMPORT_CLEAN_IDS_MAX: usize = 256;
+
 /// The retention period, after which delivered messages are deleted, is divided into this many parts. A message is deleted at most one part
 /// late, and a wrong clock can add at most one part to its age.
 pub const RETENTION_PARTS: u64 = 30;

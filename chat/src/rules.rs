@@ -21,8 +21,9 @@ use crate::limits::{KEYS_PER_ACCOUNT_MAX, OPERATOR_KEYS_MAX};
 use crate::requests::change::Change;
 use crate::requests::{accounts, message_changes, messages, rooms, tickets};
 use crate::{
-    Account, AccountId, Command, ConversationEvent, ErrCode, EventKind, Fact, IdempotencyRecord, Message, MessageId,
-    Millis, Name, OPERATOR, Outcome, PasswordFingerprint, Quota, ReadMark, Storage, StorageBase, SubscriptionId, Timer,
+    Account, AccountId, Command, ConversationEvent, ErrCode, EventKind, Fact, FileHash, IdempotencyRecord, Message,
+    MessageId, Millis, Name, OPERATOR, Outcome, PasswordFingerprint, Quota, ReadMark, Storage, StorageBase,
+    SubscriptionId, Timer,
 };
 use notices::ActivityKind;
 
@@ -31,6 +32,7 @@ pub(crate) use RuleError::Refused;
 pub(super) mod command;
 pub(super) mod erasure;
 pub(super) mod forget;
+mod import;
 pub(super) mod notices;
 pub(super) mod operator;
 pub(super) mod outcome;
@@ -112,6 +114,8 @@ pub enum Effect {
     PagingTimer { at: MessageId, room: AccountId, timer: Timer },
     /// A `forget` entry with this time was applied, so each replica must rewrite its files.
     Forget { at: MessageId, time: Millis },
+    /// An imported message has the file with this hash and length, so each replica must store it.
+    FileImported { at: MessageId, hash: FileHash, bytes: u64 },
     /// The account has set another password: log out its connections, except the one that asked.
     PasswordChanged { at: MessageId, account: AccountId },
     /// The next message is the first between `reader` and a new account that has the name of an earlier partner: send `event` before it.
@@ -144,6 +148,7 @@ impl Effect {
             | Effect::Subscribed { at, .. }
             | Effect::PagingTimer { at, .. }
             | Effect::Forget { at, .. }
+            | Effect::FileImported { at, .. }
             | Effect::AccountActivity { at, .. } => *at,
             Effect::Joined { event, .. }
             | Effect::Left { event, .. }
@@ -230,6 +235,7 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
             Outcome::Noted
         }
         Command::Forget => forget::apply(storage, entry)?,
+        Command::Import(record) => import::apply(storage, record, entry)?,
         Command::Pushed(pushed) => pushed.apply(storage)?,
         Command::Paging(record) => record.apply(storage, entry)?,
         Command::Expire(now) => retention::expire(storage, now.clamped_to(newest_before(index)), entry)?,

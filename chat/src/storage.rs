@@ -8,6 +8,7 @@ pub(super) mod activity;
 pub(super) mod base;
 pub(super) mod choices;
 pub(super) mod facts;
+pub(super) mod imports;
 pub(super) mod inboxes;
 pub(super) mod keys;
 pub(super) mod mailboxes;
@@ -26,6 +27,7 @@ use accounts::AccountStorage;
 use activity::ActivityStorage;
 use choices::ChoiceStorage;
 use facts::FactStorage;
+use imports::ImportStorage;
 use inboxes::InboxStorage;
 use keys::KeyStorage;
 use mailboxes::MailboxStorage;
@@ -50,6 +52,7 @@ pub trait Storage:
     + ActivityStorage
     + ChoiceStorage
     + FactStorage
+    + ImportStorage
     + InboxStorage
     + KeyStorage
     + MailboxStorage

@@ -8,6 +8,7 @@
 pub mod chunks;
 pub mod client_line;
 pub mod config;
+pub mod export;
 pub mod irc_line;
 pub mod log_row;
 pub mod peer_line;

@@ -72,8 +72,7 @@ pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
 
 /// Returns a callback that shows the progress of copying attached files.
 fn copy_progress() -> impl FnMut(u64, u64) {
-    let mut line = None;
-    move |done, all| line.get_or_insert_with(|| ProgressLine::of("copying files", all >> 20, "MiB")).at(done >> 20)
+    ProgressLine::callback("copying files", "MiB", 20)
 }
 
 /// Returns whether the replica is named by its id, and serves clients.

@@ -1,7 +1,8 @@
-//! What the operator's tools (`log`, `replay`, `verify`, `rebuild`, `recover`, `backup`) share: finding the files of a replica, and
+//! What the operator's tools (`log`, `replay`, `verify`, `rebuild`, `recover`, `backup`, `export`) share: finding the files of a replica, and
 //! asking for confirmation.
 
 pub(super) mod backup;
+pub(super) mod export;
 pub(super) mod missing;
 pub(super) mod owner;
 pub(super) mod rebuild;

@@ -134,7 +134,9 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             Command::Erase { .. } => EntryKind::Erase,
             Command::Passwd { .. } => EntryKind::Passwd,
             Command::Ticket { .. } => EntryKind::Ticket,
-            Command::Operator { .. } | Command::OperatorErase(_) | Command::Forget => EntryKind::Operator,
+            Command::Operator { .. } | Command::OperatorErase(_) | Command::Forget | Command::Import(_) => {
+                EntryKind::Operator
+            }
             Command::Ack { .. } => EntryKind::Ack,
             Command::Change { change: Change::Room(_), .. } => EntryKind::Room,
             Command::Change { change: Change::Message(_), .. } => EntryKind::Message,
@@ -162,6 +164,7 @@ fn concerns(command: &Command, account: &Name) -> bool {
         | Command::Ticket { principal, .. }
         | Command::Ack { principal, .. } => principal.name == *account,
         Command::Change { principal, change, .. } => principal.name == *account || change.concerns(account),
+        Command::Import(record) => record.step.concerns(account),
         Command::OperatorErase(Erasure::Listed { .. })
         | Command::Mark { .. }
         | Command::ActivityRecord { .. }

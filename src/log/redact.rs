@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use chat::{AccountChange, Change, Command, PushChange, TicketHash};
+use chat::{AccountChange, Change, Command, ImportStep, PushChange, TicketHash};
 use plainsong_consensus::Body;
 use plainsong_replica::machine::body;
 
@@ -47,6 +47,7 @@ fn ends_with_hash(command: &Command) -> bool {
             | AccountChange::Resume => false,
         },
         Command::Passwd { .. } | Command::Ticket { .. } => true,
+        Command::Import(record) => matches!(record.step, ImportStep::Account { .. }),
         Command::Delete { .. }
         | Command::Send { .. }
         | Command::Erase { .. }

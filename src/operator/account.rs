@@ -8,7 +8,7 @@
 //!   machine can read arguments.
 //! - With `--to`, the password is on the disk before the account has it. So no account has a password that nobody knows.
 
-mod generated;
+pub(super) mod generated;
 mod list;
 mod start;
 

@@ -3,9 +3,10 @@
 //! A read-only request goes to all members. A change goes to one member at a time, starting with the one that responds first.
 
 use std::fmt::Write as _;
+use std::fs::File;
 use std::time::Duration;
 
-use chat::RetryCode;
+use chat::{FileHash, RetryCode};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use plainsong_consensus::ChangeVerdict;
@@ -14,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::{Exit, Failure};
 use plainsong_server::PeerAccess;
-use plainsong_server::admin::{self, AdminAnswer, AdminConnection};
+use plainsong_server::admin::{self, AdminAnswer, AdminConnection, LinkError};
 
 /// How long to wait for the other members after one has answered. A request takes four round trips, of up to 400 ms each.
 pub(super) const STRAGGLERS_WAIT: Duration = Duration::from_millis(1_800);
@@ -104,6 +105,27 @@ pub(super) async fn ask_for_change(
     access: &PeerAccess,
     request: &AdminRequest,
 ) -> Result<ChangeAnswer, Failure> {
+    ask_in_turn(contacts, access, request.is_write(), async |connection| connection.ask(request).await).await
+}
+
+/// Sends a file with this hash and length to the contact that responds first, or to the next if that fails.
+pub(super) async fn upload(
+    contacts: &[String],
+    access: &PeerAccess,
+    file: &File,
+    hash: FileHash,
+    bytes: u64,
+) -> Result<ChangeAnswer, Failure> {
+    ask_in_turn(contacts, access, true, async |connection| connection.upload(file, hash, bytes).await).await
+}
+
+/// Runs `ask` on one contact after the other, until one answers. With `is_write`, the answer "later" also moves on to the next.
+async fn ask_in_turn(
+    contacts: &[String],
+    access: &PeerAccess,
+    is_write: bool,
+    ask: impl AsyncFn(AdminConnection) -> Result<AdminAnswer, LinkError>,
+) -> Result<ChangeAnswer, Failure> {
     let mut left = contacts.to_vec();
     let mut later = None;
     let mut failures = Vec::new();
@@ -114,12 +136,11 @@ pub(super) async fn ask_for_change(
         else {
             return later.ok_or_else(|| no_member_answers(failures));
         };
-        match connection.ask(request).await {
+        match ask(connection).await {
             Ok(answer) => {
                 // Another member may be able to reach the leader. For a membership change, this member has already tried for ten seconds.
-                let may_succeed_elsewhere = answer.verdict == ChangeVerdict::Later
-                    && matches!(request, AdminRequest::Account(_))
-                    && !is_being_enabled(&answer);
+                let may_succeed_elsewhere =
+                    answer.verdict == ChangeVerdict::Later && is_write && !is_being_enabled(&answer);
                 let change = ChangeAnswer { answered: MemberAnswer { member, answer }, is_repeat };
                 if !may_succeed_elsewhere {
                     return Ok(change);

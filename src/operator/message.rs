@@ -5,6 +5,7 @@ use clap::{Args, Subcommand};
 
 use super::erasure;
 use super::members::OperatorArgs;
+use crate::terminal::time::utc;
 use crate::{Exit, Failure};
 use plainsong_server::config::Config;
 
@@ -45,7 +46,7 @@ struct EraseArgs {
     room: Option<Name>,
     /// Erase the room's messages from before this time: 2026-11-21T09:30:00Z, or 2026-11-21 for midnight. It is in UTC unless it has an
     /// offset
-    #[arg(long, value_name = "TIME", value_parser = parse_time, requires = "room")]
+    #[arg(long, value_name = "TIME", value_parser = utc, requires = "room")]
     before: Option<Millis>,
     #[command(flatten)]
     operator: OperatorArgs,
@@ -56,11 +57,6 @@ impl MessageArgs {
         let MessageAction::Erase(args) = &self.action;
         &args.operator
     }
-}
-
-/// Parses a time as the request `history` does.
-fn parse_time(typed: &str) -> Result<Millis, &'static str> {
-    Millis::parse_typed(typed).ok_or("expected a time such as 2026-11-21T09:30:00Z, or a date such as 2026-11-21")
 }
 
 /// Carries out `plainsong message`.

@@ -8,6 +8,7 @@ mod deletion;
 mod erasure;
 pub(super) mod forget;
 pub(super) mod found;
+pub(super) mod import;
 pub(super) mod leader;
 pub(super) mod members;
 pub(super) mod message;

@@ -15,6 +15,8 @@ pub(crate) struct ProgressLine {
     /// What is counted.
     unit: &'static str,
     entries: u64,
+    /// The units that were done before this task began.
+    skipped: u64,
     began: Instant,
     interval: Duration,
     next: Instant,
@@ -30,7 +32,22 @@ impl ProgressLine {
     pub(crate) fn of(what: &'static str, entries: u64, unit: &'static str) -> Self {
         let began = Instant::now();
         let interval = if io::stderr().is_terminal() { ROW_INTERVAL } else { LINE_INTERVAL };
-        Self { what, unit, entries, began, interval, next: began + interval }
+        Self { what, unit, entries, skipped: 0, began, interval, next: began + interval }
+    }
+
+    /// Continues a task of which this many units are done, so that they do not count towards its speed.
+    pub(crate) fn starting_at(mut self, done: u64) -> Self {
+        self.skipped = done;
+        self
+    }
+
+    /// Returns a callback for a task that reports what is done and its total. Both are shown divided by two to the power of `shift`.
+    pub(crate) fn callback(what: &'static str, unit: &'static str, shift: u32) -> impl FnMut(u64, u64) {
+        let mut line = Self::of(what, 0, unit);
+        move |done, all| {
+            line.entries = all >> shift;
+            line.at(done >> shift);
+        }
     }
 
     /// Reports how many units are done, unless the last report was too recent.
@@ -38,7 +55,7 @@ impl ProgressLine {
         if !self.try_begin_report() {
             return;
         }
-        let rest = self.entries.saturating_sub(entries) as f64 / entries.max(1) as f64;
+        let rest = self.entries.saturating_sub(entries) as f64 / entries.saturating_sub(self.skipped).max(1) as f64;
         let left = self.began.elapsed().as_secs_f64() * rest;
         self.show(&format!("{}: {entries} of {} {}, {left:.0} s left", self.what, self.entries, self.unit));
     }

@@ -12,6 +12,11 @@ pub(crate) fn past(typed: &str) -> Result<Millis, String> {
     })
 }
 
+/// Parses a time as `history` does: RFC 3339 or a date, in UTC unless it has an offset.
+pub(crate) fn utc(typed: &str) -> Result<Millis, &'static str> {
+    Millis::parse_typed(typed).ok_or("expected a time such as 2026-11-21T09:30:00Z, or a date such as 2026-11-21")
+}
+
 fn read(typed: &str, now: &ZonedDateTime) -> Option<Millis> {
     let exact = typed.parse::<Timestamp>().ok();
     let local = || typed.parse::<DateTime>().ok()?.to_zoned_datetime(now.time_zone().clone()).ok();

@@ -25,6 +25,7 @@ mod floods;
 mod forgetting;
 mod founding;
 mod host_names;
+mod importing;
 mod irc;
 mod keys;
 mod leaders;

@@ -14,7 +14,7 @@ const FILES_MAX: usize = 50;
 const BYTES_MAX: usize = 50_000;
 
 /// Every kept input of the target, through its body.
-fn run(target: &str, body: fn(&[u8])) {
+fn run(target: &str, mut body: impl FnMut(&[u8])) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/corpus").join(target);
     let mut paths: Vec<_> = fs::read_dir(&folder)
         .expect("the corpus is part of the repository")
@@ -59,4 +59,32 @@ fn server_lines() {
 #[test]
 fn irc_lines() {
     run("irc_line", bodies::irc_line::run);
+}
+
+#[test]
+fn exports() {
+    run("export", bodies::export::run);
+}
+
+/// Needs no fuzzer: it cuts each kept export, and overwrites bytes and whole values in it.
+#[test]
+fn exports_with_random_damage() {
+    const VALUES: [&[u8]; 10] =
+        [b"null", b"[]", b"{}", b"-1", b"1e99", b"\"\"", b"\"U1\"", b"\"#|\\t\\ud83d\"", b"[null]", b"true"];
+    let mut random = fastrand::Rng::with_seed(1);
+    run("export", |input| {
+        for _ in 0..if crate::tier::takes_its_time() { 2_000 } else { 200 } {
+            let mut damaged = input.to_vec();
+            let at = random.usize(..damaged.len());
+            let quotes: Vec<usize> = memchr::memchr_iter(b'"', &damaged).collect();
+            match (random.u8(..8), random.choice(quotes.chunks_exact(2))) {
+                (0, _) => damaged.truncate(at),
+                (3.., Some(&[open, close])) => {
+                    drop(damaged.splice(open..=close, VALUES[random.usize(..VALUES.len())].to_vec()))
+                }
+                _ => damaged[at] = random.u8(..),
+            }
+            bodies::export::run(&damaged);
+        }
+    });
 }

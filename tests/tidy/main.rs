@@ -81,6 +81,9 @@ const MAY_SLEEP: &[(&str, &str)] = &[
     ("crates/server/src/server.rs", "a full disk tells nobody when it has room again"),
     ("src/operator/mod.rs", "replicas tell no command when a new kind of change is enabled: it asks again"),
     ("src/operator/forget.rs", "replicas tell no command when their turns end: it asks again"),
+    ("src/operator/import/cluster.rs", "replicas tell no command when they have a leader again: it asks again"),
+    ("src/files/export.rs", "a replica does not tell another process when it has fetched a file"),
+    ("crates/storage/src/current_state.rs", "a replica does not tell another process when it has written its state"),
     ("src/operator/found.rs", "replicas tell no command when a founding is done: it asks again"),
     (
         "crates/server/src/actors/web/files.rs",

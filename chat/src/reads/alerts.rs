@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::choices::{MENTIONS_OF_ROOMS_MAX, mentioned_in, own_mentions};
+use super::imports::QuietMessages;
 use crate::limits::{CHATS_PEOPLE_MAX, UNREAD_MAX};
 use crate::requests::choices::level_in;
 use crate::{AccountId, Choice, Level, MailboxItem, MessageId, Name, Storage};
@@ -123,8 +124,10 @@ fn direct<S: Storage>(
             entries.extend(older.into_iter().filter(|entry| entry.id < oldest));
         }
     }
+    let quiet = QuietMessages::of(storage, account)?;
+    entries.retain(|entry| entry.received && !quiet.contains(entry.other, entry.id));
     let mut by_sender = BTreeMap::<_, Vec<_>>::new();
-    for MailboxItem { id, other, .. } in entries.into_iter().filter(|entry| entry.received) {
+    for MailboxItem { id, other, .. } in entries {
         by_sender.entry(other).or_default().push(id);
     }
     Ok(by_sender)

@@ -4,6 +4,7 @@ use bytes::Bytes;
 
 use super::away::{RecentMessage, UnreadSummary};
 use super::erasable::ErasurePage;
+use super::imports::ImportStatus;
 use super::paging::PagingAnswer;
 use super::unpushed::Unpushed;
 use crate::{
@@ -81,6 +82,8 @@ pub enum Answer {
     Count { messages: usize, last: MessageId },
     /// The page that [`Query::Erasable`] asked for.
     Erasable(ErasurePage),
+    /// The answer to a [`Query::ImportStatus`].
+    ImportStatus(ImportStatus),
     /// The summary for [`Query::UnreadSummary`], or `None` if there is nothing to notify the account of.
     UnreadSummary(Option<UnreadSummary>),
     /// The recent messages for [`Query::Recent`], each with the accounts that may need to be notified of it, in the order of the query.

@@ -55,7 +55,15 @@ pub(super) fn summarize_unread<S: Storage>(storage: &S, account: AccountId) -> R
         let Some(first) = personal.first() else { continue };
         let with = (mailbox == account).then_some(chat);
         let is_mine = |entry: &MailboxItem| if with.is_some() { !entry.received } else { Some(entry.other) == mine };
-        let answer = newest(storage, (mailbox, with), *first, &mut left)?.into_iter().find(is_mine);
+        let time_of = |id| storage.message_in_mailbox(mailbox, id).map(|message| message.map(|message| message.time));
+        let mut answer = None;
+        for entry in newest(storage, (mailbox, with), *first, &mut left)?.into_iter().filter(is_mine) {
+            // An imported message has a newer id, but was written earlier, and so is no answer.
+            if time_of(entry.id)? >= time_of(*first)? {
+                answer = Some(entry);
+                break;
+            }
+        }
         for id in personal.into_iter().filter(|id| answer.is_none_or(|answer| *id > answer.id)) {
             found.insert((id, mailbox));
             if let Some((from, _)) = storage.sender_and_recipient(id)? {

@@ -5,7 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use super::history::last_message_until;
+use super::by_time::Timeline;
+use super::imports::QuietMessages;
 use crate::limits::{CHATS_MESSAGES_MAX, CHATS_PEOPLE_MAX, UNREAD_MAX};
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{OrRefused, Refused};
@@ -92,6 +93,7 @@ fn people<S: Storage>(
     mine: Option<AccountId>,
 ) -> Result<BTreeMap<AccountId, DirectChatTally>, S::Error> {
     let mut people: BTreeMap<AccountId, DirectChatTally> = BTreeMap::new();
+    let quiet = QuietMessages::of(storage, account)?;
     let mut left = CHATS_MESSAGES_MAX;
     let mut failed = None;
     storage.entries(account, None, &mut |MailboxItem { id, received, other }| {
@@ -107,7 +109,8 @@ fn people<S: Storage>(
         };
         tally.seen += 1;
         let is_others = received && Some(other) != mine;
-        tally.unread += u64::from(is_others && id > tally.read && tally.seen <= UNREAD_MAX);
+        tally.unread +=
+            u64::from(is_others && id > tally.read && tally.seen <= UNREAD_MAX && !quiet.contains(other, id));
         left -= 1;
         left > 0
     })?;
@@ -117,7 +120,7 @@ fn people<S: Storage>(
     if left == 0 {
         for other in storage.partners(account, CHATS_PEOPLE_MAX)? {
             if Some(other) != mine && !people.contains_key(&other) {
-                people.extend(unread_of(storage, account, other)?.map(|tally| (other, tally)));
+                people.extend(unread_of(storage, account, other, &quiet)?.map(|tally| (other, tally)));
             }
         }
     }
@@ -129,6 +132,7 @@ fn unread_of<S: Storage>(
     storage: &S,
     account: AccountId,
     other: AccountId,
+    quiet: &QuietMessages,
 ) -> Result<Option<DirectChatTally>, S::Error> {
     let read = storage.read_up_to(account, other)?;
     let mut tally = DirectChatTally { newest: read, read, seen: 0, unread: 0 };
@@ -136,7 +140,7 @@ fn unread_of<S: Storage>(
         let is_newer = entry.id > read;
         tally.newest = tally.newest.max(entry.id);
         tally.seen += 1;
-        tally.unread += u64::from(is_newer && entry.received);
+        tally.unread += u64::from(is_newer && entry.received && !quiet.contains(other, entry.id));
         is_newer && tally.seen < UNREAD_MAX
     })?;
     Ok(Some(tally).filter(|tally| tally.unread > 0))
@@ -171,7 +175,7 @@ pub(super) fn read<S: Storage>(
     };
     let up_to = match up_to {
         HistoryPosition::Id(id) => id,
-        HistoryPosition::Time(time) => last_message_until(storage, mailbox, with, time)?,
+        HistoryPosition::Time(time) => Timeline { storage, mailbox, with }.last_until(time)?,
     };
     Ok(Answer::Read { current_mark: ReadMark { account, chat, up_to: current_mark }, up_to: up_to.max(current_mark) })
 }

@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use super::history::last_message_until;
+use super::by_time::Timeline;
 use crate::grammar::number;
 use crate::limits::{ERASE_IDS_MAX, SENDER_SCAN_MAX};
 use crate::requests::rooms::changes::account_exists;
@@ -74,7 +74,7 @@ pub(super) fn search<S: Storage>(storage: &S, search: &ErasureSearch) -> OrRefus
 fn in_room<S: Storage>(storage: &S, name: &Name, before: Millis, cursor: ErasureCursor) -> OrRefused<ErasurePage, S> {
     let subject = if cursor.subject == AccountId(0) { room(storage, name)?.id } else { cursor.subject };
     let end = match before.0.checked_sub(1) {
-        Some(until) => last_message_until(storage, subject, None, Millis(until))?,
+        Some(until) => Timeline { storage, mailbox: subject, with: None }.last_until(Millis(until))?,
         None => MessageId(0),
     };
     let mut examined = storage.history(subject, None, HistoryPage::After(cursor.after), ERASE_IDS_MAX)?;

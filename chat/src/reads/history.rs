@@ -1,10 +1,9 @@
 //! Answers `history`, and reads the messages that a connection has missed.
 
-use std::ops::Range;
-
 use bytes::BytesMut;
 
 use super::batch::MessageBatch;
+use super::by_time::Timeline;
 use super::metadata::{self, MetadataLines};
 use crate::grammar::server_line::past_line;
 use crate::limits::QUERY_FACTS_MAX;
@@ -12,8 +11,8 @@ use crate::requests::rooms::room_and_membership;
 use crate::requests::successors;
 use crate::rules::{MESSAGE_FACTS_FORMAT, OrRefused};
 use crate::{
-    AccountId, Answer, ConversationEvent, HistoryPage, HistoryPosition, IdRange, MessageId, Millis, Name,
-    RenderedMessage, Storage,
+    AccountId, Answer, ConversationEvent, HistoryPage, HistoryPosition, IdRange, MessageId, Name, RenderedMessage,
+    Storage,
 };
 
 /// Selects all messages of an answer to `history`, and renders its first page.
@@ -29,8 +28,14 @@ pub(super) fn history<S: Storage>(
         Some(room) if room.is_room() => (room_and_membership(storage, account, room)?.0.id, None),
         with => (account, with),
     };
-    let page = resolve_page(storage, mailbox, with, page)?;
-    let ids = storage.history(mailbox, with, page, limit)?;
+    let by_id = |page| storage.history(mailbox, with, page, limit).map(|ids| (page, ids));
+    let by_time = |page| Timeline { storage, mailbox, with }.page(page, limit);
+    let (page, ids) = match page {
+        HistoryPage::Before(HistoryPosition::Id(id)) => by_id(HistoryPage::Before(id))?,
+        HistoryPage::After(HistoryPosition::Id(id)) => by_id(HistoryPage::After(id))?,
+        HistoryPage::Before(HistoryPosition::Time(time)) => by_time(HistoryPage::Before(time))?,
+        HistoryPage::After(HistoryPosition::Time(time)) => by_time(HistoryPage::After(time))?,
+    };
     let successors = match with {
         Some(name) => successors::in_page(storage, mailbox, name, page, &ids, limit)?,
         None => Vec::new(),
@@ -128,136 +133,4 @@ pub(super) fn feed<S: Storage>(
     }
     let rest = IdRange::new(read_to.next(), newest);
     Ok(Answer::Received { messages: batch.messages, rest: Some(rest).filter(|rest| !rest.is_empty()) })
-}
-
-/// Converts a page that is bounded by a time into one that is bounded by a message id.
-fn resolve_page<S: Storage>(
-    storage: &S,
-    mailbox: AccountId,
-    with: Option<&Name>,
-    page: HistoryPage<HistoryPosition>,
-) -> Result<HistoryPage, S::Error> {
-    Ok(match page {
-        HistoryPage::Before(HistoryPosition::Id(id)) => HistoryPage::Before(id),
-        HistoryPage::After(HistoryPosition::Id(id)) => HistoryPage::After(id),
-        HistoryPage::After(HistoryPosition::Time(time)) => {
-            HistoryPage::After(last_message_until(storage, mailbox, with, time)?)
-        }
-        HistoryPage::Before(HistoryPosition::Time(time)) => HistoryPage::Before(match time.0.checked_sub(1) {
-            Some(before) => MessageId(last_message_until(storage, mailbox, with, Millis(before))?.0.saturating_add(1)),
-            None => MessageId(0),
-        }),
-    })
-}
-
-/// Returns the id of the last message of a history that was sent at or before `time`, or 0 if there is none.
-///
-/// Times can go back where a clock was corrected. Between two such places they ascend, so each span gets its own binary search, the newest
-/// span first.
-pub(super) fn last_message_until<S: Storage>(
-    storage: &S,
-    mailbox: AccountId,
-    with: Option<&Name>,
-    time: Millis,
-) -> Result<MessageId, S::Error> {
-    let mut end = MessageId(u64::MAX);
-    loop {
-        // A span that begins later than `time` contains no such message.
-        let begin = storage.last_clock_regression(end, time)?;
-        let span = begin.unwrap_or_default().0..end.0;
-        if let Some(found) = last_in_span(storage, mailbox, with, time, span)? {
-            return Ok(found);
-        }
-        match begin {
-            Some(begin) => end = begin,
-            None => return Ok(MessageId(0)),
-        }
-    }
-}
-
-/// Finds the last message at or before `time` within `span`, a range of ids whose times ascend.
-fn last_in_span<S: Storage>(
-    storage: &S,
-    mailbox: AccountId,
-    with: Option<&Name>,
-    time: Millis,
-    span: Range<u64>,
-) -> Result<Option<MessageId>, S::Error> {
-    // The newest message of the span up to an id, and whether it is early enough.
-    let probe = |up_to: u64| -> Result<Option<(u64, bool)>, S::Error> {
-        let page = HistoryPage::Before(MessageId(up_to.saturating_add(1)));
-        let Some(id) = storage.history(mailbox, with, page, 1)?.pop().filter(|id| id.0 >= span.start) else {
-            return Ok(None);
-        };
-        Ok(storage.message_in_mailbox(mailbox, id)?.map(|message| (id.0, message.time <= time)))
-    };
-    // In doubling steps from the newest message: most requests are for recent ones.
-    let mut late = span.end;
-    let mut step = 1_u64;
-    let mut early = loop {
-        match probe(late.saturating_sub(step))? {
-            Some((id, false)) => {
-                late = id;
-                step = step.saturating_mul(2);
-            }
-            early => break early.map(|(id, _)| id),
-        }
-    };
-    // Everything up to `from` has been searched, and the message `late` is too late.
-    let mut from = early.unwrap_or(span.start.saturating_sub(1)).max(late.saturating_sub(step));
-    while late - from > 1 {
-        let middle = from.midpoint(late);
-        match probe(middle)?.filter(|(id, _)| *id > from) {
-            Some((id, true)) => {
-                early = Some(id);
-                from = middle;
-            }
-            Some((id, false)) => late = id,
-            None => from = middle,
-        }
-    }
-    Ok(early.map(MessageId))
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::collection::vec;
-    use proptest::prelude::*;
-
-    use super::*;
-    use crate::prelude::*;
-    use crate::{Account, MapStorage, Text};
-
-    proptest! {
-            /// Beside a search through all.
-            #[test]
-            fn a_search_by_time_finds_the_last_message_despite_clock_regressions(
-                steps in vec((1..9_u64, prop_oneof![6 => 0..9_i64, 1 => -300..0_i64], 0..3_usize, 0..3_usize), 0..60),
-                asked in vec((0..300_u64, any::<bool>()), 1..30),
-            ) {
-    let mut storage = MapStorage::new();
-    let mut id = 10;
-    let mut time = 50_u64;
-                let names = ["ann", "bob", "cyd"].map(Name::from_stored);
-                for (name, id) in names.iter().zip(1..) {
-                    let Ok(()) = storage.insert_account(&Account { id: AccountId(id), name: name.clone(), password: None });
-                }
-                let mut all = Vec::new();
-                for (step, passed, from, to) in steps {
-    id += step;
-    time = time.saturating_add_signed(passed);
-    let sender = AccountId(from as u64 + 1);
-    let recipient = AccountId(to as u64 + 1);
-                    let text = Text::from_stored("x");
-                    let Ok(()) = storage.insert_message(MessageId(id), sender, recipient, Millis(time), &text);
-                    all.push((id, time, [from, to]));
-                }
-                for (until, with_bob) in asked {
-                    let is_in = |ends: &[usize; 2]| ends.contains(&0) && (!with_bob || ends.contains(&1));
-                    let right = all.iter().rfind(|(_, time, ends)| *time <= until && is_in(ends)).map_or(0, |(id, ..)| *id);
-                    let Ok(found) = last_message_until(&storage, AccountId(1), with_bob.then_some(&names[1]), Millis(until));
-                    prop_assert_eq!(found.0, right, "until {} in {:?}", until, all);
-                }
-            }
-        }
 }

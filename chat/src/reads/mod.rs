@@ -9,10 +9,12 @@ mod alerts;
 pub(super) mod answers;
 pub(super) mod away;
 mod batch;
+mod by_time;
 mod chats;
 mod choices;
 pub(super) mod erasable;
 mod history;
+pub(super) mod imports;
 mod login;
 mod metadata;
 pub(super) mod paging;
@@ -106,6 +108,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
             Answer::Count { messages: ids.len(), last: ids.last().copied().unwrap_or(*after) }
         }
         Query::Erasable(search) => Answer::Erasable(erasable::search(storage, search)?),
+        Query::ImportStatus(inquiry) => Answer::ImportStatus(inquiry.answer(storage)?),
         Query::UnreadSummary(account) => Answer::UnreadSummary(away::summarize_unread(storage, *account)?),
         Query::Recent(ids) => Answer::Recent(away::recent(storage, ids)?),
         Query::AccountActivity(what) => Answer::AccountActivity(storage.accounts_with_activity(*what)?),

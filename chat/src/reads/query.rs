@@ -3,6 +3,7 @@
 use regex_lite::Regex;
 
 use super::erasable::ErasureSearch;
+use super::imports::ImportInquiry;
 use super::paging::PagingQuery;
 use super::unpushed::PushProgress;
 use crate::{
@@ -69,6 +70,8 @@ pub enum Query {
     Count { name: Name, after: MessageId, limit: usize },
     /// For an operator: finds a page of the messages to erase.
     Erasable(ErasureSearch),
+    /// For an operator: reads the progress of an import, and looks up names.
+    ImportStatus(ImportInquiry),
     /// Summarizes the unread direct messages and mentions of an account that is away.
     UnreadSummary(AccountId),
     /// Looks up the messages with these ids, with the accounts that may need to be notified of each.
@@ -132,6 +135,7 @@ impl Query {
             Query::Rooms { .. } | Query::AllRooms { .. } => "rooms",
             Query::AllAccounts { .. } | Query::Count { .. } => "accounts",
             Query::Erasable(_) => "erase",
+            Query::ImportStatus(_) => "import",
             Query::UnreadSummary(_) | Query::Recent(_) | Query::AccountActivity(_) => "away",
             Query::Subscription(_) | Query::Subscriptions { .. } | Query::Listeners { .. } | Query::Unpushed(..) => {
                 "push"

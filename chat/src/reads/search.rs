@@ -4,7 +4,7 @@
 //! which decides whether the account can see it, and whether it still has the words. Messages that are not indexed yet are searched in the
 //! state itself.
 
-use super::history::last_message_until;
+use super::by_time::{Timeline, has_clock_regressions};
 use crate::requests::rooms::room_and_membership;
 use crate::requests::visible::visible_message;
 use crate::rules::{MESSAGE_FACTS_FORMAT, OrRefused, catch_refusal};
@@ -41,17 +41,10 @@ pub(super) fn scope<S: Storage>(storage: &S, me: &Principal, wanted: &SearchQuer
     let from = wanted.from.as_ref().map(first).transpose()?;
     let with = wanted.chat.as_ref().filter(|chat| !chat.is_room()).map(first).transpose()?;
     let id_of = |point| if let Some(HistoryPosition::Id(id)) = point { Some(id) } else { None };
-    let mut after = id_of(wanted.after).unwrap_or_default();
-    let mut before = id_of(wanted.before).unwrap_or(MessageId(u64::MAX));
-    for mailbox in mailboxes.iter().copied().take(DATED_MAX) {
-        if let Some(HistoryPosition::Time(time)) = wanted.after {
-            after = after.max(last_message_until(storage, mailbox, None, time)?);
-        }
-        if let Some(HistoryPosition::Time(time)) = wanted.before {
-            let earlier = last_message_until(storage, mailbox, None, Millis(time.0.saturating_sub(1)))?;
-            before = storage.history(mailbox, None, HistoryPage::After(earlier), 1)?.into_iter().fold(before, Ord::min);
-        }
-    }
+    let time_of = |point| if let Some(HistoryPosition::Time(time)) = point { Some(time) } else { None };
+    let (mut after, mut before) = ids_around(storage, &mailboxes, time_of(wanted.after), time_of(wanted.before))?;
+    after = id_of(wanted.after).unwrap_or(after);
+    before = id_of(wanted.before).unwrap_or(before);
     let mut newest = storage.history(me.id, None, HistoryPage::Before(MessageId(u64::MAX)), 1)?.pop();
     for mailbox in &mailboxes {
         newest = newest.max(storage.room(*mailbox)?.map(|room| room.newest));
@@ -68,6 +61,43 @@ pub(super) fn scope<S: Storage>(storage: &S, me: &Principal, wanted: &SearchQuer
         newest: newest.unwrap_or_default(),
         changes,
     })
+}
+
+/// Returns two ids between which lie all messages of `mailboxes` that are later than `after` and earlier than `before`. They only save work:
+/// each candidate's own time decides whether it matches.
+fn ids_around<S: Storage>(
+    storage: &S,
+    mailboxes: &[AccountId],
+    after: Option<Millis>,
+    before: Option<Millis>,
+) -> Result<(MessageId, MessageId), S::Error> {
+    let mut around = (MessageId(0), MessageId::MAX);
+    if after.is_none() && before.is_none() {
+        return Ok(around);
+    }
+    let timelines = mailboxes.iter().map(|&mailbox| Timeline { storage, mailbox, with: None });
+    if !storage.has_imports()? && !has_clock_regressions(storage)? {
+        // Times ascend with ids across all mailboxes, so what is found in some of them holds for all.
+        for timeline in timelines.take(DATED_MAX) {
+            if let Some(time) = after {
+                around.0 = around.0.max(timeline.last_until(time)?);
+            }
+            if let Some(time) = before {
+                let (_, too_late) = timeline.page(HistoryPage::After(Millis(time.0.saturating_sub(1))), 1)?;
+                around.1 = too_late.into_iter().fold(around.1, Ord::min);
+            }
+        }
+    } else if mailboxes.len() <= DATED_MAX {
+        around = (MessageId::MAX, MessageId(0));
+        for timeline in timelines {
+            let bounds = timeline.bounds(after, before)?;
+            if !bounds.is_empty() {
+                around = (around.0.min(bounds.from.previous()), around.1.max(bounds.to.next()));
+            }
+        }
+        around.0 = around.0.min(around.1);
+    }
+    Ok(around)
 }
 
 /// Checks candidates from the front of `ids` until the byte budget of one step is spent. Returns those that `me` can see and that match,

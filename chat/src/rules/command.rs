@@ -23,6 +23,7 @@
 //! operator|@k|20|#ops|owner|carol     an operator gives a room to carol
 //! operator|@k|8|52,57                 an operator erases these messages for everybody, all or none
 //! operator|erase|#ops|52,53           the same for one batch of the messages of a room or an account: see `erasure.rs`
+//! operator|import|9f86d0…|7|open|#ops  record 7 of an import: see `types/import.rs`
 //! ```
 //!
 //! Values that would differ between replicas (time, hashes, folded names, who is online) are decided before a command
@@ -40,11 +41,12 @@ use crate::requests::rooms::ownership::MEMBER_RECORDS_FORMAT;
 use crate::requests::visible::visible_message;
 use crate::rules::notices::ActivityKind;
 use crate::rules::{MESSAGE_FACTS_FORMAT, OrRefused, Refused, catch_refusal};
+use crate::types::import::IMPORT;
 use crate::types::name::ALL;
 use crate::{
-    AccountChange, AccountId, AgreedTime, Change, Erasure, ErrCode, Fact, File, IdRange, Key, LeaderEntry, Mentions,
-    MessageId, MessageIds, Millis, Name, PasswordFingerprint, PasswordHash, Pushed, ReadMark, Storage, SubscriptionId,
-    Text, TicketHash, split_field,
+    AccountChange, AccountId, AgreedTime, Change, Erasure, ErrCode, Fact, File, IdRange, ImportRecord, Key,
+    LeaderEntry, Mentions, MessageId, MessageIds, Millis, Name, PasswordFingerprint, PasswordHash, Pushed, ReadMark,
+    Storage, SubscriptionId, Text, TicketHash, split_field,
 };
 
 /// Replaces the principal in an operator's command. No principal equals it, because it has no `#`.
@@ -156,6 +158,8 @@ pub enum Command {
     Operator { key: Key, name: Name, change: AccountChange },
     /// An operator erases messages for everybody.
     OperatorErase(Erasure),
+    /// One record of an export that an operator imports.
+    Import(Box<ImportRecord>),
     /// A batch of delivery receipts that a replica collected (`marks`), and of the `read` requests of many accounts (`reads`), at most one
     /// for each account and chat. Items of deleted accounts, and read positions before the current one, have no effect.
     Mark { marks: Vec<(AccountId, Vec<IdRange>)>, reads: Vec<ReadMark> },
@@ -192,6 +196,7 @@ impl fmt::Display for Command {
                 }
             }
             Command::Operator { key, .. } => write!(f, "{OPERATOR_WORD}|@{key}|")?,
+            Command::Import(_) => write!(f, "{OPERATOR_WORD}|")?,
             Command::OperatorErase(erasure) => {
                 write!(f, "{OPERATOR_WORD}|")?;
                 if let Some(key) = erasure.key() {
@@ -236,6 +241,9 @@ impl Command {
         }
         let (key, request) = marked(request, '@', |key| Key::new(key).ok())?;
         if principal == OPERATOR_WORD {
+            if let (None, Some((IMPORT, record))) = (&key, split_field(request)) {
+                return Some(Command::Import(Box::new(ImportRecord::parse(record)?)));
+            }
             if let Some(erasure) = Erasure::parse(key.as_ref(), request) {
                 return Some(Command::OperatorErase(erasure));
             }
@@ -328,6 +336,7 @@ impl Command {
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
             | Command::Forget
+            | Command::Import(_)
             | Command::Paging(_)
             | Command::Expire(_) => None,
         }
@@ -335,6 +344,9 @@ impl Command {
 
     /// Returns the name of the request behind this command, for an operator to read, or `upkeep` if no client request causes it.
     pub fn name(&self) -> &'static str {
+        if matches!(self, Command::Import(_)) {
+            return IMPORT;
+        }
         let line = self.to_string();
         op_of(&line).and_then(|(_, op, _)| crate::requests::name_of(op)).unwrap_or("upkeep")
     }
@@ -357,8 +369,18 @@ impl Command {
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
             | Command::Forget
+            | Command::Import(_)
             | Command::Paging(_)
             | Command::Expire(_) => None,
+        }
+    }
+
+    /// Returns the file that this command attaches to a message.
+    pub fn file(&self) -> Option<&File> {
+        match self {
+            Command::Send { context, .. } => context.file.as_deref(),
+            Command::Import(record) => record.step.file(),
+            _ => None,
         }
     }
 
@@ -445,6 +467,7 @@ impl Command {
             Command::Pushed(pushed) => write_pairs(out, "pushed", &pushed.0, |(id, message)| (id.0, message.0)),
             Command::Paging(record) => record.write(out),
             Command::Forget => out.write_str(FORGET),
+            Command::Import(record) => write!(out, "{IMPORT}|{record}"),
             Command::Expire(AgreedTime { time, upto }) => write!(out, "expire|{}|{upto}", time.0),
         }
     }

@@ -14,6 +14,7 @@ use super::command;
 use crate::grammar::number;
 use crate::requests::numbers::{ACK, ACKNOWLEDGE, CREATE, EDIT, HEARTBEAT, JOIN, OVERRIDE, REPLY, SEND, SET, TRIGGER};
 use crate::requests::paging::{self, leader_entries::LeaderEntry};
+use crate::types::import::IMPORT;
 
 /// The limits under which a command is applied. A field that is `None` is unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -73,7 +74,9 @@ impl Quota {
                 Self { mailbox_messages, mailbox_bytes, ..Self::NONE }
             }
             Some((true, EDIT, _)) => Self { mailbox_bytes, ..Self::NONE },
-            Some((true, SEND | REPLY | ACK, _) | (false, "mark" | "expire", _)) => Self { retention, ..Self::NONE },
+            Some((true, SEND | REPLY | ACK | IMPORT, _) | (false, "mark" | "expire", _)) => {
+                Self { retention, ..Self::NONE }
+            }
             Some((true, JOIN, _)) => Self { account_rooms, room_members, rooms, ..Self::NONE },
             Some((true, TRIGGER, _) | (false, LeaderEntry::MISSED, _)) => Self { retention, ..Self::NONE },
             Some((true, OVERRIDE | ACKNOWLEDGE | HEARTBEAT, _)) => Self { retention, paging_min_seconds, ..Self::NONE },

@@ -9,6 +9,7 @@ mod accounts;
 mod away;
 mod erasure;
 mod find;
+mod import;
 mod message_changes;
 mod origins;
 mod ownership;

@@ -6,6 +6,7 @@ mod accounts;
 mod activity;
 mod choices;
 mod facts;
+mod imports;
 mod inboxes;
 mod keys;
 mod mailboxes;
@@ -40,6 +41,7 @@ pub struct MapStorage {
     parties: BTreeMap<MessageId, (AccountId, AccountId)>,
     clock: messages::MessageClock,
     facts: facts::AllFacts,
+    imports: imports::Imports,
     rooms: BTreeMap<Name, Room>,
     members: members::Members,
     operator_keys: keys::Keys,

@@ -87,7 +87,8 @@ impl Facts {
         self.sort();
     }
 
-    pub(crate) fn non_reactions(&self) -> &[Fact] {
+    /// Returns all facts except reactions, in the order of the variants of [`Fact`].
+    pub fn non_reactions(&self) -> &[Fact] {
         &self.facts
     }
 
@@ -101,7 +102,7 @@ impl Facts {
     }
 
     /// Returns each reaction with the accounts that have used it.
-    pub(crate) fn reactions(
+    pub fn reactions(
         &self,
     ) -> impl ExactSizeIterator<Item = (&Reaction, impl ExactSizeIterator<Item = AccountId> + Clone)> {
         self.reactions.iter().map(|(reaction, by)| (reaction, by.iter().map(|(_, by)| *by)))

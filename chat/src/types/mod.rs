@@ -2,6 +2,7 @@
 
 pub(super) mod fact;
 pub(super) mod file;
+pub(super) mod import;
 pub(super) mod key;
 pub(super) mod mention;
 pub(super) mod message;

@@ -422,6 +422,7 @@ impl OpenReplica<'_> {
                 heartbeat: heartbeat.recipient(),
                 questions: replicator.clone().recipient(),
                 events: ActorSender::to(&replicator),
+                files: files.clone(),
             },
         ));
 

@@ -24,7 +24,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use chat::prelude::*;
-use chat::{Command, FileHash, FileName, Message, MessageExtras};
+use chat::{Command, FileHash, FileName, Message};
 use plainsong_consensus::{Body, Index, Member, ReplicaId};
 use plainsong_replica::machine::{MachineStorage as _, payload};
 use rusqlite::Connection;
@@ -205,7 +205,7 @@ pub(super) fn newest_files(part: &Path, (applied, last): (Index, Index)) -> Resu
         for entry in entries {
             let Body::Command(bytes) = &entry.body else { continue };
             let command = payload::decode(bytes).ok().and_then(|decoded| Command::parse(decoded.command));
-            if let Some(Command::Send { context: MessageExtras { file: Some(file), .. }, .. }) = command {
+            if let Some(file) = command.as_ref().and_then(Command::file) {
                 found.push((file.hash, file.bytes));
             }
         }

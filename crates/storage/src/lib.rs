@@ -32,6 +32,7 @@
 mod archive;
 mod backup;
 mod base_state;
+mod current_state;
 mod db;
 mod dir;
 mod error;
@@ -63,6 +64,7 @@ pub use backup::{
     uses_of_files_in_backup,
 };
 pub use base_state::{BaseState, ShouldStop, StateSource};
+pub use current_state::CurrentState;
 pub use db::WalCopier;
 pub use dir::{DataDir, restrict_to_owner};
 pub use error::StorageError;

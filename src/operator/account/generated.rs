@@ -10,14 +10,15 @@ use plainsong_server::config::new_file;
 const COUNT: usize = 20;
 const LETTERS: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
 
-pub(super) fn password() -> io::Result<String> {
+/// Generates a random password.
+pub fn password() -> io::Result<String> {
     let mut bytes = [0; COUNT];
     getrandom::fill(&mut bytes).map_err(io::Error::other)?;
     Ok(bytes.iter().map(|byte| char::from(LETTERS[usize::from(*byte) % LETTERS.len()])).collect())
 }
 
-/// Writes the password to a new file, or says why not.
-pub(super) fn store(password: &str, path: &Path) -> Result<(), Failure> {
+/// Writes a password, or a list of them, to a new file, or says why not.
+pub fn store(password: &str, path: &Path) -> Result<(), Failure> {
     new_file::write(password, path).map_err(|error| {
         let path = path.display();
         match error.kind() {

@@ -219,7 +219,8 @@ impl ApplyContext<'_> {
         Ok(Outcome::RoomEnded)
     }
 
-    fn enter<S: Storage>(
+    /// Makes `who` a member of the room, which has read all its messages so far, and notifies the members. `by` is the account that asked.
+    pub fn enter<S: Storage>(
         &mut self,
         storage: &mut S,
         by: &Principal,

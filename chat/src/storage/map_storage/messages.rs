@@ -17,6 +17,10 @@ pub(super) struct MessageClock {
 }
 
 impl MessageClock {
+    pub(super) fn advance_to(&mut self, time: Millis) {
+        self.newest = self.newest.max(time);
+    }
+
     fn record(&mut self, id: MessageId, time: Millis) {
         if time < self.newest {
             self.regressions.insert(id, time);
@@ -29,6 +33,21 @@ impl MessageClock {
 }
 
 impl MapStorage {
+    pub(super) fn store_message(&mut self, id: MessageId, from: AccountId, to: AccountId, time: Millis, text: &Text) {
+        let sender = self.mailbox_mut(from).owner.clone();
+        let recipient = self.mailbox_mut(to).owner.clone();
+        self.parties.insert(id, (from, to));
+        let message = Arc::new(Message { id, from: sender, to: recipient, time, text: text.clone() });
+        self.mailbox_mut(to).messages.insert(id, message.clone());
+        if message.to.is_room() {
+            return;
+        }
+        self.mailbox_mut(from).messages.insert(id, message);
+        let mailbox = self.mailbox_mut(to);
+        mailbox.undelivered.insert(id);
+        mailbox.undelivered_bytes += text.as_str().len() as u64;
+    }
+
     fn is_in_any_mailbox(&self, id: MessageId) -> bool {
         let (from, to) = self.parties.get(&id).copied().unwrap_or_default();
         [from, to].iter().filter_map(|one| self.mailboxes.get(one)).any(|mailbox| mailbox.messages.contains_key(&id))
@@ -55,18 +74,7 @@ impl MessageStorage for MapStorage {
         text: &Text,
     ) -> MapResult<()> {
         self.clock.record(id, time);
-        let sender = self.mailbox_mut(from).owner.clone();
-        let recipient = self.mailbox_mut(to).owner.clone();
-        self.parties.insert(id, (from, to));
-        let message = Arc::new(Message { id, from: sender, to: recipient, time, text: text.clone() });
-        self.mailbox_mut(to).messages.insert(id, message.clone());
-        if message.to.is_room() {
-            return Ok(());
-        }
-        self.mailbox_mut(from).messages.insert(id, message);
-        let mailbox = self.mailbox_mut(to);
-        mailbox.undelivered.insert(id);
-        mailbox.undelivered_bytes += text.as_str().len() as u64;
+        self.store_message(id, from, to, time, text);
         Ok(())
     }
 

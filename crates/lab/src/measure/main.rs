@@ -17,6 +17,7 @@ mod find;
 mod forget;
 mod history;
 mod http;
+mod import;
 mod irc;
 mod load;
 mod oncall;
@@ -63,6 +64,8 @@ enum What {
     Forget(forget::Args),
     /// A cluster with a long history: how it starts, catches up and serves, compared with an empty one.
     History(history::Args),
+    /// The import of a large export: its time and memory, and how long other users wait; fails when that is too much.
+    Import(import::Args),
     /// The IRC port, compared with the plain one: deliveries in a large room, and the memory of clients; fails when that is too much.
     Irc(irc::Args),
     /// What 1,000 open incidents and 10,000 job heartbeats cost an idle leader and a message; fails when the leader needs over 2 % of a core.
@@ -93,6 +96,7 @@ fn main() -> anyhow::Result<()> {
         What::Find(args) => find::run(&args),
         What::Forget(args) => forget::run(&args),
         What::History(args) => history::run(&args),
+        What::Import(args) => import::run(&args),
         What::Irc(args) => irc::run(&args),
         What::Oncall(args) => oncall::run(&args),
         What::Rooms(args) => stores::rooms(&args),

@@ -31,6 +31,7 @@
 //! | 11 | on-call paging: rotations, overrides, incidents and job heartbeats |
 //! | 12 | an operator erases messages, and gives a room to another owner |
 //! | 13 | the `forget` entry |
+//! | 14 | the records of an import |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of it. A released
 //! format never changes either.
@@ -68,8 +69,10 @@ pub const PAGING: Format = Format(chat::PAGING_FORMAT);
 pub const MODERATION: Format = Format(chat::MODERATION_FORMAT);
 /// The format that adds the `forget` entry. Builds that read it also exchange reports on forgetting.
 pub const FORGET: Format = Format(chat::FORGET_FORMAT);
+/// The format that adds the records of an import.
+pub const IMPORT: Format = Format(chat::IMPORT_FORMAT);
 
-const STEPS: [&str; 13] = [
+const STEPS: [&str; 14] = [
     "
         CREATE TABLE departures (
             room INTEGER NOT NULL, account INTEGER NOT NULL, brought INTEGER NOT NULL, crc INTEGER NOT NULL,
@@ -130,6 +133,20 @@ const STEPS: [&str; 13] = [
     ",
     "",
     "",
+    "
+        CREATE TABLE imports (
+            id INTEGER PRIMARY KEY, applied INTEGER NOT NULL, records INTEGER NOT NULL, oldest INTEGER NOT NULL,
+            text_bytes INTEGER NOT NULL, file_bytes INTEGER NOT NULL, last_message INTEGER NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE TABLE imported_ids (
+            import INTEGER NOT NULL, key TEXT NOT NULL, id INTEGER NOT NULL, crc INTEGER NOT NULL,
+            PRIMARY KEY (import, key)) STRICT, WITHOUT ROWID;
+        CREATE TABLE backdated (
+            account INTEGER NOT NULL, message INTEGER NOT NULL, crc INTEGER NOT NULL,
+            PRIMARY KEY (account, message)) STRICT, WITHOUT ROWID;
+        CREATE TABLE quiet_ranges (
+            account INTEGER NOT NULL, first INTEGER NOT NULL, last INTEGER NOT NULL, partner INTEGER NOT NULL, crc INTEGER NOT NULL,
+            PRIMARY KEY (account, first)) STRICT, WITHOUT ROWID;
+    ",
 ];
 
 fn needs(command: &Command) -> Format {
@@ -139,6 +156,7 @@ fn needs(command: &Command) -> Format {
         Command::Change { change, .. } => change_needs(change),
         Command::Pushed(_) => PUSHES,
         Command::Forget => FORGET,
+        Command::Import(_) => IMPORT,
         Command::Paging(_) => PAGING,
         Command::Operator { change: AccountChange::CloseById(_) | AccountChange::Owner(_), .. }
         | Command::OperatorErase(_) => MODERATION,

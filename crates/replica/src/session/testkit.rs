@@ -227,6 +227,7 @@ pub fn word(what: &SessionOp) -> &'static str {
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
             | Command::Forget
+            | Command::Import(_)
             | Command::Paging(_)
             | Command::Expire(_),
         ) => "mark?",

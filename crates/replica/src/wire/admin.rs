@@ -29,19 +29,32 @@
 //!
 //! caller:  forgetting|<proof>                              how far has this member come with forgetting?
 //! member:  ok|<id>|<entry>|<bytes needed>|<bytes free>|<why its last turn failed>
+//!
+//! caller:  importing|<import>|bob|#ops|<proof>              how far has this import come, and are these names taken?
+//! member:  ok|<applied>|<records>|<oldest>|<text bytes>|<file bytes>|01
+//!
+//! caller:  body|records|<bytes>|<SHA-256>|<proof>           after the member's proof, these bytes follow: import|<record>…
+//! member:  ok|<applied>
+//!
+//! caller:  body|file|<bytes>|<SHA-256>|<proof>              the same for a file; or  keep|<SHA-256>|<bytes>  for one that was sent before
+//! member:  ok                                             a majority has the file
+//!
+//! caller:  usage|<proof>
+//! member:  ok|<bytes that count towards `limits.files_total`>
 //! ```
 //!
 //! The proofs are as in the handshake of links ([`super::handshake`]). The caller proves first.
 
-use std::fmt;
+use std::fmt::{self, Write as _};
 
-use chat::{AccountChange, Command, Erasure, ErasureSearch, Millis};
+use chat::{AccountChange, Command, Erasure, ErasureSearch, FileHash, ImportInquiry, ImportRecord, Millis};
 use plainsong_consensus::{Address, ClusterId, Index, MemberChange, ReplicaId, Term};
 
 use bytes::BytesMut;
 
 use super::fields::{self, PeerField, PeerFields, print, put};
 use super::handshake::{LinkRefusal, VERSION, after_version};
+use super::limits::IMPORT_BATCH_RECORDS_MAX;
 use crate::machine::body::address_text;
 
 /// Returns the first line of an administrative connection, without LF. `nonce` must be freshly drawn for this connection.
@@ -86,7 +99,86 @@ pub enum AdminRequest {
     Lead(ReplicaId),
     /// Asks how far the replica has come with forgetting, and whether its disk has room for a turn.
     ForgetStatus,
+    /// Asks how far an import has come, and whether names are taken.
+    ImportStatus(ImportInquiry),
+    /// Asks to append the next records of an import. It is sent as an [`AdminBody`].
+    Import(ImportBatch),
+    /// Asks to be answered once enough replicas store the file with this hash and length.
+    KeepFile(FileHash, u64),
+    /// Asks how many bytes the attached files take.
+    FileUsage,
 }
+
+/// One or more consecutive records of an import.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ImportBatch(pub Vec<ImportRecord>);
+
+/// Separates the records of a batch. No record contains this control character.
+const RECORD_SEPARATOR: char = '\u{1e}';
+
+impl PeerField for ImportBatch {
+    fn write(&self, out: &mut BytesMut) {
+        put(out, "");
+        for record in &self.0 {
+            write!(out, "{record}{RECORD_SEPARATOR}").expect("a BytesMut grows");
+        }
+    }
+
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
+        let records = from.rest()?.strip_suffix(RECORD_SEPARATOR)?.split(RECORD_SEPARATOR);
+        let records: Vec<_> = records.map(ImportRecord::parse).collect::<Option<_>>()?;
+        (records.len() <= IMPORT_BATCH_RECORDS_MAX).then_some(Self(records))
+    }
+}
+
+impl PeerField for ImportInquiry {
+    fn write(&self, out: &mut BytesMut) {
+        put(out, &self.to_string());
+    }
+
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
+        Self::parse(from.rest()?)
+    }
+}
+
+/// The line with which a caller proves that it knows the secret: a request, or the announcement of one that is too large for that line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AdminOpening {
+    /// The request itself.
+    Request(AdminRequest),
+    /// The description of bytes that follow once both sides have proved that they know the secret.
+    Body(AdminBody),
+}
+
+/// Describes the bytes that follow the opening line of an admin connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AdminBody {
+    /// What the bytes are.
+    pub kind: BodyKind,
+    /// The number of bytes.
+    pub bytes: u64,
+    /// The SHA-256 of the bytes.
+    pub hash: FileHash,
+}
+
+/// What the body of an admin connection contains.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BodyKind {
+    /// A printed [`AdminRequest::Import`].
+    Records,
+    /// The contents of a file. The answer is that to [`AdminRequest::KeepFile`].
+    File,
+}
+
+variants!(BodyKind {
+    "records" Records {},
+    "file" File {},
+});
+
+variants!(AdminOpening {
+    "body" Body(body),
+    else Request
+});
 
 variants!(AdminRequest {
     "book" MemberDirectory {},
@@ -99,6 +191,10 @@ variants!(AdminRequest {
     "leaders" Leaders {},
     "lead" Lead(id),
     "forgetting" ForgetStatus {},
+    "importing" ImportStatus(inquiry),
+    "import" Import(batch),
+    "keep" KeepFile(hash, bytes),
+    "usage" FileUsage {},
     else Change
 });
 
@@ -130,7 +226,7 @@ impl AdminRequest {
         print("", self)
     }
 
-    /// Describes the request for the diagnostic log, without any password hash.
+    /// Describes the request for the diagnostic log, without any password hash or text.
     pub fn describe(&self) -> String {
         match self {
             Self::Account(Command::Operator { name, change, .. }) => match change {
@@ -147,8 +243,29 @@ impl AdminRequest {
                 Erasure::Batch { of, .. } => format!("erase {} messages of {of}", erasure.ids().len()),
             },
             Self::Account(Command::Forget) => "forget removed content".to_owned(),
+            Self::Import(ImportBatch(records)) => format!("import {} records", records.len()),
             _ => self.print(),
         }
+    }
+
+    /// Returns whether commands repeat this request many times, so that it is not worth a line in the diagnostic log.
+    pub fn is_routine(&self) -> bool {
+        match self {
+            Self::Import(ImportBatch(records)) => records.first().is_none_or(|record| record.number > 1),
+            Self::Count(..)
+            | Self::Erasable(_)
+            | Self::Leaders
+            | Self::ForgetStatus
+            | Self::ImportStatus(_)
+            | Self::KeepFile(..)
+            | Self::FileUsage => true,
+            _ => false,
+        }
+    }
+
+    /// Returns whether the request writes to the log or to the disks of a majority, so that another member may succeed where one fails.
+    pub fn is_write(&self) -> bool {
+        matches!(self, Self::Account(_) | Self::Import(_) | Self::KeepFile(..))
     }
 
     /// Reads what [`AdminRequest::print`] printed.
@@ -215,6 +332,7 @@ pub struct Addresses {
 
 records! {
     Addresses { cluster, at, addresses }
+    AdminBody { kind, bytes, hash }
 }
 
 impl Addresses {

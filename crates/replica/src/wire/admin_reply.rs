@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use chat::{AccountOverview, Code, ErasurePage, MessageId, Reply, RetryCode, RoomOverview};
+use chat::{AccountOverview, Code, ErasurePage, ImportStatus, MessageId, Reply, RetryCode, RoomOverview};
 
 use super::admin::{AdminRequest, LeaderChange};
 use super::fields;
@@ -48,6 +48,14 @@ pub enum AdminReply {
     NotLeader,
     /// How far the replica has come with forgetting.
     Forgetting(ForgetStatus),
+    /// How far an import has come, and which names are taken.
+    ImportStatus(ImportStatus),
+    /// The number of the last record of an import that has been applied.
+    Imported(u64),
+    /// Enough replicas store the file.
+    FileKept,
+    /// The bytes that the attached files count towards `limits.files_total`.
+    FileUsage(u64),
     /// The request cannot be carried out, for this reason.
     Impossible(String),
     /// A line that this release cannot read.
@@ -90,6 +98,10 @@ impl AdminReply {
             (AdminRequest::Lead(_), "ok") => Some(Self::LeaderMoves),
             (AdminRequest::Lead(_), "retry") => Some(Self::NotLeader),
             (AdminRequest::ForgetStatus, "ok") => fields::parse(rest).map(Self::Forgetting),
+            (AdminRequest::ImportStatus(_), "ok") => ImportStatus::parse(rest).map(Self::ImportStatus),
+            (AdminRequest::Import(_), "ok") => rest.parse().ok().map(Self::Imported),
+            (AdminRequest::KeepFile(..), "ok") => Some(Self::FileKept),
+            (AdminRequest::FileUsage, "ok") => rest.parse().ok().map(Self::FileUsage),
             (AdminRequest::Count(..) | AdminRequest::Lead(_) | AdminRequest::ForgetStatus, "err") => {
                 Some(Self::Impossible(rest.to_owned()))
             }
@@ -139,7 +151,9 @@ impl fmt::Display for AdminReply {
             Self::Count { messages, last } => write!(f, "ok|{messages}|{last}"),
             Self::Erasable(page) => write!(f, "ok|{page}"),
             Self::Forgetting(status) => f.write_str(&fields::print("ok", status)),
-            Self::LeaderMoves => f.write_str("ok"),
+            Self::ImportStatus(status) => write!(f, "ok|{status}"),
+            Self::Imported(number) | Self::FileUsage(number) => write!(f, "ok|{number}"),
+            Self::LeaderMoves | Self::FileKept => f.write_str("ok"),
             Self::NotLeader => f.write_str("retry"),
             Self::Impossible(why) => write!(f, "err|{why}"),
         }

@@ -17,3 +17,7 @@ pub const CHUNK_BYTES_MAX: usize = 256 << 10;
 pub const SNAPSHOT_ENTRIES_MAX: u64 = 2;
 /// The maximum number of names in one of the lines that tell a peer which accounts are online.
 pub const PRESENCE_NAMES_PER_LINE: usize = 64;
+/// The maximum number of records of an import in one request.
+pub const IMPORT_BATCH_RECORDS_MAX: usize = 1_000;
+/// The maximum length of such a request in bytes. It has room for a record with the longest text that a config allows.
+pub const IMPORT_BATCH_BYTES_MAX: usize = LINE_BYTES_MAX;

@@ -10,6 +10,11 @@ static BY_NAME: LazyLock<BTreeMap<&str, &str>> =
 /// The number of letters that must be typed before an emoji name is completed.
 const LETTERS_MIN: usize = 2;
 
+/// Returns the emoji with this name, which is given without colons.
+pub fn by_name(name: &str) -> Option<&'static str> {
+    BY_NAME.get(name).copied()
+}
+
 /// Returns `text` with each known emoji name replaced by its emoji. Code between backquotes stays as it is, and so does `a:b:c`.
 pub fn shown(text: &str) -> Cow<'_, str> {
     if !text.contains(':') {

@@ -16,9 +16,9 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::tables::pages;
 use super::tables::rows::{
-    self, ACCOUNTS, CHOICES, DATES, DELIVERIES, DEPARTURES, FALLS, FROM_RECIPIENT, FROM_SENDER, INCIDENTS,
-    JOB_HEARTBEATS, KEYS, MEMBER_RECORDS, MEMBERS, MESSAGE, MessageRow, NOTES, NOTICES, PAGING_ROOMS, PROTECTED_RANGES,
-    PUSH_KEY, READS, ROOMS, SUBSCRIPTIONS, TICKETS, Table,
+    self, ACCOUNTS, BACKDATED, CHOICES, DATES, DELIVERIES, DEPARTURES, FALLS, FROM_RECIPIENT, FROM_SENDER,
+    IMPORTED_IDS, IMPORTS, INCIDENTS, JOB_HEARTBEATS, KEYS, MEMBER_RECORDS, MEMBERS, MESSAGE, MessageRow, NOTES,
+    NOTICES, PAGING_ROOMS, PROTECTED_RANGES, PUSH_KEY, QUIET_RANGES, READS, ROOMS, SUBSCRIPTIONS, TICKETS, Table,
 };
 use super::{StateProgress, StateStore};
 use crate::error::StorageError;
@@ -149,6 +149,10 @@ impl<'a> ComparedState<'a> {
             all.push(self.table(&PAGING_ROOMS, |row| self.account_exists(row[0]).then_some(row))?);
             all.push(self.table(&INCIDENTS, |row| self.account_exists(row[1]).then_some(row))?);
             all.push(self.table(&JOB_HEARTBEATS, |row| self.account_exists(row[0]).then_some(row))?);
+        }
+        if format >= chat::IMPORT_FORMAT {
+            all.extend([self.table(&IMPORTS, Some)?, self.table(&IMPORTED_IDS, Some)?]);
+            all.extend([self.table(&BACKDATED, Some)?, self.table(&QUIET_RANGES, Some)?]);
         }
         Ok(all)
     }

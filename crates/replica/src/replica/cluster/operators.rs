@@ -16,7 +16,7 @@ use crate::replica::requests::Requests;
 use crate::replica::requests::read_queue::{QueuedRead, ReadWaiter};
 use crate::replica::requests::write_queue::{WriteRequest, WriteWaiter};
 use crate::session::messages::RetryLater;
-use crate::wire::admin::AdminRequest;
+use crate::wire::admin::{AdminRequest, ImportBatch};
 use crate::wire::admin_reply::AdminReply;
 use crate::wire::forget::NO_CUT_IN_PRIMARY_BACKUP;
 
@@ -48,7 +48,11 @@ pub(crate) fn on_request(
             answer(cx, number, verdict, None);
         }
         AdminRequest::Change(change) => members.changes.open(number, change, cx.now.at),
-        AdminRequest::ForgetStatus => unreachable!("it is routed to `Forgetting`"),
+        AdminRequest::ForgetStatus | AdminRequest::KeepFile(..) | AdminRequest::FileUsage => {
+            unreachable!("it is routed to the part that owns its subject")
+        }
+        AdminRequest::Import(batch) => import(cx, requests, number, batch),
+        AdminRequest::ImportStatus(inquiry) => read(cx, requests, number, Query::ImportStatus(inquiry)),
         AdminRequest::Account(Command::Forget) if cx.node.mode() == Mode::PrimaryBackup => {
             let code = chat::ErrCode::Forbidden.as_str().to_owned();
             let reply = AdminReply::Refused { code, text: NO_CUT_IN_PRIMARY_BACKUP.to_owned() };
@@ -104,6 +108,18 @@ fn change_account(cx: &mut Context, requests: &mut Requests, number: u64, comman
     requests.write(cx, &command, WriteRequest::internal(waiter, cx.now.at));
 }
 
+/// Proposes the records of an import. Only the outcome of the last one is awaited, because it says how far the import has come.
+fn import(cx: &mut Context, requests: &mut Requests, number: u64, ImportBatch(records): ImportBatch) {
+    let mut commands = records.into_iter().map(|record| Command::Import(Box::new(record))).peekable();
+    while let Some(command) = commands.next() {
+        let waiter = match commands.peek() {
+            Some(_) => WriteWaiter::Nobody,
+            None => WriteWaiter::Operator(number, Box::new(command.clone())),
+        };
+        requests.write(cx, &command, WriteRequest { user: User::Import, ..WriteRequest::internal(waiter, cx.now.at) });
+    }
+}
+
 /// Handles the outcome of an operator's change of an account, which was applied or refused as the entry at `index`.
 pub(crate) fn on_account_changed(
     cx: &mut Context,
@@ -116,6 +132,8 @@ pub(crate) fn on_account_changed(
     if *outcome == Outcome::DeletionPending {
         // An account in many rooms leaves them in steps.
         change_account(cx, requests, number, command);
+    } else if let (Command::Import(_), Outcome::Counted(applied)) = (&command, outcome) {
+        answer(cx, number, ChangeVerdict::Done(index), Some(AdminReply::Imported(*applied)));
     } else {
         let reply = outcome.reply(&command).map_or_else(|| AdminReply::Unreadable(String::new()), AdminReply::from);
         answer(cx, number, ChangeVerdict::Done(index), Some(reply));
@@ -134,6 +152,7 @@ pub(crate) fn on_listed(cx: &mut Context, number: u64, found: Answer, applied: I
         Answer::AllAccounts(accounts) => AdminReply::Accounts(accounts),
         Answer::Count { messages, last } => AdminReply::Count { messages: messages as u64, last },
         Answer::Erasable(page) => AdminReply::Erasable(page),
+        Answer::ImportStatus(status) => AdminReply::ImportStatus(status),
         Answer::Refused(code) => Reply::from(Refusal::of(code)).into(),
         _ => unreachable!("operators ask for nothing else"),
     };

@@ -335,6 +335,7 @@ impl Registry {
             Effect::AccountActivity { .. }
             | Effect::Subscribed { .. }
             | Effect::PagingTimer { .. }
+            | Effect::FileImported { .. }
             | Effect::Forget { .. } => {}
             Effect::Suspended { account, .. } => {
                 return self.log_out_all(

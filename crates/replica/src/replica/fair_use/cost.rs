@@ -26,6 +26,7 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
         Command::Operator { change: AccountChange::Close | AccountChange::CloseById(_), .. } => MANY_ROWS,
         Command::Erase { ids, .. } => ids.as_slice().len(),
         Command::OperatorErase(erasure) => FEW_ROWS * erasure.ids().len(),
+        Command::Import(record) => FEW_ROWS * record.step.rows() as usize,
         Command::Mark { marks, reads } => marks.len() + reads.len(),
         Command::Paging(entry) => MANY_ROWS + FEW_ROWS * entry.rows(),
         _ => 0,

@@ -34,6 +34,8 @@ pub enum User {
     Pushes,
     /// The pager's queries, which any user's incidents can cause. They have their own share, so that pushes do not delay pages.
     Pages,
+    /// The records of an operator's import. They have their own share, so that they delay neither clients nor the replica's own work.
+    Import,
     /// All connections from one address that are not logged in.
     Address(ClientAddress),
     /// An account, together with the address from which it is logged in.
@@ -45,7 +47,7 @@ impl User {
     #[must_use]
     pub fn logged_in(self, account: AccountId) -> Self {
         match self {
-            Self::Replica | Self::Pushes | Self::Pages => self,
+            Self::Replica | Self::Pushes | Self::Pages | Self::Import => self,
             Self::Address(address) | Self::Account(_, address) => Self::Account(account, address),
         }
     }
@@ -53,7 +55,7 @@ impl User {
     /// Returns the address whose share this user is part of, or `None` for the replica's own work.
     pub fn address(self) -> Option<ClientAddress> {
         match self {
-            Self::Replica | Self::Pushes | Self::Pages => None,
+            Self::Replica | Self::Pushes | Self::Pages | Self::Import => None,
             Self::Address(address) | Self::Account(_, address) => Some(address),
         }
     }

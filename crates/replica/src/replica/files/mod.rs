@@ -40,8 +40,9 @@ pub(crate) mod table;
 use std::time::{Duration, Instant};
 
 use chat::{Answer, Effect, Fact, FileHash, Query, RetryCode};
-use plainsong_consensus::ReplicaId;
+use plainsong_consensus::{ChangeVerdict, ReplicaId};
 
+use super::cluster::operators;
 use super::context::Context;
 use super::delivery::registry::Registry;
 use super::events::{Action, FileEvent, FileJob};
@@ -51,6 +52,7 @@ use super::requests::read_queue::{QueuedRead, ReadWaiter};
 use super::requests::refusals::retry;
 use crate::machine::formats::FILES;
 use crate::session::messages::{AsOf, FileDurability, RetryLater, SessionId, SessionResponse, Slot};
+use crate::wire::admin_reply::AdminReply;
 use crate::wire::{FileLine, PeerLine};
 use fetching::MUCH_NEARER;
 use pipeline::FileSource;
@@ -80,12 +82,29 @@ impl FileReplication {
         bytes: u64,
         durability: FileDurability,
     ) -> Result<(), RetryLater> {
-        let needs_peers = durability == FileDurability::Quorum;
+        self.wait_for(cx, FileWaiter::Session(session, slot, durability), hash, bytes)
+    }
+
+    /// Handles an operator's request to be answered once a file is stored on enough replicas.
+    pub fn store_for_operator(&mut self, cx: &mut Context, number: u64, hash: FileHash, bytes: u64) {
+        if let Err(why) = self.wait_for(cx, FileWaiter::Operator(number), hash, bytes) {
+            operators::refuse(cx, number, &why);
+        }
+    }
+
+    /// Tells an operator how many bytes count towards `limits.files_total`.
+    pub fn report_usage(&self, cx: &mut Context, number: u64) {
+        let verdict = ChangeVerdict::Done(cx.node.applied());
+        operators::answer(cx, number, verdict, Some(AdminReply::FileUsage(self.stats().taken())));
+    }
+
+    fn wait_for(&mut self, cx: &mut Context, waiter: FileWaiter, hash: FileHash, bytes: u64) -> Result<(), RetryLater> {
+        let needs_peers = waiter.needs_quorum();
         if needs_peers && let Some(why) = cx.request_format(FILES) {
             return Err(why);
         }
         let upto = cx.node.applied();
-        self.table.add_waiter(hash, bytes, upto, FileWaiter::Session(session, slot, durability), cx.now.at);
+        self.table.add_waiter(hash, bytes, upto, waiter, cx.now.at);
         if needs_peers {
             cx.send_to_all_peers(PeerLine::File(FileLine::Keep { hash, bytes, upto }));
         }
@@ -140,6 +159,9 @@ impl FileReplication {
     /// Records the files that newly applied messages refer to, so that this replica fetches those that it lacks.
     pub fn track_references(&mut self, effects: &[Effect], now: Instant) {
         for effect in effects {
+            if let Effect::FileImported { hash, bytes, .. } = effect {
+                self.table.require(*hash, *bytes, now);
+            }
             let (Effect::Push { facts, .. } | Effect::MessagePosted { facts, .. }) = effect else { continue };
             for fact in facts {
                 if let Fact::File(file) = fact {
@@ -179,6 +201,9 @@ impl FileReplication {
                 FileWaiter::Session(session, slot, _) => {
                     registry.answer(session, slot, Ok(SessionResponse::Kept), AsOf::default());
                 }
+                FileWaiter::Operator(number) => {
+                    operators::answer(cx, number, ChangeVerdict::Done(upto), Some(AdminReply::FileKept));
+                }
                 FileWaiter::Replica(id) => cx.send_to_peer(id, PeerLine::File(FileLine::Kept { hash, upto })),
             }
         }
@@ -193,8 +218,14 @@ impl FileReplication {
     /// Refuses requests that have waited too long. From time to time, compares the files on the disk with those of all messages.
     pub fn tick(&mut self, cx: &mut Context, requests: &mut Requests, registry: &mut Registry) {
         let now = cx.now.at;
-        for (session, slot, durability) in self.table.expire(now, cx.settings.request_timeout + cx.round_trips(4)) {
-            registry.answer(session, slot, Err(file_not_stored(durability)), AsOf::default());
+        for waiter in self.table.expire(now, cx.settings.request_timeout + cx.round_trips(4)) {
+            match waiter {
+                FileWaiter::Session(session, slot, durability) => {
+                    registry.answer(session, slot, Err(file_not_stored(durability)), AsOf::default());
+                }
+                FileWaiter::Operator(number) => operators::refuse(cx, number, &file_not_stored(FileDurability::Quorum)),
+                FileWaiter::Replica(_) => {}
+            }
         }
         let change = self.table.take_behind_change(now);
         let lacks_files = self.table.reported_behind() == Some(true) || self.table.is_initial_fetch();
@@ -255,6 +286,11 @@ fn file_not_stored(by: FileDurability) -> RetryLater {
 const BLOCK_BYTES: u64 = 4096;
 
 impl FileStats {
+    /// Returns the bytes that one file of this length counts towards `limits.files_total`.
+    pub fn taken_by(bytes: u64) -> u64 {
+        bytes.saturating_add(BLOCK_BYTES)
+    }
+
     /// Returns the bytes that count towards `limits.files_total`. They include files that are still being fetched, and one block for each
     /// file, because small files take space too.
     pub fn taken(&self) -> u64 {

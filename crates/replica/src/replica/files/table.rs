@@ -27,6 +27,15 @@ pub enum FileWaiter {
     Session(SessionId, Slot, FileDurability),
     /// Another replica, which waits until this one has the file and has applied the log far enough.
     Replica(ReplicaId),
+    /// The operator's request with this number, which waits until enough replicas have the file.
+    Operator(u64),
+}
+
+impl FileWaiter {
+    /// Returns whether the file must be on enough replicas, and not only on this one.
+    pub fn needs_quorum(self) -> bool {
+        matches!(self, Self::Session(.., FileDurability::Quorum) | Self::Operator(_))
+    }
 }
 
 /// Statistics on a replica's files, for `status` and `/metrics`.
@@ -209,8 +218,7 @@ impl Files {
 
     /// Returns the open requests to other replicas to store a file. They are repeated over each new link.
     pub fn open_store_requests(&self) -> Vec<(FileHash, u64, Index)> {
-        let requests =
-            self.waits.iter().filter(|wait| matches!(wait.waiter, FileWaiter::Session(.., FileDurability::Quorum)));
+        let requests = self.waits.iter().filter(|wait| wait.waiter.needs_quorum());
         requests.map(|wait| (wait.hash, wait.bytes, wait.upto)).collect()
     }
 
@@ -225,13 +233,8 @@ impl Files {
         let held = &self.held;
         let is_kept = |wait: &mut Wait| {
             let is_here = held.contains_key(&wait.hash) && applied >= wait.upto;
-            match wait.waiter {
-                FileWaiter::Session(.., FileDurability::Quorum) => {
-                    let keeps = |id: &&ReplicaId| wait.stored_by.contains(id) || **id == me;
-                    is_here && needed > 0 && voters.iter().filter(keeps).count() >= needed
-                }
-                FileWaiter::Session(.., FileDurability::This) | FileWaiter::Replica(_) => is_here,
-            }
+            let keeps = |id: &&ReplicaId| wait.stored_by.contains(id) || **id == me;
+            is_here && (!wait.waiter.needs_quorum() || needed > 0 && voters.iter().filter(keeps).count() >= needed)
         };
         self.waits.extract_if(.., is_kept).map(|wait| (wait.waiter, wait.hash, wait.upto)).collect()
     }
@@ -247,17 +250,12 @@ impl Files {
         self.needs_planning = true;
     }
 
-    /// Takes out the sessions whose files have made no progress within `timeout`.
-    pub fn expire(&mut self, now: Instant, timeout: Duration) -> Vec<(SessionId, Slot, FileDurability)> {
+    /// Takes out the sessions and operators whose files have made no progress within `timeout`.
+    pub fn expire(&mut self, now: Instant, timeout: Duration) -> Vec<FileWaiter> {
         let is_over = |wait: &mut Wait| {
-            matches!(wait.waiter, FileWaiter::Session(..)) && now.duration_since(wait.moved) >= timeout
+            !matches!(wait.waiter, FileWaiter::Replica(_)) && now.duration_since(wait.moved) >= timeout
         };
-        let over = self.waits.extract_if(.., is_over);
-        over.filter_map(|wait| match wait.waiter {
-            FileWaiter::Session(session, slot, by) => Some((session, slot, by)),
-            FileWaiter::Replica(_) => None,
-        })
-        .collect()
+        self.waits.extract_if(.., is_over).map(|wait| wait.waiter).collect()
     }
 
     // --- fetching ----------------------------------------------------------------------------------------------

@@ -95,6 +95,10 @@ impl Replica {
             Event::Closed(session) => self.clients.close(cx, session),
             Event::Submit(session, requests) => self.on_session_requests(session, requests),
             Event::AdminRequest(number, AdminRequest::ForgetStatus) => self.forgetting.on_status_request(cx, number),
+            Event::AdminRequest(number, AdminRequest::KeepFile(hash, bytes)) => {
+                self.files.store_for_operator(cx, number, hash, bytes);
+            }
+            Event::AdminRequest(number, AdminRequest::FileUsage) => self.files.report_usage(cx, number),
             Event::AdminRequest(number, request) => {
                 let Self { requests, members, leadership, .. } = self;
                 operators::on_request(cx, requests, members, leadership, number, request);

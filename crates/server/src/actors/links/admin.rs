@@ -1,24 +1,34 @@
 //! Both ends of the admin protocol of [`plainsong_replica::wire::admin`]: sending a request, such as a change of members or of an account, to a member,
 //! and answering it.
 
+use std::fs::File;
+use std::os::unix::fs::FileExt as _;
 use std::time::Duration;
 
+use chat::FileHash;
+use sha2::{Digest as _, Sha256};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
+pub use super::LinkError;
+use super::admin_bodies::{STEP_BYTES, STEP_TIMEOUT};
 use super::dialer_handshake::ChallengedConnection;
 use super::peer_stream::{PeerAccess, PeerStream};
-use super::{LinkError, challenge, random_bits, receive_line, receive_line_up_to, send_line};
+use super::{challenge, random_bits, receive_line, receive_line_up_to, send_line};
 use crate::actors::messages::one_way;
 pub use plainsong_replica::replica::cluster::admin::AdminAnswer;
 use plainsong_replica::wire;
-use plainsong_replica::wire::admin::{Addresses, AdminRequest, check_greeting, greeting};
+use plainsong_replica::wire::admin::{
+    Addresses, AdminBody, AdminOpening, AdminRequest, BodyKind, check_greeting, greeting,
+};
 use plainsong_replica::wire::admin_reply::AdminReply;
 use plainsong_replica::wire::handshake::{LinkRefusal, Side, Transcript};
 use plainsong_replica::wire::limits::ADMIN_LINE_BYTES;
 
 /// The time limit for an answer: the member's own limit plus the round trip.
 const ASK_TIMEOUT: Duration = Duration::from_secs(13);
+/// The time limit for enough replicas to store a file. A member that sees no progress answers earlier.
+const KEEP_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// An admin request that the listener passes to the Replicator, with a channel for the answer. At most [`super::peer_listener::ADMINS_MAX`]
 /// changes are pending at a time.
@@ -46,10 +56,47 @@ impl AdminConnection {
 
     /// Sends the request and returns the answer. Call it soon after `open`: the member waits only a few seconds for the request.
     pub async fn ask(self, request: &AdminRequest) -> Result<AdminAnswer, LinkError> {
-        let access = self.0.access().clone();
-        let stream = self.0.prove(&|| greet(&access), &request.print()).await?.stream;
-        timeout(ASK_TIMEOUT, receive_answer(stream, request)).await.unwrap_or(Err(LinkError::Timeout))
+        let line = request.print();
+        if !matches!(request, AdminRequest::Import(_)) {
+            return await_answer(self.prove(&line).await?, request).await;
+        }
+        let hash = FileHash(Sha256::digest(&line).into());
+        let mut stream = self.announce(AdminBody { kind: BodyKind::Records, bytes: line.len() as u64, hash }).await?;
+        for step in line.as_bytes().chunks(STEP_BYTES) {
+            send_step(&mut stream, step).await?;
+        }
+        await_answer(stream, request).await
     }
+
+    /// Sends a file with this hash and length, and returns the answer to [`AdminRequest::KeepFile`]. It reads the file with blocking calls.
+    pub async fn upload(self, file: &File, hash: FileHash, bytes: u64) -> Result<AdminAnswer, LinkError> {
+        let mut stream = self.announce(AdminBody { kind: BodyKind::File, bytes, hash }).await?;
+        let mut buffer = vec![0; STEP_BYTES];
+        for offset in (0..bytes).step_by(STEP_BYTES) {
+            let step = &mut buffer[..(bytes - offset).min(STEP_BYTES as u64) as usize];
+            file.read_exact_at(step, offset)?;
+            send_step(&mut stream, step).await?;
+        }
+        await_answer(stream, &AdminRequest::KeepFile(hash, bytes)).await
+    }
+
+    async fn announce(self, body: AdminBody) -> Result<PeerStream, LinkError> {
+        self.prove(&wire::print("", &AdminOpening::Body(body))).await
+    }
+
+    async fn prove(self, line: &str) -> Result<PeerStream, LinkError> {
+        let access = self.0.access().clone();
+        Ok(self.0.prove(&|| greet(&access), line).await?.stream)
+    }
+}
+
+async fn send_step(stream: &mut PeerStream, bytes: &[u8]) -> Result<(), LinkError> {
+    Ok(timeout(STEP_TIMEOUT, stream.send(bytes)).await.map_err(|_| LinkError::Timeout)??)
+}
+
+async fn await_answer(stream: PeerStream, request: &AdminRequest) -> Result<AdminAnswer, LinkError> {
+    let limit = if matches!(request, AdminRequest::KeepFile(..)) { KEEP_TIMEOUT } else { ASK_TIMEOUT };
+    timeout(limit, receive_answer(stream, request)).await.unwrap_or(Err(LinkError::Timeout))
 }
 
 fn greet(access: &PeerAccess) -> String {
@@ -79,17 +126,17 @@ async fn receive_reply(stream: &mut PeerStream, request: &AdminRequest) -> Resul
     }
 }
 
-/// Authenticates an admin caller whose first line was `first`, and returns its request. The transcript already covers that line.
+/// Authenticates an admin caller whose first line was `first`, and returns its opening line. The transcript already covers that line.
 pub(crate) async fn accept_admin_request(
     stream: &mut PeerStream,
     first: &str,
     cluster_name: &str,
     mut transcript: Transcript,
-) -> Result<AdminRequest, LinkError> {
+) -> Result<AdminOpening, LinkError> {
     check_greeting(first, cluster_name)?;
     let request = challenge(stream, &mut transcript, random_bits(), ADMIN_LINE_BYTES).await?;
     send_line(stream, &transcript.prove(Side::Acceptor, "proof")).await?;
-    AdminRequest::parse(&request).ok_or(LinkRefusal::NotAReplica.into())
+    wire::parse(&request).ok_or(LinkRefusal::NotAReplica.into())
 }
 
 /// Sends the answer to an admin request.

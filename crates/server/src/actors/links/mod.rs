@@ -4,6 +4,7 @@
 //! link is up, and nothing that is sent over it is lost while it is.
 
 pub mod admin;
+mod admin_bodies;
 pub(super) mod data_links;
 mod dialer_handshake;
 pub mod dialing;
@@ -22,7 +23,7 @@ use futures_util::StreamExt;
 use plainsong_consensus::{ClusterId, ReplicaId};
 use plainsong_replica::replica::events::StopReason;
 use plainsong_replica::wire;
-use plainsong_replica::wire::admin::AdminRequest;
+use plainsong_replica::wire::admin::AdminOpening;
 use plainsong_replica::wire::handshake::{
     DUPLICATE_ID, Hello, LinkKind, LinkRefusal, REMOVED, Side, Transcript, print_nonce,
 };
@@ -44,6 +45,7 @@ const USER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Why a connection to another replica could not be established.
 #[derive(Debug, thiserror::Error)]
 pub enum LinkError {
+    /// The connection has failed.
     #[error(transparent)]
     Io(#[from] io::Error),
     /// This side refuses the other.
@@ -52,6 +54,7 @@ pub enum LinkError {
     /// The other side refuses this one.
     #[error("refused: {0}")]
     RefusedByPeer(String),
+    /// The other side has stopped answering.
     #[error("it accepts the connection, but does not answer in time")]
     Timeout,
 }
@@ -93,7 +96,7 @@ pub enum Caller {
     /// A replica of a second cluster with this name. It was told why it is refused.
     ForeignReplica(ReplicaId, ClusterId, LinkRefusal),
     /// A command of an operator, or a replica that joins.
-    Admin(AdminRequest),
+    Admin(AdminOpening),
 }
 
 impl Identity {

@@ -14,7 +14,7 @@ use chat::RetryCode;
 use plainsong_consensus::{Address, ChangeRefusal, ChangeVerdict, Member, MemberChange};
 use plainsong_replica::replica::cluster::handshakes::{HANDSHAKES_PER_GROUP_MAX, HandshakeId, Handshakes};
 use plainsong_replica::replica::events::Event;
-use plainsong_replica::wire::admin::{Addresses, AdminRequest};
+use plainsong_replica::wire::admin::{Addresses, AdminOpening, AdminRequest};
 use plainsong_replica::wire::admin_reply::AdminReply;
 use plainsong_replica::wire::handshake::{Hello, LinkKind, LinkRefusal};
 use tokio::net::{TcpListener, TcpStream};
@@ -24,10 +24,11 @@ use tokio::time::timeout;
 use super::admin::{AdminAnswer, AdminCall};
 use super::peer_stream::PeerStream;
 use super::{Caller, Identity, LinkError};
-use super::{admin, member_names};
+use super::{admin, admin_bodies, member_names};
 use crate::actors::clients::accept::accept;
 use crate::actors::envelope::ActorSender;
 use crate::actors::messages::AttachLink;
+use crate::actors::threads::files::FileThreads;
 
 /// The maximum number of admin requests that change members or accounts in progress at a time. Further callers must try again.
 pub const ADMINS_MAX: usize = 8;
@@ -44,6 +45,8 @@ pub struct PeerRecipients {
     pub heartbeat: Recipient<AttachLink>,
     pub questions: Recipient<AdminCall>,
     pub events: ActorSender<Event>,
+    /// Stores the files of an import.
+    pub files: FileThreads,
 }
 
 /// What the tasks of the internal port share.
@@ -109,19 +112,7 @@ impl PeerListener {
                     peer_listener.recipients.events.do_send(Event::ForeignReplica(id, cluster));
                     Err(why.into())
                 }
-                Ok((stream, Caller::Admin(request))) => {
-                    // Commands repeat these many times.
-                    let is_routine = matches!(
-                        request,
-                        AdminRequest::Count(..)
-                            | AdminRequest::Erasable(_)
-                            | AdminRequest::Leaders
-                            | AdminRequest::ForgetStatus
-                    );
-                    let level = if is_routine { log::Level::Debug } else { log::Level::Info };
-                    log::log!(level, "{from} asks: {}", request.describe());
-                    peer_listener.answer_admin(stream, request).await
-                }
+                Ok((stream, Caller::Admin(opening))) => peer_listener.answer_admin(stream, from, opening).await,
                 Err(error) => Err(error),
             };
             if let Err(error) = done {
@@ -171,17 +162,34 @@ impl PeerListener {
         !is_due || probe().await.is_ok_and(|(_, hello)| hello.who.member == member)
     }
 
-    async fn answer_admin(&self, mut stream: PeerStream, request: AdminRequest) -> Result<(), LinkError> {
+    async fn answer_admin(
+        &self,
+        mut stream: PeerStream,
+        from: SocketAddr,
+        opening: AdminOpening,
+    ) -> Result<(), LinkError> {
         let answer = |verdict, reply| AdminAnswer { verdict, members: Addresses::default(), reply };
+        let (is_write, is_member_change) = match &opening {
+            AdminOpening::Request(request) => (request.is_write(), matches!(request, AdminRequest::Change(_))),
+            AdminOpening::Body(_) => (true, false),
+        };
         // Only a change takes time. The Replicator answers the rest in its next turn.
-        let is_of_account = matches!(request, AdminRequest::Account(_));
-        let permit = (is_of_account || matches!(request, AdminRequest::Change(_))).then(|| self.admins.try_acquire());
+        let permit = (is_write || is_member_change).then(|| self.admins.try_acquire());
         if let Some(Err(_)) = permit {
-            let reply = is_of_account.then(|| {
+            let reply = is_write.then(|| {
                 AdminReply::retry(RetryCode::Busy, "this replica is busy with other operators; try again in a moment")
             });
             return admin::reply(&mut stream, &answer(ChangeVerdict::Later, reply)).await;
         }
+        let request = match opening {
+            AdminOpening::Request(request) => request,
+            AdminOpening::Body(body) => match admin_bodies::receive(&mut stream, body, &self.recipients.files).await? {
+                Ok(request) => request,
+                Err(reply) => return admin::reply(&mut stream, &answer(ChangeVerdict::Later, Some(reply))).await,
+            },
+        };
+        let level = if request.is_routine() { log::Level::Debug } else { log::Level::Info };
+        log::log!(level, "{from} asks: {}", request.describe());
         if let AdminRequest::Change(MemberChange::Join(member, at)) = &request
             && !self.is_found_at(*member, at).await
         {

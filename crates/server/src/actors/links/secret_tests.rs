@@ -2,7 +2,7 @@
 //! these characters for a part of the secret.
 
 use plainsong_consensus::ChangeVerdict;
-use plainsong_replica::wire::admin::Addresses;
+use plainsong_replica::wire::admin::{Addresses, AdminRequest};
 use plainsong_replica::wire::handshake::Credentials;
 use tokio::net::TcpListener;
 

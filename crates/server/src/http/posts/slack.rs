@@ -35,6 +35,13 @@ pub fn text(body: &[u8]) -> Result<String, Refusal> {
     let payload = serde_json::from_slice::<Map<_, _>>(json).map(Value::Object).map_err(|error| {
         Refusal::new(ErrCode::BadRequest, format!("this is not a message in Slack's format: {error}"))
     })?;
+    message_text(&payload).ok_or_else(|| {
+        Refusal::new(ErrCode::BadText, "the message has no `text`, `blocks` or `attachments` with words")
+    })
+}
+
+/// Converts the `text`, `blocks` and `attachments` of a message in Slack's format. Returns `None` if they have no words.
+pub fn message_text(payload: &Value) -> Option<String> {
     let mut lines = SlackLines::default();
     lines.block(&payload["blocks"]);
     // If there are blocks, `text` is for notifications, and often a copy of the first.
@@ -51,11 +58,11 @@ pub fn text(body: &[u8]) -> Result<String, Refusal> {
         lines.attachment(attachment);
     }
     if lines.0.is_empty() {
-        return Err(Refusal::new(ErrCode::BadText, "the message has no `text`, `blocks` or `attachments` with words"));
+        return None;
     }
     let text = lines.finish();
     let links_names = matches!(literal(&payload["link_names"]).as_str(), "true" | "1") || payload["parse"] == "full";
-    Ok(if links_names { mrkdwn::expand_bare_broadcasts(&text) } else { text })
+    Some(if links_names { mrkdwn::expand_bare_broadcasts(&text) } else { text })
 }
 
 #[derive(Default)]

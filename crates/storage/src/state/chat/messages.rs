@@ -25,22 +25,7 @@ impl MessageStorage for StateStore {
         text: &Text,
     ) -> Result<(), StorageError> {
         self.record_message_time(id, time)?;
-        let accounts = self.accounts.get_mut();
-        let sender = accounts.name_id(&self.conn, from)?;
-        let recipient = accounts.recipient(&self.conn, to)?;
-        let mut message = rows::MessageRow { id, from, to, time, text: text.clone(), waiting: true, erased: 0 };
-        if let Some(recipient) = recipient {
-            self.memtable.write().add(id, (from, sender), (to, recipient), message.text_bytes());
-        } else {
-            // It is stored as erased from the sender's mailbox, so it is only in the room's.
-            message.waiting = false;
-            message.erased = FROM_SENDER;
-            self.memtable.write().add_to_room(id, to, sender);
-        }
-        let from = (from, sender.0);
-        let to = (to, recipient.map(|name| name.0));
-        self.feed.add(|| IndexableMessage { id, text: text.clone(), file: None, from, to });
-        self.buffer.get_mut().add(&self.conn, message)
+        self.store_message(id, from, to, time, text)
     }
 
     fn sender_and_recipient(&self, id: MessageId) -> Result<Option<(AccountId, AccountId)>, StorageError> {
@@ -133,6 +118,34 @@ impl MessageStorage for StateStore {
 }
 
 impl StateStore {
+    /// Adds a message to its mailboxes, the search index and the write buffer.
+    #[inline]
+    pub(super) fn store_message(
+        &mut self,
+        id: MessageId,
+        from: AccountId,
+        to: AccountId,
+        time: Millis,
+        text: &Text,
+    ) -> Result<(), StorageError> {
+        let accounts = self.accounts.get_mut();
+        let sender = accounts.name_id(&self.conn, from)?;
+        let recipient = accounts.recipient(&self.conn, to)?;
+        let mut message = rows::MessageRow { id, from, to, time, text: text.clone(), waiting: true, erased: 0 };
+        if let Some(recipient) = recipient {
+            self.memtable.write().add(id, (from, sender), (to, recipient), message.text_bytes());
+        } else {
+            // It is stored as erased from the sender's mailbox, so it is only in the room's.
+            message.waiting = false;
+            message.erased = FROM_SENDER;
+            self.memtable.write().add_to_room(id, to, sender);
+        }
+        let from = (from, sender.0);
+        let to = (to, recipient.map(|name| name.0));
+        self.feed.add(|| IndexableMessage { id, text: text.clone(), file: None, from, to });
+        self.buffer.get_mut().add(&self.conn, message)
+    }
+
     /// Returns the message with this id from the write buffer or the table, whichever mailbox it is in.
     pub(super) fn any_message(&self, id: MessageId) -> Result<Option<rows::MessageRow>, StorageError> {
         match self.buffer.borrow().get(id) {

@@ -15,6 +15,7 @@ mod accounts;
 mod activity;
 mod choices;
 mod facts;
+mod imports;
 mod inboxes;
 pub(super) mod keys;
 mod mailboxes;

@@ -86,6 +86,15 @@ pub(crate) const INCIDENTS: Table<13, 3> = Table {
 };
 pub(crate) const JOB_HEARTBEATS: Table<6, 2> =
     Table { name: "job_heartbeats", columns: "room, version, reporter, reported, since, incident, name, timeout" };
+/// The progress of each import. Requires format 14, like the next three tables.
+pub(crate) const IMPORTS: Table<7, 0> =
+    Table { name: "imports", columns: "id, applied, records, oldest, text_bytes, file_bytes, last_message" };
+/// The ids of the accounts, rooms and threads of unfinished imports.
+pub(crate) const IMPORTED_IDS: Table<2, 1> = Table { name: "imported_ids", columns: "import, id, key" };
+/// The imported messages at which the times in an account's mailbox go back.
+pub(crate) const BACKDATED: Table<2, 0> = Table { name: "backdated", columns: "account, message" };
+/// The imported direct messages that follow a read mark, and do not count as unread.
+pub(crate) const QUIET_RANGES: Table<4, 0> = Table { name: "quiet_ranges", columns: "account, first, last, partner" };
 pub(crate) const READS: Table<3, 0> = Table { name: "reads", columns: "account, name_id, up_to" };
 pub(crate) const KEYS: Table<4, 2> = Table { name: "keys", columns: "account, at, time, request, key, outcome" };
 pub(crate) const TICKETS: Table<2, 1> = Table { name: "tickets", columns: "account, at, hash" };

@@ -1,0 +1,220 @@
+//! Writes the lines of Mattermost's bulk format. Where the format cannot express a value, a substitute stands in its place, and the true
+//! value in a field named `plainsong`.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+
+use chat::{AccountId, Envelope, Fact, FileHash, FileName, Message, MessageId, Millis, Storage};
+use plainsong_server::text::{LINE_SEPARATOR, one_line};
+use serde_json::{Map, Value, json};
+
+use super::survey::{Survey, parties};
+use crate::archive::paths;
+use crate::error::{MigrationError, Result};
+use crate::{OnProgress, reactions};
+
+/// The name of the export's only team.
+const TEAM: &str = "plainsong";
+/// The replies of a thread that follow this many bytes become posts of their own, because importers limit the length of a line.
+const THREAD_BYTES_MAX: usize = 4 << 20;
+
+/// Writes the JSONL file of an export.
+pub(super) struct BulkWriter<'a, S> {
+    survey: &'a Survey<'a, S>,
+    out: &'a mut dyn Write,
+    /// The time of the export.
+    now: Millis,
+    /// The attached files, by their paths below `data/`.
+    pub files: BTreeMap<String, FileHash>,
+    /// The number of bytes written so far.
+    pub bytes: u64,
+}
+
+impl<'a, S: Storage> BulkWriter<'a, S>
+where
+    MigrationError: From<S::Error>,
+{
+    pub fn new(survey: &'a Survey<'a, S>, now: Millis, out: &'a mut dyn Write) -> Self {
+        Self { survey, out, now, files: BTreeMap::new(), bytes: 0 }
+    }
+
+    /// Writes all lines, in the order that Mattermost requires. Progress is reported in messages.
+    pub fn write_all(&mut self, on_progress: OnProgress<'_>) -> Result<()> {
+        let survey = self.survey;
+        self.write_line("version", &json!(1))?;
+        self.write_line("team", &json!({ "name": TEAM, "display_name": "Plainsong", "type": "I" }))?;
+        self.write_channels()?;
+        self.write_users()?;
+        let mut done = 0;
+        for is_direct in [false, true] {
+            for chat in survey.direct_chats.iter().filter(|_| is_direct) {
+                self.write_line("direct_channel", &json!({ "members": chat.map(|member| self.user(member)) }))?;
+            }
+            survey.visit_messages(|envelope, message| {
+                if is_direct == survey.rooms.contains_key(&envelope.to) {
+                    return Ok(());
+                }
+                done += 1;
+                on_progress(done, survey.messages);
+                match survey.thread_of(envelope.id)? {
+                    None => self.write_thread(envelope, &message),
+                    Some(_) => Ok(()),
+                }
+            })?;
+        }
+        Ok(self.out.flush()?)
+    }
+
+    fn write_line(&mut self, kind: &str, value: &Value) -> Result<()> {
+        let line = format!("{{\"type\":\"{kind}\",\"{kind}\":{value}}}\n");
+        self.bytes += line.len() as u64;
+        Ok(self.out.write_all(line.as_bytes())?)
+    }
+
+    fn user(&self, account: AccountId) -> &'a str {
+        &self.survey.users[&account].name
+    }
+
+    fn write_channels(&mut self) -> Result<()> {
+        for (room, exported) in self.survey.rooms.values().zip(self.survey.channels.values()) {
+            let topic = room.topic.as_ref().filter(|_| self.survey.author.is_none());
+            let (header, exact) = with_line_feeds(topic.map_or("", |topic| topic.as_str()));
+            let mut channel = json!({
+                "team": TEAM,
+                "name": exported.name,
+                "display_name": room.name.as_str().trim_start_matches('#'),
+                "type": if room.open { "O" } else { "P" },
+                "header": header,
+            });
+            let owner = room.owner.filter(|owner| self.survey.includes(*owner)).map(|owner| self.user(owner));
+            let name = exported.original.as_ref().map(|name| name.as_str());
+            add_own(&mut channel, [("name", name.into()), ("owner", owner.into()), ("text", exact.into())]);
+            self.write_line("channel", &channel)?;
+        }
+        Ok(())
+    }
+
+    fn write_users(&mut self) -> Result<()> {
+        let Survey { state, users, existing, rooms, channels, .. } = self.survey;
+        // An import assigns names in the order of the lines, and an existing account must not lose its name to a deleted one.
+        let mut ordered: Vec<_> = users.iter().collect();
+        ordered.sort_by_key(|(id, _)| !existing.contains(id));
+        for (id, exported) in ordered {
+            let memberships = if self.survey.includes(*id) { state.rooms_of(*id, usize::MAX)? } else { Vec::new() };
+            let membership = |(room, _): &(AccountId, _)| {
+                let roles =
+                    if rooms.get(room)?.owner == Some(*id) { "channel_admin channel_user" } else { "channel_user" };
+                Some(json!({ "name": channels[room].name, "roles": roles }))
+            };
+            let channels: Vec<Value> = memberships.iter().filter_map(membership).collect();
+            let mut user = json!({
+                "username": exported.name,
+                "email": format!("{}@plainsong.invalid", exported.name),
+                "roles": "system_user",
+                "teams": [{ "name": TEAM, "roles": "team_user", "channels": channels }],
+            });
+            if !existing.contains(id) || state.is_suspended(*id)? {
+                user["delete_at"] = self.now.0.into();
+            }
+            add_own(&mut user, [("name", exported.original.as_ref().map(|name| name.as_str()).into())]);
+            self.write_line("user", &user)?;
+        }
+        Ok(())
+    }
+
+    /// Writes a message with its replies, and the replies to those.
+    fn write_thread(&mut self, envelope: Envelope, message: &Message) -> Result<()> {
+        let mut post = self.post(envelope, message, None)?;
+        let mut replies = self.survey.replies_to(envelope.id)?.into_iter();
+        let mut nested = Vec::new();
+        let mut bytes = 0;
+        while bytes < THREAD_BYTES_MAX
+            && let Some(id) = replies.next()
+        {
+            let Some((reply, message)) = self.survey.message_by_id(id)? else { continue };
+            let reply = self.post(reply, &message, Some(envelope.id))?;
+            bytes += reply.to_string().len();
+            nested.push(reply);
+        }
+        if !nested.is_empty() {
+            post["replies"] = nested.into();
+        }
+        self.write_post(envelope, post)?;
+        for id in replies {
+            let Some((reply, message)) = self.survey.message_by_id(id)? else { continue };
+            let post = self.post(reply, &message, None)?;
+            self.write_post(reply, post)?;
+        }
+        Ok(())
+    }
+
+    fn write_post(&mut self, envelope: Envelope, mut post: Value) -> Result<()> {
+        if let Some(channel) = self.survey.channels.get(&envelope.to) {
+            post["team"] = TEAM.into();
+            post["channel"] = channel.name.as_str().into();
+            self.write_line("post", &post)
+        } else {
+            post["channel_members"] = json!(parties(envelope).map(|member| self.user(member)));
+            self.write_line("direct_post", &post)
+        }
+    }
+
+    /// Returns the fields that posts and replies share. `nested_in` is the post whose `replies` will contain the message.
+    fn post(&mut self, envelope: Envelope, message: &Message, nested_in: Option<MessageId>) -> Result<Value> {
+        let (text, exact) = with_line_feeds(message.text.as_str());
+        let mut post = json!({ "user": self.user(envelope.from), "message": text, "create_at": message.time.0 });
+        let facts = self.survey.state.facts(envelope.id)?;
+        let mut replies_to = None;
+        for fact in facts.non_reactions() {
+            match fact {
+                Fact::Replied(original) if Some(*original) != nested_in => replies_to = Some(original.0),
+                Fact::Edited(time) => post["edit_at"] = time.0.into(),
+                Fact::File(file) => post["attachments"] = json!([self.attachment(file.hash, &file.name)]),
+                _ => {}
+            }
+        }
+        let mut all = Vec::new();
+        for (reaction, accounts) in facts.reactions() {
+            let (name, is_exact) = reactions::to_name(reaction);
+            for account in accounts.filter(|account| self.survey.includes(*account)) {
+                let mut one = json!({ "user": self.user(account), "emoji_name": name, "create_at": message.time.0 });
+                add_own(&mut one, [("reaction", (!is_exact).then_some(reaction.as_str()).into())]);
+                all.push(one);
+            }
+        }
+        if !all.is_empty() {
+            post["reactions"] = all.into();
+        }
+        // The id also orders messages of equal times, which the nesting of replies would mix up.
+        add_own(&mut post, [("id", envelope.id.0.into()), ("replies_to", replies_to.into()), ("text", exact.into())]);
+        Ok(post)
+    }
+
+    fn attachment(&mut self, hash: FileHash, name: &FileName) -> Value {
+        let mut safe = paths::normalize(&name.as_str().replace('\\', "_"));
+        if paths::is_macos_metadata(&safe) {
+            safe.insert(0, 'x');
+        }
+        let path = format!("{hash}/{safe}");
+        let mut attachment = json!({ "path": path });
+        add_own(&mut attachment, [("name", (safe != name.as_str()).then_some(name.as_str()).into())]);
+        self.files.insert(path, hash);
+        attachment
+    }
+}
+
+/// Returns a text with ordinary line feeds. Also returns the text itself if an import would not restore it exactly from that.
+fn with_line_feeds(text: &str) -> (String, Option<&str>) {
+    let plain = text.replace(LINE_SEPARATOR, "\n");
+    let is_restored = one_line(&plain) == text;
+    (plain, (!is_restored).then_some(text))
+}
+
+/// Adds the field `plainsong` with those of these values that are not null, if there are any.
+fn add_own<const COUNT: usize>(object: &mut Value, fields: [(&str, Value); COUNT]) {
+    let given = fields.into_iter().filter(|(_, value)| !value.is_null());
+    let own: Map<String, Value> = given.map(|(field, value)| (field.to_owned(), value)).collect();
+    if !own.is_empty() {
+        object["plainsong"] = own.into();
+    }
+}

@@ -1,0 +1,189 @@
+//! Exports of states in memory, and what an import makes of them.
+
+use std::fs::File;
+use std::io::{Cursor, Read};
+
+use chat::{Command, FileHash, IMPORT_FORMAT, ImportSettings, MapStorage, Millis, Name, Outcome, Quota};
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::sample::{Index, select};
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+use tempfile::NamedTempFile;
+
+use super::writer::write_zip_of;
+use super::*;
+use crate::import::tests::{Described, SETTINGS, apply, describe, plan};
+
+const CONTENT: &[u8] = b"the bytes of every file";
+const ACCOUNTS: [&str; 5] = ["ann", "j-rgen", "jürgen", "system", "o'b"];
+const ROOMS: [&str; 4] = ["#ops", "#v1.2", "#v1-2", "#日本"];
+
+/// A state that commands are applied to, as they are printed in the log.
+struct Chat {
+    state: MapStorage,
+    index: u64,
+    time: u64,
+    /// The id and the recipient of each message.
+    messages: Vec<(u64, String)>,
+}
+
+impl Chat {
+    /// Creates [`ACCOUNTS`], with the ids 1 to 5.
+    fn new() -> Self {
+        let mut chat = Self { state: MapStorage::new(), index: 0, time: 1_795_254_605_000, messages: Vec::new() };
+        chat.state.set_format(IMPORT_FORMAT);
+        for name in ACCOUNTS {
+            chat.apply(&format!("|1|{name}"));
+        }
+        chat
+    }
+
+    fn apply(&mut self, line: &str) {
+        let command = Command::parse(line).unwrap_or_else(|| panic!("{line}"));
+        self.index += 1;
+        let time = Millis(self.time);
+        let Ok(outcome) = chat::apply(&mut self.state, self.index, time, true, &Quota::NONE, &command, &mut Vec::new());
+        if let (Outcome::Sent { id, .. }, Command::Send { to, .. }) = (outcome, command) {
+            self.messages.push((id.0, to.to_string()));
+        }
+    }
+
+    fn by(&mut self, account: usize, request: &str) {
+        self.apply(&format!("{}#{}|{request}", ACCOUNTS[account], account + 1));
+    }
+
+    fn export(&self, selection: &Selection) -> NamedTempFile {
+        let zip = NamedTempFile::new().expect("a temporary file");
+        let mut open = |_| Ok(Some(Box::new(Cursor::new(CONTENT)) as Box<dyn Read>));
+        write_zip_of(&self.state, selection, Millis(9), &mut open, zip.as_file(), &mut |_, _| {}).expect("written");
+        zip
+    }
+
+    fn after_round_trip(&self, selection: &Selection) -> Described {
+        let settings = ImportSettings { text_bytes: 1 << 20, ..SETTINGS };
+        describe(&apply(&plan(self.export(selection).path(), settings, &[]).expect("the export is readable")))
+    }
+}
+
+fn file_field(name: &str) -> String {
+    format!("%{} {} application/octet-stream {name}", FileHash(Sha256::digest(CONTENT).into()), CONTENT.len())
+}
+
+fn lines_of(zip: &NamedTempFile) -> Vec<Value> {
+    let mut archive = zip::ZipArchive::new(File::open(zip.path()).expect("it exists")).expect("a ZIP");
+    let text = std::io::read_to_string(archive.by_name("import.jsonl").expect("it has the lines")).expect("UTF-8");
+    assert!(text.starts_with("{\"type\":\"version\",\"version\":1}\n"));
+    text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect()
+}
+
+/// Carries out one random request, which the rules may refuse.
+fn act(chat: &mut Chat, (kind, who, pick, text, word): (u8, usize, Index, String, &str)) {
+    let room = pick.get(&ROOMS);
+    let other = pick.get(&ACCOUNTS);
+    let (id, to) = if chat.messages.is_empty() { (1, (*room).to_owned()) } else { pick.get(&chat.messages).clone() };
+    match kind {
+        0..3 => chat.by(who, &format!("14|{room}")),
+        3..6 => chat.by(who, &format!("5|{room}|{text}")),
+        6 => chat.by(who, &format!("5|{other}|{text}")),
+        7..10 => chat.by(who, &format!("26|{to}|{id}|{text}")),
+        10 => chat.by(who, &format!("{}|5|{room}|{text}", file_field(word))),
+        11 => chat.by(who, &format!("23|{id}|{}", text.repeat(200))),
+        12..14 => chat.by(who, &format!("24|{id}|{word}")),
+        14 => chat.by(who, &format!("32|{id}")),
+        15 => chat.by(who, &format!("20|{room}|topic|{text}")),
+        16 => chat.by(who, &format!("20|{room}|access|closed")),
+        17 => chat.by(who, &format!("20|{room}|owner|{other}")),
+        18 => chat.by(who, &format!("15|{room}")),
+        19 if pick.index(4) == 0 => chat.apply(&format!("operator|@k{}|suspend|{}", chat.index, ACCOUNTS[who])),
+        _ => chat.time += 1,
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    #[test]
+    fn an_import_of_an_export_gives_the_same_chat(actions in vec((
+        0..22_u8,
+        0..ACCOUNTS.len(),
+        any::<Index>(),
+        "[a-c <&|@\\\\\"\t😀\u{2028}\u{2029}]{1,8}",
+        select(&["👍", "👍🏽", "❤", "tada", "ack", "._a\\b", "e\u{301}"][..]),
+    ), 0..150)) {
+        let mut chat = Chat::new();
+        for action in actions {
+            act(&mut chat, action);
+        }
+        prop_assert_eq!(chat.after_round_trip(&Selection::Everything), describe(&chat.state));
+        for line in lines_of(&chat.export(&Selection::Everything)) {
+            for name in [&line["user"]["username"], &line["channel"]["name"]].into_iter().filter_map(Value::as_str) {
+                prop_assert!(name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'_' | b'-')), "{}", name);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_deleted_author_is_suspended_and_leaves_its_name_to_the_successor() {
+    let mut chat = Chat::new();
+    chat.by(0, "5|system|old");
+    chat.by(0, "4");
+    chat.apply("|1|ann");
+    let imported = chat.after_round_trip(&Selection::Everything);
+    assert_eq!(imported.accounts[..2], ["ann", "ann-2!"]);
+    assert_eq!(imported.messages, [format!("{} ann-2>system: old", chat.time)]);
+}
+
+#[test]
+fn a_huge_and_repetitive_thread_can_be_imported_again() {
+    let mut chat = Chat::new();
+    chat.by(0, "5|ann|first");
+    let reply = format!("26|ann|6|{}", "a".repeat(1_000_000));
+    for _ in 0..68 {
+        chat.by(0, &reply);
+    }
+    let plan =
+        plan(chat.export(&Selection::Everything).path(), ImportSettings { text_bytes: 1 << 20, ..SETTINGS }, &[]);
+    assert_eq!(plan.expect("the export is readable").report.messages, 69);
+}
+
+#[test]
+fn the_export_of_an_account_has_only_what_it_wrote() {
+    let mut chat = Chat::new();
+    for (who, request) in [(0, "14|#ops"), (1, "14|#ops"), (1, "14|#secret"), (1, "5|#ops|theirs"), (1, "5|ann|to her")]
+    {
+        chat.by(who, request);
+    }
+    chat.by(0, &format!("{}|26|#ops|9|hers", file_field("a.txt")));
+    chat.by(1, "24|11|👍");
+    chat.by(0, "5|system|private");
+    let imported = chat.after_round_trip(&Selection::Account(Name::from_stored("ann")));
+    assert_eq!(
+        (imported.accounts, imported.rooms),
+        (vec!["ann".into(), "system".into()], vec!["#ops open [ann]".into()])
+    );
+    let time = chat.time;
+    assert_eq!(imported.messages, [format!("{time} ann>#ops: hers <a.txt 23>"), format!("{time} ann>system: private")]);
+}
+
+#[test]
+fn a_room_is_written_as_markdown() {
+    let mut chat = Chat::new();
+    chat.by(0, "14|#ops");
+    chat.by(1, "14|#ops");
+    chat.by(0, "5|#ops|1 < 2 <b> `<b>`\u{2028}# more");
+    chat.time += 86_400_000;
+    chat.by(1, &format!("{}|26|#ops|8|on it", file_field("a.txt")));
+    chat.by(0, "24|9|👍");
+    let markdown = |since| {
+        let mut out = Vec::new();
+        write_markdown(&chat.state, &Name::from_stored("#ops"), Period { since, until: None }, &mut out)
+            .expect("written");
+        String::from_utf8(out).expect("UTF-8")
+    };
+    let first = "\n## 2026-11-21\n\n- 09:50:05 **ann** (8): 1 < 2 \\<b> `<b>`\n  # more\n";
+    let second = "\n## 2026-11-22\n\n- 09:50:05 **j-rgen** (9): on it\n  (reply to 8)\n  (file: a.txt)\n  (👍 ann)\n";
+    assert_eq!(markdown(None), format!("# #ops\n{first}{second}"));
+    assert_eq!(markdown(Some(Millis(chat.time))), format!("# #ops\n{second}"));
+}

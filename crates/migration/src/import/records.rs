@@ -1,0 +1,70 @@
+//! Produces the numbered records of a plan.
+
+use std::io::{self, BufRead as _, BufReader, Seek as _};
+
+use chat::{ImportId, ImportRecord, ImportStep, PasswordHash};
+
+use super::plan::Plan;
+use crate::error::{MigrationError, Result};
+
+/// The records of an import, in order. An account in them is not merged, and has a password that nobody knows.
+pub struct Records {
+    import: ImportId,
+    /// The number of the last record that was produced or skipped.
+    number: u64,
+    steps: Box<dyn Iterator<Item = io::Result<ImportStep>>>,
+}
+
+impl Plan {
+    /// Returns the number of the import's records.
+    pub fn record_count(&self) -> u64 {
+        let members: usize = self.rooms.iter().map(|room| room.members.len() + usize::from(room.is_open)).sum();
+        1 + (self.accounts.len() + self.rooms.len() + members) as u64 + self.message_steps + self.clean_steps
+    }
+
+    /// Returns the records that follow the one with the number `applied`. Only the newest result may be used, because all share a file.
+    pub fn records_after(&self, applied: u64) -> Result<Records> {
+        let mut head = vec![ImportStep::Begin { records: self.record_count(), settings: self.settings }];
+        head.extend(self.accounts.iter().map(|account| ImportStep::Account {
+            name: account.name.clone(),
+            is_suspended: !account.is_active,
+            may_merge: false,
+            password: PasswordHash::unmatchable(),
+        }));
+        head.extend(
+            self.rooms.iter().map(|room| ImportStep::Room { name: room.name.clone(), topic: room.topic.clone() }),
+        );
+
+        let mut file = self.messages.try_clone()?;
+        file.rewind()?;
+        let parse = |line: io::Result<String>| {
+            ImportStep::parse(&line?).ok_or_else(|| io::Error::other("the temporary file of the messages is damaged"))
+        };
+        let messages = BufReader::new(file).lines().map(parse);
+
+        let rooms: Vec<_> =
+            self.rooms.iter().map(|room| (room.name.clone(), room.members.clone(), room.is_open)).collect();
+        let members = rooms.into_iter().flat_map(|(room, members, is_open)| {
+            let open = is_open.then(|| ImportStep::Open(room.clone()));
+            members.into_iter().map(move |account| ImportStep::Member { room: room.clone(), account }).chain(open)
+        });
+        let tail = members.chain((0..self.clean_steps).map(|_| ImportStep::Clean));
+
+        let steps = head.into_iter().map(Ok).chain(messages).chain(tail.map(Ok));
+        let steps = Box::new(steps.skip(usize::try_from(applied).unwrap_or(usize::MAX)));
+        Ok(Records { import: self.id, number: applied, steps })
+    }
+}
+
+impl Iterator for Records {
+    type Item = Result<ImportRecord>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let step = self.steps.next()?;
+        self.number += 1;
+        Some(
+            step.map(|step| ImportRecord { import: self.import, number: self.number, step })
+                .map_err(MigrationError::from),
+        )
+    }
+}

@@ -1,0 +1,295 @@
+//! Reads a Slack export: the lists of users and chats, and a directory with one JSON file per day for each chat.
+
+pub(super) mod markup;
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde_json::{Value, json};
+
+use super::json::{Items, List, Scalar};
+use super::spool::{MICROS_END, Place, Spool};
+use super::team::{Attachment, Body, ChatId, ChatKind, PersonId, Post, Team};
+use crate::archive::{Archive, Entry, Index, paths};
+use crate::error::Result;
+use crate::{OnProgress, reactions};
+
+/// The files that list chats, and the kind of chat in each.
+const CHAT_LISTS: [(&str, ChatKind); 4] = [
+    ("channels.json", ChatKind::Public),
+    ("groups.json", ChatKind::Private),
+    ("dms.json", ChatKind::Direct),
+    ("mpims.json", ChatKind::Group),
+];
+/// The subtypes of the messages that are imported.
+const IMPORTED_SUBTYPES: [&str; 6] =
+    ["", "bot_message", "file_share", "thread_broadcast", "me_message", "file_comment"];
+/// A file in a chat's directory that has no messages.
+const CANVAS: &str = "canvas_in_the_conversation.json";
+const SLACKBOT: &str = "USLACKBOT";
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct User {
+    id: Scalar,
+    name: Scalar,
+    deleted: Scalar,
+    is_bot: Scalar,
+    is_restricted: Scalar,
+    is_ultra_restricted: Scalar,
+    profile: Value,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Channel {
+    id: Scalar,
+    name: Scalar,
+    creator: Scalar,
+    members: List<Scalar>,
+    topic: Value,
+    purpose: Value,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Message {
+    subtype: Scalar,
+    ts: Scalar,
+    thread_ts: Scalar,
+    user: Scalar,
+    user_profile: Option<Named>,
+    username: Scalar,
+    bot_profile: Option<Named>,
+    bot_id: Scalar,
+    text: Scalar,
+    blocks: Value,
+    attachments: Value,
+    edited: Option<Edit>,
+    reactions: List<Reaction>,
+    files: List<Named>,
+    file: Option<Named>,
+    comment: Value,
+}
+
+/// A profile or a file.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Named {
+    id: Scalar,
+    name: Scalar,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Edit {
+    ts: Scalar,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Reaction {
+    name: Scalar,
+    users: List<Scalar>,
+}
+
+/// The day files of the export, by the name of their directory.
+type Days<'a> = BTreeMap<&'a str, Vec<(&'a str, &'a Entry)>>;
+
+/// Reads the whole export into `team` and `spool`.
+pub(super) fn read(
+    archive: &mut Archive,
+    team: &mut Team,
+    spool: &mut Spool,
+    on_progress: OnProgress<'_>,
+) -> Result<()> {
+    read_list(archive, "users.json", |user| add_user(team, &user))?;
+    let mut chats = Vec::new();
+    for (file, kind) in CHAT_LISTS {
+        read_list(archive, file, |channel: Channel| {
+            chats.push((add_chat(team, &channel, kind), channel.name, channel.id))
+        })?;
+    }
+
+    let Archive { index, reader } = archive;
+    let mut days = Days::new();
+    for (path, entry) in index.below("") {
+        let Some((directory, name)) = path.split_once('/') else { continue };
+        if name.ends_with(".json") && !name.contains('/') && name != CANVAS {
+            days.entry(directory).or_default().push((path, entry));
+        }
+    }
+    let total = days.values().flatten().map(|(_, entry)| entry.bytes).fold(0, u64::saturating_add);
+    let mut done = 0;
+    for (chat, name, id) in chats {
+        let candidates = [paths::normalize(&name), id.0, paths::from_cp437(name.as_bytes())];
+        let Some((directory, files)) = candidates.iter().find_map(|name| days.remove_entry(name.as_str())) else {
+            continue;
+        };
+        for (path, entry) in files {
+            let mut items = Items::new(reader.open(path, entry)?, path)?;
+            while items.next_item()? {
+                ChatReader { index, team, spool, chat, directory }.add(items.parse()?)?;
+                on_progress(done + items.bytes_read, total);
+            }
+            done += entry.bytes;
+        }
+    }
+    for (directory, files) in days {
+        let mut messages = 0;
+        for (path, entry) in files {
+            let mut items = Items::new(reader.open(path, entry)?, path)?;
+            while items.next_item()? {
+                items.parse::<IgnoredAny>()?;
+                messages += 1;
+            }
+        }
+        team.leave_out(directory, messages);
+    }
+    Ok(())
+}
+
+/// Passes each item of a list to `add`. A missing file is an empty list.
+fn read_list<T: DeserializeOwned>(archive: &mut Archive, file: &str, mut add: impl FnMut(T)) -> Result<()> {
+    let Some(entry) = archive.index.get(file) else { return Ok(()) };
+    let mut items = Items::new(archive.reader.open(file, entry)?, file)?;
+    while items.next_item()? {
+        add(items.parse()?);
+    }
+    Ok(())
+}
+
+fn add_user(team: &mut Team, user: &User) {
+    let Some(key) = user.id.given().or(user.name.given()) else { return team.leave_out("user-without-id", 1) };
+    let person = team.list_person(key);
+    person.name = if key == SLACKBOT { "slackbot".to_owned() } else { user.name.0.clone() };
+    person.mail = user.profile["email"].as_str().unwrap_or_default().to_owned();
+    person.is_bot = user.is_bot.is_set() || key == SLACKBOT;
+    let is_guest = user.is_restricted.is_set() || user.is_ultra_restricted.is_set();
+    person.is_active = !person.is_bot && !is_guest && !user.deleted.is_set();
+}
+
+fn add_chat(team: &mut Team, channel: &Channel, kind: ChatKind) -> ChatId {
+    let members = channel.members.iter().filter_map(Scalar::given);
+    let creator = channel.creator.given().map(|key| team.person(key));
+    let id = if matches!(kind, ChatKind::Direct | ChatKind::Group) {
+        team.conversation(members, kind == ChatKind::Group)
+    } else {
+        let members = members.map(|key| team.person(key)).collect();
+        let id = team.channel(channel.id.given().unwrap_or(&channel.name));
+        let text_of = |field: &Value| field["value"].as_str().or(field.as_str()).unwrap_or_default().to_owned();
+        let text = Some(text_of(&channel.topic)).filter(|topic| !topic.trim().is_empty());
+        let text = text.unwrap_or_else(|| text_of(&channel.purpose));
+        let chat = &mut team.chats[id];
+        chat.kind = kind;
+        chat.name = channel.name.given().unwrap_or(&channel.id).to_owned();
+        chat.topic = Body::Slack { text, rich: None, is_action: false };
+        chat.members = members;
+        chat.is_listed = true;
+        id
+    };
+    team.chats[id].admins.extend(creator);
+    id
+}
+
+/// Adds the messages of one chat to the spool.
+struct ChatReader<'a> {
+    index: &'a Index,
+    team: &'a mut Team,
+    spool: &'a mut Spool,
+    chat: ChatId,
+    directory: &'a str,
+}
+
+impl ChatReader<'_> {
+    fn add(&mut self, mut message: Message) -> Result<()> {
+        match self.convert(&mut message) {
+            Err(why) => self.team.leave_out(why.unwrap_or(&message.subtype), 1),
+            Ok((place, post)) if self.spool.add(place, &post)? => self.team.count_post(self.chat, &post),
+            // Slack repeats a reply that was also sent to the channel.
+            Ok(_) => {}
+        }
+        Ok(())
+    }
+
+    /// Converts a message, or returns under which name it is left out. `None` stands for its subtype.
+    fn convert(&mut self, message: &mut Message) -> std::result::Result<(Place, Post), Option<&'static str>> {
+        if !IMPORTED_SUBTYPES.contains(&&*message.subtype) {
+            return Err(None);
+        }
+        if &*message.subtype == "file_comment" {
+            let field = |name: &str| Scalar(message.comment[name].as_str().unwrap_or_default().to_owned());
+            message.user = field("user");
+            message.text = field("comment");
+            // This is the file that the comment is about.
+            message.file = None;
+        }
+        let micros = micros_of(&message.ts).ok_or(Some("message-without-time"))?;
+        let author = self.author(message).ok_or(Some("message-without-author"))?;
+        let is_from_bot =
+            &*message.subtype == "bot_message" || message.bot_id.is_set() || self.team.people[author].is_bot;
+        let has_rich = !message.blocks.is_null() || !message.attachments.is_null();
+        let rich = (has_rich && (is_from_bot || message.text.trim().is_empty()))
+            .then(|| json!({ "blocks": message.blocks, "attachments": message.attachments }).to_string());
+        let text = std::mem::take(&mut message.text.0);
+        let mut post = Post {
+            author,
+            body: Body::Slack { text, rich, is_action: &*message.subtype == "me_message" },
+            edited: message.edited.as_ref().map(|edit| micros_of(&edit.ts).unwrap_or(micros) / 1_000),
+            ..Post::default()
+        };
+        for reaction in message.reactions.iter() {
+            let converted = reactions::from_name(&reaction.name);
+            for user in reaction.users.iter() {
+                self.team.react(&mut post, converted.as_ref(), user);
+            }
+        }
+        let only_file = message.file.iter().filter(|_| message.files.iter().next().is_none());
+        for file in message.files.iter().chain(only_file) {
+            match file.name.given() {
+                Some(name) => post.files.push(Attachment { name: name.to_owned(), found: self.find(file) }),
+                None => self.team.leave_out("file", 1),
+            }
+        }
+        let parent = micros_of(&message.thread_ts).filter(|parent| *parent != micros);
+        Ok((Place { chat: self.chat, key: micros, parent, micros, rank: 0 }, post))
+    }
+
+    fn author(&mut self, message: &Message) -> Option<PersonId> {
+        let name_of = |profile: &'_ Option<Named>| profile.as_ref()?.name.given().map(str::to_owned);
+        let (id, name) = match message.user.given() {
+            Some(SLACKBOT) => (self.team.person(SLACKBOT), Some("slackbot".to_owned())),
+            Some(user) => (self.team.person(user), name_of(&message.user_profile)),
+            None => {
+                let name = message.username.given().map(str::to_owned).or_else(|| name_of(&message.bot_profile));
+                let name = name.or_else(|| message.bot_id.given().map(str::to_owned))?;
+                // No user's id has a space, so a bot is never taken for a user.
+                let id = self.team.person(&format!("bot {name}"));
+                self.team.people[id].is_bot = true;
+                (id, Some(name))
+            }
+        };
+        let person = &mut self.team.people[id];
+        if person.name.is_empty() {
+            person.name = name.unwrap_or_default();
+        }
+        Some(id)
+    }
+
+    /// Finds a file where the tool slackdump puts it. The tool changes characters in the name that some file systems refuse.
+    fn find(&self, file: &Named) -> Option<(String, u64)> {
+        let id = file.id.given()?;
+        let prefixes = [format!("__uploads/{id}/"), format!("{}/attachments/{id}-", self.directory)];
+        let exact = prefixes.iter().map(|prefix| paths::normalize(&format!("{prefix}{}", &*file.name)));
+        let mut exact = exact.filter_map(|path| self.index.get(&path).map(|entry| (path, entry.bytes)));
+        let mut renamed = prefixes.iter().flat_map(|prefix| self.index.below(prefix));
+        let is_visible = |(path, _): &(&str, &Entry)| !paths::split(path).1.starts_with('.');
+        exact.next().or_else(|| renamed.find(is_visible).map(|(path, entry)| (path.to_owned(), entry.bytes)))
+    }
+}
+
+/// Reads a Slack timestamp, which is in Unix seconds with six decimals, as microseconds.
+fn micros_of(timestamp: &Scalar) -> Option<u64> {
+    timestamp.scaled(6).filter(|micros| *micros < MICROS_END)
+}

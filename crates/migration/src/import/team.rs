@@ -1,0 +1,206 @@
+//! What an export says about people, chats and messages, in a form that is the same for Slack and Mattermost.
+
+use std::collections::{BTreeMap, HashMap};
+
+use chat::Reaction;
+use chat::limits::REACTIONS_MAX;
+use serde::{Deserialize, Serialize};
+
+/// A position in [`Team::people`].
+pub(super) type PersonId = usize;
+/// A position in [`Team::chats`].
+pub(super) type ChatId = usize;
+
+/// The people and chats of an export. Its messages are in the spool.
+#[derive(Default, Serialize)]
+pub(super) struct Team {
+    pub people: Vec<Person>,
+    pub chats: Vec<Chat>,
+    /// The people whom the export lists as users or bots, in its order.
+    pub listed: Vec<PersonId>,
+    /// How many things of each kind are not imported.
+    #[serde(skip)]
+    pub left_out: BTreeMap<String, u64>,
+    #[serde(skip)]
+    person_ids: HashMap<String, PersonId>,
+    #[serde(skip)]
+    chat_ids: HashMap<String, ChatId>,
+}
+
+/// A user or a bot that the export lists or refers to.
+#[derive(Default, Serialize)]
+pub(super) struct Person {
+    /// What the export calls this person in references: an id, or a user name.
+    pub key: String,
+    /// The name from which the account's is derived, or empty if the export has none besides the key.
+    pub name: String,
+    pub mail: String,
+    pub is_listed: bool,
+    pub is_bot: bool,
+    /// Whether the account is not suspended.
+    pub is_active: bool,
+    /// Whether a message refers to this person, as its author, its recipient or in a reaction.
+    pub appears: bool,
+}
+
+impl Person {
+    /// Returns whether this person needs an account name.
+    pub fn is_known(&self) -> bool {
+        self.is_listed || self.appears
+    }
+}
+
+/// A channel, a direct chat or a group chat.
+#[derive(Default, Serialize)]
+pub(super) struct Chat {
+    pub kind: ChatKind,
+    /// A channel's name, without `#`.
+    pub name: String,
+    pub topic: Body,
+    /// The members, in the order of the export.
+    pub members: Vec<PersonId>,
+    /// The channel's creator or admins.
+    pub admins: Vec<PersonId>,
+    /// The owner, if the export is Plainsong's own.
+    pub owner: Option<PersonId>,
+    /// Whether the export defines this channel, and does not only refer to it.
+    pub is_listed: bool,
+    /// The number of its messages in the spool.
+    pub messages: u64,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub(super) enum ChatKind {
+    Public,
+    #[default]
+    Private,
+    Direct,
+    Group,
+}
+
+/// A message before its names are assigned and its text is converted.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Post {
+    pub author: PersonId,
+    pub body: Body,
+    /// The time of the last edit, in Unix milliseconds.
+    pub edited: Option<u64>,
+    /// Each reaction, with the people who have used it.
+    pub reactions: Vec<(String, Vec<PersonId>)>,
+    pub files: Vec<Attachment>,
+    /// Whether the message comes from Plainsong's own export, so that its file stays with it however long the text is.
+    pub is_own: bool,
+}
+
+/// The text of a message or a topic.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) enum Body {
+    #[default]
+    Empty,
+    /// A text that only has to be normalised.
+    Plain(String),
+    /// A text from Plainsong's own export, which normalising would change.
+    Exact(String),
+    /// A text in Slack's markup. `rich` is a JSON object with the `blocks` and `attachments` to convert.
+    Slack { text: String, rich: Option<String>, is_action: bool },
+}
+
+/// A file that a message refers to.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Attachment {
+    pub name: String,
+    /// The file's path in the export and its length, if the export contains it.
+    pub found: Option<(String, u64)>,
+}
+
+impl Team {
+    /// Returns the person with this key, who is added if new.
+    pub fn person(&mut self, key: &str) -> PersonId {
+        if let Some(id) = self.person_ids.get(key) {
+            return *id;
+        }
+        self.person_ids.insert(key.to_owned(), self.people.len());
+        self.people.push(Person { key: key.to_owned(), ..Person::default() });
+        self.people.len() - 1
+    }
+
+    /// Returns the person with this key, if the export has referred to it.
+    pub fn find_person(&self, key: &str) -> Option<PersonId> {
+        self.person_ids.get(key).copied()
+    }
+
+    /// Records that the export lists the person with this key, and returns the person.
+    pub fn list_person(&mut self, key: &str) -> &mut Person {
+        let id = self.person(key);
+        if !std::mem::replace(&mut self.people[id].is_listed, true) {
+            self.listed.push(id);
+        }
+        &mut self.people[id]
+    }
+
+    /// Returns the channel with this key, which is added as a private one if new.
+    pub fn channel(&mut self, key: &str) -> ChatId {
+        self.chat(format!("#{key}"))
+    }
+
+    /// Returns the channel with this key, if the export has referred to it.
+    pub fn find_channel(&self, key: &str) -> Option<ChatId> {
+        self.chat_ids.get(&format!("#{key}")).copied()
+    }
+
+    /// Returns the one chat of exactly these people, which is added if new. It is a group chat if `is_group` says so or they are more than
+    /// two.
+    pub fn conversation<'a>(&mut self, keys: impl Iterator<Item = &'a str>, is_group: bool) -> ChatId {
+        let members: Vec<PersonId> = keys.map(|key| self.person(key)).collect();
+        let mut sorted = members.clone();
+        sorted.sort_unstable();
+        sorted.dedup();
+        let is_group = is_group || sorted.len() > 2;
+        let known = self.chats.len();
+        let id = self.chat(format!("{is_group}{sorted:?}"));
+        if id == known {
+            self.chats[id].kind = if is_group { ChatKind::Group } else { ChatKind::Direct };
+            self.chats[id].members = members;
+        }
+        id
+    }
+
+    fn chat(&mut self, key: String) -> ChatId {
+        *self.chat_ids.entry(key).or_insert_with(|| {
+            self.chats.push(Chat::default());
+            self.chats.len() - 1
+        })
+    }
+
+    /// Counts `count` things of one kind as left out.
+    pub fn leave_out(&mut self, what: &str, count: u64) {
+        *self.left_out.entry(what.to_owned()).or_default() += count;
+    }
+
+    /// Adds one person's reaction to a message. Each person counts once, and only the first different reactions are kept.
+    pub fn react(&mut self, post: &mut Post, reaction: Option<&Reaction>, key: &str) {
+        let Some(reaction) = reaction.filter(|_| !key.is_empty()) else { return self.leave_out("reaction", 1) };
+        let at =
+            post.reactions.iter().position(|(known, _)| known == reaction.as_str()).unwrap_or(post.reactions.len());
+        if at == REACTIONS_MAX {
+            return self.leave_out("reaction", 1);
+        }
+        if at == post.reactions.len() {
+            post.reactions.push((reaction.to_string(), Vec::new()));
+        }
+        let person = self.person(key);
+        post.reactions[at].1.push(person);
+    }
+
+    /// Records that a message was added to the spool.
+    pub fn count_post(&mut self, chat: ChatId, post: &Post) {
+        let chat = &mut self.chats[chat];
+        chat.messages += 1;
+        let is_first_of_conversation = chat.messages == 1 && matches!(chat.kind, ChatKind::Direct | ChatKind::Group);
+        let partners = if is_first_of_conversation { &chat.members[..] } else { &[] };
+        let reactors = post.reactions.iter().flat_map(|(_, by)| by);
+        for person in [&post.author].into_iter().chain(partners).chain(reactors) {
+            self.people[*person].appears = true;
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! The conversion of Slack's exports.
+
+use serde_json::json;
+
+use super::*;
+
+/// Returns an export with the people anna (U1) and bob (U2), and these messages in #ops.
+pub(super) fn with_messages(messages: &Value) -> Files {
+    let users =
+        json!([{ "id": "U1", "name": "anna", "profile": { "email": "a@a.example" } }, { "id": "U2", "name": "bob" }]);
+    vec![
+        json_file("users.json", &users),
+        json_file("channels.json", &json!([{ "id": "C1", "name": "ops", "members": ["U1", "U2"] }])),
+        json_file("ops/2020-01-01.json", messages),
+    ]
+}
+
+#[test]
+fn people_are_named_before_bots_and_only_active_ones_own_rooms() {
+    let users = json!([
+        { "id": "B1", "name": "Alice", "is_bot": true },
+        { "id": "U1", "name": "alice" },
+        { "id": "U2", "name": "gone", "deleted": true },
+        { "id": "U3", "name": "guest", "is_restricted": true },
+    ]);
+    let channels = json!([
+        { "id": "C1", "name": "General", "creator": "U2", "members": ["U2", "U404", "U1"], "topic": { "value": "" },
+          "purpose": { "value": "ask <@U1> &amp; co" } },
+        { "id": "C2", "name": "empty", "is_archived": true, "members": null },
+    ]);
+    let groups = json!([{ "id": "G1", "name": "old", "members": ["U3", "U2"] }, { "id": "G2", "name": "nobody", "members": [] }]);
+    let general = json!([
+        { "ts": "1", "subtype": "bot_message", "username": "alice", "text": "a" },
+        { "ts": "2", "bot_id": "B7", "bot_profile": { "name": "Jira Cloud" }, "text": "b" },
+        { "ts": "3", "user": "U9", "text": "c" },
+        { "ts": "4", "user": "U9", "user_profile": { "name": "late" }, "text": "d <@U8> <@U404> <#C9|x> <#C1|y>" },
+        { "ts": "5", "user": "U8", "text": "e" },
+        { "ts": "6", "user": "USLACKBOT", "text": "f" },
+        { "ts": "7", "user": "U7", "subtype": "channel_join", "text": "g" },
+    ]);
+    let one = json!([{ "ts": "9", "user": "U1", "text": "lost" }]);
+    let files = vec![
+        json_file("users.json", &users),
+        json_file("channels.json", &channels),
+        json_file("groups.json", &groups),
+        json_file("General/2020-01-01.json", &general),
+        json_file("nobody/2020-01-01.json", &one),
+        json_file("stray\t/2020-01-01.json", &one),
+    ];
+    let (state, report) = import(&files, SETTINGS);
+    assert_eq!(
+        state.accounts,
+        ["alice", "alice-2!", "alice-3!", "gone!", "guest!", "jira-cloud!", "late!", "slackbot!", "u8!"]
+    );
+    assert_eq!(
+        state.rooms,
+        ["#empty open []", "#general open [alice gone] ask @alice & co", "#old closed [guest gone]"]
+    );
+    assert_eq!(state.messages[0], "1000 alice-3>#general: a");
+    assert_eq!(state.messages[3], "4000 late>#general: d @u8 @U404 #x #general");
+    let expected = "renamed|Alice|alice-2\nrenamed|alice|alice-3\nrenamed|Jira Cloud|jira-cloud\nrenamed|U8|u8\n\
+        renamed|#General|#general\nleft-out|#nobody|1\nleft-out|channel_join|1\nleft-out|stray\\u{9}|1\n\
+        accounts|9\nrooms|3\nmessages|6\nfiles|0\n";
+    assert_eq!(report, expected);
+}
+
+#[test]
+fn messages_keep_their_order_threads_edits_and_reactions() {
+    let mut files = with_messages(&json!([
+        { "ts": "20.000900", "user": "U2", "thread_ts": "10.5", "text": "reply", "subtype": "thread_broadcast" },
+        { "ts": "20.000900", "user": "U2", "thread_ts": "10.5", "text": "reply" },
+        { "ts": 20.0002, "user": "U1", "thread_ts": "3", "text": "orphan", "edited": { "ts": "25.0" } },
+        { "ts": "30", "user": "U1", "subtype": "me_message", "text": "waves" },
+        { "ts": "31", "user": "U1", "text": "\u{0}" },
+        { "ts": "32", "subtype": "file_comment", "text": "x", "file": { "name": "f" }, "comment": { "user": "U2", "comment": "nice" } },
+        { "ts": "33", "user": "U1", "text": "<@U2> 1 &lt; 2 &amp;lt;, see <https://a.example/?a=1&amp;b=2|the graph> in <#C1> :tada:\nok" },
+    ]));
+    let reactions = json!([
+        { "name": "+1::skin-tone-2", "users": ["U2"] }, { "name": "botman", "users": ["U1"] }, { "name": "+1", "users": ["U2", "U1"] },
+    ]);
+    let first =
+        json!([{ "ts": "10.500000", "thread_ts": "10.500000", "user": "U1", "text": "first", "reactions": reactions }]);
+    files.push(json_file("ops/2020-01-02.json", &first));
+    let (state, report) = import(&files, SETTINGS);
+    let expected = [
+        "10500 anna>#ops: first 👍=bob,anna botman=anna",
+        "20000 anna>#ops: orphan edited@25000",
+        "20000 bob>#ops: reply ^0",
+        "30000 anna>#ops: /me waves",
+        "32000 bob>#ops: nice",
+        "33000 anna>#ops: @bob 1 < 2 &lt;, see the graph https://a.example/?a=1&b=2 in #ops :tada:⏎ok",
+    ];
+    assert_eq!(state.messages, expected);
+    assert!(report.starts_with("left-out|empty-message|1\n"), "{report}");
+}
+
+#[test]
+fn blocks_and_attachments_count_only_for_bots_and_messages_without_text() {
+    let copy = |elements: Value| json!([{ "type": "rich_text", "elements": [{ "type": "rich_text_section", "elements": elements }] }]);
+    let preview = json!([{ "title": "Title", "text": "by <@U1>" }]);
+    let files = with_messages(&json!([
+        { "ts": "1", "user": "U1", "text": "link", "bot_id": null, "attachments": preview },
+        { "ts": "2", "user": "U1", "text": "", "blocks": copy(json!([{ "type": "user", "user_id": "U2" }])) },
+        { "ts": "3", "bot_id": "B1", "text": "alert", "attachments": preview },
+        { "ts": "4", "bot_id": "B1", "text": "*up*", "blocks": copy(json!([{ "type": "text", "text": "up" }])) },
+    ]));
+    let expected =
+        ["1000 anna>#ops: link", "2000 anna>#ops: @bob", "3000 b1>#ops: alert⏎Title⏎by @anna", "4000 b1>#ops: *up*"];
+    assert_eq!(import(&files, SETTINGS).0.messages, expected);
+}
+
+#[test]
+fn files_are_attached_or_named_and_long_texts_are_split() {
+    let file = |id: &str, name: &str| json!({ "id": id, "name": name, "url_private": "https://a.example/?t=xoxe-1" });
+    let all = json!([file("F0", "link.txt"), file("F1", "a.txt"), file("F2", "b/c"), file("F3", "big"), { "mode": "tombstone" }]);
+    let long = format!("{}\n{}", "x".repeat(1_000), "y".repeat(1_000));
+    let mut files = with_messages(&json!([
+        { "ts": "1", "user": "U1", "text": "see", "files": all },
+        { "ts": "2", "user": "U1", "text": long, "file": file("F1", "a.txt"), "reactions": [{ "name": "x", "users": ["U2"] }] },
+        { "ts": "3", "user": "U1", "files": [file("F4", "empty")] },
+    ]));
+    for (path, bytes) in
+        [("__uploads/F1/a.txt", 3), ("ops/attachments/F2-b_c", 4), ("__uploads/F3/big", 11), ("__uploads/F4/empty", 0)]
+    {
+        files.push((path.to_owned(), vec![b'z'; bytes]));
+    }
+    let (state, report) = import(&files, ImportSettings { text_bytes: 1_500, file_bytes: 10, ..SETTINGS });
+    let expected = [
+        "1000 anna>#ops: see⏎[file: link.txt]⏎[file: big] <a.txt 3>",
+        "1000 anna>#ops: b_c <b_c 4>",
+        &format!("2000 anna>#ops: {} ❌=bob", "x".repeat(1_000)),
+        &format!("2000 anna>#ops: {}", "y".repeat(1_000)),
+        "2000 anna>#ops: a.txt <a.txt 3>",
+        "3000 anna>#ops: [file: empty]",
+    ];
+    assert_eq!(state.messages, expected);
+    assert_eq!(report, "left-out|file|4\naccounts|2\nrooms|1\nmessages|6\nfiles|3\n");
+}
+
+#[test]
+fn direct_chats_become_direct_messages_and_groups_with_the_same_members_one_room() {
+    let mut files = with_messages(&json!([]));
+    let group = |name: &str, members: Value| json!({ "id": name, "name": name, "members": members });
+    let mpims = [
+        group("m1", json!(["U2", "U1", "U3"])),
+        group("m2", json!(["U1", "U3", "U2"])),
+        group("m3", json!(["U1", "U2", "U5"])),
+    ];
+    files.push(json_file("mpims.json", &json!(mpims)));
+    files.push(json_file(
+        "dms.json",
+        &json!([{ "id": "D1", "members": ["U1", "U2"] }, { "id": "D2", "members": ["U2", "U2"] }]),
+    ));
+    for (at, (chat, user)) in
+        [("D1", "U2"), ("D1", "USLACKBOT"), ("D2", "U2"), ("m1", "U3"), ("m2", "U1")].into_iter().enumerate()
+    {
+        files.push(json_file(&format!("{chat}/{at}.json"), &json!([{ "ts": at, "user": user, "text": "x" }])));
+    }
+    let (state, _) = import(&files, SETTINGS);
+    assert_eq!(state.rooms, ["#group-anna-bob-u3 closed [bob anna u3]", "#ops open [anna bob]"]);
+    let expected = [
+        "0 bob>anna: x",
+        "1000 slackbot>anna: x",
+        "2000 bob>bob: x",
+        "3000 u3>#group-anna-bob-u3: x",
+        "4000 anna>#group-anna-bob-u3: x",
+    ];
+    assert_eq!(state.messages, expected);
+}
+
+#[test]
+fn a_message_keeps_twenty_reactions_and_old_messages_are_left_out() {
+    let reactions: Vec<Value> = (0..25).map(|n| json!({ "name": format!("r{n}"), "users": ["U1"] })).collect();
+    let files = with_messages(&json!([
+        { "ts": "1", "user": "U9", "text": "old" },
+        { "ts": "2", "thread_ts": "1", "user": "U1", "text": "new", "reactions": reactions },
+    ]));
+    let (state, report) = import(&files, ImportSettings { oldest: Millis(2_000), ..SETTINGS });
+    assert!(state.messages[0].starts_with("2000 anna>#ops: new r0=anna") && state.messages[0].ends_with("r19=anna"));
+    assert_eq!(
+        report,
+        "left-out|older-than-retention|1\nleft-out|reaction|5\naccounts|2\nrooms|1\nmessages|1\nfiles|0\n"
+    );
+}
+
+#[test]
+fn renames_apply_to_mentions_and_make_another_import() {
+    let folder = unpacked(&with_messages(&json!([{ "ts": "1", "user": "U1", "text": "<@U2> <#C1|ops>" }])));
+    let with = |renames: &[&str]| plan(folder.path(), SETTINGS, renames).map_err(|error| error.to_string());
+    let renamed = with(&["Bob=anna", "#ops=old", "anna=a<&b"]).expect("the names are free");
+    assert_eq!(describe(&apply(&renamed)).messages, ["1000 a<&b>#old: @anna #old"]);
+    assert_ne!(Ok(renamed.id), with(&[]).map(|plan| plan.id));
+    for (renames, why) in
+        [(&["bob=anna"][..], "already uses anna"), (&["ops=x"], "no such name"), (&["bob=x", "Bob=y"], "twice")]
+    {
+        assert!(with(renames).is_err_and(|error| error.contains(why)), "{renames:?}");
+    }
+}

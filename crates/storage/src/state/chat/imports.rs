@@ -1,0 +1,102 @@
+//! Stores in SQLite the progress of imports, and what they record about accounts.
+
+use chat::{
+    AccountId, IMPORT_FORMAT, IdRange, ImportId, ImportProgress, ImportSettings, ImportStorage, MessageId, Millis,
+    StorageBase as _, Text,
+};
+use rusqlite::{Params, params};
+
+use crate::db;
+use crate::error::StorageError;
+use crate::number::{Bits, Num};
+use crate::state::StateStore;
+use crate::state::tables::rows::{BACKDATED, IMPORTED_IDS, IMPORTS, QUIET_RANGES, Table};
+
+impl StateStore {
+    /// Returns the numbers of the selected rows of a table for imports, or none if the state has no such tables yet.
+    fn import_rows<const NUMBERS: usize, const TEXTS: usize>(
+        &self,
+        table: &Table<NUMBERS, TEXTS>,
+        which: &str,
+        params: impl Params,
+    ) -> Result<Vec<[u64; NUMBERS]>, StorageError> {
+        if self.format_version() < IMPORT_FORMAT {
+            return Ok(Vec::new());
+        }
+        table.all(&self.conn, which, params, |numbers, _| numbers)
+    }
+}
+
+impl ImportStorage for StateStore {
+    fn import_progress(&self, import: ImportId) -> Result<(ImportProgress, MessageId), StorageError> {
+        let [_, applied, records, oldest, text_bytes, file_bytes, last_message] =
+            self.import_rows(&IMPORTS, "WHERE id = ?1", [Bits(import.0)])?.pop().unwrap_or_default();
+        let settings = ImportSettings { oldest: Millis(oldest), text_bytes, file_bytes };
+        Ok((ImportProgress { applied, records, settings }, MessageId(last_message)))
+    }
+
+    fn set_import_progress(
+        &mut self,
+        import: ImportId,
+        progress: &ImportProgress,
+        last_message: MessageId,
+    ) -> Result<(), StorageError> {
+        let ImportProgress { applied, records, settings: ImportSettings { oldest, text_bytes, file_bytes } } =
+            *progress;
+        IMPORTS.put(self.writer(), [import.0, applied, records, oldest.0, text_bytes, file_bytes, last_message.0], [])
+    }
+
+    fn has_imports(&self) -> Result<bool, StorageError> {
+        Ok(!self.import_rows(&IMPORTS, "LIMIT 1", [])?.is_empty())
+    }
+
+    fn imported_id(&self, import: ImportId, key: &str) -> Result<Option<u64>, StorageError> {
+        let mut found =
+            self.import_rows(&IMPORTED_IDS, "WHERE import = ?1 AND key = ?2", params![Bits(import.0), key])?;
+        Ok(found.pop().map(|[_, id]| id))
+    }
+
+    fn set_imported_id(&mut self, import: ImportId, key: &str, id: u64) -> Result<(), StorageError> {
+        IMPORTED_IDS.put(self.writer(), [import.0, id], [key])
+    }
+
+    fn remove_imported_ids(&mut self, import: ImportId, limit: usize) -> Result<(), StorageError> {
+        let sql = "DELETE FROM imported_ids WHERE import = ?1 AND key IN
+                   (SELECT key FROM imported_ids WHERE import = ?1 ORDER BY key LIMIT ?2)";
+        db::execute(self.writer(), sql, params![Bits(import.0), Num::bound(limit as u64)])
+    }
+
+    fn insert_imported_message(
+        &mut self,
+        id: MessageId,
+        from: AccountId,
+        to: AccountId,
+        time: Millis,
+        text: &Text,
+    ) -> Result<(), StorageError> {
+        self.assert_open();
+        self.progress.time = self.progress.time.max(time);
+        self.store_message(id, from, to, time, text)
+    }
+
+    fn backdated_messages(&self, account: AccountId, limit: usize) -> Result<Vec<MessageId>, StorageError> {
+        let which = "WHERE account = ?1 ORDER BY message DESC LIMIT ?2";
+        let newest = self.import_rows(&BACKDATED, which, [account.0, limit as u64].map(Num::bound))?;
+        Ok(newest.into_iter().rev().map(|[_, id]| MessageId(id)).collect())
+    }
+
+    fn insert_backdated_message(&mut self, account: AccountId, id: MessageId) -> Result<(), StorageError> {
+        BACKDATED.put(self.writer(), [account.0, id.0], [])
+    }
+
+    fn quiet_ranges(&self, account: AccountId, limit: usize) -> Result<Vec<(AccountId, IdRange)>, StorageError> {
+        let which = "WHERE account = ?1 ORDER BY first DESC LIMIT ?2";
+        let newest = self.import_rows(&QUIET_RANGES, which, [account.0, limit as u64].map(Num::bound))?;
+        let range = |first, last| IdRange::new(MessageId(first), MessageId(last));
+        Ok(newest.into_iter().map(|[_, first, last, partner]| (AccountId(partner), range(first, last))).collect())
+    }
+
+    fn set_quiet_range(&mut self, account: AccountId, partner: AccountId, range: IdRange) -> Result<(), StorageError> {
+        QUIET_RANGES.put(self.writer(), [account.0, range.from.0, range.to.0, partner.0], [])
+    }
+}

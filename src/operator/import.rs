@@ -1,0 +1,159 @@
+//! `plainsong import`: moves a team's history from Slack or Mattermost into the running cluster.
+//!
+//! Everything is checked before anything is changed: the export, the names, the room for files, and the passwords file. The cluster
+//! remembers how far the import has come, so the same command continues one that was interrupted.
+
+mod cluster;
+mod passwords;
+mod sending;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::{Duration, SystemTime};
+
+use chat::{ImportProgress, ImportSettings, Millis, Name};
+use clap::{Args, ValueHint};
+use plainsong_migration::import::{Plan, Rename, Source};
+use plainsong_replica::replica::files::FileStats;
+use plainsong_server::config::Config;
+use plainsong_server::text::size;
+
+use super::members::OperatorArgs;
+use super::quoted;
+use crate::terminal::output;
+use crate::terminal::progress::ProgressLine;
+use crate::{Exit, Failure};
+use cluster::Cluster;
+use passwords::Passwords;
+
+pub const HELP: &str = "Examples:\n  plainsong import slack.zip --dry-run\n  plainsong import slack.zip --passwords passwords.tsv\n  \
+    plainsong import mattermost.zip --merge-accounts --rename '#general=#old'\n\n\
+    The report on standard output lists what is renamed and left out. If the command is interrupted, repeat it: it continues where it \
+    stopped, and imports nothing twice.";
+
+/// How many taken names an error lists.
+const CONFLICTS_SHOWN: usize = 20;
+
+/// The arguments of `plainsong import`.
+#[derive(Args, Debug)]
+pub struct ImportArgs {
+    /// A Slack export or a Mattermost bulk export: a ZIP file, the unpacked directory, or a JSONL file
+    #[arg(value_hint = ValueHint::AnyPath)]
+    pub path: PathBuf,
+    /// Check the export and the names, print the report, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Generate a password for each new active account, and write the lines `name, mail, password` to this new file, separated by tabs
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub passwords: Option<PathBuf>,
+    /// Import an account or a room under another name, such as alice=alice2 or '#general=#old'; may be repeated
+    #[arg(long, value_name = "OLD=NEW")]
+    pub rename: Vec<Rename>,
+    /// Declare that accounts of the export and of the cluster with the same name belong to the same people. They keep their passwords
+    #[arg(long)]
+    pub merge_accounts: bool,
+    #[command(flatten)]
+    pub operator: OperatorArgs,
+}
+
+/// Runs `plainsong import`.
+pub fn run(args: &ImportArgs, config: &Config) -> Result<(), Failure> {
+    let source = Source::read(&args.path, &args.rename, &mut ProgressLine::callback("reading the export", "MiB", 20))?;
+    let cluster = Cluster::new(&args.operator, config)?;
+    let progress = cluster.progress(source.id())?;
+    let settings = if progress.applied > 0 { progress.settings } else { current_settings(config) };
+    let mut plan = source.plan(settings, &mut ProgressLine::callback("converting", "messages", 0))?;
+    if plan.report.messages == 0 {
+        let left_out = plan.report.left_out.iter().map(|(what, count)| format!("\n  left out: {count} × {what:?}"));
+        let message = format!("the export has no messages to import{}", left_out.collect::<String>());
+        return Err(Failure::new(Exit::Failed, message));
+    }
+
+    if progress.applied > 0 && progress.applied == progress.records {
+        output::print_stderr("this export has already been imported: nothing is added");
+    } else {
+        check_same_records(&plan, progress)?;
+        let merged = check_names(&cluster, &plan, progress.applied, args.merge_accounts)?;
+        check_room_for_files(&cluster, &plan, progress.applied, config.limits.files_total)?;
+        let passwords = Passwords::prepare(args.passwords.as_deref(), &plan, progress.applied, &merged)?;
+        if !args.dry_run {
+            passwords.store()?;
+            sending::send(&cluster, &mut plan, progress.applied, &merged, &passwords)?;
+            output::print_stderr(&passwords.advice());
+        }
+    }
+    Ok(output::print(&plan.report.to_string())?)
+}
+
+fn current_settings(config: &Config) -> ImportSettings {
+    let limits = &config.limits;
+    let retention = Duration::from_hours(24 * u64::from(limits.retention_days));
+    let oldest = SystemTime::now().checked_sub(retention).filter(|_| limits.retention_days > 0);
+    ImportSettings {
+        oldest: oldest.map_or(Millis(0), Millis::from_system_time),
+        text_bytes: limits.line_bytes.into(),
+        file_bytes: limits.file_bytes,
+    }
+}
+
+/// Refuses to continue an import whose records were numbered differently.
+fn check_same_records(plan: &Plan, progress: ImportProgress) -> Result<(), Failure> {
+    if progress.applied > 0 && progress.records != plan.record_count() {
+        let message =
+            "another release has begun this import, and converts the export differently: finish it with that release";
+        return Err(Failure::new(Exit::Failed, message));
+    }
+    Ok(())
+}
+
+/// Refuses the import if a name that it has yet to create is taken. Returns the accounts that are merged instead.
+fn check_names(cluster: &Cluster, plan: &Plan, applied: u64, may_merge: bool) -> Result<BTreeSet<Name>, Failure> {
+    let pending: Vec<Name> =
+        plan.names().filter(|(record, _)| *record > applied).map(|(_, name)| name.clone()).collect();
+    let taken = cluster.taken_names(plan.id, &pending)?;
+    let (merged, conflicts): (Vec<Name>, Vec<Name>) = taken.into_iter().partition(|name| may_merge && !name.is_room());
+    if conflicts.is_empty() {
+        return Ok(merged.into_iter().collect());
+    }
+    let mut message = "the cluster already has names that the export uses:\n".to_owned();
+    for name in conflicts.iter().take(CONFLICTS_SHOWN) {
+        let rename = quoted(&format!("{name}={name}-imported"));
+        message += &match name.is_room() {
+            true => format!("  the room {name}: use --rename {rename}\n"),
+            false => {
+                format!("  the account {name}: use --rename {rename}, or --merge-accounts if it is the same person\n")
+            }
+        };
+    }
+    if conflicts.len() > CONFLICTS_SHOWN {
+        let rooms = conflicts[CONFLICTS_SHOWN..].iter().filter(|name| name.is_room()).count();
+        message +=
+            &format!("  and {} more accounts and {rooms} more rooms\n", conflicts.len() - CONFLICTS_SHOWN - rooms);
+    }
+    message += match applied {
+        0 => "nothing was imported",
+        _ => {
+            "the import has begun, and --rename would begin another: to continue it, merge these accounts and end these rooms"
+        }
+    };
+    Err(Failure::new(Exit::Failed, message))
+}
+
+/// Refuses the import if its remaining files would exceed `limits.files_total`. A limit of 0 means none.
+fn check_room_for_files(cluster: &Cluster, plan: &Plan, applied: u64, limit: u64) -> Result<(), Failure> {
+    let mut pending: BTreeMap<_, _> = plan.files.iter().map(|file| (file.hash, file.bytes)).collect();
+    for stored in plan.files.iter().take_while(|file| file.record <= applied) {
+        pending.remove(&stored.hash);
+    }
+    if limit == 0 || pending.is_empty() {
+        return Ok(());
+    }
+    let needed = pending.into_values().map(FileStats::taken_by).fold(0, u64::saturating_add);
+    // The files of an interrupted batch are counted there already, and this import has passed the check when it began.
+    let free = limit.saturating_sub(if applied == 0 { cluster.file_usage()? } else { 0 });
+    if needed <= free {
+        return Ok(());
+    }
+    let what = format!("the export's files need {}, but `limits.files_total` leaves {}", size(needed), size(free));
+    Err(Failure::new(Exit::Failed, format!("{what}: raise it in the config, and repeat the command")))
+}

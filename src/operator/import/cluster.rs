@@ -1,0 +1,128 @@
+//! The requests that an import sends to the members, each repeated through a change of leader or the loss of a replica.
+
+use std::fs::File;
+use std::time::Duration;
+
+use chat::{FileHash, ImportId, ImportInquiry, ImportProgress, ImportStatus, Name, RetryCode};
+use plainsong_replica::wire::admin::AdminRequest;
+use plainsong_replica::wire::admin_reply::AdminReply;
+use plainsong_server::PeerAccess;
+use plainsong_server::config::Config;
+use tokio::time::{Instant, sleep};
+
+use crate::operator::admin_client::{ask_any, ask_for_change, upload};
+use crate::operator::members::{OperatorArgs, access};
+use crate::operator::{ENABLED_WITHIN, describe, explain_if_outdated};
+use crate::{Exit, Failure, block_on};
+
+/// How long a request that changes something is repeated while the cluster cannot carry it out.
+const WRITE_PATIENCE: Duration = Duration::from_secs(30);
+/// The same for a question. It outlasts an election.
+const READ_PATIENCE: Duration = Duration::from_secs(3);
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
+
+/// The members of the cluster into which an export is imported.
+pub(super) struct Cluster<'a> {
+    operator: &'a OperatorArgs,
+    config: &'a Config,
+    contacts: Vec<String>,
+    access: PeerAccess,
+}
+
+impl<'a> Cluster<'a> {
+    pub fn new(operator: &'a OperatorArgs, config: &'a Config) -> Result<Self, Failure> {
+        Ok(Self { operator, config, contacts: operator.contacts(config), access: access(config)? })
+    }
+
+    pub fn progress(&self, import: ImportId) -> Result<ImportProgress, Failure> {
+        Ok(self.status(import, &[])?.progress)
+    }
+
+    /// Returns those of `names` that an account or a room has.
+    pub fn taken_names(&self, import: ImportId, names: &[Name]) -> Result<Vec<Name>, Failure> {
+        let mut taken = Vec::new();
+        for some in names.chunks(ImportInquiry::NAMES_MAX) {
+            let answers = some.iter().zip(self.status(import, some)?.taken);
+            taken.extend(answers.filter(|(_, is_taken)| *is_taken).map(|(name, _)| name.clone()));
+        }
+        Ok(taken)
+    }
+
+    /// Returns the bytes that the cluster's files count towards `limits.files_total`.
+    pub fn file_usage(&self) -> Result<u64, Failure> {
+        match self.read(&AdminRequest::FileUsage)? {
+            Some(AdminReply::FileUsage(bytes)) => Ok(bytes),
+            other => Err(unfinished(other)),
+        }
+    }
+
+    fn status(&self, import: ImportId, names: &[Name]) -> Result<ImportStatus, Failure> {
+        match self.read(&AdminRequest::ImportStatus(ImportInquiry { import, names: names.to_vec() }))? {
+            Some(AdminReply::ImportStatus(status)) if status.taken.len() == names.len() => Ok(status),
+            other => Err(unfinished(other)),
+        }
+    }
+
+    fn read(&self, request: &AdminRequest) -> Result<Option<AdminReply>, Failure> {
+        let ask = async || Ok(ask_any(&self.contacts, &self.access, request).await?.answer.reply);
+        let reply = block_on(async {
+            // It is no use to wait for a cluster that is not running.
+            match ask().await? {
+                Some(AdminReply::Retry { .. }) => repeat(READ_PATIENCE, ask).await,
+                reply => Ok(reply),
+            }
+        })?;
+        reply.map_err(|failure| explain_if_outdated(failure, self.operator, self.config))
+    }
+
+    /// Sends a request that changes something until a member gives a final reply.
+    pub async fn write(&self, request: &AdminRequest) -> Result<Option<AdminReply>, Failure> {
+        repeat(WRITE_PATIENCE, async || self.write_once(request).await).await
+    }
+
+    /// Sends a request that changes something to one member after the other, until one can answer it.
+    pub async fn write_once(&self, request: &AdminRequest) -> Result<Option<AdminReply>, Failure> {
+        Ok(ask_for_change(&self.contacts, &self.access, request).await?.answered.answer.reply)
+    }
+
+    /// Sends a file, and waits until a majority has it.
+    pub async fn upload(&self, file: &File, hash: FileHash, bytes: u64) -> Result<(), Failure> {
+        let send = async || Ok(upload(&self.contacts, &self.access, file, hash, bytes).await?.answered.answer.reply);
+        match repeat(WRITE_PATIENCE, send).await? {
+            Some(AdminReply::FileKept) => Ok(()),
+            other => Err(unfinished(other)),
+        }
+    }
+}
+
+/// Repeats `ask` while no member answers, or the reply is a temporary failure. The time counts from the first failure.
+async fn repeat(
+    patience: Duration,
+    ask: impl AsyncFn() -> Result<Option<AdminReply>, Failure>,
+) -> Result<Option<AdminReply>, Failure> {
+    let mut failing_since = None;
+    loop {
+        let result = ask().await;
+        let patience = match &result {
+            Ok(Some(reply)) if reply.is_retry(RetryCode::Upgrading) => ENABLED_WITHIN,
+            Ok(Some(AdminReply::Retry { .. })) | Err(_) => patience,
+            Ok(_) => return result,
+        };
+        if failing_since.get_or_insert_with(Instant::now).elapsed() >= patience {
+            return result;
+        }
+        sleep(RETRY_PAUSE).await;
+    }
+}
+
+/// Creates the failure for a reply with which the import cannot go on now.
+pub(super) fn unfinished(reply: Option<AdminReply>) -> Failure {
+    let why = match reply {
+        Some(AdminReply::Retry { code, text }) => format!("{text} ({code})"),
+        other => describe(other),
+    };
+    Failure::new(
+        Exit::Temporary,
+        format!("the cluster cannot take the import now: {why}\nrepeat the command to continue"),
+    )
+}

@@ -1,0 +1,105 @@
+//! The generated passwords of an import, and the file that lists them.
+//!
+//! The file is complete before the first account is created. So a repeated command finds in it the passwords of all accounts, including
+//! those that are still to be created.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+
+use chat::{Name, Password, PasswordHash};
+use plainsong_migration::import::{Plan, PlannedAccount};
+use plainsong_server::hash_password;
+
+use crate::operator::account::generated;
+use crate::{Exit, Failure};
+
+/// The passwords of the accounts that an import creates.
+#[derive(Default)]
+pub(super) struct Passwords<'a> {
+    file: Option<&'a Path>,
+    by_name: BTreeMap<Name, String>,
+    /// The lines of the file, if it does not exist yet.
+    unwritten: Vec<String>,
+}
+
+impl<'a> Passwords<'a> {
+    /// Reads the file of an earlier run, or generates passwords for the active accounts whose records follow the number `applied`.
+    pub fn prepare(
+        file: Option<&'a Path>,
+        plan: &Plan,
+        applied: u64,
+        merged: &BTreeSet<Name>,
+    ) -> Result<Self, Failure> {
+        let mut passwords = Self { file, ..Self::default() };
+        let Some(file) = file else { return Ok(passwords) };
+        let accounts = plan.names().map(|(record, _)| record).zip(&plan.accounts);
+        let new: Vec<_> =
+            accounts.filter(|(_, account)| account.is_active && !merged.contains(&account.name)).collect();
+        let mut pending = new.iter().filter(|(record, _)| *record > applied).map(|(_, account)| *account);
+        match fs::symlink_metadata(file) {
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                for PlannedAccount { name, mail, .. } in pending {
+                    let password = generated::password()?;
+                    passwords.unwritten.push(format!("{name}\t{mail}\t{password}"));
+                    passwords.by_name.insert(name.clone(), password);
+                }
+            }
+            found => {
+                // Somebody else could know the passwords in any other file.
+                let is_private = found.is_ok_and(|found| {
+                    found.is_file() && found.mode() & 0o077 == 0 && found.uid() == rustix::process::geteuid().as_raw()
+                });
+                let accounts = new.iter().map(|(_, account)| (account.name.as_str(), *account)).collect();
+                let earlier = is_private.then(|| read(file, &accounts)).flatten();
+                let earlier = earlier.filter(|earlier| pending.all(|account| earlier.contains_key(&account.name)));
+                passwords.by_name = earlier.ok_or_else(|| not_ours(file))?;
+            }
+        }
+        Ok(passwords)
+    }
+
+    /// Writes the file, unless an earlier run has, or no account needs a password.
+    pub fn store(&self) -> Result<(), Failure> {
+        match self.file.filter(|_| !self.unwritten.is_empty()) {
+            Some(file) => generated::store(&self.unwritten.join("\n"), file),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the hash of an account's password, or else one that no password matches.
+    pub fn hash_for(&self, name: &Name) -> Result<PasswordHash, Failure> {
+        let password = self.by_name.get(name).and_then(|password| Password::new(password));
+        Ok(password.map_or_else(|| Ok(PasswordHash::unmatchable()), |password| hash_password(&password))?)
+    }
+
+    /// Tells the operator how the imported people can log in.
+    pub fn advice(&self) -> String {
+        match self.file.filter(|_| !self.by_name.is_empty()) {
+            Some(file) => format!(
+                "the import is complete; give each person the password in {}, and then delete it",
+                file.display()
+            ),
+            None => "the import is complete; to let a new account log in: plainsong account password NAME".to_owned(),
+        }
+    }
+}
+
+/// Reads a file of passwords. Returns `None` unless it has lines, and each is that of one of `accounts`.
+fn read(file: &Path, accounts: &BTreeMap<&str, &PlannedAccount>) -> Option<BTreeMap<Name, String>> {
+    let read_line = |line: &str| {
+        let [name, mail, password] = line.split('\t').collect::<Vec<_>>()[..] else { return None };
+        let account = accounts.get(name).filter(|account| account.mail == mail && !password.is_empty())?;
+        Some((account.name.clone(), password.to_owned()))
+    };
+    let text = fs::read_to_string(file).ok().filter(|text| !text.is_empty())?;
+    text.lines().map(read_line).collect()
+}
+
+fn not_ours(file: &Path) -> Failure {
+    let file = file.display();
+    let what = format!("{file} exists, and is not the private passwords file of this import");
+    Failure::new(Exit::Failed, format!("nothing was changed: {what}: name a new file, or move this one away"))
+}
