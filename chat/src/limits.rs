@@ -9,7 +9,7 @@ pub const LINE_BYTES_DEFAULT: usize = 8192;
 /// The minimum of `limits.line_bytes`. With less, a server line could be longer than the protocol allows.
 pub const LINE_BYTES_MIN: usize = 256;
 
-/// The number of bytes by which a server line may be longer than a request.
+/// The number of bytes by which a line from the server may exceed the length limit of a request line.
 pub const SERVER_LINE_EXTRA_BYTES: usize = 256;
 
 /// The maximum length of an account or room name, after case folding.
@@ -24,8 +24,8 @@ pub const MENTIONS_MAX: usize = 50;
 /// The maximum number of candidate names for one `@`. For example, `@anna.` means `anna`, or an account whose name ends with the dot.
 pub const MENTION_NAMES_MAX: usize = 4;
 
-/// The maximum number of further candidate names for one `@` in a script without spaces, where a name can end after any letter. A longer
-/// name needs a space or punctuation after it.
+/// The maximum number of extra candidate names for one `@` mention in a script without spaces, such as Chinese, where a
+/// name can end after any letter. A longer name needs a space or punctuation after it.
 pub const MENTION_UNSPACED_NAMES_MAX: usize = 12;
 
 /// The maximum length of a reaction to a message.
@@ -77,7 +77,8 @@ pub const HISTORY_MESSAGES_DEFAULT: u32 = 20;
 /// The maximum number of messages that one `history` request can ask for.
 pub const HISTORY_MESSAGES_MAX: u32 = 1000;
 
-/// The maximum number of ids in one `erase`: as many as one `history` shows. Every replica erases them all at once.
+/// The maximum number of message ids in one `erase` request, which is as many as one `history` request can return.
+/// Every replica erases them all at once.
 pub const ERASE_IDS_MAX: usize = HISTORY_MESSAGES_MAX as usize;
 
 /// The maximum number of stored messages that one query examines to find those that an account has sent.
@@ -86,8 +87,8 @@ pub const SENDER_SCAN_MAX: usize = 8192;
 /// The longest topic of a room.
 pub const TOPIC_BYTES_MAX: usize = 512;
 
-/// The maximum number of an account's rooms to which the same other member has added it. Before log format 1, the limit applies to the
-/// rooms to which anybody has added it.
+/// The maximum number of an account's rooms to which any one other account has added it. Before log format 1, the limit
+/// applies to all rooms to which it was added, no matter by whom.
 pub const ADDED_ROOMS_MAX: usize = 100;
 
 /// The maximum number of rooms that an account leaves in one log entry while it is being deleted.
@@ -120,8 +121,8 @@ pub const PATTERN_COMPILED_BYTES_MAX: usize = 64 << 10;
 /// How deeply a regex may be nested: its parser is recursive.
 pub const PATTERN_NEST_LEVELS_MAX: u32 = 50;
 
-/// The maximum length of the human-readable text after a code; longer texts are cut. This keeps every refusal within
-/// [`SERVER_LINE_EXTRA_BYTES`].
+/// The maximum length of the human-readable explanation in a line such as `err|CODE|text`; longer texts are truncated.
+/// This keeps every error reply within the allowance of [`SERVER_LINE_EXTRA_BYTES`].
 pub const HUMAN_TEXT_BYTES_MAX: usize = 320;
 
 /// The maximum number of bytes of a client's input that an error reply quotes.
@@ -130,8 +131,8 @@ pub const QUOTE_BYTES_MAX: usize = 80;
 /// The maximum number of messages that a query reads from storage at a time, so that a byte limit on the answer also limits what is read.
 pub const QUERY_PAGE_MESSAGES: usize = 64;
 
-/// A query ends its page once it has read this many records of message metadata (edits, mentions and so on), most of which are usually
-/// reactions.
+/// The number of message metadata records (edits, mentions, and usually mostly reactions) after which a query stops
+/// reading and returns its page of results.
 pub const QUERY_FACTS_MAX: usize = 2_000;
 
 /// The number of messages that a query reads at first, before it knows how long they are.
@@ -146,17 +147,20 @@ pub const EXPIRE_MESSAGES_MAX: usize = 32;
 /// The number of clock regressions that are remembered: messages with an earlier time than their predecessor. The newest are kept.
 pub const CLOCK_REGRESSIONS_MAX: usize = 1024;
 
-/// The number of places where an import has made the times in one mailbox go back that a search by time allows for. The newest count.
+/// The maximum number of backdated messages of one account that a search by time takes into account; the newest are
+/// used. A backdated message is an imported one that is older than the message stored before it.
 pub const BACKDATED_MESSAGES_MAX: usize = 256;
 
-/// The number of an account's ranges of imported direct messages that are kept from counting as unread. The newest count.
+/// The maximum number of id ranges of imported direct messages that are excluded from one account's unread counts. If
+/// there are more, the newest are used.
 pub const QUIET_RANGES_MAX: usize = 256;
 
-/// The maximum number of remembered ids that one record drops at the end of an import.
+/// The maximum number of an import's temporary id mappings (for accounts, rooms and threads) that one log entry deletes
+/// when the import cleans up at its end.
 pub const IMPORT_CLEAN_IDS_MAX: usize = 256;
 
-/// The retention period, after which delivered messages are deleted, is divided into this many parts. A message is deleted at most one part
-/// late, and a wrong clock can add at most one part to its age.
+/// The number of equal parts into which the message retention period is divided. A delivered message is deleted at most
+/// one part late, and a wrong clock can add at most one part to its age.
 pub const RETENTION_PARTS: u64 = 30;
 
 /// A gap of up to this many milliseconds between two `expire` commands, which delete old messages, always counts in full towards the age of
@@ -166,43 +170,48 @@ pub const RETENTION_PAUSE_MS: u64 = 60 * 60 * 1_000;
 /// The longest duration in an on-call request: 366 days.
 pub const PAGING_DURATION_MILLIS_MAX: u64 = 366 * 24 * 60 * 60 * 1_000;
 
-/// The maximum number of accounts in a room's rotation.
+/// The maximum number of accounts in a room's on-call rotation.
 pub const ROTATION_NAMES_MAX: usize = 100;
 
-/// The maximum number of a room's overrides that have not ended. At least as many that have ended are kept.
+/// The maximum number of current and future on-call overrides (temporary changes of who is on call) in one room. At
+/// least as many past ones are kept.
 pub const OVERRIDES_MAX: usize = 100;
 
-/// The maximum number of job heartbeats in a room.
+/// The maximum number of job heartbeats (timers that open an incident unless a job reports in time) in a room.
 pub const JOB_HEARTBEATS_MAX: usize = 100;
 
 /// The maximum length of the name of a job heartbeat.
 pub const JOB_NAME_BYTES_MAX: usize = 64;
 
-/// The maximum number of unresolved incidents that requests can open in a room, and of those that `incidents` lists.
+/// The maximum number of unresolved incidents that requests can open in a room. It is also the most that the reply to
+/// an `incidents` request lists.
 pub const INCIDENTS_MAX: usize = 1_000;
 
 /// The maximum length of an incident's deduplication key.
 pub const DEDUP_BYTES_MAX: usize = 255;
 
-/// The maximum number of steps that an incident takes until someone escalates it, or an acknowledgement expires.
+/// The maximum number of escalation steps (attempts to page someone) of an incident. The count restarts when someone
+/// escalates the incident, or an acknowledgement expires.
 pub const INCIDENT_STEPS_MAX: u64 = 300;
 
 /// The number of an incident's newest events that are kept, besides its first one.
 pub const INCIDENT_EVENTS_MAX: usize = 20;
 
-/// The maximum number of accounts that one round of an incident remembers. Only a rotation that changes meanwhile can reach it.
+/// The maximum number of accounts that an incident remembers as paged in one pass through the on-call order. It can be
+/// reached only if the rotation changes during that pass.
 pub const ROUND_ACCOUNTS_MAX: usize = ROTATION_NAMES_MAX + OVERRIDES_MAX;
 
-/// The number of members that a step pages if nobody is on call.
+/// The maximum number of room members that an incident pages when nobody is on call.
 pub const PAGED_ALL_MAX: usize = 100;
 
-/// The maximum number of accounts whose last page a room remembers for bundling.
+/// The maximum number of accounts for which a room remembers when they were last paged. These times are used to combine
+/// several incidents into one page.
 pub const RECENT_PAGES_MAX: usize = 1_024;
 
 /// The maximum number of escalation steps in one log entry. Each sends an event to every member, and a connection's buffer is limited.
 pub const STEPS_PER_ENTRY_MAX: usize = 100;
 
-/// The maximum number of characters of an incident's text in a page or a list.
+/// The maximum number of characters of an incident's text that an on-call notification or a list of incidents shows.
 pub const PAGE_TEXT_CHARS_MAX: usize = 300;
 
 /// The length of `u64::MAX` in decimal.

@@ -93,7 +93,8 @@ impl ApplyContext<'_> {
     }
 }
 
-/// The consequence of an applied command for the connections of this replica.
+/// Something that a replica must do after it has applied a command, usually to notify connected clients. In every
+/// variant, `at` is the index of the command's log entry.
 #[expect(missing_docs, reason = "the comment of each variant names its fields")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
@@ -106,19 +107,22 @@ pub enum Effect {
     Gone { at: MessageId, account: AccountId },
     /// The account was suspended: close its connections.
     Suspended { at: MessageId, account: AccountId },
-    /// The log entry recorded that these accounts were notified while away, or that they are back, as `activity_kind` says.
+    /// These accounts were notified of messages while they were away, or have become active again; `activity_kind` says
+    /// which.
     AccountActivity { at: MessageId, activity_kind: ActivityKind, accounts: Vec<AccountId> },
     /// The account has a new Web Push subscription. `all` lists all of its subscriptions, including the new one.
     Subscribed { at: MessageId, account: AccountId, all: Vec<SubscriptionId> },
-    /// The entry has started an on-call timer in the room, so the leader must look at the room when that is due.
+    /// An on-call timer was started in the room, so the leader must check the room's incidents and job heartbeats when
+    /// it is due.
     PagingTimer { at: MessageId, room: AccountId, timer: Timer },
-    /// A `forget` entry with this time was applied, so each replica must rewrite its files.
+    /// A `forget` entry with this time was applied, so each replica must rewrite its files to purge deleted content.
     Forget { at: MessageId, time: Millis },
     /// An imported message has the file with this hash and length, so each replica must store it.
     FileImported { at: MessageId, hash: FileHash, bytes: u64 },
     /// The account has set another password: log out its connections, except the one that asked.
     PasswordChanged { at: MessageId, account: AccountId },
-    /// The next message is the first between `reader` and a new account that has the name of an earlier partner: send `event` before it.
+    /// The next message is the first between `reader` and a new account that reuses the name of a deleted one, with
+    /// which `reader` had exchanged messages: send `event` to `reader` before it.
     NameReused { reader: AccountId, event: ConversationEvent },
     /// The account joined the room: notify all members, including this one.
     Joined { account: AccountId, event: ConversationEvent },
@@ -128,7 +132,7 @@ pub enum Effect {
     Ended(ConversationEvent),
     /// Any other event in a room: notify all members.
     Event(ConversationEvent),
-    /// Notify the connections of this account.
+    /// Send `event` to the connections of this account.
     NotifyAccount { account: AccountId, event: ConversationEvent },
     /// Notify the members of the room, except those in `except`.
     NotifyRoom { event: ConversationEvent, except: Vec<AccountId> },

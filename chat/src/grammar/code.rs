@@ -11,16 +11,16 @@ macro_rules! tokens {
         pub enum $name { $($(#[$variant_doc])* $variant,)+ }
 
         impl $name {
-            /// Every variant, in the order of the declaration.
+            /// Every variant of this enum, in the order of the declaration.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
 
-            /// The exact token on the wire.
+            /// Returns the word that represents this variant in the protocol or in the log.
             #[inline]
             pub const fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $token,)+ }
             }
 
-            /// Returns the variant with this token, or `None` if this version does not know the token.
+            /// Returns the variant that is written as `token`, or `None` if this version does not know that word.
             pub fn from_token(token: &str) -> Option<Self> {
                 match token { $($token => Some(Self::$variant),)+ _ => None }
             }
@@ -52,7 +52,7 @@ macro_rules! codes {
                 $name::from_token(token).map_or(Code::Later(token), Code::Known)
             }
 
-            /// The exact token on the wire.
+            /// Returns the code as it is written in a protocol line.
             #[inline]
             pub fn as_str(&self) -> &'a str {
                 match self {
@@ -76,13 +76,14 @@ pub enum Code<'a, C> {
 codes! {
     /// Why a request was refused; nothing was changed.
     ErrCode {
-        /// Not a request: unknown op, a missing or superfluous argument, a bad number, a malformed key.
+        /// The line is not a valid request: its request type is unknown, an argument is missing or superfluous, or a
+        /// number or the idempotency key is malformed.
         BadRequest = "BAD_REQUEST",
-        /// The line was over the limit and was skipped.
+        /// The request line was longer than the limit, and was skipped.
         TooLong = "TOO_LONG",
         /// The line was not UTF-8.
         NotUtf8 = "NOT_UTF8",
-        /// No account can have this name.
+        /// The name is not valid for an account or a room.
         BadName = "BAD_NAME",
         /// The text holds a control character other than tab.
         BadText = "BAD_TEXT",
@@ -96,20 +97,20 @@ codes! {
         WrongPassword = "WRONG_PASSWORD",
         /// The connection is not logged in.
         NotLoggedIn = "NOT_LOGGED_IN",
-        /// No message with this id in the account's mailbox.
+        /// The account's message history has no message with this id.
         NoSuchMessage = "NO_SUCH_MESSAGE",
-        /// The recipient's mailbox is at its limit.
+        /// The recipient has reached the limit on undelivered messages.
         MailboxFull = "MAILBOX_FULL",
         /// The idempotency key was already used for a different request.
         KeyReused = "KEY_REUSED",
-        /// Not allowed: only a room's owner may do it, the room is closed, a password is required, sign-up is closed,
-        /// or the connection logged in with a ticket.
+        /// The request is not allowed: only a room's owner may do it, the room is closed, a password is required,
+        /// sign-up is closed, or the connection logged in with a login token instead of the password.
         Forbidden = "FORBIDDEN",
         /// No room has this name.
         NoSuchRoom = "NO_SUCH_ROOM",
         /// The account is not in the room.
         NotAMember = "NOT_A_MEMBER",
-        /// A room, or an account's list of rooms, is at its limit.
+        /// A limit is reached, such as that on the members of a room, or on the rooms of an account.
         TooMany = "TOO_MANY",
     }
 }
@@ -117,21 +118,22 @@ codes! {
 codes! {
     /// Why a request was not done, though it may work later.
     RetryCode {
-        /// The replica cannot reach a majority; nothing was proposed.
+        /// The replica cannot reach a majority of the cluster. The request had no effect.
         NoQuorum = "NO_QUORUM",
-        /// A majority is reachable, but there is no leader yet; nothing was proposed.
+        /// A majority of the cluster is reachable, but there is no leader yet. The request had no effect.
         NoLeader = "NO_LEADER",
-        /// The request was proposed, but the leader was lost before it answered. This is the only code that means "maybe done".
+        /// The request was submitted to the log, but the leader was lost before it answered. This is the only code that
+        /// means that the request may have taken effect.
         Unknown = "UNKNOWN",
         /// An internal queue is full.
         Busy = "BUSY",
-        /// Too many attempts.
+        /// The client has made too many attempts, and must wait before the next one.
         SlowDown = "SLOW_DOWN",
         /// The replica is shutting down.
         Draining = "DRAINING",
         /// The replica's disk is full.
         DiskFull = "DISK_FULL",
-        /// A quorum serves, but this replica is catching up or does not have the requested file yet.
+        /// The cluster is available, but this replica is catching up or does not have the requested file yet.
         NotReady = "NOT_READY",
         /// The cluster is being upgraded: not all replicas know this request yet.
         Upgrading = "UPGRADING",
@@ -165,7 +167,7 @@ codes! {
         TooManyConnections = "TOO_MANY_CONNECTIONS",
         /// The client sent requests far faster than the allowed rate.
         Flood = "FLOOD",
-        /// The peer speaks HTTP.
+        /// The client sent an HTTP request to a port that does not serve HTTP.
         NotHttp = "NOT_HTTP",
         /// This replica was removed from the cluster, and shuts down.
         Removed = "REMOVED",

@@ -39,55 +39,57 @@ pub enum Reply<'a> {
 #[expect(missing_docs, reason = "each variant shows its line, and so the order of its fields")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Done<'a> {
-    /// `ok|list|<shown>|<matching>`
+    /// `ok|list|<shown>|<matching>`: `shown` account names were listed, out of `matching` that match the pattern.
     List { shown: u64, matching: u64 },
-    /// `ok|create|<name>`
+    /// `ok|create|<name>`: the account was created.
     Create { name: &'a str },
-    /// `ok|login|<name>|<undelivered>`
+    /// `ok|login|<name>|<undelivered>`: the connection is logged in, and `undelivered` messages await delivery.
     Login { name: &'a str, undelivered: u64 },
-    /// `ok|logout|<name>`
+    /// `ok|logout|<name>`: the connection has logged out of this account.
     Logout { name: &'a str },
-    /// `ok|delete|<name>`
+    /// `ok|delete|<name>`: the account was deleted.
     Delete { name: &'a str },
-    /// `ok|sent|<name>|<id>|<time>` or `ok|queued|<name>|<id>|<time>`
+    /// The message was stored. The line is `ok|sent|<name>|<id>|<time>` if the recipient is a room or was online, and
+    /// `ok|queued|<name>|<id>|<time>` otherwise.
     Sent { to: &'a str, id: MessageId, online: bool, time: Millis },
-    /// `ok|deliver|<count>|<left>`
+    /// `ok|deliver|<count>|<left>`: `count` undelivered messages were sent, and `left` more are waiting.
     Deliver { count: u64, left: u64 },
-    /// `ok|history|<count>`
+    /// `ok|history|<count>`: the reply contains `count` past messages.
     History { count: u64 },
-    /// `ok|erase|<count>`
+    /// `ok|erase|<count>`: `count` messages were erased.
     Erase { count: u64 },
-    /// `ok|ack|<id>`
+    /// `ok|ack|<id>`: the messages up to `id` that this connection was sent are marked as delivered.
     Ack { id: MessageId },
-    /// `ok|who|<count>`
+    /// `ok|who|<count>`: the reply lists `count` accounts that are online.
     Who { count: u64 },
-    /// `ok|status|<this id>|<leader id or 0>|<term>|<further failures it survives>`
+    /// `ok|status|<replica>|<leader or 0>|<term>|<survives>`: the ids of the answering replica and of the leader, the
+    /// current term, and the number of further replica failures that the cluster would survive.
     Status { replica: u64, leader: Option<u64>, term: u64, survives: u64 },
-    /// `ok|ping|<text>`
+    /// `ok|ping|<text>`: echoes the text of a `ping` request.
     Ping { text: &'a str },
-    /// `ok|passwd|<name>`
+    /// `ok|passwd|<name>`: the account's password was changed.
     Passwd { name: &'a str },
-    /// `ok|join|<#room>|<members>`
+    /// `ok|join|<#room>|<members>`: the account is in the room, which has `members` members.
     Join { room: &'a str, members: u64 },
-    /// `ok|leave|<#room>`
+    /// `ok|leave|<#room>`: the account has left the room, or was removed from it.
     Leave { room: &'a str },
-    /// `ok|rooms|<shown>|<matching>`
+    /// `ok|rooms|<shown>|<matching>`: `shown` rooms were listed, out of `matching` that match the pattern.
     Rooms { shown: u64, matching: u64 },
-    /// `ok|members|<#room>|<shown>|<all>`
+    /// `ok|members|<#room>|<shown>|<all>`: `shown` members were listed, and the room has `all` in total.
     Members { room: &'a str, shown: u64, all: u64 },
-    /// `ok|chats|<count>`
+    /// `ok|chats|<count>`: the reply lists `count` rooms and direct conversations.
     Chats { count: u64 },
-    /// `ok|read|<name or #room>|<id>`
+    /// `ok|read|<name or #room>|<id>`: the chat is marked as read up to this message id.
     Read { chat: &'a str, up_to: MessageId },
-    /// `ok|set|<#room>`
+    /// `ok|set|<#room>`: a setting of the room was changed.
     Set { room: &'a str },
-    /// `ok|end|<#room>`
+    /// `ok|end|<#room>`: the room was deleted.
     End { room: &'a str },
     /// `ok|ticket|<ticket>`, where the ticket is a login token that the client can use instead of its password.
     Ticket { ticket: TicketText<'a> },
-    /// `ok|help`
+    /// `ok|help`: ends the help text.
     Help,
-    /// `ok|quit`
+    /// `ok|quit`: confirms a `quit` request, after which the server closes the connection.
     Quit,
     /// A result that only a later version of the protocol defines: the text after `ok|`.
     Later(&'a str),

@@ -19,7 +19,8 @@ pub(crate) const PROTOCOL_VERSION: u64 = 1;
 #[expect(missing_docs, reason = "each variant shows its line, and so the order of its fields")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ServerLine<'a> {
-    /// `[@key|]ok|…`, `retry|…` or `err|…`: ends the answer to a request.
+    /// `[@key|]ok|…`, `retry|…` or `err|…`: the last line of the reply to a request. `key` echoes the request's
+    /// idempotency key.
     Final { key: Option<&'a str>, reply: Reply<'a> },
     /// `hello|1|<replica id>|<cluster name>|<cluster id>`: the greeting.
     Hello { version: u64, replica: u64, cluster: &'a str, cluster_id: &'a str },
@@ -88,7 +89,7 @@ impl<'a> ServerLine<'a> {
         ServerLine::Bye { code: code.into(), text: text.into() }
     }
 
-    /// Appends the line with its LF.
+    /// Appends this line to `out` in its wire format, including the LF.
     pub fn write(&self, out: &mut BytesMut) {
         // The most frequent line: the same text, without the slower `fmt`.
         if let ServerLine::Msg { id, from, to, time, text } = self {
@@ -108,7 +109,7 @@ impl<'a> ServerLine<'a> {
         }
     }
 
-    /// Reads one line, without its LF.
+    /// Parses one line from a server, given without its LF. An unrecognized line becomes `ServerLine::Other`.
     pub fn parse(line: &'a str) -> Self {
         Self::parse_final(line).or_else(|| Self::parse_known(line)).unwrap_or(ServerLine::Other(line))
     }

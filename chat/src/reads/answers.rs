@@ -37,10 +37,12 @@ pub enum Answer {
     /// `messages`, and is 0 if it was not requested. `cut` says that `bytes_max` was reached before `limit`, so the rest needs another
     /// query.
     Undelivered { messages: Vec<RenderedMessage>, left: u64, cut: bool },
-    /// One page of the answer to a [`Query::History`] or a [`Query::HistoryRest`]. `about` holds the `event` lines with metadata such as
-    /// edits and reactions, and `messages` the messages themselves. `rest` are newer messages that did not fit `bytes_max`: ask for them in
-    /// `mailbox`, which is the id of the account or room that stores them. The metadata of the first `noted` of them has already been
-    /// returned in `about`.
+    /// One page of the answer to a [`Query::History`] or a [`Query::HistoryRest`]. `about` holds the `event` lines with
+    /// metadata such as edits and reactions, and `messages` the messages themselves.
+    ///
+    /// `rest` lists the newer messages that did not fit `bytes_max`. To fetch them, pass it to `Query::HistoryRest`
+    /// with `mailbox`, the id of the account or room that stores them, and `noted`, the number of messages at the start
+    /// of `rest` whose metadata has already been returned.
     History {
         about: Bytes,
         messages: Vec<RenderedMessage>,
@@ -48,7 +50,7 @@ pub enum Answer {
         noted: usize,
         mailbox: Option<AccountId>,
     },
-    /// The name of the chat that [`Query::Partner`] asked for.
+    /// The name of the account or room to which a reply goes, in answer to [`Query::Partner`].
     Partner(Name),
     /// The attached file that [`Query::File`] asked for.
     File(File),
@@ -64,7 +66,8 @@ pub enum Answer {
     SearchResult { found: Vec<MessageId>, rest: Vec<MessageId> },
     /// The chats with their notification levels, for [`Query::Levels`], sorted by name.
     Levels(Vec<LevelSummary>),
-    /// For [`Query::RoomLevels`]: the level that applies to the account, and the one for members who have chosen none.
+    /// The notification levels of a room, for [`Query::RoomLevels`]: `own` applies to the account that asked, and
+    /// `default` to members who have chosen none.
     RoomLevels { own: Level, default: Level },
     /// The blocked accounts for [`Query::Blocked`], sorted by name.
     Blocked(Vec<Name>),
@@ -80,7 +83,7 @@ pub enum Answer {
     AllAccounts(Vec<AccountOverview>),
     /// The number of messages that a [`Query::Count`] has counted, and the id after which to continue.
     Count { messages: usize, last: MessageId },
-    /// The page that [`Query::Erasable`] asked for.
+    /// One page of the messages that an operator wants to erase, in answer to [`Query::Erasable`].
     Erasable(ErasurePage),
     /// The answer to a [`Query::ImportStatus`].
     ImportStatus(ImportStatus),
@@ -88,11 +91,11 @@ pub enum Answer {
     UnreadSummary(Option<UnreadSummary>),
     /// The recent messages for [`Query::Recent`], each with the accounts that may need to be notified of it, in the order of the query.
     Recent(Vec<RecentMessage>),
-    /// The accounts that have the record which [`Query::AccountActivity`] asked for.
+    /// The accounts that have the kind of activity record that [`Query::AccountActivity`] asked for.
     AccountActivity(Vec<AccountId>),
     /// The cluster's Web Push key and the login's subscription, in answer to [`Query::Subscription`].
     Subscription { key: Option<PushKey>, subscription: Option<Box<Subscription>> },
-    /// The page that [`Query::Subscriptions`] asked for, in ascending order.
+    /// One page of Web Push subscription ids in ascending order, each with its account, for [`Query::Subscriptions`].
     Subscriptions(Vec<(AccountId, SubscriptionId)>),
     /// The members of a room who are notified of a message that does not name them, in answer to [`Query::Listeners`].
     Listeners(Vec<AccountId>),
@@ -106,8 +109,8 @@ pub enum Answer {
     /// The answer to [`Query::Read`]: how far the account has read the chat, and the greater of that id and the requested one. The
     /// requested id can be beyond the newest log entry, which only the caller can check.
     Read { current_mark: ReadMark, up_to: MessageId },
-    /// A [`Query::HistoryRest`] cannot show the same moment as the first page, because a message was erased or the account has left the
-    /// room.
+    /// A [`Query::HistoryRest`] failed because its result would be inconsistent with the first page: a message was
+    /// erased meanwhile, or the account has left the room.
     HistoryChanged,
     /// The id of the last message in the next batch of a large acknowledgement ([`Query::AckStep`]), or `None` if that batch is the last.
     AckStep(Option<MessageId>),

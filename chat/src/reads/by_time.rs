@@ -26,8 +26,8 @@ impl<S: Storage> Timeline<'_, S> {
         Ok(MessageId(0))
     }
 
-    /// Returns up to `limit` ids of the messages before or after a time, in ascending order. It also returns the page, by id, that has the
-    /// same messages unless the mailbox has several segments.
+    /// Returns up to `limit` ids of the messages before or after a time, in ascending order, and an id-based
+    /// `HistoryPage` that selects the same messages unless an import has stored some out of time order.
     pub fn page(&self, page: HistoryPage<Millis>, limit: usize) -> Result<(HistoryPage, Vec<MessageId>), S::Error> {
         let mut ids = Vec::new();
         let mut by_id = None;

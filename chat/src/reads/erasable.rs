@@ -17,9 +17,10 @@ use crate::{AccountId, ErrCode, HistoryPage, MessageId, MessageIds, Millis, Name
 /// The messages that an operator wants to erase.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ErasureTarget {
-    /// Those of these messages that exist. There are at most [`ERASE_IDS_MAX`], so they fit in one page.
+    /// The messages with these ids, as far as they exist. There are at most [`ERASE_IDS_MAX`], so they fit in one page
+    /// of results.
     Ids(MessageIds),
-    /// The messages of the room with this name whose time is earlier than this one.
+    /// The messages in the named room that were sent before the given time.
     RoomBefore(Name, Millis),
     /// The messages that the newest account of this name has sent to rooms and to other accounts. The account may be deleted.
     SentBy(Name),
@@ -28,7 +29,8 @@ pub enum ErasureTarget {
 /// The position from which a search for messages to erase continues. The default is the start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ErasureCursor {
-    /// The room or account for which the name stood on the first page, or 0 before that. A later one of the same name is never searched.
+    /// The id of the room or sender being searched, or 0 before the first page of results has resolved its name. This
+    /// keeps the search from switching to a later room or account of the same name.
     pub subject: AccountId,
     /// The id up to which messages have been examined.
     pub after: MessageId,
@@ -48,11 +50,12 @@ pub struct ErasureSearch {
 pub struct ErasurePage {
     /// At most [`ERASE_IDS_MAX`] messages, in ascending order. A page can be empty without being the last.
     pub ids: Vec<MessageId>,
-    /// Where the next page begins. After the last page, it finds the messages that have been sent since.
+    /// The position at which the next page begins. After the last page, searching from here finds the messages that
+    /// have been sent since.
     pub cursor: ErasureCursor,
     /// Whether the search has reached the newest message.
     pub is_last: bool,
-    /// Whether the account that sent the messages is already deleted.
+    /// Whether the sender's account is already deleted. It is always false unless the search is by sender.
     pub is_sender_deleted: bool,
 }
 
@@ -147,7 +150,7 @@ impl fmt::Display for ErasureSearch {
 }
 
 impl ErasureSearch {
-    /// Parses the fields that `Display` prints.
+    /// Parses a search from the text that its `Display` implementation prints. Returns `None` if it is malformed.
     pub fn parse(fields: &str) -> Option<Self> {
         let (cursor, target) = split_field(fields)?;
         let target = match split_field(target)? {
@@ -172,7 +175,7 @@ impl fmt::Display for ErasurePage {
 }
 
 impl ErasurePage {
-    /// Parses the fields that `Display` prints.
+    /// Parses a page from the text that its `Display` implementation prints. Returns `None` if it is malformed.
     pub fn parse(fields: &str) -> Option<Self> {
         let mut fields = fields.splitn(4, '|');
         let mut field = || fields.next();

@@ -6,7 +6,7 @@ use crate::grammar::number;
 use crate::limits::QUIET_RANGES_MAX;
 use crate::{AccountId, IdRange, ImportId, ImportProgress, ImportSettings, MessageId, Millis, Name, Storage};
 
-/// Asks how far an import has come, and whether some names are taken.
+/// An operator's query for the progress of a chat history import, and for whether some account or room names are taken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImportInquiry {
     /// The import whose progress is wanted.
@@ -19,7 +19,7 @@ impl ImportInquiry {
     /// The maximum number of names in one inquiry.
     pub const NAMES_MAX: usize = 256;
 
-    /// Parses what `Display` prints.
+    /// Parses an inquiry from the text that its `Display` implementation prints. Returns `None` if it is malformed.
     pub fn parse(printed: &str) -> Option<Self> {
         let mut fields = printed.split('|');
         let import = ImportId::parse(fields.next()?)?;
@@ -40,7 +40,7 @@ impl fmt::Display for ImportInquiry {
     }
 }
 
-/// The answer to an [`ImportInquiry`].
+/// The answer to an [`ImportInquiry`]: the progress of an import, and which of the requested names are taken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImportStatus {
     /// How far the import has come.
@@ -50,7 +50,7 @@ pub struct ImportStatus {
 }
 
 impl ImportStatus {
-    /// Parses what `Display` prints.
+    /// Parses a status from the text that its `Display` implementation prints. Returns `None` if it is malformed.
     pub fn parse(printed: &str) -> Option<Self> {
         let mut fields = printed.split('|');
         let mut number = || number::parse(fields.next()?);
@@ -79,7 +79,8 @@ impl QuietMessages {
         storage.quiet_ranges(account, QUIET_RANGES_MAX).map(Self)
     }
 
-    /// Returns whether the message `id` from `partner`, which is the first account that had the sender's name, is one of them.
+    /// Returns whether the direct message `id` was imported and must not count as unread. `partner` identifies its
+    /// sender: it is the first account that ever had the sender's name.
     pub fn contains(&self, partner: AccountId, id: MessageId) -> bool {
         self.0.iter().any(|(with, range)| *with == partner && range.contains(id))
     }

@@ -32,7 +32,8 @@ use crate::rules::{OrRefused, catch_refusal, operator};
 use crate::{Answer, ErrCode, HistoryPage, PasswordHash, Query, Storage, Subscribed, predict_outcome};
 use batch::MessageBatch;
 
-/// Answers a query from the present state. The caller has made sure that it is current enough.
+/// Answers a read-only query from `storage`. The caller must ensure that the storage has applied enough of the log for
+/// the answer to be up to date.
 pub fn answer<S: Storage>(storage: &S, query: &Query) -> Result<Answer, S::Error> {
     Ok(catch_refusal(answer_or_refuse(storage, query))?.unwrap_or_else(Answer::Refused))
 }

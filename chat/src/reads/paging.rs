@@ -16,19 +16,22 @@ use crate::{
 #[expect(missing_docs, reason = "the comment of each variant names its fields")]
 #[derive(Clone, Debug)]
 pub enum PagingQuery {
-    /// For `oncall`: reads the room's settings, and the accounts that they name.
+    /// For the `oncall` request: reads a room's on-call settings, and the accounts that they name.
     Schedule { account: AccountId, room: Name },
     /// The first step of `incidents`: lists the oldest unresolved incidents of one room, or of all the account's rooms.
     IncidentIds { account: AccountId, room: Option<Name> },
-    /// For `incidents`: prints the first of these incidents, until the lines have `bytes_max` bytes.
+    /// The second step of the `incidents` request: formats the incidents in `ids` as protocol lines, in order, until
+    /// the lines reach `bytes_max` bytes.
     IncidentLines { account: AccountId, ids: Vec<MessageId>, bytes_max: usize },
     /// For `heartbeat` with only a room: lists its job heartbeats.
     JobHeartbeats { account: AccountId, room: Name },
-    /// For a new leader: lists up to `limit` rooms after `after` that may have timers, and looks up the rooms with these `names`.
+    /// For a new leader: lists up to `limit` rooms with an id after `after` that may have on-call timers, and looks up
+    /// the ids of the rooms in `names`.
     Rooms { after: AccountId, limit: usize, names: Vec<Name> },
-    /// For the leader: finds the timers of a room that are due at `now`.
+    /// For the leader: finds the incidents and job heartbeats of a room whose timers are due at `now`.
     DueWork { room: AccountId, now: Millis },
-    /// For the leader, immediately before it pages `account`: checks which of the steps are still to be taken.
+    /// For the leader, immediately before it pages `account`: checks which of these escalation steps are still pending,
+    /// because an incident may have been acknowledged or resolved meanwhile.
     ConfirmPage { room: AccountId, account: AccountId, steps: Vec<Step> },
 }
 
@@ -44,10 +47,10 @@ impl PagingQuery {
     }
 }
 
-/// The answer to the [`PagingQuery`] of the same name.
+/// The answer to a query about on-call paging. Each variant answers the [`PagingQuery`] variant of the same name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PagingAnswer {
-    /// The schedule of the room, and the number of Web Push subscriptions of each of its accounts.
+    /// The room's on-call schedule, and the number of Web Push subscriptions of each account in it that can be paged.
     Schedule(Box<Schedule>, BTreeMap<AccountId, usize>),
     /// The ids of the incidents, oldest first.
     IncidentIds(Vec<MessageId>),
@@ -55,56 +58,59 @@ pub enum PagingAnswer {
     IncidentLines(String, Vec<MessageId>),
     /// The job heartbeats, ordered by name.
     JobHeartbeats(Vec<JobHeartbeat>),
-    /// The ids of the listed rooms in ascending order, and those of the named rooms that exist.
+    /// The ids of the rooms that may have on-call timers, in ascending order, and the ids of the rooms that the query
+    /// named, as far as they exist.
     Rooms(Vec<AccountId>, Vec<AccountId>),
-    /// The room's work, or `None` if the room does not exist any more.
+    /// The room's on-call timers that are due, or `None` if the room does not exist any more.
     DueWork(Option<Box<DueWork>>),
-    /// The page to send, or `None` if none of its steps is left, or its account cannot be paged any more.
+    /// The on-call notification to send, or `None` if none of its escalation steps is still pending, or its account
+    /// cannot be paged any more.
     ConfirmPage(Option<Box<ConfirmedPage>>),
 }
 
-/// Everything from which a room's on-call order follows at any time.
+/// The data needed to compute who is on call in a room, and in which order, at any given time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schedule {
-    /// The room's settings.
+    /// The room's on-call settings, including its rotation and overrides.
     pub paging: RoomPaging,
     /// The name of each account in the rotation and the overrides.
     pub names: BTreeMap<AccountId, Name>,
-    /// Those of these accounts that can be paged: they are members, and are not suspended.
+    /// The scheduled accounts that can be paged, because they are members of the room and are not suspended.
     pub available: BTreeSet<AccountId>,
 }
 
-/// The timers of a room that are due, and what the leader needs to act on them.
+/// The incidents and job heartbeats of a room whose timers are due, with the data that the leader needs to page people.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DueWork {
     /// The name of the room.
     pub room: Name,
-    /// The room's schedule. Its available accounts include those that the incidents name.
+    /// The room's on-call schedule, which is read only if an escalation step is due. Its `available` set also covers
+    /// the accounts that the due incidents page by name.
     pub schedule: Schedule,
-    /// The accounts that `@all` stands for. They are read only if a step is due.
+    /// The members to page if nobody is on call (`@all`). They are read only if an escalation step is due.
     pub everyone: Vec<AccountId>,
-    /// The incidents whose next step is due, or whose acknowledgement has ended, oldest first.
+    /// The incidents whose next escalation step is due, or whose acknowledgement has expired, oldest first.
     pub incidents: Vec<Incident>,
-    /// The job heartbeats whose timeout has passed, each with its version.
+    /// The name and the `JobHeartbeat::version` of each job heartbeat whose job has not reported in time.
     pub missed: Vec<(JobName, u64)>,
-    /// When the next of the other timers is due.
+    /// The earliest deadline among the room's timers that are not due yet, or `None` if there are none.
     pub next_due: Option<Millis>,
-    /// The latest start of one of the other timers. If it is in the future, the clocks were set back.
+    /// The latest start among the room's timers that are not due yet. If it is in the future, the clocks were set back.
     pub latest_start: Option<Millis>,
 }
 
-/// A page that is still needed.
+/// The content and the recipient of an on-call notification (a page) that was just confirmed to be still needed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfirmedPage {
     /// The name of the account to page.
     pub account: Name,
-    /// The oldest of the incidents whose steps are still to be taken.
+    /// The id of the oldest incident that this notification is about.
     pub incident: MessageId,
-    /// The sender of that incident.
+    /// The account that triggered the oldest incident of this notification.
     pub from: Name,
-    /// The beginning of that incident's text.
+    /// The beginning of the text of the oldest incident of this notification.
     pub text: String,
-    /// The number of incidents whose steps are still to be taken.
+    /// The number of incidents that this notification is about.
     pub count: usize,
     /// The account's Web Push subscriptions.
     pub subscriptions: Vec<Subscription>,

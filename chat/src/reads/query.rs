@@ -18,9 +18,10 @@ use crate::{
 #[expect(missing_docs, reason = "described above, or in the comment of the variant")]
 #[derive(Clone, Debug)]
 pub enum Query {
-    /// Reads nothing, and only waits until the replica has caught up with the leader. It is used to register that an account is online.
+    /// Reads nothing, and only waits until the replica has caught up with the leader. Only tests issue it.
     Barrier,
-    /// The first half of `list`: asks for what a concurrent reader of the storage needs to see the current names. It takes constant time.
+    /// The first half of the `list` request: takes a `NamesSnapshot`, with which another thread can read the current
+    /// account names from the storage. It takes constant time.
     Names,
     /// Runs a whole `list` in one step. Only simulations and tests use it, because it would block a replica with many accounts.
     List { regex: Option<Regex>, after: Option<Name>, limit: usize },
@@ -36,11 +37,12 @@ pub enum Query {
     /// For `deliver`: reads the oldest undelivered messages, and counts the further ones that the connection has not seen.
     Undelivered {
         account: AccountId,
-        /// The messages that this connection has been shown. They are not counted in `left`, and in automatic mode not
-        /// shown again.
+        /// The messages that this connection has already been sent. They are not counted in the answer's `left`, and
+        /// are not sent again unless the client acknowledges messages itself.
         shown: ShownRanges,
-        /// If the client acknowledges messages itself (manual mode), those that were sent but not acknowledged are sent again, beginning
-        /// after this id: 0 at first, then the last one sent, if an answer was `cut` at its byte limit. `None` in automatic mode.
+        /// Set if the client acknowledges messages itself, and `None` otherwise. Messages after this id that were sent
+        /// but not acknowledged are sent again. It is 0 at first, and the last id sent when the query continues an
+        /// answer that was `cut` at its byte limit.
         again_after: Option<MessageId>,
         /// Whether the answer must count the remaining messages in `left`. That takes time for each undelivered message that was already
         /// sent.
@@ -57,8 +59,9 @@ pub enum Query {
         limit: usize,
         bytes_max: usize,
     },
-    /// Reads the remaining messages of a [`Query::History`], as its answer listed them. `mailbox` is the account or room that stores them;
-    /// if it is `None`, they may be in any chat that the account can see.
+    /// Continues a [`Query::History`] with the `ids` that did not fit its answer. `mailbox` is the account or room that
+    /// stores them; if it is `None`, they may be in any chat that the account can see. The metadata of the first
+    /// `noted` ids has already been returned.
     HistoryRest { account: AccountId, mailbox: Option<AccountId>, ids: Vec<MessageId>, noted: usize, bytes_max: usize },
     /// For `rooms`: examines `limit` rooms in the order of their names, and lists those that the account may see.
     Rooms { account: AccountId, after: Option<Name>, limit: usize },
@@ -91,7 +94,7 @@ pub enum Query {
     Members { account: AccountId, room: Name, after: Option<Name>, limit: usize },
     /// For `chats`: lists a page of the account's chats.
     Chats { principal: Principal, after: Option<Name>, limit: usize },
-    /// The first half of `reply`: finds the account or the room to which the reply goes.
+    /// The first half of the `reply` request: finds the account or room to which a reply to the message `id` goes.
     Partner { account: AccountId, id: MessageId, key: Option<Key> },
     /// Looks up the file attached to a message that the account can see.
     File { account: AccountId, id: MessageId },
@@ -101,9 +104,10 @@ pub enum Query {
     SearchScope(Principal, SearchQuery),
     /// For `find`: lists a batch of the newest message ids between `after` and `before`.
     Newest { mailboxes: Vec<AccountId>, after: MessageId, before: MessageId },
-    /// For `find`: lists up to `limit` messages that were edited since the count of changes to messages was `after`.
+    /// For `find`: lists up to `limit` messages that were edited since `MessageStorage::changes_count` was `after`.
     Changed { after: u64, limit: usize },
-    /// For `find`: checks a batch of these messages, and returns those that match and that the account can see.
+    /// For `find`: checks a batch of the candidate messages `ids`, and returns those that match the search `wanted` and
+    /// that the account can see.
     Among { principal: Principal, wanted: SearchQuery, ids: Vec<MessageId> },
     /// For `notify` without arguments: lists the account's notification levels and unread mentions.
     Levels(Principal),

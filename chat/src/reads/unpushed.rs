@@ -15,7 +15,7 @@ pub struct PushProgress {
     pub all: MessageId,
     /// For each chat, the id of the last message for which a Web Push notification was sent.
     pub chats: BTreeMap<AccountId, MessageId>,
-    /// Messages that were removed after a Web Push notification had shown them, each with its chat.
+    /// The messages that were removed after a Web Push notification had shown them, each mapped to the id of its chat.
     pub taken_back: BTreeMap<MessageId, AccountId>,
     /// Whether to fill in [`Unpushed::earlier`], which a leader needs when it first handles this subscription.
     pub wants_earlier: bool,
@@ -28,14 +28,14 @@ pub struct Unpushed {
     pub subscription: Subscription,
     /// The cluster's Web Push key.
     pub key: PushKey,
-    /// The chats with unread messages that the account's notification settings select.
+    /// The chats with unread messages that alert the account, according to its notification levels.
     pub chats: Vec<Name>,
-    /// The number of unread messages, in all chats, that the account's notification settings select.
+    /// The number of unread messages, in all chats, that alert the account according to its notification levels.
     pub badge: u64,
     /// The chats with messages for which a Web Push notification is still to be sent.
     pub fresh: Vec<UnpushedChat>,
-    /// For each removed message in [`PushProgress::taken_back`], the number of unread messages left in its chat that the account's
-    /// notification settings select. `None` if the account has read the message, or has left its room.
+    /// For each removed message in [`PushProgress::taken_back`], the number of unread messages left in its chat that
+    /// alert the account. `None` if the account has read the message, or has left its room.
     pub taken_back: BTreeMap<MessageId, Option<u64>>,
     /// The unread messages that the last Web Push notifications of earlier leaders may have shown.
     pub earlier: Vec<EarlierPush>,
@@ -50,7 +50,8 @@ pub struct UnpushedChat {
     pub name: Name,
     /// The id up to which the account has read the chat.
     pub read: MessageId,
-    /// The number of unread messages that the account's notification settings select, whether a notification was sent for them or not.
+    /// The number of the chat's unread messages that alert the account, whether or not a notification was already sent
+    /// for them.
     pub count: u64,
     /// The id and time of the oldest message for which no notification has been sent.
     pub oldest: (MessageId, Millis),

@@ -73,7 +73,8 @@ macro_rules! changes {
                 match self { $(Self::$variant(change) => change.apply(storage, me, entry),)* }
             }
 
-            /// Returns whether an idempotency key has an effect on this change.
+            /// Returns whether an idempotency key has an effect on this change. If not, repeating the change is
+            /// harmless.
             pub fn takes_key(&self) -> bool {
                 match self { $(Self::$variant(_) => <$type>::TAKES_KEY,)* }
             }
@@ -93,7 +94,7 @@ macro_rules! changes {
                 match self { $(Self::$variant(change) => change.concerns(name),)* }
             }
 
-            /// Returns an upper bound on the rows that the change reads or writes.
+            /// Returns an upper bound on the number of database rows that the change reads or writes.
             pub fn rows(&self) -> u32 {
                 match self { $(Self::$variant(change) => change.rows(),)* }
             }
@@ -117,8 +118,10 @@ changes! {
 }
 
 impl Change {
-    /// Returns a variant of this request that a later log format added, and that might not be refused with this code. An idempotency key is
-    /// stored with the variant that was applied, so a repeated request that gets `KEY_REUSED` is tried in the other variant too.
+    /// Returns an alternative form of this request to try after it was refused with `code`, or `None` if there is none.
+    /// The alternative was added by a later log format, and may succeed where this form fails.
+    ///
+    /// It is also returned for `KEY_REUSED`, because an idempotency key is stored with the form that was applied.
     pub fn fallback_for(&self, code: ErrCode) -> Option<Self> {
         let (cured, other) = match self {
             Self::Choice(request) => {

@@ -155,11 +155,13 @@ impl Phrase {
 /// What a search has to cover: the accounts and rooms whose stored messages are searched, and the range of ids.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SearchScope {
-    /// The ids whose stored messages are searched: the account's own and those of its rooms, or only the one that `in:` selects.
+    /// The accounts and rooms whose stored messages are searched: the searching account and its rooms, or only the one
+    /// that an `in:` filter selects.
     pub mailboxes: Vec<AccountId>,
-    /// The wanted sender, identified by the first account that had its name.
+    /// The sender that a `from:` filter requires, as the id of the first account that ever had that name.
     pub from: Option<AccountId>,
-    /// The partner in the wanted direct chat, identified by the first account that had its name.
+    /// The other person of the direct chat that an `in:` filter requires, as the id of the first account that ever had
+    /// that name.
     pub with: Option<AccountId>,
     /// Only messages with a greater id can match.
     pub after: MessageId,
@@ -167,9 +169,9 @@ pub struct SearchScope {
     pub before: MessageId,
     /// Whether the state records which messages have changed, so that the search index can stay current.
     pub tracks_changes: bool,
-    /// No message to be searched is newer than this. A search index that reaches this id lacks none of them.
+    /// An upper bound on the ids of the messages to be searched. A search index that covers this id has all of them.
     pub newest: MessageId,
-    /// The current [`MessageStorage::changes_count`](crate::MessageStorage::changes_count). A search index that reaches this count lacks no
-    /// edit.
+    /// The current [`MessageStorage::changes_count`](crate::MessageStorage::changes_count). A search index that has
+    /// caught up with this count includes every edit.
     pub changes: u64,
 }

@@ -78,61 +78,71 @@ impl fmt::Display for Ops {
     }
 }
 
-/// A request with valid fields.
+/// A client's request, parsed and validated. In the comments of the variants, "op" is the number that a client can send
+/// instead of the request's name.
 #[expect(missing_docs, reason = "the protocol page describes the arguments")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// `list` (op 0), which becomes [`crate::Query::List`]. Without a pattern, every name matches.
+    /// `list` (op 0): lists the account names that match the pattern, or all names if there is none. It becomes
+    /// [`crate::Query::List`].
     List { pattern: Option<Pattern>, after: Option<Name> },
-    /// `create` (op 1). The session checks whether a password is required: [`Refusal::password_required`].
+    /// `create` (op 1): creates an account and logs in to it. The connection's handler checks whether a password is
+    /// required; see [`Refusal::password_required`].
     Create { name: Name, password: Option<Password> },
-    /// `login` (op 2).
+    /// `login` (op 2): logs the connection in to an account.
     Login { name: Name, password: Option<Password> },
-    /// `logout` (op 3).
+    /// `logout` (op 3): logs the connection out, but keeps it open.
     Logout,
-    /// `delete` (op 4), which becomes [`crate::Command::Delete`].
+    /// `delete` (op 4): deletes the account that is logged in. It becomes [`crate::Command::Delete`].
     Delete,
     /// `send` (op 5) to an account or a room, which becomes [`crate::Command::Send`].
     Send { to: Name, text: Text },
-    /// `deliver` (op 6). Without a limit, it asks for all undelivered messages.
+    /// `deliver` (op 6): fetches the account's undelivered messages, oldest first. Without a limit, it asks for all.
     Deliver { limit: Option<NonZeroU32> },
     /// `history` (op 7) of a direct chat or a room, which becomes [`crate::Query::History`]. Without a name, it covers all direct messages.
     History { with: Option<Name>, page: HistoryPage<HistoryPosition>, limit: u32 },
-    /// `erase` (op 8), which becomes [`crate::Command::Erase`].
+    /// `erase` (op 8): removes messages from the account's own history, or from a room for everybody. It becomes
+    /// [`crate::Command::Erase`].
     Erase { ids: MessageIds },
     /// `ack|0` (op 9), which only switches the connection to manual acknowledgement: messages then count as delivered only when the client
     /// sends an `ack` for them. It is answered with `ok|ack|0`.
     Manual,
-    /// `ack` (op 9) with an id other than 0. It switches the connection to manual acknowledgement, and becomes [`crate::Command::Ack`].
+    /// `ack` (op 9) with an id other than 0: marks the messages up to `id` that the connection was sent as delivered.
+    /// It switches the connection to manual acknowledgement, and becomes [`crate::Command::Ack`].
     Ack { id: MessageId },
-    /// `who` (op 10). The connection's handler answers it, because the replicated state does not know who is online.
+    /// `who` (op 10): lists the accounts that are online. The connection's handler answers it, because the replicated
+    /// state does not know who is online.
     Who { pattern: Option<Pattern> },
-    /// `status` (op 11).
+    /// `status` (op 11): lists the replicas of the cluster, with their roles and health.
     Status,
-    /// `ping` (op 12).
+    /// `ping` (op 12): asks the server to echo the text.
     Ping { text: Option<Text> },
-    /// `passwd` (op 13).
+    /// `passwd` (op 13): sets a new password for the account that is logged in.
     Passwd { new: Password },
     /// A change to a room, a message, an incident, or the account's blocks and notification levels (ops 14, 15, 20, 21, 23 to 25, 28 to
     /// 30, 32, 34 to 38, 40), which becomes [`crate::Command::Change`].
     Change(Change),
-    /// `reply` (op 26), which becomes [`crate::Query::Partner`], and then [`crate::Command::Send`].
+    /// `reply` (op 26): sends a reply to the message `id`, in the same chat. It becomes [`crate::Query::Partner`], and
+    /// then [`crate::Command::Send`].
     Reply { id: MessageId, text: Text },
-    /// `find` (op 27), which becomes [`crate::Query::SearchScope`], and then further queries.
+    /// `find` (op 27): a full-text search of messages. It becomes [`crate::Query::SearchScope`], and further queries.
     Find(SearchQuery),
-    /// `notify` (op 28) without arguments, which becomes [`crate::Query::Levels`].
+    /// `notify` (op 28) without arguments: lists the account's notification levels and unread mentions. It becomes
+    /// [`crate::Query::Levels`].
     Levels,
-    /// `notify` with only a room, which becomes [`crate::Query::RoomLevels`].
+    /// `notify` with only a room: asks for the account's notification level in that room, and for the room's default.
+    /// It becomes [`crate::Query::RoomLevels`].
     RoomLevels(Name),
-    /// `block` (op 29) without a name, which becomes [`crate::Query::Blocked`].
+    /// `block` (op 29) without a name: lists the blocked accounts. It becomes [`crate::Query::Blocked`].
     Blocked,
-    /// `rooms` (op 16), which becomes [`crate::Query::Rooms`].
+    /// `rooms` (op 16): lists the rooms whose names match the pattern. It becomes [`crate::Query::Rooms`].
     Rooms { pattern: Option<Pattern>, after: Option<Name> },
-    /// `members` (op 17), which becomes [`crate::Query::Members`].
+    /// `members` (op 17): lists the members of a room. It becomes [`crate::Query::Members`].
     Members { room: Name, after: Option<Name> },
-    /// `chats` (op 18), which becomes [`crate::Query::Chats`].
+    /// `chats` (op 18): lists the account's rooms and direct conversations. It becomes [`crate::Query::Chats`].
     Chats { after: Option<Name>, limit: u32 },
-    /// `read` (op 19) of a direct chat or a room, which becomes [`crate::Query::Read`], and then [`crate::Command::Mark`].
+    /// `read` (op 19): marks a direct chat or a room as read up to a position. It becomes [`crate::Query::Read`], and
+    /// then [`crate::Command::Mark`].
     Read { chat: Name, up_to: HistoryPosition },
     /// `ticket` (op 22), which becomes [`crate::Command::Ticket`]. It creates a login token, or revokes the connection's own token if
     /// `ends` is set.
@@ -140,13 +150,17 @@ pub enum Request {
     /// `ticket|end|name|sha256` (op 22), which becomes [`crate::Query::Ticket`], and then [`crate::Command::Ticket`]. It revokes the login
     /// token with this hash, and needs no login.
     Revoke { name: Name, ticket: TicketHash },
-    /// `push` (op 31), which becomes [`crate::Query::Subscription`], and then perhaps [`crate::Command::Change`].
+    /// `push` (op 31): manages Web Push notifications. It becomes [`crate::Query::Subscription`], and then perhaps
+    /// [`crate::Command::Change`].
     Push(PushRequest),
-    /// `oncall` (op 33), which becomes [`crate::PagingQuery::Schedule`]. Without a time, it asks for the order now.
+    /// `oncall` (op 33): asks who is on call in a room at the time `at`, or now if that is `None`. It becomes
+    /// [`crate::PagingQuery::Schedule`].
     OnCall { room: Name, at: Option<Millis> },
-    /// `incidents` (op 39), which becomes [`crate::PagingQuery::IncidentIds`]. Without a room, it covers all rooms of the account.
+    /// `incidents` (op 39): lists the unresolved incidents of a room, or with `None` of all the account's rooms. It
+    /// becomes [`crate::PagingQuery::IncidentIds`].
     Incidents(Option<Name>),
-    /// `heartbeat` (op 40) with only a room, which becomes [`crate::PagingQuery::JobHeartbeats`].
+    /// `heartbeat` (op 40) with only a room: lists the scheduled jobs that the room monitors. It becomes
+    /// [`crate::PagingQuery::JobHeartbeats`].
     JobHeartbeats(Name),
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
@@ -240,8 +254,8 @@ pub fn name_of(word: &str) -> Option<&'static str> {
     op(word).map(|op| op.name)
 }
 
-/// A placeholder for a WebSocket message that is not one line of text. As an op, or as the argument of `create` or `login`, it is refused
-/// with an explanation.
+/// The text that is parsed in place of a WebSocket message that is not exactly one line of text. As a request type, or
+/// as the argument of `create` or `login`, it is refused with an explanation.
 pub const NOT_A_LINE: &str = "one message is one line";
 
 /// Parses one line without its terminator. This never fails: a line that is not a request yields a refusal to answer it with.

@@ -18,7 +18,7 @@ pub(super) const WHO: Op = Op {
     read: |args| Ok(Request::Who { pattern: given(args).map(Pattern::new).transpose()? }),
 };
 
-/// Collects the answer to a `list` from names in ascending order.
+/// Builds the reply to a `list` request: it is fed account names in ascending order, and keeps the first that match.
 #[derive(Debug)]
 pub struct NameCollector {
     regex: Option<Regex>,

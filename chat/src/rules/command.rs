@@ -149,16 +149,16 @@ pub enum Command {
     /// `ack` (op 9) with an id other than 0. `ranges` are the messages up to `id` that the connection was sent. They are not part of the
     /// digest that is stored with the idempotency key.
     Ack { principal: Principal, key: Option<Key>, id: MessageId, ranges: Vec<IdRange> },
-    /// Every request that is a [`Change`].
+    /// A change to a room, a message, an incident or the account's settings; see [`Change`].
     Change { principal: Principal, key: Option<Key>, change: Change },
     /// `ticket` (op 22): adds a login token, or revokes it if `ends` is set.
     Ticket { principal: Principal, password_fingerprint: Option<PasswordFingerprint>, ticket: TicketHash, ends: bool },
-    /// An operator who has proved that they know the cluster's secret changes an account. The idempotency key ensures that a repeat has no
-    /// effect.
+    /// An operator, authenticated by the cluster's secret, changes the account or room `name`. The idempotency key
+    /// ensures that a repeat has no effect.
     Operator { key: Key, name: Name, change: AccountChange },
     /// An operator erases messages for everybody.
     OperatorErase(Erasure),
-    /// One record of an export that an operator imports.
+    /// One step of an operator's import of chat history, such as creating an account or storing a message.
     Import(Box<ImportRecord>),
     /// A batch of delivery receipts that a replica collected (`marks`), and of the `read` requests of many accounts (`reads`), at most one
     /// for each account and chat. Items of deleted accounts, and read positions before the current one, have no effect.
@@ -167,7 +167,7 @@ pub enum Command {
     ActivityRecord { activity_kind: ActivityKind, accounts: Vec<(AccountId, u64)> },
     /// Records up to which message the leader has sent Web Push notifications to each subscription.
     Pushed(Pushed),
-    /// Records what the leader's pager has done, such as paging an account.
+    /// Records how the leader handled a room's on-call timers, for example by paging an account.
     Paging(LeaderEntry),
     /// Tells every replica to rewrite its files without the content that was removed before this entry.
     Forget,
@@ -375,7 +375,7 @@ impl Command {
         }
     }
 
-    /// Returns the file that this command attaches to a message.
+    /// Returns the file that this command attaches to a message, or `None` if it attaches none.
     pub fn file(&self) -> Option<&File> {
         match self {
             Command::Send { context, .. } => context.file.as_deref(),
@@ -384,7 +384,8 @@ impl Command {
         }
     }
 
-    /// Returns the requesting account and the password that it must still have, if the command has such a condition.
+    /// Returns the requesting account and the fingerprint of the password that it must still have for the command to
+    /// take effect. Returns `None` if the command has no such condition.
     #[inline]
     pub fn password_fingerprint(&self) -> Option<(&Principal, PasswordFingerprint)> {
         match self {

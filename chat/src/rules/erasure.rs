@@ -36,7 +36,8 @@ pub enum Erasure {
     ///
     /// A repeat is harmless, so a batch has no idempotency key. Thousands of batches would otherwise displace the keys of other operators.
     Batch {
-        /// The room that contains the messages, or the name of the account that sent them. Any other message is skipped.
+        /// The name of the room that contains the messages, or of the account that sent them. Any message in `ids` that
+        /// does not belong to it is skipped.
         of: Name,
         /// The messages to erase.
         ids: MessageIds,

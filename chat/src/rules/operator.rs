@@ -9,7 +9,7 @@ use crate::rules::ACTIVITY_FORMAT;
 use crate::types::room::{access_word, parse_access};
 use crate::{AccountId, ActivityRecord, Millis, Name, PasswordHash, Storage, split_field};
 
-/// A room in the list that an operator gets.
+/// A summary of one room, as it appears when an operator lists all rooms.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoomOverview {
     /// The room's name.
@@ -84,12 +84,13 @@ pub(crate) fn rooms<S: Storage>(
     Ok(listed)
 }
 
-/// An account in the list that an operator gets. An account in many rooms appears several times, each time with some of its rooms.
+/// A summary of one account, as it appears when an operator lists all accounts. An account in many rooms appears
+/// several times, each time with some of its rooms.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AccountOverview {
     /// The account's name.
     pub name: String,
-    /// When the account last logged in, if that is known. Logins that follow within an hour may be missing.
+    /// When the account last logged in, if that is known. A login within an hour of the recorded one may not update it.
     pub login: Option<Millis>,
     /// Whether the account is suspended.
     pub suspended: bool,

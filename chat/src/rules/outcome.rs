@@ -11,7 +11,7 @@ use crate::{
     TriggerResult,
 };
 
-/// What applying a command did. The same on every replica.
+/// The result of applying a command from the log. It is the same on every replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// The account was created; its id is the index of the log entry.
@@ -39,7 +39,7 @@ pub enum Outcome {
     DeletionPending,
     /// The number of messages that were erased. A repeat with the same idempotency key returns the original count.
     Erased(u64),
-    /// The message, or the account's setting, is now as requested.
+    /// The command succeeded and has no result to report, as for an edit, a reaction, a block or internal bookkeeping.
     Noted,
     /// The account has this notification level for the chat.
     Level(Level),
@@ -47,12 +47,13 @@ pub enum Outcome {
     Triggered {
         /// The incident's id.
         id: MessageId,
-        /// What the trigger has stored.
+        /// Whether the trigger opened a new incident, added its text to an unresolved one, or changed nothing.
         result: TriggerResult,
         /// The time of the log entry, which `Display` leaves out as it does for `Sent`.
         time: Millis,
     },
-    /// The number of incidents that a request matched, or of the job heartbeats that a room now has.
+    /// The command succeeded with a count: the incidents that a request matched, the job heartbeats that a room has
+    /// after a `heartbeat` request, or the records of an import that have been applied so far.
     Counted(u64),
     /// The account has the new password.
     PasswordSet,
@@ -60,7 +61,7 @@ pub enum Outcome {
     Ticket,
     /// The messages up to this id were acknowledged, now or by an earlier request with the same idempotency key.
     Acked(MessageId),
-    /// The delivery receipts took effect.
+    /// A `Command::Mark` was applied: its messages are marked as delivered or read.
     Marked,
     /// An `expire` command removed messages whose retention had passed.
     Expired {

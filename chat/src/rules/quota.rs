@@ -53,13 +53,15 @@ impl Quota {
         paging_min_seconds: None,
     };
 
-    /// Returns the most bytes that this quota adds to the payload of a log entry, including the `;` before it.
+    /// Returns the maximum number of bytes that this quota's text form adds to a log entry, including the `;`
+    /// separator.
     #[inline]
     pub fn text_bytes(self) -> usize {
         if self == Self::NONE { 0 } else { 1 + Self::TEXT_BYTES_MAX }
     }
 
-    /// Returns only the limits that are needed to apply a command, which is given in its text form in the log.
+    /// Returns a copy of this quota with only the limits that affect one command; the others are `None`. `command_line`
+    /// is that command in the text form that the log stores.
     #[inline]
     pub fn for_command(self, command_line: &str) -> Self {
         if self == Self::NONE {

@@ -44,7 +44,8 @@ use crate::{
 pub const EXACT_RETENTION_FORMAT: u64 = 9;
 
 impl ApplyContext<'_> {
-    /// Records that this log entry has delivered the messages of an account or a room in the range, which starts their retention period.
+    /// Records that the log entry being applied has delivered the messages in `range` to an account or a room, which
+    /// starts their retention period.
     pub fn record_delivery<S: Storage>(
         &mut self,
         storage: &mut S,

@@ -22,7 +22,7 @@ pub trait AccountStorage: StorageBase {
     /// Returns the id of the account or room with this name. This should be fast, because each message needs two lookups.
     fn account_id(&self, name: &Name) -> Result<Option<AccountId>, Self::Error>;
 
-    /// The name of an account or a room, existing or deleted.
+    /// Returns the name of the account or room with this id, even if it was deleted. `None` if the id is unknown.
     fn name_of(&self, id: AccountId) -> Result<Option<Name>, Self::Error>;
 
     /// Returns the name that the events of incidents show for this id: that of the account, or `@all` for a room.
@@ -34,8 +34,8 @@ pub trait AccountStorage: StorageBase {
     /// `false`.
     fn names(&self, after: Option<&Name>, visit: &mut dyn FnMut(&Name) -> bool) -> Result<(), Self::Error>;
 
-    /// Returns what a concurrent reader of this storage needs to see the current account names. The default is for a storage without such a
-    /// reader, and reports all names as changes.
+    /// Returns a snapshot with which another thread can read the current account names from this storage. The default
+    /// implementation, for a storage without such readers, puts all names into the snapshot's `changes`.
     fn names_snapshot(&self) -> Result<NamesSnapshot, Self::Error> {
         let mut changes = NameChanges::default();
         self.names(None, &mut |name| {
@@ -61,7 +61,8 @@ pub trait AccountStorage: StorageBase {
     /// Returns whether the name is reserved after the deletion of its last account.
     fn is_name_reserved(&self, name: &Name) -> Result<bool, Self::Error>;
 
-    /// Returns whether an earlier account had the name of this existing one. This should be fast, because each message needs it twice.
+    /// Returns whether this existing account reuses the name of a deleted one. This should be fast, because it is
+    /// called twice for each message.
     fn has_predecessor(&self, account: AccountId) -> Result<bool, Self::Error>;
 
     /// Returns the first account that ever had the name, whose id serves to identify the name. `None` if no account ever had it.

@@ -6,15 +6,18 @@ use crate::AccountId;
 /// A kind of activity record that the state keeps for an account. Requires log format 5.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ActivityRecord {
-    /// The time of the account's last login, in Unix milliseconds. Logins that follow within an hour may be missing.
+    /// The time of the account's last login, in Unix milliseconds. A login within an hour of the recorded one may not
+    /// update it.
     Login,
     /// The id of the newest message for which the operator's notification command was run while the account was away.
     Called,
     /// Present if the account has neither read nor written anything since the operator's notification command was run for it.
     Away,
-    /// The index of the newest `forget` entry. Only [`OPERATOR`](crate::OPERATOR) has this record.
+    /// The log index of the newest `forget` entry, which makes replicas purge deleted content from disk. Only the
+    /// pseudo-account [`OPERATOR`](crate::OPERATOR) has this record.
     ForgetIndex,
-    /// The time of the newest `forget` entry, in Unix milliseconds. Only [`OPERATOR`](crate::OPERATOR) has this record.
+    /// The time, in Unix milliseconds, of the newest `forget` entry, which makes replicas purge deleted content from
+    /// disk. Only the pseudo-account [`OPERATOR`](crate::OPERATOR) has this record.
     ForgetTime,
 }
 

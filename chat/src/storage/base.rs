@@ -2,9 +2,9 @@
 
 use std::fmt::Debug;
 
-/// The error type and the format of a storage. Every storage trait extends this one.
+/// The base of every storage trait. It supplies the storage's error type, and the format version of its data.
 pub trait StorageBase {
-    /// An error of the storage: a full disk, a damaged page. `Infallible` for a map.
+    /// An I/O or data error, such as a full disk or a damaged database page. It is `Infallible` for in-memory storage.
     type Error: Debug;
 
     /// Returns the format version of the state: the number of extensions enabled since release 0.2.0. A rule that a format introduced

@@ -3,8 +3,8 @@
 use super::base::StorageBase;
 use crate::{AccountId, IdRange, ImportId, ImportProgress, MessageId, Millis, Text};
 
-/// Stores the progress of imports, and their messages. Before log format 14, the methods that read find nothing, and the others must not be
-/// called.
+/// Stores the progress of chat history imports, and the messages that they import. Before log format 14, the methods
+/// that read find nothing, and the others must not be called.
 pub trait ImportStorage: StorageBase {
     /// Returns the progress of an import, and the id of the message that it stored last. Both are the default if it has not begun.
     fn import_progress(&self, import: ImportId) -> Result<(ImportProgress, MessageId), Self::Error>;
@@ -17,20 +17,24 @@ pub trait ImportStorage: StorageBase {
         last_message: MessageId,
     ) -> Result<(), Self::Error>;
 
-    /// Returns whether any import has begun. If none has, the times of messages go back only at clock regressions.
+    /// Returns whether any import has begun. If none has, message times ascend with their ids, except where the
+    /// leader's clock went backwards.
     fn has_imports(&self) -> Result<bool, Self::Error>;
 
-    /// Returns the id of the account, room or message that an import has remembered under `key`.
+    /// Returns the id of the account, room or message that an import has stored under `key` with `set_imported_id`, or
+    /// `None` if there is none.
     fn imported_id(&self, import: ImportId, key: &str) -> Result<Option<u64>, Self::Error>;
 
-    /// Remembers the id of an account, a room or a message for the later records of an import.
+    /// Stores the id of an imported account, room or message under `key`, so that later steps of the import can find
+    /// it.
     fn set_imported_id(&mut self, import: ImportId, key: &str, id: u64) -> Result<(), Self::Error>;
 
-    /// Drops the `limit` remembered ids of an import that have the smallest keys.
+    /// Deletes up to `limit` of the key-to-id mappings that `set_imported_id` has stored, smallest keys first.
     fn remove_imported_ids(&mut self, import: ImportId, limit: usize) -> Result<(), Self::Error>;
 
-    /// Stores a message like [`MessageStorage::insert_message`](crate::MessageStorage::insert_message), but its time is never a clock
-    /// regression. A later ordinary message with an earlier time is one.
+    /// Stores an imported message like [`MessageStorage::insert_message`](crate::MessageStorage::insert_message), but
+    /// does not record an old `time` as the clock going backwards. A later ordinary message with an even earlier time
+    /// is still recorded as such.
     fn insert_imported_message(
         &mut self,
         id: MessageId,
@@ -40,17 +44,19 @@ pub trait ImportStorage: StorageBase {
         text: &Text,
     ) -> Result<(), Self::Error>;
 
-    /// Returns the newest `limit` imported messages of an account that are older than the message before them in its mailbox, in ascending
-    /// order of their ids.
+    /// Returns the ids of an account's last `limit` backdated messages, in ascending order. A backdated message is an
+    /// imported one that is older than the message stored before it for this account.
     fn backdated_messages(&self, account: AccountId, limit: usize) -> Result<Vec<MessageId>, Self::Error>;
 
-    /// Records that an imported message is older than the message before it in the account's mailbox.
+    /// Records that the imported message `id` is older than the message stored before it for this account.
     fn insert_backdated_message(&mut self, account: AccountId, id: MessageId) -> Result<(), Self::Error>;
 
-    /// Returns the account's newest `limit` quiet ranges, newest first. In such a range, the direct messages from one partner are imported,
-    /// and do not count as unread although they follow the read mark. A partner is identified by the first account that had its name.
+    /// Returns the account's newest `limit` quiet ranges, newest first, each with its sender. A quiet range holds
+    /// imported direct messages from one sender, which do not count as unread although the account has not read that
+    /// far. A sender is identified by the first account that ever had its name.
     fn quiet_ranges(&self, account: AccountId, limit: usize) -> Result<Vec<(AccountId, IdRange)>, Self::Error>;
 
-    /// Stores a quiet range of an account, and replaces the one that begins with the same id.
+    /// Records that the direct messages from `partner` in `range` were imported, and do not count as unread for
+    /// `account`. It replaces a stored range that begins with the same id.
     fn set_quiet_range(&mut self, account: AccountId, partner: AccountId, range: IdRange) -> Result<(), Self::Error>;
 }

@@ -6,9 +6,9 @@ use crate::{AccountId, Message, MessageId, Millis, Name};
 /// Selects a page of a message history, relative to a position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum HistoryPage<P = MessageId> {
-    /// The newest messages that are older than this one.
+    /// Selects the newest messages before this position.
     Before(P),
-    /// The oldest messages that are newer than this one.
+    /// Selects the oldest messages after this position.
     After(P),
 }
 
@@ -30,12 +30,12 @@ impl From<HistoryPage> for HistoryPage<HistoryPosition> {
     }
 }
 
-/// The answer of [`MailboxStorage::received`].
+/// One batch of the messages that an account has received, as [`MailboxStorage::received`] returns it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Received {
     /// Messages to the account, oldest first.
     pub messages: Vec<Message>,
-    /// The id up to which the mailbox was scanned; continue after it. `None` if it was scanned to its end.
+    /// The id up to which the account's stored messages were scanned; continue after it. `None` if all were scanned.
     pub read_to: Option<MessageId>,
 }
 
@@ -46,7 +46,8 @@ pub struct MailboxItem {
     pub id: MessageId,
     /// Whether this account received the message; otherwise it sent it.
     pub received: bool,
-    /// The other party, identified by the first account that had its name; see [`AccountStorage::first_account_named`](crate::AccountStorage::first_account_named).
+    /// The other party of the message, identified by the first account that ever had its name; see
+    /// [`AccountStorage::first_account_named`](crate::AccountStorage::first_account_named).
     pub other: AccountId,
 }
 
@@ -72,7 +73,8 @@ pub trait MailboxStorage: StorageBase {
         visit: &mut dyn FnMut(MailboxItem) -> bool,
     ) -> Result<(), Self::Error>;
 
-    /// Returns up to `limit` names with which the account has exchanged messages, each as the id of its first account, in ascending order.
+    /// Returns up to `limit` people with whom the account has exchanged messages, in ascending order of id. Each is
+    /// identified by the first account that ever had that person's name.
     fn partners(&self, account: AccountId, limit: usize) -> Result<Vec<AccountId>, Self::Error>;
 
     /// Returns up to `limit` messages *to* the account with an id greater than `after`, delivered or not, oldest first. This is used to

@@ -22,11 +22,13 @@ pub trait AccountNames {
     /// Visits names greater than `after` in ascending order, until `visit` returns `false`.
     fn visit(&self, after: Option<&Name>, visit: &mut dyn FnMut(&str) -> bool) -> Result<(), Self::Error>;
 
-    /// Checks visited names against their checksums, before they are shown.
+    /// Verifies the stored rows of these names, which `visit` has supplied, against their checksums. Call it before the
+    /// names are shown to a client; it fails if a row is damaged.
     fn check(&self, names: &[Name]) -> Result<(), Self::Error>;
 }
 
-/// What a concurrent reader of a storage needs, besides the last committed transaction, to see the current account names.
+/// The changes to account names that a storage has not committed yet. Together with the last committed transaction,
+/// they let a concurrent reader see the current names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NamesSnapshot {
     /// The index of the last log entry that was applied. A reader that sees this entry or a later one does not need `changes`.

@@ -3,10 +3,10 @@
 use super::base::StorageBase;
 use crate::{AccountId, Dedup, Incident, JobHeartbeat, JobName, MessageId, Millis, RoomPaging};
 
-/// A summary of the timers of a room's incidents.
+/// A summary of those timers of a room's incidents that are not due yet.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TimerSummary {
-    /// The earliest time after the given one at which a timer is due.
+    /// The earliest deadline among the timers that are not due yet, or `None` if there are none.
     pub next_due: Option<Millis>,
     /// The latest start of a timer that is not due yet.
     pub latest_start: Option<Millis>,

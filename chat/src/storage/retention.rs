@@ -11,7 +11,8 @@ pub struct Delivery {
     pub at: u64,
     /// The number of this delivery within its log entry. Together, `at` and `n` order and identify deliveries.
     pub n: u64,
-    /// The time of the log entry. Only the database tables need it.
+    /// The time of the log entry that recorded the delivery. It is only stored, and does not decide when messages
+    /// expire.
     pub time: Millis,
     /// The recipient: an account or a room.
     pub account: AccountId,
@@ -35,10 +36,10 @@ pub trait RetentionStorage: StorageBase {
     /// deleted.
     fn insert_delivery(&mut self, delivery: &Delivery) -> Result<(), Self::Error>;
 
-    /// The stored delivery with the smallest (`at`, `n`).
+    /// Returns the oldest delivery record, which has the smallest (`at`, `n`), or `None` if there is none.
     fn oldest_delivery(&self) -> Result<Option<Delivery>, Self::Error>;
 
-    /// Removes a delivery, by its `at` and `n`. Its messages stay.
+    /// Removes the delivery record with this log index `at` and number `n`. The messages that it covers are kept.
     fn remove_delivery(&mut self, at: u64, n: u64) -> Result<(), Self::Error>;
 
     /// Returns the stored pairs of a time and a log index, from which the age of messages is computed, in ascending order of `upto`. There

@@ -25,7 +25,7 @@ pub enum Fact {
         at: MessageId,
         /// What has happened.
         what: IncidentEvent,
-        /// The account that the event names, or the room for `@all`.
+        /// The account that acted or was paged, or the id of the room if all members (`@all`) were paged.
         by: AccountId,
         /// The time of that log entry.
         time: Millis,

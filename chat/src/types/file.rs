@@ -33,8 +33,9 @@ impl fmt::Debug for FileHash {
 }
 
 tokens! {
-    /// What a browser may do with a file. Its first bytes decide, not its sender: a few kinds of pictures are shown, and all other
-    /// files are only saved. The token is the media type.
+    /// The media type of an attached file, which decides what a browser may do with it: a few image formats are
+    /// displayed, and all other files are only saved. It is detected from the file's first bytes, not taken from the
+    /// sender.
     FileKind {
         /// PNG.
         Png = "image/png",
@@ -73,7 +74,7 @@ impl FileKind {
         }
     }
 
-    /// The media type.
+    /// Returns the media (MIME) type, such as `image/png`.
     pub fn media_type(self) -> &'static str {
         self.as_str()
     }
@@ -112,7 +113,7 @@ pub struct File {
 }
 
 impl File {
-    /// Parses the field that `Display` prints.
+    /// Parses a file's metadata from the text that `Display` prints. Returns `None` if it is malformed.
     pub fn parse(printed: &str) -> Option<Self> {
         let mut words = printed.splitn(4, ' ');
         let mut word = || words.next();

@@ -17,10 +17,11 @@ use crate::grammar::number;
 use crate::limits::{IMPORT_CLEAN_IDS_MAX, TOPIC_BYTES_MAX};
 use crate::{File, Millis, Name, PasswordHash, Reaction, Text, split_field};
 
-/// The first log format in which exports can be imported.
+/// The first log format in which exported chat history, such as that of Slack, can be imported.
 pub const IMPORT_FORMAT: u64 = 14;
 
-/// A hash of an export and of the names chosen for it. It identifies an import when the command is repeated.
+/// Identifies an import of chat history, so that a repeated import command resumes it. It is a hash of the export and
+/// of the names chosen for its accounts and rooms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ImportId(pub u64);
 
@@ -39,18 +40,19 @@ impl fmt::Display for ImportId {
     }
 }
 
-/// The limits under which an export was turned into records. The state keeps them, so that a later run numbers its records in the same way.
+/// The limits that decide which messages and files of an export are imported. They are stored with the import, so that
+/// a resumed run divides the export into the same numbered records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ImportSettings {
     /// Messages from before this time are left out.
     pub oldest: Millis,
-    /// Longer texts are split.
+    /// The maximum length of a message text in bytes. Longer texts are split.
     pub text_bytes: u64,
-    /// Larger files are left out.
+    /// The maximum size of an attached file in bytes. Larger files are left out.
     pub file_bytes: u64,
 }
 
-/// How far an import has come.
+/// The progress of a chat history import, counted in its numbered records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ImportProgress {
     /// The number of the last record that was applied, or 0 if the import has not begun.
@@ -76,7 +78,7 @@ pub struct ImportRecord {
 #[expect(missing_docs, reason = "the comment of each variant names its fields")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ImportStep {
-    /// Begins an import of this many `records`.
+    /// Begins an import that consists of `records` records in total.
     Begin { records: u64, settings: ImportSettings },
     /// Creates an account. If the name is taken, `may_merge` says whether to use the existing account, unchanged, or to refuse.
     Account { name: Name, is_suspended: bool, may_merge: bool, password: PasswordHash },
@@ -90,11 +92,12 @@ pub enum ImportStep {
     Member { room: Name, account: Name },
     /// Lets anybody join the room.
     Open(Name),
-    /// Drops up to [`IMPORT_CLEAN_IDS_MAX`](crate::limits::IMPORT_CLEAN_IDS_MAX) of the ids that the import has remembered.
+    /// Deletes up to [`IMPORT_CLEAN_IDS_MAX`](crate::limits::IMPORT_CLEAN_IDS_MAX) of the temporary mappings from names
+    /// and thread numbers to ids, which the import has stored for its later records.
     Clean,
 }
 
-/// A message from an export.
+/// A message from exported chat history, such as that of Slack, that is to be imported.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImportedMessage {
     /// The author, who need not be a member of the room.
@@ -111,7 +114,7 @@ pub struct ImportedMessage {
     pub edited: Option<Millis>,
     /// The attached file.
     pub file: Option<File>,
-    /// The text.
+    /// The text of the message.
     pub text: Text,
 }
 
@@ -123,7 +126,7 @@ const STATES: [&str; 2] = ["active", "suspended"];
 const ORIGINS: [&str; 2] = ["new", "merge"];
 
 impl ImportRecord {
-    /// Parses what `Display` prints.
+    /// Parses a record from the text that `Display` prints. Returns `None` if it is malformed.
     pub fn parse(printed: &str) -> Option<Self> {
         let [import, number, step] = fields(printed)?;
         Some(Self { import: ImportId::parse(import)?, number: number::parse(number)?, step: ImportStep::parse(step)? })
@@ -137,7 +140,7 @@ impl fmt::Display for ImportRecord {
 }
 
 impl ImportStep {
-    /// Parses what `Display` prints.
+    /// Parses an import step from the text that `Display` prints. Returns `None` if it is malformed.
     pub fn parse(printed: &str) -> Option<Self> {
         if printed == "clean" {
             return Some(Self::Clean);
@@ -186,7 +189,7 @@ impl ImportStep {
         if let Self::Message(message) = self { message.file.as_ref() } else { None }
     }
 
-    /// Returns an estimate of the rows that this step reads or writes.
+    /// Returns an estimate of the number of database rows that this step reads or writes.
     pub fn rows(&self) -> u32 {
         match self {
             Self::Clean => IMPORT_CLEAN_IDS_MAX as u32,

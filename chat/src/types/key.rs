@@ -29,7 +29,7 @@ impl Key {
         if fits && !word.contains(['|', ' ']) && !has_control(word) { Ok(Self(word.into())) } else { Err(BadKey) }
     }
 
-    /// A key read from our own storage, which contains only checked ones. Checked again in debug builds only.
+    /// Wraps an idempotency key from storage, which was validated before it was stored. Only debug builds check again.
     pub fn from_stored(stored: &str) -> Self {
         debug_assert!(Self::new(stored).is_ok(), "{stored:?} was stored as a key");
         Self(stored.into())

@@ -4,11 +4,12 @@ use std::fmt;
 
 use crate::{Millis, Name, Text};
 
-/// Identifies an account for ever: the index of the log entry that created it.
+/// Permanently identifies an account or a room. It is the index of the log entry that created it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub struct AccountId(pub u64);
 
-/// Identifies a message: the index of the log entry that sent it. 0 is before the first.
+/// Identifies a message: the index of the log entry that sent it. No message has the id 0, which stands for the
+/// position before the first one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub struct MessageId(pub u64);
 
@@ -39,7 +40,7 @@ pub struct IdRange {
 }
 
 impl IdRange {
-    /// From one id to another, both included.
+    /// Creates the range of ids from `from` to `to`, both included.
     #[inline]
     pub const fn new(from: MessageId, to: MessageId) -> Self {
         Self { from, to }
@@ -58,12 +59,12 @@ impl IdRange {
     }
 }
 
-/// A set of messages: at least one, ascending, each once.
+/// A non-empty set of message ids, in ascending order and without duplicates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MessageIds(Box<[MessageId]>);
 
 impl MessageIds {
-    /// The set of these ids; `None` if there are none.
+    /// Creates a set by sorting `ids` and removing duplicates. Returns `None` if `ids` is empty.
     pub fn new(mut ids: Vec<MessageId>) -> Option<Self> {
         ids.sort_unstable();
         ids.dedup();
@@ -88,7 +89,7 @@ pub struct Message {
     pub to: Name,
     /// The leader's clock when it accepted the message.
     pub time: Millis,
-    /// The text.
+    /// The text of the message.
     pub text: Text,
 }
 

@@ -22,7 +22,7 @@ use crate::{ErrCode, Refusal};
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Name(SmolStr);
 
-/// Why a word is not a name.
+/// Why a string is not a valid account or room name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadName {
     /// The name is empty.
@@ -49,7 +49,7 @@ pub enum BadName {
     /// The name is `all`, so it could not be mentioned. Refused for new accounts only.
     #[error("no account can be called '{ALL}', because @{ALL} mentions all members of a room")]
     All,
-    /// The name contains a character that would break a line.
+    /// The name contains `|`, `>`, a space or a control character, which would break a protocol line.
     #[error("a name cannot contain '|', '>', spaces or control characters")]
     Forbidden,
     /// The name contains a character that the PRECIS rules for user names do not allow.
@@ -174,7 +174,8 @@ impl Name {
         }
     }
 
-    /// Checks the part of [`Name::check_new_name`] that every replica repeats when it applies a log entry. It must therefore never change.
+    /// Checks that the name has no punctuation that is forbidden in new names, such as `@` or a leading `+`. Every
+    /// replica repeats this part of [`Name::check_new_name`] when it applies a log entry, so it must never change.
     pub fn check_reserved_characters(&self) -> Result<(), BadName> {
         let is_refused = self.0.starts_with(['~', '&', '%', '+', '-', '$']) || self.0.contains(NOT_IN_NEW_NAMES);
         if is_refused { Err(BadName::New) } else { Ok(()) }
@@ -220,7 +221,7 @@ impl Name {
         Err(BadName::Precis)
     }
 
-    /// A name read from our own storage or log, which contain only normalized ones. Checked in debug builds only.
+    /// Wraps a name from storage or from the log, which hold only normalized names. Only debug builds check it.
     pub fn from_stored(stored: &str) -> Self {
         debug_assert_eq!(check_either(stored), Ok(()), "{stored:?} was stored as a name");
         Self(stored.into())

@@ -11,17 +11,19 @@ pub const PAGING_FORMAT: u64 = 11;
 /// The on-call settings of a room.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoomPaging {
-    /// The accounts of the rotation, in the order in which they were set. Some may have left the room.
+    /// The accounts that take turns on call, in the order in which they were set. Some may have left the room.
     pub rotation: Vec<AccountId>,
     /// When the rotation advances, or `None` if its order is fixed.
     pub shifts: Option<Shifts>,
-    /// The time between two steps of an incident.
+    /// How long an unacknowledged incident waits before it pages the next account.
     pub escalate: PagingDuration,
-    /// How long an acknowledgement lasts, or `None` if it never expires.
+    /// How long acknowledging an incident pauses its paging, or `None` if an acknowledgement never expires.
     pub ack_timeout: Option<PagingDuration>,
-    /// The overrides, in the order in which they were created. Some that have ended are kept, to show the order in the past.
+    /// The periods in which a chosen member is on call regardless of the rotation, in the order of their creation. Some
+    /// that have ended are kept, to show who was on call in the past.
     pub overrides: Vec<Override>,
-    /// The accounts that were paged recently, each with the time of that log entry. Bundling counts from these times.
+    /// The accounts that were paged recently, each with the time at which that was logged. An account is not paged
+    /// again until `bundling_millis` after that time.
     pub recent_pages: Vec<(AccountId, Millis)>,
 }
 
@@ -39,21 +41,22 @@ impl Default for RoomPaging {
 }
 
 impl RoomPaging {
-    /// The text of an `ack_timeout` that never expires.
+    /// The value of the setting `ack_timeout` that means that acknowledgements never expire.
     pub const NEVER: &'static str = "0";
 
-    /// Returns the milliseconds for which the room does not page an account again: a fifth of `escalate`.
+    /// Returns the minimum time between two pages from this room to one account, in milliseconds: a fifth of
+    /// `escalate`. Incidents that become due meanwhile are combined into one page.
     pub fn bundling_millis(&self) -> u64 {
         self.escalate.millis() / 5
     }
 
-    /// Returns `ack_timeout` as it was set.
+    /// Returns the setting `ack_timeout` as the user typed it, or `NEVER` if acknowledgements do not expire.
     pub fn ack_timeout_text(&self) -> &str {
         self.ack_timeout.as_ref().map_or(Self::NEVER, PagingDuration::as_str)
     }
 }
 
-/// The shifts of a rotation.
+/// The timing of an on-call rotation: how long each account's shift lasts, and when the first one starts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shifts {
     /// The length of one shift.
@@ -73,7 +76,8 @@ pub struct Override {
     pub until: Millis,
 }
 
-/// A deadline in the replicated state. It keeps its start, so that a leader can tell when the clocks were set back.
+/// A deadline of an incident or a job heartbeat, in the replicated state. It keeps its start time, so that a leader can
+/// tell when the clocks were set back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timer {
     /// The time of the log entry that started the timer.
@@ -83,13 +87,15 @@ pub struct Timer {
 }
 
 impl Timer {
-    /// Returns the time from which the timer is due.
+    /// Returns the deadline. For a duration of 0 it is the Unix epoch, so that the timer is due whatever the clock
+    /// says.
     pub fn due(self) -> Millis {
         if self.millis == 0 { Millis(0) } else { Millis(self.since.0.saturating_add(self.millis)) }
     }
 }
 
-/// An unresolved incident. Of a resolved one, only the events remain, as facts of its message.
+/// An unresolved incident: a room message that pages the people on call until it is acknowledged or resolved. Once it
+/// is resolved, only its events remain, as metadata of the message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Incident {
     /// The id of the incident's message.
@@ -100,41 +106,46 @@ pub struct Incident {
     pub sender: AccountId,
     /// The sender's deduplication key, if it gave one.
     pub dedup: Option<Dedup>,
-    /// The job heartbeat that is down while this incident is unresolved, if any.
+    /// The name of the monitored job whose failure or silence opened this incident, if any. The job counts as down
+    /// until the incident is resolved.
     pub job: Option<JobName>,
     /// The only account that the incident pages, if the trigger named one.
     pub only: Option<AccountId>,
     /// The message with the newest text: the incident's own, or the reply that a repeated trigger stored.
     pub last_message: MessageId,
-    /// The account whose acknowledgement is in force, or `None` while the incident is triggered.
+    /// The account whose acknowledgement is in force, or `None` while the incident is unacknowledged.
     pub acknowledged_by: Option<AccountId>,
     /// The account that was last logged as paged.
     pub last_paged: Option<AccountId>,
-    /// The accounts that the current round has paged.
+    /// The accounts that have been paged in the current pass through the on-call order.
     pub round: Vec<AccountId>,
-    /// The number of steps since the incident was triggered or escalated, or an acknowledgement expired.
+    /// The number of escalation steps (attempts to page someone) since the incident was triggered or escalated, or an
+    /// acknowledgement expired.
     pub steps: u64,
-    /// Whether someone escalated while a step was already due. Then the step after that one is due at once, too.
+    /// Whether someone escalated the incident while a page was already due. The page after that one is then due
+    /// immediately, too.
     pub is_escalation_pending: bool,
-    /// The end of the acknowledgement, or the time of the next step. `None` if there is none.
+    /// The timer until the acknowledgement expires or, if there is none, until the next page. `None` if neither is
+    /// scheduled.
     pub timer: Option<Timer>,
-    /// The index of the log entry that last changed what the timer stands for. The leader's entries name it, so each counts only once.
+    /// The index of the log entry that began the current escalation step or acknowledgement. The leader includes it
+    /// when it logs a page or an expiry, so that a duplicate or outdated entry has no effect.
     pub version: u64,
 }
 
 impl Incident {
-    /// Identifies what the incident's timer stands for now.
+    /// Returns the identifier of the escalation step, or the acknowledgement expiry, that the incident is waiting for.
     pub fn step(&self) -> Step {
         Step { incident: self.id, version: self.version }
     }
 }
 
-/// Identifies one step of an incident, or the expiry of one acknowledgement.
+/// Identifies one escalation step of an incident (one attempt to page someone), or the expiry of one acknowledgement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Step {
-    /// The incident.
+    /// The id of the incident, which is that of its message.
     pub incident: MessageId,
-    /// The [`Incident::version`] that the incident must still have.
+    /// The [`Incident::version`] that the incident must still have; otherwise this step is outdated and is ignored.
     pub version: u64,
 }
 
@@ -147,9 +158,9 @@ tokens! {
         Paged = "paged",
         /// A member acknowledged the incident.
         Acknowledged = "acknowledged",
-        /// A member asked for the next step.
+        /// A member asked for the next account to be paged immediately.
         Escalated = "escalated",
-        /// The incident was ended.
+        /// The incident was resolved, which ends its paging.
         Resolved = "resolved",
         /// An acknowledgement expired.
         Expired = "expired",
@@ -157,7 +168,7 @@ tokens! {
 }
 
 tokens! {
-    /// What a `trigger` has stored.
+    /// What a `trigger` request did: it opened an incident, added to an unresolved one, or changed nothing.
     TriggerResult {
         /// The trigger opened an incident.
         New = "new",
@@ -168,14 +179,14 @@ tokens! {
     }
 }
 
-/// A heartbeat that watches a scheduled job.
+/// A monitor for a scheduled job, which opens an incident in its room unless the job reports within a timeout.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobHeartbeat {
     /// The room to which the heartbeat belongs.
     pub room: AccountId,
     /// The heartbeat's name, which is unique in its room.
     pub name: JobName,
-    /// How long the job may stay silent.
+    /// How long the job may go without reporting before an incident is opened.
     pub timeout: PagingDuration,
     /// The account that reported last.
     pub reporter: AccountId,
@@ -183,14 +194,15 @@ pub struct JobHeartbeat {
     pub reported: Millis,
     /// When the timeout last began: at a report, or when an incident was resolved.
     pub since: Millis,
-    /// The index of the log entry that last restarted the timeout. The leader names it when it logs a miss, so each counts only once.
+    /// The index of the log entry that last restarted the timeout. The leader includes it when it logs a missed report,
+    /// so that a duplicate or outdated entry has no effect.
     pub version: u64,
-    /// The unresolved incident, while the heartbeat is down.
+    /// The id of the unresolved incident that the job's failure or silence has opened, or `None` if there is none.
     pub incident: Option<MessageId>,
 }
 
 impl JobHeartbeat {
-    /// Returns the running timeout, or `None` while the heartbeat is down.
+    /// Returns the timer within which the job must report, or `None` while the job has an unresolved incident.
     pub fn timer(&self) -> Option<Timer> {
         self.incident.is_none().then(|| Timer { since: self.since, millis: self.timeout.millis() })
     }

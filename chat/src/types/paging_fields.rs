@@ -59,7 +59,8 @@ impl PagingDuration {
     }
 }
 
-/// The start of a rotation: a local time and a time zone, such as `2027-01-04T09:00[Europe/Berlin]`. It prints exactly as it was typed.
+/// The start of an on-call rotation: a local time and a time zone, such as `2027-01-04T09:00[Europe/Berlin]`. It prints
+/// exactly as it was typed.
 ///
 /// This crate has no time zone database, so only the form of the zone's name is checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -82,7 +83,7 @@ impl LocalStart {
         Some(Self { text: text.into(), local })
     }
 
-    /// Returns the local time, as the instant at which a clock in UTC shows it.
+    /// Returns the local date and time as if they were in UTC, without applying the offset of the time zone.
     pub fn local(&self) -> Millis {
         self.local
     }
@@ -120,7 +121,7 @@ impl Dedup {
     }
 }
 
-/// The name of a job heartbeat.
+/// The name of a scheduled job that a room monitors with `heartbeat` requests.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct JobName(SmolStr);
 

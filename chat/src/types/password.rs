@@ -65,7 +65,8 @@ impl Password {
         normalized(&self.0)
     }
 
-    /// Returns each form from which a stored hash may have been computed, the likeliest first. Nearly every password has only one.
+    /// Returns the forms of the password to check against a stored hash: the normalized one, and then the one as typed
+    /// if that differs, which is rare.
     pub fn forms(&self) -> impl Iterator<Item = Cow<'_, str>> {
         let normalized = self.normalized();
         let typed = (normalized != *self.0).then_some(Cow::Borrowed(&*self.0));
@@ -121,7 +122,7 @@ impl PasswordHash {
         if fits && !phc.contains('|') && !has_control(phc) { Some(Self(phc.into())) } else { None }
     }
 
-    /// A hash read from our own storage, which contains only checked ones. Checked in debug builds only.
+    /// Wraps a password hash from storage, which was validated before it was stored. Only debug builds check again.
     pub fn from_stored(stored: &str) -> Self {
         let hash = stored.strip_prefix(SUSPENDED).unwrap_or(stored);
         debug_assert!(hash.is_empty() || Self::new(hash).is_some(), "what was stored is no password hash");
@@ -154,7 +155,7 @@ impl PasswordHash {
         Self("$argon2id$v=19$m=19456,t=2,p=1$bm8gcGFzc3dvcmQ$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA".into())
     }
 
-    /// The PHC string.
+    /// Returns the hash as a string in PHC format (`$argon2id$v=19$…`).
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use super::subscription::{Endpoint, host_and_port};
 use crate::{ErrCode, Refusal};
 
-/// The allowed hosts and ports of push services (`push.hosts`). A name that begins with a dot matches all of its subdomains.
+/// The hosts and ports of the Web Push services that the server may contact (the setting `push.hosts`). An entry
+/// `*.name` is stored as `.name`, and matches all subdomains of that name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PushHosts(Arc<[(String, u16)]>);
 

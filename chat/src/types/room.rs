@@ -24,10 +24,10 @@ pub struct Room {
     pub creator: Option<AccountId>,
     /// The number of members.
     pub members: u64,
-    /// The newest message that is left; 0 if there is none.
+    /// The id of the newest message that the room still has, or 0 if it has none.
     pub newest: MessageId,
-    /// The id at which the deletion of expired messages continues, among those from before log format 9: no older one can expire. 0 if none
-    /// can.
+    /// The message id at which the deletion of expired messages from before log format 9 continues. No message with a
+    /// smaller id can expire. It is 0 if none of those messages can.
     pub oldest: MessageId,
 }
 
@@ -42,18 +42,18 @@ pub struct RoomMember {
     pub joined: u64,
     /// The member that added this one, or [`UNKNOWN_ADDER`] if that is unknown. `None` if the account joined by itself.
     pub added_by: Option<AccountId>,
-    /// The read mark: messages up to here are read.
+    /// The id up to which the member has read the room's messages.
     pub read: MessageId,
 }
 
-/// A placeholder for the unknown member that added another one before format 1. The log entry with this index records the creation of the
-/// cluster, so no account has this id.
+/// The value of `RoomMember::added_by` for a member that was added before log format 1, which did not record by whom.
+/// No account has this id, because the log entry with this index records the creation of the cluster.
 pub const UNKNOWN_ADDER: AccountId = AccountId(1);
 
 /// The record that an account has left a room, or was removed. It outlasts the membership, and decides who may add the account again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Departure {
-    /// The room.
+    /// The id of the room that the account has left, or was removed from.
     pub room: AccountId,
     /// The account that is no longer there.
     pub account: AccountId,
@@ -61,12 +61,13 @@ pub struct Departure {
     pub added_by: Option<AccountId>,
 }
 
-/// What a room records about a present or former member. Requires log format 10.
+/// Data that a room keeps about a present or former member: whether it declines ownership, and when it was last added
+/// again after leaving. Requires log format 10.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MemberRecord {
     /// Whether the member has declined to become the owner when the present owner leaves.
     pub declines: bool,
-    /// When the owner last added the account although it had left.
+    /// When the room's owner last added the account again after it had left, or `None` if that never happened.
     pub readded: Option<Millis>,
 }
 
@@ -98,7 +99,7 @@ pub enum RoomChange {
 /// How far an account has read a chat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ReadMark {
-    /// The account.
+    /// The account that has read the chat.
     pub account: AccountId,
     /// The room, or for a direct chat, the first account that had the partner's name.
     pub chat: AccountId,
@@ -111,7 +112,7 @@ pub struct ReadMark {
 pub struct ConversationEvent {
     /// The index of the log entry that caused the event. It orders events among messages.
     pub at: MessageId,
-    /// The room, or the partner of the chat.
+    /// The name of the room, or of the other account in a direct chat.
     pub chat: Name,
     /// The time of the log entry that caused the event.
     pub time: Millis,
@@ -126,26 +127,26 @@ pub struct ConversationEvent {
 tokens! {
     /// The kind of an event, as the `what` field of an `event` line names it.
     EventKind {
-        /// `by` joined, or added `value`.
+        /// The event's `by` joined the room, or added the account in `value` to it.
         Joined = "joined",
-        /// `by` left.
+        /// The event's `by` left the room.
         Left = "left",
-        /// `by` removed `value`.
+        /// The event's `by` removed the account in `value` from the room.
         Removed = "removed",
-        /// `value` is the topic.
+        /// The room's topic was changed to the event's `value`.
         Topic = "topic",
-        /// `value` is `open` or `closed`.
+        /// The room was opened or closed to anybody who wants to join. The event's `value` is `open` or `closed`.
         Access = "access",
-        /// `value` is the new owner.
+        /// The room has a new owner, whose name is the event's `value`.
         Owner = "owner",
         /// Messages were erased. `value` lists their ids.
         Erased = "erased",
         /// The room was deleted.
         Ended = "ended",
-        /// `value` is the id up to which the account has read.
+        /// The account has read more of the chat. The event's `value` is the message id up to which it has read.
         Read = "read",
-        /// The account `by` is not the first one of its name. Messages with a smaller id than `value` were exchanged with an
-        /// earlier one.
+        /// The account `by` reuses the name of a deleted account. Messages with a smaller id than the event's `value`
+        /// were exchanged with an earlier account of that name.
         Created = "created",
         /// The message is a reply. `value` is its id, and the id of the original.
         Replied = "replied",
@@ -159,7 +160,7 @@ tokens! {
         Reacted = "reacted",
         /// A reaction was taken back. `value` is the message's id, the reaction, and the number of accounts that still use it.
         Unreacted = "unreacted",
-        /// `value` says which messages of the chat alert the account from now on.
+        /// The notification level has changed. The event's `value` says which of the chat's messages alert the account.
         Notify = "notify",
         /// `by` changed the room's rotation, overrides or other on-call settings.
         OnCall = "oncall",

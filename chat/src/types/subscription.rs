@@ -61,7 +61,7 @@ impl Device {
         Refusal::bad_request("p256dh must be an uncompressed point of P-256 in base64url")
     }
 
-    /// Reads what [`Device::as_str`] returns.
+    /// Parses the form `p256dh|auth|endpoint` that [`Device::as_str`] returns. Returns `None` if it is malformed.
     pub fn parse(printed: &str) -> Option<Self> {
         let (p256dh, (auth, endpoint)) =
             split_field(printed).and_then(|(key, rest)| Some((key, split_field(rest)?)))?;
@@ -89,7 +89,7 @@ impl Device {
     }
 }
 
-/// The parts of the URL of a subscription.
+/// The host, port and path of the URL to which the notifications of a Web Push subscription are sent.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Endpoint<'a> {
     /// The host name or address in lower case. An IPv6 address includes its brackets.
@@ -140,7 +140,7 @@ fn is_base64url(text: &str) -> bool {
 pub struct PushKey(Redacted);
 
 impl PushKey {
-    /// Reads what [`PushKey::as_str`] returns.
+    /// Parses the form `public|private` that [`PushKey::as_str`] returns. Returns `None` if it is malformed.
     pub fn parse(printed: &str) -> Option<Self> {
         let (public, private) = split_field(printed)?;
         let is_key = public.len() == POINT_LETTERS && is_base64url(public) && is_base64url(private);

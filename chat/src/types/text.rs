@@ -41,13 +41,13 @@ impl Text {
         Ok(Self(typed.into()))
     }
 
-    /// A text read from our own storage, which contains only checked ones. Checked in debug builds only.
+    /// Wraps a message text from storage, which was validated before it was stored. Only debug builds check again.
     pub fn from_stored(stored: &str) -> Self {
         debug_assert!(Self::new(stored).is_ok(), "{stored:?} was stored as a text");
         Self(stored.into())
     }
 
-    /// The text.
+    /// Returns the message text as a string slice.
     #[inline]
     pub fn as_str(&self) -> &str {
         &self.0

@@ -5,29 +5,29 @@ use crate::{Dedup, Mentions, MessageId, Millis, Name, PagingDuration, Shifts, Te
 /// An on-call setting of a room, with its new value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PagingSetting {
-    /// The rotation.
+    /// Sets the room's on-call rotation: the accounts that take turns being on call.
     Rotation {
-        /// The accounts in their first order. Without any, the room has no rotation.
+        /// The accounts of the rotation, in their order during the first shift. If empty, the room has no rotation.
         names: Vec<Name>,
-        /// The shifts, or `None` for a fixed order.
+        /// The length and the start of the shifts, or `None` if the on-call order never changes.
         shifts: Option<Shifts>,
     },
-    /// The time between two steps.
+    /// How long an unacknowledged incident waits before it pages the next account.
     Escalate(PagingDuration),
-    /// How long an acknowledgement lasts, or `None` if it never expires.
+    /// How long acknowledging an incident pauses its paging, or `None` if an acknowledgement never expires.
     AckTimeout(Option<PagingDuration>),
 }
 
-/// The period of an override, as it was requested.
+/// The period for which an `override` request puts a member on call, in the form in which the request gave it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Period {
-    /// The start, or `None` for the time of the log entry.
+    /// When the period starts, or `None` to start when the request enters the log.
     pub from: Option<Millis>,
-    /// The end.
+    /// When the period ends: at a fixed time, or after a duration.
     pub until: Until,
 }
 
-/// The end of an override, as it was requested.
+/// When an on-call override (a period in which a chosen member is on call) ends, in the form that the request gave.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Until {
     /// The override ends at this time.
@@ -36,17 +36,18 @@ pub enum Until {
     After(PagingDuration),
 }
 
-/// The text of an incident's message.
+/// The text of the chat message that announces an on-call incident, with the `@` mentions in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Alert {
-    /// The text.
+    /// The description of the incident.
     pub text: Text,
     /// The names that the text mentions.
     pub mentions: Mentions,
 }
 
 impl Alert {
-    /// Finds the mentions of a text. This must happen before the text enters the log; see [`Mentions`].
+    /// Creates an alert from a text, and finds its `@` mentions. This must happen before the text enters the log; see
+    /// [`Mentions`].
     pub fn new(text: Text) -> Self {
         Self { mentions: Mentions::of(text.as_str()), text }
     }
@@ -59,14 +60,14 @@ pub enum IncidentSelector {
     Id(MessageId),
     /// The incident that the requesting account has triggered in this room with this deduplication key.
     Dedup(Name, Dedup),
-    /// All incidents of this room that are in the state `triggered`.
+    /// All incidents of this room that are neither acknowledged nor resolved.
     Triggered(Name),
 }
 
-/// What a `heartbeat` request says about a job.
+/// What a `heartbeat` request reports about a scheduled job that a room monitors.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JobAction {
-    /// The job has run. A duration is its new timeout.
+    /// The job has run. A duration, if given, sets how long the job may stay silent before an incident is opened.
     Report(Option<PagingDuration>),
     /// The job has failed, which triggers an incident with this text.
     Fail(Alert),

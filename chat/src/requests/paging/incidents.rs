@@ -234,7 +234,8 @@ impl ApplyContext<'_> {
         self.remove_incident(storage, incident)
     }
 
-    /// Resolves the incidents among messages that are being removed from a room.
+    /// Resolves each open incident whose message is in `ids`, and notifies the members. Called when these messages are
+    /// removed from the room.
     pub fn resolve_incidents_among<S: Storage>(
         &mut self,
         storage: &mut S,

@@ -23,25 +23,26 @@ use crate::{
     AccountId, Incident, IncidentEvent, JobName, MessageId, Outcome, Room, RoomPaging, Step, Storage, split_field,
 };
 
-/// An entry that the leader's pager writes about one room.
+/// A log entry with which the leader records how it handled a room's on-call timers, for example by paging someone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaderEntry {
-    /// The room.
+    /// The id of the room whose timers the entry is about.
     pub room: AccountId,
     /// What the entry records.
     pub record: LeaderRecord,
 }
 
-/// What the leader's pager records.
+/// An on-call event that the leader records in the log, such as a page that it sent or a timeout that passed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LeaderRecord {
-    /// The account was paged for these steps. The id of the room stands for `@all`.
+    /// The account was paged for these escalation steps. If the id is that of the room, all members (`@all`) were.
     Paged(AccountId, Vec<Step>),
-    /// These steps had nobody to page, because the named member is gone or the room is empty.
+    /// These escalation steps had nobody to page, because the member that the incident names is gone, or the room is
+    /// empty.
     Skipped(Vec<Step>),
-    /// These acknowledgements have expired.
+    /// The acknowledgements of these incidents have expired, so paging resumes.
     AckExpired(Vec<Step>),
-    /// The timeout of the job heartbeat with this name and version has passed.
+    /// A monitored job did not report in time. The fields are the name and the `version` of its `JobHeartbeat`.
     Missed(JobName, u64),
     /// The clocks were set back, so the timers that seem to start in the future start now.
     RestartTimers,

@@ -29,19 +29,21 @@ use crate::{
 #[expect(missing_docs, reason = "the fields are those of the request")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PagingRequest {
-    /// `set` (op 20) of the rotation, `escalate` or `ack_timeout`.
+    /// `set` (op 20): changes one of the room's on-call settings `rotation`, `escalate` and `ack_timeout`.
     Set { room: Name, setting: PagingSetting },
-    /// `override` (op 34). Without a period, it removes the account's overrides.
+    /// `override` (op 34): puts the member `name` on call for a period, regardless of the rotation. Without a period,
+    /// it removes that member's overrides.
     Override { room: Name, name: Name, period: Option<Period> },
-    /// `trigger` (op 35). `only` is the one member that the incident pages, if it names one.
+    /// `trigger` (op 35): opens an incident, or updates the unresolved one with the same deduplication key `dedup`. If
+    /// `only` is set, the incident pages that member instead of whoever is on call.
     Trigger { room: Name, only: Option<Name>, dedup: Option<Dedup>, alert: Alert },
-    /// `acknowledge` (op 36). Without a duration, it lasts for the room's `ack_timeout`.
+    /// `acknowledge` (op 36): pauses the paging of incidents for `duration`, or else for the room's `ack_timeout`.
     Acknowledge { which: IncidentSelector, duration: Option<PagingDuration> },
-    /// `escalate` (op 37).
+    /// `escalate` (op 37): makes the incident with this id page the next account immediately.
     Escalate(MessageId),
-    /// `resolve` (op 38).
+    /// `resolve` (op 38): closes an incident, which stops its paging.
     Resolve(IncidentSelector),
-    /// `heartbeat` (op 40) with the name of a job.
+    /// `heartbeat` (op 40) with a job name: reports that a scheduled job ran or failed, or stops monitoring it.
     Heartbeat { room: Name, name: JobName, action: JobAction },
 }
 

@@ -219,7 +219,8 @@ impl ApplyContext<'_> {
         Ok(Outcome::RoomEnded)
     }
 
-    /// Makes `who` a member of the room, which has read all its messages so far, and notifies the members. `by` is the account that asked.
+    /// Adds `who` to the room, marks the room's existing messages as read for it, and notifies the members. `by` is the
+    /// account that made the request.
     pub fn enter<S: Storage>(
         &mut self,
         storage: &mut S,
@@ -298,7 +299,7 @@ impl ApplyContext<'_> {
         storage.set_room(&room)
     }
 
-    /// Removes an account that is being deleted from some of its rooms. Returns whether there may be more.
+    /// Removes an account that is being deleted from one batch of its rooms. Returns whether it may be in more rooms.
     pub fn leave_some_rooms<S: Storage>(&mut self, storage: &mut S, account: AccountId) -> Result<bool, S::Error> {
         let rooms = storage.rooms_of(account, LEAVE_BATCH_ROOMS_MAX)?;
         let is_full = rooms.len() == LEAVE_BATCH_ROOMS_MAX;

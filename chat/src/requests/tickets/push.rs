@@ -43,17 +43,17 @@ pub(in crate::requests) const PUSH: Op = Op {
 /// The forms of the `push` request, with which a client manages its Web Push notifications.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PushRequest {
-    /// Asks only for the cluster's public key.
+    /// Asks only for the cluster's public Web Push key, which a browser needs to subscribe.
     Key,
-    /// Subscribes the browser of this login.
+    /// Subscribes this browser to Web Push notifications, for the login token that the connection uses.
     Subscribe(Device),
-    /// Removes the subscription of this login.
+    /// Removes the Web Push subscription of the connection's login token.
     End,
-    /// Sends a test notification to the subscription of this login.
+    /// Sends a test notification to the Web Push subscription of the connection's login token.
     Test,
 }
 
-/// The change of the state that a `push` request causes.
+/// A change to the stored Web Push data, caused by a client's `push` request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PushChange {
     /// Stores this as the cluster's key for signing Web Push notifications, unless it already has one.
@@ -156,7 +156,8 @@ pub(crate) fn remove_orphaned_subscriptions<S: Storage>(storage: &mut S, account
 pub struct Pushed(pub Vec<(SubscriptionId, MessageId)>);
 
 impl Pushed {
-    /// A placeholder for the message id that removes the subscription, because the push service has reported it as gone.
+    /// A special message id in a `Pushed` record that deletes the subscription, because the push service has reported
+    /// it as gone.
     pub const GONE: MessageId = MessageId(0);
 
     pub(crate) fn apply<S: Storage>(&self, storage: &mut S) -> Result<Outcome, S::Error> {
