@@ -20,7 +20,7 @@ fn find_zone(name: &str) -> Option<TimeZone> {
     TimeZoneDatabase::bundled().get(name).ok().filter(|zone| !zone.is_unknown())
 }
 
-/// The on-call order of one room over time.
+/// Computes who is on call in one room at a given time, from the room's schedule and its overrides.
 #[derive(Debug)]
 pub struct Rotation<'a> {
     schedule: &'a Schedule,
@@ -28,7 +28,7 @@ pub struct Rotation<'a> {
 }
 
 impl<'a> Rotation<'a> {
-    /// Prepares the calculations for a room's schedule.
+    /// Creates the on-call rotation that a room's `schedule` describes.
     pub fn new(schedule: &'a Schedule) -> Self {
         Self { schedule, handoffs: schedule.paging.shifts.as_ref().map(Handoffs::new) }
     }
@@ -58,13 +58,15 @@ impl<'a> Rotation<'a> {
         order
     }
 
-    /// Returns the first handoff, start of an override or end of an override after `at`.
+    /// Returns the first time after `at` at which an on-call shift changes, or an override (a temporary substitute)
+    /// starts or ends. Returns `None` if there is none.
     pub fn next_change(&self, at: Millis) -> Option<Millis> {
         let handoff = self.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at) + 1));
         self.override_changes().chain(handoff).filter(|time| *time > at).min()
     }
 
-    /// Returns when the period that contains `at` began, or `None` if nothing has changed until then.
+    /// Returns the last time up to `at` at which an on-call shift changed, or an override (a temporary substitute)
+    /// started or ended. Returns `None` if there is none.
     pub fn last_change(&self, at: Millis) -> Option<Millis> {
         let handoff = self.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at)));
         self.override_changes().chain(handoff).filter(|time| *time <= at).max()

@@ -13,13 +13,13 @@ use super::payload::{self, Origin};
 ///
 /// Most methods cannot fail, because they concern a few numbers that a storage on disk keeps in memory between commits.
 pub trait MachineStorage {
-    /// The storage on which the chat's rules work.
+    /// The storage for accounts, rooms and messages, to which commands are applied.
     type Chat: chat::Storage;
 
-    /// Returns the chat's part of the state.
+    /// Returns the storage for accounts, rooms and messages.
     fn chat(&self) -> &Self::Chat;
 
-    /// Returns the chat's part of the state mutably.
+    /// Returns the storage for accounts, rooms and messages, for changing it.
     fn chat_mut(&mut self) -> &mut Self::Chat;
 
     /// Returns the index of the last applied entry.
@@ -38,7 +38,8 @@ pub trait MachineStorage {
     /// Records that proposal number `n`, which `member` sent during its process lifetime `boot`, was applied.
     fn set_stream(&mut self, member: Member, boot: Boot, n: u64);
 
-    /// The replication mode, which determines the form of ids. It comes from the log entry that created the cluster, on every replica.
+    /// Returns the replication mode, which determines the form of ids. Every replica takes it from the log entry that
+    /// created the cluster.
     fn mode(&self) -> Mode;
 
     /// Sets the replication mode. It is called when the log entry that created the cluster is applied, or when applying resumes later in a
@@ -57,7 +58,7 @@ pub trait MachineStorage {
 /// The error type of the storage `S`.
 pub type ErrorOf<S> = <<S as MachineStorage>::Chat as chat::StorageBase>::Error;
 
-/// The result of applying an entry. The same on every replica.
+/// The result of applying a log entry to the state. It is the same on every replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Applied {
     /// The entry is not a command, or its payload cannot be decoded.
@@ -74,8 +75,9 @@ pub enum Applied {
     Skipped {
         /// The replica that proposed the command, and the proposal's sequence number.
         origin: Origin,
-        /// The number that would have been applied. A lower number had its effect before, a higher one comes after a gap. 0 if nothing from
-        /// that process lifetime of the proposer will ever be applied again.
+        /// The sequence number that would have been applied. A proposal with a lower number took effect before, and one
+        /// with a higher number comes after a gap. It is 0 if nothing from that process lifetime of the proposer will
+        /// ever be applied again.
         expected: u64,
     },
 }

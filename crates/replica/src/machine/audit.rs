@@ -15,7 +15,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use plainsong_consensus::{Checkpoint, Index, ReplicaId};
 
-/// A digest is recorded at every entry whose index is a multiple of this.
+/// The number of log entries between two checkpoints: a digest of the state is recorded at every entry whose index is a
+/// multiple of this.
 pub const CHECKPOINT_INTERVAL: u64 = 64;
 /// The number of checkpoints (state digests at a log index) that are kept for each replica. A replica that is further behind is not
 /// compared until it has caught up.
@@ -24,11 +25,11 @@ pub const CHECKPOINTS_KEPT: usize = 256;
 /// The result of comparing this replica's state digest with those of the other voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Comparison {
-    /// No visible difference, or only one that was already reported.
+    /// No difference between the state digests was found, or only one that was already reported.
     Agrees,
     /// The states of this replica and the named one differ at this index, and no majority shows which is wrong.
     Differs(ReplicaId, Index),
-    /// A majority of the voters agrees on a digest that differs from this replica's.
+    /// At this log index, a majority of the voters agrees on a state digest that differs from this replica's.
     Outvoted(Index),
 }
 
@@ -42,7 +43,7 @@ pub struct DigestAudit {
 }
 
 impl DigestAudit {
-    /// Creates an audit for the replica `me`, without any checkpoints.
+    /// Creates an audit for the replica `me` that knows no state digests yet.
     pub fn new(me: ReplicaId) -> Self {
         Self { me, checkpoints: BTreeMap::new(), differ: BTreeSet::new() }
     }

@@ -61,7 +61,7 @@ impl BodyKind {
     }
 }
 
-/// The error for a line that [`line()`] does not print for this kind of body.
+/// The error for a stored line that is not a valid log entry body of this kind, as [`line()`] would print it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not the line of a {0:?} entry")]
 pub struct BadBody(pub BodyKind);

@@ -53,23 +53,27 @@ pub struct Formats {
     pub wants: fn(&Command) -> Format,
 }
 
-/// The format that adds files attached to messages.
+/// The log format version that adds files attached to messages.
 pub const FILES: Format = Format(4);
-/// The format that adds the suspension of accounts, and records of logins and of accounts that are away.
+/// The log format version that adds the suspension of accounts, and records of logins and of accounts that are away.
 pub const NOTICES: Format = Format(5);
-/// The format that adds the removal of blocks on deleted accounts. Builds that read it also report their disks' write times.
+/// The log format version that adds the removal of deleted accounts from the lists of accounts that users have blocked.
+/// Builds that read it also report their disks' write times.
 pub const PRUNE_BLOCKS: Format = Format(6);
-/// The format that adds Web Push subscriptions, the cluster's push key, and the record of which messages were sent as notifications.
+/// The log format version that adds Web Push subscriptions, the key that signs requests to push services, and the
+/// record of which messages were sent as notifications.
 pub const PUSHES: Format = Format(chat::SUBSCRIPTIONS_FORMAT);
-/// The format from which retention keeps the messages from before it was set. A leader deletes no expired messages without it.
+/// The log format version from which a retention period spares the messages that were sent before the period was set. A
+/// leader deletes no expired messages until this format is allowed.
 pub const EXACT_RETENTION_FORMAT: Format = Format(chat::EXACT_RETENTION_FORMAT);
-/// The format that adds on-call paging.
+/// The log format version that adds on-call paging.
 pub const PAGING: Format = Format(chat::PAGING_FORMAT);
-/// The format in which an operator can erase messages, and give a room to another owner.
+/// The log format version that lets an operator erase messages, and give a room to another owner.
 pub const MODERATION: Format = Format(chat::MODERATION_FORMAT);
-/// The format that adds the `forget` entry. Builds that read it also exchange reports on forgetting.
+/// The log format version that adds the `forget` entry, which makes each replica rewrite its files without removed
+/// content. Builds that read it also exchange reports on their progress with that.
 pub const FORGET: Format = Format(chat::FORGET_FORMAT);
-/// The format that adds the records of an import.
+/// The log format version that adds the entries with which chat history is imported.
 pub const IMPORT: Format = Format(chat::IMPORT_FORMAT);
 
 const STEPS: [&str; 14] = [
@@ -206,7 +210,7 @@ fn wants(command: &Command) -> Format {
 static OVERRIDDEN: OnceLock<Formats> = OnceLock::new();
 
 impl Formats {
-    /// The formats of this release.
+    /// The log formats that this release knows.
     pub const RELEASED: Self = Self { steps: &STEPS, needs, wants };
 
     /// Returns the formats that this process knows: the released ones, unless a test has replaced them.

@@ -21,7 +21,8 @@ use super::body::{parse_decimal, parse_member, split_at};
 const ONLINE: u8 = b'+';
 const NOT_ONLINE: u8 = b'-';
 
-/// The most bytes by which a payload is longer than its command: the "recipient is online" flag, the [`Origin`], the quota and `|`.
+/// The maximum number of bytes that a log entry's payload has before its command: the "recipient is online" flag, the
+/// [`Origin`], the limits that apply to the command, and `|`.
 pub const PREFIX_BYTES_MAX: usize =
     "+65535.ffffffffffffffff.9223372036854775807.9223372036854775807;|".len() + Quota::TEXT_BYTES_MAX;
 
@@ -39,9 +40,9 @@ pub struct Origin {
 /// The decoded payload of a command entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Proposal<'a> {
-    /// Whether the recipient of a `send` was online, as stamped by the leader.
+    /// Whether the recipient of a `send` was online when the leader appended the entry.
     pub online: bool,
-    /// The limits that apply to the command, as stamped by the leader.
+    /// The limits on accounts and stored messages that apply to the command. The leader writes them into the entry.
     pub quota: Quota,
     /// Identifies the proposal: the replica that sent it, that replica's count of starts, and a sequence number.
     pub origin: Origin,
@@ -49,7 +50,7 @@ pub struct Proposal<'a> {
     pub command: &'a str,
 }
 
-/// The error for bytes that are not a valid payload.
+/// The error for bytes that are not a valid payload of a log entry with a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not '<flag><id>.<incarnation>.<boot>.<n>[;<quota>]|<command>'")]
 pub struct BadPayload;
@@ -77,15 +78,17 @@ pub fn encode(origin: Origin, command_line: &str) -> BytesMut {
     payload
 }
 
-/// Returns `payload` with the leader's stamps: whether the recipient of a `send` is online, and the limits that the command needs. Existing
-/// stamps are replaced. Bytes that are not a payload are returned unchanged.
+/// Returns a log entry's `payload` with the values that the leader fills in: whether the recipient of a `send` is
+/// online, and the limits that the command needs. Existing values are replaced. Bytes that are not a payload are
+/// returned unchanged.
 pub fn stamp(payload: &[u8], quota: Quota, is_online: impl Fn(&str) -> bool) -> Bytes {
     let mut block = BytesMut::with_capacity(payload.len() + quota.text_bytes());
     stamp_into(&mut block, payload, quota, is_online);
     block.freeze()
 }
 
-/// Stamps `payload` like `stamp`, and appends the result to `block`.
+/// Fills the leader's values (whether the recipient is online, and the limits) into a log entry's `payload` like
+/// `stamp`, and appends the result to `block`.
 pub fn stamp_into(block: &mut BytesMut, payload: &[u8], quota: Quota, is_online: impl Fn(&str) -> bool) {
     // The origin is not validated: a payload that cannot be decoded has no effect, whatever its stamp.
     let halves = std::str::from_utf8(payload).ok().and_then(chat::split_field);
@@ -106,7 +109,8 @@ pub fn stamp_into(block: &mut BytesMut, payload: &[u8], quota: Quota, is_online:
     block.extend_from_slice(command.as_bytes());
 }
 
-/// Decodes a payload. No input makes it panic.
+/// Decodes the payload of a log entry into its command, its proposer and the values that the leader filled in. No input
+/// makes it panic.
 pub fn decode(payload: &[u8]) -> Result<Proposal<'_>, BadPayload> {
     let text = std::str::from_utf8(payload).map_err(|_| BadPayload)?;
     let (online, rest) = match (text.strip_prefix('+'), text.strip_prefix('-')) {

@@ -19,7 +19,8 @@ use crate::wire::PeerLine;
 /// instead, the others have reported that by then.
 const CUT_OFF_AFTER: Duration = Duration::from_millis(750);
 
-/// The state that every part of a replica may read, and the outputs that every part may add to.
+/// The data that all components of a replica share, such as the time and the consensus node, and the queues to which
+/// they add their outputs.
 #[derive(Debug)]
 pub(crate) struct Context {
     pub settings: ReplicaSettings,
@@ -75,7 +76,7 @@ impl Context {
         self.is_leader() && !self.is_stopping
     }
 
-    /// Returns the leader to send requests to, and its term.
+    /// Returns the current term and the leader to send requests to, or `None` if no leader is reachable.
     pub fn destination(&self) -> Option<(Term, ReplicaId)> {
         self.cluster.destination(self.node.status())
     }
@@ -85,14 +86,15 @@ impl Context {
         self.cluster.out_of_contact(self.now.at)
     }
 
-    /// Returns whether other replicas have a leader, while this one has been without one for `lost`.
+    /// Returns whether this replica is cut off from a leader that other replicas still have. `lost` is how long it has
+    /// been without a leader; a short time does not count.
     pub fn is_cut_off_from_leader(&self, lost: Duration) -> bool {
         self.node.mode() == Mode::Quorum
             && lost >= CUT_OFF_AFTER + self.round_trips(1)
             && self.cluster.network.leader_of_peers(self.id()).is_some()
     }
 
-    /// Evaluates which replicas are fit to take over.
+    /// Evaluates which replicas are fit to take over as the leader, and how many may fail.
     pub fn readiness(&self) -> Readiness<'_> {
         Readiness::of(&self.cluster, self.node.applied())
     }
@@ -148,7 +150,8 @@ impl Context {
         why.filter(|_| self.formats.required_format(command).is_some())
     }
 
-    /// Asks the leader to allow this log format version, if all voters read it. Returns the refusal for clients until it is allowed.
+    /// Asks the leader to allow this log format version, if all voters read it. Returns `None` if it is already
+    /// allowed, and otherwise the temporary refusal for the client whose request needs it.
     pub fn request_format(&mut self, format: Format) -> Option<RetryLater> {
         if format <= self.formats.allowed {
             return None;

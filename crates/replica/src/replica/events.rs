@@ -35,7 +35,7 @@ pub enum Event {
     LinkDown(ReplicaId),
     /// A replica has dialed this one, and has the name and the secret of this cluster, but the data of another one.
     ForeignReplica(ReplicaId, ClusterId),
-    /// Lines from a data link or a heartbeat link, in order.
+    /// Lines have arrived from this peer over one of the connections to it. They are in order.
     Lines(Member, Vec<PeerLine>),
     /// A round of heartbeats is due. This event overtakes all others.
     RoundDue,
@@ -50,7 +50,7 @@ pub enum Event {
     Dead(Member, Run),
     /// The replica should start an election.
     Campaign,
-    /// No sign of the leader for the shortest election timeout: pre-votes may be granted.
+    /// The leader has not been heard from for the shortest election timeout, so pre-votes may be granted.
     LeaderLost,
     /// The longest election timeout has passed, so a leader must check that it still hears from a quorum.
     QuorumCheckDue,
@@ -58,11 +58,11 @@ pub enum Event {
     Stored(Ticket),
     /// The test write that [`LogJob::Probe`] requested is durable.
     Probed,
-    /// Entries that were requested from the log.
+    /// The entries that `LogJob::Load` requested have been read from the log on disk.
     Loaded(Reader, Vec<Entry>),
     /// The disk is full (`true`), or has space again (`false`). Writes that have begun can still be stored.
     DiskFull(bool),
-    /// The results of the state's jobs, in the order in which they were done.
+    /// Results from the thread that applies entries and answers queries, in the order in which it did its jobs.
     State(Vec<StateEvent>),
     /// The prefetch (loading a query's data ahead of time) with this number has ended. It needed the disk (`true`), or found all in memory.
     Prefetched(u64, bool),
@@ -72,25 +72,25 @@ pub enum Event {
     SnapshotMade(Snapshot),
     /// A chunk of this replica's snapshot was read, and is to be sent to the named replica.
     Chunk(ReplicaId, Chunk),
-    /// Ask another replica for these chunks of its snapshot.
+    /// Chunks of a snapshot that is being downloaded must be requested from the named replica.
     Fetch(ReplicaId, Vec<FetchChunk>),
     /// A snapshot was downloaded completely, and is synced to disk.
     SnapshotFetched(Snapshot),
     /// A result from the threads that read and write attached files.
     File(FileEvent),
-    /// The command that notifies this absent account has ended.
+    /// The configured program that notifies this absent account of unread messages has ended.
     AwayCommandEnded(AccountId, AwayCommandResult),
     /// The request that sends a Web Push notification to this subscription has ended.
     PushEnded(Subscriber, PushEnd),
-    /// The command for this page has ended.
+    /// The program in `oncall.command`, which was run to alert an account with this on-call page, has ended.
     PageCommandEnded(PageId, PageCommandResult),
-    /// The request that pushes this page to this subscription has ended.
+    /// The Web Push request that sends this on-call page to this subscription has ended.
     PagePushEnded(PageId, SubscriptionId, PushEnd),
-    /// A test notification to this subscription has ended.
+    /// The request that sends a Web Push test notification to this subscription has ended.
     PushTestEnded(Subscriber, PushEnd),
     /// Compaction is prepared, so the log can be cut up to this checkpoint. `None` means that no entries may be removed yet.
     CutPrepared(Option<Checkpoint>),
-    /// The disk space that [`TransferJob::MeasureRoom`] asked for.
+    /// The free and the needed disk space have been measured, as [`TransferJob::MeasureRoom`] requested.
     RoomMeasured(Room),
     /// A client connected.
     Opened {
@@ -103,13 +103,13 @@ pub enum Event {
     },
     /// A client's connection ended.
     Closed(SessionId),
-    /// Requests of a session, in line order.
+    /// A session has submitted these requests, in the order of its client's lines.
     Submit(SessionId, Vec<SessionRequest>),
     /// An administrative request from a member or an operator's command. The answer carries the same number.
     AdminRequest(u64, AdminRequest),
     /// Shut down in good order, and give clients this reason.
     Stop(ByeCode),
-    /// The addresses of all members, from a member that was asked to add this replica.
+    /// The addresses of all members, as reported by the member that this replica has asked to add it to the cluster.
     Members(Addresses),
 }
 
@@ -135,14 +135,16 @@ pub enum Action {
     RunAwayCommand(UnreadSummary),
     /// Send this Web Push notification to the browser vendor's push service.
     Push(Box<OutgoingPush>),
-    /// Run `oncall.command` for this page, and report its end with exactly one [`Event::PageCommandEnded`].
+    /// Run the program in `oncall.command` for this on-call page, and report its end with exactly one
+    /// [`Event::PageCommandEnded`].
     RunPageCommand(Arc<Page>),
-    /// Push this page to a browser at once, and report the result with exactly one [`Event::PagePushEnded`].
+    /// Send this on-call page to a browser by Web Push at once, and report the result with exactly one
+    /// [`Event::PagePushEnded`].
     PushPage(Box<PagePush>),
     /// Archive these entries, because compaction is about to remove them from the log. Also apply them to the base state, which is the copy
     /// of the state as of the log's start.
     PrepareCut(CompactionRange),
-    /// Send these lines over the data link, if it is up.
+    /// Send these lines to this peer over the connection that carries the log, votes and reads, if it is up.
     Send(ReplicaId, Vec<PeerLine>),
     /// Send this message to the heartbeat thread.
     Heartbeat(ToHeartbeat),
@@ -152,13 +154,13 @@ pub enum Action {
     NotifySessions(Vec<(SessionId, Vec<SessionUpdate>)>),
     /// Answer the administrative request with this number.
     Answer(u64, admin::AdminAnswer),
-    /// The members or their addresses changed.
+    /// The cluster's members or their addresses have changed: pass the new ones to the rest of the process.
     Publish(MemberDirectory),
     /// The cluster has this id. It never changes. The replica reports it once after each start.
     Founded(ClusterId),
     /// This replica was removed from the cluster: stop it.
     Removed,
-    /// Serving has ended. No action follows.
+    /// The replica has stopped serving, for this reason. No action follows.
     End(StopReason),
 }
 
@@ -174,20 +176,21 @@ pub enum ToHeartbeat {
         /// Whether a read is waiting for the answers to these heartbeats.
         awaited: bool,
     },
-    /// Role, term or leader changed.
+    /// The consensus node's role, term or leader has changed.
     NodeStatus(NodeStatus),
     /// Look for proof that these peer processes, to which there is no heartbeat connection, have exited.
     Watch(Vec<(Member, Run)>),
-    /// The peer process at the other end of the data connection. `None`: the connection is down, or that process is too old to know pings.
+    /// Names the process at the other end of the connection that carries the log to or from this peer. It is `None` if
+    /// the connection is down, or that process runs a release that does not know pings.
     DataLink(ReplicaId, Option<Run>),
 }
 
 /// A message to the election timers.
 #[derive(Clone, Debug)]
 pub enum ToElection {
-    /// There was a sign of the leader, or a vote was given.
+    /// This replica has heard from the leader, or has granted a vote.
     LeaderHeard,
-    /// Role, term or leader changed.
+    /// The consensus node's role, term or leader has changed.
     NodeStatus(NodeStatus),
     /// Start an election soon: this replica refused a candidate its vote, because its own log has more entries.
     CampaignSoon,
@@ -195,7 +198,7 @@ pub enum ToElection {
     PreVoteGranted,
     /// The round-trip times of the working links.
     RoundTrips(BTreeMap<ReplicaId, Duration>),
-    /// The living replicas, this one included.
+    /// The replicas that are known to be alive, including this one.
     Living(BTreeSet<ReplicaId>),
     /// This replica's heartbeat connection to the named peer process has closed, and that process does not answer at its address.
     Gone(ReplicaId, Run),
@@ -208,11 +211,11 @@ pub enum LogJob {
     Persist(Batch),
     /// Make a test write durable, to measure the disk.
     Probe,
-    /// Read entries, from the first index to the second at most.
+    /// Read log entries for this reader, starting at the first index and ending no later than the second.
     Load(Reader, Index, Index),
 }
 
-/// A job for the thread that holds the state.
+/// A job for the thread that applies log entries to the chat's state and answers queries.
 #[derive(Debug)]
 pub enum StateJob {
     /// Apply these committed entries.
@@ -223,7 +226,7 @@ pub enum StateJob {
     Query(StateQuery),
 }
 
-/// A query for the state.
+/// A query to run against the chat's state, which holds the accounts, rooms and messages.
 #[derive(Debug)]
 pub struct StateQuery {
     /// The number that identifies the query and its answer.
@@ -234,7 +237,7 @@ pub struct StateQuery {
     pub query: Query,
 }
 
-/// The result of one job of the state.
+/// A result from the thread that applies log entries to the chat's state and answers queries.
 #[derive(Debug)]
 pub enum StateEvent {
     /// Entries were applied up to `until`.
@@ -276,15 +279,16 @@ pub struct ProposalResult {
 pub enum TransferJob {
     /// Create a snapshot of a state that has applied at least this index, unless one exists.
     Create(Index),
-    /// Read a chunk for another replica.
+    /// Read a chunk of this replica's snapshot for the named replica.
     Read(ReplicaId, FetchChunk),
-    /// Fetch a snapshot.
+    /// Start downloading this snapshot from the named replica.
     Fetch(ReplicaId, Snapshot),
-    /// Write a chunk that arrived.
+    /// Write a snapshot chunk that has arrived from the named replica to disk.
     Write(ReplicaId, Chunk),
     /// Delete the downloaded snapshot, which is not needed any more.
     Discard,
-    /// Measure how much disk space a turn to forget needs, and how much is free.
+    /// Measure how much disk space this replica needs to rewrite its files without removed content, and how much is
+    /// free.
     MeasureRoom,
 }
 
@@ -322,7 +326,7 @@ pub enum FileEvent {
     Listed(Vec<(FileHash, u64)>),
     /// The file with this hash and length is complete and synced on this disk.
     Stored(FileHash, u64),
-    /// A part was written, and it was not the last one.
+    /// A part of the file with this hash was written, and it was not the last one.
     Written(FileHash),
     /// A file could not be stored, and must be fetched again from the start: the disk is full, or the content does not match the hash.
     WriteFailed {
@@ -346,7 +350,7 @@ pub enum FileEvent {
     Damaged(FileHash),
 }
 
-/// The reason why serving ended.
+/// The reason why a replica has stopped serving.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StopReason {
     /// The replica was asked to stop.

@@ -33,11 +33,11 @@ pub struct ReplicaSettings {
     pub quota: chat::Quota,
     /// The delays for deleting expired messages. They are [`ExpiryPace::USUAL`], except in simulations.
     pub expiry_pace: ExpiryPace,
-    /// How much of the log is kept.
+    /// How much of the replicated log is kept when it is compacted.
     pub keep: LogRetentionLimits,
-    /// The schedule for forgetting, and how far this replica has come with it.
+    /// How often replicas rewrite their files without removed content, and how far this replica has come with that.
     pub forgetting: ForgetSettings,
-    /// The addresses in the config, or those that a joining replica was told.
+    /// The replicas' addresses from the config or, for a joining replica, from the member that it asked.
     pub given: Addresses,
     /// Whether the replica was started with `--join`.
     pub joins: bool,
@@ -56,27 +56,28 @@ pub struct ReplicaSettings {
     pub allowed: Format,
 }
 
-/// What a replica knows about forgetting when it starts.
+/// What a replica knows at its start about forgetting, in which each replica rewrites its files without removed content
+/// after a `forget` log entry.
 #[derive(Clone, Debug, Default)]
 pub struct ForgetSettings {
     /// The time after which the leader appends the next `forget` entry (`log.forget_days`), or `None` if it never does.
     pub interval: Option<Duration>,
     /// The newest `forget` entry that the state has applied.
     pub requested: Option<ForgetRecord>,
-    /// The index of the newest `forget` entry that this replica's files have carried out, or 0.
+    /// The index of the newest `forget` entry for which this replica has rewritten its files, or 0 if there is none.
     pub done: Index,
     /// When the cluster was founded, in Unix milliseconds, if the log still shows that.
     pub founded_at: Option<u64>,
-    /// The turns that have failed in a row in this process.
+    /// This process's consecutive failed attempts to rewrite the replica's files, or `None` if there are none.
     pub failures: Option<FailedTurns>,
 }
 
-/// A series of turns that have failed.
+/// A series of failed attempts by a replica to rewrite its files without removed content.
 #[derive(Clone, Debug)]
 pub struct FailedTurns {
-    /// How many turns have failed in a row.
+    /// How many attempts have failed in a row.
     pub count: u32,
-    /// Why the last one failed.
+    /// Why the last attempt failed.
     pub reason: String,
 }
 
@@ -85,14 +86,16 @@ pub struct FailedTurns {
 pub struct ExpiryPace {
     /// The pause after a deletion step that found nothing more to delete.
     pub pause: Duration,
-    /// How long the clocks must have agreed before the first step.
+    /// How long the replicas' clocks must have agreed before the leader begins to delete expired messages.
     pub steady: Duration,
-    /// How long the clock must have run without a jump before the first step, if there is only one voter.
+    /// If there is only one voter, how long its clock must have run without a jump before it begins to delete expired
+    /// messages.
     pub steady_alone: Duration,
 }
 
 impl ExpiryPace {
-    /// The default delays. Retention is counted in days, so they are short enough, and an idle cluster writes few entries for it.
+    /// The default delays for deleting expired messages. They are short compared with retention periods, which are
+    /// counted in days, and long enough that an idle cluster writes few entries for deletion.
     pub const USUAL: Self = Self {
         pause: Duration::from_secs(600),
         steady: Duration::from_secs(600),

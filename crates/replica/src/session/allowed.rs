@@ -7,7 +7,7 @@ use super::handlers::tickets::{TicketAction, hash};
 use crate::rotation::is_known_zone;
 
 impl SessionCore {
-    /// Refuses a request that this connection may not send.
+    /// Checks whether this connection may send `request`, and returns the refusal if it may not.
     pub(super) fn allows(&self, request: &Request) -> Result<(), Refusal> {
         match request {
             Request::Passwd { .. } | Request::Delete if self.logged_in_with().is_some() => Err(Refusal::by_ticket()),
@@ -31,7 +31,8 @@ impl SessionCore {
         self.ticket.as_ref().filter(|ticket| ticket.is_login).map(|ticket| &ticket.text)
     }
 
-    /// Decides which ticket a `ticket` request revokes, returns or creates. `ends` is true for `ticket|end`.
+    /// Decides whether a `ticket` request revokes a login token, returns the one with which the connection logged in,
+    /// or creates a new one. `ends` is true for `ticket|end`.
     pub(super) fn ticket_action(&self, ends: bool) -> TicketAction {
         match (&self.ticket, self.logged_in_with()) {
             (Some(ticket), _) if ends => TicketAction::Ended(hash(&ticket.text)),
@@ -40,7 +41,7 @@ impl SessionCore {
         }
     }
 
-    /// Remembers the connection's ticket, so that `ticket|end` can revoke it.
+    /// Remembers the connection's login token (its ticket), so that `ticket|end` can revoke it.
     pub(super) fn remember_ticket(&mut self, text: Password) {
         let is_login = self.logged_in_with().is_some();
         self.ticket = Some(Ticket { text, is_login });

@@ -13,7 +13,7 @@ use crate::session::handlers::lines::PendingLines;
 /// A request that runs alone, such as `login`. It starts when all earlier requests are answered, and all later ones wait until it ends.
 #[derive(Debug)]
 pub(super) struct Barrier {
-    /// Identifies the answer to the present step.
+    /// The id that the answer to the request's current read, write or background job will carry.
     pub(super) slot: Slot,
     pub(super) key: Option<Key>,
     /// The time from which `request_timeout_ms` counts. Time spent in background jobs is excluded.
@@ -26,10 +26,10 @@ pub(super) struct Barrier {
     pub(super) step: Step,
 }
 
-/// What the barrier waits for.
+/// What a request that runs alone on its connection (a barrier) is waiting for.
 #[derive(Debug)]
 pub(super) enum Step {
-    /// The barrier waits for nothing: its next step is being chosen.
+    /// The request waits for nothing: its next step is being chosen.
     Next,
     /// The request's `async` handler waits for the answer to a read, a write or a job.
     RunningHandler(RunningHandler),
@@ -37,9 +37,10 @@ pub(super) enum Step {
     AwaitRoom(RunningHandler),
     /// The lines that a handler has returned wait for room in the output buffer.
     PrintLines(PendingLines),
-    /// A write waits for the check whether it would be refused. If not, it is submitted concurrently with other writes.
+    /// A write waits for a check of whether it would be refused. If not, it is submitted concurrently with other
+    /// writes.
     Predict(Command),
-    /// An `ack` of many messages.
+    /// An `ack` request marks so many messages as delivered that it needs several log entries.
     Ack(AckInProgress),
     Delete(DeleteInProgress),
     Deliver(Deliver),
@@ -55,7 +56,7 @@ impl Barrier {
     }
 }
 
-/// The state of a `delete` request in progress.
+/// The state of a `delete` request in progress, which deletes an account.
 #[derive(Debug)]
 pub(super) struct DeleteInProgress {
     pub(super) principal: Principal,
@@ -65,7 +66,7 @@ pub(super) struct DeleteInProgress {
     pub(super) is_begun: bool,
 }
 
-/// The state of an `ack` that is split into several log entries.
+/// The state of an `ack` request that marks so many messages as delivered that it is split into several log entries.
 #[derive(Debug)]
 pub(crate) struct AckInProgress {
     pub(super) principal: Principal,
@@ -83,7 +84,7 @@ impl AckInProgress {
     }
 }
 
-/// The state of a `deliver` request in progress.
+/// The state of a `deliver` request in progress, which sends the client its undelivered messages.
 #[derive(Debug)]
 pub(super) struct Deliver {
     /// The number of messages that may still be written to the client.
@@ -94,20 +95,22 @@ pub(super) struct Deliver {
     pub(super) step: DeliverStep,
 }
 
-/// The phase of a `deliver` request. `delivery/mod.rs` has the logic.
+/// The phase of a `deliver` request, which sends the client its undelivered messages. `delivery/mod.rs` has the logic.
 #[derive(Debug)]
 pub(super) enum DeliverStep {
     /// Waits for outstanding delivery receipts, and for room in the output buffer.
     Settle,
     /// Waits for the answer to a linearizable read.
     Sync,
-    /// The read is answered. If it has more than one page, the feed sends the rest, up to the id `to`.
+    /// The linearizable read is answered. If it has more than one page, the rest is read and sent in the same way as
+    /// missed messages, up to the id `to`.
     Feed { to: MessageId },
     /// Ready to request the next page of undelivered messages.
     Page,
     /// Waits for a page of at most `limit` messages.
     Asked { limit: usize },
-    /// All messages are written to the output buffer.
+    /// All messages are in the output buffer. Waits until the client's kernel has acknowledged the output up to the
+    /// offset `end`, and the messages are marked as delivered.
     Acknowledge { end: u64, left: u64 },
 }
 

@@ -23,7 +23,7 @@ use crate::session::limits::credit::WriteCredit;
 use crate::session::limits::pace::RequestRateLimiter;
 use crate::session::limits::window::{MemoryBudget, MemoryUsage, OUTPUT_BYTES_LOW};
 
-/// The actions that a session's actor must perform after an event, in the order of the fields.
+/// The actions that the task which does a connection's I/O must perform after an event, in the order of the fields.
 #[derive(Debug, Default)]
 pub struct SessionActions {
     pub output: BytesMut,
@@ -42,7 +42,7 @@ pub struct SessionActions {
 /// How often the kernel must be polled for the bytes that the client has acknowledged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AckPolling {
-    /// No message waits for an acknowledgement. Poll only to find out whether the client is still there.
+    /// No message waits for a TCP acknowledgement. Poll only to find out whether the client is still there.
     #[default]
     No,
     /// Pushed messages wait to be marked as delivered, which is not urgent.
@@ -64,7 +64,7 @@ pub(super) enum SessionPhase {
     Closed,
 }
 
-/// The ticket that a connection can revoke.
+/// A login token (a ticket) that this connection can revoke, because it logged in with it or was issued it.
 #[derive(Debug)]
 pub(super) struct Ticket {
     pub(super) text: Password,
@@ -94,17 +94,18 @@ pub struct SessionCore {
     pub(super) memory: MemoryBudget,
     /// Whether requests or replies are waiting for room in the output.
     pub(super) is_stopped: bool,
-    /// Whether pushes or notes are waiting for room in the output.
+    /// Whether new messages, events or `note` lines are waiting for room in the output.
     pub(super) is_behind: bool,
     /// Whether a refused delivery receipt or mailbox read is waiting to be retried at the next tick.
     pub(super) paused: bool,
-    /// When the tick that ends the pause is due.
+    /// When to retry the delivery receipts and reads of missed messages that have failed temporarily.
     pub(super) ticks_at: Option<Instant>,
     /// The deadline after which the session stops waiting for the client.
     pub(super) ends_at: Option<Instant>,
 
     // Requests.
-    /// The address of a proxy, until its first line has come.
+    /// The address of the trusted proxy at the other end, until its first line, which may name the real client, has
+    /// arrived.
     pub(super) proxy: Option<IpAddr>,
     pub(super) input: LineInput,
     pub(super) pace: Option<RequestRateLimiter>,
@@ -112,7 +113,7 @@ pub struct SessionCore {
     pub(super) paced_until: Option<Instant>,
     /// Whether the next line must wait until `replies` is empty.
     pub(super) next_line_is_blocked: bool,
-    /// The requests that were worked on since [`SessionCore::take_ops`].
+    /// The kinds of requests that were started or continued since the last call of [`SessionCore::take_ops`].
     pub(super) ops: Ops,
     pub(super) replies: Replies,
     pub(super) credit: WriteCredit,
@@ -120,14 +121,14 @@ pub struct SessionCore {
     // The barrier: the request that runs alone.
     pub(super) barrier: Option<Box<Barrier>>,
     pub(super) barrier_op: Ops,
-    /// The bytes of memory that are reserved for the page that the barrier has requested.
+    /// The bytes of memory that are reserved for the page of results that the request in progress has asked for.
     pub(super) expected: usize,
 
     // The account.
     pub(super) principal: Option<Principal>,
-    /// The fingerprint of the password with which the connection logged in, or `None` if it used a ticket.
+    /// The fingerprint of the password with which the connection logged in, or `None` if it used a login token.
     pub(super) password_fingerprint: Option<PasswordFingerprint>,
-    /// The ticket of the current login. It has no meaning while `principal` is `None`.
+    /// The login token (ticket) of the current login. It has no meaning while `principal` is `None`.
     pub(super) ticket: Option<Ticket>,
     /// Whether the connection has ever logged in, which exempts it from the idle timeout.
     pub(super) has_logged_in: bool,
@@ -269,7 +270,8 @@ impl SessionCore {
         self.is_stopped
     }
 
-    /// Gives the client at most `patience` from now to take its last lines.
+    /// Sets the deadline for the client to read the remaining output to `patience` from now, unless an earlier one is
+    /// set.
     pub(super) fn end_after(&mut self, patience: Duration) {
         let at = self.now + patience;
         self.ends_at = Some(self.ends_at.map_or(at, |earlier| earlier.min(at)));

@@ -80,7 +80,8 @@ impl LineInput {
         self.is_over = true;
     }
 
-    /// Whether [`LineInput::next`] can change anything.
+    /// Returns whether a call of [`LineInput::next`] is worthwhile: bytes are buffered, a line was put back, or the
+    /// input has ended.
     pub fn may_have_lines(&self) -> bool {
         !self.bytes.is_empty() || self.waits() || self.is_over
     }

@@ -18,7 +18,8 @@ pub enum Job {
     },
     /// Generate the random bits of a login token.
     GenerateTicket,
-    /// Check that the browser's public key is a point on the curve. The result is [`JobResult::Right`] or [`JobResult::Wrong`].
+    /// Check that the public key of a browser's Web Push subscription is a valid elliptic-curve point. The result is
+    /// [`JobResult::Right`] or [`JobResult::Wrong`].
     ValidatePushKey(Device),
     GeneratePushKey,
     Search(Search),

@@ -35,7 +35,7 @@ pub struct SessionRequest {
 /// closes first.
 #[derive(Debug)]
 pub enum SessionOp {
-    /// A change of the state.
+    /// A write: a command to append to the log and apply to the state.
     Write(Command),
     /// A linearizable read.
     Read(Query),
@@ -68,13 +68,13 @@ pub enum SessionOp {
     Status,
     /// Lists the accounts that are online, as far as this replica knows. It is answered at once.
     Who {
-        /// Only names greater than this one.
+        /// Only names that sort after this one are listed.
         after: Option<Name>,
         limit: usize,
     },
 }
 
-/// The recipient of a Web Push test notification.
+/// The recipient of a Web Push test notification, with what is needed to send it.
 #[derive(Debug)]
 pub struct PushTest {
     pub subscription: Subscription,
@@ -129,7 +129,8 @@ pub enum SessionResponse {
 /// The replica's confirmation of a login, with the state of the account's stored messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LoginConfirmed {
-    /// The id after which all of the account's messages are pushed, in the order of their ids.
+    /// The message id after which all of the account's messages are sent to the session as they arrive, in the order of
+    /// their ids.
     pub pushes_after: MessageId,
     /// The number of the account's undelivered messages.
     pub undelivered: u64,
@@ -181,11 +182,12 @@ pub enum SessionUpdate {
     },
     /// Events for this account were skipped because the session is busy.
     EventsMissed(AccountId),
-    /// The account was deleted, or an operator set another password.
+    /// The session is logged out of this account, because the account was deleted or an operator set another password.
     LoggedOut(AccountId),
     /// A `note` line, which tells the client about its connection or the cluster, such as `NO_QUORUM` or `QUORUM_BACK`.
     Note(NoteCode, &'static str),
-    /// The replica stops for this reason: answer open requests, begin no more, and close.
+    /// The replica is stopping for this reason. The session must answer the requests in progress, start no more, and
+    /// close.
     Drain(ByeCode),
     /// The replica's disk is so slow that others would serve the client much faster. The session closes as for `Drain`.
     DiskIsSlow,

@@ -7,7 +7,7 @@ use chat::{Key, Reply, ServerLine};
 
 #[derive(Debug, Default)]
 pub(super) struct LineOutput {
-    /// The output that was produced since the actor last took it.
+    /// The output that was produced since the connection's I/O task last took it.
     pub(super) bytes: BytesMut,
     /// The total number of bytes that were handed to the actor.
     produced: u64,
@@ -17,12 +17,12 @@ pub(super) struct LineOutput {
     pub(super) acknowledged: u64,
     /// The offset at which the last reply ends. Any later bytes are pushes.
     replied_to: u64,
-    /// Since when the client has taken nothing although replies wait for it. `None` if none wait.
+    /// Since when the client has read nothing although replies wait for it, or `None` if none wait.
     pub(super) unread_since: Option<Instant>,
 }
 
 impl LineOutput {
-    /// The offset of the next byte.
+    /// Returns the total number of bytes that were produced for this connection, which is the offset of the next byte.
     #[inline]
     pub(super) fn end(&self) -> u64 {
         self.produced + self.bytes.len() as u64
@@ -34,7 +34,7 @@ impl LineOutput {
         self.end() - self.written
     }
 
-    /// Returns whether the kernel has taken all output that was handed to the actor.
+    /// Returns whether the kernel has accepted all output that was handed to the connection's I/O task.
     pub(super) fn is_taken(&self) -> bool {
         self.produced == self.written
     }
@@ -49,7 +49,8 @@ impl LineOutput {
         self.replied();
     }
 
-    /// Records that everything written so far ends with a part of a reply, rather than with a push.
+    /// Records that the output so far ends with a part of a reply, rather than with a line that the client did not
+    /// request.
     pub(super) fn replied(&mut self) {
         self.replied_to = self.end();
     }
@@ -61,7 +62,8 @@ impl LineOutput {
         std::mem::swap(&mut self.bytes, empty);
     }
 
-    /// Records the totals that [`super::core::SessionCore::progress`] reports. Returns whether either has changed.
+    /// Records how many bytes in total were `written` to the socket and `acknowledged` by the client's kernel, as
+    /// [`super::core::SessionCore::progress`] reports them. Returns whether either has changed.
     #[inline]
     pub(super) fn progress(&mut self, written: u64, acknowledged: u64) -> bool {
         debug_assert!(acknowledged <= written && written <= self.produced);

@@ -119,7 +119,7 @@ impl Replies {
         self.waiting.capacity() * size_of::<WaitingReply>() + self.fields.bytes.capacity() + texts + far
     }
 
-    /// Returns how many more bytes of memory another reply of `reply_bytes` could take.
+    /// Returns by how many bytes the queue's memory could grow if another reply of `reply_bytes` bytes were added.
     pub fn grows_by(&self, reply_bytes: usize) -> usize {
         let waiting = if self.waiting.len() == self.waiting.capacity() { GROWTH_BYTES } else { 0 };
         waiting + self.fields.grows_by(reply_bytes)
@@ -130,7 +130,8 @@ impl Replies {
         self.in_flight_bytes
     }
 
-    /// Reserves the next place in the reply order for a write that is in flight. Slots must ascend. `to` is the recipient of a `send`.
+    /// Reserves the next place in the reply order for a write that is in flight. `slot` identifies the request, and
+    /// must be higher than earlier ones. `to` is the recipient of a `send`.
     pub fn await_outcome(&mut self, slot: u64, key: Option<&Key>, to: Option<&Name>, entry_bytes: usize) {
         let key = key.map_or("", Key::as_str);
         let name = to.map_or("", Name::as_str);
@@ -176,7 +177,7 @@ impl Replies {
         self.waiting.push_back(waiting);
     }
 
-    /// Records the outcome of a write. Returns whether a write was in flight in this slot.
+    /// Records the outcome of the write with the request id `slot`. Returns whether such a write was in flight.
     pub fn answer(&mut self, slot: u64, result: Result<&Outcome, (RetryCode, &str)>) -> bool {
         let Some(at) = self.find(slot).filter(|at| matches!(self.waiting[*at].state, ReplyState::Asked)) else {
             return false;
@@ -209,7 +210,7 @@ impl Replies {
         }
     }
 
-    /// Releases a reply that was held back. Returns whether there was one in this slot.
+    /// Lets the reply that `add_held` queued for the request id `slot` be written. Returns whether there was one.
     pub fn release_held(&mut self, slot: u64) -> bool {
         let found = self.find(slot).filter(|at| matches!(self.waiting[*at].state, ReplyState::HeldText));
         if let Some(at) = found {
@@ -234,7 +235,7 @@ impl Replies {
         }
     }
 
-    /// Writes the next reply, if it is known.
+    /// Writes the oldest queued reply to `out`, if it is ready.
     pub fn write_next(&mut self, out: &mut BytesMut) {
         if self.next_bytes().is_none() {
             return;

@@ -18,7 +18,7 @@ pub enum Search {
         after: Option<Name>,
         /// The maximum number of names to return.
         limit: usize,
-        /// The recent changes of names, so that the answer is at least as new as the request.
+        /// The recent changes to the set of account names, so that the answer is at least as new as the request.
         now: NamesSnapshot,
     },
     /// Search only these names.
@@ -51,7 +51,7 @@ pub enum SearchResult {
     Busy,
 }
 
-/// Why a search must not go on.
+/// The reason why a running search must be aborted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SearchAbort {
     /// The search took too long.

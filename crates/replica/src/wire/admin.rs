@@ -76,14 +76,14 @@ pub fn check_greeting(line: &str, cluster_name: &str) -> Result<(), LinkRefusal>
 /// An administrative request from an operator's command or a joining replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdminRequest {
-    /// Asks for the addresses of all members, which are part of every answer anyway.
+    /// Asks only for the addresses of all members. The answers to all other requests include them too.
     MemberDirectory,
     /// Asks to create the cluster, at its first start, from the replicas that are up.
     Found,
     /// Asks for a membership change.
     Change(MemberChange),
-    /// Asks for a change of an account or a room, to erase messages, or to forget. The command is a [`Command::Operator`], a
-    /// [`Command::OperatorErase`] or [`Command::Forget`].
+    /// Asks to change an account or a room, to erase messages, or to make all replicas rewrite their files without
+    /// removed content. The command is a [`Command::Operator`], a [`Command::OperatorErase`] or [`Command::Forget`].
     Account(Command),
     /// Asks for the page of the list of rooms that begins after this name.
     Rooms(String),
@@ -97,9 +97,10 @@ pub enum AdminRequest {
     Leaders,
     /// Asks the leader to hand leadership to this replica.
     Lead(ReplicaId),
-    /// Asks how far the replica has come with forgetting, and whether its disk has room for a turn.
+    /// Asks how far the replica has come with rewriting its files without removed content, and whether its disk has
+    /// enough space for that.
     ForgetStatus,
-    /// Asks how far an import has come, and whether names are taken.
+    /// Asks how far an import of chat history has come, and whether some account or room names are already taken.
     ImportStatus(ImportInquiry),
     /// Asks to append the next records of an import. It is sent as an [`AdminBody`].
     Import(ImportBatch),
@@ -109,7 +110,7 @@ pub enum AdminRequest {
     FileUsage,
 }
 
-/// One or more consecutive records of an import.
+/// One or more consecutive records of imported chat history, which are sent to a replica in one request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImportBatch(pub Vec<ImportRecord>);
 
@@ -141,7 +142,8 @@ impl PeerField for ImportInquiry {
     }
 }
 
-/// The line with which a caller proves that it knows the secret: a request, or the announcement of one that is too large for that line.
+/// The line of an admin connection with which the caller proves that it knows the cluster's secret. It holds a request,
+/// or announces one that is too large for that line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdminOpening {
     /// The request itself.
@@ -161,12 +163,12 @@ pub struct AdminBody {
     pub hash: FileHash,
 }
 
-/// What the body of an admin connection contains.
+/// What the bytes after the opening line of an admin connection contain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BodyKind {
     /// A printed [`AdminRequest::Import`].
     Records,
-    /// The contents of a file. The answer is that to [`AdminRequest::KeepFile`].
+    /// The contents of a file to attach to a message. They are answered like [`AdminRequest::KeepFile`].
     File,
 }
 
@@ -248,7 +250,8 @@ impl AdminRequest {
         }
     }
 
-    /// Returns whether commands repeat this request many times, so that it is not worth a line in the diagnostic log.
+    /// Returns whether an operator's command sends this request many times, so that it is not worth a line in the
+    /// diagnostic log.
     pub fn is_routine(&self) -> bool {
         match self {
             Self::Import(ImportBatch(records)) => records.first().is_none_or(|record| record.number > 1),
@@ -268,7 +271,7 @@ impl AdminRequest {
         matches!(self, Self::Account(_) | Self::Import(_) | Self::KeepFile(..))
     }
 
-    /// Reads what [`AdminRequest::print`] printed.
+    /// Parses a line that [`AdminRequest::print`] printed. Returns `None` if it is malformed.
     pub fn parse(line: &str) -> Option<Self> {
         fields::parse(line)
     }
@@ -304,7 +307,7 @@ impl fmt::Display for LeaderChange {
 }
 
 impl LeaderChange {
-    /// Reads what `Display` prints.
+    /// Parses a change of leader from the line that `Display` prints. Returns `None` if it is malformed.
     pub fn parse(line: &str) -> Option<Self> {
         const WITNESSES: [Witness; 4] = [Witness::Absent, Witness::Follower, Witness::Successor, Witness::Predecessor];
         let mut fields = line.strip_prefix("leader|")?.splitn(5, '|');
@@ -342,7 +345,8 @@ impl Addresses {
         std::iter::once(print("book", self)).chain(rows).collect::<Vec<_>>().join("\n")
     }
 
-    /// Parses the header line. Returns a value without addresses, and the number of address lines that follow.
+    /// Parses the header line of a printed list of addresses. Returns a value without addresses and the number of
+    /// address lines that follow, or `None` if the line is malformed.
     pub fn parse_head(line: &str) -> Option<(Self, u64)> {
         let mut fields = PeerFields::of(line.strip_prefix("book|")?);
         let head = fields.read()?;

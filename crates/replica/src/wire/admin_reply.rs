@@ -46,9 +46,9 @@ pub enum AdminReply {
     LeaderMoves,
     /// This replica cannot move the leader: it does not lead, or cannot decide yet.
     NotLeader,
-    /// How far the replica has come with forgetting.
+    /// How far the replica has come with rewriting its files without removed content.
     Forgetting(ForgetStatus),
-    /// How far an import has come, and which names are taken.
+    /// How far an import of chat history has come, and which of the queried names are already taken.
     ImportStatus(ImportStatus),
     /// The number of the last record of an import that has been applied.
     Imported(u64),

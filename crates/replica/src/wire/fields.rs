@@ -18,11 +18,11 @@ pub trait PeerField: Sized {
     fn read(from: &mut PeerFields<'_>) -> Option<Self>;
 }
 
-/// The fields of a line that are not read yet.
+/// A cursor over the `|`-separated fields of a line between replicas. It holds the fields that are not read yet.
 #[derive(Clone, Copy)]
 pub struct PeerFields<'a> {
     text: Option<&'a str>,
-    /// How many more lines belong to this one.
+    /// The number of following lines that belong to the same message as this line.
     pub(super) lines: u64,
     /// The length and checksum of the binary chunk that follows this line, if one does. The chunk may contain LF.
     pub(super) counted: Option<(usize, u32)>,
@@ -63,7 +63,7 @@ impl<'a> PeerFields<'a> {
     }
 }
 
-/// Writes the next field. The first one of a line has no `|`.
+/// Appends `text` to `out` as the next field of a line, after a `|` unless it is the line's first field.
 pub fn put(out: &mut BytesMut, text: &str) {
     if out.last().is_some_and(|byte| *byte != b'\n') {
         out.put_u8(b'|');
@@ -78,7 +78,7 @@ pub fn print(start: &str, value: &impl PeerField) -> String {
     String::from_utf8(line.to_vec()).expect("fields are text")
 }
 
-/// Reads a value that is the whole text.
+/// Parses a value from the `|`-separated fields in `text`. Returns `None` if they are malformed, or some are left over.
 pub fn parse<F: PeerField>(text: &str) -> Option<F> {
     let mut fields = PeerFields::of(text);
     fields.read().filter(|_| fields.is_empty())

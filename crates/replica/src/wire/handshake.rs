@@ -41,7 +41,7 @@ use subtle::ConstantTimeEq;
 
 use super::fields::{PeerFields, hex, print};
 
-/// The version of the grammar between replicas. Others are refused.
+/// The version of the protocol between replicas. A peer with another version is refused.
 pub const VERSION: u32 = 2;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -59,17 +59,21 @@ variants!(LinkKind {
     "probe" Probe {},
 });
 
-/// The first word of a refusal that ends the refused process, because another one runs under its id.
+/// The prefix of the handshake refusal that makes the refused process exit, because another process runs under its
+/// replica id.
 pub const DUPLICATE_ID: &str = "TWIN|";
-/// The first word of a refusal that ends the refused process, because its replica was removed from the cluster.
+/// The prefix of the handshake refusal that makes the refused process exit, because its replica was removed from the
+/// cluster.
 pub const REMOVED: &str = "REMOVED|";
 /// The start of the refusal that a peer gets if it fails to prove the cluster's secret. The peer then tries again with the untrimmed form
 /// of its secret, so this text must not change.
 pub const WRONG_SECRET: &str = "the proof of `secret` is wrong";
-/// The first word of a refusal that only asks for TLS. It needs no proof, because a false one does no harm.
+/// The prefix of the handshake refusal that only asks the peer to use TLS. It is not authenticated, because a forged
+/// one does no harm.
 pub const ENCRYPT: &str = "ENCRYPT|";
 
-/// The key with which a replica, or a command of an operator, proves itself. `Debug` does not print it.
+/// The key, derived from the cluster's secret, with which a replica or an operator's command authenticates itself.
+/// `Debug` does not print it.
 #[derive(Clone)]
 pub struct Credentials {
     pub cluster_name: String,
@@ -86,7 +90,7 @@ impl Credentials {
         Self { cluster_name: cluster_name.to_owned(), key: key(cluster_name, secret), as_written: None }
     }
 
-    /// Adds a second key for the untrimmed `secret`, as releases up to 0.2.0 use it.
+    /// Adds a second key that is derived from `secret` without trimming its whitespace, as releases up to 0.2.0 do.
     #[must_use]
     pub fn or_as_written(self, secret: &str) -> Self {
         Self { as_written: Some(key(&self.cluster_name, secret)), ..self }
@@ -114,7 +118,7 @@ impl fmt::Debug for Credentials {
     }
 }
 
-/// Why a link is refused.
+/// The reason why the handshake of a connection between replicas is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LinkRefusal {
     #[error("this is the internal port of a replica, for other replicas; clients use its `port`")]
@@ -154,7 +158,7 @@ pub enum LinkRefusal {
 }
 
 impl LinkRefusal {
-    /// Whether the process that is refused has to end.
+    /// Returns whether this refusal requires the refused process to exit.
     pub fn is_fatal(&self) -> bool {
         matches!(self, Self::DuplicateId(_) | Self::Removed(_))
     }
@@ -167,8 +171,8 @@ impl LinkRefusal {
     }
 }
 
-/// Returns the reason in a refusal, without its proof, or `None` if the line is not a refusal. A refusal that would end this process is an
-/// error unless its proof is right.
+/// Returns the reason in a handshake refusal, without the proof of the cluster's secret, or `None` if the line is not a
+/// refusal. A refusal that would make this process exit is an error unless its proof is right.
 pub fn parse_refusal<'a>(line: &'a str, transcript: &mut Transcript) -> Result<Option<&'a str>, LinkRefusal> {
     let Some(why) = line.strip_prefix("refuse|") else { return Ok(None) };
     if !why.starts_with(DUPLICATE_ID) && !why.starts_with(REMOVED) {
@@ -207,14 +211,14 @@ impl Hello {
         print(&format!("hello|{VERSION}"), self)
     }
 
-    /// Reads a `hello` line, without a proof.
+    /// Parses a `hello` line that has no proof of the cluster's secret appended.
     pub fn parse(line: &str) -> Result<Self, LinkRefusal> {
         let mut fields = after_version(line, "hello")?;
         fields.read().filter(|_| fields.is_empty()).ok_or(LinkRefusal::NotAReplica)
     }
 
-    /// Checks whether the sender of this hello may link with the replica whose hello is `mine`. The sender must be a replica that `knows`
-    /// accepts, or one that joins, about which the leader decides.
+    /// Checks whether the sender of this hello may connect to the replica whose hello is `mine`. The sender must be a
+    /// replica for which `knows` returns true, or one that asks to join the cluster, which the leader decides on.
     pub fn check(&self, mine: &Hello, knows: impl Fn(ReplicaId) -> bool) -> Result<(), LinkRefusal> {
         let id = self.who.member.id;
         if self.cluster_name != mine.cluster_name {
@@ -288,7 +292,7 @@ impl Transcript {
         Self { mac: begin(&credentials.key), as_written: credentials.as_written.as_ref().map(begin) }
     }
 
-    /// Adds a line that has no proof, of either side.
+    /// Adds a handshake line of either side that carries no proof of the cluster's secret to the transcript.
     pub fn add(&mut self, line: &str) {
         for mac in iter::once(&mut self.mac).chain(&mut self.as_written) {
             mac.update(line.as_bytes());

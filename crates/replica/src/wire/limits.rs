@@ -1,11 +1,12 @@
 //! The limits of the protocol between replicas.
 
-/// The maximum number of entries or proposals in one frame.
+/// The maximum number of log entries or proposals in one message between replicas.
 pub const COUNT_MAX: u64 = 1 << 20;
-/// The maximum number of bytes that replicas add to a client's line.
+/// The maximum number of bytes by which a line between replicas is longer than the client's request line that it
+/// carries.
 pub const LINE_OVERHEAD_BYTES: usize = 1024;
-/// The maximum length of a line in bytes. It does not depend on `limits.line_bytes`, which may differ between replicas, and may have been
-/// higher earlier.
+/// The maximum length in bytes of a line between replicas. It does not depend on `limits.line_bytes`, which may differ
+/// between replicas, and may have been higher earlier.
 pub const LINE_BYTES_MAX: usize = 2 << 20;
 /// The maximum length of a handshake line, in bytes.
 pub const HANDSHAKE_LINE_BYTES: usize = 2048;
@@ -17,7 +18,8 @@ pub const CHUNK_BYTES_MAX: usize = 256 << 10;
 pub const SNAPSHOT_ENTRIES_MAX: u64 = 2;
 /// The maximum number of names in one of the lines that tell a peer which accounts are online.
 pub const PRESENCE_NAMES_PER_LINE: usize = 64;
-/// The maximum number of records of an import in one request.
+/// The maximum number of records of imported chat history in one administrative request.
 pub const IMPORT_BATCH_RECORDS_MAX: usize = 1_000;
-/// The maximum length of such a request in bytes. It has room for a record with the longest text that a config allows.
+/// The maximum length in bytes of one request with records of imported chat history. It has room for a record with the
+/// longest text that a config allows.
 pub const IMPORT_BATCH_BYTES_MAX: usize = LINE_BYTES_MAX;

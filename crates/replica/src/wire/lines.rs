@@ -30,7 +30,8 @@ pub enum PeerLine {
     Report(Vec<ReplicaReport>),
     /// The sender's wall clock, in Unix milliseconds.
     Clock(u64),
-    /// The release that the sender runs. It is sent only to replicas that read format 5, because an earlier release would end the link.
+    /// The software version that the sender runs. It is sent only to replicas that read log format 5, because an
+    /// earlier release would close the connection.
     Release(String),
     /// How long a write takes on the sender's disk, in milliseconds, or 0 if it is too short to matter. It is sent only to replicas that
     /// read format 6.
@@ -40,14 +41,15 @@ pub enum PeerLine {
     /// A message about an attached file. It is sent only once the format for files is allowed, because an earlier release would end the
     /// link.
     File(FileLine),
-    /// Asks for a [`PeerLine::Pong`] with the same time stamp. This line and the next three go only to replicas that read format 9.
+    /// Asks for a [`PeerLine::Pong`] with the same timestamp. `Ping`, `Pong`, `Links` and `StandIn` are sent only to
+    /// replicas that read log format 9.
     Ping(u64),
     Pong(u64),
-    /// The links of the sender, or of a replica that cannot reach the receiver.
+    /// A report on which peers a replica can reach. That replica is the sender, or one that cannot reach the receiver.
     Links(LinkReport),
     /// The leader is about to hand over to the receiver, which should hand back to this replica when its links work again.
     StandIn(ReplicaId),
-    /// A message about forgetting.
+    /// A message with which replicas take turns to rewrite their files without removed content.
     Forget(ForgetLine),
 }
 
@@ -62,7 +64,7 @@ pub struct LinkReport {
     pub links: Vec<PeerLink>,
 }
 
-/// One link in a [`LinkReport`].
+/// The state of the reporting replica's connection to one peer, in a [`LinkReport`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PeerLink {
     pub peer: ReplicaId,
@@ -93,7 +95,7 @@ pub enum FileLine {
     Keep { hash: FileHash, bytes: u64, upto: Index },
     /// Confirms that the sender stores the file, and has applied the log up to `upto`.
     Kept { hash: FileHash, upto: Index },
-    /// Whether the sender lacks files.
+    /// Whether the sender lacks some of the files that are attached to messages.
     Behind(bool),
     /// Asks for the part of the file that begins at `offset`.
     Fetch { hash: FileHash, offset: u64 },
@@ -103,7 +105,7 @@ pub enum FileLine {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchChunk {
-    /// The snapshot's checksum.
+    /// The checksum that identifies the snapshot from which a chunk is requested.
     pub copy: u64,
     /// The offset of the first requested byte.
     pub offset: u64,
@@ -112,7 +114,7 @@ pub struct FetchChunk {
 /// A part of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Chunk {
-    /// The snapshot's checksum.
+    /// The checksum that identifies the snapshot to which the chunk belongs.
     pub copy: u64,
     /// The offset of the chunk in the snapshot.
     pub offset: u64,

@@ -8,7 +8,8 @@ use plainsong_consensus::{ChangeRefusal, ChangeVerdict, MemberChange};
 use crate::wire::admin::Addresses;
 use crate::wire::admin_reply::AdminReply;
 
-/// The time after which an unanswered membership change is answered with "later".
+/// How long an operator's membership change may wait for the leader's answer, before the operator is told to try again
+/// later.
 pub const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause before a leader that said "later" is asked again.
 const ASK_AGAIN: Duration = Duration::from_millis(100);
@@ -41,12 +42,13 @@ struct Open {
 }
 
 impl PendingChanges {
-    /// Adds a change that this replica was asked for.
+    /// Queues a membership change to be sent to the leader. `number` identifies the operator's request for it.
     pub fn open(&mut self, number: u64, change: MemberChange, now: Instant) {
         self.open.insert(number, Open { change, deadline: now + CHANGE_TIMEOUT, due: Some(now), asked: 0 });
     }
 
-    /// Asks again after a change of the leader or of the link to it: earlier requests may never be answered.
+    /// Schedules all pending membership changes to be sent again. Call it when the leader or the link to it has
+    /// changed, because earlier requests may never be answered.
     pub fn ask_again(&mut self, now: Instant) {
         for open in self.open.values_mut() {
             open.due = Some(now);

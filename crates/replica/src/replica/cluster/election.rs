@@ -194,7 +194,8 @@ impl ElectionTimers {
         }
     }
 
-    /// Returns the events that are due at `now`. Call it again at the time that [`ElectionTimers::next`] returns.
+    /// Returns the events of the election timers that have expired at `now`. `random` is between 0 and 1. Call it again
+    /// at the time that [`ElectionTimers::next`] returns.
     pub fn due(&mut self, now: Instant, random: f64) -> Vec<Event> {
         let mut due = Vec::new();
         if self.lost_at.take_if(|at| *at <= now).is_some() {

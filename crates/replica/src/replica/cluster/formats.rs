@@ -38,7 +38,8 @@ pub struct ClusterFormats {
 }
 
 impl ClusterFormats {
-    /// Creates the tracker for a replica whose state has applied an entry that allows the format `allowed`.
+    /// Creates the tracker of log format versions for the replica `me`. `known` has the formats that this build reads,
+    /// and `allowed` is the newest one that an applied entry allows.
     pub fn new(me: ReplicaId, known: machine::Formats, allowed: Format) -> Self {
         Self { known, allowed, reads: [(me, known.newest())].into(), written: None }
     }
@@ -48,7 +49,7 @@ impl ClusterFormats {
         self.known.newest()
     }
 
-    /// Records that the replica `id` is linked, and can read formats up to `reads`.
+    /// Records that the replica `id` has connected, and can read log format versions up to `reads`.
     pub fn link_up(&mut self, id: ReplicaId, reads: Format) {
         self.reads.insert(id, reads);
     }
@@ -97,7 +98,7 @@ impl ClusterFormats {
         newest
     }
 
-    /// Whether this build reads all that the log may contain.
+    /// Returns whether this build can read the newest log format version that entries are allowed to have.
     pub fn can_read_log(&self) -> bool {
         self.allowed <= self.newest_readable()
     }

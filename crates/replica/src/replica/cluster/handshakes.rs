@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// The maximum number of handshakes in progress in each of four groups. Connections are grouped by whether they come from a known replica's
 /// address, and by whether they have sent anything yet.
 pub const HANDSHAKES_PER_GROUP_MAX: usize = 32;
-/// The maximum number of handshakes in progress on the internal port.
+/// The maximum number of handshakes in progress on the internal port, to which other replicas connect.
 pub const HANDSHAKES_MAX: usize = 4 * HANDSHAKES_PER_GROUP_MAX;
 /// The number of handshakes that one replica may need at once, for its links and its requests. Addresses with at most this many count as
 /// equal, so a flood from many addresses with one handshake each does not single out a replica's.

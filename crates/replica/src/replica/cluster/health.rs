@@ -31,7 +31,7 @@ pub struct ReplicaHealth {
     pub status: ClusterStatus,
     /// Statistics on the attached files on this replica's disk.
     pub files: FileStats,
-    /// Counts and latencies of the messages of this replica's clients.
+    /// Counts and latencies of the chat messages that this replica's clients have sent.
     pub request_metrics: RequestMetrics,
     /// How long the writes of the log took, each with its fsync.
     pub fsyncs: DurationHistogram,
@@ -50,7 +50,8 @@ pub enum LinkHealth {
     Down,
 }
 
-/// How far the start of this replica has come. A service manager starts or stops other replicas when it is complete.
+/// The progress of this replica's startup, for a service manager such as systemd, which waits for its completion before
+/// it starts or stops other replicas.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StartupStatus {
     /// Whether the replica has caught up, or can only wait for other replicas or the operator. Without the second case, the first of three

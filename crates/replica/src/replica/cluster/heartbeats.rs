@@ -23,7 +23,7 @@ const STALE_CAMPAIGN_WINDOW: Duration = Duration::from_millis(30);
 
 #[derive(Debug, Default)]
 pub struct Heartbeats {
-    /// The lines to send over each heartbeat link.
+    /// The lines that are queued for each peer's heartbeat connection.
     pub lines: Vec<(ReplicaId, Vec<PeerLine>)>,
     /// Whether the thread that sends heartbeats waits for confirmation that its last timer event was handled, before it asks for the next
     /// round of heartbeats.

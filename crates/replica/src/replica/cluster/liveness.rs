@@ -96,7 +96,7 @@ pub enum LivenessAction {
     Replica(Event),
     /// Pass this message to the election timers.
     Election(ToElection),
-    /// Send these lines over the heartbeat link, if it is up and takes them.
+    /// Send these lines over the heartbeat connection to this replica, if that connection is up and has room for them.
     Send(ReplicaId, Vec<PeerLine>),
     /// Connect to the replica's addresses to test whether this process of it is still running, and report the result.
     Probe(Member, Run, Reason),
@@ -159,7 +159,8 @@ impl Liveness {
         std::mem::take(&mut self.actions)
     }
 
-    /// Whether to call [`Liveness::tick`] after an interval. Not on an idle follower: its processor may sleep.
+    /// Returns whether [`Liveness::tick`] must be called after each heartbeat interval. An idle follower needs no
+    /// ticks, so that its processor can sleep.
     pub fn needs_ticks(&self) -> bool {
         self.leads || !self.watched.is_empty()
     }
@@ -187,7 +188,7 @@ impl Liveness {
         }
     }
 
-    /// Records that the heartbeat link to `member` is up.
+    /// Records that the heartbeat connection to `member` is up. `run` identifies the process at its other end.
     pub fn link_up(&mut self, member: Member, run: Run, now: Instant) {
         self.flush_answers();
         self.monitor.set_heartbeat_link(member.id, Some(run), now);
@@ -199,7 +200,8 @@ impl Liveness {
         self.update_living(now);
     }
 
-    /// Records that the heartbeat link to a replica has ended, and asks for a probe of its process.
+    /// Records that the heartbeat connection to a replica has closed, and asks for a test of whether that replica's
+    /// process is still running.
     pub fn link_down(&mut self, id: ReplicaId, now: Instant) {
         if let Some(link) = self.links.remove(&id) {
             self.flush_answers();

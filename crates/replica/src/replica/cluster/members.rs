@@ -30,7 +30,7 @@ pub struct MemberDirectory {
     pub alternatives: BTreeMap<ReplicaId, String>,
     /// Whether the log lacks this replica's current address, so that it must ask the leader to record it.
     pub needs_address_update: bool,
-    /// The members that vote, by the log.
+    /// The voting members, according to the newest membership in the log.
     pub voters: Vec<Member>,
 }
 
@@ -70,11 +70,11 @@ impl MemberDirectory {
     }
 }
 
-/// The address of each replica. The addresses in the log count, unless they are older than those that this replica was
-/// given at its start. Without that comparison
-///   1. replica 7 joins, and is told by the member that it asks that 4, 5 and 6 are the cluster;
-///   2. it is sent the log, of which an early entry says that 1, 2 and 3 are;
-///   3. it ends its links with 4, 5 and 6, and never hears the rest.
+/// Returns the address of each replica. The addresses in the log are used, unless they are older than those that this
+/// replica was `given` at its start. Without that comparison, this could happen:
+/// 1. Replica 7 joins, and the member that it asks says that the cluster consists of 4, 5 and 6.
+/// 2. It receives the log, in which an early entry says that the cluster consists of 1, 2 and 3.
+/// 3. It disconnects from 4, 5 and 6, and never receives the rest of the log.
 pub fn known_addresses(node: &Core, given: &Addresses) -> Addresses {
     let by_log = node.log().membership().filter(|(_, membership)| !membership.addresses.is_empty());
     match by_log {

@@ -10,7 +10,8 @@ use crate::replica::events::Action;
 use crate::replica::settings::ReplicaSettings;
 use crate::wire::admin::Addresses;
 
-/// The membership as this replica last published it, and the changes that it was asked for.
+/// The cluster's members as this replica last announced them to the rest of its process, and the membership changes
+/// that operators have requested from it.
 #[derive(Debug)]
 pub(crate) struct Members {
     directory: MemberDirectory,
@@ -28,7 +29,8 @@ impl Members {
         &self.directory
     }
 
-    /// Publishes the members and their addresses, if they have changed.
+    /// Announces the members and their addresses to the rest of this process with `Action::Publish`, if they have
+    /// changed.
     pub fn publish(&mut self, cx: &mut Context) {
         let directory = current_directory(&cx.node, &cx.settings);
         if directory != self.directory {
@@ -38,8 +40,8 @@ impl Members {
         }
     }
 
-    /// Publishes the members if a removal has become final. The voters change when an entry is appended, which the node reports, but a
-    /// removal is final only when it is committed.
+    /// Announces the members to the rest of this process if the removal of a replica has become final. The consensus
+    /// node reports a change of voters when its entry is appended, but a removal is final only when it is committed.
     pub fn publish_removals(&mut self, cx: &mut Context) {
         let removed = cx.node.committed_membership().map_or(0, |membership| membership.removed.len());
         if removed != self.removed {
@@ -58,10 +60,11 @@ impl Members {
         }
     }
 
-    /// Takes over addresses that are newer than those given at the start. Otherwise
-    ///   1. replica 2 joins a cluster of 1 and 3, and installs a snapshot;
-    ///   2. meanwhile 1 and 3 are replaced, and the new ones have other addresses;
-    ///   3. neither the log of 2 nor what it was given names a replica that is still there.
+    /// Adopts the other replicas' addresses from `newer`, if they are newer than those that this replica was given at
+    /// its start. Otherwise this could happen:
+    /// 1. Replica 2 joins a cluster of 1 and 3, and installs a snapshot.
+    /// 2. Meanwhile 1 and 3 are replaced by replicas with other addresses.
+    /// 3. Neither the log of 2 nor the addresses that it was given name a replica that still exists.
     pub fn adopt_addresses(&mut self, cx: &mut Context, mut newer: Addresses) {
         let me = cx.id();
         let given = &mut cx.settings.given;

@@ -25,7 +25,7 @@ const LISTED: usize = 256;
 /// The maximum number of messages that one query counts.
 const COUNTED: usize = 10_000;
 
-/// Answers a request, or passes it to the part of the replica that will.
+/// Answers an operator's request, or passes it to the part of the replica that will. `number` identifies the request.
 pub(crate) fn on_request(
     cx: &mut Context,
     requests: &mut Requests,
@@ -90,13 +90,13 @@ pub(crate) fn on_request(
     }
 }
 
-/// Answers the request `number`.
+/// Sends the answer to the operator's request that `number` identifies.
 pub(crate) fn answer(cx: &mut Context, number: u64, verdict: ChangeVerdict, reply: Option<AdminReply>) {
     let members = members::known_addresses(&cx.node, &cx.settings.given);
     cx.act(Action::Answer(number, AdminAnswer { verdict, members, reply }));
 }
 
-/// Answers a request whose read or write was refused.
+/// Tells an operator that the read or write for the request `number` has failed temporarily, and `why`.
 pub(crate) fn refuse(cx: &mut Context, number: u64, why: &RetryLater) {
     let reply = AdminReply::retry(why.code, &why.text);
     answer(cx, number, ChangeVerdict::Later, Some(reply));

@@ -75,7 +75,7 @@ impl Clients {
         }
     }
 
-    /// Queues a login of `account` to be recorded in the state.
+    /// Queues a login of `account`, so that its time is recorded in the replicated state.
     pub fn record_login(&mut self, cx: &Context, account: AccountId) {
         self.logins.add(account, cx.agreed_time(), cx.now.at);
     }
@@ -93,7 +93,8 @@ impl Clients {
         }
     }
 
-    /// Notifies the sessions of an outage, and proposes an entry for the recent logins.
+    /// Tells the sessions when the leader or the majority becomes unreachable or returns, and proposes a log entry that
+    /// records the recent logins.
     pub fn tick(&mut self, cx: &mut Context, requests: &mut Requests) {
         self.outage.tick(cx, &mut self.registry);
         if cx.formats.allowed < NOTICES {
@@ -113,7 +114,7 @@ impl Clients {
         self.registry.answer(session, slot, response, AsOf::default());
     }
 
-    /// Answers a write that was applied as the entry at `index`.
+    /// Sends a session the outcome of its write, which was applied as the log entry at `index`.
     #[inline]
     pub fn answer_write(
         &mut self,
@@ -212,7 +213,7 @@ impl Clients {
         }
     }
 
-    /// Answers the session that waits for a test notification.
+    /// Sends the result of a Web Push test notification to the session that requested it.
     pub fn on_push_test_ended(&mut self, subscriber: Subscriber, end: PushEnd) {
         self.metrics.count_push(end);
         let result = match end {

@@ -14,7 +14,8 @@ use chat::{AccountId, MessageId};
 
 use crate::session::messages::{PushKind, SessionId};
 
-/// An account with at least this many connections to this replica gets new messages in waves: a few connections at a time.
+/// An account with at least this many connections to this replica is sent new messages a few connections at a time, so
+/// that other clients are not delayed.
 pub const FANOUT_CONNECTIONS_MIN: usize = 64;
 /// The number of connections that are sent their new messages in one step, for accounts with very many connections. A step is about 0.8 ms
 /// of work.
@@ -70,7 +71,8 @@ impl FanoutScheduler {
         self.by_account.contains_key(&account)
     }
 
-    /// When the next pushes are due. `None`: there are none, or they are due now.
+    /// Returns when the next group of connections is due to be sent its waiting lines, or `None` if no lines wait or
+    /// they can be sent at once.
     pub fn next_due_at(&self) -> Option<Instant> {
         self.paused_until.filter(|_| !self.order.is_empty())
     }

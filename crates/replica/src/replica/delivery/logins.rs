@@ -33,7 +33,8 @@ impl Logins {
         }
     }
 
-    /// Takes the logins for the next entry. The result is empty if none wait, or the last entry is too recent.
+    /// Takes the logins to record in the next log entry, each as an account and a time in Unix milliseconds. The result
+    /// is empty if none wait, or the last such entry is too recent.
     pub fn take(&mut self, now: Instant) -> Vec<(AccountId, u64)> {
         if self.waiting.is_empty() || self.taken.is_some_and(|taken| now.duration_since(taken) < ENTRY_INTERVAL) {
             return Vec::new();

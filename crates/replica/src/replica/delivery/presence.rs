@@ -41,7 +41,7 @@ impl Online {
         Some(Presence { offline: vec![name.clone()], ..Presence::default() })
     }
 
-    /// The number of sessions of this replica for the name.
+    /// Returns the number of sessions at this replica that are logged in to the account `name`.
     pub fn session_count(&self, name: &Name) -> u32 {
         self.local.get(name).copied().unwrap_or(0)
     }
@@ -51,12 +51,13 @@ impl Online {
         self.local.len() + self.remote.values().map(BTreeSet::len).sum::<usize>()
     }
 
-    /// Whether any account is online at that other replica.
+    /// Returns whether any account has a session at the other replica `id`.
     pub fn has_any_at(&self, id: ReplicaId) -> bool {
         self.remote.get(&id).is_some_and(|accounts| !accounts.is_empty())
     }
 
-    /// Returns the updates that begin a new link: one that clears the peer's list, and one with all accounts that are online here.
+    /// Returns the presence updates for a peer that has just connected: one that clears its list of the accounts that
+    /// are online at this replica, and one that names all of them.
     pub fn initial_updates(&self) -> [Presence; 2] {
         let online = self.local.keys().cloned().collect();
         [Presence { full: true, ..Presence::default() }, Presence { online, ..Presence::default() }]

@@ -120,7 +120,7 @@ impl Registry {
         })
     }
 
-    /// Removes a session whose connection has ended. Returns the account to which it was logged in.
+    /// Removes a session whose connection has ended. Returns the account to which it was logged in, if any.
     pub fn close(&mut self, session: SessionId) -> Option<Name> {
         let left = self.log_out(session);
         self.sessions.remove(&session);
@@ -135,7 +135,8 @@ impl Registry {
         self.sessions.is_empty()
     }
 
-    /// Records that a session has logged in to `account`, which is a member of `rooms`. Returns the session's previous account.
+    /// Records that a session has logged in to `account`, which is a member of `rooms`. Returns the name of the account
+    /// to which the session was logged in before, if any.
     pub fn log_in(
         &mut self,
         session: SessionId,
@@ -173,7 +174,7 @@ impl Registry {
         Some(name)
     }
 
-    /// The number of members of a room that have a connection here.
+    /// Returns the number of a room's members that have a connection to this replica.
     pub fn member_count(&self, room: &Name) -> u32 {
         self.roster.count(room)
     }
@@ -193,7 +194,8 @@ impl Registry {
         }
     }
 
-    /// Answers a write that took effect as the entry `at`. Call it before the entry's effects are pushed.
+    /// Answers a session's write, which took effect as the log entry with the message id `at`. Call it before the
+    /// entry's messages and events are sent to sessions.
     pub fn answer_applied(
         &mut self,
         session: SessionId,
@@ -219,7 +221,8 @@ impl Registry {
         }
     }
 
-    /// Answers a request for receipts or a read mark that has been applied. The answer is held unless the session waits for it.
+    /// Answers a session's request to record deliveries or how far a chat was read, once it has been applied. Unless
+    /// the session waits for the answer, it is sent together with a later update.
     pub fn answer_receipt(
         &mut self,
         ReceiptRequest { session, slot, awaited }: ReceiptRequest,
@@ -242,7 +245,8 @@ impl Registry {
         self.notify(session, SessionUpdate::Answered(slot, answer, as_of));
     }
 
-    /// Records that a session has requested this read mark, so that the resulting event is not pushed back to it.
+    /// Records that a session has itself asked to mark a chat as read, so that the resulting event is not sent back to
+    /// it.
     pub fn record_read_mark(&mut self, session: SessionId, mark: ReadMark) {
         if let Some(entry) = self.sessions.get_mut(&session) {
             entry.read = Some(mark);
@@ -258,8 +262,8 @@ impl Registry {
         }
     }
 
-    /// Sends the effect of an applied entry to the sessions of an account. Returns the names that are no longer online
-    /// here.
+    /// Sends the message or event that an applied entry has caused to the sessions that it concerns. Returns the names
+    /// of the accounts that are no longer online at this replica as a result.
     pub fn on_applied(&mut self, effect: Effect) -> Vec<Name> {
         match effect {
             Effect::Push { to, from, message, facts } => {

@@ -118,7 +118,8 @@ impl DiskMonitor {
         }
     }
 
-    /// Decides which disks are slow, and whether this replica sends its clients away.
+    /// Decides which replicas' disks count as slow, and whether this replica's is so slow that it sends its clients to
+    /// the other replicas.
     pub fn evaluate(&self, cx: &mut Context, registry: &mut Registry) {
         let before = cx.cluster.disks.slow.get(&cx.id()).copied();
         self.find_slow_disks(cx);
@@ -171,7 +172,8 @@ impl DiskMonitor {
     }
 }
 
-/// Returns the write times of the voters that can store now, the shortest first, and how many of them a write needs.
+/// Returns the disk write times of the voters that are up and have disk space, the shortest first, and the number of
+/// voters that must store an entry to commit it.
 pub(crate) fn voters_write_times(cx: &Context, times: &WriteTimes) -> (Vec<Duration>, usize) {
     let (storing, voters) = cx.cluster.storing_voters(cx.now.at);
     let mut sorted: Vec<Duration> = storing.into_iter().map(|id| write_time(cx, times, id)).collect();

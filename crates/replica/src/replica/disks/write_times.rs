@@ -95,7 +95,8 @@ impl WriteTimes {
         self.needs_probe = false;
     }
 
-    /// Adds the time since the last call to the outstanding write. Call it several times per [`WATCHED_MAX`], unless the disk is idle.
+    /// Updates how long the write in progress has taken. One call adds at most [`WATCHED_MAX`], so call it several
+    /// times within that period, unless the disk is idle.
     pub fn watch(&mut self, now: Instant) {
         if !self.is_idle() {
             let (at, time) = self.watched;
@@ -131,7 +132,7 @@ impl WriteTimes {
         Some(self.watched.1.max(self.remembered.0)).filter(|time| *time >= WRITE_TIME_MIN).unwrap_or_default()
     }
 
-    /// How long the outstanding write has taken.
+    /// Returns how long the disk write in progress has taken so far.
     pub fn outstanding(&self) -> Duration {
         self.watched.1
     }

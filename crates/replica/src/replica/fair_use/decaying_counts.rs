@@ -9,7 +9,8 @@ use foldhash::HashMap;
 
 /// The half-life of an action's weight: after this time it counts half, and after twice this time a quarter.
 pub const HALF_LIFE: Duration = Duration::from_secs(60);
-/// The maximum number of users in one generation of the table. They take less than 1 MB.
+/// The maximum number of users in each of the two maps of a `DecayingCounts`. When the newer map is full, it replaces
+/// the older one. That many users take less than 1 MB.
 pub const USERS_MAX: usize = 10_000;
 
 /// A count for each user that decays over time, in bounded memory.

@@ -55,7 +55,7 @@ impl<Job> FairQueue<Job> {
         self.settle(user, 0, cost);
     }
 
-    /// Takes the next job.
+    /// Takes the job that is next in fair order, with its user. Returns `None` if the queue is empty.
     pub fn pop(&mut self) -> Option<(User, Job)> {
         let (user, jobs) = self.addresses.next()?.1.next()?;
         let (cost, job) = jobs.pop_front()?;

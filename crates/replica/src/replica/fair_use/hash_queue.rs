@@ -61,7 +61,7 @@ pub struct HashHistory {
 }
 
 impl HashHistory {
-    /// Records the result of one more job of the connection.
+    /// Updates the connection's history of password hashes with the result of one more job.
     pub fn add(&mut self, done: &JobResult) {
         match done {
             JobResult::SlowDown | JobResult::Busy => self.was_refused = true,
@@ -204,7 +204,8 @@ impl<Job> HashQueue<Job> {
         if self.len() > JOBS_MAX { self.evict() } else { None }
     }
 
-    /// The next job to do. [`HashQueue::end`] must follow once it is done.
+    /// Takes the next password hash to compute, or returns `None` if no job may start now. Call [`HashQueue::end`] once
+    /// the job is done.
     pub fn next(&mut self, now: Instant) -> Option<(HashRequest, Job)> {
         let throttle = &self.throttle;
         let is_live = self.is_live;
@@ -247,8 +248,8 @@ impl<Job> HashQueue<Job> {
         }
     }
 
-    /// To be called every [`TICK`] while jobs wait. Refuses the jobs that have waited too long, and forgets those whose
-    /// connection is gone.
+    /// Returns the jobs that are refused because they have waited too long, each with the result to send, and drops
+    /// those whose connection is gone. Call it every [`TICK`] while jobs wait.
     pub fn tick(&mut self, now: Instant) -> Vec<(JobResult, Job)> {
         let mut refused = Vec::new();
         let Self { is_live, throttle, usage, unproductive, .. } = self;

@@ -32,9 +32,11 @@ pub enum User {
     /// The replica's queries for Web Push, which any user's messages can cause. They have their own share, so that they do not delay the
     /// replica's other work.
     Pushes,
-    /// The pager's queries, which any user's incidents can cause. They have their own share, so that pushes do not delay pages.
+    /// The queries for on-call paging, which any user's incidents can cause. They have their own share, so that Web
+    /// Push queries do not delay pages.
     Pages,
-    /// The records of an operator's import. They have their own share, so that they delay neither clients nor the replica's own work.
+    /// The writes with which an operator imports chat history. They have their own share, so that they delay neither
+    /// clients nor the replica's own work.
     Import,
     /// All connections from one address that are not logged in.
     Address(ClientAddress),
@@ -43,7 +45,8 @@ pub enum User {
 }
 
 impl User {
-    /// Returns the user that a connection of this user becomes when it logs in to `account`.
+    /// Returns the `User` that a connection counts as after it logs in to `account`. `self` is what it counted as
+    /// before.
     #[must_use]
     pub fn logged_in(self, account: AccountId) -> Self {
         match self {

@@ -11,14 +11,15 @@ use super::pipeline::{FileSource, Pipeline};
 
 /// The maximum number of files that are fetched at once, so that other traffic between replicas does not wait long.
 pub const FETCHES_MAX: usize = 2;
-/// The time without a part after which the next replica is asked for the file.
+/// How long a download waits for the next part of a file before it asks another replica for the file.
 pub const PART_MAX: Duration = Duration::from_secs(5);
 /// The pause before a file is requested again after all other replicas were asked in vain. `LOST_PAUSE` applies instead if none of them has
 /// the file, and `FULL_PAUSE` after the local disk was full.
 pub const FETCH_PAUSE: Duration = Duration::from_millis(500);
 const LOST_PAUSE: Duration = Duration::from_secs(30);
 const FULL_PAUSE: Duration = Duration::from_secs(5);
-/// A replica that may have the file is asked before one that is known to have it only if it is nearer by this much.
+/// How much shorter a replica's round-trip time must be for it to be asked for a file before a replica that is known to
+/// have that file.
 pub const MUCH_NEARER: Duration = Duration::from_millis(10);
 /// A replica that gives way to nearer ones waits at most this long for each byte, which is the time that it takes at 8 Mbit/s.
 const DEFERRAL_PER_BYTE: Duration = Duration::from_micros(1);
@@ -73,7 +74,7 @@ impl FileFetcher {
         self.lacking.contains_key(&hash)
     }
 
-    /// Returns whether the file is lacking here and no other replica has it.
+    /// Returns whether this replica lacks the file, and no other replica has it either.
     pub fn is_lost(&self, hash: FileHash) -> bool {
         self.lacking.get(&hash).is_some_and(|lacking| lacking.is_lost)
     }
@@ -90,7 +91,8 @@ impl FileFetcher {
         self.lacking.values().map(|lacking| lacking.bytes).fold(0, u64::wrapping_add)
     }
 
-    /// Whether this replica has all files that it can get.
+    /// Returns whether nothing is left to fetch: the only files that this replica lacks are those that no other replica
+    /// has.
     pub fn is_done(&self) -> bool {
         self.lacking.values().all(|lacking| lacking.is_lost)
     }
@@ -105,7 +107,8 @@ impl FileFetcher {
         self.lacking.values().filter(|lacking| lacking.is_lost && lacking.is_in_message).count()
     }
 
-    /// Records which of the lacking files within one page of a sweep are `wanted` by messages.
+    /// Records, for each missing file whose hash is in the range `page`, whether a message refers to it. `wanted` has
+    /// the files in that range that messages refer to.
     pub fn on_page_listed(&mut self, page: (Bound<FileHash>, Bound<FileHash>), wanted: &BTreeSet<FileHash>) {
         for (hash, lacking) in self.lacking.range_mut(page) {
             let is_in_message = wanted.contains(hash);
@@ -116,8 +119,9 @@ impl FileFetcher {
         }
     }
 
-    /// Records that the replica `from` has the file, so that it is preferred as the source and may be asked at once. If the file is
-    /// already on its way, nearer replicas are asked again: a holder repeats its request when a majority has the file.
+    /// Records that the replica `from` has the file, so that it is preferred as the source and may be asked at once. If
+    /// the download has already begun, nearer replicas are asked again, because a replica that has the file repeats its
+    /// request to store it when a majority has it.
     pub fn prefer_source(&mut self, hash: FileHash, from: ReplicaId) {
         if let Some(lacking) = self.lacking.get_mut(&hash) {
             lacking.hint = Some(from);
@@ -150,7 +154,7 @@ impl FileFetcher {
         }
     }
 
-    /// Records that a part of the file was written to disk.
+    /// Records that a downloaded part of the file with this hash was written to disk.
     pub fn on_part_written(&mut self, hash: FileHash) {
         if let Some(lacking) = self.lacking.get_mut(&hash) {
             lacking.writing = lacking.writing.saturating_sub(1);

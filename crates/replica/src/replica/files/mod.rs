@@ -59,10 +59,12 @@ use pipeline::FileSource;
 pub use table::FileStats;
 use table::{FileWaiter, Files};
 
-/// The detail in `status` that says how many files of messages no replica has, as far as the answering replica knows.
+/// The name of the `status` detail that says how many attached files no replica has, as far as the answering replica
+/// knows.
 pub const LOST_FILES_DETAIL: &str = "lost";
 
-/// Keeps this replica's files in step with the log, and answers those who wait for a file to be stored.
+/// Replicates the files that are attached to messages: fetches those that this replica lacks, deletes those that no
+/// message refers to, and answers the requests that wait for a file to be stored.
 #[derive(Debug, Default)]
 pub(crate) struct FileReplication {
     table: Files,
@@ -92,7 +94,8 @@ impl FileReplication {
         }
     }
 
-    /// Tells an operator how many bytes count towards `limits.files_total`.
+    /// Answers the operator's request `number` with the bytes of attached files that count towards
+    /// `limits.files_total`.
     pub fn report_usage(&self, cx: &mut Context, number: u64) {
         let verdict = ChangeVerdict::Done(cx.node.applied());
         operators::answer(cx, number, verdict, Some(AdminReply::FileUsage(self.stats().taken())));

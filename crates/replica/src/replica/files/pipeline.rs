@@ -15,14 +15,15 @@ const WINDOW_MAX: usize = 64;
 /// A part has queued if it takes this much longer than two round trips.
 const QUEUED_MAX: Duration = Duration::from_millis(100);
 
-/// A linked replica that can be asked for files.
+/// A connected replica from which attached files can be downloaded.
 #[derive(Clone, Copy, Debug)]
 pub struct FileSource {
     pub id: ReplicaId,
     pub round_trip: Duration,
 }
 
-/// The requests for one file to one replica, which answers them in order.
+/// The download of one file from one replica, with several requests for parts in flight. That replica answers them in
+/// order.
 #[derive(Debug)]
 pub struct Pipeline {
     source: FileSource,
@@ -52,12 +53,12 @@ impl Pipeline {
         from == self.source.id && self.requested.front().is_some_and(|(first, _)| *first == offset)
     }
 
-    /// Whether a part is outstanding, and none has arrived for this long.
+    /// Returns whether a requested part of the file is outstanding, and no part has arrived for `limit`.
     pub fn has_waited(&self, limit: Duration, now: Instant) -> bool {
         self.requested.front().is_some_and(|(_, at)| now >= self.last_arrival.map_or(*at, |last| last.max(*at)) + limit)
     }
 
-    /// Records the arrival of the expected part.
+    /// Records that the next part of the file has arrived, and is `bytes` long.
     pub fn on_part(&mut self, bytes: u64, now: Instant) {
         let Some((offset, requested_at)) = self.requested.pop_front() else { return };
         self.received = offset + bytes;

@@ -47,9 +47,9 @@ pub struct FileStats {
     pub bytes: u64,
     /// The number of files that messages refer to and that this replica is still fetching.
     pub lacking: u64,
-    /// The total size of the lacking files, in bytes.
+    /// The total size in bytes of the files that this replica is still fetching.
     pub lacking_bytes: u64,
-    /// The number of lacking files that a message refers to, and that no replica has.
+    /// The number of files that a message refers to, and that no replica has.
     pub lost: u64,
 }
 
@@ -201,8 +201,9 @@ impl Files {
         self.needs_planning = true;
     }
 
-    /// Records progress on a transfer. It extends the timeouts of all requests and the time for which their files are protected from
-    /// deletion, because only a few files are fetched at a time.
+    /// Records that the transfer of a file has made progress. This extends the timeouts of all requests that wait for
+    /// files, and the time for which their files are protected from deletion, because only a few files are fetched at a
+    /// time.
     pub fn record_progress(&mut self, hash: FileHash, now: Instant) {
         if let Some(until) = self.claims.get_mut(&hash) {
             *until = now + CLAIMED_FOR;
@@ -216,13 +217,15 @@ impl Files {
         self.needs_planning = true;
     }
 
-    /// Returns the open requests to other replicas to store a file. They are repeated over each new link.
+    /// Returns the unfinished requests to other replicas to store a file, which are repeated to each peer that
+    /// connects. Each has the file's hash, its length, and the log index that the peer must have applied.
     pub fn open_store_requests(&self) -> Vec<(FileHash, u64, Index)> {
         let requests = self.waits.iter().filter(|wait| wait.waiter.needs_quorum());
         requests.map(|wait| (wait.hash, wait.bytes, wait.upto)).collect()
     }
 
-    /// Removes and returns the requests whose file is now stored on enough replicas.
+    /// Removes and returns the requests whose file is stored on this replica and, if they need a quorum, on `needed` of
+    /// the `voters`. Each comes with the file's hash and the log index that had to be applied.
     pub fn take_satisfied(
         &mut self,
         me: ReplicaId,
@@ -250,7 +253,7 @@ impl Files {
         self.needs_planning = true;
     }
 
-    /// Takes out the sessions and operators whose files have made no progress within `timeout`.
+    /// Removes and returns the requests of sessions and operators whose files have made no progress within `timeout`.
     pub fn expire(&mut self, now: Instant, timeout: Duration) -> Vec<FileWaiter> {
         let is_over = |wait: &mut Wait| {
             !matches!(wait.waiter, FileWaiter::Replica(_)) && now.duration_since(wait.moved) >= timeout
@@ -275,7 +278,8 @@ impl Files {
         self.fetching.next(&awaited, linked, are_all, now)
     }
 
-    /// Handles a part that has arrived. Returns the length of the whole file if the part should be written.
+    /// Handles a part of a file that has arrived from the replica `from`. Returns the length of the whole file if the
+    /// part should be written to disk, and otherwise `None`.
     pub fn on_part_received(
         &mut self,
         from: ReplicaId,
@@ -306,7 +310,7 @@ impl Files {
         self.fetching.defer_to_nearer(hash, from);
     }
 
-    /// Retries the lacking files, because the replica `id` has linked.
+    /// Retries the downloads of all missing files, because the replica `id` has connected and may have them.
     pub fn on_link_up(&mut self, id: ReplicaId) {
         self.fetching.on_link_up(id);
         self.needs_planning = true;

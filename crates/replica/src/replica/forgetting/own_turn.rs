@@ -17,10 +17,11 @@ const REQUEST_INTERVAL: Duration = Duration::from_millis(400);
 const RETRY_PAUSE_MIN: Duration = Duration::from_secs(10);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(30 * 60);
 
-/// The state of this replica's own turn.
+/// Tracks whether this replica is ready for its turn to stop serving and rewrite its files without removed content, and
+/// its requests to the leader for that turn.
 #[derive(Debug)]
 pub(super) struct OwnTurn {
-    /// The index of the newest `forget` entry that this replica's files have carried out, or 0.
+    /// The index of the newest `forget` entry for which this replica has rewritten its files, or 0 if there is none.
     pub done: Index,
     /// The last measurement of the disk space.
     room: Option<Room>,
@@ -58,7 +59,8 @@ impl OwnTurn {
         }
     }
 
-    /// Returns why the last turn failed while the pause after it lasts, and otherwise an empty text.
+    /// Returns why the last attempt to rewrite this replica's files failed. The text is empty if none failed, or the
+    /// pause before the next attempt is over.
     pub fn failure(&self, now: Instant) -> String {
         self.failed.iter().filter(|(_, retry_at)| now < *retry_at).map(|(reason, _)| reason.as_str()).collect()
     }
@@ -74,12 +76,14 @@ impl OwnTurn {
         }
     }
 
-    /// Returns whether nothing on this replica stands in the way of a turn.
+    /// Returns whether this replica could begin to rewrite its files: it has measured enough disk space, has not begun
+    /// yet, and is not pausing after a failure.
     pub fn is_ready(&self, now: Instant) -> bool {
         self.room.is_some() && self.phase(now) == ForgetPhase::Serving
     }
 
-    /// Returns the number of a new request for a turn, if one is due.
+    /// If it is time to ask the leader for a turn to rewrite this replica's files, records a new request and returns
+    /// its number.
     pub fn take_request_due(&mut self, cx: &Context) -> Option<u64> {
         if self.request.is_some_and(|(_, sent_at)| cx.now.at < sent_at + REQUEST_INTERVAL + cx.round_trips(2)) {
             return None;
@@ -89,7 +93,8 @@ impl OwnTurn {
         Some(number)
     }
 
-    /// Returns whether a grant answers the last request, and has arrived in time.
+    /// Returns whether this replica may act on the leader's permission to rewrite its files: the replica is ready,
+    /// `number` is that of its last request, and the permission has not expired.
     pub fn is_grant_valid(&self, cx: &Context, number: u64) -> bool {
         self.is_ready(cx.now.at)
             && self.request.is_some_and(|(last, sent_at)| last == number && cx.now.at < sent_at + grant_lifetime(cx))

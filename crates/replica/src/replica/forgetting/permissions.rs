@@ -6,7 +6,8 @@ use plainsong_consensus::Term;
 
 use crate::replica::context::Context;
 
-/// Returns for how long after its request a follower may act on a grant.
+/// Returns for how long the leader's permission to stop and rewrite files is valid, counted from the follower's request
+/// for it.
 pub(super) fn grant_lifetime(cx: &Context) -> Duration {
     Duration::from_millis(500) + cx.round_trips(2)
 }
@@ -24,7 +25,8 @@ pub(super) fn can_spare_a_replica(cx: &Context) -> bool {
     (spare > 0 || has_no_spare_by_design && unfit.is_empty()) && cx.cluster.is_majority_reachable(cx.now.at)
 }
 
-/// The turns that this replica has allowed as the leader.
+/// Tracks when the leader last permitted a replica to stop and rewrite its files, so that no two permissions are valid
+/// at the same time.
 #[derive(Debug, Default)]
 pub(super) struct Permissions {
     /// The term in which this replica leads, and since when.
@@ -34,7 +36,8 @@ pub(super) struct Permissions {
 }
 
 impl Permissions {
-    /// Notices when this replica begins or ceases to lead.
+    /// Records when this replica begins or ceases to lead, because a new leader must wait for the permissions of the
+    /// previous one to expire.
     pub fn track_leadership(&mut self, cx: &Context) {
         let term = cx.node.status().term;
         if !cx.is_leader() {
@@ -44,7 +47,8 @@ impl Permissions {
         }
     }
 
-    /// Records a grant and returns `true`, unless another replica may still act on a grant of this leader or of an earlier one.
+    /// Records that a replica is permitted to stop and rewrite its files, and returns `true`. Returns `false` instead
+    /// if this replica does not lead, or a replica may still act on a permission from this leader or an earlier one.
     pub fn try_grant(&mut self, cx: &Context) -> bool {
         self.track_leadership(cx);
         let has_settled = |since: Instant| since + grant_settles_after(cx) <= cx.now.at;

@@ -11,7 +11,8 @@ use crate::wire::forget::{ForgetPhase, ForgetReport};
 /// them.
 const TURN_MAX: Duration = Duration::from_secs(5 * 60);
 
-/// The last report on each other replica, and when it arrived. A report outlives its link, because a replica has no links during its turn.
+/// Each other replica's last report on its progress with rewriting its files without removed content, and when it
+/// arrived. A report is kept after a disconnect, because a replica has no connections while it rewrites its files.
 #[derive(Debug, Default)]
 pub(super) struct Reports(BTreeMap<ReplicaId, (ForgetReport, Instant)>);
 
@@ -22,29 +23,33 @@ impl Reports {
         self.0.remove(&id);
     }
 
-    /// Records a replica's report on itself.
+    /// Records a replica's own report on its progress with rewriting its files without removed content.
     pub fn record(&mut self, report: ForgetReport, now: Instant) {
         self.0.insert(report.id, (report, now));
     }
 
-    /// Records what a peer knows about a replica that this one has no link to, unless this one knows as much.
+    /// Records a progress report that a peer has passed on about a replica to which this one is not connected. It is
+    /// ignored unless it names a newer `forget` entry as carried out than was known.
     pub fn record_second_hand(&mut self, report: ForgetReport, now: Instant) {
         if self.done(report.id) < report.done {
             self.record(report, now);
         }
     }
 
-    /// Returns the reports for a peer that has just linked. They omit the phases, which may be outdated.
+    /// Returns the other replicas' progress reports, to send to a peer that has just connected. Their phase is reset to
+    /// `Serving`, because it may be outdated.
     pub fn to_pass_on(&self) -> impl Iterator<Item = ForgetReport> {
         self.0.values().map(|(report, _)| ForgetReport { phase: ForgetPhase::Serving, ..*report })
     }
 
-    /// Returns the index of the newest `forget` entry that a replica is known to have carried out, or 0.
+    /// Returns the index of the newest `forget` entry for which the replica `id` is known to have rewritten its files,
+    /// or 0 if there is none.
     pub fn done(&self, id: ReplicaId) -> Index {
         self.0.get(&id).map_or(Index(0), |(report, _)| report.done)
     }
 
-    /// Returns whether a replica has yet to carry out the entry at `requested`, and is able to.
+    /// Returns whether the replica `id` has yet to rewrite its files for the `forget` entry at `requested`, and is able
+    /// to. This is assumed if there is no report on it.
     pub fn waits(&self, id: ReplicaId, requested: Index) -> bool {
         self.0.get(&id).is_none_or(|(report, _)| report.done < requested && report.phase != ForgetPhase::Blocked)
     }

@@ -18,7 +18,8 @@ const WRITES_PER_VOTE: f64 = 2.2;
 /// again.
 const RANK_STEP: Duration = Duration::from_millis(100);
 
-/// This replica's part in recent elections, as far as it delays its own campaign.
+/// Delays this replica's own candidacy while disks are slow, based on the votes and pre-votes that it has recently
+/// granted.
 #[derive(Debug, Default)]
 pub(crate) struct CampaignDelay {
     /// The batch with this replica's newest term and vote, until it is stored.
@@ -31,7 +32,8 @@ pub(crate) struct CampaignDelay {
 }
 
 impl CampaignDelay {
-    /// Records a batch that is handed to the disk, in case it holds a vote.
+    /// Notes a batch that is about to be written to disk, so that the time when a term or vote in it becomes durable
+    /// can be recorded.
     pub fn on_persist(&mut self, batch: &Batch) {
         if batch.hard_state.is_some() {
             self.unstored_vote = Some(batch.ticket);
@@ -56,7 +58,7 @@ impl CampaignDelay {
         }
     }
 
-    /// Starts a campaign, or delays it if slow disks require that.
+    /// Makes this replica stand for election, or delays that if slow disks require a wait.
     pub fn campaign(&mut self, cx: &mut Context, times: &WriteTimes) {
         self.is_delayed = !times.are_quick() && self.must_wait(cx, times);
         if !self.is_delayed {
@@ -64,7 +66,8 @@ impl CampaignDelay {
         }
     }
 
-    /// Returns whether a campaign was delayed, and forgets it. The caller tries again.
+    /// Returns whether this replica's candidacy was delayed because of slow disks, and clears that flag. If it was, the
+    /// caller tries again.
     pub fn take_delayed(&mut self) -> bool {
         std::mem::take(&mut self.is_delayed)
     }

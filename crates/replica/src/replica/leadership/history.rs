@@ -16,7 +16,7 @@ const HAND_OVER_TIME: Duration = Duration::from_secs(10);
 /// After a leader's crash, the end of its link can be noticed up to this long after the election.
 const LINK_ENDS_WITHIN: Duration = Duration::from_secs(1);
 
-/// The leaders since the start of this replica.
+/// The changes of leader that this replica has seen since it started, with their likely reasons.
 #[derive(Debug, Default)]
 pub struct LeadershipHistory {
     /// The leader changes, oldest first.

@@ -27,7 +27,8 @@ use stand_in::Placement;
 /// A stand-in hands back after the links have worked for this long, so that a flapping link does not move the leader each time.
 const REPAIRED_FOR: Duration = Duration::from_secs(10);
 
-/// What a replica remembers about elections and hand-overs.
+/// Decides when this replica stands for election and when it hands leadership over, and remembers the changes of
+/// leader.
 #[derive(Debug, Default)]
 pub(crate) struct Leadership {
     pub history: LeadershipHistory,
@@ -44,12 +45,12 @@ pub(crate) enum LeaderMove {
     Begun,
     /// This replica does not lead, or cannot decide yet.
     NotNow,
-    /// The requested replica cannot lead. The text says why, and continues "replica N …".
+    /// The requested replica cannot lead. The text gives the reason, worded to complete the sentence "replica N …".
     Refused(&'static str),
 }
 
 impl Leadership {
-    /// Handles a change of the node's role, term or leader.
+    /// Handles a change of the consensus node's role, term or leader.
     pub fn on_status(&mut self, cx: &Context, status: NodeStatus) {
         // With views, each replica that comes or goes begins a term.
         let is_same_leader = cx.node.mode() == Mode::PrimaryBackup && status.leader == self.history.leader();
@@ -59,7 +60,7 @@ impl Leadership {
         self.placement.on_status(status, cx.now.at);
     }
 
-    /// Starts a campaign, unless slow disks require a wait.
+    /// Makes this replica stand for election, unless slow disks require a wait.
     pub fn campaign(&mut self, cx: &mut Context, times: &WriteTimes) {
         self.history.record_leader_missed();
         self.campaign_delay.campaign(cx, times);
@@ -135,7 +136,8 @@ impl Leadership {
         }
     }
 
-    /// On the leader, hands over if a link to a voter is broken, or hands back if the original leader's links are repaired.
+    /// If this replica leads and its link to a voter is broken, hands leadership over to another replica. If it leads
+    /// in place of a replica whose links were broken, hands leadership back once they are repaired.
     pub fn route_around_broken_links(&mut self, cx: &mut Context) {
         if !cx.is_active_leader() || cx.node.mode() != Mode::Quorum {
             return;

@@ -34,12 +34,13 @@ impl Placement {
         self.repaired_at = None;
     }
 
-    /// Keeps the leadership here, because an operator has chosen this replica.
+    /// Cancels the planned return of leadership to the previous leader, because an operator has chosen this replica.
     pub fn cancel_hand_back(&mut self) {
         self.original = None;
     }
 
-    /// Returns whether a hand-over may be attempted now, and if so, records the attempt.
+    /// Returns whether the pause since the last attempt to hand leadership over has passed, and if so, records a new
+    /// attempt.
     pub fn begin_attempt(&mut self, now: Instant) -> bool {
         let is_due = self.attempted_at.is_none_or(|at| now >= at + ATTEMPT_PAUSE);
         if is_due {

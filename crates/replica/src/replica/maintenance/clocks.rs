@@ -73,7 +73,8 @@ impl Clocks {
         self.sort();
     }
 
-    /// Stops counting the clock of a peer whose link is down, except to decide between two others.
+    /// Stops counting the clock of a peer that has disconnected. Its last reading is kept only to break a tie between
+    /// two other clocks.
     pub fn on_link_down(&mut self, id: ReplicaId) {
         self.lost.extend(self.peers.remove_entry(&id));
         self.sort();
@@ -88,15 +89,15 @@ impl Clocks {
         due
     }
 
-    /// Returns the time for timestamps, in Unix milliseconds: `own`, this replica's clock, or the median if `own` is far from it.
+    /// Returns the time for timestamps, in Unix milliseconds. That is `own`, this replica's clock, unless it is far
+    /// from the median of the replicas' clocks, which is then returned instead.
     pub fn agreed(&self, own: u64, now: Instant) -> u64 {
         let off = self.offset_from_median(own, now);
         if off.unsigned_abs() <= SKEW_MS_MAX { own } else { own.saturating_add_signed(off.saturating_neg()) }
     }
 
-    /// The time that the clocks of more than half of `voters` agree on. A voter that is down or silent agrees with
-    /// none.
-    /// `me` is this replica, whose clock shows `own`.
+    /// Returns the time on which the clocks of more than half of `voters` agree, or `None` if there is none. A voter
+    /// that is down or silent agrees with no other. `me` is this replica, whose clock shows `own`.
     pub fn majority(&self, me: ReplicaId, voters: &[Member], own: u64, now: Instant) -> Option<ClockMajority> {
         let heard = |id: &ReplicaId| {
             let (ahead, at) = self.peers.get(id)?;

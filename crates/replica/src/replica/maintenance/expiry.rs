@@ -32,7 +32,7 @@ pub struct Expiry {
 }
 
 impl Expiry {
-    /// Creates a scheduler that has not seen any clock yet.
+    /// Creates the scheduler that deletes expired messages with the delays in `pace`. It has not seen any clock yet.
     pub fn new(pace: ExpiryPace) -> Self {
         Self { pace, steady: None, next: None, in_progress: false, missing_voters: Vec::new() }
     }

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 use plainsong_consensus::{Checkpoint, Index};
 
-/// The number of entries that the log keeps before the state's durable position.
+/// The number of entries that compaction leaves in the log although the state on disk already includes them.
 pub const CUT_MARGIN: u64 = 256;
 /// The log may grow to this many times its limit while a follower catches up.
 const CATCH_UP_GROWTH_MAX: u64 = 4;
@@ -61,14 +61,14 @@ pub struct CompactionRange {
     pub at_least: u64,
 }
 
-/// What a compaction needs next.
+/// The next step in compacting the log, which removes its oldest entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compaction {
-    /// Bring the state to stable storage.
+    /// Sync the state to disk, so that it no longer depends on the entries that are to be removed.
     Sync,
     /// Prepare the removal of these entries.
     Prepare(CompactionRange),
-    /// Compact the log up to here.
+    /// Remove the log's entries up to this checkpoint.
     Cut(Checkpoint),
 }
 
@@ -103,7 +103,8 @@ pub struct LogRetention {
 }
 
 impl LogRetention {
-    /// Creates the policy for a replica that has just started.
+    /// Creates the log compaction policy for a replica that has just started. `keep` says how much of the log must
+    /// remain.
     pub fn new(keep: LogRetentionLimits) -> Self {
         Self { keep, ..Self::default() }
     }
@@ -115,7 +116,8 @@ impl LogRetention {
         self.has_synced = true;
     }
 
-    /// Records that a removal has been prepared up to `checkpoint`. `None` means that no entries may be removed yet.
+    /// Records that the log entries up to `checkpoint` have been prepared for removal. `None` means that no entries may
+    /// be removed yet.
     pub fn on_prepared(&mut self, checkpoint: Option<Checkpoint>) {
         self.preparing = false;
         self.prepared = checkpoint;
@@ -127,7 +129,8 @@ impl LogRetention {
         self.pinned = Some((index, since, now));
     }
 
-    /// Records that a chunk of the offered snapshot was requested.
+    /// Records that a follower has requested a chunk of this replica's snapshot, so that the log entries after the
+    /// snapshot are still needed.
     pub fn on_chunk_requested(&mut self, now: Instant) {
         if let Some((.., last)) = &mut self.pinned {
             *last = now;

@@ -49,7 +49,8 @@ impl Default for Shutdown {
 }
 
 impl Shutdown {
-    /// Returns the code with which a new session is ended at once, or `None` while the replica serves.
+    /// Returns the code for the `bye` line with which a new client is disconnected at once during a shutdown, or `None`
+    /// while the replica serves.
     pub fn bye_code_if_stopping(&self) -> Option<ByeCode> {
         (!matches!(self.phase, Phase::Serving)).then_some(self.bye_code)
     }
@@ -72,7 +73,8 @@ impl Shutdown {
         was_serving
     }
 
-    /// Begins to stop for this replica's turn to forget. The caller hands leadership over.
+    /// Begins a shutdown so that this replica can rewrite its files without removed content. The caller hands
+    /// leadership over.
     pub fn begin_turn_to_forget(&mut self, cx: &mut Context) {
         debug_assert!(!cx.is_stopping, "no turn begins during a shutdown");
         self.begin(cx, ByeCode::Draining);
@@ -88,7 +90,8 @@ impl Shutdown {
         }
     }
 
-    /// Moves on to the next phase when the present one is complete or has timed out.
+    /// Advances a shutdown to its next phase (from handing leadership over, to closing the sessions, to stopping) when
+    /// the present one is complete or has timed out.
     pub fn tick(&mut self, cx: &mut Context, registry: &mut Registry) {
         let now = cx.now.at;
         match &mut self.phase {

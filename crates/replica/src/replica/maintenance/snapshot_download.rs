@@ -17,7 +17,8 @@ pub(crate) struct SnapshotDownload {
 }
 
 impl SnapshotDownload {
-    /// Handles an offer. Returns whether chunks must be requested.
+    /// Handles the offer of a snapshot by the replica `from`. Returns `true` if the download must be started, and
+    /// `false` if that download is already running and has not stalled.
     pub(crate) fn on_offer(&mut self, from: ReplicaId, checksum: u64, now: Instant) -> bool {
         let is_running =
             self.current.is_some_and(|(id, sum, at)| (id, sum) == (from, checksum) && now < at + STALLED_AFTER);

@@ -121,8 +121,9 @@ impl Warnings {
         (was_warned && may_fail > 0).then_some((Level::Info, text))
     }
 
-    /// Returns a progress line for a replica that is far behind: it holds the log up to `at`, if that is known, of `last` entries. One that
-    /// makes no progress is not reported.
+    /// Returns a diagnostic line on the progress of the replica `id`, which is far behind, or `None` if none is due.
+    /// That replica holds the log up to `at`, if that is known, of `last` entries. One that makes no progress is not
+    /// reported.
     pub fn check_progress(&mut self, id: ReplicaId, at: Option<Index>, last: Index, now: Instant) -> Option<Warning> {
         let Some(Index(at)) = at.filter(|at| last.0.saturating_sub(at.0) > BEHIND_ENTRIES_MIN) else {
             self.behind.remove(&id);

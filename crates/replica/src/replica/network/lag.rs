@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 
 use plainsong_consensus::Index;
 
-/// A healthy replica lags by less than this, even under full load. Round trips and slow disks are added.
+/// The time within which a healthy replica applies an entry that another one has applied, even under full load.
+/// Allowances for round trips and slow disks are added to it.
 pub const LAG_TIME_MAX: Duration = Duration::from_secs(2);
 /// The time between two samples, which bounds their number.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
@@ -38,7 +39,7 @@ impl LagTracker {
         self.required = self.required.min(front);
     }
 
-    /// Whether a replica that has applied this much is behind.
+    /// Returns whether a replica that has applied the log up to `applied` lags by more than the allowed time.
     pub fn is_behind(&self, applied: Index) -> bool {
         applied < self.required
     }

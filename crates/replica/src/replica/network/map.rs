@@ -7,12 +7,13 @@ use plainsong_consensus::ReplicaId;
 
 use crate::wire::LinkReport;
 
-/// The state of the links, as the [monitor](super::monitor) last saw it.
+/// The round-trip times and the reachability between all replicas, as the [monitor](super::monitor) last saw them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LinkMap {
     /// The round-trip time of each working link of this replica. Peers with an earlier release are missing.
     pub round_trips: BTreeMap<ReplicaId, Duration>,
-    /// The current reports of this replica and of the others. A replica with a current report is alive.
+    /// Each replica's current report on which peers it can reach, including this replica's own. A replica with a
+    /// current report is alive.
     pub reports: BTreeMap<ReplicaId, LinkReport>,
 }
 
@@ -35,7 +36,7 @@ impl LinkMap {
         one != other && misses(one, other) && misses(other, one)
     }
 
-    /// The living replicas that this one cannot reach.
+    /// Returns the living replicas whose link to the replica `id` is broken, according to the reports of both ends.
     pub fn cut_off_from(&self, id: ReplicaId) -> impl Iterator<Item = ReplicaId> {
         self.reports.keys().copied().filter(move |other| self.is_cut(id, *other))
     }
@@ -54,13 +55,15 @@ impl LinkMap {
         others.try_fold(0_u64, |sum, peer| Some(sum.saturating_add(report.round_trip_ms(*peer)?)))
     }
 
-    /// The leader that a reachable peer follows or is, unless that is `me`.
+    /// Returns a leader other than `me` that a reachable peer reports, which may be that peer itself. Returns `None` if
+    /// there is none.
     pub fn leader_of_peers(&self, me: ReplicaId) -> Option<ReplicaId> {
         let reachable = self.reports.values().filter(|report| self.round_trips.contains_key(&report.from));
         reachable.filter_map(|report| report.leader).find(|leader| *leader != me)
     }
 
-    /// How many of these replicas may fail, whichever they are, so that one of the rest still reaches `needed` of them, itself included.
+    /// Returns how many of `replicas` may fail, whichever they are, while one of the rest can still reach `needed` of
+    /// them, counting itself.
     pub fn failures_survived(&self, replicas: &[ReplicaId], needed: usize) -> usize {
         let reach = |id: &ReplicaId| replicas.iter().filter(|other| !self.is_cut(*id, **other)).count();
         let mut reaches: Vec<usize> = replicas.iter().map(reach).collect();

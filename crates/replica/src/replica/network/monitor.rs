@@ -21,14 +21,16 @@ const SILENCE_MAX: Duration = Duration::from_millis(1_250);
 const SILENT_ROUND_TRIPS: u32 = 4;
 /// The leader in an older report does not count: its author may hang, together with that leader.
 const LEADER_VALID_FOR: Duration = PING_INTERVAL.saturating_mul(2);
-/// After a start or an isolation, the other links get this long to follow the first one before they count as broken.
+/// How long a replica that has just started or was isolated waits, after its first link comes up, before it reports the
+/// links that are still missing as broken.
 pub const LINKING_TIME: Duration = Duration::from_secs(5);
 /// The round-trip time is the shortest of this many samples. Longer ones include a retransmission, or a pause of a process.
 const SAMPLES: usize = 8;
 /// Longer round trips count as this one, which bounds all waits that are derived from them.
 const ROUND_TRIP_MAX: Duration = Duration::from_secs(2);
 
-/// The state of all links. All durations in it count only the time in which this process ran, so a pause breaks no link.
+/// Pings the peers and exchanges reports with them, to track the state of the links between all replicas. Its durations
+/// count only the time in which this process ran, so a pause of the process makes no link seem broken.
 #[derive(Debug)]
 pub struct LinkMonitor {
     me: ReplicaId,
@@ -102,7 +104,7 @@ impl LinkMonitor {
         self.ping(id, now);
     }
 
-    /// Sets the leader that this replica follows or is. The peers hear of a change at once.
+    /// Sets the leader that this replica knows, which may be itself. The peers are told of a change at once.
     pub fn set_leader(&mut self, leader: Option<ReplicaId>, now: Instant) {
         if self.leader != leader {
             self.leader = leader;
@@ -120,7 +122,8 @@ impl LinkMonitor {
         Some(self.pinged_at.or(self.epoch)? + PING_INTERVAL)
     }
 
-    /// Handles a line from the heartbeat connection. Returns it if it is not meant for the monitor.
+    /// Handles a line from a heartbeat connection if it is a ping, a pong or a report on links. Any other line is
+    /// returned to the caller.
     pub fn handle(&mut self, from: ReplicaId, line: PeerLine, now: Instant) -> Option<PeerLine> {
         match line {
             PeerLine::Ping(stamp) => self.outbox.push((from, vec![PeerLine::Pong(stamp)])),
@@ -145,7 +148,7 @@ impl LinkMonitor {
         peer.silence = Some(Duration::ZERO);
     }
 
-    /// Pings all peers, if that is due. Returns whether it was.
+    /// Pings all peers if the ping interval has passed. Returns whether it did.
     pub fn tick(&mut self, now: Instant) -> bool {
         if self.next_tick().is_none_or(|due| now < due) {
             return false;

@@ -43,7 +43,8 @@ const TRIES_MAX: u32 = 3;
 /// How often outdated checks are removed from the schedule.
 const TRIM_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Decides when the away command runs. It runs once for an account, until that account is active again.
+/// Decides when to run the configured program that notifies an absent user of unread messages. It runs once for an
+/// account, and not again until that account has been active.
 #[derive(Debug)]
 pub(super) struct AwayOutput {
     /// Whether this replica leads, and may run the program that notifies absent users of unread messages.
@@ -128,7 +129,8 @@ impl AwayOutput {
         }
     }
 
-    /// Forgets old messages, which an earlier leader has handled. A leader keeps all scheduled accounts.
+    /// Drops the scheduled queries about messages that are so old that an earlier leader has handled them. The leader
+    /// keeps all queries that are scheduled for single accounts.
     pub fn trim(&mut self, schedule: &mut Schedule, is_leader: bool, now: Instant) {
         if self.trimmed_at.is_some_and(|at| now.duration_since(at) < TRIM_INTERVAL) {
             return;
@@ -296,8 +298,8 @@ impl AwayOutput {
         None
     }
 
-    /// Returns the entries to propose now: `called` (was notified) for the accounts whose entry was lost, and `back` for those that are
-    /// active again.
+    /// Returns the log entries to propose now: `called` (was notified) for the accounts whose earlier such entry was
+    /// lost, and `back` for notified accounts that are active again.
     pub fn take_entries(&mut self, now: Instant) -> Vec<Command> {
         if !self.is_enabled {
             return Vec::new();

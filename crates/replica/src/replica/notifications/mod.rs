@@ -32,7 +32,8 @@ use pushes::{PushEnd, Subscriber};
 use schedule::{AnsweredAt, Check, Lane};
 use scheduler::{Notification, Scheduler};
 
-/// The leader's task that connects the scheduler of notifications with the state, the log and the threads that send them.
+/// The leader's task that notifies accounts of unread messages. It connects the scheduler of notifications with the
+/// state, the log and the threads that send them.
 #[derive(Debug)]
 pub(crate) struct Notifier(Scheduler);
 

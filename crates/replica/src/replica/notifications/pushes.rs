@@ -39,7 +39,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// The maximum number of subscriptions in one progress entry, and in one answer of the state.
 const BATCH: usize = 1_000;
 
-/// Decides which subscriptions get a push, and when.
+/// Decides which browser subscriptions get a Web Push notification of unread messages, and when.
 #[derive(Debug, Default)]
 pub(super) struct PushOutput {
     /// The configured delay for notifications (`push.after_seconds`).

@@ -58,15 +58,15 @@ impl Check {
     }
 }
 
-/// The moment at which one of the notifier's queries was answered.
+/// The log position and the time at which a query about unread messages was answered.
 #[derive(Clone, Copy, Debug)]
 pub struct AnsweredAt {
     /// The index that the state had applied.
     pub applied: Index,
-    /// The id that a message at that index has.
+    /// The id that a message in the last applied log entry has.
     pub newest: MessageId,
     pub now: Instant,
-    /// The time by the clock that stamps messages.
+    /// The wall-clock time, by the clock from which messages get their timestamps.
     pub wall: Millis,
 }
 

@@ -10,7 +10,7 @@ use super::away::{AwayCommandResult, AwayOutput};
 use super::pushes::{OutgoingPush, PushEnd, PushOutput, Subscriber};
 use super::schedule::{AnsweredAt, Check, Lane, Schedule};
 
-/// The pause before a check that was refused is repeated.
+/// The pause before a refused query about unread messages is repeated.
 pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// The scheduler of all notifications. It has two outputs, a command that is run for absent users and Web Push, each of which exists only
@@ -99,7 +99,8 @@ impl Scheduler {
         }
     }
 
-    /// Forgets what is too old to matter. `is_leader` says whether this replica leads.
+    /// Drops the records of account activity and the scheduled queries that are too old to matter. `is_leader` says
+    /// whether this replica leads.
     pub fn trim(&mut self, is_leader: bool, now: Instant) {
         self.activity.trim(now);
         if let Some(away) = &mut self.away {

@@ -12,14 +12,16 @@ use chat::{AccountId, DueWork, LeaderEntry, LeaderRecord, Millis, Name, Step, Su
 use super::page::{PageCounts, PageId};
 use super::plan::{Plan, in_entries, is_in_future};
 
-/// The maximum number of commands that run at a time.
+/// The maximum number of `oncall.command` processes, which alert on-call accounts, that run at the same time.
 pub const COMMANDS_MAX: usize = 8;
-/// The maximum number of pages in flight. Rooms with the command have half of them, so that other rooms cannot delay those.
+/// The maximum number of on-call pages (alerts to one account) in progress. Half are reserved for the rooms that run
+/// `oncall.command`, so that other rooms cannot delay those.
 pub const PAGES_MAX: usize = 128;
 /// The maximum number of pages in flight for one room.
 const ROOM_PAGES_MAX: usize = 16;
 
-/// The pages in flight.
+/// Tracks the on-call pages (alerts to one account) that are in progress, limits their number, and bundles incidents
+/// into them.
 #[derive(Debug, Default)]
 pub(super) struct Dispatcher {
     pages: BTreeMap<PageId, OpenPage>,
@@ -29,7 +31,8 @@ pub(super) struct Dispatcher {
     pub counts: PageCounts,
 }
 
-/// A page from the moment that it takes a slot until its command and its pushes have ended.
+/// An on-call page (an alert to one account) in progress. It lasts until `oncall.command`, if the room uses it, and all
+/// Web Push requests for the page have ended.
 #[derive(Debug)]
 pub(super) struct OpenPage {
     pub room: AccountId,
@@ -37,11 +40,13 @@ pub(super) struct OpenPage {
     pub account: AccountId,
     pub escalate: Duration,
     pub uses_command: bool,
-    /// Whether the page holds a slot for the command. It does from its beginning until the command has ended.
+    /// Whether the page counts towards the limit on concurrent runs of `oncall.command`. In a room that uses that
+    /// command, it does from the page's beginning until the command has ended.
     pub awaits_command: bool,
-    /// The subscriptions whose pushes have not ended.
+    /// The subscriptions whose Web Push requests for this page have not ended.
     pub awaited_pushes: BTreeSet<SubscriptionId>,
-    /// Whether the command has succeeded or, without a command, a push has. `None` until one of them has ended.
+    /// Whether `oncall.command` has succeeded or, in a room without it, any Web Push request has. It is `None` until
+    /// one of them has ended.
     pub has_succeeded: Option<bool>,
     /// The steps that page only this account.
     steps: Vec<Step>,
@@ -61,25 +66,27 @@ struct Broadcast {
     ended: BTreeMap<AccountId, Millis>,
 }
 
-/// What [`Dispatcher::begin_pages`] has begun, and what the room's other steps wait for.
+/// The on-call pages that [`Dispatcher::begin_pages`] has begun for a room, and what the room's remaining pages wait
+/// for.
 #[derive(Debug, Default)]
 pub(super) struct Dispatch {
-    /// The new pages, each with the steps that a majority must confirm.
+    /// The new pages, each with the escalation steps of incidents that a majority must confirm before it is sent.
     pub pages: Vec<(PageId, Vec<Step>)>,
-    /// When bundling lets the next page go out.
+    /// The earliest time at which a postponed page may go out, or `None` if none was postponed. Pages to a recently
+    /// paged account are postponed, so that its incidents are bundled.
     pub paused_until: Option<Millis>,
-    /// Whether a page waits for a slot that another room may free.
+    /// Whether a page must wait because the limit on concurrent pages, which the room shares with others, is reached.
     pub needs_slot: bool,
 }
 
-/// How a page has ended.
+/// How an on-call page (an alert to one account) has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PageEnd {
-    /// The page's command has ended, and every push was tried.
+    /// The page's run of `oncall.command`, if any, has ended, and every Web Push request was tried.
     Sent,
     /// The page was not needed any more.
     Obsolete,
-    /// The page could not be confirmed, so its steps are still to be taken.
+    /// A majority of the replicas did not confirm that the page is due, so its escalation steps are still to be taken.
     Unconfirmed,
 }
 
@@ -88,7 +95,8 @@ impl Dispatcher {
         self.pages.get_mut(&id)
     }
 
-    /// Returns the room's steps whose pages have begun. Other steps can still be bundled with new ones.
+    /// Returns the escalation steps of the room's incidents whose pages have begun. Other steps can still be bundled
+    /// with new ones.
     pub fn begun_steps(&mut self, room: AccountId) -> BTreeSet<Step> {
         if self.broadcasts.get(&room).is_some_and(|broadcast| broadcast.open == 0 && broadcast.ended.is_empty()) {
             self.broadcasts.remove(&room);
@@ -97,14 +105,16 @@ impl Dispatcher {
         self.pages_of(room).map(|page| &page.steps).chain(for_all).flatten().copied().collect()
     }
 
-    /// Returns how many more pages may begin, either in the rooms with the command or in the others.
+    /// Returns how many more on-call pages may begin, either in the rooms that run `oncall.command` (`uses_command`) or
+    /// in the others.
     pub fn free_slots(&self, uses_command: bool) -> usize {
         let pages = || self.pages.values().filter(|page| page.uses_command == uses_command);
         let free = PAGES_MAX / 2 - pages().count();
         if uses_command { free.min(COMMANDS_MAX - pages().filter(|page| page.awaits_command).count()) } else { free }
     }
 
-    /// Begins a page for each account of the plan that bundling allows, in at most `slots` slots.
+    /// Begins an on-call page for each account in `plan`, but at most `slots` pages. An account that the room is paging
+    /// or has paged recently must wait, so that its incidents are bundled.
     pub fn begin_pages(
         &mut self,
         room: AccountId,
@@ -167,7 +177,8 @@ impl Dispatcher {
         dispatch
     }
 
-    /// Frees the slot of a page. Returns the page, and the entries that log its steps.
+    /// Removes an on-call page that has ended. Returns it with the log entries that record its escalation steps, or
+    /// `None` if `id` is unknown.
     pub fn end_page(&mut self, id: PageId, end: PageEnd, now: Millis) -> Option<(OpenPage, Vec<LeaderEntry>)> {
         let page = self.pages.remove(&id)?;
         let room = page.room;
@@ -204,7 +215,8 @@ impl Dispatcher {
         Some((page, entries))
     }
 
-    /// Forgets the steps for `@all` that have no page in flight, in one room or in all. They are not logged, so they are taken again.
+    /// Drops the escalation steps that page a whole room (`@all`) and have no page in progress, in the room `only` or
+    /// else in all rooms. They are not logged, so they will be taken again.
     pub fn abandon_broadcasts(&mut self, only: Option<AccountId>) {
         self.broadcasts.retain(|room, broadcast| broadcast.open > 0 || only.is_some_and(|only| only != *room));
     }

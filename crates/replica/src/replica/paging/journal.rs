@@ -12,7 +12,7 @@ use chat::{AccountId, LeaderEntry};
 /// of the cluster waits while they are applied.
 const ROWS_IN_FLIGHT_MAX: usize = 400;
 
-/// The entries that the pager has decided on, and that are not applied yet.
+/// A queue of the log entries that record what on-call paging has done. Each stays in it until it is applied.
 #[derive(Debug, Default)]
 pub(super) struct Journal {
     rooms: BTreeMap<AccountId, RoomEntries>,
@@ -32,7 +32,8 @@ struct RoomEntries {
 }
 
 impl Journal {
-    /// Returns whether the room has entries that are not applied yet. Until they are, the state shows their timers as due.
+    /// Returns whether the room has paging entries that are not applied yet. Until they are, the state still shows the
+    /// timers that they end as due.
     pub fn is_writing(&self, room: AccountId) -> bool {
         self.rooms.contains_key(&room)
     }
@@ -42,7 +43,8 @@ impl Journal {
         self.rooms.len()
     }
 
-    /// Queues an entry. Rooms with the command do not wait for the others.
+    /// Queues a paging entry for the log. `uses_command` says whether its room runs `oncall.command`; such rooms do not
+    /// wait for the others.
     pub fn push(&mut self, entry: LeaderEntry, uses_command: bool) {
         let id = entry.room;
         let is_new = !self.is_writing(id);
@@ -53,14 +55,14 @@ impl Journal {
         }
     }
 
-    /// Lets the rooms whose entries were refused try again.
+    /// Lets the rooms whose paging entries were refused propose them again.
     pub fn resume(&mut self) {
         for room in std::mem::take(&mut self.paused) {
             self.make_ready(room);
         }
     }
 
-    /// Returns the entries to write now. [`Journal::on_reply`] must follow for each.
+    /// Takes the paging entries to propose for the log now. [`Journal::on_reply`] must follow for each.
     pub fn take(&mut self) -> Vec<LeaderEntry> {
         let mut entries = Vec::new();
         while let Some(room) =
@@ -80,7 +82,7 @@ impl Journal {
         entries
     }
 
-    /// Records that a write has ended, and queues its entry again if `retries` is set.
+    /// Records that the proposal of `entry` has been answered, and queues the entry again if `retries` is set.
     pub fn on_reply(&mut self, entry: LeaderEntry, retries: bool) {
         let id = entry.room;
         let room = self.rooms.get_mut(&id).expect("a room is kept while it has entries in flight");

@@ -52,7 +52,8 @@ const SOON_MILLIS: u64 = 250;
 
 type Cx<'a> = TaskContext<'a, Tag>;
 
-/// The leader's task that acts on the timers of incidents and job heartbeats.
+/// The leader's task for on-call paging. It watches the timers of incidents and of the heartbeats that monitored jobs
+/// send, and alerts the accounts that are on call.
 #[derive(Debug, Default)]
 pub(crate) struct Pager {
     /// What only the leader keeps, or `None` while this replica does not lead.
@@ -95,7 +96,7 @@ impl Leading {
     }
 }
 
-/// Identifies a read or a write of the pager.
+/// Identifies a read or a write of the on-call paging task, so that the task recognises the reply.
 #[derive(Debug)]
 pub(crate) enum Tag {
     Scan(Term, AccountId),
@@ -105,18 +106,19 @@ pub(crate) enum Tag {
 }
 
 impl Pager {
-    /// Returns whether work is due before an idle replica's next tick.
+    /// Returns whether on-call paging has work that is due before an idle replica's next timer tick, so that it needs
+    /// more frequent ticks.
     #[inline]
     pub fn is_busy(&self) -> bool {
         self.is_busy
     }
 
-    /// Returns the number of pages that this process has sent.
+    /// Returns how many on-call pages this process has sent, and how many have failed.
     pub fn counts(&self) -> PageCounts {
         self.dispatcher.counts
     }
 
-    /// Records that the command of a page has ended.
+    /// Records that the run of `oncall.command` for the on-call page `id` has ended.
     pub fn on_command_ended(&mut self, cx: &mut Cx<'_>, id: PageId, result: PageCommandResult) {
         if let Some(page) = self.dispatcher.page(id) {
             page.awaits_command = false;
@@ -126,7 +128,8 @@ impl Pager {
         self.advance(cx);
     }
 
-    /// Records that one push of a page has ended. A push that failed is not repeated, because the next step follows anyway.
+    /// Records that one Web Push request for the on-call page `id` has ended. A failed one is not repeated, because the
+    /// incident's next escalation step follows anyway.
     pub fn on_push_ended(&mut self, cx: &mut Cx<'_>, id: PageId, subscription: SubscriptionId, end: PushEnd) {
         if end == PushEnd::Gone {
             cx.write_unawaited(&Command::Pushed(Pushed(vec![(subscription, Pushed::GONE)])));

@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use chat::{MessageId, Name, PushKey, Subscription};
 
-/// Identifies a page among those that this process has begun.
+/// Identifies an on-call page (an alert to one account) among those that this process has begun.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PageId(pub u64);
 
-/// One attempt to wake an account, for one incident or a bundle of them.
+/// An on-call page: one attempt to alert an account of an incident, or of several incidents at once.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page {
-    /// The id with which the end of the command and of each push is reported.
+    /// The page's id, with which the results of `oncall.command` and of each Web Push request are reported.
     pub id: PageId,
     /// The account to wake.
     pub account: Name,
@@ -20,20 +20,20 @@ pub struct Page {
     pub room: Name,
     /// The oldest incident in the page.
     pub incident: MessageId,
-    /// The sender of that incident.
+    /// The sender of the oldest incident in the page.
     pub from: Name,
-    /// The first 300 characters of that incident's text.
+    /// The first 300 characters of the text of the oldest incident in the page.
     pub text: String,
     /// The number of incidents in the page.
     pub count: usize,
-    /// The room's time between two steps, after which the page is outdated.
+    /// The room's time between two escalation steps of an incident, after which the page is outdated.
     pub escalate: Duration,
 }
 
-/// A page for one browser.
+/// An on-call page (an alert about incidents) to send to one browser by Web Push.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PagePush {
-    /// The page.
+    /// The alert to show: the account, the room and the incidents that it is about.
     pub page: Arc<Page>,
     /// The subscription that gets the push.
     pub subscription: Subscription,
@@ -41,7 +41,7 @@ pub struct PagePush {
     pub key: PushKey,
 }
 
-/// How `oncall.command` has ended.
+/// How a run of `oncall.command`, the configured program that alerts an on-call account, has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PageCommandResult {
     /// The command exited with the status 0.
@@ -50,11 +50,11 @@ pub enum PageCommandResult {
     Failed,
 }
 
-/// The number of pages that this replica has sent, for the metrics.
+/// The numbers of on-call pages (alerts about incidents) that this replica has sent, for the metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PageCounts {
     /// The pages that did not fail, including those for an account that has no way to be reached.
     pub done: u64,
-    /// The pages whose command failed and, in a room without a command, those whose pushes all failed.
+    /// The pages for which `oncall.command` failed and, in a room without it, those whose Web Push requests all failed.
     pub failed: u64,
 }

@@ -9,19 +9,20 @@ use crate::rotation::Rotation;
 /// A timer that starts further in the future than this many milliseconds shows that the clocks were set back.
 pub(super) const CLOCK_TOLERANCE_MILLIS: u64 = 500;
 
-/// The work that is due in one room.
+/// What the expired on-call timers of one room call for: whom to page, and what to record in the log.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Plan {
-    /// The steps for each account, oldest incident first.
+    /// For each account to page, the escalation steps of incidents that page it, oldest incident first.
     pub steps: BTreeMap<AccountId, Vec<Step>>,
-    /// The steps that page `@all`.
+    /// The escalation steps of incidents that page the whole room (`@all`), because nobody is on call.
     pub steps_for_all: Vec<Step>,
-    /// The entries to write.
+    /// The log entries that need no page, such as those for expired acknowledgements and missed job heartbeats.
     pub records: Vec<LeaderRecord>,
 }
 
 impl Plan {
-    /// Plans the work of a room, except for the steps in `begun`, whose pages are on their way.
+    /// Decides whom to page and what to log for a room's expired timers in `work`. It leaves out the escalation steps
+    /// in `begun`, whose pages are already in progress.
     pub fn new(work: &DueWork, begun: &BTreeSet<Step>, now: Millis) -> Self {
         let order = Rotation::new(&work.schedule).order(now);
         let mut plan = Self::default();
@@ -52,12 +53,13 @@ fn next_account(incident: &Incident, order: &[AccountId]) -> Option<AccountId> {
     incident.only.or_else(|| not_yet_paged().or(order.first()).copied())
 }
 
-/// Returns whether a time in the state is too late to have passed already.
+/// Returns whether `time` is more than `CLOCK_TOLERANCE_MILLIS` after `now`. For the stored time of a past event, that
+/// shows that the clocks were set back.
 pub(super) fn is_in_future(time: Millis, now: Millis) -> bool {
     time.0 > now.0.saturating_add(CLOCK_TOLERANCE_MILLIS)
 }
 
-/// Splits steps into groups that each fit one log entry.
+/// Splits escalation steps of incidents into groups that each fit into one log entry.
 pub(super) fn in_entries(steps: &[Step]) -> impl Iterator<Item = Vec<Step>> {
     steps.chunks(chat::limits::STEPS_PER_ENTRY_MAX).map(<[Step]>::to_vec)
 }

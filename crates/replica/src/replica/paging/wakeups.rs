@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{AccountId, Millis};
 
-/// A priority queue of rooms, in which each room has only its earliest time.
+/// A priority queue of rooms, ordered by when the leader must check their on-call timers. Each room is queued only with
+/// its earliest time.
 #[derive(Debug, Default)]
 pub(super) struct Wakeups {
     by_room: BTreeMap<AccountId, Millis>,
@@ -12,7 +13,7 @@ pub(super) struct Wakeups {
 }
 
 impl Wakeups {
-    /// Ensures that the room is due at `time` or earlier.
+    /// Schedules a check of the room's on-call timers for `time`, unless one is already scheduled earlier.
     pub fn add(&mut self, room: AccountId, time: Millis) {
         match self.by_room.get(&room) {
             Some(known) if *known <= time => return,
@@ -30,7 +31,8 @@ impl Wakeups {
         self.by_time.first().is_some_and(|(first, _)| *first <= time)
     }
 
-    /// Removes and returns the room that has been due for longest.
+    /// Removes and returns the room whose on-call timers have been due for a check the longest, or `None` if none is
+    /// due at `now`.
     pub fn pop_due(&mut self, now: Millis) -> Option<AccountId> {
         if !self.has_due(now) {
             return None;

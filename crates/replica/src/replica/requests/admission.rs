@@ -39,7 +39,8 @@ impl<Job> Admission<Job> {
         self.arrived.push_back((user, cost, job));
     }
 
-    /// Admits the next job, if there is one and room for it. Its cost is in flight until [`Admission::release`].
+    /// Takes the next job and returns it with its cost, or `None` if none waits or the limit is reached. Its cost
+    /// counts as in flight until [`Admission::release`].
     pub fn admit(&mut self) -> Option<(u32, Job)> {
         let is_full = self.in_flight >= self.in_flight_max;
         if is_full || !self.shared.is_empty() {
@@ -69,7 +70,7 @@ impl<Job> Admission<Job> {
         }
     }
 
-    /// Gives up the newest job of the user that has queued most.
+    /// Removes and returns the newest waiting job of the user that has queued the most, or `None` if no job waits.
     pub fn evict(&mut self) -> Option<Job> {
         self.share();
         self.shared.pop_last().map(|(_, (_, job))| job)

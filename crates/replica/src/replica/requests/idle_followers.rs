@@ -21,12 +21,14 @@ const CLIENT_ACTIVE_FOR: Duration = Duration::from_secs(10);
 pub struct IdleFollowers {
     /// When each follower last forwarded a write.
     pub forwarded: BTreeMap<ReplicaId, Instant>,
-    /// The last entry that a client proposed, until the next maintenance tick. The commit of any other entry is urgent.
+    /// The index of the last entry that a client proposed; it is cleared at the next maintenance tick. Followers are
+    /// told of the commit of any other entry at once.
     pub proposed: Option<Index>,
 }
 
 impl IdleFollowers {
-    /// Emits the lines that are queued for peers. Mere commit notices for followers without clients stay queued.
+    /// Turns the lines that are queued for peers into actions that send them. The lines for a follower without clients
+    /// stay queued if they only announce commits.
     pub fn send_lines(&self, cx: &mut Context, online: &Online) {
         if cx.to_peers.is_empty() {
             return;

@@ -11,16 +11,16 @@ pub const SECONDS: [f64; 14] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2,
 /// The metric labels for the results of a request to a push service.
 pub const PUSH_OUTCOMES: [&str; 4] = ["done", "gone", "refused", "failed"];
 
-/// Counters for the metrics, since this replica started.
+/// Counters of messages, refusals and notifications since this replica started, for the metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct RequestMetrics {
     /// The latency of acknowledged messages, measured from their arrival.
     pub stored: DurationHistogram,
     /// The number of messages and other changes that were refused.
     pub refused: u64,
-    /// Pushes to browsers, by [`PUSH_OUTCOMES`].
+    /// The number of Web Push requests with each result, in the order of [`PUSH_OUTCOMES`].
     pub pushes: [u64; PUSH_OUTCOMES.len()],
-    /// Pages for incidents, by their outcome.
+    /// The numbers of on-call pages (alerts about incidents), by their outcome.
     pub pages: PageCounts,
 }
 

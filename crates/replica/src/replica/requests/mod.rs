@@ -64,7 +64,7 @@ impl Requests {
         self.last_task_request
     }
 
-    /// Returns whether nobody waits for a reply.
+    /// Returns whether no read or write at this replica has a requester that still waits for its reply.
     pub fn is_idle(&self) -> bool {
         self.writes.is_idle() && self.postponed.is_empty() && self.reads.is_empty()
     }
@@ -75,7 +75,8 @@ impl Requests {
         (!is_empty).then(|| format!("{:?}, and {:?}", self.writes, self.reads))
     }
 
-    /// Marks all open requests as unsent if there is a new leader, or a new link to it. Returns whether that is the case.
+    /// Marks all unanswered requests as unsent if there is a new leader, or a new connection to it, so that they are
+    /// sent again. Returns whether it did.
     pub fn follow_leader(&mut self, leader: (Term, ReplicaId)) -> bool {
         let is_new = self.sent_to != Some(leader);
         if is_new {
@@ -86,7 +87,8 @@ impl Requests {
         is_new
     }
 
-    /// Handles a new link. If it leads to the leader, whatever was sent over the previous link may be lost.
+    /// Handles a new connection to the replica `id`. If that is the leader, the unanswered requests must be sent again,
+    /// because whatever was sent over the previous connection may be lost.
     pub fn on_link_up(&mut self, id: ReplicaId) {
         if self.sent_to.is_some_and(|(_, leader)| leader == id) {
             self.sent_to = None;
@@ -102,7 +104,8 @@ impl Requests {
         }
     }
 
-    /// Asks the leader to confirm all reads that wait.
+    /// Asks the leader to confirm the waiting linearizable reads, by naming the log index that the state must reach
+    /// before it answers them.
     pub fn submit_reads(&mut self, cx: &mut Context) {
         if let Some(number) = self.reads.begin_confirmation() {
             cx.step(Input::Read(number));

@@ -32,7 +32,7 @@ pub enum ReadWaiter {
     },
     /// An operator, with the number of the request.
     Operator(u64),
-    /// The replica itself, which asks for the files that messages refer to.
+    /// The replica itself, which lists the attached files that messages refer to, to compare them with its disk.
     Files,
     /// One of the leader's background tasks, such as notifications or expiry.
     Task(TaskRequest),
@@ -47,7 +47,7 @@ pub struct QueuedRead {
     pub user: User,
 }
 
-/// What a read waits for.
+/// What an unanswered read is waiting for. It determines the reason that is given when the read times out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WaitsFor {
     /// A leader's confirmation of the read.
@@ -103,7 +103,8 @@ impl ReadQueue {
         }
     }
 
-    /// Queues a read for the state after its prefetch has ended.
+    /// Queues a read to be run against the state, because the prefetch `number` has loaded its data. `needed_disk` says
+    /// whether the prefetch had to read from the disk.
     pub fn on_prefetched(&mut self, number: u64, needed_disk: bool) {
         let read = self.prefetches.end(number, needed_disk);
         self.push_ready(read);
@@ -124,7 +125,8 @@ impl ReadQueue {
         Some(self.last_confirmation)
     }
 
-    /// Requeues the reads of the open request, because the leader or the link to it has changed.
+    /// Requeues the reads whose confirmation by the leader is outstanding, because the leader or the connection to it
+    /// has changed.
     pub fn requeue_unconfirmed(&mut self) {
         if let Some((_, mut reads)) = self.asked.take() {
             reads.append(&mut self.waiting);
@@ -139,7 +141,8 @@ impl ReadQueue {
         }
     }
 
-    /// Releases the confirmed reads for which the state, having been handed the log up to `handed`, is current enough.
+    /// Queues the reads to be run for which the leader has confirmed an index of at most `handed`, the last log entry
+    /// that was passed to the state for applying.
     pub fn release_up_to(&mut self, handed: Index) {
         // Confirmed indexes never decrease along the queue.
         while let Some((_, read)) = self.confirmed.pop_front_if(|(index, _)| *index <= handed) {
@@ -188,7 +191,7 @@ impl ReadQueue {
         expired
     }
 
-    /// Whether nothing waits for an answer.
+    /// Returns whether no read is waiting for its answer.
     pub fn is_empty(&self) -> bool {
         self.waiting.is_empty()
             && self.asked.is_none()

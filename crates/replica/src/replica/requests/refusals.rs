@@ -35,8 +35,8 @@ pub(super) fn of_read(cx: &Context) -> Option<RetryLater> {
     slow_disk(cx).or_else(|| long_out_of_contact(cx))
 }
 
-/// Returns how long a write may wait. It can wait for two writes of the disks: its own, and the one before. It also travels to the leader,
-/// and from there to a majority.
+/// Returns how long a write request may wait for its outcome. The time allows for two disk writes (its own and the one
+/// before), and for the way to the leader and from there to a majority.
 pub(super) fn write_timeout(cx: &Context) -> Duration {
     if cx.cluster.disks.redirects_clients {
         return Duration::ZERO;

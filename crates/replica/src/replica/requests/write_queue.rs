@@ -33,7 +33,8 @@ const WRITES_IN_FLIGHT_MAX: u32 = 3_072;
 /// The limit to which [`WriteWindow`] may lower the cost in flight while the cluster is overloaded: 128 sends. Fewer would make batches
 /// small, and so each message more expensive.
 const WRITES_IN_FLIGHT_MIN: u32 = 640;
-/// Bytes of writes that are held at once. Beyond that, the user that has queued most gets `BUSY`.
+/// The maximum number of bytes of writes that wait to be sent to the leader. Beyond that, the user that has queued the
+/// most is refused with `BUSY`.
 pub const HELD_BYTES_MAX: usize = 16 << 20;
 /// The memory for a held write, besides its command.
 const HELD_OVERHEAD_BYTES: usize = 256;
@@ -44,7 +45,7 @@ const SENT_BYTES_MAX: usize = 16 << 20;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WriteWaiter {
     Session(SessionId, Slot),
-    /// The sessions whose receipts share a command.
+    /// The sessions whose delivery receipts are recorded together by this write.
     Receipts(Vec<ReceiptRequest>),
     /// One of the leader's background tasks, such as notifications or expiry.
     Task(TaskRequest),
@@ -72,12 +73,12 @@ impl WriteRequest {
     }
 }
 
-/// A write that is not sent yet.
+/// A write that waits in this replica's queue, and has not been sent to the leader yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HeldWrite {
     pub waiter: WriteWaiter,
     pub arrived: Instant,
-    /// The printed command.
+    /// The command in the text form that it has in the log.
     pub command: String,
     /// The client address or account whose fair share of the log's capacity the write uses.
     pub user: User,
@@ -135,7 +136,8 @@ impl WriteQueue {
         }
     }
 
-    /// Holds a write. Returns the waiters of writes that are dropped for it, of the users that have queued most.
+    /// Queues a write to be sent to the leader. If the queue is then too large, it drops writes of the users that have
+    /// queued the most, and returns who was waiting for those.
     #[must_use]
     pub fn hold(&mut self, held: HeldWrite) -> Vec<WriteWaiter> {
         self.held_bytes += held.bytes();
@@ -175,7 +177,8 @@ impl WriteQueue {
         payloads
     }
 
-    /// Marks all unresolved writes as unsent, because there is a new leader or a new link to it.
+    /// Marks all writes that are not known to be applied as unsent, because there is a new leader or a new connection
+    /// to it.
     pub fn send_again(&mut self) {
         self.resent_before = self.unsent;
         self.unsent = self.first;
@@ -189,8 +192,9 @@ impl WriteQueue {
         }
     }
 
-    /// Records that write `n` was applied at this cost, and all earlier ones too. Returns the receiver of the outcome and when its request
-    /// arrived, or `None` if it was already told `UNKNOWN`.
+    /// Records that the write with the sequence number `n` was applied at a cost of `cost` microseconds, and all
+    /// earlier ones too. Returns the receiver of the outcome and when its request arrived, or `None` if the write has
+    /// timed out and was already answered with `UNKNOWN`.
     pub fn resolve(&mut self, n: u64, cost: u32, now: Instant) -> Option<(WriteWaiter, Instant)> {
         let mut waiter = None;
         while self.first <= n {
@@ -208,12 +212,12 @@ impl WriteQueue {
         waiter
     }
 
-    /// Takes out the waiters that have waited for longer than `timeout`, and whether their writes were sent. Those keep
-    /// their numbers, so that later ones can be applied. But from now on, an empty command is sent in their place. Copies that
-    /// are out already may still take effect; one that has waited here for an hour must not:
-    ///   1. a client's keyed request goes to a replica that is cut off, and is told `UNKNOWN`;
-    ///   2. it is sent again elsewhere, done, and 1,024 newer keys of the account push its key out of memory;
-    ///   3. the link returns: the old copy, sent again under a forgotten key, would be done a second time.
+    /// Removes and returns the requesters that have waited for `timeout` or longer, each with whether its write was
+    /// sent. A sent write keeps its sequence number, so that later ones can be applied, but an empty command is resent
+    /// in its place. Copies that were already sent may still take effect. A late resend must not, or this could happen:
+    /// 1. A request with an idempotency key goes to a replica that is cut off, and is answered with `UNKNOWN`.
+    /// 2. It succeeds at another replica, and 1,024 newer keys of the account then evict its key.
+    /// 3. The link returns, and the old copy, resent under a forgotten key, takes effect a second time.
     pub fn expire(&mut self, now: Instant, timeout: Duration) -> Vec<(WriteWaiter, bool)> {
         let late = |arrived: Instant| arrived + timeout <= now;
         let mut expired = Vec::new();
@@ -233,7 +237,8 @@ impl WriteQueue {
         expired
     }
 
-    /// Whether nothing waits for an answer.
+    /// Returns whether no requester waits for the outcome of a write. Writes that have timed out may still be in
+    /// flight.
     pub fn is_idle(&self) -> bool {
         self.held.is_empty() && self.sent.iter().all(|sent| sent.waiter.is_none())
     }

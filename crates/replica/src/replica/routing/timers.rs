@@ -13,7 +13,7 @@ const TICK_INTERVAL: Duration = Duration::from_millis(50);
 const IDLE_TICK_INTERVAL: Duration = Duration::from_millis(250);
 
 impl Replica {
-    /// Does the work whose time has come.
+    /// Lets each component of the replica do its periodic work and handle the deadlines that have passed.
     pub(in crate::replica) fn run_timers(&mut self) {
         let now = self.cx.now.at;
         if self.clients.receipts.due.is_some_and(|due| due <= now)

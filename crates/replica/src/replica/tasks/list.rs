@@ -13,7 +13,7 @@ use crate::replica::paging::Pager;
 use crate::replica::requests::{Requests, TaskRequest};
 use crate::replica::settings::ReplicaSettings;
 
-/// All work that the leader does on a timer.
+/// The leader's background tasks, such as deleting expired messages, notifications and on-call paging.
 #[derive(Debug)]
 pub(crate) struct LeaderTasks {
     pub expiry: TaskRunner<Expiry>,
@@ -43,7 +43,7 @@ impl LeaderTasks {
         }
     }
 
-    /// Lets all tasks do the work that is due.
+    /// Lets each of the leader's background tasks do its work that is due.
     pub fn tick(&mut self, cx: &mut Context, requests: &mut Requests) {
         for task in self.all() {
             task.tick(cx, requests);

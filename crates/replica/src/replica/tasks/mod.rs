@@ -23,7 +23,7 @@ use super::requests::read_queue::{QueuedRead, ReadWaiter};
 use super::requests::write_queue::{WriteRequest, WriteWaiter};
 use super::requests::{Requests, TaskRequest};
 
-/// Work that the leader does on a timer.
+/// A background task that the leader runs on a timer, such as deleting expired messages or sending notifications.
 pub(crate) trait LeaderTask {
     /// The value by which the task recognises the reply to one of its reads or writes.
     type Tag: Debug;
@@ -38,7 +38,7 @@ pub(crate) trait LeaderTask {
     fn on_reply(&mut self, cx: &mut TaskContext<'_, Self::Tag>, tag: Self::Tag, reply: TaskReply);
 }
 
-/// The reply to a read or a write of a task.
+/// The reply to a read or a write that one of the leader's background tasks has made.
 #[derive(Debug)]
 pub(crate) enum TaskReply {
     /// The answer to a read, and the index that the state had applied then.
@@ -52,13 +52,14 @@ pub(crate) enum TaskReply {
 /// How current the state must be for a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Consistency {
-    /// This replica's state answers as it is.
+    /// The read is answered from this replica's state as it is, which may be outdated.
     Local,
     /// A majority confirms the leader first, so that a leader that was replaced cannot act on an outdated state.
     Linearizable,
 }
 
-/// A task's access to its replica. It dereferences to the replica's [`Context`] for reading.
+/// The handle through which a background task of the leader reads the state, proposes log entries and starts I/O. It
+/// dereferences to the replica's [`Context`] for reading.
 pub(crate) struct TaskContext<'a, Tag> {
     cx: &'a mut Context,
     requests: &'a mut Requests,
@@ -114,7 +115,7 @@ impl<Tag> TaskContext<'_, Tag> {
     }
 }
 
-/// A task, together with the tags of its requests that have no reply yet.
+/// A background task of the leader, with the tags by which it will recognise the replies to its unanswered requests.
 #[derive(Debug)]
 pub(crate) struct TaskRunner<T: LeaderTask> {
     task: T,

@@ -14,8 +14,8 @@ use crate::session::messages::SessionOp;
 
 /// The maximum number of messages that the client's kernel has not acknowledged. At this limit, nothing more is pushed.
 pub const UNACKNOWLEDGED_MAX: usize = 512;
-/// The maximum number of messages in one request to mark messages as delivered. Without a limit, all that is read while the log is slow
-/// would be in one entry, and each replica would apply it in one piece.
+/// The maximum number of messages in one request to mark messages as delivered. Without a limit, everything that a
+/// client receives while the log is slow would end up in one entry, which each replica must apply in one step.
 pub const READY_MAX: usize = UNACKNOWLEDGED_MAX;
 /// The maximum number of separate id ranges that a connection tracks.
 const RANGES_MAX: usize = 14;
@@ -55,8 +55,9 @@ pub struct ReadyReceipts {
 }
 
 impl ReadyReceipts {
-    /// Builds the request that marks these messages as delivered. A large submission counts as awaited even without `is_awaited`, because
-    /// the next delivery receipts need the space that it takes.
+    /// Builds the request that marks these messages as delivered. `is_awaited` says whether the session waits for the
+    /// answer. A large request always counts as awaited, because the next delivery receipts need the space that it
+    /// takes.
     pub fn submission(self, is_awaited: bool) -> SessionOp {
         let Self { account, ranges, messages } = self;
         SessionOp::Mark { account, ranges, messages, awaited: is_awaited || messages >= READY_MAX / 2 }

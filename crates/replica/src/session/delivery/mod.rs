@@ -81,7 +81,8 @@ impl SessionCore {
         }
     }
 
-    /// Records that the replica has dropped this connection's pushes up to the id `to`.
+    /// Records that the replica has skipped the new messages for this connection up to the id `to`, so that they must
+    /// be read from storage.
     pub(super) fn missed(&mut self, account: AccountId, to: MessageId) {
         if self.principal.as_ref().is_some_and(|principal| principal.id == account) {
             self.mailbox.miss(to);
@@ -108,7 +109,8 @@ impl SessionCore {
 
     // ---- feeding
 
-    /// Reads missed messages from the mailbox, when there is room for them.
+    /// Starts to read the next page of the messages that this connection has missed from storage, if there is room for
+    /// it.
     pub(super) fn continue_feed(&mut self) {
         let wanted = self.principal.is_some() && self.mailbox.is_behind() && self.mailbox.feed.is_none();
         if !wanted || self.paused || self.is_printing() {
@@ -232,7 +234,8 @@ impl SessionCore {
         }
     }
 
-    /// Advances the `deliver` in progress, if there is one. Returns whether it has finished.
+    /// Advances the `deliver` request in progress, which sends the client its undelivered messages, if there is one.
+    /// Returns whether it has finished.
     pub(super) fn continue_deliver(&mut self) -> bool {
         match self.deliver().map(|deliver| &deliver.step) {
             Some(DeliverStep::Settle) => {
@@ -332,7 +335,8 @@ impl SessionCore {
 
     // ---- marks
 
-    /// Submits marks that are ready: one submission at a time, for one account.
+    /// Submits the delivery receipts that are ready, to mark their messages as delivered. Unless the connection is
+    /// closing, only one submission is in flight at a time, for one account.
     pub(super) fn submit_receipts(&mut self) {
         if self.phase == SessionPhase::Ending {
             self.submit_last_receipts();
@@ -345,7 +349,7 @@ impl SessionCore {
         }
     }
 
-    /// Submits all marks that are ready. Nothing waits for the answers.
+    /// Submits all delivery receipts that are ready, because the connection is closing. Nothing waits for the answers.
     pub(super) fn submit_last_receipts(&mut self) {
         while let Some(marks) = self.mailbox.marks.take_ready() {
             self.ask(self.now, marks.submission(false));

@@ -15,7 +15,7 @@ pub(crate) struct PendingLines {
     pub(crate) since: Instant,
 }
 
-/// The request that an answer belongs to, with what its final line contains besides the number of lines.
+/// The kind of listing that a reply contains, with the values that its final `ok` line has besides the number of lines.
 #[derive(Debug)]
 pub(crate) enum ListingKind {
     /// An answer to `list`, with the number of matching names.
@@ -34,7 +34,7 @@ impl PendingLines {
         Self { lines: lines.freeze(), shown: 0, of, since: now }
     }
 
-    /// Takes as many whole lines as fit into `room` bytes.
+    /// Takes as many of the reply's remaining lines as fit completely into `room` bytes.
     pub(crate) fn take(&mut self, mut room: usize) -> Bytes {
         let mut end = 0;
         while let Some(length) = self.lines[end..].iter().position(|byte| *byte == b'\n').map(|at| at + 1)
@@ -47,7 +47,8 @@ impl PendingLines {
         self.lines.split_to(end)
     }
 
-    /// Builds the result for the final line. `words` stores the text of a result that has no `Done` variant of its own.
+    /// Builds the content of the `ok` line that ends the listing. `words` is a buffer for the text of a result that has
+    /// no `Done` variant of its own.
     pub(crate) fn done<'a>(&'a self, words: &'a mut String) -> Done<'a> {
         let shown = self.shown;
         match &self.of {

@@ -13,7 +13,8 @@ use crate::session::search::{Search, SearchResult};
 const PIECE_BYTES: usize = 8 * 1024;
 
 impl HandlerContext {
-    /// Writes lines for which the output has room if they fit one page. Otherwise they are written in pieces, as the client takes them.
+    /// Writes `lines` to the output at once if they fit into one page, for which the output must have room. Otherwise
+    /// they are written in pieces, as the client reads them.
     pub(super) async fn print_in_pieces(&self, mut lines: Bytes) -> Result<(), Reply<'static>> {
         while lines.len() > PAGE_BYTES_MAX
             && let Some(end) = memchr::memrchr(b'\n', &lines[..PIECE_BYTES])
@@ -37,7 +38,8 @@ impl HandlerContext {
         }
     }
 
-    /// Returns the outcome of a write that would change nothing, or `None` if it has to be submitted. So most refusals cost no log entry.
+    /// Checks a write against the state without submitting it. Returns its outcome if it would change nothing, or
+    /// `None` if it has to be submitted. Most refused writes therefore cost no log entry.
     pub(super) async fn predict_outcome(&self, command: Command) -> Result<Option<Outcome>, Reply<'static>> {
         match self.read(Query::Predict(Box::new((command, self.config.quota)))).await? {
             Answer::Predicted(outcome) => Ok(outcome),

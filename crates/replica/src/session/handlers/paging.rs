@@ -97,7 +97,8 @@ pub async fn incidents(ctx: HandlerContext, account: AccountId, room: Option<Nam
     Ok(ctx.done(Done::Later(&format!("incidents|{count}"))))
 }
 
-/// Handles `heartbeat|#room`: lists the room's job heartbeats.
+/// Handles `heartbeat|#room`: lists the room's job heartbeats, which open an incident when a monitored job fails to
+/// report in time.
 pub async fn job_heartbeats(ctx: HandlerContext, account: AccountId, room: Name) -> HandlerResult {
     ctx.needs_login();
     let heartbeats = match ctx.read(Query::Paging(PagingQuery::JobHeartbeats { account, room: room.clone() })).await? {

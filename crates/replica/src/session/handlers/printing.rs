@@ -9,7 +9,7 @@ use crate::session::core::SessionCore;
 use crate::session::limits::RETRY_PAUSE;
 
 impl SessionCore {
-    /// Prints as many of the lines that are left as there is room for.
+    /// Writes as many of the current reply's remaining lines as fit into the output.
     pub(crate) fn print_lines(&mut self) {
         if !matches!(self.step(), Some(Step::PrintLines(_))) {
             return;

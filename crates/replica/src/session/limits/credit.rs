@@ -10,7 +10,7 @@ use super::window::IN_FLIGHT_BYTES_MAX;
 
 /// The credit of a new connection, in bytes: enough for its first lines.
 const FIRST_BYTES: u64 = 1024;
-/// The approximate size of a log entry without its request line.
+/// The approximate number of bytes that a log entry takes in addition to the request line that it comes from.
 pub const ENTRY_BYTES: usize = 128;
 /// The bytes of credit that each accepted byte earns.
 const GROWTH: u64 = 2;
@@ -18,7 +18,8 @@ const GROWTH: u64 = 2;
 #[derive(Clone, Copy, Debug)]
 pub struct WriteCredit(u64);
 
-/// What to do with the next write.
+/// Whether a connection's next write may be submitted at once, must wait, or must be checked first. This keeps writes
+/// that would be refused out of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CreditDecision {
     Go,

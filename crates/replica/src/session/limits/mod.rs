@@ -20,11 +20,12 @@ pub const PAGE_MESSAGES: usize = 256;
 pub const WHO_PAGE_NAMES: usize = 120;
 /// The number of rooms that `rooms` reads from the state at a time.
 pub const ROOMS_PER_PAGE: usize = 256;
-/// The connection ends if the peer takes no replies for this long.
+/// A connection is closed if its client reads none of the waiting replies for this long.
 pub const UNREAD_MAX: Duration = Duration::from_secs(10 * 60);
 /// The pause before delivery receipts and reads of missed messages are tried again after a temporary failure.
 pub const RETRY_PAUSE: Duration = Duration::from_millis(500);
-/// How long a closed connection is still read, so that unread input does not reset it before the peer has the last lines.
+/// How long the server keeps reading from a connection that it has closed, so that unread input does not cause a TCP
+/// reset before the client has received the last lines.
 pub const LINGER: Duration = Duration::from_secs(2);
 /// How long a connection may take for its last lines when the replica stops: a request in flight is given up after
 /// `request_timeout_ms` (3 s), and a second is left for the output.

@@ -21,9 +21,9 @@ pub const INPUT_BYTES_MAX: usize = 8 * 1024;
 pub const IN_FLIGHT_BYTES_MAX: u64 = 256 * 1024;
 /// The bytes that are always reserved for tracking messages that are not marked as delivered yet.
 pub const RECEIPTS_BYTES_MAX: usize = 3 * 1024;
-/// A buffer with more unused bytes than this is made smaller.
+/// A connection's buffer is shrunk when it has more than this many bytes of unused capacity.
 pub const UNUSED_BYTES_MAX: usize = OutputBuffer::UNUSED_BYTES_MAX;
-/// The next page of messages or names is asked for when no more output than this is unsent.
+/// A connection requests the next page of messages or names only when at most this many bytes of its output are unsent.
 pub const OUTPUT_BYTES_LOW: usize = 2 * 1024;
 /// The maximum size of a page of messages in bytes, without its last line.
 pub const PAGE_BYTES_MAX: usize = 12 * 1024;
@@ -95,7 +95,8 @@ impl MemoryBudget {
         self.free(held, self.server_line_bytes() + REPLY_BYTES_MAX)
     }
 
-    /// Returns how many bytes may be read. `is_idle` says that no request is in progress, so that the input is one unfinished line.
+    /// Returns how many bytes may be read from the client, given the memory that the connection has `held`. `is_idle`
+    /// says that no request is in progress, so that the input is one unfinished line.
     pub fn readable(&self, held: &MemoryUsage, is_idle: bool) -> usize {
         let (input_max, free) = if is_idle {
             (INPUT_BYTES_MAX.max(self.line_bytes), self.free(held, REPLY_BYTES_MAX))
@@ -105,7 +106,7 @@ impl MemoryBudget {
         input_max.saturating_sub(held.input).min(free)
     }
 
-    /// Returns whether a request with a short reply may start.
+    /// Returns whether the connection has enough free memory to start a request with a short reply.
     pub fn may_begin(&self, held: &MemoryUsage) -> bool {
         self.free(held, REPLY_BYTES_MAX) >= DATA_BYTES_MAX
     }
@@ -115,12 +116,12 @@ impl MemoryBudget {
         bytes <= self.free_after_message_reserve(held)
     }
 
-    /// Returns whether replies of this many bytes may be written.
+    /// Returns whether the connection has enough free memory to write `bytes` bytes of replies to its output.
     pub fn may_reply(&self, held: &MemoryUsage, bytes: usize) -> bool {
         bytes <= self.free(held, 0)
     }
 
-    /// Returns whether a message of this many bytes may be pushed.
+    /// Returns whether the connection has enough free memory to write a new message of `bytes` bytes to its output.
     pub fn may_push(&self, held: &MemoryUsage, bytes: usize) -> bool {
         bytes <= self.free(held, REPLY_BYTES_MAX)
     }

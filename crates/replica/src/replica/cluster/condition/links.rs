@@ -30,7 +30,7 @@ impl PeerLinks {
         self.links.remove(&id);
     }
 
-    /// Returns the ids of the linked peers, in ascending order.
+    /// Returns the ids of the peers to which this replica is connected, in ascending order.
     pub fn ids(&self) -> Vec<ReplicaId> {
         self.links.keys().copied().collect()
     }

@@ -17,7 +17,7 @@ pub struct Cluster {
     pub(super) me: Member,
     pub(super) mode: Mode,
     addresses: BTreeMap<ReplicaId, Address>,
-    /// The role, term and leader that the node has last reported.
+    /// The role, term and leader that this replica's consensus node has last reported.
     pub(super) node_status: Option<NodeStatus>,
     pub voters: Vec<Member>,
     pub links: PeerLinks,
@@ -46,14 +46,15 @@ pub struct DiskConditions {
     pub slow: BTreeMap<ReplicaId, bool>,
     /// The time in which a majority of the disks has stored a write, or zero if that is too short to matter.
     pub majority_write_time: Duration,
-    /// Whether this replica sends its clients elsewhere, because its disk has stayed slow and the others do without it.
+    /// Whether this replica sends its clients to other replicas, because its disk has stayed so slow that the others
+    /// commit entries without waiting for it.
     pub redirects_clients: bool,
-    /// The replicas that lack files of messages.
+    /// The replicas that lack some of the files that are attached to messages.
     pub(super) lacking_files: BTreeSet<ReplicaId>,
 }
 
 impl DiskConditions {
-    /// Records whether the replica `id` lacks files of messages.
+    /// Records whether the replica `id` lacks some of the files that are attached to messages.
     pub fn set_lacks_files(&mut self, id: ReplicaId, lacks: bool) {
         if lacks {
             self.lacking_files.insert(id);
@@ -116,7 +117,7 @@ impl Cluster {
         self.voting_ids().iter().all(|id| *id == self.me.id)
     }
 
-    /// Returns the ids of the voters, or of all configured replicas before the founding.
+    /// Returns the ids of the voters, or of all configured replicas while the cluster has not been created yet.
     pub(super) fn voting_ids(&self) -> Vec<ReplicaId> {
         if self.voters.is_empty() {
             self.addresses.keys().copied().collect()
@@ -125,7 +126,8 @@ impl Cluster {
         }
     }
 
-    /// Returns whether a replica counts towards a majority. Before the founding, all configured replicas do.
+    /// Returns whether a replica counts towards a majority. Until the cluster has been created, all configured replicas
+    /// do.
     pub(super) fn counts_towards_majority(&self, id: ReplicaId) -> bool {
         if self.voters.is_empty() { self.addresses.contains_key(&id) } else { self.votes(id) }
     }
@@ -202,7 +204,7 @@ impl Cluster {
         self.network.cut_off_from(id).any(|other| self.voters.iter().any(|voter| voter.id == other))
     }
 
-    /// Returns whether a majority of the voters has sent something lately.
+    /// Returns whether this replica has recently heard from enough voters, counting itself, to form a quorum.
     pub fn is_majority_reachable(&self, now: Instant) -> bool {
         let ids = self.voting_ids();
         ids.iter().filter(|id| self.is_reachable(**id, now)).count() >= self.quorum_size(ids.len())
@@ -250,8 +252,8 @@ impl Cluster {
         (storing.collect(), voters.len())
     }
 
-    /// Returns the reason to refuse writes if this replica's disk is full, or too many of the running replicas' disks are. The reports on
-    /// others are valid as long as a leader broadcasts them.
+    /// Returns the reason to refuse writes if this replica's disk is full, or too many of the running replicas' disks
+    /// are, and otherwise `None`. Reports on other replicas' disks count only as long as a leader broadcasts them.
     pub fn disk_full_refusal(&self) -> Option<&'static str> {
         if self.disks.is_full {
             return Some("the disk of this replica is full; nothing was done");
@@ -279,7 +281,8 @@ impl Cluster {
 
     // --- reports -----------------------------------------------------------------------------------------------
 
-    /// Records the reports in a heartbeat or its reply. Returns the result of comparing the state digests, for each other replica in them.
+    /// Records the reports on the condition of replicas that came with a heartbeat or its reply. Returns the result of
+    /// comparing the state digests, for each other replica in those reports.
     pub fn record_reports(&mut self, reports: Vec<ReplicaReport>) -> Vec<Comparison> {
         let voters = self.voting_ids();
         let others = reports.iter().filter(|report| report.id != self.me.id);

@@ -19,7 +19,8 @@ pub struct OutgoingPush {
     pub subscription: Subscription,
     /// The cluster's key, which signs the request to the push service.
     pub key: PushKey,
-    /// The room or the other person. A test notification has the name of the account itself, which no other push has.
+    /// The name of the chat that the notification is about: a room, or the other person. A test notification has the
+    /// name of the account itself, which no other notification has.
     pub chat: Name,
     /// The content of the notification.
     pub content: PushContent,
@@ -30,16 +31,16 @@ pub struct OutgoingPush {
 pub enum PushContent {
     /// An unread message.
     Message(Message, UnreadCounts),
-    /// Replaces the notification of a message that was taken back.
+    /// Replaces the notification of a message that has since been deleted.
     TakenBack {
-        /// The id of the message that was taken back.
+        /// The id of the deleted message.
         id: MessageId,
-        /// The sender of the message that was taken back.
+        /// The sender of the deleted message.
         from: Name,
         /// The counts of messages that are still unread.
         unread: UnreadCounts,
     },
-    /// The notification that `push|test` asks for.
+    /// A test notification, which a client has requested with `push|test`.
     Test,
 }
 
@@ -63,6 +64,6 @@ pub enum PushEnd {
     Gone,
     /// The push service will never take this push.
     Refused,
-    /// The push service may take the push later: after this time, if it names one.
+    /// The request has failed, but may succeed later. Holds the time to wait, if the push service has named one.
     Failed(Option<Duration>),
 }
