@@ -26,7 +26,7 @@ pub struct OutputFull;
 impl OutputBuffer {
     /// The default limit on the unsent bytes in a buffer.
     pub const BYTES_MAX: usize = 32 * 1024;
-    /// The most unused memory that a buffer keeps while it waits for a client.
+    /// The most spare capacity, in bytes, that a buffer keeps while it waits for a slow client to read.
     pub const UNUSED_BYTES_MAX: usize = 1024;
 
     /// Creates an empty buffer with the limit [`Self::BYTES_MAX`].
@@ -34,7 +34,8 @@ impl OutputBuffer {
         Self::with_limit(Self::BYTES_MAX)
     }
 
-    /// Creates an empty buffer with another limit, for a protocol whose longest line is configured.
+    /// Creates an empty buffer that holds at most `limit` unsent bytes, for a protocol whose maximum line length is
+    /// configurable.
     pub fn with_limit(limit: usize) -> Self {
         Self { unsent: BytesMut::new(), allocated: 0, written: 0, limit }
     }
@@ -63,13 +64,13 @@ impl OutputBuffer {
         self.limit.saturating_sub(self.len())
     }
 
-    /// The number of bytes that the socket has taken.
+    /// The total number of bytes that have been written to the socket since the connection began.
     #[inline]
     pub fn written(&self) -> u64 {
         self.written
     }
 
-    /// The offset of the next byte that will be added.
+    /// The offset of the next byte that will be added, counted from the first byte of the connection's output.
     #[inline]
     pub fn end(&self) -> u64 {
         self.written + self.len() as u64
@@ -154,7 +155,7 @@ impl OutputBuffer {
         }
     }
 
-    /// Releases unused memory before the buffer waits for a client.
+    /// Releases spare capacity. Call it before the buffer waits for a slow client to read.
     pub(crate) fn shrink(&mut self) {
         if self.allocated > self.len() + Self::UNUSED_BYTES_MAX {
             self.reallocate(self.len());
