@@ -33,9 +33,9 @@ pub(crate) struct CommonState {
     /// The index up to which this log is known to match the current leader's: the end of the last accepted append.
     pub(crate) verified: Index,
     pub(crate) founding: Founder,
-    /// Linked peers.
+    /// The peers that are connected, each with what it has reported about itself.
     pub(crate) peers: Peers,
-    /// The newest known run of each peer's incarnation.
+    /// The newest known process of each peer, per data directory.
     pub(crate) runs: BTreeMap<Member, Run>,
     /// The configured addresses of the replicas. They apply until the log contains addresses.
     pub(crate) addresses: Vec<Address>,
@@ -46,7 +46,8 @@ pub(crate) struct CommonState {
     /// The writes that have accumulated for the next batch to the store.
     pub(crate) batch: Batch,
     pub(crate) outputs: Vec<Output>,
-    /// The wall-clock time of the last input, in Unix milliseconds. It timestamps entries and ages the in-memory window.
+    /// The wall-clock time of the last input, in Unix milliseconds. It timestamps new entries, and decides when old
+    /// ones are dropped from memory.
     pub(crate) clock: u64,
     announced: Option<NodeStatus>,
 }
@@ -103,7 +104,7 @@ impl CommonState {
         }
     }
 
-    /// The replicas that the founding of the cluster waits for.
+    /// Returns the replicas that the creation of a new cluster is still waiting for, each with the reason.
     pub(crate) fn awaited_founders(&self) -> Vec<(ReplicaId, FoundingObstacle)> {
         self.founding.awaited(&self.peers)
     }
@@ -115,7 +116,8 @@ impl CommonState {
 
     // --- sending ----------------------------------------------------------------------------------------------
 
-    /// Sends a frame, but not before term and vote, or the views, are durable.
+    /// Sends a frame, or defers it while a change to the term and vote (in `primary-backup` mode, to the views) is not
+    /// durable yet.
     pub(crate) fn send_frame(&mut self, to: ReplicaId, frame: Frame) {
         if self.is_hard_state_pending() {
             self.deferred.push((to, frame));
@@ -131,12 +133,13 @@ impl CommonState {
         }
     }
 
-    /// Returns whether a change to term and vote, or to the views, is not durable yet.
+    /// Returns whether a change to the term and vote (in `primary-backup` mode, to the views) is not durable yet.
     pub(crate) fn is_hard_state_pending(&self) -> bool {
         self.batch.writes_hard_state() || !self.tickets.hard_state_is_durable()
     }
 
-    /// Releases the frames that waited for term and vote, or the views, to become durable. Returns `false` if they must still wait.
+    /// Sends the frames that waited for the term and vote (in `primary-backup` mode, the views) to become durable.
+    /// Returns `false` if they must still wait.
     pub(crate) fn flush_deferred(&mut self) -> bool {
         let may = !self.is_hard_state_pending();
         if may {
@@ -145,7 +148,7 @@ impl CommonState {
         may
     }
 
-    /// Announces role, leader and term, if they changed.
+    /// Outputs this replica's role, leader and term, if they have changed since they were last reported.
     pub(crate) fn announce(&mut self, status: NodeStatus) {
         if self.announced != Some(status) {
             self.announced = Some(status);
@@ -214,7 +217,8 @@ impl CommonState {
         }
     }
 
-    /// Forgets entries of the window that neither the state nor the disk needs any more.
+    /// Drops old entries from the in-memory tail of the log, provided that they are durable and were handed to the
+    /// state machine.
     pub(crate) fn trim(&mut self) {
         let unneeded = self.applying.handed.min(self.tickets.durable().index());
         self.log.trim(unneeded, limits::WINDOW_BYTES);
@@ -223,7 +227,8 @@ impl CommonState {
 
     // --- links -----------------------------------------------------------------------------------------------
 
-    /// Records a new link to a peer that was not refused, and tells the peer how far the founding is.
+    /// Records a new link to a peer that was not refused, and tells the peer how far the creation of the cluster has
+    /// come.
     pub(crate) fn link_up(&mut self, peer: Introduction) {
         let id = peer.member.id;
         let member = peer.member;
@@ -246,10 +251,11 @@ impl CommonState {
         self.peers.get(&from.id).filter(|peer| peer.member == from && !self.is_foreign_peer(peer))
     }
 
-    /// Whether a linked peer belongs to another cluster. Links between two clusters are refused, but one that came up
-    /// while this replica was blank outlives its joining:
-    ///   1. 3 is blank, and linked to 1, whose cluster was founded again, and to 2, of the cluster before;
-    ///   2. 1 hands it its log; 3 acknowledges, and is made a voter;
+    /// Returns whether a connected peer belongs to another cluster. Links between two clusters are refused, but a link
+    /// that came up while this replica had no data remains after it has joined a cluster. Without this check:
+    ///   1. replica 3 has no data, and is linked to 1, whose cluster was created again, and to 2, of the earlier
+    ///      cluster;
+    ///   2. 1 sends 3 its log; 3 acknowledges it, and becomes a voter;
     ///   3. 2 leads what is left of the old cluster, in a higher term: 3 would drop what it has acknowledged to 1.
     pub(crate) fn is_foreign_peer(&self, peer: &Introduction) -> bool {
         matches!((peer.cluster, self.founding.cluster), (Some(theirs), Some(ours)) if theirs != ours)

@@ -17,10 +17,11 @@ pub enum Input {
     LinkDown(ReplicaId),
     /// A frame arrived from this peer.
     Frame(Member, Frame),
-    /// The (randomised) election timeout has passed without a sign of a leader, or there is evidence that it is gone.
+    /// Asks the node to stand for election: the (randomised) election timeout has passed without a sign of a leader, or
+    /// there is evidence that the leader is gone.
     Campaign,
-    /// The shortest election timeout has passed without a sign of a leader, or this replica has evidence of its own that the
-    /// leader is gone: it may grant pre-votes.
+    /// The shortest election timeout has passed without a sign of a leader, or this replica has evidence of its own
+    /// that the leader is gone. The replica may then grant pre-votes.
     LeaderLost,
     /// A heartbeat interval has passed, so a leader begins a round of heartbeats.
     HeartbeatDue,
@@ -112,7 +113,7 @@ pub enum Output {
     CampaignSoon,
     /// The cluster has been created, and has this id. Reported once in the lifetime of the process.
     Founded(ClusterId),
-    /// The voters or their addresses have changed.
+    /// The voters or their addresses have changed, and this is the new membership.
     Voters(Membership),
     /// A committed entry has removed this replica, so it may shut down. Reported once in the lifetime of the process.
     Dismissed,

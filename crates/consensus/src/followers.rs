@@ -16,9 +16,10 @@ use super::types::{Entry, Index, Member, ReplicaId, Round, Run, Term};
 /// The replicas that must hold an entry before it is committed, and answer a round of heartbeats before it confirms a read.
 #[derive(Clone, Debug)]
 pub(crate) enum CommitQuorum {
-    /// A majority of the voters in force.
+    /// A majority of the voters in the log's newest membership.
     Majority,
-    /// Every member of the view, in the very run that it names.
+    /// Every member of the view (the agreed set of running replicas in `primary-backup` mode), in exactly the process
+    /// that the view names.
     All(Vec<(Member, Run)>),
 }
 
@@ -47,18 +48,21 @@ impl Followers {
         self.progress.insert(peer.member.id, Progress::new(peer.member, peer.run, last));
     }
 
-    /// Forgets a peer whose link is down, and its pending reads, because a new run of it may reuse their numbers.
+    /// Forgets a peer whose link is down, and its pending reads, because the peer may reuse their numbers after a
+    /// restart.
     pub(crate) fn on_link_down(&mut self, id: ReplicaId) {
         self.progress.remove(&id);
         self.rounds.on_link_down(id);
     }
 
-    /// Returns the progress of `member`, or `None` if that exact incarnation is not tracked.
+    /// Returns the replication progress of `member`, or `None` if that replica is not tracked with exactly that data
+    /// directory.
     pub(crate) fn of(&self, member: Member) -> Option<&Progress> {
         self.progress.get(&member.id).filter(|p| p.member == member)
     }
 
-    /// Returns the progress of `member` mutably, or `None` if that exact incarnation is not tracked.
+    /// Returns the replication progress of `member` mutably, or `None` if that replica is not tracked with exactly that
+    /// data directory.
     pub(crate) fn of_mut(&mut self, member: Member) -> Option<&mut Progress> {
         self.progress.get_mut(&member.id).filter(|p| p.member == member)
     }
@@ -101,7 +105,7 @@ impl Followers {
         }
     }
 
-    /// Counts a heartbeat interval for each follower.
+    /// Records in each follower's progress that another heartbeat interval has passed.
     pub(crate) fn on_heartbeat_due(&mut self) {
         for progress in self.progress.values_mut() {
             progress.on_heartbeat_due();

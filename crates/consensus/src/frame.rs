@@ -79,7 +79,7 @@ pub enum Frame {
     AppendReject {
         /// The follower's term.
         term: Term,
-        /// The `prev` that was refused: distinguishes a late refusal from a fresh one.
+        /// The `prev` index of the rejected append, by which the leader tells a late rejection from a current one.
         prev: Index,
         /// The highest index at which the logs may still agree.
         hint: Index,
@@ -130,7 +130,7 @@ pub enum Frame {
     Forward {
         /// The term of the leader that the writes are meant for. A later leader ignores them, because it is sent everything again.
         term: Term,
-        /// The payloads.
+        /// The encoded writes, each of which is to become one log entry.
         payloads: Vec<Bytes>,
     },
     /// Asserts that the sender leads. Heartbeats have a connection of their own, so that they never queue behind bulk data.

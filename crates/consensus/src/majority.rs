@@ -6,7 +6,7 @@ pub fn majority(voters: usize) -> usize {
     voters / 2 + 1
 }
 
-/// How many of `voters` may fail while a majority is left.
+/// Returns how many of `voters` may fail while a majority is left.
 pub fn spare(voters: usize) -> usize {
     voters - majority(voters).min(voters)
 }

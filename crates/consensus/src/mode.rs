@@ -46,7 +46,7 @@ impl Core {
         }
     }
 
-    /// Passes one input to the core; see [`crate::Node::step`].
+    /// Passes one event to the node. `clock` is the wall-clock time in Unix milliseconds; see [`crate::Node::step`].
     #[inline]
     pub fn step(&mut self, clock: u64, input: Input) {
         either!(self, node => node.step(clock, input));
@@ -58,7 +58,7 @@ impl Core {
         either!(self, node => node.outputs())
     }
 
-    /// The replica's status in the cluster.
+    /// Returns this replica's role, its term and the leader.
     #[inline]
     pub fn status(&self) -> NodeStatus {
         either!(self, node => node.status())
@@ -191,8 +191,8 @@ impl Core {
         }
     }
 
-    /// Returns the peer processes that the heartbeat actor should probe while they are silent, to prove that they have exited. Empty in
-    /// `quorum` mode.
+    /// Returns the peer processes that should be probed while they are silent, to prove that they have exited. The
+    /// heartbeat actor does the probing. The list is empty in `quorum` mode.
     pub fn watched(&self) -> Vec<(Member, Run)> {
         match self {
             Self::Quorum(_) => Vec::new(),

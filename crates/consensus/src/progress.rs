@@ -40,8 +40,9 @@ pub(super) enum Flow {
     Probe { sent: bool },
     /// The logs match, so appends are pipelined.
     Stream(Inflight),
-    /// Compaction has removed the next entry, so a snapshot is being created or has been offered. This state ends with the link (the
-    /// follower restarts from the snapshot), or with an acknowledgement that reaches the log's base.
+    /// Compaction has removed the next entry, so a snapshot is being created or has been offered. This state ends when
+    /// the link closes (the follower restarts from the snapshot), or when the follower acknowledges the last compacted
+    /// entry.
     Snapshot,
 }
 
@@ -196,7 +197,8 @@ impl Progress {
         }
     }
 
-    /// Counts a heartbeat interval.
+    /// Records that another heartbeat interval has passed, and counts its heartbeat as unanswered until the follower
+    /// replies.
     pub(super) fn on_heartbeat_due(&mut self) {
         self.unanswered = self.unanswered.saturating_add(1);
         self.window.on_heartbeat();
@@ -224,7 +226,7 @@ impl Progress {
         awaits_answer && self.stuck >= limits::HEARTBEATS_WITHOUT_PROGRESS_MAX
     }
 
-    /// Sends one append. Returns whether there may be more to send.
+    /// Sends this follower one append request, if one is due. Returns whether there may be more to send.
     pub(super) fn send(&mut self, own: &mut CommonState, term: Term, last: Index) -> bool {
         let is_due = self.is_due(last, own.commit);
         if !is_due && !self.needs_empty_append() {

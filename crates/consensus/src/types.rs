@@ -11,7 +11,8 @@ macro_rules! numbers {
         pub struct $name(pub u64);
 
         impl $name {
-            /// Returns the next value. Overflow would be a bug: 2^63 of anything here outlasts the hardware.
+            /// Returns this number plus one. Overflow would be a bug: no counter reaches 2^63 in the lifetime of the
+            /// hardware.
             #[must_use]
             #[inline]
             pub fn next(self) -> Self {
@@ -222,7 +223,7 @@ impl Founding {
     pub const WITH_FORMAT: Format = Format(3);
 }
 
-/// The content of an entry. To the core a command is opaque bytes.
+/// The content of a log entry. The consensus code treats a command as opaque bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Body {
     /// The no-op that opens a term. Committing it also commits the entries of earlier terms.

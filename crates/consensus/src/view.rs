@@ -13,9 +13,9 @@ pub const VIEW_NUMBER_MAX: u64 = (1 << 23) - 1;
 const INDEX_BITS: u32 = 40;
 
 impl Mode {
-    /// Returns the id of whatever the entry at `term` and `index` creates. Ids ascend along the log. In `primary-backup` mode the high bits
-    /// hold the view number, so two entries with the same index never share an id, even if one of them was never acknowledged, or should
-    /// not have been.
+    /// Returns the id of whatever the entry at `term` and `index` creates, such as a message. Ids ascend along the log.
+    /// In `primary-backup` mode the high bits hold `term` (the view number), so two entries with the same index never
+    /// share an id, even if one of them was never acknowledged, or should not have been.
     #[inline]
     pub fn id(self, term: Term, index: Index) -> u64 {
         match self {

@@ -115,13 +115,14 @@ impl Log {
         (self.last_term(), self.last) <= (last_term, last)
     }
 
-    /// The membership in force: the newest in the log, committed or not.
+    /// Returns the membership in force, which is the newest in the log whether committed or not, with the index of its
+    /// entry. Returns `None` if the log has none.
     #[inline]
     pub fn membership(&self) -> Option<(Index, &Membership)> {
         self.memberships.last().map(|(index, membership)| (*index, membership))
     }
 
-    /// The voters in force.
+    /// Returns the voters of the log's newest membership, whether it is committed or not.
     #[inline]
     pub fn voters(&self) -> &[Member] {
         self.memberships.last().map_or(&[], |(_, membership)| &membership.voters)
@@ -133,7 +134,7 @@ impl Log {
         self.memberships.iter().rev().find(|(index, _)| *index <= commit).map(|(_, membership)| membership)
     }
 
-    /// Appends one entry.
+    /// Appends one entry to the in-memory log. It must directly follow the last entry, and must not have a lower term.
     pub fn append(&mut self, entry: Entry) {
         assert_eq!(entry.index, self.last.next(), "the log ends at {}: entry {} leaves a gap", self.last, entry.index);
         assert!(entry.term >= self.last_term(), "entry {}: term {} falls", entry.index, entry.term);

@@ -28,7 +28,7 @@ pub fn start<L: LogStartup>(log: &mut L) -> Result<L::Begun, L::Error> {
 pub struct Batch {
     /// The batch's sequence number. [`crate::Input::Stored`] reports it once all of the batch, and every batch before it, is durable.
     pub ticket: Ticket,
-    /// New term and vote.
+    /// The new term and vote, if they have changed.
     pub hard_state: Option<HardState>,
     /// The replica's new progress in creating the cluster.
     pub founding: Option<FoundingState>,
@@ -69,7 +69,8 @@ impl Batch {
     }
 }
 
-/// The digest of a state after an entry. `Checkpoint::default()` stands for "none yet".
+/// A log index, with the digest of the state machine after it has applied that entry. `Checkpoint::default()` stands
+/// for "none yet".
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Checkpoint {
     /// The index of the last entry that the state had applied.
@@ -131,7 +132,7 @@ pub struct Recovered {
     pub me: Member,
     /// How often the replica has started with this disk, including this start. It is synced to disk, like everything else in this struct.
     pub boot: Boot,
-    /// Term and vote.
+    /// The replica's current term, and the vote that it cast in that term.
     pub hard_state: HardState,
     /// How far the creation of the cluster has come on this replica.
     pub founding: FoundingState,

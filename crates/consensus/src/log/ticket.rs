@@ -20,7 +20,7 @@ use crate::types::{Index, Ticket};
 pub struct DurableIndex(Index);
 
 impl DurableIndex {
-    /// The index, for arithmetic and for the wire.
+    /// Returns the plain log index, for arithmetic and for encoding it in a message.
     #[inline]
     pub fn index(self) -> Index {
         self.0

@@ -47,7 +47,8 @@ impl BackupNode {
         }
     }
 
-    /// Commits what all members hold.
+    /// Advances the commit index to the last entry that all members of the view (the agreed set of replicas) hold
+    /// durably.
     pub(super) fn advance_commit(&mut self) {
         if let BackupRole::Leader(lead) = &mut self.role {
             lead.followers.advance_commit(&mut self.common);
@@ -63,7 +64,8 @@ impl BackupNode {
         self.begin_round();
     }
 
-    /// Begins a round of heartbeats: a member that answers it has promised nothing newer, after everything asked before.
+    /// Begins a round of heartbeats, if this replica leads. An answer proves that its sender had accepted no newer view
+    /// (set of replicas) after all earlier reads arrived.
     pub(super) fn begin_round(&mut self) {
         if let BackupRole::Leader(lead) = &mut self.role {
             lead.followers.begin_round(&mut self.common);

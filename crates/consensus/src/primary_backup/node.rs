@@ -19,16 +19,21 @@ use super::role::{BackupRole, ViewReport};
 #[derive(Clone, Debug)]
 pub struct BackupNode {
     pub(super) common: CommonState,
-    /// The promised and installed views, which may not be durable yet.
+    /// The newest view (set of replicas) that this replica has accepted, and the newest that it knows all members to
+    /// have accepted. They may not be durable yet.
     pub(super) views: Views,
-    /// Whether this run has learnt of an installed view that names it.
+    /// Whether this process has learnt, since it started, that it is in a view (set of replicas) which all members have
+    /// accepted.
     pub(super) warm: bool,
-    /// The view whose appends are taken: the promised one, or the one that this replica learns from.
+    /// The view (set of replicas) whose appends this replica accepts: the newest one that it has accepted, or the one
+    /// that it follows as a learner.
     pub(super) following: ViewId,
-    /// The newest view known to be installed, whether this replica is in it or learns from it.
+    /// The newest view (set of replicas) that all its members are known to have accepted, whether this replica is a
+    /// member or a learner.
     pub(super) known: View,
     pub(super) role: BackupRole,
-    /// For each incarnation, the newest run that is proven to have ended. All earlier runs have ended too.
+    /// For each replica and data directory, the newest process that is proven to have exited. All earlier ones have
+    /// exited too.
     pub(super) dead: BTreeMap<Member, Run>,
     /// The views that each peer has reported over its current link.
     pub(super) reports: BTreeMap<ReplicaId, ViewReport>,
@@ -55,7 +60,8 @@ impl BackupNode {
         }
     }
 
-    /// Takes one input. `clock` is the wall clock in Unix milliseconds; it stamps entries and decides nothing.
+    /// Handles one event. `clock` is the wall-clock time in Unix milliseconds; it timestamps new entries, and consensus
+    /// never depends on it.
     pub fn step(&mut self, clock: u64, input: Input) {
         self.common.clock = clock;
         match input {
@@ -152,7 +158,7 @@ impl BackupNode {
         members.filter(|(m, run)| *m != self.common.me && run.boot > NO_RUN.boot && !self.is_dead(*m, *run)).collect()
     }
 
-    /// The followers of this replica, if it leads.
+    /// Returns the replication state of this replica's followers, or `None` unless it leads.
     #[inline]
     pub(crate) fn followers(&self) -> Option<&Followers> {
         match &self.role {
@@ -313,7 +319,8 @@ impl BackupNode {
     }
 }
 
-/// Returns the founding view, which precedes all others: the founders, with unknown runs. It is empty unless `me` is a founder.
+/// Returns the initial view (set of replicas) of a new cluster, which precedes all others: the members in the log's
+/// first entry, with unknown processes. It is empty unless `me` is one of them.
 pub(super) fn views_of_founding(record: Option<&Founding>, me: Member) -> Views {
     let founders = record.filter(|record| record.members.contains(&me)).map(|record| record.members.clone());
     let members = founders.unwrap_or_default().into_iter().map(|member| (member, NO_RUN)).collect();

@@ -7,15 +7,16 @@ use crate::{CommitQuorum, Followers, Index, Member, ReplicaId, Run, Term, Ticket
 /// The role of a `primary-backup` node, with the state that belongs to that role.
 #[derive(Clone, Debug)]
 pub(super) enum BackupRole {
-    /// The node copies the log of the proposer of the view that it follows. `leader` is `None` until that view is installed.
+    /// The node copies the log of the replica that proposed the view (set of replicas) that it follows. `leader` is
+    /// `None` until all members have accepted that view and it is in effect.
     Follower { leader: Option<ReplicaId> },
-    /// The node has proposed and promised a view of its own, which is not installed yet.
+    /// The node has proposed and accepted a view (set of replicas) of its own, which is not in effect yet.
     Proposer(Box<LeaderState>),
-    /// The node leads its own view, which is installed.
+    /// The node leads the view (set of replicas) that it proposed, which is in effect.
     Leader(Box<LeaderState>),
 }
 
-/// What a replica reported of its views.
+/// What a peer has reported about the views (sets of replicas) that it has accepted, and knows to be in effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ViewReport {
     pub(super) installed: ViewId,
@@ -23,12 +24,14 @@ pub(super) struct ViewReport {
     pub(super) warm: bool,
 }
 
-/// What a proposer or leader knows of its view.
+/// The state of a replica that has proposed a view (set of replicas) or leads it: which members have accepted it, and
+/// the progress of replication.
 #[derive(Clone, Debug)]
 pub(super) struct LeaderState {
     /// The members that have accepted the view, without the proposer.
     pub(super) accepted: BTreeSet<Member>,
-    /// The batch that makes "installed" durable.
+    /// The sequence number of the batch of log writes which records that the view is in effect, once that batch is
+    /// issued.
     pub(super) installing: Option<Ticket>,
     /// The replicas that are sent the log. For a proposer, the members that have accepted; for a leader, all linked peers, of which the
     /// non-members are learners.
@@ -44,7 +47,8 @@ impl LeaderState {
 }
 
 impl BackupRole {
-    /// The followers of a proposer or a leader: both replicate.
+    /// Returns the replication state of the followers, or `None` if this replica is itself a follower. A replica
+    /// replicates its log as soon as it proposes a view, before it leads.
     pub(super) fn followers(&mut self) -> Option<&mut Followers> {
         match self {
             Self::Proposer(lead) | Self::Leader(lead) => Some(&mut lead.followers),

@@ -38,7 +38,7 @@ impl Node {
         }
     }
 
-    /// Commits what a majority holds.
+    /// Advances the commit index to the last entry of this term that a majority of the voters holds durably.
     pub(crate) fn advance_commit(&mut self) {
         let QuorumRole::Leader(leader) = &mut self.role else { return };
         if leader.followers.advance_commit(&mut self.common) {
@@ -125,11 +125,14 @@ impl Node {
         }
     }
 
-    /// Handles a stall of this replica: a leader hands over to the most up-to-date voter and steps down.
+    /// Handles a stall of this replica, such as a hanging disk: a leader hands over to the most up-to-date voter and
+    /// steps down.
     ///
-    /// The stalled state lasts until the disk answers, so it begins only if a batch is outstanding. Otherwise:
-    ///   1. of three replicas one is dead; 1, whose log is the longest, was slow for a moment, but its disk is idle;
-    ///   2. 1 does not stand, and refuses 2, whose log is shorter; a refusal gives its disk nothing to answer;
+    /// The stalled state lasts until the disk confirms a write, so it begins only if a write is outstanding. Otherwise:
+    ///   1. one of three replicas is dead; replica 1, whose log is the longest, was slow for a moment, but its disk is
+    ///      idle;
+    ///   2. 1 does not stand for election, and refuses to vote for 2, whose log is shorter; refusing writes nothing to
+    ///      disk;
     ///   3. there is never a leader again.
     pub(crate) fn on_stalled(&mut self) {
         self.stalled = !self.common.tickets.is_idle();

@@ -29,9 +29,11 @@ pub struct Node {
     pub(crate) leader_lost: bool,
     /// The last term for which this replica withdrew its pre-vote in favour of a rival.
     pub(crate) withdrew_for: Term,
-    /// Whether this replica is stalled. It does not lead or campaign until its disk confirms a batch.
+    /// Whether this replica is stalled, for example by a hanging disk. It does not lead or stand for election until its
+    /// disk confirms a batch of writes.
     pub(crate) stalled: bool,
-    /// The term and index of the last acknowledgement. It is reset when a link comes up.
+    /// The term and index of the last acknowledgement that this replica sent to a leader. It is reset when a link comes
+    /// up.
     pub(crate) last_ack: (Term, Index),
     /// The highest committed index that each member has acknowledged. A member that reconnects with a shorter log has lost data.
     pub(crate) acknowledged: BTreeMap<Member, Index>,
@@ -60,7 +62,8 @@ impl Node {
         }
     }
 
-    /// Takes one input. `clock` is the wall clock in Unix milliseconds; it stamps entries and decides nothing.
+    /// Handles one event. `clock` is the wall-clock time in Unix milliseconds; it timestamps new entries, and consensus
+    /// never depends on it.
     pub fn step(&mut self, clock: u64, input: Input) {
         self.common.clock = clock;
         match input {
@@ -129,13 +132,13 @@ impl Node {
         &self.common
     }
 
-    /// The voters in force.
+    /// Returns the voters of the log's newest membership, whether it is committed or not.
     #[inline]
     pub fn voters(&self) -> &[Member] {
         self.common.log.voters()
     }
 
-    /// The followers of this replica, if it leads.
+    /// Returns the replication state of this replica's followers, or `None` unless it leads.
     #[inline]
     pub(crate) fn followers(&self) -> Option<&Followers> {
         match &self.role {
@@ -144,12 +147,13 @@ impl Node {
         }
     }
 
-    /// Whether a committed entry has taken this replica out for good.
+    /// Returns whether a committed entry has permanently removed this replica from the cluster.
     pub(crate) fn is_dismissed(&self) -> bool {
         self.common.committed_membership().is_some_and(|m| m.is_dismissed(self.common.me))
     }
 
-    /// Whether this replica may stand for election: its cluster is sealed and names this very incarnation.
+    /// Returns whether this replica may stand for election: the creation of its cluster is complete, and it is a voter
+    /// with its current data directory.
     #[inline]
     pub(crate) fn may_campaign(&self) -> bool {
         self.common.founding.is_sealed() && self.voters().contains(&self.common.me)
@@ -259,10 +263,10 @@ impl Node {
 
     // --- terms and roles -------------------------------------------------------------------------------------
 
-    /// Takes part in a higher term, as a follower that knows no leader yet.
+    /// Moves to a higher term, as a follower that knows no leader yet.
     ///
-    /// The leader of the earlier term no longer counts as heard. Otherwise, if the new term has no winner, this replica would refuse
-    /// all pre-votes for a whole election timeout.
+    /// The leader of the earlier term counts as lost. Otherwise, if the new term has no winner, this replica would
+    /// refuse all pre-votes for a whole election timeout.
     pub(crate) fn adopt_term(&mut self, term: Term) {
         if term > self.hard.term {
             self.set_hard_state(term, None);

@@ -39,12 +39,14 @@ impl Node {
         leader.followers.answer_reads(&mut self.common);
     }
 
-    /// Passes on the reads of this replica's own sessions: at the end of a turn, when the leader is known.
+    /// Passes the reads of this replica's own clients to the leader. It runs after a batch of inputs, when the leader
+    /// is known.
     ///
-    /// Were they passed on, or dropped, as they come, then
-    ///   1. a turn begins with an election timeout: this replica asks for pre-votes;
-    ///   2. a read comes, and is dropped, because no leader is known;
-    ///   3. a late heartbeat comes: the leader is the same, nothing has changed, and the read is never asked again.
+    /// If each read were passed on or dropped as it arrives, it could be lost:
+    ///   1. a batch begins with an election timeout, so this replica asks for pre-votes;
+    ///   2. a read arrives, and is dropped because no leader is known;
+    ///   3. a late heartbeat arrives: the leader is the same, nothing has changed, and the read is never requested
+    ///      again.
     pub(crate) fn submit_reads(&mut self) {
         for id in std::mem::take(&mut self.common.requested_reads) {
             match &mut self.role {

@@ -19,7 +19,7 @@ pub(crate) enum QuorumRole {
     Leader(Box<Leader>),
 }
 
-/// The votes for a candidate.
+/// The tally of one election: the voters, and those of them that have voted for this candidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Ballot {
     voters: Vec<Member>,
@@ -31,7 +31,7 @@ impl Ballot {
         Self { voters: voters.to_vec(), granted: BTreeSet::new() }
     }
 
-    /// Counts a vote, unless it comes from another incarnation or from a replica that is not a voter.
+    /// Counts a vote, unless its sender is not a voter, or is one only with a different data directory.
     pub(crate) fn grant(&mut self, from: Member) {
         if self.voters.contains(&from) {
             self.granted.insert(from);
@@ -51,11 +51,11 @@ pub(crate) struct Leader {
     pub(crate) responded: BTreeSet<Member>,
     /// The voters that answered between the last quorum check and the one before it.
     pub(crate) responded_before: BTreeSet<Member>,
-    /// Replicas that asked to join, with their addresses. Each votes when it has caught up.
+    /// The replicas that have asked to join, with their addresses. Each becomes a voter when it has caught up.
     pub(crate) joining: BTreeMap<ReplicaId, (Member, Address)>,
-    /// The change of members that was asked for and is not committed.
+    /// The requested membership change whose entry is not committed yet, if any.
     pub(crate) pending: Option<PendingChange>,
-    /// The hand-over that is under way.
+    /// The transfer of leadership that is in progress, if any.
     pub(crate) transfer: Option<HandOver>,
 }
 
