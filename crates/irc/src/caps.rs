@@ -40,7 +40,7 @@ impl Caps {
     pub(crate) const AWAY: Self = Self::known("away-notify");
     pub(crate) const HOSTS: Self = Self::known("userhost-in-names");
     pub(crate) const NO_NAMES: Self = Self::known("no-implicit-names");
-    /// The capabilities with either of which a client understands a line from itself to another person.
+    /// The capabilities, either of which lets a client display a message that its own account sent to another person.
     pub(crate) const OWN_LINES: Self = Self(Self::ECHO.0 | Self::known("znc.in/self-message").0);
 
     const fn named(name: &str) -> Option<Self> {
@@ -58,7 +58,7 @@ impl Caps {
         Self::named(name).expect("it is offered")
     }
 
-    /// Returns the list of offered capabilities for `CAP LS`.
+    /// Returns the list of offered capabilities for `CAP LS`. `with_values` adds the `=value` of those that have one.
     pub(crate) fn offered(with_values: bool) -> String {
         OFFERED.map(|(name, value)| format!("{name}{}", if with_values { value } else { "" })).join(" ")
     }

@@ -27,7 +27,8 @@ const LINGER: Duration = Duration::from_secs(2);
 /// How often the kernel is polled for acknowledged bytes while the last output is written.
 const KERNEL_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Serves the IRC connections of one thread.
+/// The IRC gateway, which translates between IRC clients and the chat protocol. One instance serves all IRC connections
+/// of a thread.
 #[derive(Debug, Default)]
 pub struct Gateway {
     gateway_state: Rc<RefCell<GatewayShared>>,
@@ -60,7 +61,8 @@ impl Gateway {
         self.gateway_state.borrow_mut().forget_expired(Instant::now());
     }
 
-    /// Serves one IRC connection until it ends, through a client that connects to `replicas`.
+    /// Serves one IRC connection until it ends. Its commands are relayed to the cluster by a chat client with the
+    /// options `replicas`.
     ///
     /// `unacknowledged` returns how many of the bytes written to `stream` the peer's kernel has not acknowledged. `stream` is never
     /// flushed, so it must not buffer writes.

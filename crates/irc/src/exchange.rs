@@ -22,9 +22,9 @@ const DIRECT_IN_TRANSIT_MAX: usize = 512;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReplyPart {
     Whole,
-    /// The first lines, up to [`ReplyPart::PAGE_BYTES`] and one more.
+    /// Only the first lines: those within [`ReplyPart::PAGE_BYTES`], and one more line.
     Page,
-    /// The messages of a `history` without their texts.
+    /// The messages in the reply to a `history` request, without their texts.
     WithoutTexts,
 }
 
@@ -32,10 +32,10 @@ impl ReplyPart {
     pub(crate) const PAGE_BYTES: usize = 24 * 1024;
 }
 
-/// A task for the driver.
+/// An I/O action that the pure code of an IRC connection asks its driver, the code that owns the sockets, to carry out.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum DriverAction {
-    /// Send this request. The dialog waits for its reply.
+    /// Send this request to the replica, and keep this part of its reply. The connection waits for the reply.
     Ask(String, ReplyPart),
     /// Acknowledge this many messages of the client library, counted from its first, because the IRC client's kernel has them.
     Acknowledge(u64),
@@ -43,9 +43,9 @@ pub(crate) enum DriverAction {
     FetchUndelivered,
     /// Leave the remaining messages from before the login undelivered.
     LeaveUndelivered,
-    /// There is a new answer to `who`: run all translators.
+    /// Wake all connections, because there is a new list of who is online.
     WakeAll,
-    /// Warn the operator.
+    /// Log this warning for the operator.
     Warn(String),
 }
 
@@ -53,16 +53,16 @@ pub(crate) enum DriverAction {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct AckPoint {
     pub(crate) end: u64,
-    /// The id of the newest message up to this point, for the client's bookmark.
+    /// The id of the newest message up to this position, which is remembered as where the IRC client left off.
     pub(crate) newest: Option<MessageId>,
     /// The number of messages from the client library so far, if the last of them needs an `ack`.
     pub(crate) messages: Option<u64>,
-    /// How many messages since the previous ack point need an `ack`.
+    /// How many direct messages since the previous `AckPoint` must be acknowledged to the replica.
     pub(crate) direct: usize,
 }
 
 impl AckPoint {
-    /// Merges a later ack point into this one, which moves to the later position.
+    /// Merges a later `AckPoint` into this one, which moves to the later position and covers the messages of both.
     pub(crate) fn merge(&mut self, later: Self) {
         self.end = later.end;
         self.newest = self.newest.max(later.newest);
@@ -76,13 +76,13 @@ pub(crate) struct IrcExchange {
     pub(crate) now: Instant,
     /// The wall-clock time that corresponds to `now`.
     pub(crate) date: Millis,
-    /// The work that is left for this turn.
+    /// The work that the connection may still do in the current poll of its task.
     pub(crate) budget: TurnBudget,
 
     // For the dialog.
     pub(crate) input: IrcFramer,
     pub(crate) is_input_over: bool,
-    /// The name of the cluster, once a replica serves.
+    /// The name of the cluster, or `None` until a replica serves the connection.
     pub(crate) cluster: Option<String>,
     pub(crate) pushes: PushQueue,
     /// The reply to the pending request, with the number of queued pushes that came before it.
@@ -91,17 +91,18 @@ pub(crate) struct IrcExchange {
     // From the dialog.
     pub(crate) output: OutputBuffer,
     pub(crate) ack_points: VecDeque<AckPoint>,
-    /// The sum of [`AckPoint::direct`].
+    /// The number of direct messages in the output that the IRC client's kernel has not acknowledged yet: the sum of
+    /// [`AckPoint::direct`].
     pub(crate) direct_in_transit: usize,
     pub(crate) actions: VecDeque<DriverAction>,
     pub(crate) awaits_reply: bool,
-    /// The account and the `USER` name, from 001 on.
+    /// The account's name and the client's `USER` name, or `None` until the welcome (numeric 001) is sent.
     pub(crate) identity: Option<(String, String)>,
-    /// When the login that is under way is given up.
+    /// The deadline of the login that is in progress, if any.
     pub(crate) login_ends_at: Option<Instant>,
-    /// When the waiting dialog has something to do.
+    /// When the connection's command handler, which is waiting, must be polled again even if no input arrives.
     pub(crate) wakes_at: Option<Instant>,
-    /// Why the connection ends.
+    /// The reason for closing the connection, or `None` while it stays open.
     pub(crate) ending: Option<String>,
 }
 
@@ -132,17 +133,20 @@ impl IrcExchange {
         self.output.room() >= OUTPUT_RESERVE_BYTES
     }
 
-    /// Whether the dialog may write a few more lines in this turn. The last turn has no budget, so that no answer is cut off by it.
+    /// Returns whether a few more lines may be written in this poll of the connection's task: the output has room, and
+    /// the work budget is not spent. A closing connection ignores the budget, so that no answer is cut off.
     pub(crate) fn may_continue(&self) -> bool {
         self.has_room() && (!self.budget.is_spent() || self.ending.is_some())
     }
 
-    /// Whether further pushes have to wait for the client's kernel.
+    /// Returns whether so many direct messages are unacknowledged by the IRC client's kernel that further pushed
+    /// messages must wait.
     pub(crate) fn has_many_in_transit(&self) -> bool {
         self.direct_in_transit >= DIRECT_IN_TRANSIT_MAX
     }
 
-    /// Adds whole lines to the output. The dialog waits for room before that, so only a bug can make this end the connection.
+    /// Adds whole lines to the output, and closes the connection if they do not fit. Callers wait for room first, so
+    /// only a bug can cause that.
     pub(crate) fn write(&mut self, lines: &[u8]) {
         self.budget.spend(lines.len());
         if let Err(full) = self.output.push(lines) {
@@ -156,7 +160,8 @@ impl IrcExchange {
         self.ending.get_or_insert_with(|| why.to_owned());
     }
 
-    /// Adds an ack point at the current end of the output.
+    /// Records which messages count as received once the IRC client's kernel has acknowledged all output so far. The
+    /// arguments become the fields of an `AckPoint`.
     pub(crate) fn add_ack_point(&mut self, newest: Option<MessageId>, messages: Option<u64>) {
         let new = AckPoint { end: self.output.end(), newest, messages, direct: usize::from(messages.is_some()) };
         self.direct_in_transit += new.direct;

@@ -77,7 +77,7 @@ fn skip_to(names: &mut &str, name: &str) -> bool {
     false
 }
 
-/// A sorted set of names. A clone costs 16 bytes for each block.
+/// A sorted set of names, stored in shared blocks of about 32 names. A clone costs only 16 bytes for each block.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct NameSet {
     blocks: Vec<NameBlock>,
@@ -102,7 +102,8 @@ impl NameSet {
         })
     }
 
-    /// Iterates over the names of the last two blocks, the greatest first.
+    /// Iterates over the greatest names in descending order. It covers only the set's last two storage blocks, not the
+    /// whole set.
     pub(crate) fn greatest(&self) -> impl Iterator<Item = &str> {
         self.blocks.iter().rev().take(2).flat_map(|block| block.0.rsplit_terminator(SEPARATOR))
     }
@@ -116,7 +117,8 @@ impl NameSet {
         self.blocks.get(self.block_of(name)).is_some_and(|block| skip_to(&mut &*block.0, name))
     }
 
-    /// A faster [`NameSet::contains`] for names that are asked in ascending order.
+    /// Returns a membership test that is faster than [`NameSet::contains`], but must be called with names in ascending
+    /// order.
     pub(crate) fn contains_ascending(&self) -> impl FnMut(&str) -> bool {
         let mut rest = "";
         move |name| {
@@ -258,7 +260,7 @@ impl<'a> FromIterator<&'a str> for NameSet {
     }
 }
 
-/// The bytes of all blocks of this thread.
+/// Returns the total size in bytes of the blocks that store the names of all sets on this thread.
 #[cfg(test)]
 pub(crate) fn stored_bytes() -> usize {
     BLOCKS.with_borrow(|blocks| blocks.iter().map(|block| block.len()).sum())

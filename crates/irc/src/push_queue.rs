@@ -18,15 +18,16 @@ const EVENT_BYTES_MAX: usize = 24 * 1024;
 /// The memory of a push without its text, or of one chat in [`SkippedMessages`].
 const PUSH_BYTES: usize = 160;
 
-/// The name under which `history` lists all direct messages.
+/// The chat name with which a `history` request lists all direct messages of the account.
 pub(crate) const DIRECT: &str = "";
 
-/// Consecutive messages of one chat.
+/// A range of consecutive messages of one chat, given by its first and last id.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct MessageSpan {
     pub(crate) first: MessageId,
     pub(crate) last: MessageId,
-    /// The number of messages. The history may have others between the two ids by now.
+    /// The number of messages that were added to the range. The history may have gained others between `first` and
+    /// `last` since.
     pub(crate) count: usize,
 }
 
@@ -38,21 +39,23 @@ impl MessageSpan {
     }
 }
 
-/// Pushed messages of which only the ids were kept.
+/// Messages that the replica pushed while the queue was full. Only their ids were kept, so they are fetched from the
+/// history later.
 #[derive(Debug, Default)]
 pub(crate) struct SkippedMessages {
     /// The skipped messages by room. All direct messages are under [`DIRECT`].
     pub(crate) chats: BTreeMap<String, MessageSpan>,
     /// The greatest id among the skipped messages.
     pub(crate) newest: MessageId,
-    /// The number of the last direct message, counted over all messages of the library.
+    /// The sequence number of the last skipped direct message, if any, among all messages that the client library has
+    /// delivered.
     pub(crate) last_direct: Option<u64>,
 }
 
 /// One entry of a [`PushQueue`].
 #[derive(Debug)]
 pub(crate) enum QueuedPush {
-    /// A message and its number, counted over all messages of the library.
+    /// A message, and its sequence number among all messages that the client library has delivered.
     Message(Message, u64),
     Event(ChatEvent),
     Skipped(SkippedMessages),
@@ -87,7 +90,7 @@ impl PushQueue {
         self.pushes.len()
     }
 
-    /// Returns whether the dialog has pushes, lost events or a reconnection to handle.
+    /// Returns whether there are queued pushes, lost events or a reconnection to handle.
     pub(crate) fn has_pending(&self) -> bool {
         !self.pushes.is_empty() || self.has_lost_events || self.has_reconnected
     }

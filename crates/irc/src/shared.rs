@@ -27,7 +27,7 @@ const SHARED_MEMBERS_MIN: usize = 64;
 /// How long a shared list of members is kept.
 const SHARED_MEMBERS_KEPT: Duration = Duration::from_secs(5);
 
-/// One answer to `who`.
+/// The accounts that were online according to one `who` request, with which the gateway polls the replica periodically.
 #[derive(Debug, Default)]
 pub(crate) struct WhoRound {
     pub(crate) number: u64,
@@ -48,13 +48,14 @@ pub(crate) struct MemberList {
     pub(crate) owner: String,
 }
 
-/// The newest list of the members of a large room.
+/// The newest member list of a large room, which is cached for all connections of the gateway.
 #[derive(Debug)]
 pub(crate) struct SharedMembers {
     pub(crate) list: MemberList,
     /// When the list's first page was requested.
     pub(crate) asked_at: Instant,
-    /// When a connection last began to ask for a new list. Others wait for that one.
+    /// When a connection last began to fetch a new list. Other connections wait for its result instead of fetching
+    /// their own.
     pub(crate) claimed_at: Instant,
     /// Whether a member has left or the owner has changed. Then the number of members does not show whether the list is right.
     pub(crate) is_outdated: bool,
@@ -71,7 +72,8 @@ struct Bookmark {
 #[derive(Debug, Default)]
 pub(crate) struct GatewayShared {
     pub(crate) round: Rc<WhoRound>,
-    /// When the next `who` is due. The first connection that sees this asks for all.
+    /// When the replica should next be asked who is online. The first connection that finds this due asks on behalf of
+    /// all.
     pub(crate) who_at: Option<Instant>,
     /// The bookmarks of each account, the most recently used last.
     bookmarks: HashMap<String, Vec<Bookmark>>,
@@ -88,7 +90,8 @@ pub(crate) struct GatewayShared {
 }
 
 impl GatewayShared {
-    /// Returns whether a `who` is due. If so, the caller must send it, and the next one is scheduled.
+    /// Returns whether it is time to ask the replica who is online. If so, the caller must send that `who` request, and
+    /// the next one is scheduled.
     pub(crate) fn claim_who(&mut self, now: Instant) -> bool {
         let is_due = self.who_at.is_none_or(|at| at <= now);
         if is_due {
@@ -145,7 +148,8 @@ impl GatewayShared {
         }
     }
 
-    /// Returns the cached IRC line of a message for this tag style, or `None` if there is none or the message has been edited since.
+    /// Returns the cached IRC line of a message for clients whose `Caps::tag_style` is `style`, or `None` if there is
+    /// none or the message has been edited since.
     pub(crate) fn line(&self, message: &Message, style: u64) -> Option<&str> {
         self.lines.get(&(message.id, style)).filter(|(text, _)| *text == message.text).map(|(_, line)| &**line)
     }
@@ -166,7 +170,8 @@ impl GatewayShared {
         (now < bookmark.used_at + BOOKMARK_KEPT).then_some(bookmark.newest)
     }
 
-    /// Records the newest message that a client has received, and renews the bookmark. A bookmark never moves back.
+    /// Records where an IRC client, identified by its account and `USER` name, left off: `newest` is the newest message
+    /// that it has received. This bookmark never moves back, and each call postpones its expiry.
     pub(crate) fn set_bookmark(&mut self, account: &str, user: &str, newest: MessageId, now: Instant) {
         let Some(bookmarks) = self.bookmarks.get_mut(account) else {
             self.make_room();

@@ -3,9 +3,9 @@
 use anstream::adapter::strip_str;
 use chat::Name;
 
-/// A line break inside a text.
+/// The character (U+2028) that stands for a line break inside a message's text.
 pub(crate) const LINE_BREAK: char = '\u{2028}';
-/// Begins and ends a CTCP request.
+/// The character that begins and ends a CTCP request.
 pub(crate) const CTCP: char = '\x01';
 
 /// Begins and ends struck text in a stored message.
@@ -78,7 +78,7 @@ pub(crate) fn pieces(mut line: &str, bytes_max: usize) -> impl Iterator<Item = &
     })
 }
 
-/// Whether the name is a word of the text, in any case.
+/// Returns whether `name`, which must be in lower case, occurs in `text` as a whole word, ignoring the text's case.
 pub(crate) fn has_name(text: &str, name: &str) -> bool {
     let text = text.to_lowercase();
     text.match_indices(name).any(|(at, _)| {

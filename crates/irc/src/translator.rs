@@ -75,7 +75,8 @@ impl Translator {
         }
     }
 
-    /// Returns the shared state, from which the driver writes the output and in which it sets each turn's budget.
+    /// Returns the state that this connection shares with its I/O code, which takes the output from it and sets the
+    /// work budget for each poll.
     pub(crate) fn exchange(&self) -> &Rc<RefCell<IrcExchange>> {
         &self.exchange
     }
@@ -156,7 +157,8 @@ impl Translator {
         }
     }
 
-    /// Does all that can be done now, within the budget of the turn.
+    /// Advances the connection as far as it can without I/O: handles commands, pushed messages and timeouts, within the
+    /// work budget of the current poll.
     pub(crate) fn run(&mut self) {
         let Some(dialog) = &mut self.dialog else { return };
         let had_many_in_transit = self.exchange.borrow().has_many_in_transit();
@@ -187,7 +189,7 @@ impl Translator {
         }
     }
 
-    /// Returns whether the dialog has ended, and the closing line is in the output.
+    /// Returns whether the IRC session has ended, and its closing `ERROR` line is in the output.
     pub(crate) fn is_over(&self) -> bool {
         self.dialog.is_none()
     }
@@ -205,18 +207,20 @@ impl Translator {
         others.into_iter().flatten().fold(silence_ends_at, Instant::min)
     }
 
-    /// Whether something depends on output that the client's kernel may lack.
+    /// Returns whether messages in the output are waiting for the IRC client's kernel to acknowledge them before they
+    /// count as received.
     pub(crate) fn awaits_kernel(&self) -> bool {
         !self.exchange.borrow().ack_points.is_empty()
     }
 
-    /// Whether it is time for [`Translator::on_unacknowledged`].
+    /// Returns whether it is time to ask the socket how many bytes are unacknowledged, and pass that to
+    /// [`Translator::on_unacknowledged`].
     pub(crate) fn is_kernel_poll_due(&self) -> bool {
         self.kernel_at.is_some_and(|at| at <= self.exchange.borrow().now + KERNEL_PAUSE / 2)
     }
 
-    /// Records that the client's kernel has acknowledged all written output except `bytes`, and acts on the ack points that this reaches.
-    /// `None` means that the connection is broken, and nothing more will arrive.
+    /// Records that the IRC client's kernel has acknowledged all written output except the last `bytes`, and counts the
+    /// messages in that output as received. `None` means that the connection is broken, and nothing more will arrive.
     pub(crate) fn on_unacknowledged(&mut self, bytes: Option<u64>) {
         let exchange = &mut *self.exchange.borrow_mut();
         let mut reached = AckPoint::default();
@@ -240,7 +244,8 @@ impl Translator {
         self.kernel_at = None;
     }
 
-    /// Records that the connection has ended, so that the week for which its bookmark is kept starts at this time.
+    /// Records that the connection has ended. The gateway remembers where the client left off for a week from this
+    /// time.
     pub(crate) fn closed(&mut self) {
         let exchange = self.exchange.borrow();
         let mut gateway_state = self.gateway_state.borrow_mut();

@@ -17,7 +17,7 @@ use crate::text::cut;
 /// The user name in every account's `nick!user@host`. `HOST` is its host.
 pub(crate) const USER: &str = "u";
 pub(crate) const HOST: &str = "plainsong";
-/// The suffix of a nickname in the source of a line.
+/// The `!user@host` part that follows a nickname in the source of a line.
 pub(crate) const USER_AT_HOST: &str = "!u@plainsong";
 /// The maximum length of a parameter, so that a refusal that repeats a client's word has room for the reason.
 const WORD_BYTES_MAX: usize = 200;
@@ -42,7 +42,8 @@ impl<'a> Author<'a> {
     }
 }
 
-/// The answer to a command with a label. Where the label goes depends on the number of its lines, so its beginning is held back.
+/// The response to a command that has an IRCv3 `label` tag. Where the label goes depends on the number of lines in the
+/// response, so its beginning is held back.
 #[derive(Debug)]
 pub(crate) struct Labelled {
     label: String,
@@ -89,7 +90,8 @@ impl IrcWriter {
         }
     }
 
-    /// Writes a command with its parameters, and a last one that may have blanks.
+    /// Writes one IRC line from `author`. `words` are the command and its parameters, and `text` is the trailing
+    /// parameter, which may contain spaces.
     pub(crate) fn line(&mut self, author: Author<'_>, words: &[&str], text: Option<&str>) {
         self.format(author, words, text);
         self.write_line(self.batch.is_none());
@@ -194,7 +196,8 @@ impl IrcWriter {
         self.server_line(&[&["FAIL"], words].concat(), Some(text));
     }
 
-    /// Opens a batch of this kind for the following lines, if the client supports batches.
+    /// Opens an IRCv3 batch for the following lines, if the client supports batches. `kind` is the batch's type and
+    /// parameters.
     pub(crate) fn open_batch(&mut self, kind: &[&str]) {
         if self.caps.has(Caps::BATCH) {
             self.batches += 1;

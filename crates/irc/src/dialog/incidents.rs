@@ -26,7 +26,8 @@ fn describe(what: &str, by: &str, id: &str, me: &str) -> String {
 }
 
 impl Dialog {
-    /// Shows an event of an incident, or a change of a room's schedule.
+    /// Sends the IRC client a `NOTICE` about an on-call event: a change to an incident, or to a room's on-call
+    /// schedule.
     pub(super) async fn on_paging_event(&mut self, ChatEvent { chat, time, what, by, value }: &ChatEvent) {
         if self.is_unknown_room(chat) {
             let _ = Box::pin(self.find_room(chat, false)).await;
@@ -45,7 +46,8 @@ impl Dialog {
         self.send_paging_notice(room, time, &describe(what, &self.me, &id.to_string(), &self.me));
     }
 
-    /// Handles `PAGE`, which triggers an incident. Its message is always echoed, because a client does not display a raw command.
+    /// Handles `PAGE`, which triggers an on-call incident in the room `typed`. The incident's message is always echoed,
+    /// because a client does not display a raw command.
     pub(super) async fn page(&mut self, typed: &str, text: &str) {
         let text = without_colours(text);
         if text.is_empty() {

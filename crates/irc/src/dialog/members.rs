@@ -83,7 +83,8 @@ impl Dialog {
         Ok(list)
     }
 
-    /// Returns a room's member list as of `since` or later, or `None` if the account is not in the room.
+    /// Returns a room's member list as it was at `since` or later, from another connection or from the replica. Returns
+    /// `None` if this connection's account is not in the room.
     pub(super) async fn members_since(&mut self, room: &str, since: Instant) -> ReplyResult<Option<MemberList>> {
         let list = match self.wait_for_shared_members(room, since).await {
             Some(list) => Ok(list),
@@ -115,7 +116,8 @@ impl Dialog {
         None
     }
 
-    /// Returns a room's shared member list with this account added, if the list is recent and its size matches the replica's count.
+    /// Returns the member list of a room that another connection has fetched, with this account added. Returns `None`
+    /// unless the list is recent and its size matches the replica's count. `verify_members` checks it later.
     pub(super) async fn trusted_members(&mut self, room: &str) -> Option<MemberList> {
         let request = {
             let gateway_state = self.gateway_state.borrow();
@@ -138,7 +140,8 @@ impl Dialog {
         Some(list.clone())
     }
 
-    /// Compares the lists that were taken on trust with exact ones, and shows the differences.
+    /// Compares the member lists that were reused from other connections with up-to-date ones, and sends the IRC client
+    /// the differences.
     pub(super) async fn verify_members(&mut self) {
         self.verifies_at = None;
         let unverified =

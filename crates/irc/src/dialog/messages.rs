@@ -23,7 +23,8 @@ const NOTICE_PART_BYTES_MIN: usize = 64;
 /// The names of IRC services. Programs send passwords to them, so no account receives what is sent there.
 const SERVICES: [&str; 2] = ["nickserv", "chanserv"];
 
-/// Parses a `msgid`. That of a continuation line, such as `64-2`, gives the id of its message. The result plus one is also a valid id.
+/// Parses an IRC `msgid` into a message id, or returns `None` if it is invalid. The `msgid` of a continuation line,
+/// such as `64-2`, gives the id of its message. Adding one to the result never exceeds the range of ids.
 pub(super) fn message_id(word: &str) -> Option<MessageId> {
     let (word, line_number) = word.split_once(LINE_NUMBER_SIGN).unwrap_or((word, "1"));
     line_number.parse::<u32>().ok()?;
@@ -191,7 +192,8 @@ impl Dialog {
         Ok(())
     }
 
-    /// Records that the user has acted on message `id`, and so has read all that the client has of `chat`. The read mark is moved later.
+    /// Records that the user has acted on message `id`, and so has read all messages of `chat` that the IRC client was
+    /// sent. The account's read position on the server is updated later.
     pub(super) fn record_interaction(&mut self, chat: &str, id: MessageId) {
         self.mark_seen(chat, id);
         self.acted_in.insert(chat.to_owned(), self.newest.get(chat).copied().unwrap_or(id));

@@ -60,7 +60,7 @@ impl UndeliveredMail {
         }
     }
 
-    /// Records that the client has fetched the newest message of `chat`.
+    /// Records that the IRC client has fetched the history of `chat` up to its newest message.
     pub(super) fn note_fetched(&mut self, chat: &str) {
         self.unfetched.remove(chat);
     }
@@ -77,12 +77,14 @@ struct MissedMessages {
 }
 
 impl Dialog {
-    /// Whether the client gets what it has missed without asking.
+    /// Returns whether the gateway replays missed messages to this IRC client unasked: the client supports
+    /// `server-time`, but cannot fetch history itself.
     pub(super) fn gets_missed(&self) -> bool {
         self.has(Caps::TIME) && !self.has(Caps::HISTORY)
     }
 
-    /// Shows the account's rooms, and what the client has missed.
+    /// After the login, joins the IRC client to the account's rooms, and replays the messages that it has missed if it
+    /// cannot fetch them itself. `user` is its `USER` name, which identifies where it left off.
     pub(super) async fn resume(&mut self, chats: Vec<AccountChat>, user: &str) -> ReplyResult<()> {
         let bookmark = self.gateway_state.borrow().bookmark(&self.me, user, self.now());
         let newest = chats.iter().map(|listed| listed.chat.newest_id()).max().unwrap_or_default();
@@ -172,7 +174,9 @@ impl Dialog {
         self.out.line(Author::at("", self.date()), &["NOTICE", &self.me], Some(&text));
     }
 
-    /// Whether the client has got as many of its undelivered messages as it will get. They are fetched only once.
+    /// Returns whether it is time to fetch the direct messages that were undelivered at the login, in order to
+    /// acknowledge them. They are fetched only once, so this waits until the IRC client has been sent as many as it
+    /// will get.
     pub(super) fn may_fetch_undelivered(&self) -> bool {
         let UndeliveredMail { count, state, sent, unfetched } = &self.undelivered;
         let needed = if self.gets_missed() { 1 } else { (*count).min(SENT_MAX as u64) };
@@ -186,8 +190,9 @@ impl Dialog {
         let _ = self.ask("ping").await;
     }
 
-    /// Handles an old direct message, the `number`th message from the client library. It will be acknowledged if the IRC client was sent
-    /// it. Otherwise it and all later old ones stay undelivered.
+    /// Handles a direct message that was undelivered at the login, and is the `number`th message from the client
+    /// library. It will be acknowledged if it was sent to the IRC client. Otherwise it stays undelivered, like all
+    /// later messages from before the login.
     pub(super) async fn settle_undelivered(&mut self, id: MessageId, number: u64) {
         if self.undelivered.sent.binary_search(&id).is_ok() {
             self.exchange.borrow_mut().add_ack_point(None, Some(number));
@@ -196,7 +201,8 @@ impl Dialog {
         }
     }
 
-    /// Keeps later acknowledgements from covering the old direct messages that have none yet.
+    /// Leaves the unacknowledged direct messages from before the login undelivered, so that acknowledging newer
+    /// messages does not cover them.
     pub(super) async fn leave_undelivered(&mut self) {
         if self.undelivered.state == UndeliveredState::Left {
             return;

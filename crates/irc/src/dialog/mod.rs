@@ -43,13 +43,14 @@ use crate::numerics::*;
 use crate::shared::GatewayShared;
 use crate::writer::{Author, IrcWriter};
 
-/// How long a request is repeated, and a login is tried.
+/// How long the gateway retries a request to the cluster, or a login, before it gives up.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of pages that are fetched for one list of chats, members or rooms. The rest is left out.
 const PAGES_MAX: usize = 1000;
 /// The minimum time between two comparisons of a client's rooms with the replica's, for a client that keeps losing events.
 const COMPARE_PAUSE: Duration = Duration::from_secs(1);
-/// The request that is sent for a command that needed none, so that the command counts against the replica's rate limit.
+/// The request that is sent to the replica for an IRC command that needs no other, so that every command counts against
+/// the replica's rate limit.
 pub(crate) const COUNTING_REQUEST: &str = "ping|command";
 
 /// The result of a request to the replica. The error is the final line that says why it failed.
@@ -71,7 +72,8 @@ const ADVICE: [(&str, &str); 8] = [
     ("; repeat the request", "; repeat the command"),
 ];
 
-/// Returns the reason for a refusal, reworded for the user of an IRC client.
+/// Returns the reason why the replica refused a request, from the last line of its reply, reworded for the user of an
+/// IRC client.
 pub(crate) fn refusal_text(last: &FinalLine) -> String {
     let text = match (code(last), last.reply()) {
         (Some(ErrCode::NoSuchUser), _) => "no account has this name".into(),

@@ -12,7 +12,7 @@ use super::{Dialog, ReplyResult};
 use crate::exchange::ReplyPart;
 use crate::push_queue::{DIRECT, MessageSpan};
 
-/// The maximum number of messages in one page of history without texts.
+/// The maximum number of messages in one history request that only selects messages, and omits their texts.
 pub(super) const SELECTED_PAGE_MAX: usize = 250;
 /// The maximum number of pages in one selection. So many are needed only to complete a millisecond with very many messages.
 const SELECTED_PAGES_MAX: usize = 44;
@@ -48,7 +48,8 @@ impl Anchor {
 }
 
 impl Dialog {
-    /// Fetches up to `count` messages next to an anchor, the nearest first, without their texts.
+    /// Fetches up to `count` messages of `chat` that are older or newer than the position `from`, the nearest first,
+    /// without their texts.
     pub(super) async fn neighbours(
         &mut self,
         chat: &str,
@@ -68,8 +69,9 @@ impl Dialog {
         Ok(messages)
     }
 
-    /// Adds up to `limit` messages next to an anchor and before `stop` to a span. A selection that does not begin at an id has all of its
-    /// last millisecond, because the client's next one excludes that time.
+    /// Extends `span` by up to `limit` messages of `chat`, going from the position `from` in the direction `toward`,
+    /// and ending before `stop`. A selection that does not begin at an id includes all messages of its last
+    /// millisecond, even beyond `limit`, because the client's next request excludes that time.
     pub(super) async fn select(
         &mut self,
         span: &mut MessageSpan,
@@ -101,7 +103,8 @@ impl Dialog {
         Ok(())
     }
 
-    /// Shows the wanted messages of a span. After an error, the span has those that are left.
+    /// Fetches the messages of `chat` in the id range `span`, and sends the IRC client those that `is_wanted` accepts.
+    /// After an error, `span` covers the messages that are left.
     pub(super) async fn show_span(
         &mut self,
         chat: &str,

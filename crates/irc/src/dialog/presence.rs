@@ -17,7 +17,7 @@ pub(super) const AWAY: &str = "offline; messages wait";
 /// The number of name lookups that are charged to the turn's budget as one step.
 const NAMES_PER_STEP: usize = 16;
 
-/// What the client was told about the presence of others.
+/// What the IRC client has been told about which other accounts are online.
 #[derive(Debug, Default)]
 pub(super) struct ReportedPresence {
     /// The last answer to `who` that this connection has processed.
@@ -28,18 +28,19 @@ pub(super) struct ReportedPresence {
     newcomers: NameSet,
     /// When the client was told the presence in a list of members, unless a later round has been compared with all members.
     listed_at: Option<Instant>,
-    /// The names of `MONITOR`, and whether each is online.
+    /// The names that the client watches with `MONITOR`, and whether each is online.
     pub(super) monitored: BTreeMap<String, bool>,
 }
 
 impl Dialog {
-    /// Returns when the next `who` is due, or `None` if this client does not track presence.
+    /// Returns when the replica should next be asked who is online, or `None` if this IRC client does not track
+    /// presence.
     pub(super) fn who_at(&self, now: Instant) -> Option<Instant> {
         let watches = self.has(Caps::AWAY) || !self.presence.monitored.is_empty();
         watches.then(|| self.gateway_state.borrow().who_at.unwrap_or(now))
     }
 
-    /// Asks `who` for all connections, unless another one has done so recently.
+    /// Asks the replica who is online on behalf of all connections, unless another connection has done so recently.
     pub(super) async fn refresh_presence(&mut self) {
         let now = self.now();
         let is_claimed = self.gateway_state.borrow_mut().claim_who(now);
@@ -53,7 +54,7 @@ impl Dialog {
         !Rc::ptr_eq(&self.gateway_state.borrow().round, &self.presence.round)
     }
 
-    /// Shows what has changed with the gateway's last `who`.
+    /// Tells the IRC client who has come online or gone offline, according to the gateway's latest `who` request.
     pub(super) async fn send_presence_changes(&mut self) {
         let round = Rc::clone(&self.gateway_state.borrow().round);
         let before = std::mem::replace(&mut self.presence.round, Rc::clone(&round));
@@ -127,7 +128,8 @@ impl Dialog {
         }
     }
 
-    /// Records a new member of a room. The client assumes that it is online, and the next `who` corrects that if needed.
+    /// Records a new member of a room. The IRC client assumes that the member is online, and the next poll of who is
+    /// online corrects that if needed.
     pub(super) fn note_newcomer(&mut self, name: &str) {
         if self.has(Caps::AWAY) {
             if self.presence.away.contains(name) {

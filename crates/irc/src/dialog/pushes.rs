@@ -19,7 +19,8 @@ const PEOPLE_MAX: usize = 4096;
 const OWN_IDS_MAX: usize = 1024;
 
 impl Dialog {
-    /// Shows the pushes that came before the last reply. They are no part of a labelled answer.
+    /// Sends the IRC client the pushed messages and events that arrived before the replica's last reply. They are not
+    /// part of any labelled response.
     pub(super) async fn show_pushes(&mut self) {
         let answer = self.out.answer.take();
         let count = self.pushes_ahead;
@@ -56,7 +57,8 @@ impl Dialog {
         });
     }
 
-    /// Returns the id up to which messages count as history for the client, and are not pushed to it.
+    /// Returns the id up to which messages count as history: the IRC client gets them only by a replay or on request,
+    /// and not as live messages.
     pub(super) fn history_to(&self) -> MessageId {
         self.exchange.borrow().pushes.history_to
     }
@@ -90,7 +92,8 @@ impl Dialog {
         self.exchange.borrow_mut().add_ack_point(is_shown.then_some(message.id), needs_ack.then_some(number));
     }
 
-    /// Whether this is a room that the client does not know: the event that says so was lost, or the account has just left the room.
+    /// Returns whether `chat` is a room that the IRC client has not been shown as joined. Either the event about the
+    /// join was lost, or the account has just left the room.
     pub(super) fn is_unknown_room(&self, chat: &str) -> bool {
         chat.starts_with('#') && !self.rooms.contains_key(chat)
     }
@@ -136,7 +139,8 @@ impl Dialog {
         Ok(())
     }
 
-    /// Remembers a message that this client has sent. It is not pushed, but the history has it between pushed ones.
+    /// Remembers the id of a message that this IRC client has sent. The replica does not push it back, but the history
+    /// lists it among the pushed messages.
     pub(super) fn note_own_id(&mut self, id: MessageId) {
         if self.own_ids.len() == OWN_IDS_MAX {
             self.own_ids.pop_front();
@@ -151,7 +155,8 @@ impl Dialog {
         }
     }
 
-    /// Returns whether the client can display a message that it has not asked for: it must know the room, or understand its own lines.
+    /// Returns whether the IRC client can display a message that it has not asked for. It must have joined the
+    /// message's room. For a direct message to another account, it must support echoes of its own messages.
     pub(super) fn is_for_client(&self, message: &Message) -> bool {
         if message.to.starts_with('#') {
             self.rooms.contains_key(&message.to)

@@ -12,13 +12,14 @@ use crate::name_set::NameSet;
 use crate::text::{CTCP, LINE_BREAK, has_name, pieces, size, without_mention_sign};
 use crate::writer::Author;
 
-/// Separates the id of a message from the number of a further line in a `msgid`: `64-2`.
+/// Separates the id of a message from the number of a continuation line in a `msgid`, as in `64-2`.
 pub(super) const LINE_NUMBER_SIGN: char = '-';
 const ACTION: &str = "\x01ACTION ";
 /// The prefix of each line of an edited message. It also keeps bots from taking the line for a command.
 const EDIT_SIGN: &str = "* ";
 
-/// What is known about a message besides its line.
+/// What is known about a message besides its text: what it replies to, whether it mentions this account, and its
+/// attached file.
 #[derive(Debug, Default)]
 pub(super) struct MessageMetadata {
     pub(super) replies_to: Option<String>,
@@ -69,7 +70,7 @@ impl Dialog {
         joined.map(|joined| joined.members.clone()).unwrap_or_default()
     }
 
-    /// Writes the lines of a message, and returns their number.
+    /// Sends a message to the IRC client, split into as many lines as it needs, and returns the number of lines.
     pub(super) async fn show(&mut self, message: &Message, metadata: &MessageMetadata) -> usize {
         let Message { id, from, to, time, text } = message;
         let (command, is_action, text) = unprefixed(text);
@@ -105,7 +106,8 @@ impl Dialog {
         count
     }
 
-    /// Writes the new text of a message. Its lines have no `msgid`, because clients would drop them as known.
+    /// Sends the IRC client the new text of an edited message. The lines have no `msgid`, because clients would drop
+    /// them as duplicates.
     pub(super) async fn show_edit(&mut self, author: Author<'_>, target: &str, id: &str, text: &str) {
         let (command, is_action, text) = unprefixed(text);
         let text = if is_action { format!("{} {text}", author.name).into() } else { Cow::Borrowed(text) };
@@ -118,7 +120,7 @@ impl Dialog {
         }
     }
 
-    /// Writes a `REDACT` for each line of a message.
+    /// Tells the IRC client that a message was erased, with a `REDACT` for each of its lines.
     pub(super) async fn show_erasure(&mut self, author: Author<'_>, target: &str, id: MessageId) {
         let count = self.gateway_state.borrow().line_count(id);
         for number in 1..=count {

@@ -37,13 +37,14 @@ impl TopicHash {
     }
 }
 
-/// A room as the client knows it.
+/// A room that the account is in, with what the IRC client has been told about it.
 #[derive(Debug)]
 pub(super) struct JoinedRoom {
     pub(super) members: NameSet,
     /// The name of the room's owner, or an empty string for none.
     pub(super) owner: String,
-    /// If the members were taken on trust: when they last changed. A list that was asked later can verify them.
+    /// If the member list was reused from another connection and is not verified yet: when it last changed. Only a list
+    /// that was requested later can verify it.
     pub(super) unverified_since: Option<Instant>,
     topic: TopicHash,
     /// Whether the room is closed (`+i`), or `None` if the client does not know yet.
@@ -54,20 +55,21 @@ pub(super) struct JoinedRoom {
 }
 
 impl JoinedRoom {
-    /// Records that the members or the owner changed at `now`, so that only a later list can verify the room.
+    /// Records that the room's members or owner changed at `now`, so that only a member list that is requested later
+    /// can verify them.
     pub(super) fn note_change(&mut self, now: Instant) {
         self.unverified_since = self.unverified_since.map(|_| now);
     }
 }
 
-/// A chat in the answer to `chats`.
+/// One of the account's rooms or direct chats, from the replica's reply to a `chats` request.
 pub(super) struct AccountChat {
     /// The chat. Its topic is ready to be shown, or empty if it was not kept.
     pub(super) chat: Chat,
     topic: TopicHash,
 }
 
-/// A room in the answer to `rooms`.
+/// One room from the replica's reply to a `rooms` request.
 pub(super) struct ListedRoom {
     pub(super) is_closed: bool,
     topic: String,
@@ -250,7 +252,7 @@ impl Dialog {
         }
     }
 
-    /// Asks for all rooms again, and shows the differences.
+    /// Fetches the account's rooms again, and sends the IRC client whatever differs from what it has been told.
     pub(super) async fn compare_rooms(&mut self) {
         self.is_stale = self.show_differences().await.is_err();
         self.compared_at = Some(self.now());
@@ -332,7 +334,8 @@ impl Dialog {
         }
     }
 
-    /// Asks for a change of a room. Returns its folded name.
+    /// Sends the replica the request `request` for the room that the client named as `typed`, followed by the fields in
+    /// `rest`. Returns the room's case-folded name.
     pub(super) async fn change_room(&mut self, typed: &str, request: &str, rest: &str) -> ReplyResult<Name> {
         let room = room_name(typed)?;
         self.change(format!("{request}|{room}{rest}")).await?;
@@ -360,7 +363,8 @@ impl Dialog {
         }
     }
 
-    /// Refuses a command that names another member. `NOT_A_MEMBER` can be about either account.
+    /// Sends the error for a refused command about the member `whom` of the room `typed`. The replica's `NOT_A_MEMBER`
+    /// can mean either `whom` or the client's own account, so this works out which.
     pub(super) fn refuse_about_member(&mut self, command: &str, typed: &str, whom: &str, last: &FinalLine) {
         let is_mine = room_name(typed).is_ok_and(|room| self.rooms.contains_key(room.as_str()));
         match code(last) {
