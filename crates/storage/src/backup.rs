@@ -194,7 +194,8 @@ fn copy_files(
     }
 }
 
-/// Returns the hashes and sizes of the files attached to messages that are in the log but not yet applied to the state.
+/// Returns the hashes and sizes of the files attached to messages that are in the log in the folder `part`, but not yet
+/// applied to the state: those after entry `applied`, up to `last`.
 pub(super) fn newest_files(part: &Path, (applied, last): (Index, Index)) -> Result<Vec<(FileHash, u64)>, StorageError> {
     let log = LogReader::open(part)?;
     let mut next = applied.next();

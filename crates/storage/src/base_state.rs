@@ -36,7 +36,8 @@ use super::snapshot::require_room;
 use super::state::{self, StateStore};
 use super::{DataDir, db};
 
-/// The name of the base state's folder in the data directory.
+/// The name of the folder in the data directory that holds the base state, the copy of the state as of the log's
+/// beginning.
 pub(super) const FOLDER: &str = "base";
 const PART: &str = "copy.part";
 const MARK: &str = "mark";
@@ -105,7 +106,8 @@ impl BaseState {
         copied
     }
 
-    /// Replaces the base state with a copy of the live state, so that the log can be cut after the last entry that this has applied.
+    /// Replaces the base state (the copy of the state from which replays start) with a copy of the live state, so that
+    /// the log can be compacted up to the last applied entry.
     pub(super) fn replace_with_live_state(&self) -> Result<(), StorageError> {
         self.remove()?;
         let copied = self.copy_live_state(&LogReader::open(&self.data)?.owner()?, &mut || false);
@@ -244,8 +246,9 @@ fn hold(file: &Path, owner: &LogOwner) -> Result<(Connection, Checkpoint), Stora
 
 // --- in the place of the served state ------------------------------------------------------------------------------
 
-/// Moves the base state into the place of a live state that is lost. It is not copied, so that if it is damaged too, the next start does
-/// not find it again. If no base state fits the log, the live state is left as it is.
+/// Moves the base state (the state as of the log's beginning) into the place of a live state that is lost. It is not
+/// copied, so that if it is damaged too, the next start does not find it again. If no base state fits the log, the live
+/// state is left as it is.
 pub(super) fn restore(dir: &mut DataDir, recovered: &Recovered, applied: Index) -> Result<(), StorageError> {
     let base = BaseState::of(dir.path());
     let owner = LogReader::open(dir.path())?.owner()?;

@@ -49,7 +49,7 @@ impl CurrentState {
         Ok(Self { view, _copy: Some(folder) })
     }
 
-    /// Returns the store, which is read through [`chat::Storage`].
+    /// Returns the state's store, which is queried through the trait [`chat::Storage`].
     pub fn store(&self) -> &StateStore {
         self.view.store()
     }

@@ -228,7 +228,8 @@ pub(super) fn checkpoint_and_sync(conn: &Connection) -> Result<(), StorageError>
     if is_read { Err(StorageError::BeingRead) } else { Ok(()) }
 }
 
-/// Changes a copy in one transaction. The caller syncs the file.
+/// Runs `change` in one transaction on the database file `copy`, which is a copy of a live database. The caller syncs
+/// the file.
 pub(super) fn change(
     copy: &Path,
     change: impl FnOnce(&Connection) -> Result<(), StorageError>,

@@ -49,7 +49,8 @@ const FOR_OTHERS: u32 = 0o077;
 /// How much of a reason becomes part of the name of a set-aside folder.
 const REASON_BYTES_MAX: usize = 40;
 
-/// A locked data directory. The lock is held until it is dropped, or its process ends in any way.
+/// A replica's data directory, locked against other processes. The lock is held until this value is dropped, or the
+/// process ends in any way.
 #[derive(Debug)]
 pub struct DataDir {
     path: PathBuf,
@@ -58,9 +59,9 @@ pub struct DataDir {
 }
 
 impl DataDir {
-    /// Creates the directory if need be, locks it, and refuses one that belongs to another replica.
+    /// Creates the data directory if needed, locks it, and fails if it belongs to another replica.
     ///
-    /// A log that cannot be read is no reason to refuse here: it may be about to be set aside.
+    /// An unreadable log is not an error here, because the caller may be about to move it aside.
     pub fn open(path: &Path, id: ReplicaId) -> Result<Self, StorageError> {
         fs::create_dir_all(path).map_err(StorageError::io("create", path))?;
         let lock = lock(path)?;
@@ -102,7 +103,8 @@ impl DataDir {
         self.move_away(&STATE, reason)
     }
 
-    /// Moves a finished state from the folder `from`, on the same file system, into the place of one that was set aside.
+    /// Moves a complete state database from the folder `from`, on the same file system, into this data directory. The
+    /// previous state must have been moved aside.
     pub fn install_state(&mut self, from: &Path) -> Result<(), StorageError> {
         rename(&from.join(STATE[0]), &self.path.join(STATE[0]))?;
         sync_dir(&self.path)
@@ -138,7 +140,7 @@ impl DataDir {
     }
 }
 
-/// Deletes all folders with files that were set aside in the data directory `path`.
+/// Deletes all folders in the data directory `path` into which an unusable log or state was moved aside.
 pub(super) fn delete_set_aside(path: &Path) -> Result<(), StorageError> {
     for entry in fs::read_dir(path).map_err(StorageError::io("read", path))? {
         let entry = entry.map_err(StorageError::io("read", path))?;
@@ -211,7 +213,7 @@ pub(super) fn sync_file(path: &Path) -> Result<(), StorageError> {
     File::open(path).and_then(|file| file.sync_all()).map_err(StorageError::io("sync", path))
 }
 
-/// Gives a file another name.
+/// Renames the file `from` to `to`, without syncing its directory.
 pub(super) fn rename(from: &Path, to: &Path) -> Result<(), StorageError> {
     fs::rename(from, to).map_err(StorageError::io("rename", from))
 }

@@ -131,12 +131,13 @@ fn advice_for(source: &io::Error) -> &'static str {
 }
 
 impl StorageError {
-    /// Returns whether the files need another release of the program.
+    /// Returns whether the error means that the data files can only be used by a newer or an older release of the
+    /// program.
     pub fn is_of_another_release(&self) -> bool {
         matches!(self, Self::NewerRelease | Self::ObsoleteRelease(_) | Self::Schema { .. })
     }
 
-    /// Whether nothing was changed, and the same write may be retried.
+    /// Returns whether the failed write changed nothing, and may be retried.
     pub fn can_retry(&self) -> bool {
         matches!(self, Self::Full)
     }
@@ -156,7 +157,7 @@ impl StorageError {
         matches!(self, Self::LogBehindState { .. } | Self::LogLost | Self::StateLost { .. })
     }
 
-    /// Returns a short reason for the name of the folder into which the files are set aside.
+    /// Returns a short label for this error, for the name of the folder into which the unusable log or state is moved.
     pub fn reason(&self) -> &'static str {
         match self {
             Self::LogBehindState { .. } | Self::LogLost => "log-behind-state",
@@ -165,7 +166,8 @@ impl StorageError {
         }
     }
 
-    /// Whether the state alone cannot be used, so that it must be set aside and derived again from the log.
+    /// Returns whether the error means that only the state database is unusable, so that it must be moved aside and
+    /// rebuilt from the log.
     pub fn is_state_unusable(&self) -> bool {
         matches!(self, Self::Corrupt { file: STATE, .. } | Self::Schema { file: STATE, .. })
     }
@@ -209,7 +211,8 @@ impl StorageError {
         Self::Corrupt { file, what: what.into() }
     }
 
-    /// Names the file in an error about a database that SQLite could not read.
+    /// Converts SQLite's report of a corrupt database into `Corrupt`, naming `file`. Other errors are returned
+    /// unchanged.
     pub(super) fn in_file(self, file: &'static str) -> Self {
         match self {
             Self::Sqlite(rusqlite::Error::SqliteFailure(error, what)) if is_corrupt(error.code) => {

@@ -50,7 +50,8 @@ impl FileStore {
         Self { dir: data.join(FOLDER) }
     }
 
-    /// Creates the folder, removes the partial files that the last process left, and lists the complete files with their lengths.
+    /// Prepares the folder of attached files at startup: creates it, and removes the partial files that the last
+    /// process left. Returns the hashes and lengths of the complete files.
     pub fn open(&self) -> Result<Vec<(FileHash, u64)>, StorageError> {
         fs::create_dir_all(&self.dir).map_err(StorageError::io("create", &self.dir))?;
         // What counts from now on must survive a crash.

@@ -37,10 +37,11 @@ use crate::{Opened, archive, backup, db, log, scratch, snapshot, state};
 /// The file that names the newest `forget` entry that this directory has carried out.
 const MARKER: &str = "forgotten";
 const MARKER_PART: &str = "forgotten.part";
-/// A database while it is being rewritten.
+/// The temporary file name of a database while it is being rewritten without its deleted content.
 pub(crate) const REWRITE_PART: &str = "rewrite.part";
 
-/// A step of a turn, for progress output.
+/// A step in rewriting a replica's files so that they contain no deleted content (the `forget` command), for progress
+/// output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ForgetStep {
     /// The rows of deleted accounts and rooms are being deleted.
@@ -49,9 +50,9 @@ pub enum ForgetStep {
     Verifying,
     /// `state.db` is being written as a new file.
     RewritingState,
-    /// The base state is being replaced.
+    /// The base state, the copy of the state from which replays start, is being replaced.
     CopyingBase,
-    /// `log.db` is being cut, and written as a new file.
+    /// `log.db` is being compacted, and written as a new file.
     RewritingLog,
     /// The archive and the other files with old content are being deleted.
     Deleting,
@@ -71,8 +72,9 @@ impl ForgetStep {
     }
 }
 
-/// Returns the index of the newest `forget` entry that the data directory `data` has carried out, or 0. A directory that was wiped or
-/// restored since belongs to another `member`, and has carried out none.
+/// Returns the log index of the newest `forget` entry (an order to erase deleted content from the files) that the data
+/// directory `data` has carried out, or 0 if none. A directory that was wiped or restored since belongs to another
+/// `member`, and has carried out none.
 pub fn forgotten_up_to(data: &Path, member: Member) -> Index {
     let text = fs::read_to_string(data.join(MARKER)).unwrap_or_default();
     let index = text.split('|').next().and_then(|index| index.parse().ok()).map(Index);
@@ -84,21 +86,22 @@ fn marker_line(index: Index, member: Member) -> String {
     format!("{text}|{:08x}\n", crc32fast::hash(text.as_bytes()))
 }
 
-/// Measures how much disk space a turn needs in the data directory `data`, and how much is free.
+/// Measures how much disk space `forget` needs to rewrite the files of the data directory `data`, and how much is free.
 ///
-/// The turn writes one new copy of the state at a time, and deletes the old file afterwards. So it needs room for the state once, which
-/// the new base state then takes. The new log is small, because only entries that are not applied yet remain.
+/// It writes one new copy of the state at a time, and deletes the old file afterwards. So it needs room for one copy of
+/// the state, which the new base state (the copy from which replays start) then takes. The new log is small, because
+/// only entries that are not applied yet remain.
 pub fn room_to_forget(data: &Path) -> Result<Room, StorageError> {
     let file = data.join(state::FILE);
     let bytes = [db::wal_path(&file), file].iter().filter_map(|path| fs::metadata(path).ok()).map(|it| it.len()).sum();
     snapshot::room_for(data, bytes)
 }
 
-/// Takes the turn of a stopped replica, whose stores must have been dropped. `archive` is its folder in the archive. `on_step` is called
-/// before each step.
+/// Rewrites the files of a stopped replica so that none of them contains deleted content. Its log and state stores must
+/// have been dropped. `archive` is the folder of its archived log entries. `on_step` is called before each step.
 ///
 /// # Errors
-/// After any error, the replica can be opened as usual, and still has to forget.
+/// After any error, the replica can be opened as usual, and the rewrite is still due.
 pub fn forget(
     data: &Path,
     archive: Option<&Path>,

@@ -83,7 +83,7 @@ pub use state::{
     StateView, verify_index,
 };
 
-/// A replica's disk, ready for use.
+/// A replica's opened data directory, with its log and its state, ready for use.
 #[derive(Debug)]
 pub struct Opened {
     /// The locked data directory. Keep it for as long as the stores are open.

@@ -22,7 +22,7 @@ const PAGES_AHEAD: usize = 8;
 /// How many entries one transaction applies. A scratch state has no fsync to amortise, but rows are cheaper to write together.
 const ENTRIES_PER_COMMIT: u64 = 1 << 15;
 
-/// Where a replay stops reading and applying entries.
+/// Where a replay, which rebuilds a state from the log, stops reading and applying entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplayTarget {
     /// The last entry that is read and checked.
@@ -47,14 +47,15 @@ impl ReplayTarget {
 pub struct ReplaySources<'a> {
     /// The data directory.
     pub log: &'a Path,
-    /// The archive, if there is one.
+    /// The folder of archived log entries, if there is one.
     pub archive: Option<&'a Path>,
 }
 
-/// A progress callback, called with the index of the last entry of each page after the page was applied.
+/// A progress callback, called after each batch of log entries has been applied, with the index of its last entry.
 pub type OnProgress<'a> = &'a mut dyn FnMut(Index);
 
-/// Checks the entries after the state's last applied one, and applies them, as far as `goal` says. Reports progress to `tell`.
+/// Brings `state` forward by checking and applying the log entries after its last applied one, as far as `goal` says.
+/// Reports progress to `on_progress`.
 ///
 /// The state is committed at the end. After an error it must be discarded.
 pub fn replay(

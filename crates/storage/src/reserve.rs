@@ -64,7 +64,8 @@ impl Reserve {
         }
     }
 
-    /// Allocates the reserve unless it is already held. Returns `true` if it is held, and `false` if the disk is full.
+    /// Allocates the reserve of disk space unless it is already held. Returns `true` if it is held, and `false` if the
+    /// disk is full.
     ///
     /// Allocation needs room for one and a half times the reserve, plus the space that the write-ahead logs have freed temporarily. Without
     /// this margin, the disk would alternate between full and not full with every message.
@@ -140,7 +141,8 @@ impl Reserve {
         free.saturating_mul(disk.f_frsize) < FREE_MIN && !self.allocate(FREE_MIN, |_| Ok(())).unwrap_or(true)
     }
 
-    /// Writes a byte and syncs it: this takes as long as the disk takes for an entry of the log.
+    /// Writes one byte to a temporary file and syncs it, so that the caller can time the disk. It takes as long as
+    /// writing a log entry.
     pub fn probe(&self) -> io::Result<()> {
         let file = match self.probed.get() {
             Some(file) => file,

@@ -91,7 +91,8 @@ fn list_ranges(dir: &Path) -> Result<Vec<ArchiveRange>, StorageError> {
     Ok(found)
 }
 
-/// Deletes the files of the archive in `dir`, if that exists. Files that the replica has not written stay.
+/// Deletes the files of archived log entries in `dir`, if that folder exists. Files that the replica has not written
+/// stay.
 pub(crate) fn delete(dir: &Path) -> Result<(), StorageError> {
     if !dir.try_exists().map_err(StorageError::io("inspect", dir))? {
         return Ok(());

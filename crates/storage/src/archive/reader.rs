@@ -33,7 +33,7 @@ impl History {
         Ok(Self { log: LogReader::open(data)?, archive: archive.map(Path::to_owned), rows: RefCell::default() })
     }
 
-    /// Returns the reader of the log, without the archive.
+    /// Returns the reader of the log itself, which does not see archived entries.
     pub fn log(&self) -> &LogReader {
         &self.log
     }

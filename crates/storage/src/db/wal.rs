@@ -22,15 +22,15 @@ const COPIES_MAX: usize = 4;
 /// header, and for the commit that exceeds it.
 const RESERVED_BYTES: u64 = 5 << 20;
 
-/// Rewrites the contents of a database's write-ahead log in place, so that the next fsync puts them on the disk. Nothing else may write the
-/// database meanwhile.
+/// Rewrites the contents of a database's write-ahead log in place, so that the next fsync puts them on the disk.
+/// Nothing else may write the database meanwhile.
 ///
 /// Otherwise a start would trust what was never written:
 ///   1. An fsync of the write-ahead log fails, and the process ends. The system keeps the frames in memory, marked as
 ///      written.
-/// 2. The next process reads them there, and appends others. Its fsyncs succeed, because the new frames are written, and it acknowledges
-///    messages.
-/// 3. The power fails. Frames are chained by checksums, so everything after the missing ones is lost.
+///   2. The next process reads them there, and appends others. Its fsyncs succeed, because the new frames are written,
+///      and it acknowledges messages.
+///   3. The power fails. Frames are chained by checksums, so everything after the missing ones is lost.
 ///
 /// Only current frames are rewritten: those with the header's salt. SQLite ignores the others.
 pub(crate) fn rewrite_cached_data(file: &Path) -> Result<(), StorageError> {
@@ -100,8 +100,8 @@ impl WalCopier {
         open_without_wal_rewrite(path, Sync::Normal, CACHE_KIB).map(Self)
     }
 
-    /// Copies committed pages, up to the position of the oldest reader, if there are enough of them. It waits for the disk, but
-    /// never for the writer or a reader.
+    /// Copies committed pages from the write-ahead log into the main file, up to the position of the oldest reader. It
+    /// does nothing if only a few pages are waiting. It waits for the disk, but never for the writer or a reader.
     ///
     /// Pages that are committed meanwhile are copied, too: the write-ahead log starts again only at a commit that finds all
     /// pages copied. Otherwise it grows until the writer has to copy.
@@ -141,9 +141,10 @@ impl WalCopier {
     }
 }
 
-/// Lengthens a write-ahead log with zeros, so that commits overwrite what is allocated already: an fsync of a file that
-/// grows also waits for the file system's journal, which all files of the disk share. That is half of a lone commit's
-/// time. SQLite takes a frame of zeros for the log's end, as it does what is left over from before a checkpoint.
+/// Extends a write-ahead log with zeros, so that commits overwrite space that is already allocated. An fsync of a
+/// growing file also waits for the file system's journal, which all files of the disk share, and that wait is half of
+/// the time of a single commit. SQLite treats a frame of zeros as the log's end, like the frames left over from before
+/// a checkpoint.
 ///
 /// Nothing else in this process may write the database meanwhile. Closing the descriptor is safe: SQLite's locks are on the main file and
 /// on -shm, not on -wal.

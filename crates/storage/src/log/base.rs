@@ -17,13 +17,15 @@ use crate::db::{self, Sync};
 use crate::error::StorageError;
 use crate::number::{Num, number};
 
-/// The minimum number of compacted rows that one transaction deletes, if that many are left: about 64 KiB.
+/// The minimum number of rows of compacted log entries that one transaction deletes, if that many are left: about 64
+/// KiB.
 pub(super) const SWEEP_ROWS: u64 = 512;
 
-/// SQLite's page cache while the log gets a new base.
+/// The size of SQLite's page cache, in KiB, while the log of a stopped replica is changed to begin at a later entry.
 pub(super) const CACHE_KIB: u32 = 1 << 10;
 
-/// Compacts the log up to one of its entries, in the caller's transaction.
+/// Compacts the log up to and including the entry `mark`, in the caller's transaction. `before` and the result describe
+/// the last compacted entry before and after the call. The rows are deleted later, by `sweep`.
 pub(super) fn cut(conn: &Connection, meta: &mut Meta, before: &Base, mark: Checkpoint) -> Result<Base, StorageError> {
     let Checkpoint { index, digest } = mark;
     assert!(index > before.index, "cannot compact up to entry {index}: the log begins after entry {}", before.index);
@@ -32,7 +34,8 @@ pub(super) fn cut(conn: &Connection, meta: &mut Meta, before: &Base, mark: Check
     Ok(base)
 }
 
-/// Deletes up to `rows_max` rows after `swept`, but none after `base` and none that name voters. Returns the last index covered.
+/// Deletes up to `rows_max` rows of compacted entries after the index `swept`, but none after `base` and none that list
+/// the cluster's voters. Returns the last index covered.
 pub(super) fn sweep(conn: &Connection, swept: Index, base: Index, rows_max: u64) -> Result<Index, StorageError> {
     let until = Index(swept.0.saturating_add(rows_max)).min(base);
     let sql = "DELETE FROM entries WHERE idx > ?1 AND idx <= ?2 AND idx NOT IN (SELECT idx FROM memberships)";
@@ -40,15 +43,15 @@ pub(super) fn sweep(conn: &Connection, swept: Index, base: Index, rows_max: u64)
     Ok(until)
 }
 
-/// Returns the index up to which an earlier run has already deleted the compacted rows.
+/// Returns the index up to which an earlier process has already deleted the rows of compacted entries.
 pub(super) fn swept(conn: &Connection, base: &Base) -> Result<Index, StorageError> {
     let sql = "SELECT idx FROM entries WHERE idx NOT IN (SELECT idx FROM memberships) ORDER BY idx LIMIT 1";
     Ok(number(conn, sql, [])?.map_or(base.index, |first| Index(first).prev().min(base.index)))
 }
 
-/// Sets the base of a stopped replica's log to the entry of a fetched snapshot, in one synced transaction. Earlier entries are removed like
-/// compacted ones. Later entries are dropped, because no leader has chosen them. A log that already has that entry does not need the
-/// snapshot, and is left unchanged. Returns whether anything was changed.
+/// Makes a stopped replica's log begin after the last entry of a fetched snapshot, in one synced transaction. Earlier
+/// entries are removed like compacted ones. Later entries are dropped, because no leader has chosen them. A log that
+/// already has that entry does not need the snapshot, and is left unchanged. Returns whether anything was changed.
 pub(crate) fn reset_to_snapshot(
     dir: &Path,
     replica: ReplicaId,
@@ -70,7 +73,8 @@ pub(crate) fn reset_to_snapshot(
     begin().map_err(|error: StorageError| error.in_file(FILE))
 }
 
-/// Gives a copy of a log a new owner, which has not voted yet, in the caller's transaction.
+/// Assigns a copied log to `member` (a replica id and the random id of its data directory), and clears its vote and its
+/// count of starts, in the caller's transaction.
 pub(crate) fn assign_new_incarnation(conn: &Connection, member: Member) -> Result<(), StorageError> {
     let mut meta = meta::load(conn)?.ok_or_else(|| StorageError::corrupt(FILE, "it has no tables"))?;
     meta.replica = member.id;

@@ -47,16 +47,16 @@ const BASE_TABLE: &str = "
         time INTEGER NOT NULL, digest INTEGER NOT NULL, crc INTEGER NOT NULL) STRICT;
 ";
 
-/// The owner of this log, with its term and vote.
+/// The metadata of a log file: the replica and cluster that it belongs to, and that replica's term and vote.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Meta {
     /// The version of the tables.
     schema: u64,
     /// The replica whose disk this is.
     pub replica: ReplicaId,
-    /// The name in the configuration, so that a directory is not used for another cluster.
+    /// The cluster's name in the configuration. It is stored so that the directory cannot be used for another cluster.
     pub cluster: String,
-    /// The random number that was drawn when the file was created.
+    /// The random id of the data directory, which was drawn when the log file was created.
     pub incarnation: Incarnation,
     /// How often the replica has started with this file.
     pub boot: Boot,
@@ -129,7 +129,7 @@ impl Meta {
     }
 }
 
-/// Creates the tables. The caller's transaction also saves the first row.
+/// Creates the log's tables. The caller must save the metadata row in the same transaction.
 pub(super) fn create_tables(conn: &Connection) -> Result<(), StorageError> {
     Ok(conn.execute_batch(TABLES)?)
 }
@@ -191,7 +191,8 @@ pub(super) fn save(conn: &Connection, meta: &Meta) -> Result<(), StorageError> {
     Ok(())
 }
 
-/// The base of the log; all zero if it was never compacted.
+/// Reads the description of the last entry that compaction has removed. All its fields are zero if the log was never
+/// compacted.
 pub(super) fn load_base(conn: &Connection) -> Result<Base, StorageError> {
     if !conn.table_exists(None, "base")? {
         return Ok(Base::default());
@@ -211,7 +212,8 @@ pub(super) fn load_base(conn: &Connection) -> Result<Base, StorageError> {
     }
 }
 
-/// Stores a new base, in the caller's transaction. Also sets the schema version in `meta` to that of a compacted log.
+/// Stores the description of the last entry that compaction has removed, in the caller's transaction. Also sets the
+/// schema version in `meta` to that of a compacted log.
 pub(super) fn save_base(conn: &Connection, meta: &mut Meta, base: &Base) -> Result<(), StorageError> {
     meta.schema = SCHEMA;
     conn.execute_batch(BASE_TABLE)?;

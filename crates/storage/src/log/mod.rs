@@ -188,7 +188,8 @@ impl LogStore {
         Ok(entries)
     }
 
-    /// Returns the newest format that an entry after `index` allows, or 0 if none does. It scans all those entries.
+    /// Returns the newest log format version that an entry after `index` enables, or 0 if none does. It scans all those
+    /// entries.
     pub(super) fn newest_format_after(&self, index: Index) -> Result<Format, StorageError> {
         let sql = "SELECT idx FROM entries WHERE idx > ?1 AND kind IN (?2, ?3)";
         let kinds = params![Num(index.0), BodyKind::Allow as u8, BodyKind::Founding as u8];
@@ -200,7 +201,7 @@ impl LogStore {
         Ok(newest)
     }
 
-    /// Returns when the cluster was founded, in Unix milliseconds, or `None` if the log does not show that.
+    /// Returns when the cluster was created, in Unix milliseconds, or `None` if the log does not show that.
     pub fn founded_at(&self) -> Result<Option<u64>, StorageError> {
         Ok(founding_time(&self.read(Index(1), FOUNDING_ENTRIES, usize::MAX)?))
     }

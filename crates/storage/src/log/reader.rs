@@ -24,7 +24,7 @@ pub struct LogReader {
     file: (PathBuf, Option<u64>),
 }
 
-/// The owner of the log, with its term and vote.
+/// The replica and cluster that a log file belongs to, with that replica's term and vote.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogOwner {
     /// The replica that writes the log.
@@ -46,7 +46,7 @@ pub struct ScrubProgress {
     pub next: Option<Index>,
 }
 
-/// What a log needs in order to continue from a snapshot.
+/// What a snapshot must carry from the log, so that the replica that installs it can continue the log after it.
 #[derive(Debug)]
 pub(crate) struct SnapshotLogInfo {
     /// The last entry that the snapshot includes.
@@ -58,7 +58,8 @@ pub(crate) struct SnapshotLogInfo {
 }
 
 impl LogReader {
-    /// Opens the log in a data directory. Changes nothing, takes no lock that a writer waits for.
+    /// Opens the log in the data directory `dir` for reading. It changes nothing, and takes no lock that a writer waits
+    /// for.
     pub fn open(dir: &Path) -> Result<Self, StorageError> {
         let path = dir.join(meta::FILE);
         let inode = inode(&path);
@@ -68,7 +69,8 @@ impl LogReader {
         Ok(reader)
     }
 
-    /// Opens the log again if a turn to forget has replaced its file, in which this reader would see no more entries.
+    /// Opens the log again if its file was replaced, as the `forget` command does. This reader would see no new entries
+    /// in the old file.
     pub fn reopen_if_replaced(&mut self) -> Result<(), StorageError> {
         let (path, opened) = &self.file;
         if let Some(dir) = path.parent().filter(|_| inode(path).is_some_and(|now| Some(now) != *opened)) {
@@ -77,7 +79,7 @@ impl LogReader {
         Ok(())
     }
 
-    /// Reads the owner of the log, with its term and vote.
+    /// Reads which replica and cluster the log belongs to, with that replica's term and vote.
     pub fn owner(&self) -> Result<LogOwner, StorageError> {
         let meta = meta::load(&self.conn).map_err(|error| error.in_file(meta::FILE))?;
         let meta = meta.ok_or_else(|| StorageError::corrupt(meta::FILE, "it has no tables"))?;
@@ -92,7 +94,8 @@ impl LogReader {
         Ok(anew.or(self.original_cluster_id()?))
     }
 
-    /// Returns the cluster id in the founding record. A cluster that was founded again still has its original record.
+    /// Returns the cluster id in the log's first entry, or `None` if there is none. A cluster that was created again
+    /// from a surviving replica has a new id, but keeps that entry.
     pub(crate) fn original_cluster_id(&self) -> Result<Option<ClusterId>, StorageError> {
         let first = rows::page(&self.conn, Index(1), Index(1), 0).map_err(|error| error.in_file(meta::FILE))?.pop();
         Ok(first.and_then(|entry| match entry.body {
@@ -173,7 +176,8 @@ impl LogReader {
         Ok(Some(SnapshotLogInfo { base, named, cluster }))
     }
 
-    /// Checks the tables `terms` and `memberships` against the entries up to `last`.
+    /// Checks that the tables `terms` and `memberships` agree with the log entries up to `last`, which `seen` has
+    /// recorded.
     pub(crate) fn check_index_tables(&self, seen: &Checker, last: Index) -> Result<(), StorageError> {
         seen.check_index_tables(&self.conn, last)
     }

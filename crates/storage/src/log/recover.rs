@@ -29,7 +29,8 @@ const TAIL_ROWS: u64 = 1024;
 /// SQLite's page cache for the log. It is written at its end, and rarely read. A small one stays in the processor's cache.
 const CACHE_KIB: u32 = 1 << 10;
 
-/// Opens or creates `log.db`. `applied` in the result is 0: the log does not know it.
+/// Opens or creates `log.db`, and returns its writer with what consensus needs at startup. `Recovered::applied` is 0,
+/// because only the state knows it.
 pub(crate) fn open(dir: &Path, replica: ReplicaId, cluster: &str) -> Result<(LogStore, Recovered), StorageError> {
     open_file(dir, replica, cluster).map_err(|error| error.in_file(FILE))
 }

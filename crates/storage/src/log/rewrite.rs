@@ -12,7 +12,8 @@ use crate::error::StorageError;
 use crate::forget::replace_database;
 use crate::number::Num;
 
-/// Makes the log in `dir` begin after the entry `at`, and replaces its file. The state at that entry must be on stable storage.
+/// Compacts the log in `dir` up to and including the entry `at`, and replaces its file with a newly written one. The
+/// state at that entry must be on stable storage.
 pub(crate) fn cut_and_rewrite(dir: &Path, at: Checkpoint) -> Result<(), StorageError> {
     let file = dir.join(FILE);
     let rewrite = || {

@@ -68,7 +68,7 @@ fn crc(index: Index, term: Term, time: u64, kind: u8, line: &[u8]) -> u32 {
     hasher.finalize()
 }
 
-/// Adds entries, in the caller's transaction.
+/// Inserts log entries into the file, in the caller's transaction.
 pub(super) fn insert(conn: &Connection, entries: &[Entry]) -> Result<(), StorageError> {
     INSERTS.run(conn, entries.iter(), |Entry { index, term, time, body }, values| {
         let kind = BodyKind::of(body) as u8;
@@ -125,7 +125,8 @@ pub(super) fn page(conn: &Connection, from: Index, to: Index, bytes_max: usize) 
     Ok(entries)
 }
 
-/// Returns the base that the log would have if it were compacted up to `index`. `digest` is that of the state after this entry.
+/// Describes the entry at `index` as the last one removed by compaction: its index, term and time, and `digest`, which
+/// is that of the state after this entry.
 pub(super) fn base_at(conn: &Connection, index: Index, digest: u64) -> Result<Base, StorageError> {
     let entry = page(conn, index, index, 0)?.pop().ok_or(StorageError::Damaged { index, what: "it is missing" })?;
     Ok(Base { index, term: entry.term, time: entry.time, digest })

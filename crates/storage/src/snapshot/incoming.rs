@@ -65,18 +65,18 @@ impl IncomingSnapshot {
         Ok(Self { snapshot, dir: dir.to_owned(), file, marks, offset, synced: offset })
     }
 
-    /// Removes an incomplete snapshot, because its space is needed.
+    /// Deletes the partly downloaded snapshot in the data directory `dir`, to free its disk space.
     pub fn discard(dir: &Path) -> Result<(), StorageError> {
         remove(&dir.join(INCOMING_AS))?;
         db::remove(&dir.join(INCOMING_PART))
     }
 
-    /// Removes a complete snapshot that is no longer needed.
+    /// Deletes the completely downloaded snapshot in the data directory `dir`, when it is no longer needed.
     pub fn discard_complete(dir: &Path) -> Result<(), StorageError> {
         db::remove(&dir.join(INCOMING))
     }
 
-    /// Whether there is an incomplete snapshot that could be continued.
+    /// Returns whether the data directory `dir` has a partly downloaded snapshot whose transfer could be resumed.
     pub fn has_partial(dir: &Path) -> bool {
         dir.join(INCOMING_AS).exists()
     }
@@ -96,7 +96,8 @@ impl IncomingSnapshot {
         self.offset >= self.snapshot.bytes
     }
 
-    /// Adds the next chunk. Any other chunk is dropped, because it was requested twice. Returns whether it was added.
+    /// Appends a chunk of the snapshot if `offset` is the next one expected. Any other chunk is dropped, because it was
+    /// requested twice. Returns whether the chunk was added.
     pub fn write(&mut self, offset: u64, bytes: &[u8]) -> Result<bool, StorageError> {
         let end = offset + bytes.len() as u64;
         if offset != self.offset || bytes.is_empty() || end > self.snapshot.bytes {

@@ -106,7 +106,8 @@ struct StateProgress {
 }
 
 impl StateStore {
-    /// Opens or creates the state that belongs to the log of `me`.
+    /// Opens or creates the state database in `dir`. An existing one must have been derived from the log of the replica
+    /// `me`.
     pub(super) fn open(dir: &Path, me: Member, cluster: &str) -> Result<Self, StorageError> {
         Self::open_with_formats(dir, me, cluster, Formats::for_this_process())
     }
@@ -160,8 +161,9 @@ impl StateStore {
         }
     }
 
-    /// Opens or creates a base state, which serves no clients and is advanced only now and then. Its write-ahead log is checkpointed only
-    /// by [`StateStore::checkpoint_and_sync`], which reports errors.
+    /// Opens or creates a base state: the copy of the state from which replays start, which serves no clients and is
+    /// advanced only now and then. Its write-ahead log is checkpointed only by [`StateStore::checkpoint_and_sync`],
+    /// which reports errors.
     pub(super) fn open_base(dir: &Path, owner: &LogOwner) -> Result<Self, StorageError> {
         let store = Self::open(dir, owner.member, &owner.cluster)?;
         store.conn.execute_batch("PRAGMA wal_autocheckpoint = 0")?;
@@ -207,8 +209,8 @@ impl StateStore {
         result
     }
 
-    /// Does a part of the work of the next commit, in proportion to what was applied since the last call. It runs between two
-    /// answers, when no client waits for it.
+    /// Does some of the next commit's writing in advance, in proportion to what was applied since the last call. It
+    /// runs between two replies, when no client waits for it.
     pub fn work_ahead(&mut self) -> Result<(), StorageError> {
         self.assert_open();
         self.buffer.get_mut().write_ahead(&self.conn)?;

@@ -69,7 +69,8 @@ impl NamesReader {
         look().map_err(StorageError::of_state)
     }
 
-    /// Opens a view of the names as of `now`, or of a later moment.
+    /// Opens a consistent view of all account names that is at least as new as `now`, which holds the changes that were
+    /// not committed to the file yet.
     pub fn view<'a>(&'a self, now: &'a NamesSnapshot) -> Result<NamesView<'a>, StorageError> {
         let open = || {
             let tx = self.conn.unchecked_transaction()?;

@@ -49,7 +49,8 @@ pub struct Prefetcher {
 }
 
 impl StateStore {
-    /// Returns a prefetcher for this state. `Prefetcher::for_another_thread` creates more for other threads.
+    /// Returns a `Prefetcher`, which loads the pages that a query of this state needs into the kernel's cache.
+    /// `Prefetcher::for_another_thread` creates more for other threads.
     pub fn prefetcher(&self) -> Result<Prefetcher, StorageError> {
         let file = self.path()?.to_owned();
         let memtable = self.memtable.clone();

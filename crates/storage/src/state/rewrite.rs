@@ -17,7 +17,8 @@ use plainsong_replica::machine::Formats;
 const PURGES_PER_COMMIT: usize = 64;
 
 impl StateStore {
-    /// Deletes all remaining rows of deleted accounts and rooms. Each batch deletes a row, so this ends.
+    /// Deletes all remaining rows of deleted accounts and rooms, batch by batch. Each batch deletes at least one row,
+    /// so the loop ends.
     pub(crate) fn finish_purges(&mut self) -> Result<(), StorageError> {
         while self.purging {
             self.begin()?;
@@ -44,9 +45,10 @@ impl StateStore {
     }
 }
 
-/// Removes deleted content from `copy`, a copy of the state in `data`, if that state has yet to carry out a `forget` entry.
+/// Removes the traces of deleted content from `copy`, a copy of the state in `data`, if that replica has yet to rewrite
+/// its own files for a `forget` entry.
 ///
-/// A snapshot needs this, because the replica that installs it may have taken its turn already.
+/// A snapshot needs this, because the replica that installs it may have rewritten its files already.
 pub(crate) fn clean_copy_if_required(data: &Path, copy: &Path, owner: &LogOwner) -> Result<(), StorageError> {
     let mut state = StateStore::load(db::create_scratch(copy)?, Formats::for_this_process())?;
     let done = forgotten_up_to(data, owner.member);

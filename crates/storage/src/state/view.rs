@@ -57,8 +57,8 @@ impl StateView {
 }
 
 impl StateStore {
-    /// Creates a scratch state for `owner`'s log in a directory that has no state. It is fast, but not durable until
-    /// [`StateStore::finish`].
+    /// Creates a scratch (temporary) state for `owner`'s log in a directory that has no state. Writing to it is fast,
+    /// but nothing is durable until [`StateStore::finish`].
     pub fn create_scratch(dir: &Path, owner: &LogOwner) -> Result<Self, StorageError> {
         fs::create_dir_all(dir).map_err(StorageError::io("create", dir))?;
         let path = dir.join(schema::FILE);
@@ -68,7 +68,8 @@ impl StateStore {
         Self::open_scratch(dir, owner)
     }
 
-    /// Opens the state in `dir`, such as one that was copied there, as a scratch state. Creates it if it is missing.
+    /// Opens the state in `dir`, such as one that was copied there, as a scratch state, whose writes are fast but not
+    /// durable. Creates it if it is missing.
     pub(crate) fn open_scratch(dir: &Path, owner: &LogOwner) -> Result<Self, StorageError> {
         let path = dir.join(schema::FILE);
         let conn = db::create_scratch(&path)?;
@@ -78,7 +79,8 @@ impl StateStore {
         Ok(scratch)
     }
 
-    /// Closes a scratch state and makes it durable. Returns its file.
+    /// Closes a state that was opened for fast, non-durable writing (a scratch state), and syncs it. Returns the path
+    /// of its file.
     pub fn finish(self, dir: &Path) -> Result<PathBuf, StorageError> {
         let path = dir.join(schema::FILE);
         db::close(self.conn)?;

@@ -102,7 +102,7 @@ impl AccountStorage for StateStore {
 }
 
 impl StateStore {
-    /// Writes a new account or room.
+    /// Inserts the row of a new account or room into the table `accounts`, and caches it.
     pub(super) fn insert_account_row(&mut self, account: &Account) -> Result<(), StorageError> {
         self.assert_open();
         let name_id = rows::name_id(&self.conn, &account.name)?.unwrap_or(NameId(account.id.0));
@@ -131,7 +131,8 @@ impl StateStore {
         Ok(self.accounts.borrow_mut().by_id(&self.conn, account)?.is_some())
     }
 
-    /// Returns the id that stands for a name, or `None` if no account ever had the name.
+    /// Returns the id that stands for a name, which is that of the first account that had it, or `None` if no account
+    /// ever had the name.
     pub(super) fn name_id(&self, name: &Name) -> Result<Option<NameId>, StorageError> {
         if let Some(living) = self.accounts.borrow_mut().by_name(&self.conn, name)? {
             return Ok(Some(living.row.name_id));

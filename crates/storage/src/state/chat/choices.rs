@@ -96,8 +96,8 @@ impl StateStore {
         found.ok_or_else(|| damaged("an account has an unknown setting"))
     }
 
-    /// Deletes the choices of a deleted account, or the choices about a deleted room. There are rarely many, so this is not left to the
-    /// purge.
+    /// Deletes the blocks and notification levels that a deleted account has set, or that accounts have set for a
+    /// deleted room. There are rarely many, so they are deleted at once, not gradually like its other rows.
     pub(super) fn forget_choices(&self, gone: AccountId, is_room: bool) -> Result<(), StorageError> {
         if self.format_version() < FACTS_SINCE {
             return Ok(());

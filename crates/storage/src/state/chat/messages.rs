@@ -118,7 +118,8 @@ impl MessageStorage for StateStore {
 }
 
 impl StateStore {
-    /// Adds a message to its mailboxes, the search index and the write buffer.
+    /// Stores a new message: adds it to the message lists of its sender and recipient, or of its room, and queues it
+    /// for the search index and the table `messages`.
     #[inline]
     pub(super) fn store_message(
         &mut self,
@@ -146,7 +147,8 @@ impl StateStore {
         self.buffer.get_mut().add(&self.conn, message)
     }
 
-    /// Returns the message with this id from the write buffer or the table, whichever mailbox it is in.
+    /// Returns the message with this id, whether it is still buffered in memory or already in the table, without
+    /// checking which account may see it. Returns `None` if it does not exist.
     pub(super) fn any_message(&self, id: MessageId) -> Result<Option<rows::MessageRow>, StorageError> {
         match self.buffer.borrow().get(id) {
             Some(message) => Ok(Some(message.clone())),
@@ -154,7 +156,8 @@ impl StateStore {
         }
     }
 
-    /// Returns a message that the account's mailbox lists. It counts as damage if the message is missing.
+    /// Loads a message that is in the account's list of messages. If the message is missing, the state is reported as
+    /// damaged.
     pub(in crate::state) fn message(
         &self,
         account: AccountId,
@@ -201,7 +204,7 @@ impl StateStore {
         Ok(())
     }
 
-    /// Deletes a message that is in no mailbox any more, together with its facts.
+    /// Deletes a message that no account or room lists any more, together with its reactions, edits and other metadata.
     pub(in crate::state) fn delete_message(&self, id: MessageId) -> Result<(), StorageError> {
         if self.format_version() >= FACTS_SINCE {
             self.facts_cache.borrow_mut().forget(id);

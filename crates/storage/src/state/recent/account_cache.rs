@@ -17,7 +17,7 @@ const ACCOUNTS_CACHED: usize = 1 << 16;
 /// The maximum total bytes of cached room topics. Nothing else in the cache can be long.
 const TOPIC_BYTES_MAX: usize = 8 << 20;
 
-/// The cached row of an existing account or room, which counts its rows in `inbox` and `keys`.
+/// The cached row of an existing account or room, with its counts of undelivered messages and idempotency keys.
 #[derive(Clone, Debug)]
 pub(crate) struct CachedAccount {
     pub row: AccountRow,
@@ -87,12 +87,14 @@ impl AccountCache {
         self.with_any_row(conn, id, |row| row.account.name.clone())
     }
 
-    /// Returns the id that stands for an account's name, whether the account exists or was deleted.
+    /// Returns the id that stands for an account's name (that of the first account that had the name), whether the
+    /// account exists or was deleted.
     pub fn name_id(&self, conn: &Connection, id: AccountId) -> Result<NameId, StorageError> {
         self.with_any_row(conn, id, |row| row.name_id)
     }
 
-    /// Returns the id that stands for the name of a message's recipient, or `None` if the recipient is a room.
+    /// Returns the id that stands for the name of a message's recipient (that of the first account that had the name),
+    /// or `None` if the recipient is a room.
     pub fn recipient(&self, conn: &Connection, id: AccountId) -> Result<Option<NameId>, StorageError> {
         self.with_any_row(conn, id, |row| (!row.account.name.is_room()).then_some(row.name_id))
     }
@@ -132,7 +134,7 @@ impl AccountCache {
         self.rooms.remove(&account.id);
     }
 
-    /// Writes the rooms that changed.
+    /// Writes the cached rooms that have changed to the database.
     pub fn write_rooms(&mut self, conn: &Connection) -> Result<(), StorageError> {
         for (room, dirty) in self.rooms.values_mut().filter(|(_, dirty)| *dirty) {
             rooms::put_room(conn, room)?;
@@ -166,7 +168,8 @@ impl AccountCache {
 }
 
 impl CachedAccount {
-    /// Changes the counters; they are written with the commit.
+    /// Applies `change` to the counters in the account's cached row, and marks the row to be written at the next
+    /// commit.
     pub fn count(&mut self, change: impl FnOnce(&mut AccountRow)) {
         change(&mut self.row);
         self.dirty = true;

@@ -15,12 +15,12 @@ use foldhash::HashMap;
 
 use crate::state::tables::rows::NameId;
 
-/// The entry of one message in an account's mailbox, while it is in memory.
+/// One entry in an account's mailbox (its list of sent and received messages), while it is held in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct MailboxRow {
     /// The message's id.
     pub id: u64,
-    /// The name of the other party.
+    /// The id of the name of the message's other party.
     pub other: NameId,
     /// `true` if the account received the message, `false` if it sent it.
     pub received: bool,
@@ -39,7 +39,8 @@ pub(crate) struct Undelivered {
     pub bytes: u64,
 }
 
-/// The mailbox entries that are not in the tables yet, as one queue for each account, sorted by id.
+/// The entries of accounts' message lists that are not in the database yet, as one queue for each account, sorted by
+/// message id.
 #[derive(Debug, Default)]
 pub(crate) struct AccountRows {
     /// The queues by account id. A queue that becomes empty is kept for later rows.
@@ -181,7 +182,8 @@ impl AccountRows {
         }
     }
 
-    /// Removes and returns up to `max` of the first rows of the lowest account that has any.
+    /// Removes up to `max` of the oldest rows of the account with the lowest id that has any, and returns them with
+    /// that id. Returns `None` if no rows are left.
     pub fn pop_some(&mut self, max: usize) -> Option<(u64, Vec<MailboxRow>)> {
         if self.len == 0 {
             return None;

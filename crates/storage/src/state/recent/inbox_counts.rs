@@ -22,7 +22,7 @@ const ROWS_MIN: u64 = if cfg!(test) { 1 } else { 128 };
 #[derive(Debug, Default)]
 pub(crate) struct InboxCountCache {
     known: Vec<InboxCount>,
-    /// How many rows were ever read.
+    /// The total number of `inbox` rows that this cache has read from the database.
     #[cfg(test)]
     pub read: u64,
 }

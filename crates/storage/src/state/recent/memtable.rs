@@ -37,7 +37,8 @@ use crate::number::Num;
 use crate::state::tables::pages::{self, ENTRIES_MAX};
 use crate::state::tables::rows::{self, FROM_RECIPIENT, FROM_SENDER, MESSAGE, NameId};
 
-/// Limits for how many mailbox entries stay in memory, and how fast they are flushed to the tables.
+/// Limits for how many entries of accounts' message lists stay in memory, and how fast they are flushed to the
+/// database.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FlushLimits {
     /// The number of messages whose index rows are collected in memory and then flushed together (a generation): about 12 MB by default.
@@ -69,7 +70,8 @@ struct Generation {
     messages: usize,
 }
 
-/// How far the memtable has been flushed to the tables. It is saved with every commit.
+/// How far the memtable (the in-memory part of accounts' message lists) has been flushed to the database. It is saved
+/// with every commit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct FlushPosition {
     /// The id up to which all messages have their rows in the tables.
@@ -80,7 +82,8 @@ pub(crate) struct FlushPosition {
     pub cursor: RowKey,
 }
 
-/// The mailbox entries of the newest messages, which are not in the tables yet.
+/// The newest entries of accounts' and rooms' message lists, held in memory until they are flushed to the database in
+/// bulk.
 #[derive(Debug, Default)]
 pub(crate) struct Memtable {
     pub pace: FlushLimits,
@@ -254,9 +257,10 @@ impl Memtable {
         found.map(|row| MessageId(row.id))
     }
 
-    /// Returns a batch of the account's message list in the memtable, and the page to ask for next if there may be more. Entries descend
-    /// before an id, or ascend after one. `with` restricts them to the chat with one name. There is no index by name: the memtable is small
-    /// enough to be scanned, and a third row for each message would slow down every send.
+    /// Returns a batch of the account's message list in the memtable, and the position to continue from if there may be
+    /// more. Entries descend before an id, or ascend after one, as `page` says. `with` restricts them to the chat with
+    /// one name. There is no index by name: the memtable is small enough to be scanned, and a third row for each
+    /// message would slow down every send.
     pub fn view(
         &self,
         account: AccountId,

@@ -109,7 +109,8 @@ impl WriteBuffer {
         self.write_some(conn, usize::MAX)
     }
 
-    /// Writes some messages that are unlikely to change soon. Under load, a commit would otherwise hold up all answers for 15 ms.
+    /// Writes some buffered messages that are unlikely to change soon to the table, ahead of the commit. Under load, a
+    /// commit would otherwise hold up all replies for 15 ms.
     pub fn write_ahead(&mut self, conn: &Connection) -> Result<(), StorageError> {
         let Some(newest) = self.messages.back().map(|message| message.time.0) else { return Ok(()) };
         let batch_ends =

@@ -93,7 +93,7 @@ impl SharedQueue {
     }
 }
 
-/// The state's end of the queue of new messages for the search index.
+/// The sending end of the queue through which the state passes new messages to the search index.
 #[derive(Debug, Default)]
 pub(crate) struct Feed {
     queue: SharedQueue,
@@ -102,7 +102,8 @@ pub(crate) struct Feed {
 }
 
 impl Feed {
-    /// Resets the queue and returns the index's end of it. `newest` is the id of the state's current last message.
+    /// Resets the queue of new messages, and returns its receiving end for the search index. `newest` is the id of the
+    /// state's current last message.
     pub(super) fn connect(&self, newest: u64) -> SharedQueue {
         *self.queue.lock() = FeedQueue::after(newest);
         self.queue.clone()
@@ -120,8 +121,8 @@ impl Feed {
         }
     }
 
-    /// Moves the pending messages to the shared queue, unless it is locked. Call it between two entries. Returns `true` if the queue has
-    /// just become long enough to wake the index's thread.
+    /// Moves the newly applied messages to the queue that the search index reads, unless that queue is locked. Call it
+    /// between two log entries. Returns `true` if the queue has just become long enough to wake the index's thread.
     pub fn publish(&mut self) -> bool {
         let Ok(mut queue) = self.queue.0.try_lock() else { return false };
         let before = queue.messages.len();

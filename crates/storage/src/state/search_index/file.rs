@@ -86,12 +86,13 @@ impl MovedMessage {
     }
 }
 
-/// How far the state was when the index file was last written.
+/// How far the state had advanced, in log entries and in changes to messages, when the search index file was last
+/// written.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct IndexPosition {
     /// The log index of the last entry that the state had applied.
     pub applied: u64,
-    /// The number of the last edit or erasure that the segments reflect.
+    /// The sequence number of the last edit or erasure of a message that the index reflects.
     pub changes: u64,
 }
 

@@ -79,7 +79,7 @@ pub struct SearchCandidates {
     pub ids: Vec<MessageId>,
     /// The id up to which messages are indexed. Newer ones were not searched.
     pub messages: MessageId,
-    /// The number of the last edit or erasure that the index reflects.
+    /// The sequence number of the last edit or erasure of a message that the index reflects.
     pub changes: u64,
 }
 
@@ -105,8 +105,8 @@ impl SearchIndex {
         self.step(OpenIndex::catch_up)
     }
 
-    /// Does one step of work like `catch_up`, but rebuilds a stale segment or checks a stored one if nothing is new. Returns whether there
-    /// may be more to do.
+    /// Does one step of work like `catch_up`. If there is nothing new to index, it instead rebuilds a segment of the
+    /// index that has many outdated entries, or verifies a stored one. Returns whether there may be more to do.
     pub fn do_background_step(&mut self) -> bool {
         self.step(|index, source| {
             Ok(index.catch_up(source)? || index.rebuild_stale_segment(source)? || index.check_segment()?)

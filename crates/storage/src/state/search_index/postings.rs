@@ -13,7 +13,8 @@ const BLOCK_BYTES: usize = 1_280;
 /// The memory that a word takes apart from its posting list, in bytes.
 const WORD_BYTES: usize = 64;
 
-/// A key of the search index: a word of a text, or a message's mailbox or sender. Words with a common prefix sort together.
+/// A key of the search index: a word of a text, or a key that stands for a message's chat or sender. Words with a
+/// common prefix sort together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Word(pub u128);
 

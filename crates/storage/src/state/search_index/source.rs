@@ -15,7 +15,7 @@ use crate::state::tables::schema;
 
 /// How many edits and erasures the state remembers. An index that lags further behind is rebuilt.
 const CHANGES_KEPT: u64 = 1 << 16;
-/// How many bytes of messages one step indexes. That takes a millisecond, or 10 ms with the worst texts.
+/// How many bytes of messages one step of indexing handles. That takes a millisecond, or 10 ms with the worst texts.
 pub(super) const STEP_BYTES: u64 = 128 << 10;
 /// The maximum number of accounts whose name ids are cached.
 const NAMES_MAX: usize = 10_000;
@@ -103,7 +103,8 @@ impl IndexSource {
         Ok(self.complete(message.into_iter().collect())?.pop())
     }
 
-    /// Returns whether the state's file has all existing messages up to `id`. This uses that no id is smaller than the index of its entry.
+    /// Returns whether the state's file has all existing messages up to `id`. This relies on a message's id never being
+    /// smaller than the index of its log entry.
     pub fn reaches(&self, id: u64) -> Result<bool, StorageError> {
         Ok(self.applied()? >= id
             || self.conn.prepare_cached("SELECT 1 FROM messages WHERE id >= ?1")?.exists([Num(id)])?)
@@ -154,7 +155,7 @@ pub(crate) fn changed(conn: &Connection, id: MessageId) -> Result<(), StorageErr
     db::execute(conn, "DELETE FROM changes WHERE n <= last_insert_rowid() - ?1", [Num(CHANGES_KEPT)])
 }
 
-/// Returns the number of the last recorded edit or erasure, or 0 if there is none.
+/// Returns the sequence number of the last recorded edit or erasure of a message, or 0 if there is none.
 pub(crate) fn last_change(conn: &Connection) -> Result<u64, StorageError> {
     Ok(number(conn, "SELECT max(n) FROM changes", [])?.unwrap_or(0))
 }

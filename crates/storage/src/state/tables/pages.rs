@@ -19,24 +19,25 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::{Num, number, put, take};
 
-/// The maximum number of entries on a mailbox page. Even with a different name in each, the body is about 900 bytes, and so stays within
-/// one database page.
+/// The maximum number of entries on a page, a row that holds part of an account's message list. Even with a different
+/// name in each entry, the row's body is about 900 bytes, and so stays within one SQLite page.
 pub(crate) const ENTRIES_MAX: usize = 128;
 
 /// The usual encoded size of an entry, used for the initial capacity of a body.
 const ENTRY_BYTES_USUAL: usize = 4;
 
-/// The entry of one message in a mailbox.
+/// One entry in a mailbox, the list of messages that an account has sent and received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct MailboxEntry {
     pub id: u64,
     /// `true` if the account received the message, `false` if it sent it.
     pub received: bool,
-    /// The name of the other party.
+    /// The id of the name of the message's other party.
     pub other: NameId,
 }
 
-/// A page of one account's mailbox: entries in the order of their ids.
+/// One row of the table `pages`: consecutive entries of an account's mailbox (its list of messages), in the order of
+/// their ids.
 #[derive(Debug)]
 pub(crate) struct MailboxPage {
     pub first: u64,
@@ -135,13 +136,14 @@ fn page_containing(conn: &Connection, account: u64, id: u64) -> Result<Option<Ma
     conn.prepare_cached(sql)?.query_and_then(within, |row| read(account, row))?.next().transpose()
 }
 
-/// Returns whether the message is on a page of the account's mailbox.
+/// Returns whether the message `id` is in the part of the account's message list that is stored in the table `pages`.
 pub(crate) fn has(conn: &Connection, account: u64, id: u64) -> Result<bool, StorageError> {
     let page = page_containing(conn, account, id)?;
     Ok(page.is_some_and(|page| page.entries.binary_search_by_key(&id, |entry| entry.id).is_ok()))
 }
 
-/// Removes messages from the account's mailbox, and returns their entries. `ids` must ascend. A missing one counts as damage.
+/// Removes messages from the account's stored message list, and returns their entries. `ids` must ascend. If one is
+/// missing, the state is reported as damaged.
 pub(crate) fn remove(conn: &Connection, account: u64, mut ids: &[u64]) -> Result<Vec<MailboxEntry>, StorageError> {
     let mut removed = Vec::with_capacity(ids.len());
     while let Some(id) = ids.first() {
@@ -177,7 +179,8 @@ pub(crate) fn remove(conn: &Connection, account: u64, mut ids: &[u64]) -> Result
     Ok(removed)
 }
 
-/// Returns the rows that `conversations` should have for the account: each name on each page, with the page's key.
+/// Returns the rows that the table `conversations` should have for the account: for each page of its message list, the
+/// name id of each other party on that page, with the page's key.
 pub(crate) fn names(conn: &Connection, account: u64) -> Result<Vec<[u64; 2]>, StorageError> {
     let mut statement = conn.prepare_cached("SELECT first, body, crc FROM pages WHERE account = ?1")?;
     let mut rows = statement.query([Num(account)])?;
@@ -189,7 +192,7 @@ pub(crate) fn names(conn: &Connection, account: u64) -> Result<Vec<[u64; 2]>, St
     Ok(all)
 }
 
-/// Returns the oldest page of the account's mailbox.
+/// Returns the oldest page of the account's message list, or `None` if it has no pages.
 pub(crate) fn oldest(conn: &Connection, account: u64) -> Result<Option<MailboxPage>, StorageError> {
     let sql = "SELECT first, body, crc FROM pages WHERE account = ?1 ORDER BY first LIMIT 1";
     conn.prepare_cached(sql)?.query_and_then([Num(account)], |row| read(account, row))?.next().transpose()
@@ -201,13 +204,15 @@ pub(crate) fn name_after(conn: &Connection, account: u64, name: u64) -> Result<O
     number(conn, sql, [account, name].map(Num::bound))
 }
 
-/// Deletes a whole page. The caller must delete its rows in `conversations`.
+/// Deletes the page with the key `first` from the account's message list. The caller must delete the page's rows in the
+/// table `conversations`.
 pub(crate) fn delete_page(conn: &Connection, account: u64, first: u64) -> Result<(), StorageError> {
     db::execute(conn, "DELETE FROM pages WHERE account = ?1 AND first = ?2", [Num(account), Num(first)])
 }
 
-/// Visits the account's mailbox pages until `visit` returns `false`: descending before an id, or ascending after one. With `with`, visits
-/// only the messages exchanged with that name. Returns whether `visit` wanted more.
+/// Visits the entries of the account's stored message list until `visit` returns `false`: descending before an id, or
+/// ascending after one, as `page` says. `with` restricts them to the messages exchanged with that name. Returns `false`
+/// if `visit` stopped early.
 pub(crate) fn walk(
     conn: &Connection,
     account: u64,
@@ -274,7 +279,8 @@ fn sql_of(with: Option<NameId>, page: HistoryPage) -> &'static str {
     }
 }
 
-/// All entries of all accounts, each with the key of its page.
+/// Returns the stored message lists of all accounts, as tuples of the account id, the key of the entry's page, and the
+/// entry.
 #[cfg(test)]
 pub(crate) fn all(conn: &Connection) -> Result<Vec<(u64, u64, MailboxEntry)>, StorageError> {
     let mut statement = conn.prepare("SELECT first, body, crc, account FROM pages")?;

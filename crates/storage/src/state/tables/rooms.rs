@@ -76,7 +76,8 @@ pub(crate) fn put_member(conn: &Connection, room: AccountId, member: &RoomMember
     MEMBERS.put(conn, [account.0, room.0, *joined, added_by.0, read.0], [name.as_str()])
 }
 
-/// Reads what a room records about an account.
+/// Reads what a room records about a present or former member besides the membership itself. Returns the default record
+/// if there is no row.
 pub(crate) fn member_record(
     conn: &Connection,
     room: AccountId,
@@ -90,8 +91,8 @@ pub(crate) fn member_record(
     Ok(found.pop().unwrap_or_default())
 }
 
-/// Writes what a room records about an account. The default record has no row. The column `readded` is 0 for never, and otherwise the
-/// time plus one.
+/// Writes what a room records about a present or former member besides the membership itself. The default record has no
+/// row. The column `readded` is 0 for never, and otherwise the time plus one.
 pub(crate) fn put_member_record(
     conn: &Connection,
     room: AccountId,

@@ -57,28 +57,28 @@ pub(crate) const ROOMS: Table<6, 1> =
     Table { name: "rooms", columns: "id, open, owner, members, newest, oldest, topic" };
 pub(crate) const MEMBERS: Table<5, 1> =
     Table { name: "members", columns: "account, room, joined, brought, read, name" };
-/// The records that an account has left a room or was removed from it. Requires format 1.
+/// The table that records that an account has left a room or was removed from it. Requires log format 1.
 pub(crate) const DEPARTURES: Table<3, 0> = Table { name: "departures", columns: "room, account, brought" };
-/// The facts about messages: replies, mentions, files, edits and reactions. Requires format 2.
+/// The table of metadata about messages: replies, mentions, files, edits and reactions. Requires log format 2.
 pub(crate) const NOTES: Table<4, 1> = Table { name: "notes", columns: "message, kind, account, number, word" };
 pub(crate) const CHOICES: Table<4, 0> = Table { name: "choices", columns: "account, about, kind, value" };
-/// The activity records of accounts, such as the last login. Requires format 5.
+/// The table of accounts' activity records, such as the last login. Requires log format 5.
 pub(crate) const NOTICES: Table<3, 0> = Table { name: "notices", columns: "account, kind, value" };
-/// The Web Push subscriptions. Requires format 7.
+/// The table of Web Push subscriptions. Requires log format 7.
 pub(crate) const SUBSCRIPTIONS: Table<3, 4> =
     Table { name: "subscriptions", columns: "id, account, pushed, ticket, p256dh, auth, endpoint" };
 pub(crate) const PUSH_KEY: Table<1, 1> = Table { name: "push_key", columns: "n, key" };
-/// The ranges of message ids that are protected from retention. Requires format 9.
+/// The table of ranges of message ids that the retention policy must not delete. Requires log format 9.
 pub(crate) const PROTECTED_RANGES: Table<2, 0> = Table { name: "protected_ranges", columns: "first, last" };
-/// What rooms record about accounts besides their membership. Requires format 10.
+/// The table of what rooms record about present and former members besides their membership. Requires log format 10.
 pub(crate) const MEMBER_RECORDS: Table<4, 0> =
     Table { name: "member_records", columns: "room, account, declines, readded" };
-/// The on-call settings of rooms. Requires format 11, like the next two tables.
+/// The table of rooms' on-call settings. Requires log format 11, like the other on-call tables.
 pub(crate) const PAGING_ROOMS: Table<1, 7> = Table {
     name: "paging_rooms",
     columns: "room, rotation, shift, start, escalate, ack_timeout, overrides, recent_pages",
 };
-/// The unresolved incidents.
+/// The table of unresolved on-call incidents. Requires log format 11.
 pub(crate) const INCIDENTS: Table<13, 3> = Table {
     name: "incidents",
     columns: "id, room, sender, only_account, last_message, acknowledged_by, last_paged, steps, escalated, since, millis, due, version,
@@ -86,14 +86,17 @@ pub(crate) const INCIDENTS: Table<13, 3> = Table {
 };
 pub(crate) const JOB_HEARTBEATS: Table<6, 2> =
     Table { name: "job_heartbeats", columns: "room, version, reporter, reported, since, incident, name, timeout" };
-/// The progress of each import. Requires format 14, like the next three tables.
+/// The table of the progress of each import of chat history. Requires log format 14, like the other import tables.
 pub(crate) const IMPORTS: Table<7, 0> =
     Table { name: "imports", columns: "id, applied, records, oldest, text_bytes, file_bytes, last_message" };
-/// The ids of the accounts, rooms and threads of unfinished imports.
+/// The table that maps the keys of an unfinished import's accounts, rooms and threads to their ids here. Requires log
+/// format 14.
 pub(crate) const IMPORTED_IDS: Table<2, 1> = Table { name: "imported_ids", columns: "import, id, key" };
-/// The imported messages at which the times in an account's mailbox go back.
+/// The table of imported messages that are older than the message before them in an account's message list. Requires
+/// log format 14.
 pub(crate) const BACKDATED: Table<2, 0> = Table { name: "backdated", columns: "account, message" };
-/// The imported direct messages that follow a read mark, and do not count as unread.
+/// The table of id ranges of imported direct messages that do not count as unread, although they come after the
+/// account's last read message. Requires log format 14.
 pub(crate) const QUIET_RANGES: Table<4, 0> = Table { name: "quiet_ranges", columns: "account, first, last, partner" };
 pub(crate) const READS: Table<3, 0> = Table { name: "reads", columns: "account, name_id, up_to" };
 pub(crate) const KEYS: Table<4, 2> = Table { name: "keys", columns: "account, at, time, request, key, outcome" };
@@ -101,7 +104,8 @@ pub(crate) const TICKETS: Table<2, 1> = Table { name: "tickets", columns: "accou
 pub(crate) const DELIVERIES: Table<6, 0> = Table { name: "deliveries", columns: "at, n, time, account, first, last" };
 pub(crate) const DATES: Table<2, 0> = Table { name: "dates", columns: "upto, time" };
 pub(crate) const FALLS: Table<2, 0> = Table { name: "falls", columns: "upto, time" };
-/// The accounts and rooms, written by [`AccountRow::write`]. The second number also says whether there is a password.
+/// The table of accounts and rooms, written by [`AccountRow::write`]. Its second column, `living`, also encodes whether
+/// there is a password.
 pub(crate) const ACCOUNTS: Table<6, 2> = Table {
     name: "accounts",
     columns: "id, living + 4 * (password IS NOT NULL), undelivered, undelivered_bytes, keys, name_id, name,
@@ -280,7 +284,8 @@ pub(crate) fn known_account(conn: &Connection, id: AccountId) -> Result<AccountR
     account_by_id(conn, id)?.ok_or_else(|| damaged(format!("account {id} is missing")))
 }
 
-/// Returns the id that stands for a name, or `None` if no account ever had the name.
+/// Returns the id that stands for a name, which is that of the first account that had it, or `None` if no account ever
+/// had the name.
 pub(crate) fn name_id(conn: &Connection, name: &Name) -> Result<Option<NameId>, StorageError> {
     let which = "INDEXED BY all_names WHERE name = ?1 ORDER BY id LIMIT 1";
     match ACCOUNTS.all(conn, which, [name.as_str()], AccountRow::new)?.pop() {
@@ -295,9 +300,9 @@ pub(crate) fn name_id(conn: &Connection, name: &Name) -> Result<Option<NameId>, 
 /// The columns of `messages`, in the order that [`message`] expects.
 pub(crate) const MESSAGE: &str = "id, waiting, erased, sender, recipient, time, text, crc";
 
-/// The bit of `erased` that says that the message is not in the sender's mailbox.
+/// The bit of the column `erased` that says that the message is not in the sender's list of messages.
 pub(crate) const FROM_SENDER: u8 = 1;
-/// The bit of `erased` that says that the message is not in the recipient's mailbox.
+/// The bit of the column `erased` that says that the message is not in the recipient's list of messages.
 pub(crate) const FROM_RECIPIENT: u8 = 2;
 
 /// A row of the table `messages`.
@@ -309,7 +314,8 @@ pub(crate) struct MessageRow {
     pub to: AccountId,
     pub time: Millis,
     pub text: Text,
-    /// Whether the message is undelivered. Valid only while its entries are in the memtable; later, `inbox` decides.
+    /// Whether the message is undelivered. This is valid only until its entries in the accounts' message lists are
+    /// flushed from memory; afterwards the table `inbox` decides.
     pub waiting: bool,
     /// Whose copies of the message were erased, as the bits `FROM_SENDER` and `FROM_RECIPIENT`.
     pub erased: u8,
@@ -343,7 +349,7 @@ impl MessageRow {
     }
 }
 
-/// Adds messages.
+/// Inserts rows into the table `messages`, several with each statement.
 pub(crate) fn insert_messages<'a>(
     conn: &Connection,
     messages: impl ExactSizeIterator<Item = &'a MessageRow>,
@@ -412,7 +418,8 @@ pub(crate) fn visit_messages(
     Ok(true)
 }
 
-/// Marks the messages in this range of ids as delivered. It counts as damage unless exactly `count` were undelivered.
+/// Marks the messages in this range of ids as delivered. Unless exactly `count` were undelivered, the state is reported
+/// as damaged.
 pub(crate) fn mark_delivered(
     conn: &Connection,
     ids: RangeInclusive<MessageId>,
@@ -440,7 +447,7 @@ pub(crate) fn replace_text(conn: &Connection, message: &MessageRow) -> Result<()
     db::execute(conn, "UPDATE messages SET text = ?2, crc = ?3 WHERE id = ?1", row)
 }
 
-/// Deletes a message that is in no mailbox any more.
+/// Deletes the row of a message that no account or room lists any more.
 pub(crate) fn delete_message(conn: &Connection, id: MessageId) -> Result<(), StorageError> {
     match conn.prepare_cached("DELETE FROM messages WHERE id = ?1")?.execute([Num(id.0)])? {
         1 => Ok(()),

@@ -100,7 +100,8 @@ const TABLES: &str = "
     CREATE TABLE purges (account INTEGER PRIMARY KEY) STRICT;
 ";
 
-/// Creates the tables in a new file. Refuses the file of another log.
+/// Creates the state's tables in a new file. Fails with `ForeignState` if an existing file was derived from another
+/// log.
 pub(crate) fn prepare(conn: &mut Connection, me: Member, cluster: &str) -> Result<(), StorageError> {
     let owner = Owner { cluster: cluster.to_owned(), incarnation: me.incarnation };
     let tx = conn.transaction_with_behavior(TransactionBehavior::Immediate)?;
@@ -142,7 +143,7 @@ pub(crate) fn adopt(conn: &Connection, me: Member) -> Result<(), StorageError> {
     Ok(())
 }
 
-/// The owner of the state.
+/// Identifies the log that a state was derived from, by the cluster's name and the random id of the data directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Owner {
     pub cluster: String,
@@ -169,7 +170,8 @@ fn crc(owner: &Owner, progress: &StateProgress) -> u32 {
     rows::crc(&numbers, &[&owner.cluster])
 }
 
-/// Reads and verifies a state's owner and position. Refuses a schema that this release does not know.
+/// Reads and verifies a state's metadata: which log it was derived from, and how far it has applied that log. Refuses a
+/// schema that this release does not know.
 pub(crate) fn load(conn: &Connection) -> Result<(Owner, StateProgress), StorageError> {
     match conn.query_row("SELECT schema FROM meta", [], |row| row.get(0)).optional()? {
         Some(Num(SCHEMA)) => {}
@@ -206,7 +208,8 @@ pub(crate) fn load(conn: &Connection) -> Result<(Owner, StateProgress), StorageE
     }
 }
 
-/// Writes the parts of the state's position that changed since `before`, in the caller's transaction.
+/// Writes the state's progress (its applied index, digest and the like) in the caller's transaction. Parts that are
+/// unchanged since `before` may be skipped.
 pub(crate) fn save(
     conn: &Connection,
     owner: &Owner,
