@@ -18,7 +18,8 @@ pub type Scripts<'a> = BTreeMap<&'a str, &'a str>;
 const MODULES: &str = "joinedModules";
 const DECLARATIONS: [&str; 4] = ["const ", "class ", "function ", "async function "];
 
-/// Returns the script `entry` with all that it imports, or a sentence that says what cannot be joined.
+/// Bundles the script `entry` and everything that it imports into one script. The error is a sentence that says what
+/// cannot be bundled.
 pub fn join(entry: &str, scripts: &Scripts<'_>) -> Result<String, String> {
     let source = find(entry, scripts)?;
     if !source.lines().any(|line| line.starts_with("import ")) {

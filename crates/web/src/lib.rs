@@ -61,8 +61,9 @@ pub fn file(path: &str) -> Option<&'static Asset> {
 }
 
 impl Asset {
-    /// Answers a request for this asset that has the given query and headers. The answer is compressed if the client accepts that, and
-    /// is `304 Not Modified` if the client's copy is current. `urls` are the replicas' `web_url`s, and `origins` is `web.origins`.
+    /// Answers an HTTP request for this asset that has the given query and headers. The answer is compressed if the
+    /// client accepts that, and is `304 Not Modified` if the client's copy is current. `urls` (the replicas' `web_url`
+    /// settings) and `origins` (the setting `web.origins`) go into the Content Security Policy.
     pub fn respond<'a>(
         &self,
         query: Option<&str>,

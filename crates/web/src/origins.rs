@@ -41,7 +41,7 @@ impl WebOrigin {
     }
 }
 
-/// The origins whose pages may connect to this replica.
+/// The allowlist of web origins whose pages may connect to this replica.
 #[derive(Clone, Debug, Default)]
 pub struct Origins {
     sites: Vec<WebOrigin>,
@@ -50,8 +50,8 @@ pub struct Origins {
 }
 
 impl Origins {
-    /// Builds the list from the config. `urls` are the replicas' `web_url`s, `ports` their known `web_port`s, and `origins` is
-    /// `web.origins`.
+    /// Builds the allowlist from the configuration: `urls` are the replicas' `web_url` settings, `ports` their known
+    /// `web_port` settings, and `origins` is the setting `web.origins`.
     pub fn new<'a>(urls: impl Iterator<Item = &'a str>, ports: &[u16], origins: &[String]) -> Self {
         let mut sites: Vec<_> = urls.filter_map(WebOrigin::parse).collect();
         let local = sites.iter().filter(|site| site.is_on_this_machine()).map(|site| site.port);
@@ -60,7 +60,7 @@ impl Origins {
         Self { sites, ports }
     }
 
-    /// Whether a page from this origin may speak to this replica.
+    /// Returns whether a web page from `origin`, the value of an `Origin` header, may connect to this replica.
     pub fn allows(&self, origin: &str) -> bool {
         WebOrigin::parse(origin).is_some_and(|site| {
             self.sites.contains(&site) || site.is_on_this_machine() && self.ports.contains(&site.port)
@@ -79,7 +79,7 @@ pub fn host_of(url: &str) -> Option<String> {
     WebOrigin::parse(url).map(|site| site.host)
 }
 
-/// Returns whether a text is a valid value for `web_url` or `web.origins`.
+/// Returns whether `text` is a bare `http` or `https` origin, as the settings `web_url` and `web.origins` require.
 pub fn is_site(text: &str) -> bool {
     WebOrigin::parse(text).is_some()
 }
