@@ -5,9 +5,9 @@
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Returns freed memory to the system. For code that has just freed megabytes: the allocator itself does this only at a
-/// later request, which an idle replica does not make. (After a burst of password hashes, 40 MiB stayed resident for
-/// good.)
+/// Returns freed memory to the operating system. Call it after freeing megabytes: the allocator itself does this only
+/// at a later allocation, which an idle replica does not make. (Without it, 40 MiB stay resident after a burst of
+/// password hashes.)
 pub fn release_to_os() {
     #[allow(unsafe_code)]
     // SAFETY: it takes no memory of ours, and any thread may call it at any time.

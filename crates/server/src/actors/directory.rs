@@ -15,7 +15,8 @@ use plainsong_replica::replica::events::StopReason;
 use plainsong_replica::wire::handshake::LinkKind;
 use tokio::sync::{SetOnce, watch};
 
-/// The data that a replica's actors share. The Replicator writes all of it, except the link table and the shutdown signal.
+/// The data that a replica's actors share. The Replicator, the actor that runs consensus, writes all of it except the
+/// table of links and the shutdown signal.
 #[derive(Debug)]
 pub struct Shared {
     /// The durable state of this replica that handshakes show, as of the Replicator's last turn.
@@ -24,7 +25,8 @@ pub struct Shared {
     pub cluster: Arc<OnceLock<String>>,
     pub term: AtomicU64,
     pub commit: AtomicU64,
-    /// Set while the Heartbeat actor has asked for a round of heartbeats that the Replicator has not begun. Work for clients yields to it.
+    /// Set while the Heartbeat actor has asked for a round of heartbeats that the Replicator actor has not yet begun.
+    /// Work for clients yields while it is set.
     pub round_is_due: AtomicBool,
     pub directory: watch::Sender<MemberDirectory>,
     pub links: LinkTable,
@@ -59,7 +61,7 @@ impl Shared {
     }
 }
 
-/// What is known of the connections with each other replica.
+/// The state of this replica's connections with each other replica, by replica id.
 #[derive(Debug, Default)]
 pub struct LinkTable(watch::Sender<BTreeMap<ReplicaId, PeerLinkState>>);
 
@@ -69,13 +71,15 @@ pub struct PeerLinkState {
     /// The peer's process at the other end of the data link (the connection for everything but heartbeats), if that link is up.
     pub data: Option<Run>,
     pub has_heartbeat_link: bool,
-    /// The peer's last process that has dialed this replica and authenticated. When a restarted replica does so, it is dialed at once.
+    /// The peer's most recent process that has dialed this replica and authenticated. When a restarted peer appears
+    /// here, this replica dials it at once.
     pub shown: Option<Run>,
     /// The last run that answered a dial, and the addresses at which it did.
     answered: Option<(Run, BTreeSet<String>)>,
     /// Whether the other replica answers but does not dial this one as it should, because it does not know this one's address.
     pub lacks_our_address: bool,
-    /// The round-trip time that was measured in the handshake of the last data link.
+    /// The round-trip time that was measured in the handshake of the most recent data link (the connection for
+    /// everything but heartbeats).
     pub handshake_round_trip: Duration,
 }
 
@@ -131,7 +135,8 @@ impl ShutdownSignal {
         let _ = self.0.set(ending);
     }
 
-    /// Returns the reason to give clients for closing their connections, as far as it is known.
+    /// Returns the code that tells clients why their connections are closed: `Removed` if this replica was removed from
+    /// the cluster, and `Draining` otherwise.
     pub fn bye_code(&self) -> ByeCode {
         if self.0.get() == Some(&StopReason::Removed) { ByeCode::Removed } else { ByeCode::Draining }
     }

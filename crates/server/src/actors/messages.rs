@@ -35,8 +35,8 @@ pub(super) use one_way;
 
 one_way!(ActionTargets, AttachLink, SessionOpened, SessionUpdates, JobEnded);
 
-/// The threads and actors that carry out the replica's actions. The start-up code sends this to the Replicator. All threads end once it is
-/// dropped.
+/// The threads and actors that carry out the replica's I/O actions. The start-up code sends this to the Replicator
+/// actor. All these threads end once it is dropped.
 pub struct ActionTargets {
     pub log: Sender<LogJob>,
     pub state: StateAccess,
@@ -53,11 +53,12 @@ pub struct ActionTargets {
     pub compaction: Option<Sender<CompactionRange>>,
     pub heartbeat: ActorSender<ToHeartbeat>,
     pub election: ActorSender<ToElection>,
-    /// Notified once, when serving ends.
+    /// Receives the reason, once, when the replica stops serving.
     pub ending: oneshot::Sender<StopReason>,
 }
 
-/// A connection whose two ends have authenticated. The listener or a dialer sends it to the Replicator or the Heartbeat actor.
+/// A message that hands an authenticated connection with another replica to the Replicator actor or the Heartbeat
+/// actor. The listener or a dialing task sends it.
 pub struct AttachLink {
     /// The handshake line of the other end.
     pub hello: Hello,
@@ -66,7 +67,8 @@ pub struct AttachLink {
     pub alive: oneshot::Sender<()>,
 }
 
-/// Announces a new connection to the Replicator. It is the first message of every session; all others are `Event`s.
+/// Announces a new client connection to the Replicator actor. It is the first message that a session sends; all later
+/// ones are `Event`s.
 pub struct SessionOpened {
     pub session: SessionId,
     pub to: Recipient<SessionUpdates>,

@@ -37,7 +37,8 @@ pub struct Replicator {
     /// The channels for the answers to pending admin requests, by request number.
     asked: BTreeMap<u64, oneshot::Sender<AdminAnswer>>,
     last_question: u64,
-    /// The open data links, by replica. `links/data_links.rs` manages them.
+    /// The open data links (the connections for everything but heartbeats), by replica. `links/data_links.rs` manages
+    /// them.
     pub(super) links: BTreeMap<ReplicaId, OpenLink>,
     pub(super) duplicates: BTreeMap<ReplicaId, DuplicateDetector>,
     pub(super) shared: Arc<Shared>,

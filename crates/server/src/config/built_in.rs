@@ -42,7 +42,7 @@ pub fn is_built_in(path: &Path) -> bool {
     path.as_os_str().is_empty()
 }
 
-/// The folder for the replicas of the built-in config.
+/// Returns the data directory that the replicas use with the built-in config.
 pub(super) fn data_dir() -> Result<PathBuf, ConfigError> {
     Ok(data_home().ok_or(ConfigError::NoHome)?.join("plainsong"))
 }

@@ -18,11 +18,11 @@ use super::{
 };
 use crate::http::proxies::Network;
 
-/// A violated rule, and the value that violates it.
+/// A validation rule that the config violates, and the value that violates it.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Violation {
-    /// The key path of the offending value, such as `replicas.0.port`, followed by those of related values. Those locate the error if the
-    /// first value has its default, and so does not appear in the file.
+    /// The key path of the offending value, such as `replicas.0.port`, followed by the paths of related values. The
+    /// later paths locate the error if the first value has its default, and so does not appear in the file.
     pub paths: Vec<String>,
     pub what: String,
     pub advice: String,

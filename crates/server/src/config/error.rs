@@ -11,7 +11,7 @@ use super::{SECRET_BYTES_MIN, TlsError};
 /// Why a config, or a file that it names, could not be loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
-    /// There is no such file.
+    /// The config file does not exist.
     #[error("{}: no such file: name one with --config FILE, or start in the folder of config.yaml", path.display())]
     Missing {
         /// The path at which the config file was expected.
@@ -20,7 +20,7 @@ pub enum ConfigError {
     /// The config file exists, but cannot be read.
     #[error("{}: cannot be read ({cause}): check that it is a file and that you may read it", path.display())]
     Unreadable {
-        /// The file.
+        /// The path of the config file.
         path: PathBuf,
         /// The system's error. It is not the `source` of this error, because it would be printed twice.
         cause: io::Error,
@@ -38,13 +38,13 @@ pub enum ConfigError {
         /// The path at which the secret was expected.
         path: PathBuf,
     },
-    /// The certificate cannot be used.
+    /// The TLS certificate or its key cannot be used.
     #[error(transparent)]
     Certificate(#[from] TlsError),
     /// The file with the cluster's secret cannot be used.
     #[error("{}: {what}: {advice}", path.display())]
     Secret {
-        /// The file.
+        /// The path of the secret's file.
         path: PathBuf,
         /// What is wrong with the file.
         what: String,
@@ -54,10 +54,10 @@ pub enum ConfigError {
     /// A new cluster would begin with a secret that can be guessed.
     #[error("{0}")]
     WeakSecret(String),
-    /// The file has errors.
+    /// The content of the config file is invalid.
     #[error("{}", lines(path, problems))]
     Bad {
-        /// The file.
+        /// The path of the config file.
         path: PathBuf,
         /// All problems, by line. Never empty.
         problems: Vec<Problem>,
@@ -103,7 +103,7 @@ fn lines(path: &Path, problems: &[Problem]) -> String {
     lines.join("\n")
 }
 
-/// Finds the position of each violation in the text.
+/// Converts each violated rule into a `Problem`, with its line and column in the config's `text`.
 pub(super) fn located(text: &str, violations: Vec<Violation>) -> Vec<Problem> {
     let mut problems: Vec<_> = violations
         .into_iter()
@@ -116,7 +116,8 @@ pub(super) fn located(text: &str, violations: Vec<Violation>) -> Vec<Problem> {
 /// A setting of version 0.1. It is refused, not ignored, because its owner relies on its effect.
 const REMOVED: &str = "drop_silent_after_ms";
 
-/// Converts an error of the YAML parser or serde. Both give only text, so the text decides the advice.
+/// Converts an error of the YAML parser or of serde into a `Problem`. Both provide only a message, so the advice is
+/// chosen by its wording.
 pub(super) fn from_yaml(text: &str, error: &serde_yaml::Error) -> Problem {
     let location = error.location();
     let mut position = location

@@ -28,8 +28,9 @@ impl TextPosition {
     }
 }
 
-/// The position of the first of these values that the text contains. A path has keys and positions: `replicas.0.port`. If the text
-/// contains none (all have defaults), the position of the innermost existing part of the first path.
+/// Returns the position in the YAML `text` of the first of `paths` that it contains. A path consists of keys and list
+/// indexes, as in `replicas.0.port`. If the text contains none (all have defaults), returns the position of the
+/// innermost existing part of the first path.
 pub(super) fn locate(text: &str, paths: &[String]) -> TextPosition {
     let around = std::iter::successors(paths.first().map(String::as_str), |path| {
         (!path.is_empty()).then(|| path.rsplit_once('.').map_or("", |(around, _)| around))

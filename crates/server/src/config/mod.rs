@@ -76,13 +76,15 @@ pub struct Config {
     /// The ids of replicas that lead only while no other one can.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub avoid_as_leader: Vec<u16>,
-    /// How often the leader sends heartbeats.
+    /// The time between two heartbeats of the leader, in milliseconds.
     pub heartbeat_interval_ms: u32,
     /// The number of missed heartbeats after which a replica counts as down.
     pub max_missed_heartbeats: u32,
-    /// The shortest time that a follower waits for the leader: more than two heartbeats.
+    /// The shortest time that a follower waits for the leader before it starts an election. It must exceed two
+    /// heartbeat intervals.
     pub election_timeout_min_ms: u32,
-    /// The longest time that a follower waits for the leader. It must be greater than `election_timeout_min_ms`.
+    /// The longest time that a follower waits for the leader before it starts an election. It must be greater than
+    /// `election_timeout_min_ms`.
     pub election_timeout_max_ms: u32,
     /// How long a request is held while there is no leader, counted from its arrival.
     pub request_timeout_ms: u32,
@@ -141,7 +143,7 @@ pub struct ReplicaConfig {
     pub host: String,
     /// The port for clients.
     pub port: u16,
-    /// The port for replicas.
+    /// The port for connections from other replicas and from admin commands.
     pub internal_port: u16,
     /// The address on which to listen, if it is not `host`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -166,7 +168,7 @@ pub struct ReplicaConfig {
 pub struct Limits {
     /// The maximum length of a request line in bytes, including its line feed: [`LINE_BYTES_MIN`] to [`LINE_BYTES_MAX`].
     pub line_bytes: u32,
-    /// The maximum number of names that one `list` shows.
+    /// The maximum number of names in the reply to one `list` request.
     pub list: u32,
     /// The maximum number of concurrent client connections.
     pub connections: u32,
@@ -204,7 +206,7 @@ pub struct LogConfig {
     pub keep_entries: u64,
     /// Keeps entries that were applied within this many days; 0: no such limit.
     pub keep_days: u32,
-    /// The number of days after which all replicas forget what was removed; 0: never.
+    /// The interval in days at which all replicas rewrite their files to purge deleted content; 0 means never.
     pub forget_days: u32,
     /// The folder for entries that are removed from the log, or an empty path for none. [`Config::load`] resolves it against the config
     /// file's folder.
@@ -445,7 +447,7 @@ impl ReplicaConfig {
         self.address(self.port)
     }
 
-    /// The address for replicas, as `host:port`.
+    /// Returns the address at which other replicas reach this one, as `host:port`.
     #[must_use]
     pub fn internal_address(&self) -> String {
         self.address(self.internal_port)
@@ -469,10 +471,10 @@ impl ReplicaConfig {
         [("port", self.port), ("internal_port", self.internal_port)].into_iter().chain(optional)
     }
 
-    /// If other machines can reach this replica, returns the config key that shows it, and its value. Returns `None` if only this machine
-    /// can.
+    /// If other machines can reach this replica, returns the config key that makes it reachable (`host` or `bind`), and
+    /// its value. Returns `None` if only this machine can.
     ///
-    /// All ports listen on `bind` where it is set. A name other than `localhost` may lead anywhere.
+    /// All ports listen on `bind` where it is set. A host name other than `localhost` may resolve to any address.
     pub fn exposed(&self) -> Option<(&'static str, String)> {
         match self.bind {
             _ if self.has_public_host() => Some(("host", self.host.clone())),

@@ -10,7 +10,8 @@ use super::{Config, ReplicaConfig};
 
 /// The largest `oncall.min_seconds`. It is 366 days, the longest duration that a request may use.
 const MIN_SECONDS_MAX: u64 = 366 * 24 * 60 * 60;
-/// The advice for a room that is missing from `oncall.rooms`, probably because it has no quotes.
+/// The advice for a room that is missing from `oncall.rooms`. The likely cause is a name without quotes, whose `#`
+/// begins a YAML comment.
 pub(super) const QUOTE_ROOMS: &str =
     "write each room in quotes, as in `rooms: [\"#ops\"]`, because YAML reads an unquoted # as the start of a comment";
 
@@ -21,9 +22,9 @@ pub struct OnCallConfig {
     /// The program that the leader runs for each page, or an empty path for none. [`Config::load`] resolves it against the config file's
     /// folder.
     pub command: PathBuf,
-    /// The rooms whose pages run the command, as the file spells them.
+    /// The rooms whose on-call pages run `command`, spelled as in the config file.
     pub rooms: Vec<String>,
-    /// The shortest duration that a request may use, in seconds.
+    /// The shortest duration that an on-call request may specify, in seconds.
     pub min_seconds: u64,
 }
 
@@ -85,8 +86,8 @@ impl OnCallConfig {
 }
 
 impl Config {
-    /// Returns the URL of the web client for the links in the pages that `leader` sends, or `None` if no replica has a `web_port`. The
-    /// leader's own URL comes first, because the leader is known to be up.
+    /// Returns the URL of the web client for the links in the on-call pages that `leader` sends, or `None` if no
+    /// replica has a `web_port`. The leader's own URL is preferred, because the leader is known to be up.
     #[must_use]
     pub fn paging_web_url(&self, leader: &ReplicaConfig) -> Option<String> {
         std::iter::once(leader).chain(&self.replicas).find_map(|replica| self.web_url(replica))

@@ -22,7 +22,7 @@ use serde::Deserialize;
 use super::error::read_error_advice;
 use super::{Config, ConfigError, Replication, new_file};
 
-/// The shortest secret, in bytes: the size of a random one that cannot be guessed.
+/// The minimum length of the cluster's secret, in bytes. A random secret of this length cannot be guessed.
 pub const SECRET_BYTES_MIN: usize = 16;
 /// With fewer different characters, a secret can be guessed. Of a million random ones of 16 hexadecimal digits, 30 have fewer.
 const DIFFERENT_MIN: usize = 6;
@@ -38,7 +38,7 @@ const GENERATED_FILE_NAME: &str = "secret";
 const LOST: &str = "copy the file from another host of the cluster: all have the same one. Or correct `secret_file`. Only for a new \
                     cluster, generate one with `openssl rand -hex 32 > FILE`";
 
-/// The cluster's secret. Reads as a `str`, and never prints itself: a config may be logged.
+/// The cluster's secret. It can be read as a `str`, but formatting never shows it, because a config may be logged.
 #[derive(Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(transparent)]
 pub struct Secret(String);
@@ -76,7 +76,8 @@ impl Config {
         }
     }
 
-    /// Warns if other users can read the secret that an operator has set. `file` is the config file.
+    /// Logs a warning if other users of this machine can read the cluster secret that an operator has set. `file` is
+    /// the config file.
     pub fn warn_if_readable(&self, file: &Path) {
         let (holder, advice) = match self.secret_source() {
             SecretSource::Config => (file, "`chmod o-r` it, or move the secret to a `secret_file`"),
@@ -250,7 +251,8 @@ fn generate(folder: &Path, path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Whether any user can read the file: it is open to all, and so is the path to it.
+/// Returns whether every user of this machine can read `file`, judging by its permissions and those of the directories
+/// above it.
 #[must_use]
 pub fn is_readable_by_all(file: &Path) -> bool {
     let allows = |path: &Path, bit| fs::metadata(path).is_ok_and(|found| found.mode() & bit != 0);

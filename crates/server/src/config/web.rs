@@ -13,9 +13,9 @@ use crate::http::proxies::Network;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct WebConfig {
-    /// Origins whose pages may connect to the replicas, besides those of the cluster.
+    /// The origins of other web pages that may connect to the replicas, besides the cluster's own.
     pub origins: Vec<String>,
-    /// Proxies whose `X-Forwarded-For` counts: addresses, or networks such as `10.0.0.0/8`.
+    /// The proxies whose `X-Forwarded-For` header is trusted: addresses, or networks such as `10.0.0.0/8`.
     pub proxies: Vec<String>,
     /// Who may read `/metrics`.
     pub metrics: MetricsFor,

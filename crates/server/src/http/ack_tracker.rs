@@ -21,7 +21,8 @@ pub struct AckTracker {
 }
 
 impl AckTracker {
-    /// Records that the kernel has taken a whole piece of output of length `bytes`, which ends at position `wire` on the wire.
+    /// Records that the kernel has accepted a whole piece of output. `bytes` is its length before framing and TLS, and
+    /// `wire` is the offset in the TCP stream at which it ends.
     pub fn sent(&mut self, bytes: usize, wire: u64) {
         self.sent_bytes += bytes as u64;
         if self.pieces.len() == PIECES_MAX {
@@ -30,7 +31,8 @@ impl AckTracker {
         self.pieces.push_back((wire, self.sent_bytes));
     }
 
-    /// Records that the peer has received the wire up to position `wire`. Returns the number of output bytes that it may still lack.
+    /// Records that the peer has acknowledged the TCP stream up to the offset `wire`. Returns the number of output
+    /// bytes, before framing and TLS, that it may still lack.
     pub fn unacknowledged(&mut self, wire: u64) -> u64 {
         while let Some((_, sent_bytes)) = self.pieces.pop_front_if(|(end, _)| *end <= wire) {
             self.arrived = sent_bytes;

@@ -78,7 +78,8 @@ impl WebSocketCodec {
 
     // ---- decoding
 
-    /// Handles bytes from the peer. Appends the lines that they complete.
+    /// Decodes WebSocket frames from the received bytes in `wire`, and appends the protocol lines that they complete to
+    /// `lines`.
     pub fn decode(&mut self, mut wire: &[u8], lines: &mut BytesMut) {
         while self.end.is_none() {
             match self.frame {
@@ -105,7 +106,7 @@ impl WebSocketCodec {
         }
     }
 
-    /// Whether input is ignored: the peer has closed, or violates the protocol.
+    /// Returns whether further input is ignored, because the peer has closed the WebSocket or violated its protocol.
     pub fn is_over(&self) -> bool {
         self.end.is_some()
     }
@@ -224,7 +225,7 @@ impl WebSocketCodec {
         self.ping = true;
     }
 
-    /// Appends control frames. Returns whether there were any.
+    /// Appends the pending WebSocket control frames to `wire`. Returns whether there were any.
     pub fn put_control(&mut self, wire: &mut BytesMut) -> bool {
         let before = wire.len();
         if self.is_closed {

@@ -23,8 +23,8 @@ pub enum MetricsAccess {
 pub struct WebRequest<'a> {
     /// The address of the other end of the connection.
     pub peer: IpAddr,
-    /// Whether the kernel knows `peer` as an address of this machine. It need not be `here`: a connection to one address can come from
-    /// another.
+    /// Whether the kernel knows `peer` as an address of this machine. It may differ from `here`, because a connection
+    /// to one local address can come from another.
     pub is_own: bool,
     /// The local address of the connection.
     pub here: IpAddr,

@@ -21,7 +21,8 @@ pub enum Route {
     Incidents(Result<Name, BadName>),
     /// Process an event of PagerDuty's Events API v2.
     Enqueue,
-    /// Report that a job has run or failed. The path is parsed later, because it contains a ticket, which must not be printable.
+    /// Report that a monitored job has run or failed. The path is parsed later, because it contains a ticket (login
+    /// token), which must not appear in debug output.
     Ping,
     /// Show a room's on-call schedule as iCalendar.
     Calendar(Result<Name, BadName>),
@@ -38,7 +39,8 @@ pub enum Route {
 }
 
 impl Route {
-    /// Returns whether the request starts a session, and so counts against the connections of the client's address.
+    /// Returns whether the request opens a chat session, and so counts against the connection limit of the client's
+    /// address.
     pub fn has_session(&self) -> bool {
         match self {
             Self::Lines

@@ -7,8 +7,9 @@ use plainsong_storage::{Opened, Reserve, StorageError};
 
 use super::ServerError;
 
-/// Opens the data directory. If its log ends before its state, it has lost entries that it had acknowledged, and counts as wiped. A state
-/// that cannot be used is derived again from the log.
+/// Opens the replica's data directory. If the log ends before the state, the replica has lost entries that it had
+/// acknowledged, so its files are set aside as if the disk were wiped. A state that cannot be used is derived again
+/// from the log.
 pub(super) fn open(dir: &Path, id: ReplicaId, cluster: &str) -> Result<Opened, ServerError> {
     let opened = plainsong_storage::open(dir, id, cluster).or_else(|error| match error {
         StorageError::Full => Reserve::of(dir).release().and_then(|()| plainsong_storage::open(dir, id, cluster)),

@@ -30,7 +30,7 @@ pub enum ServerError {
     Removed { id: u16, dir: PathBuf },
     #[error("another process already runs as replica {0} of this cluster: stop it, or use another id for this one")]
     DuplicateId(u16),
-    /// The disk failed, is damaged, is locked or is another replica's.
+    /// The disk has failed, or the data directory is damaged, is locked or belongs to another replica.
     #[error("{0}")]
     Storage(String),
     /// The disk is full, even after the space that the replica holds in reserve was released.
@@ -44,7 +44,7 @@ pub enum ServerError {
 }
 
 impl ServerError {
-    /// Classifies an error of the data directory.
+    /// Converts an error from opening or using the data directory into the matching variant.
     pub(super) fn from_storage(error: StorageError) -> Self {
         if error.can_retry() {
             Self::DiskFull

@@ -19,7 +19,8 @@ use super::{ServerError, from_config};
 use crate::config::{Config, ReplicaConfig};
 use crate::memory;
 
-/// The question that the internal port answers during a turn.
+/// The line that asks a replica for its progress while it rewrites its files to purge deleted content. The internal
+/// port answers it during that time.
 pub const PROGRESS_QUESTION: &str = "forgetting?\n";
 /// The prefix of the answer to [`PROGRESS_QUESTION`]. A description of the current step follows it.
 pub const PROGRESS_ANSWER: &str = "forgetting|";
@@ -29,7 +30,8 @@ const ACCEPT_INTERVAL: Duration = Duration::from_millis(10);
 /// How long the thread waits for the question on one connection.
 const QUESTION_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// Reads what a starting replica must know about forgetting. `failures` are the turns that have failed in this process.
+/// Reads what a starting replica needs to schedule forgetting: the rewriting of its files to purge deleted content.
+/// `failures` describes the attempts that have failed in this process.
 pub(super) fn settings(
     config: &Config,
     me: Member,
@@ -48,7 +50,8 @@ pub(super) fn settings(
     }
 }
 
-/// Takes the turn of the stopped `replica`. Returns the series of failed turns, which is `None` if this one succeeded.
+/// Rewrites the files of the stopped `replica` to purge deleted content. Returns `None` if that succeeded, and
+/// otherwise the updated record of consecutive failures.
 pub(super) fn take_turn(
     config: &Config,
     replica: &ReplicaConfig,

@@ -16,7 +16,7 @@ const STEPS: u64 = 4;
 /// The minimum time between two compactions. Without it, a small `log.keep_entries` under heavy load costs a fifth of the throughput.
 const STEP_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The addresses of all replicas.
+/// Returns the addresses of all replicas in the config.
 pub(super) fn addresses(config: &Config) -> Addresses {
     Addresses {
         cluster: None,
@@ -64,7 +64,7 @@ pub(super) fn mode(config: &Config) -> Mode {
     }
 }
 
-/// The limits that a leader stamps on entries.
+/// Returns the configured limits that the leader writes into log entries, so that all replicas apply the same ones.
 pub(super) fn quota(Config { limits, accounts, oncall, .. }: &Config) -> chat::Quota {
     chat::Quota {
         mailbox_messages: unless_zero(limits.mailbox_messages),
@@ -97,7 +97,7 @@ pub(super) fn push_hosts(config: &Config) -> chat::PushHosts {
     chat::PushHosts::new(&config.push.hosts).expect("the config was checked")
 }
 
-/// How much of its log a replica keeps.
+/// Returns the limits on how much of its log a replica keeps.
 pub(super) fn keep(log: &LogConfig) -> LogRetentionLimits {
     let entries = unless_zero(log.keep_entries);
     let time = unless_zero(u64::from(log.keep_days) * SECONDS_A_DAY);
@@ -113,7 +113,8 @@ pub(super) fn keep(log: &LogConfig) -> LogRetentionLimits {
     LogRetentionLimits { entries, time: time.map(Duration::from_secs), step, pause: STEP_INTERVAL, margin: CUT_MARGIN }
 }
 
-/// Returns the time after which the leader appends the next `forget` entry, or `None` if it never does.
+/// Returns the interval at which the leader appends a `forget` entry, which makes all replicas purge deleted content
+/// from their files. Returns `None` if `log.forget_days` is 0.
 pub(super) fn forget_interval(log: &LogConfig) -> Option<Duration> {
     unless_zero(u64::from(log.forget_days) * SECONDS_A_DAY).map(Duration::from_secs)
 }

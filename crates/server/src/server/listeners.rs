@@ -72,7 +72,7 @@ pub(super) fn bind(replica: &ReplicaConfig, port: u16) -> Result<TcpListener, Se
 }
 
 impl OpenReplica<'_> {
-    /// Accepts clients at all ports.
+    /// Starts accepting clients at all of the replica's client ports.
     pub(super) fn open_listeners(
         &self,
         replicator: &Addr<Replicator>,

@@ -16,7 +16,7 @@ const STARTING: Duration = Duration::from_millis(500);
 /// How often the replica's condition is polled after its start. Only `systemctl status` shows the result.
 const SERVING: Duration = Duration::from_secs(2);
 
-/// Polls the replica's condition, and reports changes to the service manager. It runs as long as the replica.
+/// Polls the replica's health, and reports changes to the service manager (systemd). It runs as long as the replica.
 pub(super) async fn report(replicator: Recipient<ConditionRequest>) {
     if std::env::var_os("NOTIFY_SOCKET").is_none() {
         return;

@@ -56,7 +56,8 @@ impl Signals {
     }
 }
 
-/// Waits until serving has ended. A signal starts the shutdown. A second one ends the process at once.
+/// Waits until the replica has stopped serving, and returns why. SIGTERM or SIGINT starts a graceful shutdown, and a
+/// second such signal ends the process at once.
 pub(super) async fn wait(
     signals: &mut Signals,
     running: &mut Running,

@@ -1,6 +1,6 @@
 //! Finds the code in a text. Code stands between two fences of three backticks, or between two backticks on one line.
 
-/// The sign that begins and ends a block of code.
+/// The Markdown fence that begins and ends a block of code.
 pub const FENCE: &str = "```";
 
 /// Whether a text ends inside a block of code, so that any text appended to it would be code too.
@@ -8,7 +8,8 @@ pub fn ends_in_code(text: &str) -> bool {
     text.matches(FENCE).count() % 2 == 1
 }
 
-/// Rewrites the parts of a text that are not code. Lines end with a line feed.
+/// Applies `rewrite` to the parts of `text` that are not marked as code, and returns the result. The lines of `text`
+/// must be separated by line feeds.
 pub fn rewrite_outside_code(text: &str, rewrite: impl Fn(&str) -> String) -> String {
     let rewrite_line = |line: &str| {
         let spans: Vec<&str> = line.split('`').collect();

@@ -24,7 +24,8 @@ use chat::{ErrCode, Refusal};
 pub use self::parts::{REPORT_BYTES_MAX, key_of, parts, pieces, shortened, split_message};
 pub use self::plain::without_markup;
 
-/// The line break inside a text: U+2028 LINE SEPARATOR.
+/// The character that stands for a line break inside a message text, because a line feed ends a line of the protocol:
+/// U+2028 LINE SEPARATOR.
 pub const LINE_SEPARATOR: char = '\u{2028}';
 
 /// Deletes the character before it: programs underline with it, and turn progress marks.

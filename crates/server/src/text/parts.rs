@@ -14,7 +14,8 @@ use sha2::{Digest as _, Sha256};
 use super::LINE_SEPARATOR;
 use super::code::{FENCE, ends_in_code};
 
-/// The maximum size in bytes of a text that is sent as several messages. Of a longer one, only the beginning and the end are sent.
+/// The maximum size in bytes of a text that is sent as several messages. A longer text is cut down to its beginning and
+/// its end.
 pub const REPORT_BYTES_MAX: usize = 64 << 10;
 
 /// The bytes that are reserved for the line that replaces the omitted middle of a text.
@@ -38,7 +39,8 @@ pub fn shortened(text: &str) -> Cow<'_, str> {
         .into()
 }
 
-/// Returns the request lines that send `text`, split into parts if needed. Each fits into `line_bytes`, and has no line feed.
+/// Returns the request lines that send `text` to `to`, split into several messages if needed. Each line fits into
+/// `line_bytes`, and has no line feed. Their idempotency keys are derived from `key`.
 pub fn parts(text: &str, to: &Name, key: &Key, line_bytes: usize) -> Vec<String> {
     let line = |key: &Key, text: &str| format!("@{key}|{SEND}|{to}|{text}");
     let whole = line(key, text);

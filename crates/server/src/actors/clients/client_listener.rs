@@ -43,7 +43,7 @@ pub const REFUSED_CONNECTIONS_MAX: usize = 64;
 /// How long a refused connection stays open, so that the client can read the refusal.
 pub const REFUSED_LINGER: Duration = Duration::from_secs(1);
 
-/// The settings of new connections. They may change while the replica runs.
+/// The settings that apply to each new client connection. They may change while the replica runs.
 #[derive(Clone, Debug)]
 pub struct ConnectionSettings {
     pub session: Arc<SessionConfig>,
@@ -191,7 +191,8 @@ impl ClientPorts {
         if is_web { self.web = Some(task) } else { self.ports.push(task) }
     }
 
-    /// Accepts no more clients. Open connections stay. The web port stays open, so that `GET /health` can say why.
+    /// Stops accepting new clients, but keeps the open connections. The web port stays open, so that `GET /health` can
+    /// report why the replica does not serve.
     pub fn drain(&self) {
         for port in &self.ports {
             port.abort();

@@ -48,7 +48,7 @@ pub struct Permit {
 pub enum ConnectionRefusal {
     /// The replica has as many connections as allowed.
     Full,
-    /// The address has as many connections as allowed.
+    /// The client's IP address has as many connections as allowed.
     FullForAddress,
 }
 
@@ -89,7 +89,8 @@ impl ConnectionCounts {
 }
 
 impl Permit {
-    /// Counts a new connection from `origin`, or refuses it if a limit is reached. `origin` is `None` for a proxy.
+    /// Counts a new connection from the client address `origin`, or refuses it if a limit is reached. `origin` is
+    /// `None` for a connection from a proxy, which counts only towards the total.
     pub fn take(
         counts: &Arc<ConnectionCounts>,
         origin: Option<ClientAddress>,
@@ -107,7 +108,8 @@ impl Permit {
         Ok(permit)
     }
 
-    /// Moves the connection to the count of `origin`. If that address has too many, the connection is refused and counts for no address.
+    /// Counts this connection against the client address `origin` instead of its previous one. If `origin` has too many
+    /// connections, it returns an error, and the connection counts against no address.
     pub fn pass_to(&mut self, origin: ClientAddress, limit: ConnectionLimit) -> Result<(), ConnectionRefusal> {
         if self.origin == Some(origin) {
             return Ok(());

@@ -20,15 +20,15 @@ struct PipeState {
     writer: Option<Waker>,
 }
 
-/// The end of a [`pipe`] that is read. After the writer has closed, it returns the remaining bytes and then the end of the input.
+/// The reading end of an in-memory [`pipe`]. After the writer has closed, it returns the remaining bytes and then EOF.
 #[derive(Debug)]
 pub(super) struct PipeReader(Arc<Mutex<PipeState>>);
 
-/// The end of a [`pipe`] that is written.
+/// The writing end of an in-memory [`pipe`].
 #[derive(Debug)]
 pub(super) struct PipeWriter(Arc<Mutex<PipeState>>);
 
-/// Creates a pipe that holds up to this many bytes.
+/// Creates a one-way, in-memory pipe that buffers up to `bytes_max` bytes.
 pub(super) fn pipe(bytes_max: usize) -> (PipeWriter, PipeReader) {
     let state = PipeState { bytes: OutputBuffer::with_limit(bytes_max), is_closed: false, reader: None, writer: None };
     let state = Arc::new(Mutex::new(state));

@@ -7,8 +7,9 @@ use plainsong_bounds::{OutputBuffer, TurnBudget};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-/// Sends the last line, and closes the connection. First it reads what the peer has sent, because closing a socket with unread input
-/// resets the connection, and the line would be lost. The caller limits the time.
+/// Sends `line`, which says why the client is refused, and closes the connection. Before closing, it discards the
+/// peer's input, because closing a socket with unread input resets the connection, and the line would be lost. The
+/// caller must apply a timeout.
 pub(crate) async fn refuse_connection(mut stream: impl AsyncRead + AsyncWrite + Unpin, line: &[u8]) -> io::Result<()> {
     let mut output = OutputBuffer::new();
     output.push(line)?;
@@ -19,7 +20,7 @@ pub(crate) async fn refuse_connection(mut stream: impl AsyncRead + AsyncWrite + 
     Ok(())
 }
 
-/// Offers the last line to a new connection once, and closes it without waiting.
+/// Tries once, without blocking, to send the refusal `line` to a new connection, and then closes the connection.
 pub(super) fn refuse_without_waiting(stream: TcpStream, line: &[u8]) {
     // A new socket has room for one line. The reactor does not know this yet, so the line is written without it.
     let _ = stream.into_std().and_then(|mut stream| stream.write(line));

@@ -30,8 +30,8 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(13);
 /// The time limit for enough replicas to store a file. A member that sees no progress answers earlier.
 const KEEP_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// An admin request that the listener passes to the Replicator, with a channel for the answer. At most [`super::peer_listener::ADMINS_MAX`]
-/// changes are pending at a time.
+/// An admin request that the listener of the internal port passes to the Replicator actor, with a channel for the
+/// answer. At most [`super::peer_listener::ADMINS_MAX`] changes are pending at a time.
 pub(crate) struct AdminCall {
     pub request: AdminRequest,
     pub answer: oneshot::Sender<AdminAnswer>,
@@ -54,7 +54,8 @@ impl AdminConnection {
         ChallengedConnection::open(access, address, &|| greet(access)).await.map(Self)
     }
 
-    /// Sends the request and returns the answer. Call it soon after `open`: the member waits only a few seconds for the request.
+    /// Sends the admin request and returns the answer. Call it soon after `open`, because the replica waits only a few
+    /// seconds for the request.
     pub async fn ask(self, request: &AdminRequest) -> Result<AdminAnswer, LinkError> {
         let line = request.print();
         if !matches!(request, AdminRequest::Import(_)) {
@@ -126,7 +127,8 @@ async fn receive_reply(stream: &mut PeerStream, request: &AdminRequest) -> Resul
     }
 }
 
-/// Authenticates an admin caller whose first line was `first`, and returns its opening line. The transcript already covers that line.
+/// Authenticates the sender of an admin request, whose greeting was the line `first`, and returns the parsed line that
+/// opens its request. `transcript`, the record of the handshake, must already include `first`.
 pub(crate) async fn accept_admin_request(
     stream: &mut PeerStream,
     first: &str,

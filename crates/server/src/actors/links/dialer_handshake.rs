@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout_at};
 use super::peer_stream::{PeerAccess, PeerStream};
 use super::{CONNECT_TIMEOUT, HANDSHAKE_TIMEOUT, LinkError, receive_line, send_line};
 
-/// A connection whose other end has answered the greeting with a challenge.
+/// An outgoing connection to a replica that has answered the greeting with an authentication challenge.
 pub(super) struct ChallengedConnection {
     access: PeerAccess,
     address: String,
@@ -23,7 +23,7 @@ pub(super) struct ChallengedConnection {
     deadline: Instant,
 }
 
-/// A connection whose ends have both proved that they know the secret.
+/// A connection to a replica on which both ends have proved that they know the cluster's secret.
 pub(super) struct AuthenticatedConnection {
     pub stream: PeerStream,
     /// The handshake line with which the other end has proved that it knows the cluster's secret.
@@ -34,7 +34,8 @@ pub(super) struct AuthenticatedConnection {
 }
 
 impl ChallengedConnection {
-    /// Connects, and sends a greeting. It tries again over TLS if the other end asks for that.
+    /// Connects to a replica's internal port, and sends a greeting. It tries again over TLS if the replica asks for
+    /// that.
     pub(super) async fn open(
         access: &PeerAccess,
         address: &str,
@@ -72,7 +73,8 @@ impl ChallengedConnection {
         &self.access
     }
 
-    /// Sends `line` with the proof. If the other end refuses the proof, it connects again with the secret as it is written.
+    /// Sends `line` with the proof that this side knows the cluster's secret. If the other end refuses the proof and
+    /// the secret was written with surrounding white space, it connects again and uses the untrimmed secret.
     pub(super) async fn prove(
         self,
         greeting: &impl Fn() -> String,

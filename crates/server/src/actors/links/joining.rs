@@ -29,10 +29,10 @@ pub enum JoinRefused {
     /// The leader refused the change.
     #[error("{0}")]
     Refused(ChangeRefusal),
-    /// The member or this replica refused the handshake, because their config files differ.
+    /// The contacted member or this replica refused the handshake, because their config files differ.
     #[error("{0}")]
     Differs(String),
-    /// The data directory belongs to another cluster than the member at this address.
+    /// This replica's data directory belongs to a different cluster than the member at the given address.
     #[error(
         "its data directory belongs to another cluster than the member at {0}: correct `data_dir` or --join, or set the \
          directory aside"
@@ -82,8 +82,8 @@ pub async fn ask_to_join(
     }
 }
 
-/// Asks the leader, through any member, to write this replica's address to the log, as long as the log has another one. It waits a little
-/// before each request, because the change may already be in progress.
+/// Asks the leader, through any member, to record this replica's current address in the replicated log, whenever the
+/// log has a different one. It waits a little before each request, because the change may already be in progress.
 pub async fn request_address_update(
     identity: Identity,
     (me, at): (Member, Address),
@@ -127,8 +127,9 @@ pub async fn request_address_update(
     }
 }
 
-/// Warns of a config file with an old address of another replica: that replica answers where the log says, and not where the file does.
-/// A difference alone proves nothing. Only the replica itself corrects its address in the log ([`request_address_update`]), and it needs a leader.
+/// Logs a warning if the config file has an outdated address for another replica: that replica answers at the address
+/// in the replicated log, and not at the one in the file. Differing addresses alone prove nothing, because only that
+/// replica can correct its address in the log ([`request_address_update`]), and it needs a leader to do so.
 pub async fn warn_of_outdated_config(identity: Identity) {
     let mut directory = identity.shared.directory.subscribe();
     let mut last_logged = BTreeMap::new();

@@ -16,7 +16,8 @@ const LOOKUP_INTERVAL: Duration = Duration::from_secs(30);
 /// A lookup that takes longer has probably waited for a nameserver that is down.
 const SLOW_LOOKUP: Duration = Duration::from_secs(2);
 
-/// Runs for as long as the process serves. `publish` gets the addresses of all members whenever they may have changed.
+/// Keeps resolving the host names of the cluster's members, for as long as the process serves. `publish` gets the IP
+/// addresses of all members whenever they may have changed.
 pub(super) async fn keep_resolved(identity: Identity, publish: impl Fn(Vec<IpAddr>)) {
     let resolver = &identity.access.resolver;
     let mut directory = identity.shared.directory.subscribe();

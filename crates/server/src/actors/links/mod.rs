@@ -60,12 +60,13 @@ pub enum LinkError {
 }
 
 impl LinkError {
-    /// Whether an operator has to correct something, because one side refuses the other.
+    /// Returns whether one side has refused the other, which means that an operator has to correct something.
     pub fn needs_operator(&self) -> bool {
         matches!(self, Self::Refused(_) | Self::RefusedByPeer(_))
     }
 
-    /// Tells the other end why it is refused, if it needs to know and is still there. Returns the error.
+    /// Sends this error to the other end of `stream` as the reason for refusing it, unless that end already knows or is
+    /// gone. Returns the error unchanged.
     pub(super) async fn send_to(self, stream: &mut PeerStream) -> Self {
         let line = match &self {
             // This may be a client, which may also wait for a greeting. So the line is one of the client protocol.
@@ -93,9 +94,9 @@ pub struct Identity {
 #[derive(Debug)]
 pub enum Caller {
     Replica(Hello),
-    /// A replica of a second cluster with this name. It was told why it is refused.
+    /// A replica of a different cluster that has the same name as this one. It has been told why it is refused.
     ForeignReplica(ReplicaId, ClusterId, LinkRefusal),
-    /// A command of an operator, or a replica that joins.
+    /// A caller with an admin request: an operator's command, or a replica that wants to join.
     Admin(AdminOpening),
 }
 

@@ -104,7 +104,7 @@ impl OpenLink {
     }
 }
 
-/// The sending side of a link.
+/// The sending side of a connection to another replica. It buffers the lines that the socket does not accept at once.
 pub struct Outbox {
     unsent: Mutex<Unsent>,
     bytes_max: usize,
@@ -131,7 +131,7 @@ impl Outbox {
         self.unsent.lock().expect("no thread panics while it holds this: a panic aborts")
     }
 
-    /// Sends lines, or returns `false` if too much is unsent. It never waits.
+    /// Sends or queues `lines` without waiting. Returns `false`, and drops them, if too much output is still unsent.
     pub fn put(&self, lines: &[PeerLine]) -> bool {
         let mut unsent = self.lock();
         if unsent.bytes.len() >= self.bytes_max {

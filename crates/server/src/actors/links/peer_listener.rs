@@ -30,7 +30,7 @@ use crate::actors::envelope::ActorSender;
 use crate::actors::messages::AttachLink;
 use crate::actors::threads::files::FileThreads;
 
-/// The maximum number of admin requests that change members or accounts in progress at a time. Further callers must try again.
+/// The maximum number of concurrent admin requests that change members or accounts. Further callers must try again.
 pub const ADMINS_MAX: usize = 8;
 /// How long a caller may take to send its first byte, which follows the connection at once unless it is lost. A client at the wrong port
 /// is told so after this time, before it gives up.
@@ -39,13 +39,13 @@ const FIRST_BYTE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// The shortest time between two warnings of one kind. Refused replicas, and floods, come again and again.
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The actors to which the internal port passes links, admin requests and events.
+/// The actors to which the internal (replica-to-replica) port passes new connections, admin requests and events.
 pub struct PeerRecipients {
     pub data: Recipient<AttachLink>,
     pub heartbeat: Recipient<AttachLink>,
     pub questions: Recipient<AdminCall>,
     pub events: ActorSender<Event>,
-    /// Stores the files of an import.
+    /// The threads that store the files which `plainsong import` uploads.
     pub files: FileThreads,
 }
 

@@ -42,7 +42,8 @@ const SESSION_LABEL: &[u8] = b"EXPORTER-Channel-Binding";
 const NOT_TLS: &str =
     "no replica of this release answers there: correct the address in config.yaml, or install the same release on both";
 
-/// What a replica, or a command of an operator, needs for a connection to an internal port.
+/// What a replica or an operator's command needs in order to connect and authenticate to a replica's internal
+/// (replica-to-replica) port.
 #[derive(Clone, Debug)]
 pub struct PeerAccess {
     pub(crate) credentials: Credentials,
@@ -65,8 +66,8 @@ impl PeerAccess {
         Ok(Self::new(config, &config.read_secret()?))
     }
 
-    /// Returns an access whose secret keeps its surrounding white space, for a peer that treats that as part of the secret. Returns `None`
-    /// if the secret has no such white space.
+    /// Returns a copy whose secret keeps its surrounding white space, for a peer that treats that as part of the
+    /// secret. Returns `None` if the secret has no such white space.
     pub(crate) fn as_written(&self) -> Option<Self> {
         Some(Self { credentials: self.credentials.as_written()?, ..self.clone() })
     }

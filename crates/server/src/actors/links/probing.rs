@@ -24,7 +24,8 @@ const DUPLICATE_PROBE_MAX: Duration = Duration::from_secs(3);
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Identity {
-    /// Probes all addresses of a replica at the same time. The answers come as they arrive.
+    /// Sends a probe (a handshake that opens no link) to all addresses of replica `id` at once. The stream yields each
+    /// address with its result as soon as that arrives.
     pub fn probe_all_addresses(&self, id: ReplicaId) -> impl StreamExt<Item = (String, Result<Hello, LinkError>)> {
         let probes = self.shared.directory.borrow().internal(id).into_iter().map(|address| async move {
             let answer = self.dial(&address, id, LinkKind::Probe).await.map(|(_, hello)| hello);
@@ -83,11 +84,11 @@ impl Identity {
         AddressProbe::Refused { was_here: found.iter().any(has_answered_at) }
     }
 
-    /// Whether another run than `run` is linked under that id, and answers at one of its addresses. After a restart, the former
-    /// run does not answer, though its connection may still seem to be up. A second process with the same id finds that the
-    /// first one answers, and is refused.
+    /// Returns whether a process other than `run` is connected as replica `id`, and still answers at one of its
+    /// addresses. That distinguishes a second process with the same id, which is refused, from a restart, after which
+    /// the former process does not answer, although its connection may still seem to be up.
     ///
-    /// `round_trip` was measured to the caller. The linked run may be farther away.
+    /// `round_trip` was measured to `run`. The process that is already connected may be farther away.
     pub(super) async fn has_duplicate(&self, id: ReplicaId, run: Run, round_trip: Duration) -> bool {
         let link = self.shared.links.get(id);
         let Some(linked) = link.data.filter(|linked| *linked != run) else { return false };

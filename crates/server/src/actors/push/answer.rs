@@ -23,7 +23,8 @@ pub(super) struct ServiceAnswer {
 }
 
 impl ServiceAnswer {
-    /// Reads the status from the beginning of a head that was too long or did not end. A push that was accepted must not be repeated.
+    /// Parses the status from HTTP response headers that were too long or incomplete, because a push that was accepted
+    /// must not be repeated. Returns `None` if `head` has no final status.
     pub(super) fn from_partial_head(head: &[u8]) -> Option<Self> {
         let line = &head[..memchr::memchr(b'\n', head)?];
         let code = line.strip_prefix(b"HTTP/1.")?.split(u8::is_ascii_whitespace).nth(1)?;
@@ -50,8 +51,8 @@ impl ServiceAnswer {
         Some(httpdate::parse_http_date(value).ok()?.duration_since(now).unwrap_or_default())
     }
 
-    /// Returns the reason that the service gives, as one short line for the log. A service may quote the request, so the parts of the
-    /// `secrets` are hidden.
+    /// Returns the reason that the push service gives, as one short line for the log. A service may quote the request,
+    /// so each of `secrets`, and each long part of one, is hidden.
     pub(super) fn reason(&self, secrets: &[&str]) -> String {
         let header = self.headers.get(REASON_HEADER).map(|value| value.as_bytes()).unwrap_or_default();
         let text = String::from_utf8_lossy(&[header, b" ", &self.body].concat()).into_owned();

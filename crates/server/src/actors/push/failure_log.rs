@@ -10,10 +10,11 @@ const LOGGED_FOR: Duration = Duration::from_secs(3600);
 /// The maximum number of problems that are logged within `LOGGED_FOR`. A limit is needed because `*.name` allows any number of hosts.
 const LOGGED_MAX: usize = 64;
 
-/// What went wrong with an attempt.
+/// A failed attempt to send a request to a push service, described for the log.
 #[derive(Debug)]
 pub(super) struct PushFailure {
-    /// The status of the answer, if there was one. Each status is logged by itself, so that a timeout hides no refusal.
+    /// The HTTP status of the response, if there was one. Each status is logged separately, so that a logged timeout
+    /// does not suppress a later refusal.
     pub status: Option<StatusCode>,
     /// The description for the log, worded to follow the host's name: "does not answer".
     pub text: String,
@@ -31,7 +32,8 @@ struct LoggedFailure {
 }
 
 impl FailureLog {
-    /// Records a failure. Returns whether to log it.
+    /// Records a failed request to the push service at `host`. Returns whether to log it, which is not the case if the
+    /// same failure, or too many others, were logged recently.
     pub(super) fn on_failure(&mut self, host: &str, status: Option<StatusCode>, now: Instant) -> bool {
         self.0.retain(|_, logged| now < logged.at + LOGGED_FOR);
         let key = (host.to_owned(), status);
@@ -42,7 +44,8 @@ impl FailureLog {
         is_new
     }
 
-    /// Records that the host works. Returns whether to log that.
+    /// Records a successful request to the push service at `host`. Returns `true` if this is the first success since a
+    /// logged failure, so that the recovery should be logged.
     pub(super) fn on_success(&mut self, host: &str) -> bool {
         let mut has_recovered = false;
         for (_, logged) in self.0.iter_mut().filter(|((known, _), _)| known == host) {

@@ -82,7 +82,8 @@ impl Pusher {
         self.0.send(PushJob::Ordinary(push)).expect("a panic aborts the process");
     }
 
-    /// Begins the only attempt to send a page to one subscription. An [`Event::PagePushEnded`] follows.
+    /// Begins the only attempt to send an on-call page to one Web Push subscription. An [`Event::PagePushEnded`]
+    /// follows.
     pub fn begin_page(&self, push: Box<PagePush>) {
         self.0.send(PushJob::Page(push)).expect("a panic aborts the process");
     }

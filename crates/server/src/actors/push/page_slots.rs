@@ -7,10 +7,10 @@ use std::cell::RefCell;
 
 use tokio::sync::Notify;
 
-/// The maximum number of pushes of pages that are sent at once. One host gets at most half of them.
+/// The maximum number of concurrent Web Push requests for on-call pages. One push service gets at most half of them.
 pub const PAGE_PUSHES_MAX: usize = 64;
 
-/// The slots for the pushes of pages.
+/// Limits the number of concurrent Web Push requests for on-call pages, in total and per host.
 #[derive(Debug, Default)]
 pub(super) struct PageSlots {
     /// The host and port of each push that is being sent.
@@ -18,7 +18,7 @@ pub(super) struct PageSlots {
     released: Notify,
 }
 
-/// The permission to send one push of a page. Dropping it frees the slot.
+/// A permit to send one Web Push request for an on-call page. Dropping it frees the slot.
 #[derive(Debug)]
 pub(super) struct PageSlot<'a> {
     slots: &'a PageSlots,
@@ -26,7 +26,7 @@ pub(super) struct PageSlot<'a> {
 }
 
 impl PageSlots {
-    /// Waits until `host` may have another slot, and takes it.
+    /// Waits until the limits allow another request to the push service at `host`, and returns the permit for it.
     pub(super) async fn take<'a>(&'a self, host: &'a str) -> PageSlot<'a> {
         // All pushes share one thread, so no slot is released between the check and the wait.
         while !self.has_room_for(host) {

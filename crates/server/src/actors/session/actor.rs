@@ -54,7 +54,7 @@ pub struct Session {
 }
 
 impl Session {
-    /// Creates the actor, and the future that moves its bytes.
+    /// Starts the session actor for a client connection, and the future that reads and writes its socket.
     pub(super) fn start_with<R, W>(
         peer: Peer,
         reader: R,
@@ -88,13 +88,15 @@ impl Session {
         })
     }
 
-    /// Gives the core the time, the progress and one input, and carries out the turn. The user pays for the time that its requests take,
-    /// but not for pushes.
+    /// Runs one step of the session's pure state machine (`SessionCore`): gives it the time, the progress of the output
+    /// and one `input`, and carries out the resulting actions. The client is charged for the processor time of its
+    /// requests, but not for that of messages pushed to it.
     pub(super) fn turn(&mut self, ctx: &mut Context<Self>, input: impl FnOnce(&mut SessionCore)) {
         self.paid_turn(ctx, false, input);
     }
 
-    /// Passes bytes from the peer to the core. The user is charged for the time even if they contain no request.
+    /// Passes bytes from the client to the session's state machine. The client is charged for the processor time even
+    /// if they contain no request.
     pub(super) fn on_input(&mut self, ctx: &mut Context<Self>, bytes: &[u8]) {
         self.paid_turn(ctx, true, |core| core.on_input(bytes));
     }
@@ -140,18 +142,18 @@ impl Session {
         }
     }
 
-    /// Returns the user that is charged for this connection's processor time.
+    /// Returns the account or address that is charged for this connection's processor time.
     pub(super) fn user(&self) -> User {
         let address = User::from(self.peer.address);
         self.core.account().map_or(address, |account| address.logged_in(account))
     }
 
-    /// Returns whether updates are waiting for the core.
+    /// Returns whether updates from the replica are waiting to be processed by this session.
     pub(super) fn has_updates(&self) -> bool {
         !self.updates.as_slice().is_empty()
     }
 
-    /// Lets the core process some of the waiting updates, in one turn.
+    /// Passes some of the waiting updates from the replica to the session's state machine, in one step.
     pub(super) fn process_next_update(&mut self, ctx: &mut Context<Self>) {
         let mut updates = std::mem::take(&mut self.updates);
         self.turn(ctx, |core| core.on_some_updates(&mut updates));

@@ -200,13 +200,13 @@ where
     }
 }
 
-/// The timer of a connection. It may go off too early, and is set again then. So it is set rarely: only when it is new, is needed
-/// earlier, or is about to go off for nothing.
+/// The timer of a connection. It may fire too early, and is then set again. That keeps resets rare: they happen only
+/// when the timer is new, is needed earlier, or is about to fire needlessly.
 #[derive(Default)]
 pub(in crate::actors) struct Alarm(Option<Pin<Box<Sleep>>>);
 
 impl Alarm {
-    /// Wakes the task at this time, or earlier.
+    /// Arranges for the task to be woken at the time `wanted`, or earlier.
     pub(in crate::actors) fn set(&mut self, wanted: Option<Instant>, now: Instant, task: &mut TaskContext<'_>) {
         let soon = now + SOON;
         let Some(at) = wanted else {

@@ -20,13 +20,13 @@ thread_local! {
     static PASSES: RefCell<PassScheduler<Parked>> = RefCell::default();
 }
 
-/// Empties the scheduler of this thread. Call it when the thread's runtime has ended. Otherwise the connections of the next runtime would
-/// queue behind connections that are gone, and the task that resumes them has ended with the runtime.
+/// Empties this thread's scheduler of client connections. Call it when the thread's runtime has ended. Otherwise the
+/// connections of the next runtime would queue behind connections that are gone, with no task left to resume them.
 pub fn reset_scheduler() {
     PASSES.take();
 }
 
-/// A connection's entry in its thread's scheduler.
+/// A client connection's entry in the scheduler that shares its thread fairly among users.
 #[derive(Debug, Default)]
 pub(in crate::actors) struct SchedulerEntry(Option<Parked>);
 
@@ -51,7 +51,7 @@ impl SchedulerEntry {
     }
 }
 
-/// Charges the user for time that a connection has taken on this thread.
+/// Charges `user` for the time that one of its connections has run on this thread, so that scheduling stays fair.
 pub(in crate::actors) fn record_work(user: User, time: Duration) {
     PASSES.with_borrow_mut(|passes| passes.record_work(user, time));
 }

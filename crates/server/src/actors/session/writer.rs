@@ -40,8 +40,8 @@ impl Outgoing {
         Self { buffer, acknowledged: 0, complete: false, has_overflowed: false }
     }
 
-    /// Appends the output of a turn. The session keeps within its window, so only a bug can overflow the buffer. Then the connection
-    /// ends, and its messages stay undelivered.
+    /// Appends a session's output to the buffer. The session limits its own output, so only a bug can overflow the
+    /// buffer. In that case the connection ends, and its messages stay undelivered.
     pub(super) fn put(&mut self, output: BytesMut) {
         if !output.is_empty() && !self.has_overflowed && self.buffer.append_lines(output).is_err() {
             log::error!("a session has exceeded its output limit and is closed; please report this bug");
@@ -139,7 +139,8 @@ impl<W: AsyncWrite + Kernel + Unpin> Writer<W> {
         Ok(has_progress)
     }
 
-    /// Asks the kernel now, so that a burst of pushes goes on as soon as the peer has the first of them.
+    /// Asks the kernel at once how many bytes the peer has acknowledged, so that a burst of pushed messages continues
+    /// as soon as the peer has received the first of them.
     pub(super) fn poll_kernel_now(&mut self, outgoing: &mut Outgoing) -> io::Result<()> {
         outgoing.set_unacknowledged(self.socket.unacknowledged()?);
         Ok(())

@@ -20,8 +20,8 @@ use super::store::fatal;
 use super::worker::Worker;
 use crate::actors::envelope::ActorSender;
 
-/// A handle to the thread that runs SQLite checkpoints on the state database. It gets a job after each commit, which carries an index if
-/// the Replicator is waiting for the state to be durable up to there.
+/// A handle to the thread that runs SQLite checkpoints on the state database. The thread gets a job after each commit.
+/// The job carries a log index if the Replicator actor is waiting for the state to be durable up to that index.
 pub struct CheckpointThread(Option<Worker<Option<Index>>>);
 
 impl CheckpointThread {

@@ -21,8 +21,9 @@ use self::writer::FileWriter;
 use super::worker::Worker;
 use crate::actors::envelope::ActorSender;
 
-/// The size of the chunks in which a file is read for a client or a replica. Between replicas, log entries queue behind a chunk. While a
-/// file arrives, every other replica fetches such chunks of it, and an upload may take 1 MiB of memory in all.
+/// The size of the chunks in which an attached file is read for a client or a replica. It is small because log entries
+/// queue behind a chunk between replicas, and because an upload may take only 1 MiB of memory in all, while every other
+/// replica fetches chunks of it.
 pub const PART_BYTES: usize = 48 << 10;
 const _: () = assert!(PART_BYTES <= CHUNK_BYTES_MAX);
 
@@ -46,7 +47,7 @@ impl FileThreads {
         Ok((Self { writes: writes.jobs, reads: reads.jobs }, [writes.thread, reads.thread]))
     }
 
-    /// Queues a job of the replica on the writing or the reading thread.
+    /// Queues a job that writes, removes or reads an attached file, on the writing or the reading thread.
     pub fn begin(&self, job: FileJob) {
         match job {
             FileJob::Write { hash, whole, offset, bytes } => {
@@ -72,7 +73,8 @@ impl FileThreads {
         ask(&self.writes, |writer| writer.finish(part)).await
     }
 
-    /// Reads the next chunk of a file from `offset` on. The result is empty if the file is missing or damaged, or ends before.
+    /// Reads one chunk of an attached file, starting at `offset`. The result is empty if the file is missing or
+    /// damaged, or ends before `offset`.
     pub async fn show(&self, hash: FileHash, offset: u64) -> Result<Bytes, StorageError> {
         ask(&self.reads, move |reader| reader.read(hash, offset)).await
     }

@@ -39,7 +39,7 @@ pub enum Work {
     Verify(Password, PasswordHash),
 }
 
-/// A job that a session sends to the Hasher: to hash or to verify a password.
+/// A job that a client's session sends to the `Hasher` actor: to hash or to verify a password.
 pub struct HashJob {
     pub slot: Slot,
     /// The data by which the queue orders the job.

@@ -32,7 +32,8 @@ struct CommandRunner {
 }
 
 impl PagingCommand {
-    /// Starts the thread that runs `program`. `web_url` is the address of the web client for links, if the cluster has a web port.
+    /// Starts the thread that runs `program` for each on-call page. `web_url` is the address of the web client for
+    /// links, if the cluster has a web port.
     pub fn start(program: &Path, web_url: Option<String>, replicator: ActorSender<Event>) -> io::Result<Self> {
         // A path without a folder would be looked up in `PATH`.
         let program = std::path::absolute(program)?;
@@ -40,7 +41,7 @@ impl PagingCommand {
         start_tasks("paging", runner, async |runner, page: Arc<Page>| runner.run(&page).await).map(Self)
     }
 
-    /// Starts the program for one page. An [`Event::PageCommandEnded`] follows.
+    /// Starts the `oncall.command` program for one on-call page. An [`Event::PageCommandEnded`] follows.
     pub fn begin(&self, page: Arc<Page>) {
         self.0.send(page).expect("a panic aborts the process");
     }

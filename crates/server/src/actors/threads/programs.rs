@@ -14,7 +14,7 @@ use tokio::process::{Child, ChildStderr, Command};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-/// The time after which a program is killed.
+/// How long an external program may run before it is killed.
 pub(super) const PROGRAM_MAX: Duration = Duration::from_secs(30);
 /// How many bytes from the end of the program's standard error are logged.
 const STDERR_BYTES_MAX: usize = 200;

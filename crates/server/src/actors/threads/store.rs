@@ -23,7 +23,8 @@ const DISK_FULL_PAUSE: Duration = Duration::from_millis(250);
 /// How long a store is idle before it frees most of the memory that a burst has filled.
 const REST_AFTER: Duration = Duration::from_secs(10);
 
-/// Unwraps a storage result, or panics with what it was `doing`. A store that fails ends the process, and another replica takes over.
+/// Unwraps a storage result, or panics with a message that includes `doing`, the failed operation. A storage failure
+/// ends the process, and another replica takes over.
 pub(crate) fn fatal<T>(result: Result<T, StorageError>, doing: &str) -> T {
     result.unwrap_or_else(|error| panic!("cannot {doing}: {error}"))
 }

@@ -13,13 +13,13 @@ use tokio::time::timeout;
 use super::context::RefusedPost;
 use super::memory::BodyMemory;
 
-/// How long the body may take to arrive.
+/// How long the body of an HTTP request may take to arrive.
 pub(super) const BODY_MAX: Duration = Duration::from_secs(20);
 /// How long the rest of a body is read and discarded after a refusal.
 const REST_MAX: Duration = Duration::from_secs(60);
 
-/// After a refusal, reads the rest of a body while the answer goes out. A browser reads no answer before it has sent all, and a slow
-/// program must not wait for it until then.
+/// Reads and discards the rest of a refused request's body in the background, while the response is sent. A browser
+/// reads no response before it has sent the whole body, and a slow client must not have to wait that long for it.
 pub(super) fn discard_body(mut body: Incoming, headers: &HeaderMap, status: Option<StatusCode>) {
     // A client that waits for permission has sent nothing, and one that was silent for too long sends nothing more.
     if !body.is_end_stream() && !headers.contains_key(EXPECT) && status != Some(StatusCode::REQUEST_TIMEOUT) {

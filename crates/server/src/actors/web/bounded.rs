@@ -12,12 +12,13 @@ use std::task::{Context, Poll, ready};
 use plainsong_bounds::{OutputBuffer, TurnBudget};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// The turn budget of one HTTP connection. Its stream spends it, and its future renews it.
+/// Limits how much work one HTTP connection does before it yields the thread. The connection's stream spends the
+/// budget, and each poll of its future renews it.
 #[derive(Debug, Default)]
 pub(super) struct HttpBudget(RefCell<TurnBudget>);
 
 impl HttpBudget {
-    /// Runs a connection with a full budget for each turn.
+    /// Runs the future of an HTTP connection, and refills the budget before each poll.
     pub(super) async fn run<T>(&self, connection: impl Future<Output = T>) -> T {
         let mut connection = pin!(connection);
         poll_fn(|task| {

@@ -50,7 +50,7 @@ const PIPE_BYTES: usize = 8 * 1024;
 /// The lowest line limit of a `POST`'s session, so that a message with a file fits however low `limits.line_bytes` is.
 const LINE_BYTES_MIN: usize = 4 * 1024;
 
-/// What all `POST`s at a web port share.
+/// The state that all `POST` requests at a web port share.
 #[derive(Default)]
 pub(super) struct PostState {
     paces: RefCell<PostRateLimiter>,
@@ -86,7 +86,8 @@ fn busy() -> String {
     Reply::retry(RetryCode::Busy, "this took too long; nothing was done").to_string()
 }
 
-/// The outcome of a `POST`: the protocol's final reply line, and an HTTP status if the line does not imply it.
+/// The outcome of a `POST`, successful or not: the chat protocol's final reply line, and an HTTP status if the line
+/// does not imply it.
 pub(super) struct RefusedPost {
     pub(super) line: String,
     pub(super) status: Option<StatusCode>,
@@ -159,8 +160,9 @@ impl PostContext<'_> {
         .await
     }
 
-    /// Submits the first request of an alert notification, and returns the key that it used with the final reply line. A recent duplicate
-    /// gets the reply of the original, and a later one is a new request.
+    /// Submits the first chat request for an alert notification. Returns the idempotency key that it used, and the
+    /// final reply line. A recent duplicate of a notification gets the reply of the original; a later one counts as a
+    /// new request.
     pub(super) async fn submit_notification(
         &mut self,
         session: &mut SessionPipe,
@@ -218,7 +220,7 @@ impl PostContext<'_> {
         }
     }
 
-    /// Sends a request that changes nothing. Returns the final line.
+    /// Sends a read-only request to `session`, and returns the final line of the reply.
     pub(super) async fn ask(&self, session: &mut SessionPipe, line: &str) -> String {
         timeout(OUTCOME_MAX, session.ask(line)).await.ok().flatten().unwrap_or_else(|| self.late())
     }
@@ -271,7 +273,7 @@ impl PostContext<'_> {
     }
 }
 
-/// The client's end of the in-memory pipe to a session.
+/// The web port's end of an in-memory pipe to a session, through which an HTTP request speaks the chat protocol.
 pub(super) struct SessionPipe {
     reader: BufReader<ReadHalf<DuplexStream>>,
     writer: WriteHalf<DuplexStream>,

@@ -43,7 +43,7 @@ const ENABLING_PAUSE: Duration = Duration::from_millis(100);
 /// How often a download tries to read a file that the replica has just reported. A damaged file must first come from another replica.
 const SHOW_TRIES: u32 = 3;
 
-/// Receives a file, and sends the message with it.
+/// Handles a `POST` that uploads a file: stores the file, and sends `to` a message with the file attached.
 pub(super) async fn receive(
     listener: &HttpListener,
     client: IpAddr,

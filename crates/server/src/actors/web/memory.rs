@@ -19,7 +19,8 @@ pub(super) struct BodyMemory<'b> {
 }
 
 impl BodyMemory<'_> {
-    /// Runs `work` with a share of the budget. Fails with `BUSY` if the body is cut off to make room before `work` ends.
+    /// Runs `work` with a share of the memory budget for HTTP bodies. Fails with `BUSY` if the share is revoked to make
+    /// room for other bodies before `work` ends.
     pub(super) async fn lend<T>(
         bodies: &SharedBodies,
         user: User,

@@ -25,7 +25,7 @@ use crate::http::paging::ping::{self, JobOutput, Ping, Signal};
 use crate::http::posts::query::PostParameters;
 use crate::http::posts::submission::text_bytes_max;
 
-/// Answers `POST /v2/enqueue`.
+/// Answers `POST /v2/enqueue`, which accepts events in the format of PagerDuty's Events API v2.
 pub(super) async fn enqueue(listener: &HttpListener, client: IpAddr, request: Request<Incoming>) -> Response<Bytes> {
     let (head, mut body) = request.into_parts();
     match process_event(listener, client, &mut body).await {
@@ -58,7 +58,7 @@ async fn process_event(listener: &HttpListener, client: IpAddr, body: &mut Incom
     Ok(event)
 }
 
-/// Answers a request to `/ping/…`.
+/// Answers a request to `/ping/…`, with which a scheduled job reports that it has run or failed.
 pub(super) async fn ping(listener: &HttpListener, client: IpAddr, request: Request<Incoming>) -> Response<Bytes> {
     let (head, mut body) = request.into_parts();
     let result = process_ping(listener, client, &head, &mut body).await;
@@ -104,7 +104,7 @@ async fn read_job_output(posting: &PostContext<'_>, body: &mut Incoming) -> Resu
     .await
 }
 
-/// Answers `GET /rooms/ops/oncall.ics`.
+/// Answers `GET /rooms/ROOM/oncall.ics` with the room's on-call schedule in iCalendar format.
 pub(super) async fn show_calendar(
     listener: &HttpListener,
     client: IpAddr,

@@ -78,7 +78,7 @@ fn validity(cert: &CertificateDer<'_>) -> Option<Validity> {
     Some(Validity { end: not_after.as_secs(), lifetime: not_after.as_secs().saturating_sub(begin) })
 }
 
-/// The dates of the certificate that expires first.
+/// Returns the validity period of the certificate in `chain` that expires first, or `None` if none can be read.
 pub(crate) fn first_to_expire(chain: &[CertificateDer<'_>]) -> Option<Validity> {
     chain.iter().filter_map(validity).min_by_key(|valid| valid.end)
 }
@@ -99,7 +99,7 @@ fn names(certs: &[CertificateDer<'_>]) -> Vec<SubjectNames> {
     parsed.map(|cert| SubjectNames { subject: cert.subject().to_vec(), issuer: cert.issuer().to_vec() }).collect()
 }
 
-/// Whether the certificate that signed the first one is neither in the file nor known to this machine.
+/// Returns whether the issuer of the first certificate in `chain` is neither in the chain nor among `authorities`.
 pub(crate) fn lacks_issuer(chain: &[CertificateDer<'_>], authorities: &[CertificateDer<'_>]) -> bool {
     let chain = names(chain);
     let authorities = names(authorities);

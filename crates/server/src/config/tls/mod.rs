@@ -34,13 +34,13 @@ pub struct TlsConfig {
     pub ca: PathBuf,
 }
 
-/// Why the TLS files cannot be used. No error contains a byte of a file: see [`pem`].
+/// Why the TLS files cannot be used. No error quotes the content of a file: see [`pem`].
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// A file cannot be read.
     #[error("{}: cannot be read ({cause}): `tls` in the config names it: {}", path.display(), read_error_advice(cause, "correct it there"))]
     Unreadable {
-        /// The file.
+        /// The path of the file that cannot be read.
         path: PathBuf,
         /// The system's error. It is not the `source` of this error, because it would be printed twice.
         cause: io::Error,
@@ -48,9 +48,9 @@ pub enum TlsError {
     /// A file does not contain what it should.
     #[error("{}: {what}", path.display())]
     BadFile {
-        /// The file.
+        /// The path of the file with the wrong content.
         path: PathBuf,
-        /// What is wrong.
+        /// What is wrong with the file's content.
         what: BadPem,
     },
     /// TLS cannot use the key.
@@ -59,9 +59,9 @@ pub enum TlsError {
     /// The private key does not belong to the certificate.
     #[error("{}: this private key does not belong to the certificate in {}: replace both files", key.display(), cert.display())]
     NoPair {
-        /// The file of `cert`.
+        /// The path of the certificate file.
         cert: PathBuf,
-        /// The file of `key`.
+        /// The path of the key file.
         key: PathBuf,
     },
     /// The key belongs to a certificate that is not the first in its file.
@@ -111,8 +111,8 @@ impl TlsConfig {
         warnings.into_iter().map(|warning| format!("{}: {warning}", self.cert.display())).collect()
     }
 
-    /// Returns the days until the first certificate of the chain to expire does so, negative if it has, and its whole lifetime in days.
-    /// Returns `None` if no certificate can be read.
+    /// Returns the days left until the earliest expiry in the certificate chain (negative if it has passed), and that
+    /// certificate's whole lifetime in days. Returns `None` if no certificate can be read.
     #[must_use]
     pub fn days_left(&self, pem: &Pem) -> Option<(f64, f64)> {
         const SECONDS_A_DAY: f64 = 86_400.0;

@@ -51,7 +51,7 @@ pub enum BadPem {
         "the {0} has lost its line breaks: copy the file again; a shell keeps them in quotes, as in `echo \"$PEM\" > FILE`"
     )]
     OneLine(Item),
-    /// Something stands before `-----BEGIN`.
+    /// Other characters precede `-----BEGIN` on its line.
     #[error("the lines of the {0} do not begin with `-----`: remove the spaces or characters before it")]
     Indented(Item),
     /// There is no `-----END`.

@@ -30,12 +30,14 @@ impl<'a> Period<'a> {
     }
 }
 
-/// Returns the request whose reply lists the periods of a room's schedule. Only the session of an HTTP request accepts it.
+/// Returns the chat protocol request that lists the periods of a room's on-call schedule. Only a session that serves an
+/// HTTP request accepts it.
 pub fn request(room: &Name) -> String {
     format!("calendar|{room}")
 }
 
-/// Builds the calendar from the data lines of the reply to [`request`]. `cluster_id` keeps the events of different clusters apart.
+/// Builds the iCalendar response from the data lines of the reply to [`request`]. `cluster_id` keeps the events of
+/// different clusters apart.
 pub fn response(room: &Name, cluster_id: &str, lines: &[String], now: Millis) -> Response<Bytes> {
     let mut calendar = Writer::default();
     calendar.line("BEGIN:VCALENDAR");

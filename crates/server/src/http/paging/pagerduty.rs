@@ -27,13 +27,13 @@ use crate::http::posts::json_bytes;
 use crate::http::posts::submission::trigger_line;
 use crate::text::{LINE_SEPARATOR, one_line};
 
-/// The maximum size of an event.
+/// The maximum size of the JSON body of a PagerDuty event, in bytes.
 pub const BODY_BYTES_MAX: usize = 512 << 10;
 
 /// The mark at the end of a part of the text that was cut.
 const ELLIPSIS: &str = "…";
 
-/// A checked event.
+/// A validated event of PagerDuty's Events API v2, which triggers, acknowledges or resolves an incident.
 #[derive(Debug)]
 pub struct Event {
     action: Action,
@@ -67,7 +67,8 @@ fn parse_json<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
 }
 
 impl Event {
-    /// Parses an event. The text of a trigger has at most `text_bytes`, and `random` becomes its `dedup_key` if it has none.
+    /// Parses the JSON body of a PagerDuty event. The text of a trigger is limited to `text_bytes` bytes, and `random`
+    /// becomes its `dedup_key` if it has none.
     pub fn parse(body: &[u8], text_bytes: usize, random: &Key) -> Result<Self, Refusal> {
         let event: Value = parse_json(body)?;
         let action = match event["event_action"].as_str() {
@@ -92,7 +93,7 @@ impl Event {
         Ok(Self { action, dedup, dedup_key })
     }
 
-    /// Returns the request that carries out the event in `room`.
+    /// Returns the chat protocol request that carries out the event in `room`, with the idempotency key `key`.
     pub fn request(&self, key: &Key, room: &Name) -> String {
         let dedup = &self.dedup;
         match &self.action {
@@ -109,7 +110,7 @@ impl Event {
     }
 }
 
-/// Builds the response for a refused event. `line` is the protocol's final line.
+/// Builds the PagerDuty-style JSON response for a refused event. `line` is the chat protocol's final reply line.
 pub fn refusal(status: StatusCode, line: &str) -> Response<Bytes> {
     let line = Value::from(line);
     json_response(
@@ -118,7 +119,8 @@ pub fn refusal(status: StatusCode, line: &str) -> Response<Bytes> {
     )
 }
 
-/// Builds the response for a request that the web port refuses before it reads the event, and for which there is no final line yet.
+/// Builds the response for a request that the web port refuses before it reads the event. There is no reply of the chat
+/// protocol yet, so one is derived from `status` and `why`.
 pub fn early_refusal(status: StatusCode, why: &str) -> Response<Bytes> {
     let reply = match status {
         StatusCode::SERVICE_UNAVAILABLE => Reply::retry(RetryCode::Busy, why),

@@ -13,10 +13,10 @@ use crate::text::{self, LINE_SEPARATOR};
 /// The line that stands for the omitted middle of a job's output.
 const GAP: &str = "\u{2028}[…]\u{2028}";
 
-/// What a ping says about its job.
+/// What a ping (an HTTP request from a monitored job) reports about that job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Signal {
-    /// The job has run.
+    /// The job has run successfully.
     Success,
     /// The job has failed, and the body is its output.
     Failure,
@@ -24,7 +24,7 @@ pub enum Signal {
     Progress,
 }
 
-/// A ping whose URL has been checked.
+/// A parsed request to `/ping/…`, with which a monitored job reports that it has started, succeeded or failed.
 pub struct Ping {
     /// What the ping says about its job.
     pub signal: Signal,
@@ -69,7 +69,8 @@ impl Ping {
         Ok((Self { signal, room: key.room.clone(), job, timeout }, key))
     }
 
-    /// Returns the request that carries out the ping. Only a failure uses `key` and `output`, which is empty or a valid message text.
+    /// Returns the chat protocol's `heartbeat` request for this ping. Only a failure uses the idempotency key `key` and
+    /// the job's `output`, which must be empty or a valid message text.
     pub fn request(&self, key: &Key, output: &str) -> String {
         let Self { signal, room, job, timeout } = self;
         match (signal, timeout) {
@@ -124,8 +125,9 @@ impl JobOutput {
     }
 }
 
-/// Converts a job's output into a message text of at most `bytes_max`, which may be empty. No output is refused, because the failure must
-/// page someone. Of a long one, the beginning and the end are kept, since the error is usually at the end.
+/// Converts a failed job's output into a message text of at most `bytes_max` bytes, which may be empty. It accepts any
+/// output, because the failure must page someone. Long output keeps its beginning and its end, since the error is
+/// usually at the end.
 pub fn failure_text(output: &[u8], bytes_max: usize) -> String {
     let text = text::read(output).unwrap_or_else(|_| text::one_line(&String::from_utf8_lossy(output)));
     let text = text.trim();

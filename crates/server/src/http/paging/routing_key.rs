@@ -10,11 +10,12 @@ use crate::http::posts::sender::PostCredentials;
 /// The maximum length of a routing key. Two names of the greatest length fit, even if they are percent-encoded.
 const ROUTING_KEY_BYTES_MAX: usize = 1024;
 
-/// A room, and the credentials of the account that acts in it. It does not implement `Debug`, so that no log line can contain the ticket.
+/// A single key, such as `ops:alerts:ticket-…`, that names a room, an account and that account's ticket (login token).
+/// It does not implement `Debug`, so that no log line can contain the ticket.
 pub struct RoutingKey {
     /// The room, with its `#`.
     pub room: Name,
-    /// The account and its ticket.
+    /// The account's name and its ticket (login token).
     pub sender: PostCredentials,
 }
 

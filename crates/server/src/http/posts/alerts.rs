@@ -60,7 +60,7 @@ struct Notification {
     group_key: Value,
 }
 
-/// What a notification says about its group of alerts as a whole.
+/// What an Alertmanager notification says about its group of alerts as a whole.
 #[derive(Debug, PartialEq, Eq)]
 pub struct AlertGroup {
     /// The `groupKey`, which all notifications of the group share. It is empty if the sender gives none.

@@ -101,7 +101,8 @@ impl Attempts {
     }
 }
 
-/// Returns the HTTP status for the `ok`, `err` or `retry` line that ends a reply. Alertmanager repeats a notification only after 5xx.
+/// Returns the HTTP status for the `ok`, `err` or `retry` line that ends a reply. With `is_notification`, a rate limit
+/// gives 503 instead of 429, because Alertmanager retries only after a 5xx status.
 pub fn status(reply: &Reply<'_>, is_notification: bool) -> StatusCode {
     match reply {
         Reply::Ok(_) => StatusCode::OK,

@@ -52,8 +52,8 @@ impl<'q> PostParameters<'q> {
         found
     }
 
-    /// Returns the sender that the query names, if any, for programs that cannot set a header. A password does not belong in a URL, which
-    /// programs and proxies log.
+    /// Returns the sender's name and ticket (login token) from the query, if it has them, for programs that cannot set
+    /// a header. A password is refused, because programs and proxies log URLs.
     pub fn sender(&self) -> Option<Result<PostCredentials, Refusal>> {
         let refused = |text: &'static str| Some(Err(Refusal::new(ErrCode::NotLoggedIn, text)));
         match (&self.name, &self.ticket) {

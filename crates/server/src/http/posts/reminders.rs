@@ -12,8 +12,8 @@ use chat::{Key, Millis};
 use super::submission::Stored;
 use crate::text::key_of;
 
-/// How long after an Alertmanager notification was stored an identical one counts as a duplicate, rather than as a reminder. A replica that
-/// was down gets retries when it is back.
+/// How long after an Alertmanager notification was stored an identical one counts as a duplicate, rather than as a
+/// reminder. It allows for the retries that a replica receives when it comes back after an outage.
 pub const SAME_FOR: Duration = Duration::from_secs(60 * 60);
 
 /// The number of cached keys at which the cache is cleared. The cache only saves walking each chain of keys from its start.

@@ -14,10 +14,12 @@ use crate::text::{key_of, parts, split_message};
 /// The maximum bytes of a `send` line besides the message's text: the key, the recipient and the separators.
 const ENVELOPE_BYTES_MAX: usize = KEY_BYTES_MAX + NAME_BYTES_MAX + 10;
 
-/// The number of bytes by which a `trigger` line can be longer than a `send` line with the same text.
+/// The number of bytes by which a `trigger` request, which opens an incident, can be longer than a `send` request with
+/// the same text.
 pub const TRIGGER_EXTRA_BYTES: usize = "trigger||".len() + DEDUP_BYTES_MAX;
 
-/// Returns the size of the longest text that fits into one message, whatever its key and its recipient.
+/// Returns the size in bytes of the longest text that fits into one request of `line_bytes`, whatever its idempotency
+/// key and its recipient.
 pub fn text_bytes_max(line_bytes: usize) -> usize {
     line_bytes.saturating_sub(ENVELOPE_BYTES_MAX)
 }
@@ -37,7 +39,8 @@ pub enum PostKind {
     Incident,
 }
 
-/// A text to store, and what it does to an incident.
+/// A posted text with its recipient and its effect on an incident, if any. It produces the chat protocol requests that
+/// carry out the `POST`.
 #[derive(Debug)]
 pub struct Submission {
     to: Name,
@@ -54,7 +57,8 @@ enum Action {
 }
 
 impl Submission {
-    /// Creates the submission for a `POST`. `dedup` is the query's parameter, over which a notification's own group key takes precedence.
+    /// Creates the submission for a `POST`. `dedup` is the incident's deduplication key from the URL's query; the group
+    /// key of an alert notification takes precedence over it.
     pub fn new(kind: PostKind, to: Name, content: PostContent, dedup: Option<&str>, line_bytes: usize) -> Self {
         let group = content.alert_group.as_ref();
         let dedup = || group.and_then(|group| fit_dedup(&group.key)).or_else(|| fit_dedup(dedup?));
@@ -84,7 +88,7 @@ impl Submission {
         }
     }
 
-    /// Returns the request that stores the first message.
+    /// Returns the request line that stores the text, or its first part if it is split. `key` is the idempotency key.
     pub fn first_request(&self, key: &Key) -> String {
         match &self.action {
             Action::Trigger(dedup) => trigger_line(key, &self.to, dedup.as_ref(), &self.incident_texts()[0]),
@@ -92,7 +96,8 @@ impl Submission {
         }
     }
 
-    /// Returns the requests that follow the first one, which had the key `key` and the result `first`. `is_own_key` says whether the sender
+    /// Returns the request lines that follow the first one: the remaining parts of the text, and possibly a `resolve`.
+    /// The first request had the idempotency key `key` and the result `first`. `is_own_key` says whether the sender
     /// chose that key.
     pub fn later_requests(&self, key: &Key, is_own_key: bool, first: &Stored) -> Vec<String> {
         let id = first.id.0.to_be_bytes();
@@ -146,7 +151,7 @@ pub struct Stored {
 }
 
 impl Stored {
-    /// Parses the final line of a `send` or `trigger`. Returns `None` for a refusal.
+    /// Parses the final reply line of a `send` or `trigger` request. Returns `None` for a refusal.
     pub fn parse(line: &str) -> Option<Self> {
         match Reply::parse(line)? {
             Reply::Ok(Done::Sent { id, time, .. }) => Some(Self { id, time, is_changed: false }),

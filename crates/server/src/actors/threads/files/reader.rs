@@ -50,7 +50,8 @@ impl FileReader {
         }
     }
 
-    /// Reads a chunk for another replica. After an error, that replica gets no bytes.
+    /// Reads a chunk of an attached file for the replica `to`, and reports it in an event. After an error, the chunk is
+    /// empty.
     pub(super) fn read_for(&mut self, to: ReplicaId, hash: FileHash, offset: u64) {
         let bytes = self.read(hash, offset).inspect_err(|error| log::error!("{error}")).unwrap_or_default();
         self.to.do_send(Event::File(FileEvent::Read { to, hash, offset, bytes }));

@@ -105,7 +105,8 @@ impl FileWriter {
         Ok(())
     }
 
-    /// Writes a chunk that another replica has sent, and reports the result.
+    /// Writes a chunk of an attached file that another replica has sent, and reports the result in an event. `whole` is
+    /// the length of the complete file.
     pub(super) fn write(&mut self, hash: FileHash, whole: u64, offset: u64, bytes: &[u8]) {
         let update = self.part_arrived(hash, whole, offset, bytes).unwrap_or_else(|error| {
             log::warn!("a file of a message cannot be stored here, and is fetched again: {error}");
@@ -124,7 +125,7 @@ impl FileWriter {
         self.store.remove(hash).unwrap_or_else(|error| log::error!("{error}"));
     }
 
-    /// Stores the file that a client has sent.
+    /// Completes and stores a file that a client has uploaded. Returns its hash, its length in bytes and its type.
     pub(super) fn finish(&mut self, part: PartialFile) -> Result<(FileHash, u64, FileKind), StorageError> {
         let (hash, bytes, kind) = part.finish(None)?;
         self.arriving.remove(&hash);

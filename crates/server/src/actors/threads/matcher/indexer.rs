@@ -15,7 +15,7 @@ const CATCH_UP_STEPS: usize = 128;
 /// being built from scratch.
 const KEEP_UP_STEPS: usize = 8;
 
-/// Indexes new messages during searches, and measures that time so that no user is charged for it.
+/// Adds new messages to the search index during searches, and measures that time so that no user is charged for it.
 #[derive(Default)]
 pub(super) struct Indexer {
     /// The processor time spent in [`Self::keep_up`].
@@ -36,7 +36,7 @@ impl Indexer {
     }
 }
 
-/// Indexes as many of the missing messages as a search of messages may wait for.
+/// Indexes messages that the search index lacks, but only as many as a message search can afford to wait for.
 pub(super) fn catch_up(names: &NamesReader, index: &mut SearchIndex) {
     run_steps(names, index, CATCH_UP_STEPS);
 }

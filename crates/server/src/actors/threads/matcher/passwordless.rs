@@ -10,7 +10,8 @@ pub(super) struct PasswordlessCounter {
 }
 
 impl PasswordlessCounter {
-    /// Counts the next batch of accounts. Returns `None` when it has finished or failed, after logging any warning.
+    /// Counts the next batch of accounts, and returns the counter to continue with. Returns `None` when counting has
+    /// finished or failed, after logging any warning.
     pub(super) fn count_batch(self, names: &NamesReader) -> Option<Self> {
         match names.without_password(self.last_id) {
             Ok(Some((last_id, more))) => return Some(Self { last_id, found: self.found + more }),

@@ -14,8 +14,9 @@ use plainsong_replica::session::search::{Search, SearchResult};
 
 use crate::actors::messages::JobEnded;
 
-/// The time after which a search counts as long. If its user had another long one recently, it is interrupted for users that had none. Two
-/// users with long searches do not interrupt each other, or else neither would get an answer.
+/// The processor time after which a search counts as long. If its user had another long search recently, it is
+/// interrupted in favour of users that had none. Two users with long searches do not interrupt each other, or else
+/// neither would get an answer.
 pub(super) const LONG: Duration = Duration::from_millis(100);
 
 /// A long search counts as recent until its weight has fallen to this, which takes a minute.
@@ -27,7 +28,7 @@ const WAIT_MAX: Duration = Duration::from_secs(3);
 /// The maximum number of waiting jobs. Each holds at most one page of names.
 const JOBS_MAX: usize = 256;
 
-/// The capacity of the channel to the thread, which empties it between two steps of a search.
+/// The capacity of the channel to the search thread, which empties it between two steps of a search.
 pub(super) const INBOX_JOBS_MAX: usize = 4 * JOBS_MAX;
 
 pub(super) struct SearchJob {
@@ -52,12 +53,12 @@ impl SearchQueue {
         Self { inbox, jobs: FairQueue::default(), long: DecayingCounts::default(), has_grown: false }
     }
 
-    /// Returns whether the state has got new messages since the last call.
+    /// Returns whether new messages have been stored since the last call.
     pub(super) fn take_has_grown(&mut self) -> bool {
         std::mem::take(&mut self.has_grown)
     }
 
-    /// Waits until there is a job or the state has grown. Returns `false` if all senders are gone.
+    /// Waits until there is a search job, or new messages have been stored. Returns `false` if all senders are gone.
     pub(super) fn wait(&mut self) -> bool {
         !self.jobs.is_empty() || self.inbox.recv().map(|job| self.put(job)).is_ok()
     }
@@ -75,7 +76,8 @@ impl SearchQueue {
         }
     }
 
-    /// Takes one message from the channel, and returns whether no job waits and more can still arrive.
+    /// Receives at most one item from the channel, without blocking. Returns `true` if no search job is waiting and the
+    /// channel is still open.
     pub(super) fn poll_idle(&mut self) -> bool {
         let taken = self.inbox.try_recv().map(|job| self.put(job));
         taken != Err(TryRecvError::Disconnected) && self.jobs.is_empty()

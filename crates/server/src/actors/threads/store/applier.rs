@@ -36,7 +36,7 @@ enum Attempt<T> {
     Stopped,
 }
 
-/// Applies entries to the state, reports their results, and commits them.
+/// Applies log entries to the state database, reports their results, and commits the database transaction.
 pub(super) struct Applier {
     /// The search thread, which is woken when there are new messages to index.
     matcher: Option<Matcher>,
@@ -47,20 +47,20 @@ pub(super) struct Applier {
     boot: Boot,
     space: DiskSpace,
     pub(super) to: ActorSender<Event>,
-    /// Entries that were applied and reported, but are not committed.
+    /// Log entries that were applied and reported, but whose database transaction is not committed yet.
     pub(super) uncommitted: Vec<Vec<Entry>>,
     uncommitted_bytes: usize,
     /// Whether the uncommitted entries are applied in an open transaction. After a rollback they are not.
     open: bool,
-    /// When the uncommitted entries must be committed.
+    /// The deadline for committing the database transaction that holds the uncommitted entries.
     pub(super) commit_at: Option<Instant>,
     /// Whether a [`StateJob::Sync`] waits for the next commit.
     is_sync_awaited: bool,
     /// Whether the last commit was postponed because the disk is full.
     pub(super) is_commit_postponed: bool,
-    /// An error from applying inline, which the state's thread handles next.
+    /// An error from applying entries inline (on the caller's thread), which the state's own thread handles next.
     pub(super) failed: Option<StorageError>,
-    /// The earliest time at which entries may be applied inline again.
+    /// The earliest time at which entries may again be applied inline (on the caller's thread).
     pub(super) inline_allowed_at: Instant,
     /// Whether the applier has stopped after an error, and will report nothing more.
     pub(super) has_given_up: bool,
@@ -113,7 +113,8 @@ impl Applier {
         self.uncommitted.is_empty() || self.is_commit_postponed || self.work_ahead()
     }
 
-    /// Records entries that were applied and reported, so that they are committed in time and indexed.
+    /// Records log entries that were applied and reported, so that their transaction is committed in time and their
+    /// messages reach the search index.
     pub(super) fn record_applied(&mut self, entries: Vec<Entry>) {
         self.uncommitted_bytes += entries.iter().map(Entry::size).sum::<usize>();
         self.uncommitted.push(entries);
@@ -150,10 +151,10 @@ impl Applier {
         released.is_some()
     }
 
-    /// Commits the applied entries. Returns whether the thread should continue.
+    /// Commits the database transaction with the applied entries. Returns whether the thread should continue.
     ///
-    /// On a full disk the commit is put off, so that queries are answered meanwhile. What is not committed is kept in memory, so
-    /// there is a limit.
+    /// On a full disk the commit is postponed, so that queries are answered meanwhile. Uncommitted entries are kept in
+    /// memory, so it is postponed only until they reach a size limit.
     pub(super) fn commit(&mut self) -> bool {
         if self.uncommitted.is_empty() {
             if self.is_sync_awaited {

@@ -12,12 +12,12 @@ use crate::actors::stopwatch::Stopwatch;
 
 /// How long queries are answered in a row. Then the next entries are applied, and newly arrived queries are queued.
 const QUERIES_TIME_MAX: Duration = Duration::from_micros(500);
-/// The time above which a query counts as long. Its user then pauses for twice as long, up to `QUERY_PAUSE_MAX`. Otherwise each entry would
-/// wait for such a query.
+/// The time above which a query counts as long. The queries of its user are then paused for twice as long as it took,
+/// up to `QUERY_PAUSE_MAX`. Otherwise each log entry would have to wait for such a query.
 pub(super) const QUERY_LONG: Duration = Duration::from_millis(4);
 const QUERY_PAUSE_MAX: Duration = Duration::from_millis(50);
 
-/// The queries that wait for the state's thread.
+/// The queries that are waiting for the thread that owns the state database.
 #[derive(Default)]
 pub(super) struct Queries {
     pub(super) waiting: FairQueue<StateQuery>,
