@@ -187,8 +187,8 @@ fn shorter(refused: &str, parts: impl Fn(usize) -> Vec<String>) -> Option<Vec<St
     lengths.map(|length| parts(length as usize)).find(|lines| lines.iter().all(|line| line.len() < refused.len()))
 }
 
-/// Converts a final line into a result. A `retry` is a temporary failure. The failure for an `err` says `what` was refused, why, and what
-/// to do `next`.
+/// Converts the final line of a reply into a result. A `retry` is a temporary failure. The failure for an `err` says
+/// `what` was refused, why, and what to do `next`.
 pub(super) fn judge(last: &FinalLine, what: &str, next: &str) -> Result<(), Failure> {
     let in_words = |code: &str, text: &str| escape_for_terminal(&format!("{text} ({code})")).into_owned();
     match last.reply() {

@@ -118,7 +118,7 @@ fn upload_name(path: &Path) -> String {
     format!("{}{extension}", &begin[..begin.floor_char_boundary(FILE_NAME_BYTES_MAX - extension.len())])
 }
 
-/// Returns the reason for a refusal from the response's final line, safe for a terminal.
+/// Extracts the reason for a refusal from the final reply line in an HTTP response, and escapes it for a terminal.
 pub(super) fn reason(response: &str) -> String {
     let reason = match Reply::parse(response) {
         Some(Reply::Err { code, text }) => format!("{text} ({})", code.as_str()),

@@ -9,7 +9,8 @@ use plainsong_server::config::{Config, is_built_in};
 
 use super::variable;
 
-/// Reads the user's cache, and keeps it up to date: see the XDG base directory specification.
+/// Loads the user's cache of resolved host names from the XDG cache directory, and has the resolver keep that file up
+/// to date.
 pub(crate) fn use_cache() {
     let folder = |name| variable(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let Some(cache) = folder("XDG_CACHE_HOME").or_else(|| Some(folder("HOME")?.join(".cache"))) else { return };
@@ -22,14 +23,16 @@ pub(crate) fn use_cache() {
     }
 }
 
-/// Loads the address files of the replicas on this machine, as far as this user may read them.
+/// Loads the resolved host names that the replicas on this machine have cached, as far as this user may read those
+/// files.
 pub(crate) fn load_from_replicas(config: &Config) {
     for replica in &config.replicas {
         Resolver::global().load(&config.addresses_file(replica.id));
     }
 }
 
-/// Loads the replicas' address files like [`load_from_replicas`], if the config file can be loaded. A client's config need not be complete.
+/// Loads the replicas' cached host addresses like [`load_from_replicas`], if the config `file` can be loaded. A failure
+/// is ignored, because a client's config need not be complete.
 pub(super) fn load_by_config_file(file: &Path) {
     // A pipe cannot be read twice.
     if (file.is_file() || is_built_in(file))

@@ -100,8 +100,9 @@ impl Servers {
         ReplicaConnection::open(address, self.tls.clone()).await
     }
 
-    /// Connects like `open`, but falls back to the plain `port` if the `tls_port` refuses, as a new one does until its replica restarts.
-    /// The flag is `true` after a fallback. Use it only for `status`, which sends no password.
+    /// Connects like `open`, but falls back to the plain `port` if the `tls_port` refuses, as a newly configured one
+    /// does until its replica restarts. The returned flag is `true` after a fallback. Use it only for `status`, which
+    /// sends no password.
     pub(super) async fn open_for_status(&self, address: &str) -> io::Result<(ReplicaConnection, bool)> {
         let refused = match self.open(address).await {
             Err(error) if self.tls.is_some() && error.kind() == io::ErrorKind::ConnectionRefused => error,
@@ -156,7 +157,7 @@ pub(super) fn internal_address(text: &str) -> Result<String, String> {
     with_port(text, 7001)
 }
 
-/// Reads the address for IRC clients.
+/// Validates the `HOST:PORT` at which the gateway listens for IRC clients.
 pub(super) fn irc_address(text: &str) -> Result<String, String> {
     with_port(text, 6667)
 }

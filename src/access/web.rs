@@ -30,7 +30,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// The error kind that indicates a rejected certificate.
 const UNSAFE: io::ErrorKind = io::ErrorKind::InvalidData;
 
-/// The outcome of an attempt at one replica.
+/// The outcome of sending an HTTP request to one replica.
 pub(crate) enum AttemptOutcome<T> {
     Done(T),
     /// The request was refused for this reason, and every other replica would refuse it too.
@@ -103,7 +103,8 @@ impl WebClient {
         Ok(Self { sender, host })
     }
 
-    /// Starts a request that is authenticated as `account`. `secret` is the account's password or a ticket.
+    /// Starts building an HTTP request that is authenticated as `account`. `secret` is the account's password or a
+    /// ticket (login token).
     pub(crate) fn request(&self, path: &str, account: &str, secret: &str) -> Builder {
         let login = Base64::encode_string(format!("{account}:{secret}").as_bytes());
         Request::builder().uri(path).header(HOST, &self.host).header(AUTHORIZATION, format!("Basic {login}"))

@@ -8,8 +8,9 @@ use tokio::time::timeout;
 
 use plainsong_client::{LineStream, Tls};
 
-/// The time limit of each step after the lookup: TCP, TLS, the greeting, and each answer. A step takes one round trip, because a replica
-/// answers from memory. A replica that is paused or out of reach costs this time once.
+/// The time limit for each step of talking to a replica after the DNS lookup: TCP, TLS, the greeting, and each answer.
+/// A step takes one round trip, because a replica answers from memory. A replica that is paused or unreachable costs
+/// this time once.
 pub(crate) const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// The maximum number of lines in one answer. `status` has one for each replica.
@@ -35,7 +36,8 @@ impl ReplicaConnection {
         Ok(greeted)
     }
 
-    /// Sends a request and collects its answer: data lines, then the final line. Pushes are ignored.
+    /// Sends a request and returns the lines of its reply: the data lines, then the final line. Lines that the server
+    /// pushes meanwhile are ignored.
     pub(crate) async fn ask(&mut self, request: &str) -> io::Result<Vec<String>> {
         with_timeout(async {
             self.stream.output.extend_from_slice(format!("{request}\n").as_bytes());
@@ -64,7 +66,8 @@ impl ReplicaConnection {
         greeted.try_read().await?.starts_with("ok|").then_some(greeted)
     }
 
-    /// Asks for a read that needs a majority. Returns its final line, if it comes in time.
+    /// Sends a trivial read that the replica can answer only with a majority. Returns the final line of the reply, or
+    /// `None` if it does not arrive in time.
     pub(crate) async fn try_read(&mut self) -> Option<String> {
         // This pattern matches no name, so the reply is short.
         self.ask("list|^$").await.ok()?.pop()

@@ -37,7 +37,7 @@ pub(super) struct BenchSender {
 }
 
 impl BenchSender {
-    /// Connects, and creates the `n`-th account.
+    /// Opens the `n`-th connection of a benchmark, and creates its account.
     pub(super) async fn create(plan: Rc<BenchPlan>, n: usize) -> io::Result<(Self, LineStream)> {
         let to = plan.room().unwrap_or_else(|| plan.account((n + 1) % plan.args.connections));
         let line = format!("{SEND}|{to}|{}\n", "x".repeat(plan.args.size));
@@ -155,7 +155,7 @@ impl BenchSender {
     }
 }
 
-/// Deletes the `n`-th account: a benchmark leaves only its entries in the log.
+/// Deletes the benchmark's `n`-th account, so that the benchmark leaves nothing behind but its log entries.
 pub(super) async fn delete(plan: &BenchPlan, n: usize, server: &str) -> io::Result<()> {
     let mut connection = plan.servers.open(server).await?;
     expect_ok(server, &connection.ask(&format!("login|{}", plan.account(n))).await?)?;

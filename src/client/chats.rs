@@ -77,7 +77,8 @@ impl ChatStates {
         self.chats.entry(name.to_owned()).or_default()
     }
 
-    /// Updates topics, unread counts and read marks from the replica's list of chats.
+    /// Updates topics, unread counts and read marks (the last message read in each chat) from the replica's list of
+    /// chats.
     pub(super) fn listed(&mut self, chats: &[Chat]) {
         for listed in chats {
             let chat = self.chat(&listed.name);
@@ -91,7 +92,8 @@ impl ChatStates {
         }
     }
 
-    /// Handles the reply to `notify`, which gives either the level of one chat or all levels that differ from the default.
+    /// Handles the reply to `notify`, which gives either the notification level of one chat or all levels that differ
+    /// from the default.
     pub(super) fn notified(&mut self, answer: &str, data: &[String]) {
         let Some(answer) = answer.strip_prefix("notify|") else { return };
         if let Some((chat, level)) = answer.split_once('|') {
@@ -139,7 +141,7 @@ impl ChatStates {
         Some(alert)
     }
 
-    /// Records that a message was shown, and schedules moving the read mark.
+    /// Records that message `id` of the chat `name` was shown, and schedules a request that marks it as read.
     pub(super) fn shown(&mut self, name: &str, id: MessageId, now: Instant) {
         let chat = self.chat(name);
         chat.shown_to = chat.shown_to.max(id);
@@ -150,14 +152,15 @@ impl ChatStates {
         }
     }
 
-    /// Handles a read mark that another device has set.
+    /// Records that another device has read the chat `name` up to the message `up_to`.
     pub(super) fn read(&mut self, name: &str, up_to: MessageId) {
         let chat = self.chat(name);
         chat.read_to = chat.read_to.max(up_to);
         chat.seen(up_to);
     }
 
-    /// Records that the current account with this name begins at the id `at`.
+    /// Records that the current account called `name` was created at the message id `at`. Older messages belong to an
+    /// earlier account with the same name.
     pub(super) fn began(&mut self, name: &str, at: MessageId) {
         let chat = self.chat(name);
         if at > chat.began {
@@ -166,7 +169,8 @@ impl ChatStates {
         }
     }
 
-    /// Returns `true`, only once, if the user should be told ahead of the message `before` that the name has a new account.
+    /// Returns whether to tell the user, ahead of the message `before`, that `name` belongs to a new account. It
+    /// returns `true` only once for each new account.
     pub(super) fn take_new_account_notice(&mut self, name: &str, before: MessageId) -> bool {
         let chat = self.chats.get_mut(name).filter(|chat| chat.began > MessageId(0) && chat.began < before);
         let Some(chat) = chat else { return false };
@@ -179,7 +183,7 @@ impl ChatStates {
         self.due
     }
 
-    /// Returns the requests that move the pending read marks, and treats those marks as moved.
+    /// Returns the `read` requests that mark the shown messages as read, and records those messages as read.
     pub(super) fn marks(&mut self, now: Instant) -> Vec<String> {
         if self.due.take().is_none() {
             return Vec::new();
@@ -211,7 +215,7 @@ impl ChatStates {
         self.chats.contains_key(name)
     }
 
-    /// Returns a chat's number of unread messages, and its read mark.
+    /// Returns a chat's number of unread messages, and the id up to which it has been read.
     pub(super) fn unread(&self, name: &str) -> (u64, MessageId) {
         self.chats.get(name).map_or((0, MessageId(0)), |chat| (chat.unread(), chat.read_to))
     }

@@ -185,7 +185,7 @@ impl Console {
 
     // ---- output for the terminal loop ---------------------------------------------------------------------------
 
-    /// Returns the pending output for the terminal, followed by the prompt.
+    /// Returns the text to write to the terminal: the pending output, followed by the prompt.
     pub(super) fn text(&mut self) -> String {
         let prompt = self.prompt();
         if self.quit_deadline.is_none() && !self.is_suspended {
@@ -212,7 +212,7 @@ impl Console {
         self.transfers.pop_front()
     }
 
-    /// Whether Ctrl-Z was pressed. The prompt is then erased until the next key.
+    /// Returns whether Ctrl-Z was pressed since the last call. If so, the prompt is erased until the next key.
     pub(super) fn take_suspended(&mut self) -> bool {
         std::mem::take(&mut self.is_suspended)
     }

@@ -3,7 +3,7 @@
 
 use super::keys::Keystroke;
 
-/// The maximum number of previous lines that are kept.
+/// The maximum number of lines in the input history.
 pub(super) const PAST_LINES_MAX: usize = 1000;
 
 /// A line of input. After a paste, it can contain line feeds.
@@ -57,7 +57,7 @@ impl Editor {
         self.place = self.past.len();
     }
 
-    /// Forgets the previous lines that contain this text.
+    /// Removes the lines that contain `text` from the input history.
     pub(super) fn forget(&mut self, text: &str) {
         self.past.retain(|line| !line.text.contains(text));
         self.place = self.past.len();
@@ -120,7 +120,7 @@ impl Editor {
         }
     }
 
-    /// Forgets the text that was deleted last: it may be a password.
+    /// Clears the text that was last cut from the input line, because it may be a password.
     pub(super) fn forget_cut(&mut self) {
         self.cut.clear();
     }

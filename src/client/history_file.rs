@@ -8,7 +8,8 @@ use std::{env, fs};
 use super::editor::PAST_LINES_MAX;
 use super::passwords::holds_no_password;
 
-/// Returns the history's lines, oldest first, and the file's path if one can be used. The file is in the XDG state directory.
+/// Returns the lines of the input history, oldest first, and the path of its file if one can be used. The file is in
+/// the XDG state directory.
 pub(super) fn open() -> (Vec<String>, Option<PathBuf>) {
     let set = |name| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let state = set("XDG_STATE_HOME").or_else(|| Some(set("HOME")?.join(".local/state")));
@@ -30,7 +31,7 @@ fn read(path: &Path) -> Vec<String> {
     kept.iter().map(|&line| line.to_owned()).collect()
 }
 
-/// Adds a line, unless it could contain a password.
+/// Appends a line to the input history file, unless the line could contain a password.
 pub(super) fn add(path: &Path, line: &str) {
     if holds_no_password(line) && !line.contains('\n') {
         let file = fs::OpenOptions::new().append(true).create(true).open(path);

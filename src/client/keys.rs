@@ -8,7 +8,7 @@
 pub(super) const ENABLE_BRACKETED_PASTE: &str = "\x1b[?2004h";
 pub(super) const DISABLE_BRACKETED_PASTE: &str = "\x1b[?2004l";
 
-/// The first byte of the arrows and similar keys.
+/// The ESC byte, which begins the sequences that the arrow keys and similar keys send.
 pub(super) const ESCAPE: u8 = 0x1b;
 const PASTE_BEGINS: &[u8] = b"\x1b[200~";
 const PASTE_ENDS: &[u8] = b"\x1b[201~";

@@ -41,7 +41,8 @@ impl OutageTracker {
         self.outage_in_progress.as_ref().is_none_or(|outage_in_progress| !outage_in_progress.is_reported)
     }
 
-    /// Describes the current outage, or returns `None` unless one was reported.
+    /// Describes the current outage of the cluster. Returns `None` if there is none, or the user has not been told of
+    /// it yet.
     pub(super) fn outage(&self, now: Instant) -> Option<String> {
         let outage_in_progress =
             self.outage_in_progress.as_ref().filter(|outage_in_progress| outage_in_progress.is_reported)?;

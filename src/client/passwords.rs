@@ -11,8 +11,9 @@ pub(super) fn password_start(line: &str) -> Option<usize> {
     Some(at + secret_field(&line[at..])?)
 }
 
-/// Returns the position of the first line in `text` that begins like a login. Several lines may have been typed and arrived together. After
-/// the first line, request numbers do not count, because tables contain numbers too.
+/// Returns the byte offset of the first line in `text` that begins like a login. Several lines may have been typed and
+/// arrived together. After the first line, the numeric form of a request is not recognized, because tables contain
+/// numbers too.
 pub(super) fn login_at(text: &str) -> Option<usize> {
     if let Some(begun) = find_password_command(text) {
         return Some(text.len() - begun.len());

@@ -21,7 +21,7 @@ const FAINT: &str = "\x1b[2m";
 const BOLD: &str = "\x1b[1m";
 const PLAIN: &str = "\x1b[0m";
 
-/// The indentation of a text's further lines, so that none looks like another message.
+/// The indentation of a message's continuation lines, so that none of them looks like another message.
 pub(super) const INDENT: &str = "      ";
 
 /// The maximum number of lines of a text that are shown: one message must not fill twenty screens.

@@ -57,7 +57,7 @@ pub(super) fn describe_event(what: &str, by: &str, value: &str, me: &str) -> Opt
     })
 }
 
-/// Returns the line that marks where a new account with this name begins.
+/// Returns the line that marks where, in a chat's history, `name` passes to a new account.
 pub(super) fn began(name: &str) -> String {
     format!("-- {name} is a new account from here on; earlier messages were exchanged with a deleted one --")
 }

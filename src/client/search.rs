@@ -22,7 +22,7 @@ pub(super) struct Search {
     pub before: Option<MessageId>,
 }
 
-/// What the meaning of a typed search depends on.
+/// The context that is needed to interpret a typed search query.
 pub(super) struct SearchContext<'a> {
     /// The account that searches.
     pub me: &'a str,

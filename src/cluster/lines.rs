@@ -36,7 +36,7 @@ pub(super) struct LinePrinter {
     printing: Sender<()>,
 }
 
-/// Starts the thread for the supervisor's own lines. The receiver is for [`finish`].
+/// Starts the thread that prints the supervisor's own lines. Pass the returned receiver to [`finish`].
 pub(super) fn start() -> io::Result<(LinePrinter, Receiver<()>)> {
     let (own, lines) = mpsc::channel::<String>();
     let (printing, finished) = mpsc::channel();
@@ -51,14 +51,14 @@ pub(super) fn start() -> io::Result<(LinePrinter, Receiver<()>)> {
     Ok((LinePrinter { own, printing }, finished))
 }
 
-/// Waits until everything is printed, or the reader is gone.
+/// Waits until all lines are printed, but only for a limited time, because nobody may be reading the output.
 pub(super) fn finish(lines: LinePrinter, finished: &Receiver<()>) {
     drop(lines);
     let _ = finished.recv_timeout(FINISH_WAIT_MAX);
 }
 
 impl LinePrinter {
-    /// Prints a text of the supervisor.
+    /// Prints a line from the supervisor itself, rather than from a replica.
     pub(super) fn print_line(&self, text: &str) {
         for line in follow_up::complete(text).lines() {
             // The send cannot fail, because the thread runs until this sender is dropped.
@@ -66,7 +66,7 @@ impl LinePrinter {
         }
     }
 
-    /// Prints the log of a replica until it ends.
+    /// Starts forwarding the log output of replica `id`, which runs as `child`, until that output ends.
     pub(super) fn forward_lines(&self, id: u16, child: &mut Child) -> io::Result<()> {
         let Some(log) = child.stderr.take() else { return Ok(()) };
         let log = File::from(log.into_owned_fd()?);

@@ -16,7 +16,7 @@ pub(super) enum ChildEvent {
     AddressInUse { id: u16, address: String },
     /// The replica accepts clients and sends them its greeting.
     Ready { id: u16 },
-    /// The replica has not greeted in time.
+    /// The replica has not sent its greeting to a client in time.
     NotReady { id: u16, why: String },
     /// The replica's process has ended, with this status, or waiting for it has failed.
     Ended { id: u16, status: Result<ExitStatus, String> },
@@ -76,7 +76,8 @@ impl SupervisorState {
         format!("starting the {} replicas of {}; press Ctrl-C to stop them", self.replicas.len(), self.cluster)
     }
 
-    /// Handles an event, and returns the line about it. Late events about a replica that has ended are ignored.
+    /// Handles an event about a replica, and returns the lines to print for it. Late events about a replica that has
+    /// ended are ignored.
     pub(super) fn on_event(&mut self, event: ChildEvent) -> Vec<String> {
         match event {
             ChildEvent::Leads { .. } => self.has_leader = true,
@@ -152,7 +153,7 @@ impl SupervisorState {
         self.replicas.values().all(|replica| replica.phase == ChildPhase::Ended)
     }
 
-    /// The replicas that still run, as part of a sentence.
+    /// Lists the replicas that are still running, for use in a sentence: `replica 1, replica 3`.
     pub(super) fn running(&self) -> String {
         let running = self.replicas.iter().filter(|(_, replica)| replica.phase != ChildPhase::Ended);
         chat::comma_separated(running.map(|(id, _)| format!("replica {id}")))

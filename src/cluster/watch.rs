@@ -12,7 +12,8 @@ use super::super::status;
 use super::supervisor_state::ChildEvent;
 use crate::access::wire::ReplicaConnection;
 
-/// How long a replica may take from its start to its first greeting: it opens its files and checks their ends.
+/// How long a replica may take from its start until it greets a client. In that time it opens its files and checks
+/// their ends.
 pub(super) const READY_WAIT_MAX: Duration = Duration::from_secs(30);
 
 /// How often a replica that does not answer yet is tried.
@@ -21,7 +22,7 @@ const READY_POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// How often a replica is asked for the leader.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Reports once whether the replica greets within [`READY_WAIT_MAX`].
+/// Sends one event that says whether replica `id` has greeted a client within [`READY_WAIT_MAX`].
 pub(super) async fn readiness(id: u16, address: String, events: mpsc::Sender<ChildEvent>) {
     let deadline = Instant::now() + READY_WAIT_MAX;
     let mut ticks = interval(READY_POLL_INTERVAL);
@@ -41,7 +42,8 @@ pub(super) async fn readiness(id: u16, address: String, events: mpsc::Sender<Chi
     let _ = events.send(event).await;
 }
 
-/// Reports each change of the leader, as long as the receiver listens.
+/// Polls the replicas at `addresses`, and sends an event for each change of the leader, until the receiver of `events`
+/// is dropped.
 pub(super) async fn leadership(addresses: Vec<String>, events: mpsc::Sender<ChildEvent>) {
     let mut ticks = interval(LEADER_POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

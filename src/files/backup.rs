@@ -42,7 +42,7 @@ pub struct RestoreArgs {
     pub data: DataArg,
 }
 
-/// Runs `plainsong backup`.
+/// Runs `plainsong backup`: writes a backup of a replica's data.
 pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
     let dir = args.source.locate(config)?;
     let serves = is_serving(&args.source, config)?;
@@ -75,7 +75,8 @@ fn copy_progress() -> impl FnMut(u64, u64) {
     ProgressLine::callback("copying files", "MiB", 20)
 }
 
-/// Returns whether the replica is named by its id, and serves clients.
+/// Returns whether the replica that `source` names is serving clients. It is `false` if `source` gives a directory
+/// instead of a replica id.
 pub(super) fn is_serving(source: &ReplicaDirArgs, config: &Path) -> Result<bool, Failure> {
     match source.id {
         Some(id) => Ok(block_on(is_current(&load(config, &source.data)?, id))?),

@@ -7,12 +7,13 @@ use plainsong_storage::MissingAttachment;
 
 use crate::terminal::output;
 
-/// The time within which a serving replica notices and fetches a missing file, if another replica has it.
+/// The time within which a running replica notices that it lacks an attached file and fetches it, if another replica
+/// has it.
 pub(super) const FETCHED_WITHIN: Duration = Duration::from_secs(6);
 /// The maximum number of messages with missing files that are listed.
 const NAMED_MAX: usize = 1_000;
 
-/// What an operator can do about files that no replica has.
+/// The advice to an operator about attached files that no replica has.
 pub(crate) const ADVICE: &str = "copy the files from an earlier backup into the directory `files` of any replica, or erase their \
     messages with `plainsong message erase ID`";
 

@@ -61,8 +61,8 @@ fn unchanged(folder: &Path, error: rustix::io::Errno) -> Failure {
     Failure::new(Exit::NoInput, format!("cannot act as the owner of {folder} ({error}): run this as that user"))
 }
 
-/// Makes the files that root creates from now on belong to the owner of this folder. Root keeps its capabilities, so it can still read its
-/// own backup.
+/// Makes the files that root creates from now on belong to the owner of `folder`. Root keeps its capabilities, so it
+/// can still read its own backup.
 pub(super) fn write_as_owner(folder: &Path) -> Result<(), Failure> {
     let Some(FolderOwner(user, group)) = FolderOwner::of(folder) else { return Ok(()) };
     let change = || {

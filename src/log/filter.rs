@@ -85,9 +85,9 @@ impl Filter {
         self.account.is_none() && self.kind.is_empty()
     }
 
-    /// Returns the filter with its times converted to indexes. `last_at` returns the last entry with a given time or an earlier one. Times
-    /// can go backwards where a clock was corrected, so a time stands for the latest such entry. That way `--until` prints exactly what a
-    /// replay applies.
+    /// Returns the filter with its times converted to log indexes. `last_at` returns the index of the last entry whose
+    /// time is at most the given one. Times can go backwards where a clock was corrected, so a time stands for the
+    /// latest such entry. That way `--until` prints exactly what a replay applies.
     pub fn resolve_times<E>(&self, last_at: impl Fn(Millis) -> Result<Index, E>) -> Result<Self, E> {
         let before =
             self.since.and_then(|since| since.0.checked_sub(1)).map(|time| last_at(Millis(time))).transpose()?;
@@ -112,7 +112,7 @@ impl Filter {
     }
 }
 
-/// The command of an entry, if it has one that this version can read.
+/// Returns the chat command in a log entry's body, or `None` if it has none that this version can parse.
 pub(super) fn command(body: &Body) -> Option<Command> {
     match body {
         Body::Command(bytes) => Command::parse(payload::decode(bytes).ok()?.command),

@@ -17,17 +17,19 @@ use crate::{Exit, Failure};
 use plainsong_server::PeerAccess;
 use plainsong_server::admin::{self, AdminAnswer, AdminConnection, LinkError};
 
-/// How long to wait for the other members after one has answered. A request takes four round trips, of up to 400 ms each.
+/// How long to wait for the other cluster members after one has answered an admin request. A request takes four round
+/// trips, of up to 400 ms each.
 pub(super) const STRAGGLERS_WAIT: Duration = Duration::from_millis(1_800);
 
-/// The answer of one member.
+/// One cluster member's answer to an admin request.
 pub(super) struct MemberAnswer {
     /// The internal (replica-to-replica) address of the replica that answered.
     pub member: String,
     pub answer: AdminAnswer,
 }
 
-/// Sends a read-only request to all contacts. Returns the first answer that is not "later", or else any answer.
+/// Sends a read-only admin request to all addresses in `contacts`. Returns the first answer whose verdict is not
+/// `Later` (try again), or else any answer.
 pub(super) async fn ask_any(
     contacts: &[String],
     access: &PeerAccess,
@@ -50,7 +52,8 @@ pub(super) async fn ask_any(
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Recipients {
     Contacts,
-    /// The contacts, and also the members that their answers name, because the config may lack some.
+    /// The addresses that the caller gives, and also the members that their answers name, because the config may lack
+    /// some.
     AllMembers,
 }
 
@@ -92,14 +95,15 @@ pub(super) async fn ask_all(
     if answers.is_empty() { Err(no_member_answers(failures)) } else { Ok(answers) }
 }
 
-/// The answer to a change.
+/// The answer to an admin request that changes something.
 pub(super) struct ChangeAnswer {
     pub answered: MemberAnswer,
     /// Whether another replica was asked before, and may already have made the change.
     pub is_repeat: bool,
 }
 
-/// Asks the contact that responds first for a change. If it fails, asks the quickest of the rest: a repeat changes nothing.
+/// Sends an admin request that changes something to whichever of `contacts` responds first. If that fails, it tries the
+/// quickest of the rest, which is safe because repeating a change has no further effect.
 pub(super) async fn ask_for_change(
     contacts: &[String],
     access: &PeerAccess,
@@ -108,7 +112,7 @@ pub(super) async fn ask_for_change(
     ask_in_turn(contacts, access, request.is_write(), async |connection| connection.ask(request).await).await
 }
 
-/// Sends a file with this hash and length to the contact that responds first, or to the next if that fails.
+/// Uploads a file with this hash and length to whichever of `contacts` responds first, or to the next if that fails.
 pub(super) async fn upload(
     contacts: &[String],
     access: &PeerAccess,

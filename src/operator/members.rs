@@ -48,7 +48,7 @@ impl OperatorArgs {
         }
     }
 
-    /// Fails unless the operator confirms. A script is not asked.
+    /// Asks the operator whether to continue, and fails unless the answer is yes. A script is not asked.
     pub(crate) fn confirm(&self) -> Result<(), Failure> {
         self.confirm_with("continue?")
     }

@@ -82,7 +82,8 @@ fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
-/// Makes a change to an account or a room. Returns the index of its log entry, and whether that may repeat an earlier entry.
+/// Changes an account or a room as an operator. Returns the index of the change's log entry, and whether an earlier
+/// attempt may already have made the change.
 pub(super) fn operate(
     operator: &OperatorArgs,
     config: &Config,

@@ -64,7 +64,7 @@ impl RoomArgs {
     }
 }
 
-/// Carries out `plainsong room`.
+/// Runs `plainsong room`, with which an operator manages rooms.
 pub fn run(args: &RoomArgs, config: &Config) -> Result<(), Failure> {
     match &args.action {
         RoomAction::List(operator) => list(operator, config),

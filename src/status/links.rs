@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use super::report::Report;
 
-/// What the operator should do about a broken link.
+/// The advice to an operator about two running replicas that cannot reach each other.
 pub(super) const ADVICE: &str = "check the network, the firewalls and the host names between these replicas";
 
 impl Report {
-    /// The broken links that the answering replica knows of.
+    /// Returns the pairs of running replicas that cannot reach each other, as far as the answering replica knows.
     pub(super) fn known_broken_links(&self) -> impl Iterator<Item = (u64, u64)> {
         self.details("cut").filter_map(|(one, other)| Some((one, other.parse().ok()?)))
     }
@@ -18,21 +18,22 @@ impl Report {
         self.has_detail(self.answered_by, "link", &format!("{peer} down"))
     }
 
-    /// Whether a replica runs, but is at one end of a broken link.
+    /// Returns whether replica `id` is running, but it and another running replica cannot reach each other.
     pub(super) fn has_broken_link(&self, id: u64) -> bool {
         self.broken_links.iter().any(|(one, other)| id == *one || id == *other)
     }
 
-    /// One line for each broken link.
+    /// Formats one line for each pair of running replicas that cannot reach each other.
     pub(super) fn broken_link_lines(&self) -> String {
         let line = |(one, other): &(u64, u64)| format!("the link between replicas {one} and {other} is broken\n");
         self.broken_links.iter().map(line).collect()
     }
 }
 
-/// The broken links according to all reports. `best` is the one that is shown.
+/// Returns the pairs of running replicas that cannot reach each other, according to all `reports`. `best` is the report
+/// that is shown.
 ///
-/// A replica that is cut off from all others cannot tell them that it runs. But it may answer this command.
+/// A replica that is cut off from all others cannot tell them that it runs, but it may still answer this command.
 pub(super) fn broken(best: &Report, reports: &[Report]) -> BTreeSet<(u64, u64)> {
     let members: Vec<&Report> = reports.iter().filter(|report| report.cluster == best.cluster).collect();
     let mut broken: BTreeSet<_> = members.iter().flat_map(|report| report.known_broken_links()).collect();

@@ -105,7 +105,8 @@ async fn wait_for_report(servers: &Servers, file: &Path) -> Result<(Report, Vec<
     }
 }
 
-/// The addresses that answer, with their reports. Fails with the errors of all servers, if none does.
+/// Asks all `servers` for their status, and returns the address and report of each one that answers. If none does, it
+/// fails with the errors of all of them.
 pub(super) async fn reports(servers: &Servers, file: &Path) -> Result<Vec<(String, Report)>, String> {
     let answers = join_all(servers.addresses.iter().map(|server| report_from(servers, server))).await;
     let mut reports = Vec::new();

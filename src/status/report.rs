@@ -49,7 +49,7 @@ impl Report {
         })
     }
 
-    /// The index that a replica had applied at its last heartbeat.
+    /// Returns the log index that replica `id` had applied at its last heartbeat.
     pub(crate) fn applied(&self, id: u64) -> Option<u64> {
         self.replicas().find(|replica| replica.id == id).map(|replica| replica.applied)
     }
@@ -62,7 +62,8 @@ impl Report {
         })
     }
 
-    /// Returns the replicas for which the report has the detail `of`, each with its value.
+    /// Returns the id of each replica for which the report has the detail named `of`, such as `release`, with that
+    /// detail's value.
     pub(super) fn details(&self, of: &'static str) -> impl Iterator<Item = (u64, &str)> {
         self.lines.iter().filter_map(move |line| match ServerLine::parse(line) {
             ServerLine::Detail { replica, what, value } if what == of => Some((replica, value)),
@@ -75,7 +76,8 @@ impl Report {
         self.details(of).find(|(replica, _)| *replica == id).map(|(_, value)| value)
     }
 
-    /// Returns a key by which the best report is the greatest: one of the highest term with a leader, if possible the leader's own.
+    /// Returns a sort key that is greatest for the best-informed report. It prefers a report that names a leader, then
+    /// a higher term, then the leader's own report.
     pub(crate) fn rank(&self) -> (bool, u64, bool) {
         (self.leader.is_some(), self.term, self.leader == Some(self.answered_by))
     }
@@ -95,7 +97,7 @@ impl Report {
         Some((count.parse().ok()?, bytes.parse().ok()?))
     }
 
-    /// Returns the number of attached files that the answering replica has asked all others for in vain.
+    /// Returns the number of attached files that the answering replica lacks, and could not get from any other replica.
     pub(super) fn lost_files(&self) -> u64 {
         self.detail(self.answered_by, LOST_FILES_DETAIL).and_then(|count| count.parse().ok()).unwrap_or(0)
     }

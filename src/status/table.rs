@@ -68,7 +68,8 @@ impl Report {
         }
     }
 
-    /// Returns a line that lists the releases if the number of different ones is within `different`, and otherwise an empty string.
+    /// Returns a line that lists which replicas run which release, if the number of distinct releases is in the range
+    /// `different`. Otherwise returns an empty string.
     pub(super) fn release_line(&self, different: impl RangeBounds<usize>) -> String {
         let mut releases = BTreeMap::<_, Vec<_>>::new();
         for (id, release) in self.details("release") {
@@ -92,8 +93,8 @@ impl Report {
         format!("{leader}, term {}; the cluster {health}{source}\n", self.term)
     }
 
-    /// How many failures the cluster survives, or why it does not serve. The protocol says `survives 0` both before and during an
-    /// outage; the voters show the difference.
+    /// Returns a text that says how many failures the cluster survives, or as an error why it does not serve. The
+    /// protocol says `survives 0` both before and during an outage; the number of voters that are up tells them apart.
     pub(super) fn health(&self, replication: Replication) -> Result<String, String> {
         let are = |count| if count == 1 { "is" } else { "are" };
         let up = self.voters().filter(|(_, is_up)| *is_up).count();

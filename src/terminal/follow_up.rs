@@ -19,7 +19,7 @@ struct InvocationOptions {
     data: Option<String>,
 }
 
-/// Stores the program's path and this run's `--config` and `--data`, for `complete`.
+/// Remembers the program's path and this run's `--config` and `--data`, which `complete` adds to suggested commands.
 pub(crate) fn keep(given: &ArgMatches) {
     let path = |of: &ArgMatches, option| {
         let path = of.try_get_one::<PathBuf>(option).ok().flatten();

@@ -31,7 +31,8 @@ pub(crate) fn stored(line: &[u8]) -> Cow<'_, [u8]> {
     if *IS_TERMINAL { column(&String::from_utf8_lossy(line)).into_bytes().into() } else { line.into() }
 }
 
-/// Prints a text that names commands to type next.
+/// Prints a text that suggests `plainsong` commands to run next, with this run's program path, `--config` and `--data`
+/// added to them.
 pub(crate) fn print_advice(text: &str) -> io::Result<()> {
     print(&follow_up::complete(text))
 }

@@ -35,13 +35,14 @@ impl ProgressLine {
         Self { what, unit, entries, skipped: 0, began, interval, next: began + interval }
     }
 
-    /// Continues a task of which this many units are done, so that they do not count towards its speed.
+    /// Sets the number of units that were done before this run, so that they do not count towards the task's speed.
     pub(crate) fn starting_at(mut self, done: u64) -> Self {
         self.skipped = done;
         self
     }
 
-    /// Returns a callback for a task that reports what is done and its total. Both are shown divided by two to the power of `shift`.
+    /// Returns a callback that shows a task's progress, given the amount done and the total. Both are shifted right by
+    /// `shift` bits, for example by 20 to show bytes as MiB.
     pub(crate) fn callback(what: &'static str, unit: &'static str, shift: u32) -> impl FnMut(u64, u64) {
         let mut line = Self::of(what, 0, unit);
         move |done, all| {
@@ -60,7 +61,8 @@ impl ProgressLine {
         self.show(&format!("{}: {entries} of {} {}, {left:.0} s left", self.what, self.entries, self.unit));
     }
 
-    /// Reports how many units a task whose total is unknown has reached, unless the last report was too recent.
+    /// Reports how many units are done, for a task whose total is unknown. Does nothing if the last report was too
+    /// recent.
     pub(crate) fn so_far(&mut self, entries: u64) {
         if self.try_begin_report() {
             self.show(&format!("{}: {entries} {} so far", self.what, self.unit));

@@ -16,7 +16,7 @@ const RECENT_MAX: usize = 200;
 /// How many characters of a message are quoted to identify it.
 const QUOTE_CHARS: usize = 60;
 
-/// The newest messages that were shown or sent.
+/// The most recent messages that were shown or sent, which commands such as `/reply` can refer to.
 #[derive(Debug, Default)]
 pub(super) struct ShownMessages {
     messages: VecDeque<(String, Message)>,
@@ -45,7 +45,8 @@ impl ShownMessages {
         self.ahead.get(&id).is_some_and(|ahead| ahead.is_mention)
     }
 
-    /// Removes the collected facts about a message, and returns them as lines to show below it.
+    /// Removes the details collected about message `id` (what it replies to, its file and its reactions), and returns
+    /// them as lines to show below it.
     pub(super) fn facts(&mut self, id: MessageId) -> Vec<String> {
         let EarlyFacts { replies_to, file, reactions, .. } = self.ahead.remove(&id).unwrap_or_default();
         let reactions = reactions.into_values().collect::<Vec<_>>().join("  ");
@@ -113,7 +114,8 @@ impl Console {
         self.recent.messages.retain(|(_, message)| !ids.contains(&message.id));
     }
 
-    /// Carries out `/edit`, `/unsend`, `/react`, `/unreact` or `/reply`. Without `^N`, it applies to the newest message that fits.
+    /// Carries out `/edit`, `/unsend`, `/react`, `/unreact` or `/reply`. Unless a `^N` argument picks a message, it
+    /// applies to the newest suitable one.
     pub(super) fn run_message_command(&mut self, word: &str, rest: &str, now: Instant) {
         let (Some(chat), Some(me)) = (self.to.clone(), self.account.clone()) else {
             self.print_notice("open a chat first, with /to #ROOM or /to NAME");

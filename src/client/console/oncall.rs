@@ -21,24 +21,25 @@ const TEXTS_MAX: usize = 1000;
 /// How many characters of an incident's text are repeated when it pages the user.
 const TEXT_CHARS_MAX: usize = 100;
 
-/// A request of on-call paging that awaits its reply.
+/// An on-call request, such as for `/page` or `/ack`, that is waiting for its reply.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum OnCallRequest {
     /// `/page`, with the account that it names, if any.
     Page { room: String, account: Option<Name>, text: String },
     /// `/ack`, `/escalate` or `/resolve` with an id. `what` is the name of the event that the other members get.
     Change { what: &'static str, id: MessageId },
-    /// `/ack` without an id.
+    /// `/ack` without an incident id, in the given room.
     AcknowledgeRoom(String),
     /// `/override`. Without a duration, it removes the account's overrides.
     Override { room: String, account: Name, duration: Option<String> },
     /// `/oncall` or `/incidents`. The reply is printed.
     List,
-    /// The list of incidents after events may have been lost. Only the incidents that have paged the user are reported.
+    /// A request for the list of incidents, sent after events may have been lost. Only the incidents that have paged
+    /// the user are reported.
     MissedPages,
 }
 
-/// The beginnings of the texts of unresolved incidents, so that a page can say what it is about.
+/// The start of each unresolved incident's text, by incident id, so that an on-call page can say what it is about.
 #[derive(Debug, Default)]
 pub(super) struct IncidentTexts(BTreeMap<MessageId, String>);
 
@@ -203,7 +204,7 @@ impl Console {
         }
     }
 
-    /// Asks for the unresolved incidents, because the event of a page may have been lost.
+    /// Requests the unresolved incidents, because an event that pages this user may have been lost.
     pub(super) fn check_for_missed_pages(&mut self, now: Instant) {
         let check = PendingRequest::OnCall(OnCallRequest::MissedPages);
         let is_pending = self.pending_requests.iter().any(|(request, _)| *request == check);
@@ -283,7 +284,8 @@ impl Console {
         self.print_notice(&line);
     }
 
-    /// Returns the lines to show below a message of a history for those of `events` that belong to it. They never ring the bell.
+    /// Returns the lines that describe those of `events` that belong to the incident `message`, to show below it in a
+    /// chat's history. They never ring the bell.
     pub(super) fn old_incident_events(&mut self, events: &[ChatEvent], message: &Message) -> Vec<String> {
         let me = self.account.as_deref().unwrap_or_default();
         let day = self.formatter.local(message.time).date();

@@ -60,7 +60,8 @@ impl Console {
         }
     }
 
-    /// Handles the end of a password check. `is_done` says whether it succeeded.
+    /// Handles the end of a password check, and sends or restores the lines that were entered during it. `is_done` says
+    /// whether the check succeeded.
     pub(super) fn on_password_checked(&mut self, is_done: bool, now: Instant) {
         if is_done || self.question.is_some() {
             self.run_queued_lines(now);
@@ -74,7 +75,8 @@ impl Console {
         }
     }
 
-    /// Asks for the password of an account. A line that was begun during the check is taken as the beginning of the password.
+    /// Prompts for the password of the account `name`. A line that the user began to type during the preceding password
+    /// check is taken as the beginning of the password.
     pub(super) fn ask_password(&mut self, name: String) {
         let is_begun = self.was_begun_during_check && self.entered.is_empty() && !self.is_command(self.editor.text());
         if self.question.is_none() && !is_begun {
@@ -83,7 +85,7 @@ impl Console {
         self.question = Some(OpenPrompt::Password { name });
     }
 
-    /// Puts the waiting lines back into the input line, ahead of any unfinished text.
+    /// Puts the lines that were entered during a password check back into the input line, ahead of any unfinished text.
     pub(super) fn restore_queued_lines(&mut self) {
         if self.entered.is_empty() {
             return;

@@ -132,7 +132,8 @@ impl Console {
         self.report_new_account(chat, MessageId(u64::MAX));
     }
 
-    /// Shows a message if it is direct or in the open room. Otherwise reports it.
+    /// Handles an incoming message. Shows it if it is a direct message or in the open room, and otherwise prints at
+    /// most a notice about its room.
     pub(super) fn message(&mut self, message: &Message, now: Instant) {
         let me = self.account.clone().unwrap_or_default();
         let chat = chat_of(message, &me);
@@ -173,14 +174,16 @@ impl Console {
         self.chats.shown(chat_of(message, &me), message.id, now);
     }
 
-    /// Tells the user, once, that this name has a new account, if that account begins before the message `before`.
+    /// Tells the user, once, that `name` belongs to a new account, if that account was created before the message
+    /// `before`.
     pub(super) fn report_new_account(&mut self, name: &str, before: MessageId) {
         if self.chats.take_new_account_notice(name, before) {
             self.print_notice(&began(name));
         }
     }
 
-    /// Returns a copy of a `history` reply with extra lines: one where a name's new account begins, and the facts below each message.
+    /// Returns a copy of a `history` reply with extra lines: a marker where a name passes to a new account, and below
+    /// each message its details, such as its file and reactions.
     pub(super) fn with_facts(&mut self, reply: &Reply) -> Reply {
         let me = self.account.clone().unwrap_or_default();
         let mut data = Vec::with_capacity(reply.data.len());

@@ -13,7 +13,7 @@ const USAGE: &str = "usage: /find WORDS; narrow it with \"a phrase\", prefix*, f
                      before:2026-11-21 or on:monday";
 
 impl Console {
-    /// Carries out `/find`.
+    /// Carries out `/find`: searches the messages for the query `typed`.
     pub(super) fn find(&mut self, typed: &str, now: Instant) {
         match &self.account {
             _ if typed.is_empty() => self.print_notice(USAGE),
@@ -28,7 +28,7 @@ impl Console {
         }
     }
 
-    /// Carries out `/more`.
+    /// Carries out `/more`: requests the next page of results of the last search.
     pub(super) fn find_more(&mut self, now: Instant) {
         match self.next_results.clone() {
             Some(search) => self.submit_as(search.request(), PendingRequest::Search(search), now),

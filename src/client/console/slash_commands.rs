@@ -158,7 +158,7 @@ impl Console {
         self.submit_as(request, PendingRequest::Change { room: room.to_owned(), what, value: value.to_owned() }, now);
     }
 
-    /// Carries out a line of the protocol.
+    /// Carries out a line that the user typed as a raw request of the chat protocol.
     pub(super) fn run_protocol_line(&mut self, line: &str, now: Instant) {
         let parsed = requests::parse(line, true);
         let deletes = match parsed.request {

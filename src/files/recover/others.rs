@@ -46,13 +46,13 @@ impl LocalReplica {
         }
     }
 
-    /// Whether the cluster had other replicas.
+    /// Returns whether this replica's cluster had other members, according to its disk.
     pub(super) fn has_others(&self) -> bool {
         !self.others.is_empty()
     }
 }
 
-/// The report of one replica, or the error.
+/// Another replica's answer to a status request, or the error from asking it.
 #[derive(Debug)]
 pub(super) struct OtherReport {
     id: u16,
@@ -82,8 +82,9 @@ pub(super) async fn ask(addresses: Vec<(u16, String)>) -> Vec<OtherReport> {
     .await
 }
 
-/// Decides whether the cluster of this disk is lost. Returns the lines to print about the others, or the reason why the
-/// cluster is not lost, or may not be. `lost` are the replicas that the operator has named.
+/// Decides whether the cluster of the local replica `here` is lost, so that it may be recovered. Returns the lines to
+/// print about the other replicas, or as an error the reason why the cluster is not lost, or may not be. `lost` are the
+/// replicas that the operator has declared lost.
 pub(super) fn judge(here: &LocalReplica, asked: &[OtherReport], lost: &[u16]) -> Result<String, String> {
     let mut notice = String::new();
     for OtherReport { id, address, answer } in asked {

@@ -17,7 +17,7 @@ pub fn password() -> io::Result<String> {
     Ok(bytes.iter().map(|byte| char::from(LETTERS[usize::from(*byte) % LETTERS.len()])).collect())
 }
 
-/// Writes a password, or a list of them, to a new file, or says why not.
+/// Writes a password, or a list of them, to a new file that only this user can read. Fails if the file exists.
 pub fn store(password: &str, path: &Path) -> Result<(), Failure> {
     new_file::write(password, path).map_err(|error| {
         let path = path.display();

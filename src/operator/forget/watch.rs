@@ -15,27 +15,27 @@ const IDLE_MAX: Duration = Duration::from_secs(120);
 /// How often a line is printed while nothing changes.
 const REMINDER_INTERVAL: Duration = Duration::from_secs(10);
 
-/// What one replica answered in one round.
+/// What one replica answered in one round of polling by `plainsong forget`.
 #[derive(Clone, Debug)]
 pub(super) enum Observation {
     Serving(ForgetStatus),
-    /// The replica is in its turn, at the step with this description.
+    /// The replica is rewriting its files, and is at the step with this description.
     InTurn(String),
-    /// The cluster cannot forget at all, for this reason.
+    /// The cluster cannot purge deleted content at all, for this reason.
     Impossible(String),
     Silent,
 }
 
-/// What the command does after a round.
+/// What `plainsong forget` does after one round of polling the replicas.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Wait,
     Done,
-    /// Some replicas cannot take their turns now, for these reasons.
+    /// Some replicas cannot rewrite their files at present, for these reasons.
     Unfinished(String),
 }
 
-/// The progress of all replicas towards one `forget` entry.
+/// Tracks the progress of all replicas in purging deleted content, as one `forget` log entry has requested.
 #[derive(Debug)]
 pub(super) struct Watch {
     entry: Index,
@@ -59,7 +59,7 @@ impl Watch {
         Self { entry, replicas: BTreeMap::new(), began: now, active_at: now, printed_at: now }
     }
 
-    /// Takes the observations of one round. Returns the lines to print, and what to do next.
+    /// Records what the replicas answered in one round of polling. Returns the lines to print, and what to do next.
     pub fn update(&mut self, observations: &BTreeMap<ReplicaId, Observation>, now: Instant) -> (Vec<String>, Verdict) {
         let mut lines = Vec::new();
         let mut obstacles = Vec::new();

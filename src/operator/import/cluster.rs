@@ -38,7 +38,7 @@ impl<'a> Cluster<'a> {
         Ok(self.status(import, &[])?.progress)
     }
 
-    /// Returns those of `names` that an account or a room has.
+    /// Returns those of `names` that are already in use by an account or a room.
     pub fn taken_names(&self, import: ImportId, names: &[Name]) -> Result<Vec<Name>, Failure> {
         let mut taken = Vec::new();
         for some in names.chunks(ImportInquiry::NAMES_MAX) {
@@ -75,7 +75,8 @@ impl<'a> Cluster<'a> {
         reply.map_err(|failure| explain_if_outdated(failure, self.operator, self.config))
     }
 
-    /// Sends a request that changes something until a member gives a final reply.
+    /// Sends an admin request that changes something, and retries it for a limited time until a member gives a final
+    /// reply.
     pub async fn write(&self, request: &AdminRequest) -> Result<Option<AdminReply>, Failure> {
         repeat(WRITE_PATIENCE, async || self.write_once(request).await).await
     }
@@ -115,7 +116,7 @@ async fn repeat(
     }
 }
 
-/// Creates the failure for a reply with which the import cannot go on now.
+/// Creates the temporary failure for a reply that says that the cluster cannot continue the import at present.
 pub(super) fn unfinished(reply: Option<AdminReply>) -> Failure {
     let why = match reply {
         Some(AdminReply::Retry { code, text }) => format!("{text} ({code})"),

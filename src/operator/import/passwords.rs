@@ -26,7 +26,8 @@ pub(super) struct Passwords<'a> {
 }
 
 impl<'a> Passwords<'a> {
-    /// Reads the file of an earlier run, or generates passwords for the active accounts whose records follow the number `applied`.
+    /// Reads the passwords from the `file` that an earlier run has written, or else generates them for the new, active
+    /// accounts that are not imported yet. `applied` is the number of the last record that the cluster has applied.
     pub fn prepare(
         file: Option<&'a Path>,
         plan: &Plan,
@@ -61,7 +62,7 @@ impl<'a> Passwords<'a> {
         Ok(passwords)
     }
 
-    /// Writes the file, unless an earlier run has, or no account needs a password.
+    /// Writes the generated passwords to their file, unless an earlier run has done so, or no account needs a password.
     pub fn store(&self) -> Result<(), Failure> {
         match self.file.filter(|_| !self.unwritten.is_empty()) {
             Some(file) => generated::store(&self.unwritten.join("\n"), file),
@@ -69,7 +70,8 @@ impl<'a> Passwords<'a> {
         }
     }
 
-    /// Returns the hash of an account's password, or else one that no password matches.
+    /// Returns the hash of the password of the account `name`. If it has no password, returns a hash that no password
+    /// matches.
     pub fn hash_for(&self, name: &Name) -> Result<PasswordHash, Failure> {
         let password = self.by_name.get(name).and_then(|password| Password::new(password));
         Ok(password.map_or_else(|| Ok(PasswordHash::unmatchable()), |password| hash_password(&password))?)

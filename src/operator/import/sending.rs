@@ -35,7 +35,8 @@ const UPLOADS_MAX: usize = 4;
 /// How often a batch is sent while the cluster answers but applies none of it.
 const FRUITLESS_TRIES_MAX: u32 = 5;
 
-/// Sends the records after the number `applied`. The accounts in `merged` exist already.
+/// Sends the import's remaining records to the cluster. `applied` is the number of the last record that the cluster has
+/// applied. The accounts in `merged` exist already.
 pub(super) fn send(
     cluster: &Cluster,
     plan: &mut Plan,

@@ -22,7 +22,7 @@ const END_WITHIN: Duration = Duration::from_secs(3);
 /// keep the pipe open.
 const LAST_LINE_WITHIN: Duration = Duration::from_millis(300);
 
-/// A replica's id and address, from which the placeholders of a command are filled in.
+/// A replica's id and address, which fill in the placeholders of an operator's shell command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::operator) struct ReplicaLocation {
     pub id: u64,
@@ -83,7 +83,8 @@ pub(in crate::operator) async fn run(id: u64, command: String, end: Arc<Notify>)
     }
 }
 
-/// Runs a command until it ends, or `give_up` returns a reason. Returns its output, and its errors with the reason why it failed.
+/// Runs a shell command until it exits, or until `give_up` completes with a reason. Returns its standard output and its
+/// standard error. If it failed, the reason is appended to the latter.
 pub(in crate::operator) async fn capture(command: &str, give_up: impl Future<Output = String>) -> (String, String) {
     async fn read(pipe: Option<impl AsyncRead + Unpin>, into: &mut Vec<u8>) {
         // A read error is treated as the end of the pipe.

@@ -14,7 +14,7 @@ use plainsong_replica::replica::cluster::releases::RELEASE;
 use super::view::{ClusterView, StatusLinkEvent};
 use crate::Exit;
 
-/// What to do after an upgrade has stopped.
+/// The advice that is printed when an upgrade has stopped before it was complete.
 pub(super) const REPEAT_ADVICE: &str =
     "next: when `plainsong status` shows that all replicas are healthy, repeat the command";
 
@@ -33,11 +33,11 @@ const WATCH_BETWEEN: [f64; 2] = [1.0, 1.25];
 /// An action that the upgrade's plan asks for.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum UpgradeStep {
-    /// Run the command for this replica.
+    /// Run the operator's restart command for the replica with this id.
     Restart(u64),
     /// Terminate the running command.
     TerminateCommand,
-    /// Tell the operator.
+    /// Show this progress message to the operator.
     Inform(String),
     /// Print a result.
     Print(String),
@@ -47,7 +47,7 @@ pub(super) enum UpgradeStep {
     Stop(String, Exit),
 }
 
-/// The times that the operator may choose.
+/// The pause and the timeout of a rolling restart, which the operator may choose.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct UpgradeTimes {
     /// How long to watch the cluster between two restarts.
@@ -203,7 +203,8 @@ impl UpgradePlan {
         }
     }
 
-    /// Returns how many entries the restarted replica lacked, and how many of them it has received, or `None` if it lacked none.
+    /// Returns how many log entries the restarted replica lacked, and how many of them it has received, or `None` if it
+    /// lacked none.
     pub(super) fn progress(&self) -> Option<(u64, u64)> {
         let UpgradePhase::Restarting(Restart { lag: Some((most, least)), .. }) = self.phase else { return None };
         (most > 0).then_some((most, most - least))

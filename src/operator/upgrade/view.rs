@@ -13,10 +13,10 @@ const LAG_MAX: Duration = Duration::from_millis(1_500);
 /// The age after which a report is ignored, because its replica may hang.
 const REPORT_AGE_MAX: Duration = Duration::from_secs(2);
 
-/// An event of the connection to one replica.
+/// An event on the connection over which `plainsong upgrade` polls one replica's status.
 #[derive(Debug)]
 pub(super) enum StatusLinkEvent {
-    /// The replica has greeted.
+    /// The connection is open, and the replica has sent its greeting.
     Connected,
     /// The connection has ended, or could not be opened.
     Lost(String),
@@ -42,7 +42,8 @@ struct SeenReplica {
 }
 
 impl ClusterView {
-    /// Creates the view of these replicas, none of which is connected yet.
+    /// Creates the view of the replicas `ids`, none of which is connected yet. `is_small` says that the cluster is too
+    /// small to survive the failure of a replica.
     pub(super) fn new(ids: impl IntoIterator<Item = u64>, is_small: bool) -> Self {
         let unseen = || SeenReplica { lost: Some("it has not been contacted yet".to_owned()), report: None };
         Self { replicas: ids.into_iter().map(|id| (id, unseen())).collect(), ends: None, is_small }
@@ -91,8 +92,8 @@ impl ClusterView {
             .then(|| format!("warning: the replicas do not all run the same release ({list}): install it on all hosts"))
     }
 
-    /// Returns how many entries a replica lacks to have caught up. It uses the replica's own report, because the others may still know the
-    /// figure of its last run.
+    /// Returns how many log entries replica `id` needs to catch up, or `None` if it has not reported. It uses the
+    /// replica's own report, because the others may still have the figure from before its restart.
     pub(super) fn lag(&self, id: u64) -> Option<u64> {
         let (_, own) = self.replicas.get(&id)?.report.as_ref()?;
         Some(self.lag_of(&own.replicas().find(|replica| replica.id == id)?))
