@@ -88,7 +88,8 @@ pub(crate) struct Chats {
     /// The chats with a gap, and the id at which it begins.
     missed: BTreeMap<String, MessageId>,
     page: Option<MissedPage>,
-    /// Messages from this account that may be the result of a `send` that is still unanswered, and the messages after them.
+    /// Messages that are held back because they come from this account and may be the result of a `send` that is still
+    /// unanswered, together with the later messages of the same chats.
     pub(crate) doubtful: Vec<Message>,
 }
 
@@ -144,8 +145,8 @@ impl Chats {
         }
     }
 
-    /// Handles a push that needs no `ack`. Returns it if it is to be shown now. Of the pushes that wait for a history, `bytes_max` are
-    /// kept, and the others are fetched.
+    /// Handles a pushed message that needs no `ack`, and returns it if it is to be shown at once. While its chat's
+    /// history is being fetched, up to `bytes_max` of such messages are held back, and the others are fetched later.
     pub(crate) fn pushed(&mut self, message: Message, bytes_max: usize) -> Option<Message> {
         let chat = chat_of(&message.to);
         if let Some(page) = self.page.as_mut().filter(|page| page.chat == chat) {
@@ -163,7 +164,7 @@ impl Chats {
         position.take(message.id, true).then_some(message)
     }
 
-    /// Handles a direct message that is not shown now.
+    /// Records that the direct message `id` was dropped without being shown, so that it is fetched later.
     pub(crate) fn dropped(&mut self, id: MessageId) {
         if self.page.as_ref().is_none_or(|page| page.chat != DIRECT) {
             self.miss(DIRECT.to_owned(), id);
@@ -183,7 +184,8 @@ impl Chats {
             && self.page.as_ref().is_none_or(|page| page.chat != chat)
     }
 
-    /// Records a direct message that is shown. `is_push` says that all messages before it were pushed.
+    /// Records that the direct message `id` was shown. `is_push` says that the replica has pushed all messages before
+    /// it.
     pub(crate) fn received(&mut self, id: MessageId, is_push: bool) {
         let is_whole = is_push && self.follows(DIRECT);
         let position = self.positions.entry(DIRECT.to_owned()).or_default();
@@ -226,7 +228,8 @@ impl Chats {
         Some(next_request)
     }
 
-    /// Handles a data line of the reply. Beyond `bytes_max`, messages are left to the next page, and chats lose their topics.
+    /// Handles a data line of the reply to the pending `chats` or `history` request. Beyond `bytes_max`, messages are
+    /// left for the next page, and chats are stored without their topics.
     pub(crate) fn line(&mut self, line: &str, bytes_max: usize) {
         if let (ChatList::Asked(chats), Some(mut chat)) = (&mut self.list, Chat::parse(line)) {
             if chats.len() * TOPIC_BYTES_MAX >= bytes_max {
@@ -244,7 +247,7 @@ impl Chats {
         self.positions.get(&page.chat).is_none_or(|position| id > position.whole_to && !position.beyond.contains(&id))
     }
 
-    /// Handles the `ok` that ends the pending request, and returns what was fetched.
+    /// Handles the `ok` that ends the pending `chats` or `history` request, and returns what was fetched.
     pub(crate) fn answered(&mut self) -> Fetched {
         match std::mem::take(&mut self.list) {
             ChatList::Asked(chats) => {
@@ -258,8 +261,8 @@ impl Chats {
         }
     }
 
-    /// Handles an `err` to the pending request, which means that the account has left the room or the replica knows no rooms. Returns the
-    /// held messages that can be shown.
+    /// Handles an `err` reply to the pending `chats` or `history` request, which means that the account has left the
+    /// room or the replica does not support rooms. Returns the messages that were held back and can be shown.
     pub(crate) fn refused(&mut self) -> Vec<Message> {
         self.list = ChatList::Had;
         if let Some(page) = &mut self.page {

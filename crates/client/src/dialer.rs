@@ -37,7 +37,8 @@ impl DialTarget {
         }
     }
 
-    /// Connects, and waits until the first line can be taken. The kernel also accepts connections for a process that hangs.
+    /// Connects to the replica, and waits until its first line has arrived. A TCP connection alone proves nothing,
+    /// because the kernel also accepts connections for a process that hangs.
     pub(crate) async fn dial(&self) -> io::Result<LineStream> {
         let mut stream =
             LineStream::dial(self.address.clone(), self.tls.clone(), self.connect_timeout, HELLO_TIMEOUT).await?;
@@ -67,7 +68,8 @@ impl Dialer {
         self.waiting.is_empty() && self.attempts.is_empty()
     }
 
-    /// Waits until an attempt has ended, and returns its replica and result. Cancel-safe.
+    /// Waits until a connection attempt has ended. Returns its replica's position in the list of servers, and its
+    /// result. Cancel-safe.
     pub(crate) async fn next(&mut self) -> (usize, io::Result<LineStream>) {
         loop {
             tokio::select! {
@@ -88,22 +90,23 @@ impl Dialer {
     }
 }
 
-/// The network side of a link: attempts to connect, or an open connection.
+/// The state of the client's connection to the cluster: attempts to connect, or an open connection.
 pub(crate) enum LinkState {
     Dialing(Dialer),
     Open(LineStream),
 }
 
-/// The result of waiting on the network side of a link.
+/// The result of waiting for network activity with `LinkState::next`.
 pub(crate) enum WireEvent {
-    /// An attempt to connect to this replica has ended.
+    /// An attempt to connect to the replica at this position in the list of servers has ended.
     Dialed(usize, io::Result<LineStream>),
     /// The open connection has read or written, or has failed.
     Advanced(io::Result<()>),
 }
 
 impl LinkState {
-    /// Waits until something has happened. Cancel-safe.
+    /// Waits until a connection attempt has ended, or the open connection has read, written or failed. It reads only if
+    /// `may_read` is set. Cancel-safe.
     pub(crate) async fn next(&mut self, may_read: bool) -> WireEvent {
         match self {
             LinkState::Dialing(dialer) => {
@@ -139,7 +142,8 @@ impl DialRounds {
         self.failed.len() >= count
     }
 
-    /// Returns the replicas to try after `last`, in order, and the pause before that. Each new round begins with a longer pause.
+    /// Returns the replicas to try after `last`, in order, as positions in a list of `count` servers, and the pause
+    /// before trying them. Each new round of attempts begins with a longer pause.
     pub(crate) fn plan(&mut self, last: usize, count: usize) -> (Vec<usize>, Duration) {
         let mut pause = Duration::ZERO;
         if self.is_complete(count) {

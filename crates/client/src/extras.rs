@@ -48,26 +48,29 @@ impl ClientExtras {
         self.incident_events_with_replies()
     }
 
-    /// Makes the client return the events of the incidents in a `history` or `find` with the reply ([`Reply::known`](super::Reply::known)),
-    /// so that an old page is not reported like a new one. Of an incident that was triggered during an outage, the client reports only the
-    /// first event and the newest. With [`ClientExtras::bounded_in_bytes`], replies also have only those two.
+    /// Makes the client return the events of the incidents in a `history` or `find` with the reply
+    /// ([`Reply::known`](super::Reply::known)), so that an old on-call page is not reported like a new one. For an
+    /// incident that was triggered during an outage, the client reports only the first event and the newest. With
+    /// [`ClientExtras::bounded_in_bytes`], replies also have only those two.
     #[must_use]
     pub fn incident_events_with_replies(mut self) -> Self {
         self.keeps_incident_events = true;
         self
     }
 
-    /// Limits the wait for a request that needs a newer release on all replicas, for a client at which a person is waiting. Such a request
-    /// holds up all later ones. After about a second, each further attempt is reported as an [`Event::Note`](super::Event::Note) with the
-    /// code `UPGRADING`. After five to ten seconds, the request ends with its `retry` line.
+    /// Limits how long a request waits if it needs a newer release on all replicas, because such a request holds up all
+    /// later ones. Use it for interactive clients. After about a second, each further attempt is reported as an
+    /// [`Event::Note`](super::Event::Note) with the code `UPGRADING`. After five to ten seconds, the request ends with
+    /// its `retry` line.
     #[must_use]
     pub fn giving_up_on_upgrades(mut self) -> Self {
         self.gives_up_on_upgrades = true;
         self
     }
 
-    /// Leaves the messages that were undelivered at the login unfetched, even after a reconnect, until
-    /// [`Client::fetch_undelivered`](super::Client::fetch_undelivered) is called.
+    /// Makes the client fetch the messages that were undelivered at the login only when
+    /// [`Client::fetch_undelivered`](super::Client::fetch_undelivered) is called. A reconnect does not fetch them
+    /// either.
     #[must_use]
     pub fn fetching_on_demand(mut self) -> Self {
         self.fetches_on_demand = true;

@@ -101,7 +101,8 @@ pub enum Event {
     Happened(ChatEvent),
     /// The account's rooms and conversations, the newest first. It is reported after each login.
     Chats(Vec<Chat>),
-    /// The reply to a [`Client::submit`], in the order of the requests. The messages of a `deliver` come before it.
+    /// The reply to a [`Client::submit`]. Replies come in the order of the requests. The messages that a `deliver`
+    /// request fetches come before its reply, as separate events.
     Reply(Reply),
     /// Information that the replica sends unasked, in a `note` line, such as a warning that it has lost its quorum.
     Note(Remark),
@@ -123,7 +124,8 @@ pub enum Event {
         /// A description of why the connection was lost.
         why: String,
     },
-    /// After a reconnect, or a refused `create` or `login`, the account could not log in again: it was deleted, or has another password.
+    /// The client could not log in to its account again after a reconnect, or after a refused `create` or `login`. The
+    /// account was deleted, or its password has changed.
     LoginLost(FinalLine),
     /// After a refused `create` or `login`, the previous account is logged in again.
     LoginKept(FinalLine),
@@ -144,10 +146,11 @@ pub enum End {
     GaveUp,
 }
 
-/// A handle to a connection with a Plainsong cluster, which reconnects and retries by itself. Clones share the connection, the account and
-/// the order of requests.
+/// A handle to a connection with a Plainsong cluster, which reconnects and retries by itself. Clones share the
+/// connection, the account and the order of requests.
 ///
-/// [`Client::request`] takes any line of the protocol. The other requests are shorthands for some, and fail as it does.
+/// [`Client::request`] takes any line of the protocol. The other request methods are shorthands for common lines, and
+/// fail in the same ways.
 #[derive(Clone, Debug)]
 pub struct Client {
     calls: mpsc::Sender<ClientCall>,
@@ -215,8 +218,9 @@ impl Client {
         self.calls.send(ClientCall::Fetch).await.map_err(|_| RequestError::Ended)
     }
 
-    /// Stops [`Client::fetch_undelivered`]. Messages that are not acknowledged by now stay undelivered, whatever the program acknowledges
-    /// later. The client logs out and in again for that, which ends with an [`Event::LoginKept`]. Do not fetch again afterwards.
+    /// Stops what [`Client::fetch_undelivered`] has started. Messages that are not acknowledged yet stay undelivered,
+    /// whatever the program acknowledges later. To achieve that, the client logs out and in again, which ends with an
+    /// [`Event::LoginKept`]. Do not fetch again afterwards.
     pub async fn leave_undelivered(&self) -> Result<(), RequestError> {
         self.calls.send(ClientCall::LeaveUndelivered).await.map_err(|_| RequestError::Ended)
     }
@@ -234,8 +238,8 @@ impl Client {
         self.call(line.as_ref(), None, KeptData::All).await
     }
 
-    /// Sends a line like [`Client::submit`], but the reply keeps only its first data lines, up to the one that brings them to `bytes_max`
-    /// of memory. The `ok` line that ends the reply still counts all of them.
+    /// Sends a line like [`Client::submit`], but the reply keeps data lines only until they take `bytes_max` of memory,
+    /// including the line that reaches that limit. The `ok` line that ends the reply still counts all of them.
     pub async fn submit_truncated(&self, line: impl AsRef<[u8]>, bytes_max: usize) -> Result<(), RequestError> {
         self.call(line.as_ref(), None, KeptData::First { bytes_max }).await
     }
@@ -267,12 +271,12 @@ impl Client {
         Ok(self.request(line).await?.final_line)
     }
 
-    /// Creates an account, and logs in to it again after every reconnect.
+    /// Creates an account and logs in to it. The client logs in again after every reconnect.
     pub async fn create(&self, name: &str, password: Option<&str>) -> Result<FinalLine, RequestError> {
         self.final_line(account_line("create", name, password)).await
     }
 
-    /// Logs in to an account, also after every reconnect.
+    /// Logs in to an account. The client logs in again after every reconnect.
     pub async fn login(&self, name: &str, password: Option<&str>) -> Result<FinalLine, RequestError> {
         self.final_line(account_line("login", name, password)).await
     }
@@ -339,8 +343,8 @@ impl Events {
         self.next_unacknowledged().await
     }
 
-    /// Reports that the program has handled the first `messages` of all [`Event::Message`]s that it got. The direct messages among them are
-    /// marked as delivered.
+    /// Reports that the program has handled the first `messages` [`Event::Message`]s, counted from the start of this
+    /// client. The direct messages among them are marked as delivered.
     pub fn acknowledge(&self, messages: u64) {
         let messages = messages.min(self.given);
         self.done.send_if_modified(|done| {

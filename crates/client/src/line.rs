@@ -24,7 +24,7 @@ pub struct Message {
     pub to: String,
     /// The time at which the leader accepted the message.
     pub time: Millis,
-    /// The text. It may contain control sequences of Unicode: escape it before you print it.
+    /// The message's text. It may contain Unicode control characters, so escape it before you print it.
     pub text: String,
 }
 

@@ -88,7 +88,7 @@ pub(crate) struct Link {
     probed_at: Instant,
     callers: HashMap<RequestId, oneshot::Sender<Reply>>,
     outbox: VecDeque<Event>,
-    /// The bytes in `outbox` and `events`, if they are limited.
+    /// The count of bytes that wait in `outbox` and `events`, or `None` if these queues are not limited in bytes.
     pub(crate) queued: Option<Arc<QueuedBytes>>,
     wire: LinkState,
     scout: Option<LeaderScout>,

@@ -17,7 +17,8 @@ use chat::MessageId;
 
 use super::line::Message;
 
-/// The number of messages in one page. It is small in unit tests, so that they cover many pages.
+/// The number of undelivered messages that one `deliver` request fetches. It is small in unit tests, so that they cover
+/// many pages.
 pub(crate) const PAGE_MESSAGES: u64 = if cfg!(test) { 3 } else { 100 };
 
 /// The era of a message from a history, which no connection has delivered.
@@ -28,13 +29,15 @@ const NO_ERA: u64 = u64::MAX;
 pub(crate) enum CatchUp {
     #[default]
     Done,
-    /// A page is needed. Pushes are dropped: without an `ack`, a page will contain them.
+    /// The next page of undelivered messages must be requested. Pushed messages are dropped meanwhile: they get no
+    /// `ack`, so a page will contain them.
     Wanted,
-    /// A page was requested. Its messages look like pushes until its final line counts them.
+    /// A page of undelivered messages was requested. They cannot be told from pushed messages until the reply's final
+    /// line gives their count.
     Asked(DeliverPage),
 }
 
-/// The messages that have arrived since a page was requested.
+/// The messages that have arrived since a page of undelivered messages was requested with `deliver`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct DeliverPage {
     messages: Vec<Message>,
@@ -97,7 +100,8 @@ pub(crate) struct Inbox {
 }
 
 impl Inbox {
-    /// Starts a new era after a change of connection or account, because earlier messages cannot be acknowledged any more.
+    /// Starts a new era, which is a period with one connection and one account (`owner`). Call it when either changes,
+    /// because the messages of an earlier era cannot be acknowledged any more.
     pub(crate) fn new_era(&mut self, owner: &str) {
         self.era += 1;
         self.ack = None;
@@ -107,7 +111,8 @@ impl Inbox {
         }
     }
 
-    /// Records a message that a replica has sent. Returns its position among the shown messages, and whether it is new.
+    /// Records a direct message that a replica has sent. Returns its position, counted from 1, among the messages shown
+    /// to the program, and whether it is new rather than a repeat.
     pub(crate) fn hand_out(&mut self, id: MessageId) -> (u64, bool) {
         if let Some(handed) = self.handed.get_mut(&id) {
             handed.era = self.era;
@@ -124,8 +129,8 @@ impl Inbox {
         self.shown_count
     }
 
-    /// Records a message that came in a history. Returns whether it is new. It can be acknowledged after its push, which comes unless
-    /// another device has acknowledged the message.
+    /// Records a direct message that came in the reply to a `history`, and returns whether it is new. It can be
+    /// acknowledged only once the replica has also pushed it, which happens unless another device has acknowledged it.
     pub(crate) fn record_from_history(&mut self, id: MessageId) -> bool {
         let is_new = !self.handed.contains_key(&id);
         if is_new {
@@ -153,7 +158,7 @@ impl Inbox {
         self.received
     }
 
-    /// Records that the program has handled the first `place` messages.
+    /// Records that the program has handled the first `position` of the messages that it was shown.
     pub(crate) fn done(&mut self, position: u64) {
         self.done_to = self.done_to.max(position);
     }
@@ -163,7 +168,7 @@ impl Inbox {
         self.handed.is_empty()
     }
 
-    /// Returns whether there is nothing to fetch, and nothing to acknowledge in this era.
+    /// Returns whether there is nothing to fetch, and nothing to acknowledge for the current connection and account.
     pub(crate) fn is_quiescent(&self) -> bool {
         self.catch_up == CatchUp::Done && self.is_clear()
     }
@@ -186,7 +191,8 @@ impl Inbox {
         }
     }
 
-    /// Records that the pending `ack` was refused. With `for_good`, nothing more can be acknowledged in this era.
+    /// Records that the pending `ack` was refused. With `for_good`, nothing more can be acknowledged until the
+    /// connection or the account changes.
     pub(crate) fn ack_failed(&mut self, for_good: bool) {
         self.ack = None;
         if for_good {
@@ -194,12 +200,14 @@ impl Inbox {
         }
     }
 
-    /// Whether all messages of this era are acknowledged. The next page then begins after them.
+    /// Returns whether all messages received with the current connection and account are acknowledged. The next page of
+    /// undelivered messages then begins after them.
     pub(crate) fn is_clear(&self) -> bool {
         self.ack.is_none() && !self.handed.values().any(|handed| handed.era == self.era)
     }
 
-    /// Handles a complete page: the last `count` messages since it was asked; the others are pushes. Returns the messages to show.
+    /// Handles the end of a `deliver` reply, and returns the messages to show. Of the messages that have arrived since
+    /// the request, the last `count` are its page, and the others were pushed.
     pub(crate) fn page(&mut self, count: u64) -> Vec<Message> {
         let CatchUp::Asked(DeliverPage { messages: mut page, last, cut_at, .. }) = std::mem::take(&mut self.catch_up)
         else {
@@ -228,8 +236,8 @@ impl Inbox {
         page
     }
 
-    /// Forgets the account's messages from earlier eras, once all undelivered ones were sent again in this era. Their `ack` must have taken
-    /// effect, although its reply was lost.
+    /// Forgets the account's messages that came only on earlier connections or logins. Call it once the replica has
+    /// resent all undelivered messages: the `ack` for the others must have taken effect, although its reply was lost.
     pub(crate) fn forget_marked(&mut self) {
         let era = self.era;
         let owner = Arc::clone(&self.owner);

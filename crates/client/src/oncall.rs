@@ -184,7 +184,8 @@ impl Client {
         self.change_checked(trigger_line(room, account, dedup, text)).await
     }
 
-    /// Stops the pages of an incident for a duration such as `2h`, or else for the room's `ack_timeout`.
+    /// Acknowledges an incident, which stops it from paging for `duration`, such as `2h`, or else for the room's
+    /// `ack_timeout`.
     pub async fn acknowledge(&self, incident: MessageId, duration: Option<&str>) -> Result<FinalLine, RequestError> {
         self.change_checked(with_duration(Ok(format!("acknowledge|{incident}")), duration)).await
     }
@@ -204,12 +205,12 @@ impl Client {
         self.final_line(format!("escalate|{incident}")).await
     }
 
-    /// Ends an incident.
+    /// Resolves an incident, so that it pages nobody any more.
     pub async fn resolve(&self, incident: MessageId) -> Result<FinalLine, RequestError> {
         self.final_line(format!("resolve|{incident}")).await
     }
 
-    /// Ends the incident that this account has triggered in a room with the key `dedup`.
+    /// Resolves the incident that this account has triggered in a room with the deduplication key `dedup`.
     pub async fn resolve_by_dedup(&self, room: &str, dedup: &str) -> Result<FinalLine, RequestError> {
         self.change_checked(dedup_line("resolve", room, dedup)).await
     }
@@ -238,7 +239,7 @@ impl Client {
         self.change_checked(line).await
     }
 
-    /// Removes all overrides of an account in a room.
+    /// Removes all overrides (temporary on-call assignments) of an account in a room.
     pub async fn remove_overrides(&self, room: &str, account: &str) -> Result<FinalLine, RequestError> {
         self.change_checked(override_line(room, account)).await
     }
@@ -265,7 +266,7 @@ impl Client {
         self.change_checked(heartbeat_line(room, job).map(|line| format!("{line}|0"))).await
     }
 
-    /// Lists the heartbeats of a room, which are the lines of [`Reply::data`].
+    /// Lists the scheduled jobs that a room monitors by their heartbeats, which are the lines of [`Reply::data`].
     pub async fn heartbeats(&self, room: &str) -> Result<Reply, RequestError> {
         self.request_checked(room_line("heartbeat", room)).await
     }

@@ -23,8 +23,8 @@ pub enum Fetch {
     Waiting,
 }
 
-/// What a client stores after a login with a password, to log in again after a lost connection. A ticket, which is a login token that the
-/// server issues, spares the replica the check of a password, which takes 25 ms.
+/// What a client stores after a login with a password, so that it can log in again after a lost connection. A ticket is
+/// a login token that the server issues. Using one spares the replica a password check, which takes 25 ms.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Remember {
     /// Keeps only the password. This suits a short-lived client, because an account has at most 20 login tokens.
@@ -46,13 +46,14 @@ pub struct ClientOptions {
     pub tls: Option<Arc<dyn Tls>>,
     /// The time limit for connecting to one replica, without the lookup of its name.
     pub connect_timeout: Duration,
-    /// The client leaves a replica that owes an answer and is silent for this long, even if it greets new connections. This must be longer
-    /// than the replicas' `request_timeout_ms`, which is how long they hold a request while the cluster has no leader.
+    /// How long a replica may be silent while a request is unanswered before the client leaves it, even if it still
+    /// greets new connections. This must be longer than the replicas' `request_timeout_ms`, which is how long they hold
+    /// a request while the cluster has no leader.
     pub answer_timeout: Duration,
     /// After the replica has been silent for this long, the client opens a second connection as a probe. If the replica does not send its
     /// greeting there in time, the client switches to another one.
     pub probe_after: Duration,
-    /// A replica that owes no answer gets a `ping` after this much silence.
+    /// How long the replica may be silent, while no request is unanswered, before the client sends it a `ping`.
     pub ping_after: Duration,
     /// The time limit for the first connection. It begins when the address of a replica is known, or all lookups have failed.
     pub connect_give_up: Duration,
@@ -62,7 +63,7 @@ pub struct ClientOptions {
     pub learn_servers: bool,
     /// Which undelivered messages are fetched.
     pub fetch: Fetch,
-    /// What is stored for the next login.
+    /// Which credentials the client keeps in order to log in again after a lost connection.
     pub remember: Remember,
     /// The maximum number of unanswered requests, up to 512. With 1, requests take effect in their order under every failure; see
     /// [`crate`].
@@ -108,7 +109,7 @@ pub enum ConnectError {
     Untrusted(String),
 }
 
-/// Why a request got no reply. After `Ended`, it is unknown whether the request was done.
+/// Why a request got no reply. After `Ended`, it is unknown whether the request took effect.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RequestError {
     /// The request was an empty line, which a replica would not answer.

@@ -48,16 +48,16 @@ pub(crate) enum RequestKind {
     Other,
 }
 
-/// How a request may be pipelined. Only requests of one class are unanswered at the same time. Within a class, the order in which requests
-/// take effect does not matter, except for two sends (see `session`).
+/// How a request may be pipelined. All requests that are in flight at the same time have the same class. Within a
+/// class, the order in which requests take effect does not matter, except between two `send` requests (see `session`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Class {
     /// A write with an idempotency key, which is safe to repeat.
     Keyed,
     /// A request that changes nothing.
     Read,
-    /// A request that is sent when all earlier ones are answered, and is answered before any later one is sent, because those would mean
-    /// something else if it failed.
+    /// A request that is never pipelined: it is sent when all earlier ones are answered, and is answered before any
+    /// later one is sent, because the later ones would mean something else if it failed.
     Alone,
 }
 

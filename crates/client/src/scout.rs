@@ -129,7 +129,8 @@ impl WatchedReplica {
     }
 }
 
-/// Whether a replica is unable to serve after a note with this code. `None`: the note is about something else.
+/// Returns whether a `note` line with this code means that the replica cannot serve (`true`) or can serve again
+/// (`false`). Returns `None` if the note is about something else.
 pub(crate) fn outage_after(code: &str) -> Option<bool> {
     if code == NoteCode::NoLeader.as_str() || code == NoteCode::NoQuorum.as_str() {
         return Some(true);

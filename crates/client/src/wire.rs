@@ -51,7 +51,7 @@ pub struct LineStream {
     pub output: BytesMut,
     /// Whether all written bytes have been flushed, because TLS may buffer some of them.
     is_flushed: bool,
-    /// When TCP was connected.
+    /// When the TCP connection was established.
     pub(crate) since: Instant,
     /// The time from `since` to the greeting.
     pub(crate) greeted_in: Option<Duration>,
@@ -107,7 +107,7 @@ impl LineStream {
         }
     }
 
-    /// Waits until something was read or written. Cancel-safe.
+    /// Writes pending output, and reads if `may_read` is set. Returns once something was read or written. Cancel-safe.
     pub async fn advance(&mut self, may_read: bool) -> io::Result<()> {
         poll_fn(|cx| {
             let written = self.poll_write(cx);
@@ -188,7 +188,8 @@ impl LineStream {
         Some(line)
     }
 
-    /// Whether the replica greets a second connection in time. It does so at once, even while it holds requests without a leader.
+    /// Checks whether the replica sends its greeting on a second connection within `limit`. A live replica does so at
+    /// once, even while it holds requests because there is no leader.
     pub(crate) fn accepts_second_connection(&self, limit: Duration) -> impl Future<Output = bool> + Send + use<> {
         let server = self.server.clone();
         let tls = self.tls.clone();

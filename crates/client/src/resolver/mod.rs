@@ -23,7 +23,8 @@ use tokio::time::{timeout, timeout_at};
 
 use names::{NameTable, Resolution};
 
-/// If an address is silent for this long, the next one is tried, too: the value of RFC 8305.
+/// How long a connection attempt may go unanswered before the next address is tried in parallel. It is the value that
+/// RFC 8305 recommends.
 pub(crate) const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
 
 /// The maximum number of bytes that are read from a file of saved addresses.

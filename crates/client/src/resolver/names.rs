@@ -23,7 +23,7 @@ const SAVED_NAMES_MAX: usize = 256;
 /// The most addresses of one name that are taken from files.
 const LOADED_ADDRESSES_MAX: usize = 8;
 
-/// What a caller that needs addresses does next.
+/// The result of asking the `NameTable` for a host's addresses: the addresses, a failure, or when to ask again.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Resolution {
     Found(Vec<SocketAddr>),
@@ -34,7 +34,8 @@ pub(super) enum Resolution {
     Wait,
 }
 
-/// The host names of one resolver. All addresses in it have port 0.
+/// The host names that one resolver knows, with their addresses and the state of their lookups. All addresses in it
+/// have port 0.
 #[derive(Debug, Default)]
 pub(super) struct NameTable {
     hosts: BTreeMap<String, HostRecord>,
@@ -118,12 +119,13 @@ impl NameTable {
         self.is_unsaved |= !is_same && is_worth_saving(host);
     }
 
-    /// The addresses to use without waiting.
+    /// Returns the addresses of `host` that are known without waiting for a lookup.
     pub(super) fn known(&self, host: &str) -> Vec<SocketAddr> {
         self.hosts.get(host).map(HostRecord::known).unwrap_or_default()
     }
 
-    /// The addresses for a connection: those of the lookup if it is quick or there are no others, else the remembered ones.
+    /// Returns the addresses at which to connect to `host`. They are the result of the lookup if that is quick or no
+    /// addresses are remembered, and otherwise the remembered ones.
     pub(super) fn usable(&self, host: &str, now: Instant) -> Resolution {
         let known = self.known(host);
         let Some(record) = self.hosts.get(host).filter(|_| !known.is_empty()) else { return self.answer(host, now) };
@@ -134,7 +136,7 @@ impl NameTable {
         }
     }
 
-    /// The result of the running lookup, or else of the last one.
+    /// Returns the result of the last lookup of `host`, or tells the caller to wait if a lookup is running.
     pub(super) fn answer(&self, host: &str, now: Instant) -> Resolution {
         let record = self.hosts.get(host);
         match record.and_then(|record| record.running_since) {
@@ -158,8 +160,9 @@ impl NameTable {
 
     /// Returns other addresses to try after those in `tried` have failed.
     ///
-    /// As long as no connection at all has succeeded, this waits for the lookup. Otherwise, with outdated addresses and slow DNS, a short
-    /// process would fail each time, and never learn the new ones. Once another host answers, one that is down must delay nobody.
+    /// As long as no connection to any host has succeeded, it tells the caller to wait for the lookup. Otherwise a
+    /// short-lived process with outdated addresses and slow DNS would fail each time, and never learn the new ones.
+    /// Once another host has answered, it does not wait, so that a host that is down causes no delay.
     pub(super) fn second_chance(&self, host: &str, tried: &[SocketAddr], now: Instant) -> Resolution {
         let is_first_lookup = self.hosts.get(host).is_some_and(|record| record.ended_at.is_none());
         match (self.other_addresses(host, tried), self.answer(host, now)) {
@@ -181,7 +184,8 @@ impl NameTable {
         }
     }
 
-    /// Reads a file: one name a line, followed by its addresses. They are preferred to those of files that were read before.
+    /// Loads the text of a cache file, in which each line has a host name followed by its addresses. These addresses
+    /// are preferred to those of files that were loaded before.
     pub(super) fn load(&mut self, text: &str) {
         // A line without its end may have half an address.
         for line in text.split_inclusive('\n').filter(|line| line.ends_with('\n')).take(SAVED_NAMES_MAX) {
@@ -199,14 +203,16 @@ impl NameTable {
         }
     }
 
-    /// Returns whether the caller is to save the table, with [`NameTable::next_to_save`].
+    /// Returns `true` if the table has unsaved changes and no save is in progress. The caller must then save it, with
+    /// [`NameTable::next_to_save`].
     pub(super) fn begin_saving(&mut self) -> bool {
         let is_due = self.is_unsaved && !self.is_saving;
         self.is_saving |= is_due;
         is_due
     }
 
-    /// The text of the file, if it has changed since the last call. `None` ends the saving.
+    /// Returns the text to write to the cache file, if the table has changed since the last call. `None` means that
+    /// saving is finished.
     pub(super) fn next_to_save(&mut self) -> Option<String> {
         self.is_saving = std::mem::take(&mut self.is_unsaved);
         self.is_saving.then(|| self.print())

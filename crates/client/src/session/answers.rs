@@ -18,8 +18,8 @@ const UPGRADE_REFUSALS_REPORTED: u32 = 5;
 const UPGRADE_REFUSALS_MAX: u32 = 10;
 
 impl ClientSession {
-    /// Handles the final line of the oldest unanswered request, because a replica answers in order. `echo` is the key that the line
-    /// carries.
+    /// Handles the final line of a reply. It belongs to the oldest unanswered request, because a replica answers in
+    /// order. `echo` is the idempotency key that the line carries.
     pub(super) fn final_line(&mut self, echo: Option<&str>, last: FinalLine) {
         self.decide_at_end(last.verdict() == Verdict::Ok);
         // A replica that accepts a `PROXY` line does not answer it, and none refuses the `ack|0` after it.
@@ -113,7 +113,8 @@ impl ClientSession {
         self.ready();
     }
 
-    /// Gives up the keyed requests that may have been done, once there is no way to find out whether they were.
+    /// Gives up the requests with an idempotency key that may have taken effect. Call it once there is no way to find
+    /// out whether they did.
     pub(super) fn abandon_uncertain(&mut self) {
         self.settle_where(|slot| slot.maybe_done && slot.kind.takes_key());
     }
@@ -285,7 +286,8 @@ impl ClientSession {
         self.release();
     }
 
-    /// Gives up the waiting requests that `is_meant` selects. Each was either never sent, or may have been done.
+    /// Gives up the requests that are waiting to be sent and that `is_meant` selects. Each was either never sent, or
+    /// may have taken effect in an earlier attempt.
     pub(super) fn settle_where(&mut self, is_meant: impl Fn(&RequestSlot) -> bool) {
         for slot in self.slots.iter_mut().filter(|slot| slot.state == SlotState::Waiting && is_meant(slot)) {
             let key = slot.shown_key();

@@ -30,7 +30,8 @@ impl HeldIncidentEvents {
 }
 
 impl ClientSession {
-    /// Holds an event that may be an old one of an incident. Returns any other event.
+    /// Holds back an incident's event that may be part of a history rather than live, and returns `None`. Any other
+    /// event is returned to the caller.
     pub(super) fn hold_incident_event(&mut self, event: ChatEvent) -> Option<ChatEvent> {
         let Some(id) = event.incident().filter(|_| self.keeps_incident_events) else { return Some(event) };
         let Some(kept) = self.kept_by_pending_read() else { return Some(event) };
@@ -50,7 +51,8 @@ impl ClientSession {
         None
     }
 
-    /// Reports the held events, which have turned out not to belong to a history.
+    /// Reports the incident events that were held back, because they have turned out to be live rather than part of a
+    /// history.
     pub(super) fn emit_incident_events(&mut self) {
         for event in std::mem::take(&mut self.incident_events).events {
             self.emit(Event::Happened(event));

@@ -47,7 +47,8 @@ impl ClientSession {
         }
     }
 
-    /// Reports an event, or keeps it until its meaning is clear.
+    /// Reports an event to the program, or holds it back until it is clear whether it is live or describes an old
+    /// message in the pending reply.
     pub(super) fn emit_or_defer(&mut self, event: ChatEvent) {
         let Some(kept) = self.kept_by_pending_read().filter(|_| self.keeps_known) else {
             self.emit(Event::Happened(event));
@@ -70,7 +71,7 @@ impl ClientSession {
         self.undecided.extract_if(.., |event| event.what == "created" || event.describes(&id, time)).collect()
     }
 
-    /// Handles a `msg` line: reports the held events before the message, except its old reactions.
+    /// Handles a `msg` line: reports the events that were held back before it, except old reactions to that message.
     pub(super) fn decide_at_message(&mut self, message: &Message) {
         if !self.undecided.is_empty() {
             let id = message.id.to_string();
@@ -80,7 +81,8 @@ impl ClientSession {
         self.emit_incident_events();
     }
 
-    /// Handles a `past` line, together with the held events that describe its message.
+    /// Handles a `past` line, which carries a message from a history, together with the held-back events that describe
+    /// that message.
     pub(super) fn past(&mut self, id: MessageId, time: Millis, line: &str) {
         let mut known = if self.undecided.is_empty() { Vec::new() } else { self.take_known(id, time) };
         let incident_events = self.incident_events.take(id);
@@ -100,8 +102,8 @@ impl ClientSession {
         self.data(line);
     }
 
-    /// Reports the held events at the end of a reply. If the reply is incomplete, it drops reactions and the events of incidents, which
-    /// may belong to old messages that never came.
+    /// Reports the events that are still held back at the end of a reply. If the reply is incomplete, it drops
+    /// reactions and the events of incidents, because they may belong to old messages that never came.
     pub(super) fn decide_at_end(&mut self, is_whole: bool) {
         // A pushed `created` has its message directly after it.
         self.undecided.retain(|event| event.what != "created" && (is_whole || event.what != "reacted"));

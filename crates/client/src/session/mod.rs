@@ -39,7 +39,8 @@ use slot::{RequestSlot, SlotState};
 /// The maximum number of requests without a reply, sent or not. Further callers wait.
 pub(crate) const REQUESTS_MAX: usize = 1024;
 
-/// The upper limit for unanswered requests. Replicas remember the newest 1,024 keys of an account, so more could not be repeated safely.
+/// The upper limit for requests that are sent but unanswered. Replicas remember the newest 1,024 idempotency keys of an
+/// account, so more requests could not be repeated safely.
 pub(crate) const IN_FLIGHT_MAX: usize = 512;
 
 /// The maximum number of replica addresses that a client keeps. No cluster has more replicas.
@@ -93,7 +94,8 @@ enum LinkPhase {
 /// The complete reply to a request: its data lines and the `ok`, `retry` or `err` line that ends it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
-    /// The lines before the final one. The messages of a `deliver` are events instead.
+    /// The lines of the reply before the final one. The messages that a `deliver` request fetches are reported as
+    /// events instead.
     pub data: Vec<String>,
     /// The request's idempotency key, if the caller supplied it.
     pub key: Option<String>,
@@ -119,7 +121,7 @@ impl Reply {
     }
 }
 
-/// An action for the link.
+/// An action that the session asks of the client's background task, which performs the I/O.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum LinkAction {
     /// Write this line and an LF.
@@ -342,7 +344,7 @@ impl ClientSession {
         }
     }
 
-    /// Takes a caller's request.
+    /// Queues a caller's request line, and returns its id. `kept` says which data lines of the reply to keep.
     pub(crate) fn request_keeping(&mut self, line: &[u8], kept: KeptData) -> RequestId {
         let id = RequestId(self.first + self.slots.len() as u64);
         let keys = &mut self.keys;
@@ -356,7 +358,7 @@ impl ClientSession {
         id
     }
 
-    /// Records that the program has handled the first `place` messages.
+    /// Records that the program has handled the first `position` of the messages that it was shown.
     pub(crate) fn done(&mut self, position: u64) {
         self.mailbox.done(position);
         self.pump();
@@ -378,7 +380,7 @@ impl ClientSession {
         }
     }
 
-    /// Ends all requests that were not sent, or got a `retry`.
+    /// Gives up all requests that are waiting to be sent, whether for the first time or after a `retry` reply.
     pub(crate) fn give_up(&mut self) {
         self.settle_where(|_| true);
     }

@@ -14,7 +14,7 @@ use crate::options::Fetch;
 const PAGE_BYTES_BOUNDED: usize = 24 * 1024;
 
 impl ClientSession {
-    /// Handles a message that was pushed, or printed by `deliver`.
+    /// Handles a message that the replica has pushed, or has sent in reply to `deliver`.
     pub(super) fn message(&mut self, message: Message) {
         self.decide_at_message(&message);
         let bytes_max = self.page_bytes_max();
@@ -60,8 +60,9 @@ impl ClientSession {
         }
     }
 
-    /// Leaves the messages undelivered that the program has not acknowledged. An `ack` covers all earlier messages that the replica has
-    /// sent since the login, so the client logs out and in again. A second login alone would not reset that.
+    /// Ensures that the messages that the program has not acknowledged stay undelivered. An `ack` covers all earlier
+    /// messages that the replica has sent since the login, so the client logs out and in again. A second login alone
+    /// would not reset that.
     pub(crate) fn leave_undelivered(&mut self) {
         self.leaves_undelivered = true;
         // Without a connection there is nothing to reset, because the next connection starts with a new login.
@@ -70,7 +71,7 @@ impl ClientSession {
         self.pump();
     }
 
-    /// Returns the bytes of memory that a page may take when the client fetches it by itself.
+    /// Returns the bytes of memory that one page of messages may take when the client fetches it on its own initiative.
     pub(super) fn page_bytes_max(&self) -> usize {
         if self.is_bounded { PAGE_BYTES_BOUNDED } else { usize::MAX }
     }
@@ -94,7 +95,7 @@ impl ClientSession {
         self.emit(Event::Message(message));
     }
 
-    /// Handles the messages that waited for replies again.
+    /// Processes again the messages that were held back because they might be the result of an unanswered `send`.
     pub(super) fn recheck_doubtful(&mut self) {
         for message in std::mem::take(&mut self.chats.doubtful) {
             self.on_ackless_message(message);
@@ -164,7 +165,7 @@ impl ClientSession {
         }
     }
 
-    /// Handles a data line.
+    /// Passes a data line (a line of a reply before its final one) to the oldest unanswered request.
     pub(super) fn data(&mut self, line: &str) {
         match self.flights.front().copied() {
             Some(InFlightLine::Request(id)) => {

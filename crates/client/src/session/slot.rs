@@ -24,7 +24,7 @@ pub(super) enum SlotState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum KeptData {
     All,
-    /// The first lines, up to the one with which they take this much memory.
+    /// Keeps the first data lines, up to and including the one that brings their memory to `bytes_max`.
     First {
         bytes_max: usize,
     },
@@ -49,7 +49,8 @@ pub(super) struct RequestSlot {
     pub(super) kept: KeptData,
     /// The bytes of memory that `data` takes.
     data_bytes: usize,
-    /// For a `deliver`, the positions of its messages so far among all shown messages.
+    /// For a `deliver` request, the position of each message that it has fetched so far, among all messages shown to
+    /// the program.
     pub(super) shown: Vec<u64>,
     /// The number of messages that had been shown when the request was first sent, or `None` before that.
     pub(super) begun_at: Option<u64>,
@@ -89,7 +90,8 @@ impl RequestSlot {
         }
     }
 
-    /// Adds a data line, after the events that describe its message, as far as the reply keeps them.
+    /// Adds a data line to the reply, preceded by the events in `known` that describe its message. It omits what the
+    /// request's `KeptData` excludes.
     pub(super) fn add_data(&mut self, known: &[ChatEvent], line: &str) {
         let (known, line) = match self.kept {
             KeptData::First { bytes_max } if self.data_bytes >= bytes_max && !self.data.is_empty() => return,
@@ -136,8 +138,8 @@ impl RequestSlot {
         self.state = SlotState::Done(Reply { data, key, final_line });
     }
 
-    /// Returns whether a reply with the key `echo` can belong to this request. A replica that cannot read the line refuses it without the
-    /// key.
+    /// Returns whether a reply with the idempotency key `echo` can belong to this request. A replica that cannot parse
+    /// a request refuses it without the key.
     pub(super) fn fits(&self, echo: Option<&str>) -> bool {
         echo.is_none() || echo == self.key.as_deref()
     }
@@ -146,7 +148,8 @@ impl RequestSlot {
         if self.key_is_ours { None } else { self.key.clone() }
     }
 
-    /// Returns the login that shows whether this `create`, `delete` or `passwd` took effect, or `None` if no such check is needed.
+    /// Returns the credentials for a test login that shows whether this `create`, `delete` or `passwd` took effect, or
+    /// `None` if no such check is needed. `now` holds the current credentials.
     pub(super) fn probe(&self, now: Option<&AccountLogin>) -> Option<AccountLogin> {
         if !self.maybe_done {
             return None;
@@ -173,8 +176,8 @@ impl RequestSlot {
         }
     }
 
-    /// Returns the number of new messages of a `deliver` for which the replica reports `count`. It leaves out those that were shown before,
-    /// and includes those of an earlier attempt.
+    /// Returns how many new messages this `deliver` request has fetched, where the replica reports `count`. It leaves
+    /// out messages that were shown before, and includes those of an earlier attempt.
     pub(super) fn delivered(&self, count: u64, received: u64) -> u64 {
         if self.was_lost {
             return received.saturating_sub(self.received_before);

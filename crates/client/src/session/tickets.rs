@@ -34,19 +34,20 @@ impl ClientSession {
         }
     }
 
-    /// Revokes the ticket, because the number of tickets of an account is limited.
+    /// Revokes the client's ticket (login token), because an account may have only a limited number of them.
     pub(crate) fn end_ticket(&mut self) {
         if self.ticket.take().is_some() && self.phase == LinkPhase::Ready && !self.is_login_ended {
             self.send_line(b"ticket|end".to_vec(), InFlightLine::TicketEnd);
         }
     }
 
-    /// Returns whether a request to create or to revoke a ticket is still unanswered.
+    /// Returns whether a request to create or to revoke a ticket (login token) is still unanswered.
     pub(crate) fn is_ending_ticket(&self) -> bool {
         self.flights.iter().any(|flight| matches!(flight, InFlightLine::Ticket | InFlightLine::TicketEnd))
     }
 
-    /// Stores the ticket from the reply to `ticket`. An older replica refuses that request, and the password then stays in use.
+    /// Stores the login token from the reply to a `ticket` request. An older replica refuses that request, and the
+    /// password then stays in use.
     pub(super) fn ticket_answered(&mut self, last: &FinalLine) {
         if let Some(Done::Ticket { ticket }) = last.done() {
             self.ticket = Some(ticket.0.to_owned());
