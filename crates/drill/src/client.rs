@@ -49,7 +49,7 @@ pub struct Msg {
     pub from: String,
     /// The recipient, or the room.
     pub to: String,
-    /// The leader's clock at acceptance, as printed.
+    /// The time at which the leader accepted the message, as the line shows it.
     pub time: String,
     /// The message's text.
     pub text: String,
@@ -209,7 +209,8 @@ impl LineClient {
         .accepted(line)
     }
 
-    /// Sends many requests without waiting for each reply. All must be accepted.
+    /// Sends many requests without waiting for each reply, and returns the replies. Fails unless all are answered with
+    /// `ok`.
     pub fn request_all(&mut self, requests: impl IntoIterator<Item = String>) -> Result<Vec<Reply>, DrillError> {
         let requests = Vec::from_iter(requests);
         let mut replies = Vec::new();

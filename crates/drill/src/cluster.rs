@@ -106,7 +106,7 @@ impl Cluster {
         }
     }
 
-    /// Writes the configuration and starts nothing yet.
+    /// Creates a cluster's directory and config file, without starting any replica.
     pub fn prepare(binary: &Path, options: &ClusterOptions) -> Result<Self, DrillError> {
         Self::prepare_on(binary, options, &Host::loopback(options.replicas))
     }
@@ -218,7 +218,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Removes the data of a replica that does not run.
+    /// Deletes the data of a replica that is not running.
     pub fn empty(&self, id: u16) -> Result<(), DrillError> {
         fs::remove_dir_all(self.data_dir(id)).map_err(DrillError::io("empty a replica's disk"))
     }

@@ -50,7 +50,8 @@ pub fn succeed(command: &mut Command) -> Result<(), String> {
     Err(format!("{name}: {}", printed.lines().next().unwrap_or("failed without a message")))
 }
 
-/// Runs a command without which the drill is skipped: "cannot `what` (the reason)".
+/// Runs a command that the test cannot do without. If it fails, returns `DrillError::Skip` with a text that says
+/// "cannot", then `what`, then the reason.
 pub(crate) fn need(what: &str, command: &mut Command) -> Result<(), DrillError> {
     succeed(command).map_err(|why| DrillError::Skip(format!("cannot {what} ({why})")))
 }
@@ -86,7 +87,7 @@ pub fn mount_with_quotas(drill: &Path, folders: &[PathBuf], bytes: u64) -> Resul
     Ok(())
 }
 
-/// Sets the quota of a folder that has one.
+/// Sets the disk quota of `folder`, which must already have one, to `bytes`.
 pub fn limit(folder: &Path, bytes: u64) -> Result<(), DrillError> {
     let id = Command::new("btrfs").args(["inspect-internal", "rootid"]).arg(folder).output();
     let id = id.map_err(DrillError::io("find the quota of a folder"))?;

@@ -10,7 +10,7 @@ pub enum DrillError {
     /// The operating system refused something.
     #[error("{what}: {source}")]
     Io {
-        /// What was tried.
+        /// The operation that failed.
         what: String,
         /// The operating system's error.
         source: io::Error,
@@ -18,7 +18,7 @@ pub enum DrillError {
     /// A condition did not come true within its deadline.
     #[error("timed out after {waited:?} while waiting for: {what}")]
     Timeout {
-        /// The condition.
+        /// A description of the condition that the test waited for.
         what: String,
         /// How long the test waited for the condition.
         waited: Duration,
@@ -64,7 +64,7 @@ pub enum DrillError {
     /// This machine lacks something that the fault-injection test needs, so nothing was tested. The text says what.
     #[error("{0}")]
     Skip(String),
-    /// Too few free ports below the ephemeral range; free some or widen the range.
+    /// There are too few free ports below the ephemeral range. Free some, or widen the range.
     #[error("found only {found} of {wanted} free ports on 127.0.0.1")]
     Ports {
         /// How many free ports were found.

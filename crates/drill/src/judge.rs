@@ -54,8 +54,9 @@ impl Verdict {
     }
 }
 
-/// Compares what one sender sent with what was read back, and counts lost, duplicated and reordered messages. The sender sent `attempted`
-/// in this order, each with its own idempotency key, and waited for one before the next. All texts of `attempted` differ.
+/// Compares what one sender sent with what was read back, and counts lost, duplicated and reordered messages. The
+/// sender sent `attempted` in this order, each with its own idempotency key, and waited for each reply before sending
+/// the next. All texts of `attempted` differ.
 pub fn judge(attempted: &[String], acknowledged: &[String], read: &[String]) -> Verdict {
     let place: HashMap<&str, usize> = attempted.iter().enumerate().map(|(n, text)| (text.as_str(), n)).collect();
     let mut seen = vec![0_usize; attempted.len()];

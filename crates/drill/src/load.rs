@@ -30,7 +30,7 @@ pub struct Pace {
 }
 
 impl Pace {
-    /// A brisk pace that still leaves processor time for others on a shared machine.
+    /// A fast rate of sending that still leaves processor time for others on a shared machine.
     pub const STEADY: Self = Self { between: Duration::from_millis(4), text_bytes: 0 };
 }
 

@@ -23,7 +23,7 @@ pub struct Mark {
     pub at: Duration,
     /// Whether this is a fault or a repair.
     pub kind: MarkKind,
-    /// What was done.
+    /// A short description of the fault or repair.
     pub label: String,
 }
 

@@ -26,7 +26,7 @@ pub const BETWEEN: usize = 25;
 const RECOVERY_WAIT: Duration = Duration::from_secs(90);
 /// The time limit for reading a mailbox at a repaired replica.
 const READ_WAIT: Duration = Duration::from_secs(60);
-/// The config key of the extra port that replicas with small disks get.
+/// The config key of the extra port, the web port, that replicas get in the tests with small disks.
 pub const WEB: &str = "web_port";
 /// The size of a small disk. It is more than any drill writes, so that it is full only when the drill fills it.
 const SMALL_DISK_MEGABYTES: u64 = 96;
@@ -224,7 +224,7 @@ impl DrillRun {
         fill_disk(&self.ballast(id), left)
     }
 
-    /// Makes space on these replicas' disks again.
+    /// Frees the space on these replicas' disks that the test has filled.
     pub fn free(&mut self, ids: &[u16]) -> Result<(), DrillError> {
         self.heal("space again");
         ids.iter().try_for_each(|&id| match self.needs {
@@ -365,7 +365,7 @@ fn provide(cluster: &Cluster, needs: Needs) -> Result<(), DrillError> {
     }
 }
 
-/// Creates accounts without passwords, many at a time.
+/// Creates accounts without passwords through the replica `at`, many at a time.
 pub fn create_accounts(cluster: &Cluster, at: u16, names: &[impl AsRef<str>]) -> Result<(), DrillError> {
     cluster.connect(at, ACK_WAIT)?.request_all(names.iter().map(|name| format!("1|{}", name.as_ref()))).map(drop)
 }
@@ -414,7 +414,8 @@ impl Probe {
         Ok(Self { client: LineClient::visit(cluster.address(id), READER, ACK_WAIT)?, asked_after: 0 })
     }
 
-    /// Requests the receiving account's messages, without waiting. Every message that was acknowledged before must be in the answer.
+    /// Requests the receiving account's messages, without waiting for the reply. The reply must contain every message
+    /// that was acknowledged before this call.
     pub fn ask(&mut self, stage: &DrillRun) -> Result<(), DrillError> {
         self.asked_after = stage.acked();
         self.client.send("6|")

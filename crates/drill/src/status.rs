@@ -33,7 +33,7 @@ pub struct Status {
     pub leader: Option<u16>,
     /// The current term.
     pub term: u64,
-    /// How many more failures the cluster survives.
+    /// How many more replicas can fail without stopping the cluster.
     pub spare: u64,
     /// Whether the disk of any replica is full.
     pub is_disk_full: bool,

@@ -16,7 +16,8 @@ const KINDS: [(&str, &str); 3] = [
     ("/sys/fs/cgroup/unified", "io.max"),
 ];
 
-/// A cgroup whose members write slowly. Dropping it releases its members and removes it.
+/// A cgroup that limits the rate of its processes' disk writes. Dropping it releases those processes and removes the
+/// cgroup.
 #[derive(Debug)]
 pub struct Throttle {
     parent: PathBuf,

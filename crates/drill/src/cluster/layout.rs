@@ -14,8 +14,8 @@ use crate::{DrillError, free_ports};
 pub struct Host {
     /// The host's IP address, for clients and replicas.
     pub address: Ipv4Addr,
-    /// The prefix that runs a command on this host, or nothing for the local one. It must `exec` the command, because signals go to its
-    /// process.
+    /// The command prefix that runs a program on this host, or nothing for the local host. It must `exec` the program,
+    /// because signals are sent to the process that was started.
     pub enter: Vec<String>,
 }
 

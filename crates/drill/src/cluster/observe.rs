@@ -34,7 +34,8 @@ impl Cluster {
         (agreed && owned).then_some(leader)
     }
 
-    /// Waits until the leader's own status satisfies `state`.
+    /// Waits until the leader's own status satisfies `state`, and returns that status. `what` describes the condition
+    /// in the error after a timeout.
     pub fn await_state(&self, what: &str, state: impl Fn(&Status) -> bool) -> Result<Status, DrillError> {
         self.await_state_within(what, STATUS_WAIT, state)
     }

@@ -56,7 +56,8 @@ pub fn half_dead_reader(stage: &mut DrillRun) -> Result<(), DrillError> {
     read_the_rest(stage, &mut reader, shown)
 }
 
-/// Logs the reader in, in automatic mode, and returns its waiting messages.
+/// Logs in to the receiving account in automatic mode, in which reading a message marks it as delivered. Returns the
+/// account's waiting messages, in the order of their ids.
 pub(super) fn log_in(reader: &mut LineClient) -> Result<Vec<Msg>, DrillError> {
     reader.request_ok(&format!("2|{READER}"))?;
     let mut messages = reader.request_ok("6|")?.messages()?;
@@ -74,7 +75,8 @@ fn catch_up(reader: &mut LineClient, shown: &mut Vec<Msg>, count: usize) -> Resu
     Ok(())
 }
 
-/// Ends the writer, and reads all that it has sent. The drill is judged by what this reader was shown.
+/// Stops the background client, and reads its remaining messages through `reader`. The test's result is based on those
+/// messages and on the ones already in `shown`.
 pub(super) fn read_the_rest(
     stage: &mut DrillRun,
     reader: &mut LineClient,

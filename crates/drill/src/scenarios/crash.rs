@@ -5,7 +5,7 @@ use crate::stage::{BETWEEN, DrillRun};
 
 /// How many leaders die in `kill_leader`: as many as five replicas survive.
 const LEADERS: usize = 2;
-/// Every order of three replicas.
+/// All permutations of the replica ids 1, 2 and 3.
 pub(super) const ORDERS: [[u16; 3]; 6] = [[1, 2, 3], [1, 3, 2], [2, 1, 3], [2, 3, 1], [3, 1, 2], [3, 2, 1]];
 
 /// Kills the leader, and then the next leader. The background client connects to followers, so it sees the failover and not a broken

@@ -111,8 +111,8 @@ impl fmt::Display for Response {
     }
 }
 
-/// Sends an HTTP request, such as `GET /health`, to the replica with id `site`. Each site has its own [`account`], and the request
-/// logs in with that of the site `user`.
+/// Sends an HTTP request, such as `GET /health`, to the replica with id `site`. Each site (simulated data centre) has
+/// its own [`account`], and the request authenticates as the account of the site with id `user`.
 pub fn http(site: u16, user: u16, request: &str, body: &[u8]) -> Result<Response, DrillError> {
     let credentials = Base64::encode_string(format!("{}:", account(user)).as_bytes());
     // With HTTP/1.0, the response is not chunked, and ends with the connection.

@@ -14,7 +14,8 @@ const LINK_LIMIT: Duration = Duration::from_secs(5);
 const COMMAND_LIMIT: Duration = Duration::from_secs(5);
 const COMMANDS: [&str; 2] = ["status", "leader"];
 
-/// Restarts replicas and runs commands, first with a dead first nameserver, then without DNS.
+/// Tests DNS outages: restarts replicas and runs commands, first while the primary nameserver is down, and then without
+/// any DNS.
 pub fn dns_outages(stage: &mut DrillRun) -> Result<(), DrillError> {
     Scenario::run(stage, |scenario| {
         check_commands(scenario, "working")?;

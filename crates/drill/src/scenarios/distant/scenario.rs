@@ -169,7 +169,8 @@ impl<'a> Scenario<'a> {
         Ok(started.elapsed())
     }
 
-    /// Runs `plainsong send` on all hosts at the same time. Checks the outcomes, and reports the times under this name.
+    /// Runs `plainsong send` on all hosts at the same time. Checks the outcomes, and adds the times to the test's
+    /// report under `name`.
     pub fn check_send(&mut self, name: &str) -> Result<(), DrillError> {
         let texts = BTreeMap::from(SITES.map(|site| (site, self.next_text(site, 0))));
         let arguments = |site: u16| format!("send --as {} {RECIPIENT} {}", account(site), texts[&site]);

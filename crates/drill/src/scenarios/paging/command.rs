@@ -5,12 +5,13 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use crate::{Cluster, DrillError};
 
-/// How many milliseconds the command runs, which is about as long as a request to a phone service takes.
+/// How many milliseconds the test's `oncall.command` runs, which is about as long as a request to a phone service
+/// takes.
 pub const RUN_MS: u64 = 200;
 /// The file in the cluster's directory to which each call appends a line.
 const CALLS_FILE: &str = "calls";
 
-/// One call of the command.
+/// One recorded call of the test's `oncall.command`, the script that stands in for paging a person.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call {
     /// When the command started, in milliseconds since the Unix epoch.
@@ -21,7 +22,8 @@ pub struct Call {
     pub incident: String,
 }
 
-/// Writes the command and its empty record to the cluster's directory.
+/// Writes the test's `oncall.command` script, and the empty file in which it records its calls, to the cluster's
+/// directory.
 pub fn install_command(cluster: &Cluster) -> Result<(), DrillError> {
     let script = format!(
         "#!/bin/sh\necho \"$(date +%s%3N)|$1|$3\" >>\"${{0%/*}}/{CALLS_FILE}\"\nexec sleep {}\n",
@@ -34,7 +36,7 @@ pub fn install_command(cluster: &Cluster) -> Result<(), DrillError> {
         .map_err(DrillError::io("write the command for pages"))
 }
 
-/// Returns all calls so far, in the order in which they were recorded.
+/// Returns all calls of the test's `oncall.command` so far, in the order in which they were recorded.
 pub fn read_calls(cluster: &Cluster) -> Result<Vec<Call>, DrillError> {
     let text =
         fs::read_to_string(cluster.dir().join(CALLS_FILE)).map_err(DrillError::io("read the command's calls"))?;

@@ -20,7 +20,7 @@ use crate::load::ACK_WAIT;
 use crate::stage::{DrillRun, create_accounts};
 use crate::{DrillError, LineClient, pass, wait_until};
 
-/// The drill's part of the config. [`install_command`] creates the command.
+/// The config lines for the on-call paging test. [`install_command`] creates the `oncall.command` that they name.
 pub const CONFIG: &str =
     "oncall: { command: ./page.sh, rooms: ['#ops0', '#ops1', '#ops2', '#ops3', '#ops4', '#ops5'], min_seconds: 1 }";
 /// The number of rooms in [`CONFIG`].
@@ -45,7 +45,8 @@ const INTERRUPT_MS: Range<u64> = 0..command::RUN_MS / 2;
 /// How often the `paged` events are fetched. `history` shows only the newest 20 of an incident, which cover at least 40 seconds.
 const FETCH_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Kills the leader 50 times while six incidents escalate. Every second kill interrupts a command, and the others come at random moments.
+/// Kills the leader 50 times while six incidents escalate. Every second kill interrupts a running `oncall.command`, and
+/// the others come at random moments.
 pub fn kill_leaders_while_paging(stage: &mut DrillRun) -> Result<(), DrillError> {
     let mut rng = Rng::with_seed(stage.options.seed);
     let kills = if stage.options.short { KILLS_SHORT } else { KILLS };

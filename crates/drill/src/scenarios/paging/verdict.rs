@@ -13,37 +13,40 @@ const EARLY_MS_MAX: i64 = 500;
 pub struct Incident {
     pub id: String,
     pub room: String,
-    /// The on-call order, which has at least two accounts and never changes.
+    /// The accounts in the order in which they are paged. There are at least two, and the order never changes.
     pub order: Vec<&'static str>,
     pub triggered_ms: i64,
     /// The incident's `paged` events, oldest first.
     pub steps: BTreeSet<Step>,
 }
 
-/// A `paged` event.
+/// One step of an incident's escalation, as its `paged` event records it.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Step {
     pub logged_ms: i64,
     pub account: String,
 }
 
-/// The result of the comparison, for all incidents together.
+/// The result of comparing the pages that were sent with those that were due, for all incidents together.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Verdict {
     /// The number of `paged` events.
     pub steps: usize,
-    /// The number of incidents in which an account was not paged in its turn. Their later steps are not judged.
+    /// The number of incidents in which an account was not paged in its turn. Their later escalation steps are not
+    /// checked.
     pub missed: usize,
-    /// The number of calls that repeated the page of a step.
+    /// The number of calls of `oncall.command` that repeated the page of an escalation step.
     pub repeated: usize,
-    /// For each step, the time from when it was due to the start of its last call. Earlier calls do not count, because a command dies with
-    /// its host.
+    /// For each escalation step, the milliseconds from when it was due to the start of its last call of
+    /// `oncall.command`. Earlier calls do not count, because a command dies with its host.
     pub lateness_ms: Vec<i64>,
     /// A description of each violation, other than lateness.
     pub faults: Vec<String>,
 }
 
-/// Judges the steps of these incidents. `calls` must include the calls of all their logged steps, and may include those of later steps.
+/// Checks that each escalation step of these incidents paged the right account, and measures how late it was. `calls`
+/// are the calls of `oncall.command`. They must include those of all logged steps, and may include those of later
+/// steps.
 pub fn judge(incidents: &[Incident], calls: &[Call], escalate: Duration) -> Verdict {
     let mut verdict = Verdict::default();
     for incident in incidents {
