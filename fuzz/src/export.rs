@@ -35,7 +35,7 @@ fn check_records(plan: &Plan) {
     let mut state = MapStorage::new();
     state.set_format(IMPORT_FORMAT);
     let mut applied = 0;
-    for record in plan.records_after(0).expect("the records are readable") {
+    for record in plan.records_after(0) {
         let command = Command::Import(Box::new(record.expect("a record")));
         assert_eq!(Command::parse(&command.to_string()).as_ref(), Some(&command));
         applied += 1;

@@ -26,9 +26,10 @@ const OTHER_PATHS: [&str; 8] = [
     "tests/views",
 ];
 /// The tests that look for bugs, and the name of each one's Cargo target. The tier `ci` has time for the first one only.
-pub const HUNTERS: [(&str, &str); 8] = [
+pub const HUNTERS: [(&str, &str); 9] = [
     ("golden", "cores"),
     ("sim", "sim"),
+    ("chat", "chat"),
     ("client", "plainsong_client"),
     ("consensus", "plainsong_consensus"),
     ("replica", "plainsong_replica"),

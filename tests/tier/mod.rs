@@ -7,7 +7,7 @@ use std::env;
 use std::io::{self, Write as _};
 use std::sync::Once;
 
-/// See the module's header.
+/// How much time the tests may take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tier {
     /// `cargo test`.

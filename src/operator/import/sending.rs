@@ -44,7 +44,7 @@ pub(super) fn send(
     merged: &BTreeSet<Name>,
     passwords: &Passwords,
 ) -> Result<(), Failure> {
-    let mut records = plan.records_after(applied)?.peekable();
+    let mut records = plan.records_after(applied).peekable();
     let mut progress = ProgressLine::of("importing", plan.record_count(), "records").starting_at(applied);
     let mut sender = Sender { cluster, plan, applied, batch_records: BATCH_RECORDS_MIN };
     if applied == 0 {

@@ -11,6 +11,7 @@ mod names;
 mod plan;
 mod records;
 mod report;
+mod scratch;
 mod slack;
 mod source;
 mod spool;

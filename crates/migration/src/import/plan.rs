@@ -2,7 +2,8 @@
 
 use std::collections::HashSet;
 use std::fs::File;
-use std::io::{BufWriter, Read as _, Write};
+use std::io::{Read as _, Write};
+use std::sync::Arc;
 
 use chat::limits::{IMPORT_CLEAN_IDS_MAX, TOPIC_BYTES_MAX};
 use chat::{FileHash, FileKind, ImportId, ImportSettings, ImportStep, ImportedMessage, Millis, Name, Reaction, Text};
@@ -11,6 +12,7 @@ use sha2::{Digest as _, Sha256};
 use super::messages::{self, Part};
 use super::names::{Assigned, Names};
 use super::report::{self, Report};
+use super::scratch::{ScratchFile, ScratchWriter, temporary_file};
 use super::source::Source;
 use super::spool::Spooled;
 use super::team::{Attachment, Chat, ChatKind, PersonId, Team};
@@ -33,7 +35,7 @@ pub struct Plan {
     pub files: Vec<PlannedFile>,
     pub(super) rooms: Vec<PlannedRoom>,
     /// The printed steps of all messages and reactions, one in each line.
-    pub(super) messages: File,
+    pub(super) messages: Arc<ScratchFile>,
     pub(super) message_steps: u64,
     pub(super) clean_steps: u64,
     archive: Archive,
@@ -85,16 +87,17 @@ impl Source {
             names: &names,
             settings,
             archive: &mut archive,
-            out: BufWriter::new(tempfile::tempfile()?),
+            out: ScratchWriter::new()?,
             steps: 0,
             threads: 0,
             files: Vec::new(),
             report,
         };
         let mut done = 0;
+        let count = spool.count;
         spool.visit(|message| {
             done += 1;
-            on_progress(done, spool.count);
+            on_progress(done, count);
             planner.add_message(message)
         })?;
         let rooms = planner.rooms();
@@ -111,7 +114,7 @@ impl Source {
             accounts,
             files,
             rooms,
-            messages: out.into_inner().map_err(|error| error.into_error())?,
+            messages: out.finish()?,
             message_steps: steps,
             clean_steps: (created + threads).div_ceil(IMPORT_CLEAN_IDS_MAX as u64),
             archive,
@@ -128,7 +131,7 @@ impl Plan {
 
     /// Copies an attached file from the export to a temporary file.
     pub fn extract(&mut self, file: &PlannedFile) -> Result<File> {
-        let mut copy = tempfile::tempfile()?;
+        let mut copy = temporary_file()?;
         if copy_file(&mut self.archive, &file.path, &mut copy)?.0 != file.hash {
             return Err(MigrationError::in_file(&file.path, "the file has changed during the import"));
         }
@@ -147,7 +150,7 @@ struct Planner<'a> {
     needs_account: Vec<bool>,
     /// For each chat, whether one of its messages is imported.
     has_messages: Vec<bool>,
-    out: BufWriter<File>,
+    out: ScratchWriter,
     /// The number of lines in `out`.
     steps: u64,
     /// The number of messages that begin a thread.

@@ -1,6 +1,6 @@
 //! Produces the numbered records of a plan.
 
-use std::io::{self, BufRead as _, BufReader, Seek as _};
+use std::io::{self, BufRead as _, BufReader};
 
 use chat::{ImportId, ImportRecord, ImportStep, PasswordHash};
 
@@ -22,8 +22,8 @@ impl Plan {
         1 + (self.accounts.len() + self.rooms.len() + members) as u64 + self.message_steps + self.clean_steps
     }
 
-    /// Returns the records that follow the one with the number `applied`. Only the newest result may be used, because all share a file.
-    pub fn records_after(&self, applied: u64) -> Result<Records> {
+    /// Returns the records that follow the one with the number `applied`.
+    pub fn records_after(&self, applied: u64) -> Records {
         let mut head = vec![ImportStep::Begin { records: self.record_count(), settings: self.settings }];
         head.extend(self.accounts.iter().map(|account| ImportStep::Account {
             name: account.name.clone(),
@@ -35,12 +35,10 @@ impl Plan {
             self.rooms.iter().map(|room| ImportStep::Room { name: room.name.clone(), topic: room.topic.clone() }),
         );
 
-        let mut file = self.messages.try_clone()?;
-        file.rewind()?;
         let parse = |line: io::Result<String>| {
             ImportStep::parse(&line?).ok_or_else(|| io::Error::other("the temporary file of the messages is damaged"))
         };
-        let messages = BufReader::new(file).lines().map(parse);
+        let messages = BufReader::new(self.messages.reader()).lines().map(parse);
 
         let rooms: Vec<_> =
             self.rooms.iter().map(|room| (room.name.clone(), room.members.clone(), room.is_open)).collect();
@@ -52,7 +50,7 @@ impl Plan {
 
         let steps = head.into_iter().map(Ok).chain(messages).chain(tail.map(Ok));
         let steps = Box::new(steps.skip(usize::try_from(applied).unwrap_or(usize::MAX)));
-        Ok(Records { import: self.id, number: applied, steps })
+        Records { import: self.id, number: applied, steps }
     }
 }
 

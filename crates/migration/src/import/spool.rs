@@ -1,15 +1,19 @@
-//! Keeps the messages of an export in a temporary database, and returns them oldest first.
+//! Keeps the messages of an export in a temporary file, and returns them oldest first. A temporary database sorts their positions.
+
+use std::io::Write as _;
 
 use rusqlite::{Connection, params};
 use sha2::{Digest as _, Sha256};
 
+use super::scratch::ScratchWriter;
 use super::team::{ChatId, Post};
 use crate::error::Result;
 
 /// The database has no name, so the system deletes it even if the process is killed. Its cache also bounds the memory for sorting.
 const SETUP: &str = "
     PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -24000;
-    CREATE TABLE posts (chat INTEGER, key INTEGER, micros INTEGER, rank INTEGER, replies_to INTEGER, post BLOB, UNIQUE (chat, key));
+    CREATE TABLE posts (chat INTEGER, key INTEGER, micros INTEGER, rank INTEGER, replies_to INTEGER, start INTEGER, bytes INTEGER,
+        UNIQUE (chat, key));
     CREATE TABLE threads (number INTEGER PRIMARY KEY, chat INTEGER, key INTEGER, UNIQUE (chat, key));
     BEGIN;";
 
@@ -43,6 +47,8 @@ pub(super) struct Spooled {
 
 pub(super) struct Spool {
     conn: Connection,
+    /// The messages as JSON, one after the other.
+    posts: ScratchWriter,
     /// The hash of everything that was added.
     pub hasher: Sha256,
     /// The number of messages that were added.
@@ -53,7 +59,7 @@ impl Spool {
     pub fn new() -> Result<Self> {
         let conn = Connection::open("")?;
         conn.execute_batch(SETUP)?;
-        Ok(Self { conn, hasher: Sha256::new(), count: 0 })
+        Ok(Self { conn, posts: ScratchWriter::new()?, hasher: Sha256::new(), count: 0 })
     }
 
     /// Adds a message. Returns `false` if its chat already has one with this key.
@@ -62,10 +68,12 @@ impl Spool {
         let replies_to = parent.map(|parent| self.thread_number(chat, parent)).transpose()?;
         let json = serde_json::to_vec(post).expect("a post has only texts and numbers");
         let numbers = [chat as u64, key, micros, rank].map(u64::cast_signed);
-        let row = params![numbers[0], numbers[1], numbers[2], numbers[3], replies_to, json];
-        if self.conn.prepare_cached("INSERT OR IGNORE INTO posts VALUES (?, ?, ?, ?, ?, ?)")?.execute(row)? == 0 {
+        let [start, bytes] = [self.posts.length(), json.len() as u64].map(u64::cast_signed);
+        let row = params![numbers[0], numbers[1], numbers[2], numbers[3], replies_to, start, bytes];
+        if self.conn.prepare_cached("INSERT OR IGNORE INTO posts VALUES (?, ?, ?, ?, ?, ?, ?)")?.execute(row)? == 0 {
             return Ok(false);
         }
+        self.posts.write_all(&json)?;
         for number in numbers.into_iter().chain([replies_to.unwrap_or(0)]) {
             self.hasher.update(number.to_le_bytes());
         }
@@ -80,20 +88,24 @@ impl Spool {
     }
 
     /// Passes all messages to `visit`, oldest first.
-    pub fn visit(&self, mut visit: impl FnMut(Spooled) -> Result<()>) -> Result<()> {
-        let sql = "SELECT posts.chat, micros, number, replies_to, post FROM posts LEFT JOIN threads USING (chat, key)
+    pub fn visit(self, mut visit: impl FnMut(Spooled) -> Result<()>) -> Result<()> {
+        let sql =
+            "SELECT posts.chat, micros, number, replies_to, start, bytes FROM posts LEFT JOIN threads USING (chat, key)
                    ORDER BY micros, rank, posts.rowid";
         let mut statement = self.conn.prepare(sql)?;
+        let posts = self.posts.finish()?;
+        let mut post = Vec::new();
         let mut rows = statement.query([])?;
         while let Some(row) = rows.next()? {
             let number = |column| row.get::<_, Option<i64>>(column).map(|number| number.map(i64::cast_unsigned));
-            let post = row.get_ref(4)?.as_blob().map_err(rusqlite::Error::from)?;
+            post.resize(number(5)?.unwrap_or_default() as usize, 0);
+            posts.read_exact_at(&mut post, number(4)?.unwrap_or_default())?;
             visit(Spooled {
                 chat: number(0)?.unwrap_or_default() as ChatId,
                 micros: number(1)?.unwrap_or_default(),
                 thread: number(2)?,
                 replies_to: number(3)?,
-                post: serde_json::from_slice(post).map_err(std::io::Error::other)?,
+                post: serde_json::from_slice(&post).map_err(std::io::Error::other)?,
             })?;
         }
         Ok(())

@@ -58,7 +58,7 @@ pub(crate) fn apply(plan: &Plan) -> MapStorage {
     let mut state = MapStorage::new();
     state.set_format(IMPORT_FORMAT);
     let mut applied = 0;
-    for record in plan.records_after(0).expect("the records are readable") {
+    for record in plan.records_after(0) {
         let line = Command::Import(Box::new(record.expect("a record"))).to_string();
         let command = Command::parse(&line).unwrap_or_else(|| panic!("{line}"));
         applied += 1;
