@@ -87,14 +87,25 @@ pub fn is_site(text: &str) -> bool {
 /// Whether a `Host` header names this machine: as `localhost`, by its address `here`, or as `own`, the `host:port` in the config.
 pub fn names_machine(host: &str, here: IpAddr, own: &str) -> bool {
     let site = |host: &str| WebOrigin::parse(&format!("http://{host}"));
+    // A client leaves out the port 443 of an HTTPS URL.
+    let is_own = |named: &WebOrigin| {
+        [Some(own), own.strip_suffix(":443")].into_iter().flatten().any(|own| site(own).as_ref() == Some(named))
+    };
     site(host).is_some_and(|named| {
-        named.is_on_this_machine() || named.address() == Some(here.to_canonical()) || site(own) == Some(named)
+        named.is_on_this_machine() || named.address() == Some(here.to_canonical()) || is_own(&named)
     })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_machine_is_named_with_or_without_the_default_port_of_https() {
+        let names = |host, own| names_machine(host, [192, 0, 2, 1].into(), own);
+        assert!(names("one.example", "one.example:443") && names("one.example:443", "one.example:443"));
+        assert!(!names("one.example", "one.example:8001") && !names("two.example", "one.example:443"));
+    }
 
     fn allowed() -> Origins {
         let urls = ["http://127.0.0.1:8001", "http://10.0.0.2:8002", "https://chat.example"];
