@@ -86,8 +86,8 @@ fn the_logic_of_the_page_holds_by_itself() {
         return skipped("there is no `node`");
     };
     let files = [
-        "about", "files", "moves", "oncall", "page", "people", "pictures", "push", "recovery", "rooms", "search",
-        "text",
+        "about", "exposure", "files", "moves", "oncall", "page", "people", "pictures", "push", "recovery", "rooms",
+        "search", "text",
     ]
     .map(|name| format!("{name}.test.mjs"));
     let status = node.arg("--test").args(files).status().expect("node runs");

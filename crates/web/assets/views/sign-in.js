@@ -1,6 +1,7 @@
 // @ts-check
 // The form for signing in and signing up.
 
+import { isExposed } from '../connection/exposure.js';
 import { asName, isPassword, sentence } from '../connection/wire.js';
 import { isTicket } from '../login/ending.js';
 import { $, put } from './dom.js';
@@ -21,6 +22,7 @@ export function setUpSignIn(talk, connection, acts) {
     connection.signIn(op, name, password);
   }
 
+  $('exposed').hidden = !isExposed(location);
   $('sign').onsubmit = (event) => {
     event.preventDefault();
     sign('login');
