@@ -31,9 +31,10 @@ peer_tls: between-hosts
 # - `host` and `internal_port` are the address for the other replicas and for operator commands. Nobody else should be able to reach it.
 # - `web_port` (optional) serves browsers and HTTP clients. If browsers use a different address, such as that of a proxy, add it as
 #   `web_url: https://chat.example`.
-# - `tls_port` (optional) is like `port`, but uses TLS, and requires `tls` below. If a replica has one, `plainsong client` uses no other
-#   port.
-# - `irc_port` (optional) serves IRC clients; see docs/IRC.md. If `tls` is configured, it accepts only TLS connections.
+# - `tls_port` (optional) is like `port`, but uses TLS, and requires `tls` or `acme` below. If a replica has one, `plainsong client` uses
+#   no other port.
+# - `irc_port` (optional) serves IRC clients; see docs/IRC.md. With `tls` or `acme`, it accepts only TLS connections.
+# - `http_port` (optional; usually 80) redirects browsers to HTTPS, and answers the challenges of `acme` below. It requires `tls` or `acme`.
 # - `bind: 0.0.0.0` (optional) listens on all addresses. Add it if the host cannot listen on the address by which others reach it.
 replicas:
   - { id: 1, host: 127.0.0.1, port: 5001, internal_port: 7001, web_port: 8001 }
@@ -52,6 +53,21 @@ avoid_as_leader: []
 # `ca` (optional) is a PEM file with the certificate of your own certificate authority. `client`, `send`, `status` and `bench` then trust
 # every replica whose certificate it has issued. A config that only clients read needs neither `cert` nor `key`.
 # tls: { cert: /etc/plainsong/fullchain.pem, key: /etc/plainsong/privkey.pem, ca: /etc/plainsong/ca.pem }
+
+# Automatic certificates, in place of `tls.cert` and `tls.key`. `plainsong init` writes this section; see docs/PRODUCTION.md. Each replica
+# orders a certificate for the DNS names in its `host` and `web_url`, and renews it after half of its lifetime. Every replica needs an
+# `http_port` that the internet reaches as port 80. Release 0.4 and earlier refuse a config with this section.
+# - `accept_terms` must be `true`: you agree to the authority's terms. Those of Let's Encrypt are at https://letsencrypt.org/repository/.
+# - `names` lists the DNS names that lead to all hosts. Each certificate has them too. Add them to `web.origins` as well.
+# - `account_key` is a PEM file with a P-256 private key. All hosts need the same one. A relative path starts at this config's directory.
+# - `directory` is the URL of the authority's ACME directory. If your own authority has signed that server's certificate, set `tls.ca`.
+# - `retry_seconds` limits failed validations of the whole cluster to one in this time, on average. Let's Encrypt requires at least 720.
+# acme:
+#   accept_terms: false
+#   names: []
+#   account_key: acme-account.key
+#   directory: https://acme-v02.api.letsencrypt.org/directory
+#   retry_seconds: 720
 
 web:
   # Other origins whose pages may use the web ports, in addition to the replicas' own. An example is `[https://chat.example]`.

@@ -9,10 +9,7 @@ secret_file: /etc/plainsong/secret
 # On a local disk that honours fsync.
 data_dir: /var/lib/plainsong
 
-# One replica, which only this host reaches. For three hosts, write these lines in its place, with your addresses, before the first start:
-# - { id: 1, host: 10.0.0.1, port: 5001, internal_port: 7001, web_port: 8001 }
-# - { id: 2, host: 10.0.0.2, port: 5001, internal_port: 7001, web_port: 8001 }
-# - { id: 3, host: 10.0.0.3, port: 5001, internal_port: 7001, web_port: 8001 }
+# One replica, which only this host reaches. For a cluster of hosts, `plainsong init` replaces this file.
 replicas:
   - { id: 1, host: 127.0.0.1, port: 5001, internal_port: 7001, web_port: 8001 }
 

@@ -5,8 +5,9 @@
 use clap::Command;
 
 /// The headings, each with its subcommands in the order in which they are listed.
-const GROUPS: [(&str, &[&str]); 9] = [
-    ("Run", &["cluster", "server", "irc", "check-config"]),
+const GROUPS: [(&str, &[&str]); 10] = [
+    ("Run", &["cluster", "server", "irc"]),
+    ("Install", &["init", "setup", "check-config"]),
     ("Chat", &["client", "send"]),
     ("Accounts and rooms", &["account", "room", "message", "forget"]),
     ("Move in and out", &["import", "export"]),

@@ -48,7 +48,8 @@ pub struct IrcArgs {
 
 /// Runs the IRC gateway until the process receives SIGTERM or SIGINT. `file` is the config file.
 pub fn run(args: &IrcArgs, file: &Path) -> Result<(), Failure> {
-    let replicas = Servers::find(&args.servers, file)?.options();
+    let servers = Servers::find(&args.servers, file)?;
+    let replicas = servers.clone().options();
     let connections_max = (descriptors::spare() / DESCRIPTORS_EACH).clamp(1, CONNECTIONS_MAX) as usize;
     block_on(LocalSet::new().run_until(async {
         let files =
@@ -64,6 +65,7 @@ pub fn run(args: &IrcArgs, file: &Path) -> Result<(), Failure> {
         if certificates.is_none() && !address.ip().is_loopback() {
             log::warn!("other machines can reach {address}, where passwords are not encrypted: use --cert and --key");
         }
+        servers.warn_if_exposed().await;
         log::info!("serving IRC clients on {address}");
         tokio::select! {
             () = IrcListener::new(certificates).serve_alone(listener, replicas, connections_max) => {}

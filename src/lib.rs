@@ -21,6 +21,7 @@ mod log;
 mod manual;
 mod operator;
 mod send;
+mod setup;
 mod status;
 mod supervised;
 mod terminal;
@@ -76,6 +77,12 @@ enum CliCommand {
     /// Run all replicas in the config on this machine until you press Ctrl-C
     #[command(after_help = "Examples:\n  plainsong cluster\n  plainsong cluster --config test.yaml --data /tmp/test")]
     Cluster(ClusterArgs),
+    /// Write the config, secret and firewall rules of a production cluster with HTTPS
+    #[command(after_help = setup::init::HELP)]
+    Init(setup::init::InitArgs),
+    /// Install the config on this host or another one, and start its replica as a service
+    #[command(after_help = setup::install::HELP)]
+    Setup(setup::install::SetupArgs),
     /// Chat from the terminal, with automatic failover to another replica
     #[command(after_help = client::HELP)]
     Client(client::ClientArgs),
@@ -93,7 +100,10 @@ enum CliCommand {
     Status(status::StatusArgs),
     /// Validate a config file and print a summary of it
     #[command(after_help = "Examples:\n  plainsong check-config test.yaml && plainsong cluster --config test.yaml\n  \
-                            plainsong check-config --print > config.yaml   (creates a config to edit)")]
+                            plainsong check-config --print > config.yaml   (creates a config to edit)\n  \
+                            plainsong check-config --online                (run it on one of the hosts)\n\n\
+                            With --online, the exit code is 1 if a problem is found. It connects only to the hosts, the push services \
+                            and the certificate authority in the config.")]
     CheckConfig(check_config::CheckConfigArgs),
     /// Print the replicated log of a replica as text: index|term|time|entry
     #[command(after_help = "Examples:\n  plainsong log -i 1 --tail 3\n  plainsong log -i 1 --follow --account bob\n  \
@@ -236,7 +246,7 @@ pub fn run(arguments: impl IntoIterator<Item: Into<OsString> + Clone>) -> Exit {
 fn execute(cli: Cli) -> Result<(), Failure> {
     let file = cli.config.clone().unwrap_or_else(default_config_path);
     // A replica has its own cache of addresses, and `check-config` must report what DNS currently answers.
-    if !matches!(cli.command, CliCommand::Server(_) | CliCommand::CheckConfig(_)) {
+    if !matches!(cli.command, CliCommand::Server(_) | CliCommand::CheckConfig(_) | CliCommand::Setup(_)) {
         access::known_addresses::use_cache();
     }
     match cli.command {
@@ -258,6 +268,8 @@ fn execute(cli: Cli) -> Result<(), Failure> {
             Ok(server::run(&file, &config, args.id, args.join.as_deref(), warning)?)
         }
         CliCommand::Cluster(args) => cluster::run(&file, &load(&file, &args.data)?),
+        CliCommand::Init(args) => setup::init::run(&args, cli.config),
+        CliCommand::Setup(args) => setup::install::run(&args, &file),
         CliCommand::Client(args) => client::run(&args, &file),
         CliCommand::Send(args) => send::run(&args, &file),
         CliCommand::Irc(args) => irc::run(&args, &file),

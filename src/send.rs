@@ -95,7 +95,7 @@ pub fn run(args: &SendArgs, file: &Path) -> Result<(), Failure> {
         let upload = Upload { path: path.clone(), text, to, key: key.clone(), sender, secret };
         return block_on(upload.send(&servers, args.wait))?.map_err(|failure| repeated(failure, &key));
     }
-    let mut options = servers.options();
+    let mut options = servers.clone().options();
     options.connect_give_up = args.wait;
     options.give_up = args.wait;
     options.fetch = Fetch::Nothing;
@@ -115,6 +115,9 @@ pub fn run(args: &SendArgs, file: &Path) -> Result<(), Failure> {
             && let Some(problem) = options.servers.iter().find_map(|server| resolver.lookup_problem(server))
         {
             return Err(Failure::new(Exit::Unavailable, format!("not sent: {problem}")));
+        }
+        if password.is_some() {
+            servers.warn_if_exposed().await;
         }
         let (client, events) =
             Client::connect(options).await.map_err(|error| Failure::from(error).within("not sent"))?;

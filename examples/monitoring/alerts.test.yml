@@ -110,6 +110,22 @@ tests:
       - { eval_time: 95h, expr: *names, exp_samples: [{ labels: '{alertname="PlainsongCertificateExpired"}', value: 2 }] }
       - { eval_time: 97h, expr: *names }
 
+  # Automatic certificates of 90 days, from 32 days before their end. One is renewed after some failures, and the other is not.
+  - interval: 5m
+    input_series:
+      - { series: 'up{job="plainsong", instance="host1"}', values: 1x1199 }
+      - { series: 'plainsong_serves{job="plainsong", instance="host1"}', values: 1x1199 }
+      - { series: 'plainsong_certificate_days_left{job="plainsong", instance="host1"}', values: 32-0.003472222x287 90x911 }
+      - { series: 'plainsong_certificate_lifetime_days{job="plainsong", instance="host1"}', values: 90x1199 }
+      - { series: 'plainsong_certificate_renewal_failures{job="plainsong", instance="host1"}', values: 3x287 0x911 }
+      - { series: 'plainsong_certificate_days_left{job="plainsong", instance="host2"}', values: 32-0.003472222x899 10x299 }
+      - { series: 'plainsong_certificate_lifetime_days{job="plainsong", instance="host2"}', values: 90x1199 }
+      - { series: 'plainsong_certificate_renewal_failures{job="plainsong", instance="host2"}', values: 30x1199 }
+    promql_expr_test:
+      - { eval_time: 20h, expr: *names }
+      - { eval_time: 49h, expr: *names, exp_samples: [{ labels: '{alertname="PlainsongCertificateNotRenewed"}', value: 1 }] }
+      - { eval_time: 80h, expr: *names, exp_samples: [{ labels: '{alertname="PlainsongCertificateNotRenewed"}', value: 1 }] }
+
   # Pages succeed all the time. One fails after an hour, and the leader is restarted after two.
   - interval: 1m
     input_series:

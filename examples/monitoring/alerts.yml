@@ -151,10 +151,21 @@ groups:
         expr: |
           plainsong_certificate_days_left >= 0 < 14
             unless plainsong_certificate_days_left > plainsong_certificate_lifetime_days / 4
+            unless plainsong_certificate_renewal_failures > 0
         labels: { severity: warning }
         annotations:
           summary: the certificate of {{ $labels.instance }} expires in {{ printf "%.0f" $value }} days
           description: replace the files that `tls` names in the config. The replica uses them without a restart.
+
+      # A replica renews an automatic certificate after half of its lifetime. Some attempts fail while a host is down.
+      - alert: PlainsongCertificateNotRenewed
+        expr: |
+          plainsong_certificate_days_left < plainsong_certificate_lifetime_days / 3
+            and plainsong_certificate_renewal_failures > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot renew its certificate, which expires in {{ printf "%.0f" $value }} days'
+          description: run `plainsong check-config --online` on that host. The replica's diagnostic log has the authority's answer.
 
       - alert: PlainsongCertificateExpired
         expr: plainsong:certificate_end < time()

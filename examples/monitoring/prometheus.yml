@@ -16,6 +16,6 @@ scrape_configs:
   - job_name: plainsong
     # A crash is in the room within ten seconds. See PlainsongReplicaDown in `alerts.yml` before you change this.
     scrape_interval: 1s
-    # If the replicas have a certificate, add `scheme: https`, and use the names in it: `one.chat.example:443`.
+    # If the replicas have a certificate, add `scheme: https`, and use the names in it: `host1.chat.example:443`.
     static_configs:
       - targets: [10.0.0.1:8001, 10.0.0.2:8001, 10.0.0.3:8001]

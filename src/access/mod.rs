@@ -4,6 +4,7 @@
 
 pub(super) mod known_addresses;
 mod password;
+mod plain_text;
 pub(super) mod tls;
 pub(super) mod web;
 pub(super) mod wire;
@@ -17,6 +18,7 @@ use std::sync::Arc;
 use super::{Exit, Failure};
 use crate::terminal::output;
 pub(crate) use password::{PASSWORD_VARIABLE, PasswordArg, first_line};
+pub(crate) use plain_text::is_public;
 use plainsong_client::{ClientOptions, ConnectError, Tls};
 use plainsong_server::config::{
     ClientAddresses, Config, Replication, is_built_in, is_host, without_brackets, without_password,
@@ -47,6 +49,8 @@ pub(super) struct Servers {
     plain: Vec<String>,
     /// The files `tls.cert` and `tls.ca`. Web ports need them even without a `tls_port`.
     trusted: [Option<PathBuf>; 2],
+    /// Whether the replicas get their certificates automatically.
+    has_acme: bool,
 }
 
 impl Servers {
@@ -63,13 +67,21 @@ impl Servers {
                     "no replica is configured; set {SERVERS_VARIABLE}=host:port,host:port, or correct the config"
                 );
                 let found = Config::client_addresses(file).map_err(|error| Failure::from(error).within(&unknown))?;
-                let ClientAddresses { servers, plain, are_secure, cert, ca, replication } = found;
+                let ClientAddresses { servers, plain, are_secure, cert, ca, has_acme, replication } = found;
                 if servers.iter().any(|server| server.parse::<SocketAddr>().is_err()) {
                     known_addresses::load_by_config_file(file);
                 }
                 let trusted = || ClientTls::trusting(cert.as_deref(), ca.as_deref());
                 let tls = are_secure.then(trusted).transpose()?;
-                Ok(Servers { addresses: servers, is_complete: true, replication, tls, plain, trusted: [cert, ca] })
+                Ok(Servers {
+                    addresses: servers,
+                    is_complete: true,
+                    replication,
+                    tls,
+                    plain,
+                    trusted: [cert, ca],
+                    has_acme,
+                })
             }
         }
     }
@@ -100,18 +112,23 @@ impl Servers {
         ReplicaConnection::open(address, self.tls.clone()).await
     }
 
-    /// Connects like `open`, but falls back to the plain `port` if the `tls_port` refuses, as a newly configured one
-    /// does until its replica restarts. The returned flag is `true` after a fallback. Use it only for `status`, which
-    /// sends no password.
-    pub(super) async fn open_for_status(&self, address: &str) -> io::Result<(ReplicaConnection, bool)> {
+    /// Connects like `open`, but falls back to the plain `port` if the `tls_port` refuses, as a new one does until its replica restarts, or
+    /// if an automatic certificate is missing or refused. After a fallback, it also returns the error of the `tls_port`. Use it only for
+    /// `status`, which sends no password.
+    pub(super) async fn open_for_status(&self, address: &str) -> io::Result<(ReplicaConnection, Option<io::Error>)> {
+        let may_fall_back =
+            |kind| kind == io::ErrorKind::ConnectionRefused || self.has_acme && kind == io::ErrorKind::InvalidData;
         let refused = match self.open(address).await {
-            Err(error) if self.tls.is_some() && error.kind() == io::ErrorKind::ConnectionRefused => error,
-            opened => return Ok((opened?, false)),
+            Err(error) if self.tls.is_some() && may_fall_back(error.kind()) => error,
+            opened => return Ok((opened?, None)),
         };
         let Some((_, plain)) = self.addresses.iter().zip(&self.plain).find(|(known, _)| *known == address) else {
             return Err(refused);
         };
-        Ok((ReplicaConnection::open(plain, None).await.map_err(|_| refused)?, true))
+        match ReplicaConnection::open(plain, None).await {
+            Ok(connection) => Ok((connection, Some(refused))),
+            Err(_) => Err(refused),
+        }
     }
 
     /// Returns the TLS connector for a web port.

@@ -18,6 +18,7 @@ use plainsong_client::{Connection, Resolver};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Servers;
+use super::plain_text::warn_if_public;
 use crate::{Exit, Failure};
 
 /// How long one replica may take to connect.
@@ -120,6 +121,7 @@ async fn connect(uri: &Uri, servers: &Servers) -> io::Result<Box<dyn Connection>
     // Without this, the request body would wait for the TCP acknowledgement of the headers.
     stream.set_nodelay(true)?;
     if !is_secure {
+        warn_if_public(&address, stream.peer_addr()?.ip());
         return Ok(Box::new(stream));
     }
     let tls = servers.web_tls().map_err(|failure| io::Error::new(UNSAFE, failure.to_string()))?;

@@ -108,6 +108,8 @@ pub fn run(args: &ClientArgs, file: &Path) -> Result<(), Failure> {
 }
 
 async fn run_session(servers: Servers, login: Option<Login>, is_raw: bool) -> Result<(), Failure> {
+    // A password can also be typed later, or be in a piped line.
+    servers.warn_if_exposed().await;
     let mut options = servers.clone().options();
     options.remember = Remember::Ticket;
     let is_seen = io::stdout().is_terminal();

@@ -22,7 +22,7 @@ use super::upgrade::command::{self, ReplicaLocation};
 use crate::access::wire::ANSWER_WAIT_MAX;
 use crate::terminal::output;
 use crate::{DataArg, Exit, Failure, block_on, status};
-use plainsong_server::config::{Config, ReplicaConfig, is_built_in};
+use plainsong_server::config::{Config, ReplicaConfig, is_built_in, without_padding};
 
 pub(crate) const HELP: &str = "\
 Examples:
@@ -33,8 +33,10 @@ The report does not contain the secret, passwords or messages. It does contain h
 client addresses. The commands on the hosts run without a terminal, so `ssh` and `sudo` must not prompt for a password.";
 
 const SSH: &str = "ssh {host}";
-/// The time limit for each command on a host.
-const COMMAND_MAX: Duration = Duration::from_secs(30);
+/// The time limit for the first command on a host, which only prints the release. If it hangs, no other command is tried.
+const FIRST_COMMAND_MAX: Duration = Duration::from_secs(8);
+/// The time limit for the other commands on a host, which run at the same time.
+const COMMANDS_MAX: Duration = Duration::from_secs(15);
 /// The time limit for the first command on a host that this machine cannot reach. It is still tried, because `ssh` may know another route.
 const UNREACHABLE_MAX: Duration = Duration::from_millis(2_500);
 
@@ -78,6 +80,10 @@ pub fn run(args: &ReportArgs, config: &Config, file: &Path) -> Result<(), Failur
     let mut text = format!("Report on cluster {}, created at {now} by release {RELEASE}\n", config.cluster);
     text += &format!("\n== Status\n{status}\n== Leaders\n{leaders}\n== Configs\n{}", compare(&hosts));
     text.extend(hosts.iter().map(|host| host.text.as_str()));
+    // A host with an earlier release prints a secret that was pasted as `secret_file`, and has logged it.
+    if let Ok(secret) = config.read_secret() {
+        text = text.replace(without_padding(&secret), "(hidden)");
+    }
     output::print(&text)?;
     for host in hosts.iter().filter(|host| host.config.is_none()) {
         output::print_stderr(&format!(
@@ -100,37 +106,39 @@ async fn ask_host(args: &ReportArgs, config: &Config, replica: &ReplicaConfig, f
         via => (place.fill_in(via.as_deref().unwrap_or(SSH)) + " ", "plainsong".to_owned()),
     };
     let print = format!("{program} check-config --print");
-    let commands = [
-        format!("{program} --version"),
+    let first = format!("{program} --version");
+    let others = [
         format!("{program} check-config"),
         print.clone(),
         format!("systemctl cat plainsong@{id}"),
         format!("journalctl --no-pager -o short-iso-precise -u plainsong@{id} -n {}", args.lines),
     ];
     let is_given_up = Cell::new(false);
-    for (number, asked) in commands.into_iter().enumerate() {
-        let give_up = async {
-            let started = Instant::now();
-            if number == 0 && is_unreachable(config, replica).await {
-                sleep_until(started + UNREACHABLE_MAX).await;
-                is_given_up.set(true);
-                return "the host does not answer".to_owned();
-            }
-            sleep_until(started + COMMAND_MAX).await;
-            is_given_up.set(number == 0);
-            format!("it did not finish within {} s", COMMAND_MAX.as_secs())
+    let give_up = async {
+        let started = Instant::now();
+        let limit = if is_unreachable(config, replica).await { UNREACHABLE_MAX } else { FIRST_COMMAND_MAX };
+        sleep_until(started + limit).await;
+        is_given_up.set(true);
+        "the host does not answer".to_owned()
+    };
+    let mut results = vec![(&first, command::capture(&format!("{before}{first}"), give_up).await)];
+    if !is_given_up.get() {
+        let deadline = Instant::now() + COMMANDS_MAX;
+        let give_up = async || {
+            sleep_until(deadline).await;
+            format!("it did not finish within {} s", COMMANDS_MAX.as_secs())
         };
-        let (printed, errors) = command::capture(&format!("{before}{asked}"), give_up).await;
-        if asked == print {
+        let run = async |asked| (asked, command::capture(&format!("{before}{asked}"), give_up()).await);
+        results.extend(join_all(others.iter().map(run)).await);
+    }
+    for (asked, (printed, errors)) in results {
+        if *asked == print {
             host.config = serde_yaml::from_str(&printed).ok().filter(Value::is_mapping);
         }
         host.text += &format!("\n$ {before}{asked}\n");
-        let is_comment = |line: &str| line.is_empty() || asked == print && line.trim_start().starts_with('#');
+        let is_comment = |line: &str| line.is_empty() || *asked == print && line.trim_start().starts_with('#');
         let lines = printed.lines().chain(errors.lines()).filter(|line| !is_comment(line));
         host.text.extend(lines.map(|line| output::column(line) + "\n"));
-        if is_given_up.get() {
-            break;
-        }
     }
     host
 }

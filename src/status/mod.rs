@@ -3,6 +3,7 @@
 //! It queries all replicas concurrently, and shows the answer with the highest term that has a leader, preferably the leader's own. A
 //! replica that is cut off may also answer, but with outdated information.
 
+mod certificates;
 mod links;
 mod report;
 mod table;
@@ -10,9 +11,9 @@ mod table;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
-use chat::comma_separated;
+use chat::{Millis, comma_separated};
 use clap::Args;
 use futures_util::future::join_all;
 use plainsong_replica::replica::cluster::foreign::FOREIGN_REPLICA_DETAIL;
@@ -40,7 +41,7 @@ pub struct StatusArgs {
     #[arg(long = "server", value_name = "HOST:PORT")]
     pub servers: Vec<String>,
     /// Use exit codes for monitoring: 0 if the cluster can survive a failure; 1 if the next failure would stop it, a link is broken, a
-    /// second cluster is running or an attached file is lost; 2 if it cannot serve clients
+    /// second cluster is running, an attached file is lost or an automatic certificate is not renewed; 2 if it cannot serve clients
     #[arg(long)]
     pub check: bool,
 }
@@ -72,6 +73,9 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
             Exit::WARNING,
             "attached files are lost: restore them from a backup, or erase their messages",
         ));
+    }
+    if args.check && certificate_warnings(&all).iter().any(|warning| warning.is_automatic) {
+        return Err(Failure::new(Exit::WARNING, "an automatic certificate is missing, refused or not renewed"));
     }
     if args.check && report.survives == 0 {
         let why = "the next failure stops the cluster; start the replicas that are down, fix full or slow disks, or wait \
@@ -123,12 +127,17 @@ pub(super) async fn reports(servers: &Servers, file: &Path) -> Result<Vec<(Strin
     Ok(reports)
 }
 
-/// Returns the warnings that need the reports of all replicas: about a `tls_port` that is not open yet, a second cluster, and lost files.
+/// Returns the warnings that need the reports of all replicas: about a `tls_port` that is not open yet, certificates, a second cluster, and lost files.
 fn warnings(reports: &[Report]) -> String {
     let closed = comma_separated(reports.iter().filter(|report| report.lacks_tls).map(|report| report.answered_by));
     let next = "clients with this config reach it only after its restart (`plainsong upgrade --help`)";
     let closed = (!closed.is_empty()).then(|| format!("`tls_port` is not open yet on replica {closed}: {next}\n"));
-    closed.into_iter().chain(second_cluster(reports)).chain(lost_files(reports)).collect()
+    let certificates = certificate_warnings(reports).into_iter().map(|warning| warning.text + "\n");
+    closed.into_iter().chain(certificates).chain(second_cluster(reports)).chain(lost_files(reports)).collect()
+}
+
+fn certificate_warnings(reports: &[Report]) -> Vec<certificates::CertificateWarning> {
+    certificates::warnings(reports, Millis::from_system_time(SystemTime::now()))
 }
 
 /// Returns a warning if a replica has found that no replica has the files of some messages. Each one finds that out by itself.
@@ -157,6 +166,8 @@ fn second_cluster(reports: &[Report]) -> Option<String> {
 }
 
 async fn report_from(servers: &Servers, server: &str) -> io::Result<Report> {
-    let (mut connection, lacks_tls) = servers.open_for_status(server).await?;
-    Ok(Report { lacks_tls, ..ask(&mut connection).await? })
+    let (mut connection, tls_error) = servers.open_for_status(server).await?;
+    let lacks_tls = tls_error.as_ref().is_some_and(|error| error.kind() == io::ErrorKind::ConnectionRefused);
+    let tls_failure = tls_error.filter(|_| !lacks_tls).map(|error| error.to_string());
+    Ok(Report { lacks_tls, tls_failure, ..ask(&mut connection).await? })
 }

@@ -24,6 +24,8 @@ pub(crate) struct Report {
     pub survives: u64,
     /// Whether the replica that answered has yet to open the `tls_port` that the config names.
     pub(super) lacks_tls: bool,
+    /// Why the TLS handshake with that replica has failed, if it has an automatic certificate and answered at its plain port instead.
+    pub(super) tls_failure: Option<String>,
     /// The pairs of running replicas that cannot reach each other, by this report or by those of all replicas.
     pub(super) broken_links: BTreeSet<(u64, u64)>,
 }
@@ -36,8 +38,17 @@ impl Report {
         let cluster = cluster.to_owned();
         let lines = lines.to_vec();
         let broken_links = BTreeSet::new();
-        let report =
-            Self { lines, cluster, answered_by: replica, leader, term, survives, lacks_tls: false, broken_links };
+        let report = Self {
+            lines,
+            cluster,
+            answered_by: replica,
+            leader,
+            term,
+            survives,
+            lacks_tls: false,
+            tls_failure: None,
+            broken_links,
+        };
         Some(Self { broken_links: report.known_broken_links().collect(), ..report })
     }
 
@@ -64,7 +75,7 @@ impl Report {
 
     /// Returns the id of each replica for which the report has the detail named `of`, such as `release`, with that
     /// detail's value.
-    pub(super) fn details(&self, of: &'static str) -> impl Iterator<Item = (u64, &str)> {
+    pub(crate) fn details(&self, of: &'static str) -> impl Iterator<Item = (u64, &str)> {
         self.lines.iter().filter_map(move |line| match ServerLine::parse(line) {
             ServerLine::Detail { replica, what, value } if what == of => Some((replica, value)),
             _ => None,

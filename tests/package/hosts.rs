@@ -1,12 +1,12 @@
 //! Three hosts of an operator on this machine. Each has a network of its own, a clean root with a shell, and a small disk for Plainsong.
-//! This process plays what a root without a system lacks: `systemctl`, and `apt`, `scp` and `ssh`.
+//! This process plays what a root without a system lacks: `systemctl`, `apt` and `ssh`.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::net::Ipv4Addr;
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::net::UnixDatagram;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread;
@@ -20,9 +20,12 @@ use crate::debian::Root;
 
 /// The disk of each host.
 const DISK: &str = "size=160m";
-const PROGRAMS: [&str; 4] = ["apt", "scp", "ssh", "systemctl"];
+const PROGRAMS: [&str; 3] = ["apt", "ssh", "systemctl"];
+const FIREWALL_UNIT: &str = "usr/lib/systemd/system/plainsong-firewall.service";
 /// How often to look whether a replica that is not ready has ended.
 const LOOK: Duration = Duration::from_millis(200);
+/// The address of the test itself, which is the switch between the hosts and may run their DNS server.
+pub const HUB: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 254);
 /// What ends the thread that answers a host.
 const END: &str = "end";
 
@@ -100,9 +103,7 @@ impl Host {
             fs::set_permissions(at, fs::Permissions::from_mode(0o755)).expect("set");
         }
         let _ = fs::remove_file(root.at("usr/bin/systemctl"));
-        let names =
-            ["one", "two", "three"].into_iter().zip(1..).map(|(name, id)| format!("10.0.0.{id} {name}.chat.example\n"));
-        fs::write(root.at("etc/hosts"), names.collect::<String>()).expect("written");
+        fs::write(root.at("etc/resolv.conf"), format!("nameserver {HUB}\n")).expect("written");
         // Mounts end with the holder.
         let disk = root.at("var/lib/plainsong");
         fs::create_dir_all(&disk).expect("made");
@@ -133,6 +134,7 @@ impl Host {
         command.args(["--net", "--mount", "--target"]).arg(self.holder.id().to_string());
         command.arg("chroot").arg(self.root.path()).args(words);
         command.env_clear().env("PATH", "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin").env("ID", self.id.to_string());
+        command.env("PLAINSONG_ACME_DIRECTORY", crate::authority::DIRECTORY);
         command
     }
 
@@ -154,6 +156,11 @@ impl Host {
     /// Puts a file into root's home.
     pub fn gets(&self, name: &str, content: &[u8]) {
         fs::write(self.root.at("root").join(name), content).expect("written");
+    }
+
+    /// Returns where a file of this host is on this machine. It does not work for the host's own disk, /var/lib/plainsong.
+    pub fn at(&self, path: &str) -> PathBuf {
+        self.root.at(path)
     }
 
     /// What its replica has logged.
@@ -186,10 +193,14 @@ impl Host {
         let [answer, program, folder, words @ ..] = &lines[..] else { panic!("{asked}") };
         let is_done = match *program {
             "apt" => self.installs(folder, words.last().expect("a package")),
-            "scp" => self.copies(folder, words, all),
             "ssh" => find(all, words[0]).is_some_and(|host| {
-                let output = host.tries(&words[1..].join(" "));
-                fs::write(self.root.at(&format!("{}.out", &answer[1..])), output.stdout).expect("written");
+                let input = fs::read(self.root.at(&format!("{}.in", &answer[1..]))).unwrap_or_default();
+                let file = format!("run/input.{}.{}", self.id, answer.rsplit('.').next().expect("a process id"));
+                fs::write(host.root.at(&file), input).expect("written");
+                let output = host.tries(&format!("exec < /{file}; rm /{file}; {}", words[1..].join(" ")));
+                for (suffix, printed) in [("out", output.stdout), ("err", output.stderr)] {
+                    fs::write(self.root.at(&format!("{}.{suffix}", &answer[1..])), printed).expect("written");
+                }
                 output.status.success()
             }),
             _ => self.manages(words),
@@ -202,32 +213,27 @@ impl Host {
         self.tries(&format!("cd {folder} && dpkg --install {package}")).status.success()
     }
 
-    fn copies(&self, folder: &str, words: &[&str], all: &[Arc<Host>]) -> bool {
-        let place = |word: &str| match word.split_once(':') {
-            Some((host, path)) => format!("{}{path}", find(all, host).expect("a host").root.path().display()),
-            None => {
-                self.root.at(folder.trim_start_matches('/')).join(word.trim_start_matches('/')).display().to_string()
-            }
-        };
-        let local = |word: &&str| {
-            if word.starts_with('/') { self.root.path().display().to_string() + word } else { place(word) }
-        };
-        let (to, from) = words.split_last().expect("where to");
-        let from: Vec<String> = from.iter().filter(|word| !word.starts_with('-')).map(local).collect();
-        let copy = format!("cp -p {} {}", from.join(" "), local(to));
-        Command::new("sh").args(["-c", &copy]).status().expect("sh runs").success()
-    }
-
     /// As `systemctl` does it: a start ends when the replica is ready.
     fn manages(&self, words: &[&str]) -> bool {
         let has_unit = words.last().is_some_and(|unit| *unit == format!("plainsong@{}", self.id));
         match words {
             ["daemon-reload"] => true,
-            ["start", _] | ["enable", "--now", _] if has_unit => self.start(),
+            ["enable", "plainsong-firewall"] => self.root.at(FIREWALL_UNIT).exists(),
+            ["restart", "plainsong-firewall"] => {
+                let unit = fs::read_to_string(self.root.at(FIREWALL_UNIT)).expect("it is installed");
+                self.tries(&crate::unit::start_command(&unit, self.id)).status.success()
+            }
+            ["is-active", "--quiet", _] => has_unit && self.is_running(),
+            ["start", _] | ["enable", "--now", _] if has_unit => self.is_running() || self.start(),
             ["stop", _] => self.stop(),
             ["restart", _] if has_unit => self.stop() && self.start(),
             _ => false,
         }
+    }
+
+    fn is_running(&self) -> bool {
+        let mut replica = self.replica.lock().expect("nobody panics");
+        replica.as_mut().is_some_and(|replica| replica.try_wait().expect("our own child").is_none())
     }
 
     fn start(&self) -> bool {
@@ -285,8 +291,8 @@ impl Host {
     }
 }
 
-fn find<'a>(all: &'a [Arc<Host>], address: &str) -> Option<&'a Host> {
-    let id: u8 = address.rsplit('.').next()?.parse().ok()?;
+fn find<'a>(all: &'a [Arc<Host>], name: &str) -> Option<&'a Host> {
+    let id: u8 = name.strip_prefix("host")?.strip_suffix(".chat.example")?.parse().ok()?;
     all.iter().find(|host| host.id == id).map(AsRef::as_ref)
 }
 

@@ -3,9 +3,12 @@
 //! These tests take some seconds and other programs, so that only `.ci/run` has them. Without such a program, a test prints
 //! `NOT TESTED`.
 
+mod authority;
 mod debian;
 mod hosts;
+mod https;
 mod image;
+mod manual;
 mod names;
 mod neighbours;
 mod network;

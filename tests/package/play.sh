@@ -1,11 +1,13 @@
 #!/bin/sh
-# Stands in for `apt`, `scp`, `ssh` and `systemctl` on the hosts of tests/package/hosts.rs, which does what is asked.
+# Stands in for `apt`, `ssh` and `systemctl` on the hosts of tests/package/hosts.rs, which does what is asked.
 answer=/run/answer.$$
 mkfifo "$answer"
+case "$*" in *--from-stdin*) cat >"$answer.in" ;; esac
 # One line, in one write: several may ask at once.
 set -- "$answer" "${0##*/}" "$PWD" "$@"
 (IFS='|' && printf '%s\n' "$*") >/run/ask
 read -r code <"$answer"
 [ ! -e "$answer.out" ] || cat "$answer.out"
-rm -f "$answer" "$answer.out"
+[ ! -e "$answer.err" ] || cat "$answer.err" >&2
+rm -f "$answer" "$answer.in" "$answer.out" "$answer.err"
 exit "$code"

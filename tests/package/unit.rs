@@ -24,7 +24,11 @@ fn systemd_finds_no_fault_in_the_unit() {
     let installed = UNIT.replace("/usr/bin/plainsong", env!("CARGO_BIN_EXE_plainsong"));
     assert_ne!(UNIT, installed);
     std::fs::write(&file, installed).expect("written");
-    let said = run(Command::new("systemd-analyze").args(["verify", "--man=no"]).arg(&file));
+    let firewall = folder().join("plainsong-firewall.service");
+    // This machine need not have nftables.
+    let rules = include_str!("../../packaging/plainsong-firewall.service").replace("/usr/sbin/nft", "/bin/true");
+    std::fs::write(&firewall, rules).expect("written");
+    let said = run(Command::new("systemd-analyze").args(["verify", "--man=no"]).args([file, firewall]));
     // It also reads the units of this machine.
     let faults: Vec<_> = said.lines().filter(|line| line.contains("plainsong")).collect();
     assert!(faults.is_empty(), "{said}");

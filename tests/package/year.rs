@@ -1,4 +1,4 @@
-//! A year of three hosts in a minute, by the commands of docs/PRODUCTION.md, while a program writes to a room.
+//! A year of three hosts in a minute, by the commands of docs/PRODUCTION.md for a private network, while a program writes to a room.
 //!
 //! After each step, what `status --check` promises is compared with the truth: one more replica is killed, and a message is sent.
 
@@ -15,20 +15,11 @@ use drill::{LineClient, wait_until};
 
 use crate::debian::archive;
 use crate::hosts::{Host, Hosts, address, three};
+use crate::manual::{follow, scripts};
 use crate::network::enclosed;
 use crate::program::{package, static_program};
 use crate::tier::takes_its_time;
 use crate::{PATIENCE, has};
-
-const PAGE: &str = include_str!("../../docs/PRODUCTION.md");
-
-/// The scripts below a heading or a bold beginning of the page, each with the place that its first line names.
-fn scripts(below: &str) -> Vec<(&'static str, &'static str)> {
-    let (_, text) = PAGE.split_once(below).unwrap_or_else(|| panic!("the page has no {below}"));
-    let end = ["\n## ", "\n### ", "\n**"].iter().filter_map(|next| text.find(next)).min().unwrap_or(text.len());
-    let blocks = text[..end].split("```sh\n# on ").skip(1);
-    blocks.map(|block| block.split_once("\n```").expect("it ends").0.split_once('\n').expect("a place")).collect()
-}
 
 struct Year {
     hosts: Hosts,
@@ -43,17 +34,7 @@ struct Year {
 impl Year {
     /// Does what the page says there.
     fn does(&self, below: &str) {
-        eprintln!("{below}");
-        for (place, script) in scripts(below) {
-            for host in self.hosts.all().filter(|host| match place {
-                _ if place.starts_with("each host") => true,
-                "10.0.0.1" | "any host" | "the first host" => host.id == 1,
-                "the new host" => host.id == 3,
-                _ => panic!("where is {place}?"),
-            }) {
-                host.run(script);
-            }
-        }
+        follow(&self.hosts, below);
     }
 
     /// `plainsong send` from another machine.
@@ -125,7 +106,7 @@ impl Year {
 
 /// A certificate for the names on the page.
 fn certificate(days: u32) -> (String, String) {
-    let names = ["chat.example", "one.chat.example", "two.chat.example", "three.chat.example"].map(str::to_owned);
+    let names = ["chat.example", "host1.chat.example", "host2.chat.example", "host3.chat.example"].map(str::to_owned);
     let key = rcgen::KeyPair::generate().expect("a key");
     let mut params = rcgen::CertificateParams::new(names).expect("good names");
     params.not_after = rcgen::date_time_ymd(2090 + i32::try_from(days).expect("few"), 1, 1);
@@ -163,9 +144,15 @@ fn a_year_by_the_commands_of_the_page_loses_no_message() {
             is_over: AtomicBool::new(false),
             stored: Mutex::default(),
         };
-        for step in ["**2. Install**", "**3. One config", "**4. Firewall", "**5. Start", "**6. People"] {
-            year.does(step);
-        }
+        set_names(&year.hosts, 0);
+        year.does("**1. Install**");
+        year.does("## A private network");
+        // The writer is another machine that uses port 5001, before and after the move. No push service can be reached from here.
+        year.hosts.get(1).run(
+            "sed -i 's/saddr { /&10.0.0.254, /' /etc/plainsong/firewall.nft; echo 'push: { hosts: [] }' >> /etc/plainsong/config.yaml",
+        );
+        year.does("**4. Set up");
+        year.does("**5. Check");
         let made = year.hosts.get(1).run("plainsong account create cron --generate --join '#ops' 2> /dev/null");
         *year.password.lock().expect("nobody panics") = made.trim().to_owned();
         thread::scope(|scope| {
@@ -175,7 +162,7 @@ fn a_year_by_the_commands_of_the_page_loses_no_message() {
             is_closed_over_ipv6(year.hosts.get(1));
             works_as_root(&year);
             renew(&year.hosts, 1);
-            year.does("### The certificate is renewed");
+            year.does("**To renew the certificate**");
             fills_a_disk(&year);
             year.hosts.get(3).is_lost();
             year.does("### A host is lost");
@@ -205,6 +192,15 @@ fn a_year_by_the_commands_of_the_page_loses_no_message() {
         });
         year.does("### A person leaves the team");
     });
+}
+
+/// Plays DNS: makes the names lead to the hosts' addresses in this network.
+fn set_names(hosts: &Hosts, network: u8) {
+    let lines = [1, 2, 3].map(|id| format!("{} host{id}.chat.example chat.example\n", address(network, id)));
+    for host in hosts.all() {
+        fs::write(host.at("etc/hosts"), lines.concat()).expect("written");
+        fs::write(host.at("etc/host.conf"), "multi on\n").expect("written");
+    }
 }
 
 /// Ends the writer, also if a step fails.
@@ -251,7 +247,7 @@ fn reports(year: &Year) {
     year.does("### Something is wrong");
     let report = one.run("cat ticket.txt");
     assert!(report.contains("== Configs\nrequest_timeout_ms: 3000 on 1, 3; 4000 on 2\n\n"), "{report}");
-    assert!(report.contains("$ ssh 10.0.1.3 plainsong --version\nplainsong 0."), "{report}");
+    assert!(report.contains("$ ssh host3.chat.example plainsong --version\nplainsong 0."), "{report}");
     assert!(report.contains("== Leaders\nSINCE "), "{report}");
     assert!(!report.contains(one.run("cat /etc/plainsong/secret").trim()));
 }
@@ -280,6 +276,7 @@ fn moves(year: &Year) {
         host.run(&format!("ip addr del 10.0.0.{0}/24 dev eth0; ip addr add 10.0.1.{0}/24 dev eth0", host.id));
     }
     year.network.store(1, Ordering::Relaxed);
+    set_names(&year.hosts, 1);
     for host in year.hosts.all() {
         let _ = host.run(after.1);
     }
@@ -294,7 +291,7 @@ fn loses_all(year: &Year) {
     year.hosts.get(1).run("chown -R root:root /var/backups/plainsong");
     year.does("### All disks are lost");
     for id in [2, 3] {
-        year.hosts.get(id).run("systemctl start plainsong@$ID");
+        year.hosts.get(1).run(&format!("plainsong setup -i {id} --via 'ssh {{host}}'"));
         let host = year.hosts.get(1);
         let votes = || {
             let status = host.tries("plainsong status");

@@ -15,6 +15,7 @@ mod no_config;
 mod paging_scripts;
 mod panics;
 mod push;
+mod setup;
 mod terminal;
 #[path = "../tier/mod.rs"]
 mod tier;

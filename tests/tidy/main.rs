@@ -78,6 +78,11 @@ const MAY_SLEEP: &[(&str, &str)] = &[
     ("crates/server/src/actors/threads/store/applier.rs", "a full disk tells nobody when it has room again"),
     ("crates/server/src/actors/threads/store/log_thread.rs", "a full disk tells nobody when it has room again"),
     ("crates/storage/src/backup.rs", "a replica does not tell another process when it has fetched a file"),
+    (
+        "crates/server/src/acme/renewal.rs",
+        "a certificate is due at a time, and a host tells nobody when it answers again",
+    ),
+    ("src/check_config/online.rs", "replicas tell no command when they have a certificate: it asks again"),
     ("crates/server/src/server.rs", "a full disk tells nobody when it has room again"),
     ("src/operator/mod.rs", "replicas tell no command when a new kind of change is enabled: it asks again"),
     ("src/operator/forget.rs", "replicas tell no command when their turns end: it asks again"),

@@ -33,7 +33,7 @@ const WRITES: [&str; 12] = [
 const HARMLESS: [&str; 2] = ["io::sink()", ".deadline().into_std()"];
 
 /// The direct writes that are allowed: the file, a part of the line, and the reason.
-const MAY_WRITE: [(&str, &str, &str); 7] = [
+const MAY_WRITE: [(&str, &str, &str); 8] = [
     ("crates/server/src/actors/web/channel.rs", "Pin::new(&mut self.stream)", "it is the socket below all buffers"),
     (
         "crates/server/src/actors/web/transport.rs",
@@ -43,6 +43,7 @@ const MAY_WRITE: [(&str, &str, &str); 7] = [
     ("crates/server/src/actors/web/transport.rs", "self.0.borrow_mut()", "an output buffer writes to this transport"),
     ("crates/server/src/actors/web/bounded.rs", "self.poll_write_vectored(", "it fills an output buffer"),
     ("crates/server/src/actors/web/mod.rs", "BoundedStream::new(", "hyper writes to an output buffer"),
+    ("crates/server/src/actors/web/plain_http.rs", "BoundedStream::new(", "hyper writes to an output buffer"),
     ("crates/server/src/actors/web/context.rs", "self.writer.write_all(", "it is a pipe to a session"),
     ("crates/server/src/actors/clients/refusal.rs", "stream.into_std()", "one line is offered once, and nothing waits"),
 ];

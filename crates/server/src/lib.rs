@@ -3,12 +3,14 @@
 //! The decisions are made in the pure crates `plainsong-consensus` and `plainsong-replica`. ARCHITECTURE.md has the map, and [`server`]
 //! shows how a replica starts.
 
+pub mod acme;
 mod actors;
 pub mod config;
 pub mod descriptors;
 pub mod http;
 pub mod logging;
 pub mod memory;
+pub mod outbound;
 pub mod panics;
 pub mod server;
 pub mod text;

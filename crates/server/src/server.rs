@@ -38,6 +38,7 @@ use plainsong_replica::wire::admin::Addresses;
 use plainsong_storage::{BaseState, LogStore, Opened, Reserve, StateStore, StorageError};
 use tokio::sync::{oneshot, watch};
 
+use crate::acme::AutomaticCertificate;
 use crate::actors::clients::client_listener::{ClientPorts, ConnectionSettings};
 use crate::actors::directory::Shared;
 use crate::actors::election::Election;
@@ -60,7 +61,7 @@ use crate::actors::threads::paging_command::PagingCommand;
 use crate::actors::threads::prefetching::PrefetchPool;
 use crate::actors::threads::{compaction, store, transfer};
 use crate::config::{self, Config, ConfigError, ReplicaConfig, Replication};
-use crate::{memory, panics};
+use crate::{acme, memory, panics};
 use data_dir::{open, set_aside, set_aside_state};
 pub use error::ServerError;
 use listeners::{Listeners, bind};
@@ -112,6 +113,7 @@ pub fn run(
     if let Some(archive) = config.archive_dir(id) {
         plainsong_storage::restrict_to_owner(&archive);
     }
+    let acme = config.acme.as_ref().map(|acme| acme::start(config, acme, replica)).transpose()?;
     let mut rebuilds = 0;
     let mut failed_turns = None;
     let mut is_disk_full = false;
@@ -142,7 +144,18 @@ pub fn run(
             log::warn!("{warning}");
         }
         let failures = failed_turns.clone();
-        let open = OpenReplica { file: &file, config, replica, access: &access, clients, peers, join, given, failures };
+        let open = OpenReplica {
+            file: &file,
+            config,
+            replica,
+            access: &access,
+            acme: acme.as_ref(),
+            clients,
+            peers,
+            join,
+            given,
+            failures,
+        };
         match open.serve(opened)? {
             StopReason::Stopped => return Ok(()),
             StopReason::Forget => failed_turns = forget::take_turn(config, replica, failed_turns)?,
@@ -226,6 +239,7 @@ struct OpenReplica<'a> {
     config: &'a Config,
     replica: &'a ReplicaConfig,
     access: &'a PeerAccess,
+    acme: Option<&'a AutomaticCertificate>,
     clients: Listeners,
     peers: TcpListener,
     join: Option<&'a str>,

@@ -18,10 +18,12 @@ pub(super) fn run(args: &AccountArgs, name: &Name, password: &str, file: &Path) 
         return Ok(());
     }
     let name = name.as_str();
-    let mut options = Servers::find(&[], file)?.options();
+    let servers = Servers::find(&[], file)?;
+    let mut options = servers.clone().options();
     options.fetch = Fetch::Nothing;
     options.remember = Remember::Password;
     let starting = async {
+        servers.warn_if_exposed().await;
         let (client, events) = Client::connect(options).await?;
         drop(events);
         let ended = |error: RequestError| Failure::of(Exit::Unavailable, &error);

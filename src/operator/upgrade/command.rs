@@ -24,7 +24,7 @@ const LAST_LINE_WITHIN: Duration = Duration::from_millis(300);
 
 /// A replica's id and address, which fill in the placeholders of an operator's shell command.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::operator) struct ReplicaLocation {
+pub(crate) struct ReplicaLocation {
     pub id: u64,
     /// The replica's address for clients.
     pub address: String,
@@ -39,7 +39,7 @@ impl ReplicaLocation {
 
     /// Returns whether the host and the address are safe to put into a command: a shell and `ssh` must take each as one word that is not an
     /// option. They come from the network.
-    pub(in crate::operator) fn is_shell_safe(&self) -> bool {
+    pub(crate) fn is_shell_safe(&self) -> bool {
         let host = self.host();
         let is_shell_safe = |char: char| char.is_alphanumeric() || ".-_:%".contains(char);
         let is_port = |port: &str| port.parse::<u16>().is_ok();
@@ -49,7 +49,7 @@ impl ReplicaLocation {
     }
 
     /// Replaces `{id}`, `{host}` and `{address}` in the command with this replica's values.
-    pub(in crate::operator) fn fill_in(&self, command: &str) -> String {
+    pub(crate) fn fill_in(&self, command: &str) -> String {
         let filled = command.replace("{id}", &self.id.to_string()).replace("{host}", self.host());
         filled.replace("{address}", &self.address)
     }

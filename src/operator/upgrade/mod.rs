@@ -4,7 +4,7 @@
 //! [`view`] assesses the cluster's health, [`links`] watches the replicas, and [`command`] runs the shell command. This module connects
 //! them.
 
-pub(super) mod command;
+pub(crate) mod command;
 mod links;
 mod plan;
 #[cfg(test)]

@@ -19,6 +19,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, anyhow};
 use clap::builder::PossibleValuesParser;
 use drill::{Cluster, ClusterOptions, Host, STATUS_WAIT, Status, pass};
+use plainsong_server::acme::AccountKey;
 
 use super::load::{Answer, Load, LoadConfig};
 use super::proc;
@@ -91,10 +92,20 @@ fn run_attack(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv
     let service = proc::socket_at(Ipv4Addr::LOCALHOST, None)?;
     let push_service = service.local_addr()?.as_socket().context("it has an address")?;
     let push = format!("push: {{ hosts: ['{push_service}'], after_seconds: 2 }}");
-    let extra = [attack.pushes.then_some(push), (attack.probe == Probe::Pages).then(paging_probe::config)];
+    let keys = tempfile::tempdir()?;
+    let key = keys.path().join("account.key");
+    std::fs::write(&key, AccountKey::generate_pem()?)?;
+    let acme = format!("acme: {{ accept_terms: true, account_key: {key:?}, directory: 'https://{push_service}/' }}");
+    let extra = [
+        attack.pushes.then_some(push),
+        attack.acme.then_some(acme),
+        (attack.probe == Probe::Pages).then(paging_probe::config),
+    ];
     let options = ClusterOptions { replicas: REPLICAS, extra: extra.map(Option::unwrap_or_default).join("\n") };
     let mut cluster = Cluster::start_on(program, &options, &Host::loopback(REPLICAS), |cluster| {
-        cluster.add_ports("web_port").and_then(|()| cluster.add_ports("irc_port"))
+        // Automatic certificates are only for DNS names, so replicas at 127.0.0.1 can have no port that uses them.
+        let keys: &[&str] = if attack.acme { &["http_port"] } else { &["web_port", "irc_port"] };
+        keys.iter().try_for_each(|key| cluster.add_ports(key))
     })?;
     let leader = cluster.await_leader()?;
     let mut ids = cluster.ids();
@@ -115,6 +126,7 @@ fn run_attack(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv
         internal: ids.iter().map(|&id| cluster.internal_address(id)).collect(),
         web: ids.iter().filter_map(|id| cluster.port(*id, "web_port")).collect(),
         irc: ids.iter().filter_map(|id| cluster.port(*id, "irc_port")).collect(),
+        http: ids.iter().filter_map(|id| cluster.port(*id, "http_port")).collect(),
         push_service,
     };
     attack.probe.prepare(&cluster)?;

@@ -27,6 +27,8 @@ pub struct ClientAddresses {
     pub cert: Option<PathBuf>,
     /// The file of certificate authorities that `tls.ca` names.
     pub ca: Option<PathBuf>,
+    /// Whether the replicas get their certificates automatically.
+    pub has_acme: bool,
     /// The cluster's replication mode.
     pub replication: Replication,
 }
@@ -39,6 +41,8 @@ struct ClientConfig {
     replication: serde_yaml::Value,
     #[serde(default)]
     tls: serde_yaml::Value,
+    #[serde(default)]
+    acme: serde_yaml::Value,
 }
 
 #[derive(Deserialize)]
@@ -84,7 +88,8 @@ impl Config {
         let cert = file("cert");
         let ca = file("ca");
         let replication = serde_yaml::from_value(config.replication).unwrap_or_default();
-        Ok(ClientAddresses { servers, plain, are_secure, cert, ca, replication })
+        let has_acme = !config.acme.is_null();
+        Ok(ClientAddresses { servers, plain, are_secure, cert, ca, has_acme, replication })
     }
 }
 
@@ -131,8 +136,15 @@ mod tests {
             std::fs::write(&file, format!("{text}{tls}\n")).expect("written");
             let servers = vec!["b:3".to_owned()];
             let replication = Replication::Quorum;
-            let expected =
-                ClientAddresses { servers, plain: vec!["b:2".to_owned()], are_secure: true, cert, ca, replication };
+            let expected = ClientAddresses {
+                servers,
+                plain: vec!["b:2".to_owned()],
+                are_secure: true,
+                cert,
+                ca,
+                has_acme: false,
+                replication,
+            };
             assert_eq!(Config::client_addresses(&file).expect("enough"), expected, "{tls}");
         }
     }

@@ -15,7 +15,7 @@ pub(super) const TEXT: &str = include_str!("built_in.yaml");
 /// The config file that is looked for in the current folder if none is named.
 const DEFAULT_FILE: &str = "config.yaml";
 /// The config file of the Debian package.
-const PACKAGED_FILE: &str = "/etc/plainsong/config.yaml";
+pub const PACKAGED_FILE: &str = "/etc/plainsong/config.yaml";
 
 /// Returns the path of the config to use if none is named: `config.yaml` in the current folder, else the package's file, else the empty
 /// path, which stands for the built-in config.

@@ -49,6 +49,7 @@ pub(super) fn violations(config: &Config) -> Vec<Violation> {
     web(config, &mut found);
     push(&config.push, &mut found);
     found.0.extend(config.oncall.violations());
+    found.0.extend(super::acme::violations(config));
     found.0
 }
 
@@ -241,10 +242,13 @@ fn replicas(config: &Config, found: &mut Violations) {
                 add(key, what, "all ports share one space on a host: choose a free one");
             }
         }
-        if replica.tls_port.is_some() && config.certificate().is_none() {
-            let advice =
-                "add `tls: { cert: FILE, key: FILE }`, which only the config of a client may lack, or remove the port";
+        if replica.tls_port.is_some() && !config.has_tls() {
+            let advice = "add `tls: { cert: FILE, key: FILE }` or `acme`, which only the config of a client may lack, or remove the port";
             add("tls_port", "`tls_port` is set, but there is no certificate".to_owned(), advice);
+        }
+        if replica.http_port.is_some() && !config.has_tls() {
+            let advice = "it only redirects to HTTPS: add `acme` or `tls`, or use `web_port` for plain HTTP";
+            add("http_port", "`http_port` is set, but there is no certificate".to_owned(), advice);
         }
         match &replica.web_url {
             Some(_) if replica.web_port.is_none() => {

@@ -20,13 +20,16 @@ impl ReplicaConfig {
 
 /// Resolves this machine's own host name. A remembered address that the machine does not have any more is ignored.
 fn own_address(resolver: &Resolver, server: &str) -> io::Result<SocketAddr> {
-    let is_local = |mut address: SocketAddr| {
-        address.set_port(0);
-        UdpSocket::bind(address).is_ok()
-    };
     let known = resolver.addresses_blocking(server)?;
     let found = if preferred(&known).is_some_and(is_local) { known } else { resolver.look_up_blocking(server)? };
     preferred(&found).ok_or_else(|| io::ErrorKind::NotFound.into())
+}
+
+/// Returns whether this machine has the IP address of this socket address.
+#[must_use]
+pub fn is_local(mut address: SocketAddr) -> bool {
+    address.set_port(0);
+    UdpSocket::bind(address).is_ok()
 }
 
 /// The first address, but for `localhost` the IPv4 one. On many systems `localhost` is also `::1`, which comes first,
@@ -38,6 +41,14 @@ fn preferred(found: &[SocketAddr]) -> Option<SocketAddr> {
 }
 
 impl Config {
+    /// Returns whether a replica belongs on this machine: its data is here, or its `host` is an address of this machine. This may block on
+    /// DNS.
+    #[must_use]
+    pub fn runs_here(&self, replica: &ReplicaConfig) -> bool {
+        let addresses = || Resolver::global().addresses_blocking(&replica.client_address()).unwrap_or_default();
+        self.replica_dir(replica.id).exists() || addresses().into_iter().any(is_local)
+    }
+
     /// Returns a warning for the operator if a replica's host name does not resolve on this machine, or resolves to an address that others
     /// cannot use. This may block on DNS.
     #[must_use]

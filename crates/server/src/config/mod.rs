@@ -6,6 +6,7 @@
 //! Not here: `limits` that change while a replica runs (see `server/reload.rs`), and membership. When a cluster is
 //! founded, only its log says which replicas are members, and this file is its address book.
 
+mod acme;
 mod addresses;
 mod built_in;
 mod check;
@@ -15,6 +16,7 @@ mod hosts;
 mod locate;
 pub mod new_file;
 mod oncall;
+mod pasted_secrets;
 mod paths;
 mod print;
 mod push;
@@ -30,16 +32,19 @@ use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 
+pub use acme::{AcmeConfig, LETS_ENCRYPT, is_dns_name};
 pub use addresses::ClientAddresses;
-pub use built_in::{default_config_path, is_built_in};
+pub use built_in::{PACKAGED_FILE, default_config_path, is_built_in};
 use check::Violation;
 pub use error::{ConfigError, Problem, read_error_advice};
 pub use host_names::{is_host, without_brackets, without_password};
+pub use hosts::is_local;
 pub use oncall::OnCallConfig;
 pub use paths::resolve;
 pub use push::PushConfig;
-pub use secret::{SECRET_BYTES_MIN, Secret, is_readable_by_all, without_padding};
+pub use secret::{SECRET_BYTES_MIN, Secret, generate_secret, is_readable_by_all, without_padding};
 pub use text::utf8;
+pub use tls::chain::Validity;
 pub use tls::pem::{BadPem, Item};
 pub use tls::{Pem, TlsConfig, TlsError, authorities, provider, read_pem, system_authorities};
 pub use web::{MetricsFor, WebConfig};
@@ -99,6 +104,9 @@ pub struct Config {
     /// The certificate of `web_port`, `tls_port` and `irc_port`, and the authorities that clients trust.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsConfig>,
+    /// The settings of automatic certificates, which replicas use in place of the files in `tls`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub acme: Option<AcmeConfig>,
     /// Who may use `web_port`, and how.
     pub web: WebConfig,
     /// The program that notifies people who are away.
@@ -160,6 +168,9 @@ pub struct ReplicaConfig {
     /// The port for IRC clients, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub irc_port: Option<u16>,
+    /// The port for plain HTTP, if any. It answers the challenges of a certificate authority, and redirects browsers to HTTPS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub http_port: Option<u16>,
 }
 
 /// Limits for clients.
@@ -285,6 +296,7 @@ impl Default for Config {
             log: LogConfig::default(),
             accounts: Accounts::default(),
             tls: None,
+            acme: None,
             web: WebConfig::default(),
             away: AwayConfig::default(),
             push: PushConfig::default(),
@@ -335,6 +347,9 @@ impl Config {
         let folder = path.parent().unwrap_or(Path::new(""));
         let mut violations = Vec::new();
         for (key, named) in config.paths_mut() {
+            if pasted_secrets::SETTINGS.contains(&key) && pasted_secrets::may_be_secret(folder, named) {
+                *named = pasted_secrets::PLACEHOLDER.into();
+            }
             match paths::resolve(folder, named) {
                 Ok(meant) => *named = meant,
                 Err(advice) => violations.push(Violation::new(&[key], format!("`{key}` is {named:?}"), advice)),
@@ -360,7 +375,8 @@ impl Config {
             .tls
             .iter_mut()
             .flat_map(|TlsConfig { cert, key, ca }| [("tls.cert", cert), ("tls.key", key), ("tls.ca", ca)]);
-        tls.chain(others).filter(|(_, path)| !path.as_os_str().is_empty())
+        let acme = self.acme.iter_mut().map(|acme| ("acme.account_key", &mut acme.account_key));
+        tls.chain(acme).chain(others).filter(|(_, path)| !path.as_os_str().is_empty())
     }
 
     /// The part of [`Config::load`] that does no I/O: returns a valid config, or all errors in the bytes of a file.
@@ -403,7 +419,7 @@ impl Config {
     /// Returns the URL at which browsers reach a replica, without a path. `None` if the replica has no `web_port`.
     #[must_use]
     pub fn web_url(&self, replica: &ReplicaConfig) -> Option<String> {
-        let scheme = if self.certificate().is_some() { "https" } else { "http" };
+        let scheme = if self.has_tls() { "https" } else { "http" };
         let port = replica.web_port?;
         let usual = || format!("{scheme}://{}", replica.address(port));
         Some(replica.web_url.as_ref().map_or_else(usual, |url| url.trim_end_matches('/').to_owned()))
@@ -466,7 +482,12 @@ impl ReplicaConfig {
 
     /// Returns all ports of the replica, each with the name of its config key.
     pub fn ports(&self) -> impl Iterator<Item = (&'static str, u16)> {
-        let optional = [("web_port", self.web_port), ("tls_port", self.tls_port), ("irc_port", self.irc_port)];
+        let optional = [
+            ("web_port", self.web_port),
+            ("tls_port", self.tls_port),
+            ("irc_port", self.irc_port),
+            ("http_port", self.http_port),
+        ];
         let optional = optional.into_iter().filter_map(|(key, port)| Some((key, port?)));
         [("port", self.port), ("internal_port", self.internal_port)].into_iter().chain(optional)
     }
@@ -526,6 +547,7 @@ mod tests {
                 web_url: None,
                 tls_port: None,
                 irc_port: None,
+                http_port: None,
             })
             .collect();
         assert_eq!(shipped, Config { replicas, ..Config::default() });

@@ -237,11 +237,16 @@ fn read_text(file: File) -> io::Result<String> {
     Ok(text)
 }
 
-/// Stores a new secret, unless another replica has done so first: then that one is valid.
-fn generate(folder: &Path, path: &Path) -> io::Result<()> {
+/// Returns a new random secret for a cluster, in hexadecimal digits.
+pub fn generate_secret() -> io::Result<String> {
     let mut random = [0; GENERATED_BYTES];
     getrandom::fill(&mut random).map_err(io::Error::other)?;
-    let line: String = random.iter().map(|byte| format!("{byte:02x}")).collect();
+    Ok(random.iter().map(|byte| format!("{byte:02x}")).collect())
+}
+
+/// Stores a new secret, unless another replica has done so first: then that one is valid.
+fn generate(folder: &Path, path: &Path) -> io::Result<()> {
+    let line = generate_secret()?;
     fs::create_dir_all(folder)?;
     match new_file::write(&line, path) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => return Ok(()),

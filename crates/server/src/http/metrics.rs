@@ -36,6 +36,8 @@ pub struct HostStats {
     pub free: u64,
     /// The days until the TLS certificate expires, and its whole lifetime in days, if there is a certificate.
     pub certificate_days: Option<(f64, f64)>,
+    /// The failed attempts to renew the certificate since the last success, if the replica renews it itself.
+    pub certificate_failures: Option<u32>,
     /// The age of this replica's newest backup, if there is one.
     pub backup_age: Option<Duration>,
     /// The value of `limits.files_total`, in bytes. 0 means no limit.
@@ -105,6 +107,10 @@ fn text(condition: &ReplicaHealth, host: &HostStats) -> String {
             "Days for which the certificate is valid in all",
             ConstGauge::new(lifetime),
         );
+    }
+    if let Some(failures) = host.certificate_failures {
+        let help = "Failed attempts to renew the automatic certificate since the last success";
+        registry.register("certificate_renewal_failures", help, ConstGauge::new(i64::from(failures)));
     }
     if let Some(age) = host.backup_age {
         let help = "How long ago the newest backup of this replica was created";
@@ -220,6 +226,7 @@ mod tests {
                 data: 7_000,
                 free: 8_000,
                 certificate_days: Some((13.5, 90.5)),
+                certificate_failures: Some(2),
                 backup_age: Some(Duration::from_secs(60)),
                 files_total: 10,
             },
@@ -245,6 +252,7 @@ mod tests {
             "plainsong_disk_free_bytes 8000",
             "plainsong_certificate_days_left 13.5",
             "plainsong_certificate_lifetime_days 90.5",
+            "plainsong_certificate_renewal_failures 2",
             "plainsong_clock_offset_seconds -1.5",
             "plainsong_message_store_seconds_bucket{le=\"0.001\"} 1",
             "plainsong_message_store_seconds_bucket{le=\"0.005\"} 2",

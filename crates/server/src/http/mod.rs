@@ -23,9 +23,11 @@
 //! | [`dedup`](posts::dedup) | how a deduplication key is made to fit the line protocol |
 //! | [`paging`] | what PagerDuty events and the pings of jobs ask for, and the on-call calendar |
 //! | [`metrics`] | the text for Prometheus |
+//! | [`challenge`] | the responses at `http_port`: ACME challenges, and redirects to HTTPS |
 
 pub mod ack_tracker;
 pub mod bodies;
+pub mod challenge;
 pub mod frames;
 pub mod metrics;
 pub mod metrics_access;

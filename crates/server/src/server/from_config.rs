@@ -9,6 +9,7 @@ use plainsong_replica::wire::admin::Addresses;
 
 use crate::actors::web::WebSettings;
 use crate::config::{Config, LogConfig, ReplicaConfig, Replication, Signup};
+use crate::http::challenge::PlainHttp;
 
 const SECONDS_A_DAY: u64 = 24 * 60 * 60;
 /// The log is compacted when it exceeds its limit by one `STEPS`th of that limit.
@@ -31,6 +32,12 @@ pub(super) fn address(config: &Config, replica: &ReplicaConfig) -> Address {
         extra_addresses,
         ..Address::new(ReplicaId(replica.id), replica.client_address(), replica.internal_address())
     }
+}
+
+/// Returns the settings of a replica's `http_port`. `thumbprint` is that of the ACME account key, if there is one.
+pub(super) fn plain_http(config: &Config, replica: &ReplicaConfig, thumbprint: Option<String>) -> PlainHttp {
+    let sites = config.web_url(replica).into_iter().chain(config.web.origins.iter().cloned());
+    PlainHttp { thumbprint, sites: sites.filter(|site| site.starts_with("https://")).collect() }
 }
 
 pub(super) fn web_settings(config: &Config, me: ReplicaId) -> WebSettings {

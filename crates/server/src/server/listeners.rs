@@ -1,4 +1,4 @@
-//! Opens the ports for clients: `port`, `tls_port`, `web_port` and `irc_port`.
+//! Opens the ports for clients: `port`, `tls_port`, `web_port`, `irc_port` and `http_port`.
 
 use std::io;
 use std::net::TcpListener;
@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use actix::Addr;
 use plainsong_consensus::ReplicaId;
+use plainsong_replica::replica::events::Event;
 use plainsong_replica::session::SessionConfig;
 use tokio::sync::watch;
 
@@ -32,6 +33,7 @@ pub(super) struct Listeners {
     secure_lines: Option<TcpListener>,
     web: Option<TcpListener>,
     irc: Option<TcpListener>,
+    http: Option<TcpListener>,
 }
 
 impl Listeners {
@@ -42,6 +44,7 @@ impl Listeners {
             secure_lines: optional(replica.tls_port)?,
             web: optional(replica.web_port)?,
             irc: optional(replica.irc_port)?,
+            http: optional(replica.http_port)?,
         })
     }
 }
@@ -108,6 +111,11 @@ impl OpenReplica<'_> {
         let watch = |files: &TlsConfig| Certificates::watch(files.clone(), config.secure_hosts(me));
         let certificates = config.certificate().map(watch).transpose();
         let certificates = certificates.map_err(|error| ServerError::Config(error.to_string()))?;
+        let certificates = certificates.or_else(|| self.acme.map(|acme| acme.certificates.clone()));
+        if let Some(certificates) = certificates.clone() {
+            let events = ActorSender::to(replicator);
+            actix_rt::spawn(certificates.report_dates(move |dates| events.do_send(Event::Certificate(dates))));
+        }
         let mut client_ports = ClientPorts::new(Rc::clone(&session_factory));
         let mut open = |listener: &TcpListener, port, address: &str| {
             let listener = listener.try_clone().and_then(tokio::net::TcpListener::from_std);
@@ -138,10 +146,15 @@ impl OpenReplica<'_> {
             );
             open(listener, PortProtocol::Web(Rc::new(web)), &config.web_url(me).unwrap_or_default())?;
         }
+        if let (Some(listener), Some(port)) = (&self.clients.http, me.http_port) {
+            let plain_http = from_config::plain_http(config, me, self.acme.map(|acme| acme.thumbprint.clone()));
+            open(listener, PortProtocol::PlainHttp(Rc::new(plain_http)), &format!("http://{}", me.address(port)))?;
+        }
         if let Some((key, address)) = me.exposed() {
+            let advice = if me.tls_port.is_some() { "close it in the firewall" } else { "use `tls_port`" };
             log::warn!(
-                "other machines can reach {}, which is not encrypted (`{key}` is {address}): on a network that you do not trust, use \
-                 `tls_port`",
+                "other machines can reach {}, which is not encrypted (`{key}` is {address}): on a network that you do not trust, \
+                 {advice}",
                 me.client_address()
             );
         }

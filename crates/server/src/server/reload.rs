@@ -39,8 +39,9 @@ fn connection_settings(session: SessionConfig, limits: &Limits, config: &Config)
 /// of each client port. One more of each kind is accepted before it is counted.
 fn transient_connections_max(config: &Config) -> usize {
     let has_irc = config.replicas.iter().any(|replica| replica.irc_port.is_some());
+    let has_http = config.replicas.iter().any(|replica| replica.http_port.is_some());
     // `port`, `tls_port` and `web_port` always count.
-    let client_ports = 3 + usize::from(has_irc);
+    let client_ports = 3 + usize::from(has_irc) + usize::from(has_http);
     HANDSHAKES_MAX + ADMINS_MAX + client_ports * REFUSED_CONNECTIONS_MAX + 2
 }
 
@@ -154,6 +155,7 @@ fn needs_restart(running: &Config, read: &Config) -> Vec<&'static str> {
             log,
             accounts,
             tls,
+            acme,
             web,
             away,
             push,

@@ -30,6 +30,7 @@ pub struct Ports {
     pub internal: Vec<SocketAddr>,
     pub web: Vec<SocketAddr>,
     pub irc: Vec<SocketAddr>,
+    pub http: Vec<SocketAddr>,
     /// The address of a push service that is down.
     pub push_service: SocketAddr,
 }

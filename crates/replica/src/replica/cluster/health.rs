@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use plainsong_consensus::{Index, ReplicaId};
 
+use super::certificate::CERTIFICATE_DETAIL;
 use super::condition;
 use super::peers::Peers;
 use crate::replica::context::Context;
@@ -110,6 +111,10 @@ impl HealthCheck<'_> {
         }
         status.details.extend(self.peers.foreign.details(now));
         status.details.extend(self.forgetting.details(self.cx));
+        if let Some(dates) = self.cx.cluster.certificate {
+            let value = dates.to_string().into();
+            status.details.push(DetailStatus { id: self.cx.id().0, what: CERTIFICATE_DETAIL, value });
+        }
         let links = self.links();
         let is_alone = !links.is_empty() && links.iter().all(|(_, health)| *health == LinkHealth::Down);
         // A replica that has just started has no links either.

@@ -1,6 +1,7 @@
 //! The other replicas: who they are, which of them are alive, what they report, and how the membership changes.
 
 pub mod admin;
+pub mod certificate;
 pub(super) mod condition;
 pub mod duplicates;
 pub mod election;

@@ -27,7 +27,8 @@ use super::refusal::{refuse_connection, refuse_without_waiting};
 use crate::actors::session::{Peer, Session, SessionRecipients};
 use crate::actors::web;
 use crate::actors::web::certificates::{Certificates, TlsAccept};
-use crate::actors::web::{HttpListener, transport};
+use crate::actors::web::{HttpListener, plain_http, transport};
+use crate::http::challenge::PlainHttp;
 use crate::http::proxies::{Network, is_listed};
 
 /// The idle time after which the kernel starts keepalive probes. The connection is closed after `KEEPALIVE_PROBES` unanswered ones.
@@ -102,6 +103,8 @@ pub enum PortProtocol {
     /// HTTP and WebSockets.
     Web(Rc<HttpListener>),
     Irc(Rc<IrcListener>),
+    /// Plain HTTP, for ACME challenges and redirects to HTTPS.
+    PlainHttp(Rc<PlainHttp>),
 }
 
 impl PortProtocol {
@@ -136,6 +139,14 @@ impl PortProtocol {
             Self::Irc(handler) => {
                 tokio::task::spawn_local(Rc::clone(handler).serve_in_replica(stream, peer, Rc::clone(session_factory)));
             }
+            Self::PlainHttp(port) => {
+                let port = Rc::clone(port);
+                tokio::task::spawn_local(async move {
+                    plain_http::serve(stream, peer.address, &port).await;
+                    // The connection counts against the limits until here.
+                    drop(peer);
+                });
+            }
         }
     }
 
@@ -145,6 +156,12 @@ impl PortProtocol {
             Self::Web(handler) => {
                 if let Ok(from) = stream.peer_addr() {
                     web::serve(stream, from.ip(), Err(why), Rc::clone(handler)).await;
+                }
+            }
+            // A replica that is full must still be able to renew its certificate.
+            Self::PlainHttp(port) => {
+                if let Ok(from) = stream.peer_addr() {
+                    plain_http::serve(stream, from.ip(), port).await;
                 }
             }
             Self::Lines | Self::SecureLines(_) | Self::Irc(_) => {
@@ -160,7 +177,7 @@ impl PortProtocol {
             // TLS carries no text before its handshake.
             Self::SecureLines(_) => Bytes::new(),
             Self::Web(handler) if handler.is_secure() => Bytes::new(),
-            Self::Web(_) => crate::http::raw_response("503 Service Unavailable", why.text()),
+            Self::Web(_) | Self::PlainHttp(_) => crate::http::raw_response("503 Service Unavailable", why.text()),
             Self::Irc(handler) => handler.refusal(why),
         }
     }

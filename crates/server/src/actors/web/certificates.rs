@@ -1,10 +1,12 @@
-//! Accepts TLS connections, and reloads the certificate when its files change. New files apply to new connections within ten seconds, and
-//! close no connection. If they are not a certificate and its key, the old ones stay in use.
+//! Accepts TLS connections, and replaces the certificate when its files change or [`crate::acme`] has renewed it. That closes no connection.
+//! New files apply to new connections within ten seconds. If they are not a certificate and its key, the old ones stay in use.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
+use plainsong_replica::replica::cluster::certificate::CertificateStatus;
 use rustls::ServerConfig;
+use rustls::server::ResolvesServerCertUsingSni;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
@@ -12,7 +14,7 @@ use tokio_rustls::TlsAcceptor;
 
 use super::channel::{Channel, Socket};
 use crate::actors::session::turns;
-use crate::config::{Pem, TlsConfig, TlsError};
+use crate::config::{Pem, TlsConfig, TlsError, Validity, provider};
 
 /// How often the certificate and key files are checked for changes.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -31,14 +33,39 @@ pub struct Certificates(watch::Receiver<LoadedCertificate>);
 #[derive(Clone)]
 struct LoadedCertificate {
     config: Arc<ServerConfig>,
-    /// The certificate's remaining and total lifetime in days, and the instant at which they were computed.
-    days_left: Option<((f64, f64), Instant)>,
+    /// The certificate's dates, or `None` if there is no certificate yet or they cannot be read.
+    validity: Option<Validity>,
+    /// The failed attempts to renew an automatic certificate since the last success. It is `None` for a certificate from files.
+    renewal_failures: Option<u32>,
 }
 
 impl LoadedCertificate {
     fn new(files: &TlsConfig, pem: &Pem) -> Result<Self, TlsError> {
-        let days_left = files.days_left(pem).map(|days| (days, Instant::now()));
-        Ok(Self { config: files.server_config(pem)?, days_left })
+        Ok(Self { config: files.server_config(pem)?, validity: pem.validity(), renewal_failures: None })
+    }
+}
+
+/// Replaces the automatic certificate that [`Certificates`] presents.
+pub(crate) struct CertificateSender(watch::Sender<LoadedCertificate>);
+
+impl CertificateSender {
+    /// Presents the certificate in `pem` to new connections. `files` names its file in an error.
+    pub(crate) fn replace(&self, files: &TlsConfig, pem: &Pem) -> Result<(), TlsError> {
+        let loaded = LoadedCertificate::new(files, pem)?;
+        self.0.send_modify(|current| {
+            *current = LoadedCertificate { renewal_failures: current.renewal_failures, ..loaded }
+        });
+        Ok(())
+    }
+
+    /// Sets the number of failed attempts to renew the certificate, for the metrics.
+    pub(crate) fn set_failures(&self, count: u32) {
+        self.0.send_modify(|current| current.renewal_failures = Some(count));
+    }
+
+    /// Returns whether no port uses the certificate any more.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.0.is_closed()
     }
 }
 
@@ -67,8 +94,38 @@ impl Certificates {
 
     /// Returns the certificate's remaining and total lifetime in days, or `None` if its dates cannot be read.
     pub(crate) fn days_left(&self) -> Option<(f64, f64)> {
-        let ((days, lifetime), since) = self.0.borrow().days_left?;
-        Some((days - since.elapsed().as_secs_f64() / 86_400.0, lifetime))
+        const SECONDS_A_DAY: f64 = 86_400.0;
+        let Validity { end, lifetime } = self.0.borrow().validity?;
+        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs_f64();
+        Some(((end as f64 - now) / SECONDS_A_DAY, lifetime as f64 / SECONDS_A_DAY))
+    }
+
+    /// Returns the failed attempts to renew an automatic certificate since the last success, or `None` for a certificate from files.
+    pub(crate) fn renewal_failures(&self) -> Option<u32> {
+        self.0.borrow().renewal_failures
+    }
+
+    /// Creates the holder of an automatic certificate. Until the sender supplies one, each handshake ends with the alert `access_denied`.
+    pub(crate) fn automatic() -> (CertificateSender, Self) {
+        let builder = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
+        let builder = builder.expect("the provider has suites for both versions").with_no_client_auth();
+        let config = Arc::new(builder.with_cert_resolver(Arc::new(ResolvesServerCertUsingSni::new())));
+        let (sender, receiver) =
+            watch::channel(LoadedCertificate { config, validity: None, renewal_failures: Some(0) });
+        (CertificateSender(sender), Self(receiver))
+    }
+
+    /// Calls `report` with the dates of the certificate, now and after each replacement.
+    pub(crate) async fn report_dates(mut self, report: impl Fn(CertificateStatus)) {
+        loop {
+            let LoadedCertificate { validity, renewal_failures, .. } = *self.0.borrow_and_update();
+            if let Some(Validity { end, lifetime }) = validity {
+                report(CertificateStatus { expires: end, lifetime, is_automatic: renewal_failures.is_some() });
+            }
+            if self.0.changed().await.is_err() {
+                return;
+            }
+        }
     }
 
     /// Performs the server's side of the TLS handshake on a new connection.

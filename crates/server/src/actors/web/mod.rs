@@ -15,6 +15,7 @@ mod context;
 mod files;
 mod memory;
 mod paging;
+pub mod plain_http;
 mod post;
 pub mod transport;
 
@@ -353,6 +354,7 @@ impl HttpConnection {
             backup_age,
             files_total: self.listener.settings.files_total,
             certificate_days: self.listener.certificates.as_ref().and_then(Certificates::days_left),
+            certificate_failures: self.listener.certificates.as_ref().and_then(Certificates::renewal_failures),
         }
     }
 

@@ -61,9 +61,11 @@ fn bad_dates(cert: &CertificateDer<'_>, at: UnixTime) -> Option<CertificateError
 }
 
 /// The expiry time and the lifetime of a certificate, in seconds.
-pub(crate) struct Validity {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Validity {
     /// When the certificate expires, in Unix seconds.
     pub end: u64,
+    /// The seconds for which the certificate is valid in all.
     pub lifetime: u64,
 }
 
@@ -128,7 +130,7 @@ fn issuer_warning(chain: &[CertificateDer<'_>], authorities: &[CertificateDer<'_
 }
 
 /// Whether the first certificate names the host.
-fn is_for(chain: &[CertificateDer<'_>], host: &str) -> bool {
+pub(super) fn is_for(chain: &[CertificateDer<'_>], host: &str) -> bool {
     let cert = chain.first().and_then(|cert| ParsedCertificate::try_from(cert).ok());
     let name = ServerName::try_from(host.trim_matches(['[', ']']));
     cert.zip(name.ok()).is_some_and(|(cert, name)| verify_server_name(&cert, &name).is_ok())

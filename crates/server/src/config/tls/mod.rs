@@ -76,6 +76,26 @@ pub struct Pem {
     key: Vec<u8>,
 }
 
+impl Pem {
+    /// Wraps the text of one file that has both the private key and the certificates.
+    #[must_use]
+    pub fn combined(text: &str) -> Self {
+        Self { cert: text.into(), key: text.into() }
+    }
+
+    /// Returns the dates of the certificate in the chain that expires first, or `None` if no certificate can be read.
+    #[must_use]
+    pub fn validity(&self) -> Option<chain::Validity> {
+        chain::first_to_expire(&pem::certificates(&self.cert).ok()?)
+    }
+
+    /// Returns whether the certificate is valid for this host name or address.
+    #[must_use]
+    pub fn is_for(&self, host: &str) -> bool {
+        pem::certificates(&self.cert).is_ok_and(|chain| chain::is_for(&chain, host))
+    }
+}
+
 impl TlsConfig {
     /// Reads the certificate file and the key file.
     pub fn read(&self) -> Result<Pem, TlsError> {
@@ -111,15 +131,6 @@ impl TlsConfig {
         warnings.into_iter().map(|warning| format!("{}: {warning}", self.cert.display())).collect()
     }
 
-    /// Returns the days left until the earliest expiry in the certificate chain (negative if it has passed), and that
-    /// certificate's whole lifetime in days. Returns `None` if no certificate can be read.
-    #[must_use]
-    pub fn days_left(&self, pem: &Pem) -> Option<(f64, f64)> {
-        const SECONDS_A_DAY: f64 = 86_400.0;
-        let chain::Validity { end, lifetime } = chain::first_to_expire(&pem::certificates(&pem.cert).ok()?)?;
-        Some(((end as f64 - UnixTime::now().as_secs() as f64) / SECONDS_A_DAY, lifetime as f64 / SECONDS_A_DAY))
-    }
-
     /// Returns the certificate authorities of the system, and those in `ca`.
     fn known_authorities(&self) -> Vec<CertificateDer<'static>> {
         let mut known = system_authorities();
@@ -135,6 +146,37 @@ impl Config {
         self.tls.as_ref().filter(|tls| !tls.cert.as_os_str().is_empty())
     }
 
+    /// Returns whether the replicas have a certificate, from files or from `acme`, and so use TLS at all ports that can.
+    #[must_use]
+    pub fn has_tls(&self) -> bool {
+        self.certificate().is_some() || self.acme.is_some()
+    }
+
+    /// Reads the certificate authorities in `tls.ca`. Returns none if that is not set.
+    pub fn own_authorities(&self) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+        let ca = self.tls.as_ref().map(|tls| &tls.ca).filter(|ca| !ca.as_os_str().is_empty());
+        ca.map_or(Ok(Vec::new()), |ca| authorities(ca))
+    }
+
+    /// Returns the host names that this machine's certificate must have: those of the replicas that run here. If that cannot be told, as
+    /// behind a NAT before the first start, a certificate for any one replica is enough.
+    fn required_hosts(&self, pem: &Pem) -> Vec<String> {
+        let here: Vec<_> = self.replicas.iter().filter(|replica| self.runs_here(replica)).collect();
+        let is_named = |replica: &ReplicaConfig| {
+            let hosts = self.secure_hosts(replica);
+            !hosts.is_empty() && hosts.iter().all(|host| pem.is_for(host))
+        };
+        let replicas = match here[..] {
+            [] if self.replicas.iter().any(is_named) => Vec::new(),
+            [] => self.replicas.iter().collect(),
+            _ => here,
+        };
+        let mut hosts: Vec<String> = replicas.into_iter().flat_map(|replica| self.secure_hosts(replica)).collect();
+        hosts.sort_unstable();
+        hosts.dedup();
+        hosts
+    }
+
     /// Reads and checks the files of `tls`, and returns warnings for the operator about the certificate. They matter because a browser that
     /// refuses a certificate for a WebSocket fails without a message.
     pub fn certificate_warnings(&self) -> Result<Vec<String>, ConfigError> {
@@ -143,10 +185,7 @@ impl Config {
         let Some(tls) = self.certificate() else { return Ok(Vec::new()) };
         let pem = tls.read()?;
         tls.server_config(&pem)?;
-        let mut hosts: Vec<String> = self.replicas.iter().flat_map(|replica| self.secure_hosts(replica)).collect();
-        hosts.sort_unstable();
-        hosts.dedup();
-        let mut warnings = tls.warnings(&pem, &hosts);
+        let mut warnings = tls.warnings(&pem, &self.required_hosts(&pem));
         let chain = pem::certificates(&pem.cert).unwrap_or_default();
         let is_foreign =
             |trusted: &Vec<_>| !is_signed(&chain, trusted) && !chain::lacks_issuer(&chain, &tls.known_authorities());
@@ -160,7 +199,7 @@ impl Config {
     /// The address of a replica's `irc_port`, with the scheme that says whether it speaks TLS.
     #[must_use]
     pub fn irc_url(&self, replica: &ReplicaConfig) -> Option<String> {
-        let scheme = if self.certificate().is_some() { "ircs" } else { "irc" };
+        let scheme = if self.has_tls() { "ircs" } else { "irc" };
         replica.irc_port.map(|port| format!("{scheme}://{}", replica.address(port)))
     }
 

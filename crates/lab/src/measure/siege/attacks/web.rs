@@ -1,4 +1,4 @@
-//! Attacks at the web port: with files, and with long bodies.
+//! Attacks at the web port, with files and with long bodies, and at `http_port`.
 
 use std::io::Write as _;
 use std::rc::Rc;
@@ -69,4 +69,18 @@ pub fn alerts(context: &mut AttackContext) -> anyhow::Result<()> {
         requests.map(|(form, body)| http::request(&format!("POST /users/eve{form}"), "eve", body.as_bytes()).into());
     Swarm { at: context.at.web.clone(), connections: 160, reads: true }
         .attack(context, |n, _| Next::Send(requests[n % 4].clone()))
+}
+
+/// Asks for ACME challenges at `http_port`, each on a new connection.
+pub fn challenges(context: &mut AttackContext) -> anyhow::Result<()> {
+    let request: Rc<[u8]> = b"GET /.well-known/acme-challenge/token HTTP/1.1\r\nHost: a\r\n\r\n"[..].into();
+    Swarm { at: context.at.http.clone(), connections: 500, reads: true }
+        .attack(context, |_, round| if round == 0 { Next::Send(request.clone()) } else { Next::Reconnect })
+}
+
+/// Holds many connections at `http_port` that never finish the head of their request.
+pub fn slow_challenges(context: &mut AttackContext) -> anyhow::Result<()> {
+    let head: Rc<[u8]> = format!("GET / HTTP/1.1\r\nHost: {}", "a".repeat(8000)).into_bytes().into();
+    Swarm { at: context.at.http.clone(), connections: 6_000, reads: true }
+        .attack(context, |_, round| if round == 0 { Next::Send(head.clone()) } else { Next::Wait })
 }

@@ -7,6 +7,7 @@ use plainsong_consensus::{Address, Checkpoint, Index, Member, Mode, NodeStatus, 
 
 use super::links::PeerLinks;
 use crate::machine::audit::{Comparison, DigestAudit};
+use crate::replica::cluster::certificate::CertificateStatus;
 use crate::replica::network::lag::LagTracker;
 use crate::replica::network::map::LinkMap;
 use crate::wire::ReplicaReport;
@@ -28,6 +29,8 @@ pub struct Cluster {
     /// Whether this process has ever had a leader to send requests to.
     pub was_in_contact: bool,
     pub disks: DiskConditions,
+    /// The dates of the TLS certificate that this replica presents to clients, if it has one.
+    pub certificate: Option<CertificateStatus>,
     /// The state of the links between all replicas.
     pub network: LinkMap,
     pub(super) lag: LagTracker,
@@ -83,6 +86,7 @@ impl Cluster {
             reports: BTreeMap::new(),
             contact_lost: Some(now),
             was_in_contact: false,
+            certificate: None,
             disks: DiskConditions::default(),
             network: LinkMap::default(),
             lag: LagTracker::default(),

@@ -1,5 +1,9 @@
 //! `plainsong check-config`: validates a config and summarises it, or prints all its settings.
 
+mod findings;
+mod online;
+mod replica;
+
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read as _};
 use std::os::unix::fs::PermissionsExt as _;
@@ -12,6 +16,7 @@ use plainsong_consensus::majority::majority;
 use super::files::owner;
 use super::{DataArg, Failure, load};
 use crate::terminal::output;
+use plainsong_server::acme::AccountKey;
 use plainsong_server::config::{Config, Replication, default_config_path, is_built_in};
 
 /// The arguments of `plainsong check-config`.
@@ -23,6 +28,9 @@ pub struct CheckConfigArgs {
     /// Print all settings except the secret, in the form of a config file
     #[arg(long)]
     pub print: bool,
+    /// Also test the running cluster from this machine: DNS names, blocked ports, round trips, clocks, certificates and push services
+    #[arg(long, conflicts_with = "print")]
+    pub online: bool,
 }
 
 /// Runs `plainsong check-config`. `named` is the value of `--config`, if it was given.
@@ -37,6 +45,21 @@ pub fn run(args: &CheckConfigArgs, named: Option<PathBuf>) -> Result<(), Failure
         return Ok(output::print(&load(&file, &DataArg::default())?.to_yaml(&file)?)?);
     }
     let config = Config::load(&file)?;
+    let warnings: String = warnings(&file, &config)?.iter().map(|warning| format!("warning: {warning}\n")).collect();
+    output::print(&(summary(&file, &config) + &warnings))?;
+    if !args.online {
+        return Ok(());
+    }
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let checked = runtime.block_on(online::run(&config));
+    // A DNS lookup that has timed out may still block a thread.
+    runtime.shutdown_background();
+    checked
+}
+
+/// Checks the files and programs that a config names, and returns warnings about it. Fails if a replica could not start with it. `file` is
+/// where the config was read from.
+pub(crate) fn warnings(file: &Path, config: &Config) -> Result<Vec<String>, Failure> {
     match config.read_secret() {
         Ok(_) => {}
         // The default secret file may be missing or unreadable: the first replica generates it, and only that replica's user can read it.
@@ -44,9 +67,12 @@ pub fn run(args: &CheckConfigArgs, named: Option<PathBuf>) -> Result<(), Failure
         Err(error) => return Err(error.into()),
     }
     let tls = config.certificate().into_iter().flat_map(|tls| [&*tls.cert, &*tls.key]);
+    let account_key = config.acme.as_ref().map(|acme| &*acme.account_key);
+    account_key.map(AccountKey::read).transpose()?;
     // A config outside `/etc` may be a draft, which the replicas' user does not need to read.
-    let installed = Some(&*file).filter(|file| file.starts_with("/etc"));
-    let needed: Vec<&Path> = installed.into_iter().chain([&*config.secret_file]).chain(tls).collect();
+    let installed = Some(file).filter(|file| file.starts_with("/etc"));
+    let needed: Vec<&Path> =
+        installed.into_iter().chain([&*config.secret_file]).chain(tls).chain(account_key).collect();
     owner::check_readable(&config.data_dir, &needed)?;
     // Names are resolved in parallel: each may take seconds.
     let warnings = thread::scope(|scope| {
@@ -59,9 +85,7 @@ pub fn run(args: &CheckConfigArgs, named: Option<PathBuf>) -> Result<(), Failure
     let warnings = warnings.chain(program_warning("away.command", &config.away.command));
     let warnings = warnings.chain(program_warning("oncall.command", &config.oncall.command));
     let warnings = warnings.chain(config.oncall.warning());
-    let warnings = warnings.chain(config.push_contact_warning());
-    let warnings: String = warnings.map(|warning| format!("warning: {warning}\n")).collect();
-    Ok(output::print(&(summary(&file, &config) + &warnings))?)
+    Ok(warnings.chain(config.push_contact_warning()).collect())
 }
 
 /// Returns a warning if the program in the setting `key` cannot be started. Without this check, the problem would show up only in the
@@ -114,6 +138,9 @@ fn summary(file: &Path, config: &Config) -> String {
             replica.client_address(),
             replica.internal_address()
         );
+    }
+    if let Some(acme) = &config.acme {
+        text += &format!("certificates from {}, kept in {}\n", acme.directory, config.certificates_dir().display());
     }
     if let Some(program) = config.oncall.program() {
         let rooms = chat::comma_separated(config.oncall.command_rooms());

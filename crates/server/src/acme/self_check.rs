@@ -1,0 +1,60 @@
+//! Asks for a challenge as the certificate authority would. That costs nothing, whereas a failed validation counts against a rate limit.
+
+use std::io::ErrorKind;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::net::{TcpStream, lookup_host};
+use tokio::time::timeout;
+
+use crate::http::challenge::CHALLENGE_PATH;
+use crate::outbound::{self, with_causes};
+
+/// The time limit for a DNS lookup, and for a request.
+const STEP_MAX: Duration = Duration::from_secs(5);
+/// The port at which authorities validate. A router may forward it to another `http_port`.
+const PUBLIC_PORT: u16 = 80;
+/// The number of addresses of one name that are asked.
+const ADDRESSES_MAX: usize = 32;
+const TOKEN: &str = "self-check";
+
+/// Checks that every address of every name answers challenges for the account with this thumbprint. The error names the first that fails.
+pub(super) async fn check_names(names: &[String], http_port: u16, thumbprint: &str) -> Result<(), String> {
+    let check_name = async |name: &String| {
+        let found = timeout(STEP_MAX, lookup_host((name.as_str(), 0))).await;
+        let Ok(Ok(found)) = found else { return Err(format!("{name} has no address in DNS")) };
+        let checks = found.take(ADDRESSES_MAX).map(|address| check_address(address.ip(), http_port, name, thumbprint));
+        join_all(checks).await.into_iter().collect()
+    };
+    join_all(names.iter().map(check_name)).await.into_iter().collect()
+}
+
+async fn check_address(ip: IpAddr, http_port: u16, name: &str, thumbprint: &str) -> Result<(), String> {
+    let Err(why) = ask_challenge((ip, http_port).into(), name, thumbprint).await else { return Ok(()) };
+    if http_port != PUBLIC_PORT && ask_challenge((ip, PUBLIC_PORT).into(), name, thumbprint).await.is_ok() {
+        return Ok(());
+    }
+    Err(format!("{name} leads to {ip}, where port {http_port} {why}"))
+}
+
+/// Checks that the HTTP server at `address` answers an ACME challenge for `name` with this account thumbprint. The error completes a
+/// sentence that begins with the port, such as "does not answer".
+pub async fn ask_challenge(address: SocketAddr, name: &str, thumbprint: &str) -> Result<(), String> {
+    let asking = async {
+        let stream = match TcpStream::connect(address).await {
+            Ok(stream) => stream,
+            // This host has no IPv6, which says nothing about what the authority can reach.
+            Err(error) if address.is_ipv6() && error.kind() == ErrorKind::NetworkUnreachable => return Ok(()),
+            Err(error) => return Err(format!("does not answer ({error})")),
+        };
+        let response = outbound::get(stream, name, &format!("{CHALLENGE_PATH}{TOKEN}")).await;
+        let response = response.map_err(|error| format!("does not speak HTTP ({})", with_causes(&*error)))?;
+        match response.body().strip_prefix(format!("{TOKEN}.").as_bytes()) {
+            Some(answered) if answered == thumbprint.as_bytes() => Ok(()),
+            Some(_) => Err("answers with another account key: give all hosts the same `acme.account_key`".to_owned()),
+            None => Err(format!("answers {} to a challenge: it is not a replica with `acme`", response.status())),
+        }
+    };
+    timeout(STEP_MAX, asking).await.unwrap_or_else(|_| Err("does not answer".to_owned()))
+}

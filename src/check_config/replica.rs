@@ -1,0 +1,176 @@
+//! Examines one replica over the network, for `plainsong check-config --online`.
+
+use std::collections::BTreeSet;
+use std::io::{self, ErrorKind};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime};
+
+use chat::comma_separated;
+use futures_util::future::join_all;
+use hyper::header::DATE;
+use plainsong_client::{Connection, Tls};
+use plainsong_replica::wire::admin::AdminRequest;
+use plainsong_server::config::{Config, ReplicaConfig};
+use plainsong_server::{PeerAccess, acme, admin, outbound};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::findings::{self, Finding, Level, Port, PortState};
+use crate::access::tls::NO_CERTIFICATE;
+use crate::access::wire::ReplicaConnection;
+use crate::status;
+
+/// The time limit for connecting, and for each exchange after that.
+const STEP_MAX: Duration = Duration::from_secs(4);
+
+/// What the checks of all replicas share.
+pub(super) struct Checker<'a> {
+    pub config: &'a Config,
+    /// The means to prove the secret, if this machine has it.
+    pub access: Option<PeerAccess>,
+    /// The thumbprint of the ACME account key, if the config has one.
+    pub thumbprint: Option<String>,
+    pub tls: Arc<dyn Tls>,
+}
+
+impl Checker<'_> {
+    /// Checks a replica whose host has these addresses.
+    pub async fn check(&self, replica: &ReplicaConfig, addresses: &BTreeSet<IpAddr>) -> Vec<Finding> {
+        let who = format!("replica {} ({})", replica.id, replica.host);
+        let probes = join_all(addresses.iter().map(async |ip| Some((*ip, probe_ports(replica, *ip).await?)))).await;
+        let mut probes: Vec<_> = probes.into_iter().flatten().collect();
+        let is_open = |port: &Port| matches!(port.state, PortState::Open(_));
+        let reached = probes.iter().find(|(_, ports)| ports.iter().any(is_open)).cloned();
+        if let Some((open, _)) = &reached {
+            // `localhost` is also ::1, where a replica does not listen.
+            probes.retain(|(ip, _)| ip == open || !ip.is_loopback());
+        }
+        let mut found: Vec<_> = probes.iter().flat_map(|(ip, ports)| findings::ports(&who, *ip, ports)).collect();
+        if probes.is_empty() {
+            let why = "its name has no address that this machine can use: create its DNS record, or correct `host`";
+            found.push(Finding(Level::Problem, format!("{who}: {why}")));
+        }
+        let Some((ip, ports)) = reached else { return found };
+        let at = |key| {
+            ports.iter().find(|port| port.key == key && is_open(port)).map(|port| SocketAddr::new(ip, port.number))
+        };
+        let reached = Reached { checker: self, replica, who };
+        let (identity, secret, challenge, certificate, clock) = tokio::join!(
+            reached.identity_and_links(at("port")),
+            reached.secret(at("internal_port")),
+            reached.challenge(at("http_port")),
+            reached.certificate(at("tls_port").or(at("web_port")).or(at("irc_port"))),
+            reached.clock(at("http_port"), at("web_port")),
+        );
+        found.extend([secret, challenge, certificate, clock].into_iter().flatten().chain(identity));
+        found
+    }
+}
+
+/// Connects to each port of a replica. Returns `None` for an IPv6 address if this machine has no IPv6.
+async fn probe_ports(replica: &ReplicaConfig, ip: IpAddr) -> Option<Vec<Port>> {
+    let probe = async |(key, number): (&'static str, u16)| {
+        let began = Instant::now();
+        let state = match connect((ip, number).into()).await.map_err(|error| error.kind()) {
+            Ok(_) => PortState::Open(began.elapsed()),
+            Err(ErrorKind::ConnectionRefused) => PortState::Refused,
+            Err(ErrorKind::NetworkUnreachable | ErrorKind::AddrNotAvailable) if ip.is_ipv6() => return None,
+            Err(_) => PortState::Silent,
+        };
+        Some(Port { key, number, state })
+    };
+    join_all(replica.ports().map(probe)).await.into_iter().collect()
+}
+
+async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
+    timeout(STEP_MAX, TcpStream::connect(address)).await?
+}
+
+/// A replica that accepts connections. Each check is skipped if its port is `None`.
+struct Reached<'a> {
+    checker: &'a Checker<'a>,
+    replica: &'a ReplicaConfig,
+    /// How findings name the replica.
+    who: String,
+}
+
+impl Reached<'_> {
+    fn finding(&self, level: Level, text: &str) -> Finding {
+        Finding(level, format!("{}: {text}", self.who))
+    }
+
+    /// Checks that the right replica answers at `port`, and asks it about its links to the others.
+    async fn identity_and_links(&self, port: Option<SocketAddr>) -> Vec<Finding> {
+        let Some(address) = port else { return Vec::new() };
+        let asking = async { status::ask(&mut ReplicaConnection::open(&address.to_string(), None).await?).await };
+        match asking.await {
+            Err(error) => vec![self.finding(Level::Problem, &format!("`port` does not answer as a replica: {error}"))],
+            Ok(report) if report.answered_by != u64::from(self.replica.id) => {
+                let why = format!("replica {} answers there: correct the DNS record, or `host`", report.answered_by);
+                vec![self.finding(Level::Problem, &why)]
+            }
+            Ok(report) if report.leader.is_none() => {
+                let why = "it has no leader: a new cluster needs all replicas, and their hosts must reach each other";
+                let links = report.details("link").filter_map(|(id, detail)| findings::link(id, detail));
+                links.chain([self.finding(Level::Pending, why)]).collect()
+            }
+            Ok(report) => report.details("link").filter_map(|(id, detail)| findings::link(id, detail)).collect(),
+        }
+    }
+
+    /// Checks that the replica has this machine's cluster name and secret.
+    async fn secret(&self, internal_port: Option<SocketAddr>) -> Option<Finding> {
+        let access = self.checker.access.as_ref()?;
+        let error = admin::ask(&internal_port?.to_string(), access, &AdminRequest::MemberDirectory).await.err()?;
+        Some(self.finding(Level::Problem, &format!("`internal_port` refuses this machine's config or secret: {error}")))
+    }
+
+    /// Checks that the replica answers ACME challenges with this machine's account key.
+    async fn challenge(&self, http_port: Option<SocketAddr>) -> Option<Finding> {
+        let why = acme::ask_challenge(http_port?, &self.replica.host, self.checker.thumbprint.as_ref()?).await.err()?;
+        Some(self.finding(Level::Problem, &format!("`http_port` {why}")))
+    }
+
+    /// Checks that clients accept the replica's certificate under each of its names.
+    async fn certificate(&self, secure_port: Option<SocketAddr>) -> Option<Finding> {
+        let config = self.checker.config;
+        let address = secure_port.filter(|_| config.has_tls())?;
+        let names = config.certificate_names(self.replica);
+        for name in &names {
+            match self.connect_with_tls(address, name).await.map_err(|error| error.to_string()) {
+                Ok(_) => {}
+                Err(why) if why == NO_CERTIFICATE => return Some(self.finding(Level::Pending, &why)),
+                Err(why) => return Some(self.finding(Level::Problem, &why)),
+            }
+        }
+        Some(self.finding(Level::Good, &format!("its certificate is valid for {}", comma_separated(names))))
+    }
+
+    async fn connect_with_tls(&self, address: SocketAddr, name: &str) -> io::Result<Box<dyn Connection>> {
+        let stream = connect(address).await?;
+        timeout(STEP_MAX, self.checker.tls.shake_hands(&format!("{name}:{}", address.port()), stream)).await?
+    }
+
+    /// Compares the replica's clock with this machine's, by the `Date` header of an HTTP response.
+    async fn clock(&self, http_port: Option<SocketAddr>, web_port: Option<SocketAddr>) -> Option<Finding> {
+        let config = self.checker.config;
+        let stream: Box<dyn Connection> = match (http_port, web_port) {
+            (None, None) => {
+                return Some(self.finding(Level::Warning, "its clock cannot be checked without an open `web_port`"));
+            }
+            (None, Some(address)) if config.has_tls() => {
+                self.connect_with_tls(address, config.secure_hosts(self.replica).first()?).await.ok()?
+            }
+            (Some(address), _) | (None, Some(address)) => Box::new(connect(address).await.ok()?),
+        };
+        let unix_seconds =
+            |time: SystemTime| time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs_f64();
+        let asked = unix_seconds(SystemTime::now());
+        let response = timeout(STEP_MAX, outbound::get(stream, "localhost", "/health")).await.ok()?.ok()?;
+        let took = unix_seconds(SystemTime::now()) - asked;
+        let date = httpdate::parse_http_date(response.headers().get(DATE)?.to_str().ok()?).ok()?;
+        // The header is rounded down to a second, and was written at some time during the exchange.
+        Some(findings::clock(&self.who, unix_seconds(date) + 0.5 - (asked + took / 2.0), 0.5 + took / 2.0))
+    }
+}

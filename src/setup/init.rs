@@ -1,0 +1,172 @@
+//! `plainsong init`: writes the config, the secret and the keys of a new production cluster, and prints what to do next.
+
+use std::fs;
+use std::io;
+use std::net::{SocketAddr, ToSocketAddrs as _};
+use std::path::{Path, PathBuf};
+
+use chat::comma_separated;
+use clap::{Args, ValueHint};
+use plainsong_server::acme::AccountKey;
+use plainsong_server::config::{Config, ConfigError, LETS_ENCRYPT, PACKAGED_FILE, TlsConfig, generate_secret};
+
+use super::FIREWALL_FILE;
+use super::bundle::{self, Bundle, CONFIG_FILE, is_packaged_default};
+use super::hosts::{parse_hosts, parse_name};
+use super::plan::{ACCOUNT_KEY_FILE, CERT_FILE, CertificateSource, KEY_FILE, Plan, SECRET_FILE};
+use crate::access::{is_public, variable};
+use crate::terminal::output;
+use crate::{Exit, Failure};
+
+pub(crate) const HELP: &str = "\
+A host is its public address, and gets the name host1.NAME, host2.NAME and so on. To choose its name, write HOSTNAME=ADDRESS, or only \
+HOSTNAME if that already resolves. Separate the IPv4 and the IPv6 address of one host with a comma.
+
+The files are written to /etc/plainsong, or next to the file that --config names. An existing secret or account key is kept. The command \
+starts nothing, and contacts no host.
+
+Examples:
+  plainsong init chat.example 192.0.2.1 198.51.100.2 203.0.113.3 --accept-terms
+  plainsong init chat.example a.example b.example c.example --accept-terms
+  plainsong init chat.example 10.0.0.1 10.0.0.2 10.0.0.3 \\
+    --cert fullchain.pem --key privkey.pem";
+
+/// The environment variable with the default of `--acme-directory`.
+const DIRECTORY_VARIABLE: &str = "PLAINSONG_ACME_DIRECTORY";
+
+/// The arguments of `plainsong init`.
+#[derive(Debug, Args)]
+pub struct InitArgs {
+    /// The DNS name that people open in their browsers. It leads to all hosts
+    #[arg(value_parser = parse_name)]
+    pub name: String,
+    /// The hosts, usually three or five. Each runs one replica
+    #[arg(required = true, value_name = "HOST")]
+    pub hosts: Vec<String>,
+    /// Get certificates automatically, and accept the terms of the certificate authority. Those of Let's Encrypt are at
+    /// https://letsencrypt.org/repository/
+    #[arg(long, conflicts_with = "cert")]
+    #[allow(rustdoc::bare_urls, reason = "this is a help text")]
+    pub accept_terms: bool,
+    /// The ACME directory of the certificate authority [default: $PLAINSONG_ACME_DIRECTORY, or that of Let's Encrypt]
+    #[arg(long, value_name = "URL", value_hint = ValueHint::Url, conflicts_with = "cert")]
+    pub acme_directory: Option<String>,
+    /// Use the certificate in this PEM file instead of automatic ones. It must be valid for NAME and for the names of all hosts
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "key")]
+    pub cert: Option<PathBuf>,
+    /// The PEM file with the private key for --cert
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "cert")]
+    pub key: Option<PathBuf>,
+    /// Replace a config that exists; it is kept as config.yaml.old
+    #[arg(long)]
+    pub force: bool,
+}
+
+/// Runs `plainsong init`. `named` is the value of `--config`, if it was given.
+pub fn run(args: &InitArgs, named: Option<PathBuf>) -> Result<(), Failure> {
+    let file = named.unwrap_or_else(|| PACKAGED_FILE.into());
+    let look_up = |name: &str| Ok((name, 0).to_socket_addrs()?.map(|address: SocketAddr| address.ip()).collect());
+    let hosts = parse_hosts(&args.name, &args.hosts, look_up).map_err(|why| Failure::new(Exit::Usage, why))?;
+    let plan = Plan { common_name: args.name.clone(), hosts, certificates: certificate_source(args)? };
+    let text = plan.config();
+    Config::parse(text.as_bytes())
+        .map_err(|problems| Failure::new(Exit::Usage, format!("{}: {}", problems[0].what, problems[0].advice)))?;
+    if !args.force {
+        check_nothing_is_lost(&file, &text)?;
+    }
+    let mut bundle = secrets(args, &plan, &file)?;
+    bundle.insert(FIREWALL_FILE, plan.firewall());
+    bundle.insert(CONFIG_FILE, text);
+    let written = bundle.write(&file)?;
+    for warning in warnings(&plan) {
+        output::print_stderr(&warning);
+    }
+    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new(".")).display();
+    let done = match written[..] {
+        [] => format!("The files in {folder} are up to date.\n"),
+        _ => format!("Wrote {} in {folder}.\n", comma_separated(written)),
+    };
+    Ok(output::print_advice(&(done + &plan.next_steps()))?)
+}
+
+fn certificate_source(args: &InitArgs) -> Result<CertificateSource, Failure> {
+    if args.cert.is_some() {
+        return Ok(CertificateSource::Files);
+    }
+    let directory = args.acme_directory.clone().or_else(|| variable(DIRECTORY_VARIABLE));
+    let directory = directory.unwrap_or_else(|| LETS_ENCRYPT.to_owned());
+    if args.accept_terms {
+        return Ok(CertificateSource::Acme(directory));
+    }
+    let terms = match directory.as_str() {
+        LETS_ENCRYPT => "Let's Encrypt, at https://letsencrypt.org/repository/".to_owned(),
+        other => format!("the certificate authority at {other}"),
+    };
+    let why = format!(
+        "automatic certificates are subject to the terms of {terms}\nadd --accept-terms if you agree to them, or use a certificate of \
+         your own with --cert and --key"
+    );
+    Err(Failure::new(Exit::Usage, why))
+}
+
+/// Fails if `file` has a config that the operator wrote, or one under which a replica has run.
+fn check_nothing_is_lost(file: &Path, new: &str) -> Result<(), Failure> {
+    let Some(old) = fs::read(file).ok().filter(|old| old != new.as_bytes()) else { return Ok(()) };
+    if !is_packaged_default(&old) {
+        let why =
+            format!("{} exists already: add --force to replace it, or name another file with --config", file.display());
+        return Err(Failure::new(Exit::Failed, why));
+    }
+    let Ok(old) = Config::load(file) else { return Ok(()) };
+    match old.replicas.iter().map(|replica| old.replica_dir(replica.id)).find(|dir| dir.exists()) {
+        None => Ok(()),
+        Some(dir) => {
+            let why = "has the data of an earlier cluster: stop its replica, and move that directory aside";
+            Err(Failure::new(Exit::Failed, format!("{} {why}", dir.display())))
+        }
+    }
+}
+
+/// Returns the secret, keys and certificate that the config names, except for a secret and an account key that are already next to `file`.
+fn secrets(args: &InitArgs, plan: &Plan, file: &Path) -> Result<Bundle, Failure> {
+    let is_missing = |name: &str| !fs::metadata(file.with_file_name(name)).is_ok_and(|found| found.len() > 0);
+    let mut bundle = Bundle::default();
+    if is_missing(SECRET_FILE) {
+        bundle.insert(SECRET_FILE, generate_secret()? + "\n");
+    }
+    if let Some((cert, key)) = args.cert.clone().zip(args.key.clone()) {
+        let files = TlsConfig { cert, key, ..TlsConfig::default() };
+        check_certificate(&files, plan)?;
+        bundle.insert(CERT_FILE, bundle::read(&files.cert)?);
+        bundle.insert(KEY_FILE, bundle::read(&files.key)?);
+    } else if is_missing(ACCOUNT_KEY_FILE) {
+        bundle.insert(ACCOUNT_KEY_FILE, AccountKey::generate_pem().map_err(io::Error::other)?);
+    }
+    Ok(bundle)
+}
+
+fn check_certificate(files: &TlsConfig, plan: &Plan) -> Result<(), Failure> {
+    let pem = files.read().map_err(ConfigError::from)?;
+    files.server_config(&pem).map_err(ConfigError::from)?;
+    let names = std::iter::once(&plan.common_name).chain(plan.hosts.iter().map(|host| &host.name));
+    let missing = comma_separated(names.filter(|name| !pem.is_for(name)));
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let advice = "get one for all names, or give the hosts names that it has, as in HOSTNAME=ADDRESS";
+    Err(Failure::new(Exit::Config, format!("{} is not valid for {missing}: {advice}", files.cert.display())))
+}
+
+fn warnings(plan: &Plan) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if plan.hosts.len() < 3 {
+        warnings.push("with fewer than three hosts, the chat stops whenever one of them is down".to_owned());
+    }
+    let private = comma_separated(plan.addresses().filter(|address| !is_public(*address)));
+    if !private.is_empty() && plan.certificates == CertificateSource::Acme(LETS_ENCRYPT.to_owned()) {
+        warnings.push(format!(
+            "Let's Encrypt cannot reach {private}, so no host would get a certificate: give the public addresses, or use --cert and --key"
+        ));
+    }
+    warnings
+}

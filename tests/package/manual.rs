@@ -1,0 +1,43 @@
+//! Runs the commands of docs/PRODUCTION.md as they are printed there.
+
+use crate::hosts::Hosts;
+
+const PAGE: &str = include_str!("../../docs/PRODUCTION.md");
+
+/// Returns the scripts below a heading or a bold beginning of the page, each with the place that its first line names.
+pub fn scripts(below: &str) -> Vec<(&'static str, &'static str)> {
+    let (_, text) = PAGE.split_once(below).unwrap_or_else(|| panic!("the page has no {below}"));
+    let end = ["\n## ", "\n### ", "\n**"].iter().filter_map(|next| text.find(next)).min().unwrap_or(text.len());
+    let blocks = text[..end].split("```sh\n# on ").skip(1);
+    blocks.map(|block| block.split_once("\n```").expect("it ends").0.split_once('\n').expect("a place")).collect()
+}
+
+/// Runs the scripts below a heading or a bold beginning of the page, each on the hosts that it names. Returns what they have printed.
+pub fn follow(hosts: &Hosts, below: &str) -> String {
+    eprintln!("{below}");
+    let mut printed = String::new();
+    for (place, script) in scripts(below) {
+        for host in hosts.all().filter(|host| match place {
+            _ if place.starts_with("each host") => true,
+            "any host" | "the first host" => host.id == 1,
+            "the new host" => host.id == 3,
+            _ => panic!("where is {place}?"),
+        }) {
+            printed += &host.run(script);
+        }
+    }
+    printed
+}
+
+#[test]
+fn the_installation_takes_at_most_ten_commands_apart_from_the_package() {
+    let (_, text) = PAGE.split_once("\n## Installation").expect("the page has this section");
+    let (text, _) = text.split_once("\n## ").expect("another section follows");
+    let blocks = text.split("```sh\n").skip(1).map(|block| block.split_once("\n```").expect("it ends").0);
+    let count = |block: &str| {
+        let commands = block.lines().skip(1).filter(|line| !line.starts_with("apt install")).count();
+        commands * if block.starts_with("# on each host") { 3 } else { 1 }
+    };
+    assert_eq!(blocks.map(count).sum::<usize>(), 6);
+    assert!(PAGE.contains("in six commands"));
+}
