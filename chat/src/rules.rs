@@ -166,11 +166,13 @@ impl Effect {
     }
 }
 
-/// Applies one committed command to the storage.
+/// Applies one committed command of the replicated log, such as sending a message, to the stored accounts, rooms and
+/// messages, and returns its outcome.
 ///
-/// `index` is the index of its log entry, and the id of what it creates. Indexes ascend from call to call. The leader has added `time`,
-/// `online` (whether the recipient of a `send` was online) and `quota` to the entry. What connected clients must be told is appended to
-/// `effects`, in order. An error comes from the storage: the caller then rolls back the whole transaction.
+/// `index` is the index of its log entry, and the id of what it creates. Indexes ascend from call to call. The leader
+/// has added `time`, `online` (whether the recipient of a `send` was online) and `quota` (the configured limits) to the
+/// entry. What connected clients must be told is appended to `effects`, in order. An error comes from the storage: the
+/// caller then rolls back the whole transaction.
 pub fn apply<S: Storage>(
     storage: &mut S,
     index: u64,

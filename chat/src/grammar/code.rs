@@ -47,7 +47,8 @@ macro_rules! codes {
         }
 
         impl<'a> Code<'a, $name> {
-            /// Converts a token into a code. A token that this version does not know becomes `Code::Later`.
+            /// Converts a word of a protocol line, such as the error code in `err|CODE|text`, into the code that it
+            /// stands for. A word that this version does not know is kept as text, in `Code::Later`.
             pub fn from_token(token: &'a str) -> Self {
                 $name::from_token(token).map_or(Code::Later(token), Code::Known)
             }
@@ -64,7 +65,8 @@ macro_rules! codes {
     };
 }
 
-/// A protocol code that was read from a line, and that this version may not know.
+/// A keyword that was read from a protocol line, such as the error code in `err|CODE|text`. It is either a variant of
+/// the enum `C`, or the plain word if this version does not know it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Code<'a, C> {
     /// A code that this version knows.

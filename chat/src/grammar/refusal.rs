@@ -30,8 +30,9 @@ impl Refusal {
         Self { code, text: Cow::Borrowed(sentence(code)) }
     }
 
-    /// Creates a refusal of a request about the account or room `name`. Where possible, the sentence suggests the name that was probably
-    /// meant. It is only a hint: the server never looks up a room in place of an account.
+    /// Creates the error reply with `code` for a request about the account or room `name`. Where possible, its text
+    /// suggests the name that was probably meant, such as the room `#dev` for an unknown account `dev`. That is only a
+    /// hint: the server never looks up a room in place of an account.
     pub fn about(code: ErrCode, name: &str) -> Self {
         let bare = trim_forbidden_suffix(name);
         let text = match (code, bare) {
@@ -76,7 +77,9 @@ impl Refusal {
         Self { code: ErrCode::WrongPassword, text: Cow::Borrowed(text) }
     }
 
-    /// Returns the refusal of a `create`. `Forbidden` means that `limits.accounts` is reached, or that `accounts.signup` is closed.
+    /// Returns the refusal, with `code`, of a request to create an account. `Forbidden` means that the server has as
+    /// many accounts as the setting `limits.accounts` allows, or that the setting `accounts.signup` lets no user create
+    /// one.
     pub fn create_failed(code: ErrCode) -> Self {
         match code {
             ErrCode::Forbidden => {
@@ -86,8 +89,8 @@ impl Refusal {
         }
     }
 
-    /// Returns the refusal of a `passwd` or a `delete` on a connection that logged in with a ticket (a login token) instead of the
-    /// password.
+    /// Returns the refusal of a request to change the password (`passwd`) or to delete the account (`delete`), on a
+    /// connection that logged in with a ticket (a login token) instead of the password.
     pub const fn by_ticket() -> Self {
         let text = "a connection that logged in with a ticket may not do that; log in with the password first";
         Self { code: ErrCode::Forbidden, text: Cow::Borrowed(text) }

@@ -35,7 +35,7 @@ pub enum Reply<'a> {
     },
 }
 
-/// The result in an `ok` line.
+/// The result of a successful request, as the server reports it to the client in the `ok|…` line that ends the reply.
 #[expect(missing_docs, reason = "each variant shows its line, and so the order of its fields")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Done<'a> {

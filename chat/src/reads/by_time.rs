@@ -16,7 +16,8 @@ pub(super) struct Timeline<'a, S> {
 }
 
 impl<S: Storage> Timeline<'_, S> {
-    /// Returns the id of the last message that was sent at or before `time`, or 0 if there is none.
+    /// Returns the id of the last message in this history (that of an account, a room or one direct chat) that was sent
+    /// at or before `time`, or 0 if there is none.
     pub fn last_until(&self, time: Millis) -> Result<MessageId, S::Error> {
         for segment in self.segments()?.into_iter().rev() {
             if let Some(found) = self.last_in_segment(time, segment)? {
@@ -26,8 +27,10 @@ impl<S: Storage> Timeline<'_, S> {
         Ok(MessageId(0))
     }
 
-    /// Returns up to `limit` ids of the messages before or after a time, in ascending order, and an id-based
-    /// `HistoryPage` that selects the same messages unless an import has stored some out of time order.
+    /// Selects messages from the history of an account or a room by time: `page` says whether before or after which
+    /// time. Returns the same selection expressed by a message id, and up to `limit` ids of the messages, in ascending
+    /// order. The selection by id finds the same messages unless an import of chat history has stored some out of time
+    /// order.
     pub fn page(&self, page: HistoryPage<Millis>, limit: usize) -> Result<(HistoryPage, Vec<MessageId>), S::Error> {
         let mut ids = Vec::new();
         let mut by_id = None;
@@ -59,7 +62,9 @@ impl<S: Storage> Timeline<'_, S> {
         Ok((by_id.unwrap_or(HistoryPage::Before(MessageId(0))), ids))
     }
 
-    /// Returns a range of ids that contains every message later than `after` and earlier than `before`.
+    /// Converts the time limits of a search into message ids. Returns a range of ids that contains every message of
+    /// this account's or room's history that was sent later than `after` and earlier than `before`. `None` means no
+    /// limit.
     pub fn bounds(&self, after: Option<Millis>, before: Option<Millis>) -> Result<IdRange, S::Error> {
         let mut bounds = IdRange::new(MessageId(0), MessageId::MAX);
         if let Some(time) = before {

@@ -16,10 +16,12 @@ pub struct ImportInquiry {
 }
 
 impl ImportInquiry {
-    /// The maximum number of names in one inquiry.
+    /// The maximum number of account and room names for which an import of chat history can ask in one query whether
+    /// they are taken.
     pub const NAMES_MAX: usize = 256;
 
-    /// Parses an inquiry from the text that its `Display` implementation prints. Returns `None` if it is malformed.
+    /// Parses an operator's query about a chat history import (the import's id, and the names to check for being taken)
+    /// from the text that its `Display` implementation prints. Returns `None` if it is malformed.
     pub fn parse(printed: &str) -> Option<Self> {
         let mut fields = printed.split('|');
         let import = ImportId::parse(fields.next()?)?;
@@ -50,7 +52,8 @@ pub struct ImportStatus {
 }
 
 impl ImportStatus {
-    /// Parses a status from the text that its `Display` implementation prints. Returns `None` if it is malformed.
+    /// Parses the status of a chat history import (its progress, and which of the requested names are taken) from the
+    /// text that its `Display` implementation prints. Returns `None` if it is malformed.
     pub fn parse(printed: &str) -> Option<Self> {
         let mut fields = printed.split('|');
         let mut number = || number::parse(fields.next()?);
@@ -79,8 +82,9 @@ impl QuietMessages {
         storage.quiet_ranges(account, QUIET_RANGES_MAX).map(Self)
     }
 
-    /// Returns whether the direct message `id` was imported and must not count as unread. `partner` identifies its
-    /// sender: it is the first account that ever had the sender's name.
+    /// Returns whether the direct message `id` was imported from another chat system, and must not count as unread.
+    /// `partner` identifies its sender. A name can be reused after a deletion, so this is the id of the first account
+    /// that ever had the sender's name.
     pub fn contains(&self, partner: AccountId, id: MessageId) -> bool {
         self.0.iter().any(|(with, range)| *with == partner && range.contains(id))
     }

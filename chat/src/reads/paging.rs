@@ -79,7 +79,8 @@ pub struct Schedule {
     pub available: BTreeSet<AccountId>,
 }
 
-/// The incidents and job heartbeats of a room whose timers are due, with the data that the leader needs to page people.
+/// For on-call paging, what the leader must handle in a room now: the incidents whose deadline has passed, and the
+/// monitored jobs that have not reported in time. It includes the on-call schedule, which says whom to page.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DueWork {
     /// The name of the room.
@@ -99,7 +100,8 @@ pub struct DueWork {
     pub latest_start: Option<Millis>,
 }
 
-/// The content and the recipient of an on-call notification (a page) that was just confirmed to be still needed.
+/// The content and the recipient of an on-call page (a notification about an incident). It is read just before the page
+/// is sent, by a query which confirms that the page is still needed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfirmedPage {
     /// The name of the account to page.

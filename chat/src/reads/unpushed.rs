@@ -63,8 +63,9 @@ pub struct UnpushedChat {
     pub is_urgent: bool,
 }
 
-/// A message that the last Web Push notification about a chat may have shown. The log records only the id up to which a subscription needs
-/// no more notifications, so there are two candidates: the newest mention and the newest message up to that id.
+/// A message that an earlier leader may have shown in its last Web Push notification about a chat. A new leader reads
+/// these to learn what a browser may be displaying. The log records only the id up to which a browser needs no more
+/// notifications, so there are two candidates: the newest mention and the newest message up to that id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EarlierPush {
     /// The chat's id: that of the room, or for a direct chat that of the first account that ever had the other person's name.

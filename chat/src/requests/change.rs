@@ -73,18 +73,21 @@ macro_rules! changes {
                 match self { $(Self::$variant(change) => change.apply(storage, me, entry),)* }
             }
 
-            /// Returns whether an idempotency key has an effect on this change. If not, repeating the change is
-            /// harmless.
+            /// Returns whether the server uses an idempotency key to recognize a repeat of this request to change a
+            /// room, a message or a setting. If not, a key has no effect, and applying the request again is harmless.
             pub fn takes_key(&self) -> bool {
                 match self { $(Self::$variant(_) => <$type>::TAKES_KEY,)* }
             }
 
-            /// Builds the refusal for `code`, with an error text that fits this change.
+            /// Builds the error reply with `code` for this request to change a room, a message or a setting. Its
+            /// human-readable text is chosen to fit the request.
             pub fn refusal(&self, code: ErrCode) -> Refusal {
                 match self { $(Self::$variant(change) => change.refusal(code),)* }
             }
 
-            /// Returns the text after `ok|` in the line that ends the reply, or `None` if this change cannot have that outcome.
+            /// Formats the success reply to this request to change a room, a message or a setting, given the `outcome`
+            /// of applying it. Returns the text after `ok|` in the reply's last line, or `None` if the request cannot
+            /// have that outcome.
             pub fn answer(&self, outcome: &Outcome) -> Option<String> {
                 match self { $(Self::$variant(change) => change.answer(outcome),)* }
             }
@@ -118,10 +121,12 @@ changes! {
 }
 
 impl Change {
-    /// Returns an alternative form of this request to try after it was refused with `code`, or `None` if there is none.
-    /// The alternative was added by a later log format, and may succeed where this form fails.
+    /// Returns a variant of this request for the server to try after the request was refused with `code`, or `None` if
+    /// there is none. For example, a `block` that exceeds the account's limit is retried in a form that first drops the
+    /// blocks of deleted accounts. Such variants were added by later log formats (versions of the log's rules).
     ///
-    /// It is also returned for `KEY_REUSED`, because an idempotency key is stored with the form that was applied.
+    /// The variant is also returned for `KEY_REUSED`, the error for an idempotency key that belongs to another request,
+    /// because a key is stored with the form that was applied.
     pub fn fallback_for(&self, code: ErrCode) -> Option<Self> {
         let (cured, other) = match self {
             Self::Choice(request) => {

@@ -51,7 +51,8 @@ impl ChatSummary {
 }
 
 impl ApplyContext<'_> {
-    /// Records how far an account has read a chat, unless it has already read further.
+    /// Stores `mark`, the message up to which an account has read a room or a direct chat, and queues a `read` event
+    /// about it. Does nothing if the account has already read that far.
     pub fn read<S: Storage>(&mut self, storage: &mut S, mark: &ReadMark) -> Result<(), S::Error> {
         let ReadMark { account, chat, up_to } = *mark;
         let up_to = up_to.min(MessageId(self.index.saturating_sub(1)));

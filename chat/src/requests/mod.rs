@@ -254,8 +254,9 @@ pub fn name_of(word: &str) -> Option<&'static str> {
     op(word).map(|op| op.name)
 }
 
-/// The text that is parsed in place of a WebSocket message that is not exactly one line of text. As a request type, or
-/// as the argument of `create` or `login`, it is refused with an explanation.
+/// A placeholder that the server gives to the request parser in place of a WebSocket message that is not exactly one
+/// line of text. The parser recognizes it as a request's name, or as the argument of `create` or `login`, and answers
+/// with an error that tells the client to send each line as a message of its own.
 pub const NOT_A_LINE: &str = "one message is one line";
 
 /// Parses one line without its terminator. This never fails: a line that is not a request yields a refusal to answer it with.

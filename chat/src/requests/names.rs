@@ -35,7 +35,8 @@ impl NameCollector {
         Self { regex, limit, names: Vec::new(), matching: 0 }
     }
 
-    /// Counts the next name if it matches, and collects it if there is room.
+    /// Considers the next account name for the reply to a `list` request. If it matches the request's regex, it is
+    /// counted, and also added to the reply unless that already has its maximum number of names.
     pub fn add_name(&mut self, name: &str) {
         if self.regex.as_ref().is_none_or(|regex| regex.is_match(name)) {
             self.matching += 1;
@@ -45,7 +46,8 @@ impl NameCollector {
         }
     }
 
-    /// Whether `limit` names have been collected, so that further matches are only counted.
+    /// Returns whether the reply to a `list` request already has its maximum number of account names, so that further
+    /// matching names are only counted.
     pub fn is_full(&self) -> bool {
         self.names.len() >= self.limit
     }

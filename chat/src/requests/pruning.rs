@@ -13,7 +13,9 @@ use crate::{AccountId, Choice, ErrCode, Name, Outcome, Principal, Quota, Refusal
 /// The word that precedes the wrapped request in the log.
 const TIDY: &str = "tidy";
 
-/// A `notify`, `block` or `unblock` request that first removes the account's blocks of deleted accounts. Requires log format 6.
+/// A request to set a notification level (`notify`), or to `block` or `unblock` an account, that first removes the
+/// requester's leftover blocks of deleted accounts. The server retries a request in this form if such blocks may have
+/// made it fail. Requires log format 6 (a version of the replicated log's rules).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PruneBlocks(pub(super) ChoiceRequest);
 

@@ -342,7 +342,8 @@ impl Command {
         }
     }
 
-    /// Returns the name of the request behind this command, for an operator to read, or `upkeep` if no client request causes it.
+    /// Returns a short name for this command of the replicated log, for an operator to read: that of the client request
+    /// behind it, such as `send`, or `import` for an import of chat history, or `upkeep` if no request causes it.
     pub fn name(&self) -> &'static str {
         if matches!(self, Command::Import(_)) {
             return IMPORT;
@@ -384,8 +385,9 @@ impl Command {
         }
     }
 
-    /// Returns the requesting account and the fingerprint of the password that it must still have for the command to
-    /// take effect. Returns `None` if the command has no such condition.
+    /// A command that deletes an account, changes its password or issues a login token can be valid only while the
+    /// password is unchanged. Returns the requesting account and the fingerprint of the password hash that it must
+    /// still have when the command is applied, or `None` if the command has no such condition.
     #[inline]
     pub fn password_fingerprint(&self) -> Option<(&Principal, PasswordFingerprint)> {
         match self {
@@ -398,7 +400,9 @@ impl Command {
         }
     }
 
-    /// Returns the command without its mentions and its password fingerprint, so that an earlier release can read it.
+    /// For use during a rolling upgrade, returns this log command without the optional parts that an earlier release
+    /// cannot read: the `@` mentions of a new message, and the fingerprint that checks that the account's password is
+    /// unchanged.
     #[must_use]
     pub fn downgraded(mut self) -> Self {
         if let Command::Send { context, .. } = &mut self {
@@ -413,8 +417,9 @@ impl Command {
         self
     }
 
-    /// Returns a digest of the request's type and arguments, without the account, the idempotency key and the values that the replica
-    /// added. A request that repeats a key with another digest is refused with `KEY_REUSED`.
+    /// Returns a digest of the client request behind this command, to tell a true retry from another request with the
+    /// same idempotency key; the latter is refused with `KEY_REUSED`. It covers the request's type and arguments, but
+    /// not the account, the key, or the values that the replica added.
     ///
     /// It is FNV-1a with 64 bits, written out below: it is stored with each key, so it must never change. It does not resist attacks. A
     /// client that constructs a collision only confuses two requests of its own.

@@ -80,7 +80,9 @@ impl Outcome {
         Outcome::Refused(Refusal::of(code))
     }
 
-    /// Parses the form that `Display` prints. `time` is the time of the log entry, which that form leaves out.
+    /// Parses the result of an applied log command from the text that `Display` prints, which is stored with an
+    /// idempotency key. `time` is the time of the command's log entry, which that text leaves out. Returns `None` if it
+    /// is malformed.
     pub fn parse(printed: &str, time: Millis) -> Option<Self> {
         let (word, rest) = printed.split_once('|')?;
         if word == "err" {
@@ -121,9 +123,10 @@ impl Outcome {
         })
     }
 
-    /// Builds the `ok` or `err` line that ends the reply to the client that sent the command. Returns `None` for delivery receipts, for
-    /// which no client waits; for a login token, which only its connection knows; for a [`crate::Change`], which builds its own line; and
-    /// for an outcome that this command cannot have.
+    /// Builds the `ok` or `err` line that tells a client this outcome of its `command`. Returns `None` in four cases:
+    /// for a record that messages were delivered, for which no client waits; for a new login token, whose text only the
+    /// client's connection knows; for a [`crate::Change`] (to a room, a message or a setting), which builds its own
+    /// line; and for an outcome that this command cannot have.
     pub fn reply<'a>(&'a self, command: &'a Command) -> Option<Reply<'a>> {
         let done = match (self, command) {
             (Outcome::Refused(Refusal { code, .. }), Command::Send { to, .. }) => {

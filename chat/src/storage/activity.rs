@@ -3,7 +3,8 @@
 use super::base::StorageBase;
 use crate::AccountId;
 
-/// A kind of activity record that the state keeps for an account. Requires log format 5.
+/// Selects one of the values that are stored about an account's activity, such as the time of its last login, or
+/// whether its user is away. Requires log format 5 (a version of the replicated log's rules).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ActivityRecord {
     /// The time of the account's last login, in Unix milliseconds. A login within an hour of the recorded one may not

@@ -56,7 +56,8 @@ impl MapStorage {
         Self::default()
     }
 
-    /// Sets the format version, which selects the version of the chat's rules that later commands are applied with.
+    /// Sets the log format of this in-memory storage: the version number of the rules by which later commands of the
+    /// replicated log are applied to it. Newer features need a higher number.
     pub fn set_format(&mut self, format: u64) {
         self.format = format;
     }

@@ -27,8 +27,8 @@ pub trait AccountNames {
     fn check(&self, names: &[Name]) -> Result<(), Self::Error>;
 }
 
-/// The changes to account names that a storage has not committed yet. Together with the last committed transaction,
-/// they let a concurrent reader see the current names.
+/// What another thread needs to list the current account names while the storage has an open transaction: the names
+/// that were created or deleted in it. The reader combines them with the names that the database has committed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NamesSnapshot {
     /// The index of the last log entry that was applied. A reader that sees this entry or a later one does not need `changes`.
@@ -124,8 +124,9 @@ impl NetNameChanges<'_> {
         self.0.contains_key(name)
     }
 
-    /// Calls `visit` with the stored names as they are after these changes: those greater than `after`, in ascending order, until `visit`
-    /// returns `false`. `seen` must supply the stored names to its callback in the same way.
+    /// Lists the account names that exist after these creations and deletions, by merging them with the names in
+    /// storage. Calls `visit` with each name greater than `after`, in ascending order, until `visit` returns `false`.
+    /// `seen` must supply the stored names to its callback in the same way.
     ///
     /// # Errors
     /// Returns any error of `seen`.

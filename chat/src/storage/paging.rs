@@ -3,7 +3,8 @@
 use super::base::StorageBase;
 use crate::{AccountId, Dedup, Incident, JobHeartbeat, JobName, MessageId, Millis, RoomPaging};
 
-/// A summary of those timers of a room's incidents that are not due yet.
+/// For on-call paging, a summary of the running timers of a room's incidents, each of which waits to page someone or to
+/// end an acknowledgement. It has the earliest deadline and the latest start among those that are not due yet.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TimerSummary {
     /// The earliest deadline among the timers that are not due yet, or `None` if there are none.

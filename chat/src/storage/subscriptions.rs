@@ -20,7 +20,7 @@ pub enum Subscribed<'a> {
     After(SubscriptionId, usize),
 }
 
-/// Stores Web Push subscriptions and the cluster's push key.
+/// Stores the Web Push subscriptions of browsers, and the key pair with which the cluster signs its notifications.
 pub trait SubscriptionStorage: StorageBase {
     /// Returns the Web Push subscriptions that `which` selects, in ascending order. There are none before log format 7.
     fn subscriptions(&self, which: Subscribed<'_>) -> Result<Vec<Subscription>, Self::Error>;

@@ -41,7 +41,8 @@ pub enum Fact {
     },
 }
 
-/// All metadata of one message: what it replies to, its mentions, its file, its last edit, its events as an incident, and its reactions.
+/// All metadata of one message: what it replies to, its mentions, its file, its last edit and its reactions. If the
+/// message opened an on-call incident, this includes the incident's events, such as who acknowledged it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Facts {
     /// All facts except reactions, sorted.
@@ -87,7 +88,8 @@ impl Facts {
         self.sort();
     }
 
-    /// Returns all facts except reactions, in the order of the variants of [`Fact`].
+    /// Returns the message's metadata other than reactions, such as its mentions, its file and its last edit, in the
+    /// order of the variants of [`Fact`].
     pub fn non_reactions(&self) -> &[Fact] {
         &self.facts
     }
@@ -173,7 +175,8 @@ tokens! {
     }
 }
 
-/// A setting that an account has chosen for another account or a chat.
+/// A stored preference of an account about a chat or another account: a notification level, or a block. A room's
+/// default notification level, and the offer of its ownership to the next member, are stored in the same way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Choice {
     /// The notification level of a room, or of a direct chat, which is identified by the first account that had the partner's name. A level

@@ -53,7 +53,8 @@ tokens! {
 }
 
 impl FileKind {
-    /// The number of bytes at the start of a file that are enough to detect its kind.
+    /// The number of bytes at the start of an attached file that are enough to detect its media type, such as a PNG
+    /// image.
     pub const BYTES_NEEDED: usize = 64;
 
     /// Detects the kind of a file from its first bytes.

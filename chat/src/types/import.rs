@@ -40,8 +40,9 @@ impl fmt::Display for ImportId {
     }
 }
 
-/// The limits that decide which messages and files of an export are imported. They are stored with the import, so that
-/// a resumed run divides the export into the same numbered records.
+/// The limits on age and size that decide which messages and files are imported from exported chat history, such as
+/// that of Slack. They are stored with the import, so that a run that resumes it after an interruption divides the
+/// export into the same numbered steps.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ImportSettings {
     /// Messages from before this time are left out.
@@ -63,7 +64,8 @@ pub struct ImportProgress {
     pub settings: ImportSettings,
 }
 
-/// One numbered step of an import. It is applied only directly after the record with the previous number.
+/// One numbered step of an import of chat history, such as creating an account or storing a message. It is applied only
+/// directly after the step with the previous number, so that an interrupted import can resume without duplicates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImportRecord {
     /// The import to which the record belongs.
@@ -74,7 +76,8 @@ pub struct ImportRecord {
     pub step: ImportStep,
 }
 
-/// The change that one record of an import makes. A name means the account or room that this import created or merged under that name.
+/// What one step of an import of chat history does, such as creating an account or storing a message. A name in it
+/// means the account or room that this import has created under that name, or the existing account that it has reused.
 #[expect(missing_docs, reason = "the comment of each variant names its fields")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ImportStep {
@@ -126,7 +129,8 @@ const STATES: [&str; 2] = ["active", "suspended"];
 const ORIGINS: [&str; 2] = ["new", "merge"];
 
 impl ImportRecord {
-    /// Parses a record from the text that `Display` prints. Returns `None` if it is malformed.
+    /// Parses one numbered step of a chat history import (the import's id, the step's number, and what it does) from
+    /// the text that `Display` prints. Returns `None` if it is malformed.
     pub fn parse(printed: &str) -> Option<Self> {
         let [import, number, step] = fields(printed)?;
         Some(Self { import: ImportId::parse(import)?, number: number::parse(number)?, step: ImportStep::parse(step)? })
@@ -184,7 +188,8 @@ impl ImportStep {
         })
     }
 
-    /// Returns the file that this step attaches to a message.
+    /// Returns the attached file if this step of a chat history import stores a message that has one, and otherwise
+    /// `None`.
     pub fn file(&self) -> Option<&File> {
         if let Self::Message(message) = self { message.file.as_ref() } else { None }
     }

@@ -157,8 +157,9 @@ impl Name {
         self.0.starts_with(ROOM)
     }
 
-    /// Checks that a new account or room may be given this name. Call it before a request enters the log, because the tables of scripts
-    /// depend on the Unicode version of the build.
+    /// Checks that a new account or room may be given this name: it must not be reserved, have reserved punctuation, or
+    /// mix alphabets that look alike. Call it before a request enters the replicated log, because which alphabet a
+    /// letter belongs to depends on the Unicode version of the build, and replicas could disagree.
     pub fn check_new_name(&self) -> Result<(), BadName> {
         self.check_reserved_characters()?;
         match &*self.0 {

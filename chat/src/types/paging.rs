@@ -41,16 +41,19 @@ impl Default for RoomPaging {
 }
 
 impl RoomPaging {
-    /// The value of the setting `ack_timeout` that means that acknowledgements never expire.
+    /// The value of a room's on-call setting `ack_timeout` (how long acknowledging an incident pauses its paging) which
+    /// means that the pause never ends.
     pub const NEVER: &'static str = "0";
 
-    /// Returns the minimum time between two pages from this room to one account, in milliseconds: a fifth of
-    /// `escalate`. Incidents that become due meanwhile are combined into one page.
+    /// Returns the minimum time between two on-call pages (alerts) from this room to one account, in milliseconds. It
+    /// is a fifth of the setting `escalate`, the time that an unacknowledged incident waits before it pages the next
+    /// account. Incidents that become due meanwhile are combined into one page.
     pub fn bundling_millis(&self) -> u64 {
         self.escalate.millis() / 5
     }
 
-    /// Returns the setting `ack_timeout` as the user typed it, or `NEVER` if acknowledgements do not expire.
+    /// Returns the room's on-call setting `ack_timeout` (how long acknowledging an incident pauses its paging) as the
+    /// user typed it, such as `1h`. Returns `NEVER`, which is `0`, if the pause never ends.
     pub fn ack_timeout_text(&self) -> &str {
         self.ack_timeout.as_ref().map_or(Self::NEVER, PagingDuration::as_str)
     }
@@ -76,8 +79,8 @@ pub struct Override {
     pub until: Millis,
 }
 
-/// A deadline of an incident or a job heartbeat, in the replicated state. It keeps its start time, so that a leader can
-/// tell when the clocks were set back.
+/// A stored deadline for on-call paging: when an incident next pages someone or loses its acknowledgement, or by when a
+/// monitored job must report. It keeps its start time, so that a leader can tell when the clocks were set back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timer {
     /// The time of the log entry that started the timer.
@@ -87,8 +90,8 @@ pub struct Timer {
 }
 
 impl Timer {
-    /// Returns the deadline. For a duration of 0 it is the Unix epoch, so that the timer is due whatever the clock
-    /// says.
+    /// Returns the time at which this on-call timer runs out: its start plus its duration. For a duration of 0 it is
+    /// the Unix epoch, so that the timer is due at once, whatever the clock says.
     pub fn due(self) -> Millis {
         if self.millis == 0 { Millis(0) } else { Millis(self.since.0.saturating_add(self.millis)) }
     }
@@ -134,7 +137,8 @@ pub struct Incident {
 }
 
 impl Incident {
-    /// Returns the identifier of the escalation step, or the acknowledgement expiry, that the incident is waiting for.
+    /// Returns an identifier for what this on-call incident is waiting for: its next attempt to page someone, or the
+    /// expiry of its acknowledgement. It consists of the incident's id and its current version.
     pub fn step(&self) -> Step {
         Step { incident: self.id, version: self.version }
     }
@@ -202,7 +206,8 @@ pub struct JobHeartbeat {
 }
 
 impl JobHeartbeat {
-    /// Returns the timer within which the job must report, or `None` while the job has an unresolved incident.
+    /// For a scheduled job that a room monitors, returns the timer within which the job must report, or else an on-call
+    /// incident opens. Returns `None` while the job already has an unresolved incident.
     pub fn timer(&self) -> Option<Timer> {
         self.incident.is_none().then(|| Timer { since: self.since, millis: self.timeout.millis() })
     }

@@ -94,7 +94,7 @@ impl LocalStart {
         zone.trim_end_matches(']')
     }
 
-    /// Returns the start as it was typed.
+    /// Returns the start time of the on-call rotation as the user typed it, such as `2027-01-04T09:00[Europe/Berlin]`.
     pub fn as_str(&self) -> &str {
         &self.text
     }

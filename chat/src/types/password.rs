@@ -135,13 +135,15 @@ impl PasswordHash {
         Self(format!("{SUSPENDED}{}", hash.map_or("", Self::as_str)).into())
     }
 
-    /// Returns whether the hash is marked as that of a suspended account.
+    /// Returns whether the account with this password hash is suspended, so that it cannot log in. A suspension is
+    /// stored as a prefix of the hash, like `!` in `/etc/shadow`.
     #[inline]
     pub fn is_suspended(&self) -> bool {
         self.0.starts_with(SUSPENDED)
     }
 
-    /// Returns the hash without any suspension mark, or `None` if the account has no password.
+    /// Returns the password hash without the prefix that marks its account as suspended (barred from logging in), if it
+    /// has one. Returns `None` if nothing is left, which means that the account has no password.
     pub fn without_suspension(&self) -> Option<Self> {
         match self.0.strip_prefix(SUSPENDED) {
             None => Some(self.clone()),

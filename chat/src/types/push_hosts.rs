@@ -21,7 +21,8 @@ impl PushHosts {
         entries.iter().enumerate().map(|(at, entry)| read(entry).ok_or(at)).collect::<Result<_, _>>().map(Self)
     }
 
-    /// Checks that the endpoint's host and port are allowed, and refuses it otherwise.
+    /// Checks that the server may send Web Push notifications to `endpoint`, the URL of a browser's subscription.
+    /// Returns a refusal unless the operator has allowed its host and port in the setting `push.hosts`.
     pub fn allow(&self, endpoint: &Endpoint<'_>) -> Result<(), Refusal> {
         let host = &endpoint.host;
         // Resolvers also read `127.1` and `0x7f.0.0.0x1` as addresses. No top-level domain begins with a digit.

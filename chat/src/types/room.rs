@@ -46,8 +46,9 @@ pub struct RoomMember {
     pub read: MessageId,
 }
 
-/// The value of `RoomMember::added_by` for a member that was added before log format 1, which did not record by whom.
-/// No account has this id, because the log entry with this index records the creation of the cluster.
+/// The placeholder for "unknown" in `RoomMember::added_by`, the account that added a member to a room. It is used for
+/// members added before log format 1 (a version of the replicated log's rules), when that was not recorded. No account
+/// has this id, because ids are log indexes, and the entry with this index records the creation of the cluster.
 pub const UNKNOWN_ADDER: AccountId = AccountId(1);
 
 /// The record that an account has left a room, or was removed. It outlasts the membership, and decides who may add the account again.
@@ -61,8 +62,9 @@ pub struct Departure {
     pub added_by: Option<AccountId>,
 }
 
-/// Data that a room keeps about a present or former member: whether it declines ownership, and when it was last added
-/// again after leaving. Requires log format 10.
+/// Data that a room keeps about a present or former member: whether it declines to become the owner when the owner
+/// leaves, and when the owner last added it back after it had left. Requires log format 10 (a version of the replicated
+/// log's rules).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MemberRecord {
     /// Whether the member has declined to become the owner when the present owner leaves.

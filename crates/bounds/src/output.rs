@@ -111,8 +111,9 @@ impl OutputBuffer {
         Ok(())
     }
 
-    /// Adds lines as [`Self::append`] does, but the longest line in the buffer does not count towards the limit. A stored message can
-    /// exceed the present limit on line length, if that was lowered after it was sent.
+    /// Adds lines to the connection's unsent output as [`Self::append`] does, but the longest line in the buffer does
+    /// not count towards the buffer's size limit. That lets a stored chat message through which exceeds the present
+    /// limit on line length, because that limit was lowered after the message was sent.
     ///
     /// # Errors
     /// The other lines exceed the limit.

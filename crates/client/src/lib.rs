@@ -135,7 +135,8 @@ pub enum Event {
     Ended(End),
 }
 
-/// How a client ended.
+/// Why a chat client has stopped for good: the program closed it or sent `quit`, or no replica could be reached in
+/// time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
     /// The program called [`Client::close`].
@@ -157,7 +158,8 @@ pub struct Client {
     cluster: Arc<OnceLock<String>>,
 }
 
-/// The stream of a client's events. If it is dropped, messages stay undelivered.
+/// The stream from which a program reads what its chat client reports: incoming messages, replies, and changes of the
+/// connection. If it is dropped, incoming messages are not acknowledged, so the server keeps them as undelivered.
 #[derive(Debug)]
 pub struct Events {
     events: mpsc::Receiver<Event>,
@@ -218,8 +220,9 @@ impl Client {
         self.calls.send(ClientCall::Fetch).await.map_err(|_| RequestError::Ended)
     }
 
-    /// Stops what [`Client::fetch_undelivered`] has started. Messages that are not acknowledged yet stay undelivered,
-    /// whatever the program acknowledges later. To achieve that, the client logs out and in again, which ends with an
+    /// Stops fetching the messages that were waiting at the login, which [`Client::fetch_undelivered`] has started.
+    /// Messages that the program has not acknowledged yet stay undelivered on the server, whatever it acknowledges
+    /// later. To achieve that, the client logs out and in again, and reports that it is logged in with an
     /// [`Event::LoginKept`]. Do not fetch again afterwards.
     pub async fn leave_undelivered(&self) -> Result<(), RequestError> {
         self.calls.send(ClientCall::LeaveUndelivered).await.map_err(|_| RequestError::Ended)
@@ -244,8 +247,9 @@ impl Client {
         self.call(line.as_ref(), None, KeptData::First { bytes_max }).await
     }
 
-    /// Sends a `history` or a `find` like [`Client::submit`], but the messages of the reply have empty texts, and [`Reply::known`] is
-    /// empty.
+    /// Sends a `history` or a `find` (search) request like [`Client::submit`], so that its reply arrives as an event,
+    /// but keeps less of the reply. Its messages have empty texts, and their metadata, such as edits and reactions
+    /// ([`Reply::known`]), is left out.
     pub async fn submit_without_texts(&self, line: impl AsRef<[u8]>) -> Result<(), RequestError> {
         self.call(line.as_ref(), None, KeptData::WithoutTexts).await
     }
@@ -321,8 +325,8 @@ impl Client {
         self.final_line(format!("read|{chat}|{id}")).await
     }
 
-    /// Ends the client when every earlier request is answered, and every message that was read is acknowledged. The last event is
-    /// [`Event::Ended`]: read the events until then.
+    /// Shuts the client down once every earlier request is answered, and the server has been told that the messages
+    /// which the program has read are delivered. Keep reading the client's events until the last one, [`Event::Ended`].
     pub async fn close(&self) {
         // The client may have ended already.
         let _ = self.calls.send(ClientCall::Close).await;
@@ -337,7 +341,9 @@ fn account_line(op: &str, name: &str, password: Option<&str>) -> String {
 }
 
 impl Events {
-    /// Waits for the next event, and returns `None` after [`Event::Ended`]. Calling it acknowledges all earlier messages. Cancel-safe.
+    /// Waits for the client's next event, and returns `None` after the last one, [`Event::Ended`]. Calling it
+    /// acknowledges all chat messages that it returned earlier, so the server marks the direct ones as delivered.
+    /// Cancel-safe.
     pub async fn next(&mut self) -> Option<Event> {
         self.acknowledge(self.given);
         self.next_unacknowledged().await

@@ -25,7 +25,8 @@ pub struct Incident {
     pub text: String,
 }
 
-/// The result of a successful `trigger`.
+/// The result of a successful `trigger` request, which opens an on-call incident to page someone: the incident's id,
+/// and whether it is new or was already open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Triggered {
@@ -52,7 +53,7 @@ impl Incident {
 }
 
 impl Reply {
-    /// Returns the incidents in the reply to an `incidents`.
+    /// Returns the unresolved on-call incidents that this reply lists, if it answers an `incidents` request.
     pub fn incidents(&self) -> impl Iterator<Item = Incident> {
         self.data.iter().filter_map(|line| Incident::parse(line))
     }
@@ -71,7 +72,8 @@ impl ChatEvent {
 }
 
 impl FinalLine {
-    /// Returns the result of an `ok|trigger` line, or `None` for any other line.
+    /// If this line reports the success of a `trigger` request, which opens an on-call incident, returns the incident's
+    /// id and whether it is new. Returns `None` for any other line.
     pub fn triggered(&self) -> Option<Triggered> {
         let Some(Done::Later(result)) = self.done() else { return None };
         let mut fields = result.strip_prefix("trigger|")?.split('|');
@@ -190,12 +192,14 @@ impl Client {
         self.change_checked(with_duration(Ok(format!("acknowledge|{incident}")), duration)).await
     }
 
-    /// Acknowledges the incident that this account has triggered in a room with the key `dedup`.
+    /// Acknowledges an on-call incident, which pauses its paging. The incident is the one that this account has
+    /// triggered in `room` with the deduplication key `dedup`, its own name for the problem.
     pub async fn acknowledge_by_dedup(&self, room: &str, dedup: &str) -> Result<FinalLine, RequestError> {
         self.change_checked(dedup_line("acknowledge", room, dedup)).await
     }
 
-    /// Acknowledges all triggered incidents of a room. [`FinalLine::incidents_matched`] returns their number.
+    /// Acknowledges all on-call incidents of a room that are neither acknowledged nor resolved, which pauses their
+    /// paging. [`FinalLine::incidents_matched`] returns their number.
     pub async fn acknowledge_all(&self, room: &str) -> Result<FinalLine, RequestError> {
         self.change_checked(room_line("acknowledge", room)).await
     }
@@ -220,7 +224,8 @@ impl Client {
         self.request_checked(room.map_or_else(|| Ok("incidents".to_owned()), |room| room_line("incidents", room))).await
     }
 
-    /// Requests a room's rotation, its overrides and its present on-call order, which are the lines of [`Reply::data`].
+    /// Asks who is on call in a room. The lines of [`Reply::data`] give its rotation (the accounts that take turns),
+    /// its overrides (temporary on-call assignments), and the order in which an incident would page accounts now.
     pub async fn oncall(&self, room: &str) -> Result<Reply, RequestError> {
         self.request_checked(room_line("oncall", room)).await
     }

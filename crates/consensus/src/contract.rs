@@ -67,7 +67,8 @@ pub enum Input {
     Dead(Member, Run),
 }
 
-/// The recipient of entries that must be read from disk because they are not in memory.
+/// Says for whom the consensus node wants log entries read from disk, because they are no longer in memory: a follower
+/// that is far behind, or this replica's own state machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Reader {
     /// A follower that is far behind.

@@ -187,8 +187,9 @@ impl Membership {
         self.voters.iter().copied().find(|m| m.id == id)
     }
 
-    /// Returns whether the cluster counts on a replica with this id: it votes, or was wiped and will vote again. (Older releases wrote no
-    /// addresses into the membership, and removed a replica only to replace it.)
+    /// Returns whether the replica with this id is part of the cluster: it is a voter, or it has lost its disk and is
+    /// expected to vote again, which shows in its address still being listed. Older releases listed no addresses, and
+    /// removed a replica only to replace it, so without addresses every removed replica counts.
     pub fn belongs(&self, id: ReplicaId) -> bool {
         let awaited = match &self.addresses[..] {
             [] => self.removed.iter().any(|m| m.id == id),
@@ -218,8 +219,9 @@ pub struct Founding {
 }
 
 impl Founding {
-    /// The first log format in which the record that creates a cluster names a format. Builds with an older format cannot read such a
-    /// record.
+    /// The first log format (version of the log's contents) in which the log's first entry, which creates the cluster,
+    /// can state the format that the cluster starts with. Releases that know only older formats cannot read such an
+    /// entry.
     pub const WITH_FORMAT: Format = Format(3);
 }
 
@@ -239,7 +241,8 @@ pub enum Body {
 }
 
 impl Body {
-    /// Returns the format that this entry allows in the rest of the log, or `None` if it allows no new one.
+    /// If this entry permits a new log format (a version of the log's contents, which newer features need) for the
+    /// entries after it, returns that format. Returns `None` for all other entries.
     #[inline]
     pub fn allows(&self) -> Option<Format> {
         match self {
@@ -295,7 +298,8 @@ pub struct HardState {
     pub vote: Option<Member>,
 }
 
-/// A replica's progress in creating its cluster at the first start. A replica votes or leads only once it is `Sealed`.
+/// How far a replica has got in creating a new cluster together with its peers at their first start. It votes or leads
+/// only in the last state, `Sealed`, in which it knows that all of them have stored the cluster's first log entry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum FoundingState {
     /// The replica holds no data. It cannot know whether it is new or was wiped.

@@ -53,7 +53,8 @@ impl Alert {
     }
 }
 
-/// Selects the incidents that a request is about.
+/// Selects the on-call incidents that a request, such as `acknowledge` or `resolve`, acts on: one by its id or by its
+/// deduplication key, or all unacknowledged ones of a room.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IncidentSelector {
     /// The incident with this id.

@@ -234,8 +234,9 @@ impl ApplyContext<'_> {
         self.remove_incident(storage, incident)
     }
 
-    /// Resolves each open incident whose message is in `ids`, and notifies the members. Called when these messages are
-    /// removed from the room.
+    /// For on-call paging, resolves the incidents whose messages are being removed from `room`, and notifies its
+    /// members. An incident is a room message that pages people. `ids` are the removed messages, and `by` is named as
+    /// the resolver.
     pub fn resolve_incidents_among<S: Storage>(
         &mut self,
         storage: &mut S,

@@ -23,7 +23,8 @@ use crate::{
     AccountId, Incident, IncidentEvent, JobName, MessageId, Outcome, Room, RoomPaging, Step, Storage, split_field,
 };
 
-/// A log entry with which the leader records how it handled a room's on-call timers, for example by paging someone.
+/// For on-call paging, a log entry in which the leader records what it did when a deadline in a room passed: for
+/// example, that it paged someone about an incident, or that a monitored job did not report in time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaderEntry {
     /// The id of the room whose timers the entry is about.
@@ -88,7 +89,8 @@ impl LeaderEntry {
         write!(out, "{start}|{}", steps.join(","))
     }
 
-    /// Returns an upper bound on the incidents and heartbeats that the entry changes.
+    /// Returns an upper bound on the number of on-call incidents and monitored jobs that applying this log entry
+    /// changes, as a measure of its database work.
     pub fn rows(&self) -> usize {
         match &self.record {
             LeaderRecord::Paged(_, steps) | LeaderRecord::Skipped(steps) | LeaderRecord::AckExpired(steps) => {

@@ -219,8 +219,9 @@ impl ApplyContext<'_> {
         Ok(Outcome::RoomEnded)
     }
 
-    /// Adds `who` to the room, marks the room's existing messages as read for it, and notifies the members. `by` is the
-    /// account that made the request.
+    /// Makes the account `who` a member of the room, marks the room's existing messages as read for it, and notifies
+    /// the members. `by` is the account that made the request: `who` itself if it joins, or else the account that adds
+    /// it.
     pub fn enter<S: Storage>(
         &mut self,
         storage: &mut S,
@@ -311,8 +312,9 @@ impl ApplyContext<'_> {
         Ok(is_full)
     }
 
-    /// Deletes some of the empty rooms that count towards the room limit of an account that is being deleted, because afterwards they would
-    /// count towards nobody's limit. Returns whether there may be more.
+    /// As a step in deleting the account `creator`, deletes one batch of the rooms that it created and that have no
+    /// members. Such rooms count towards their creator's limit on rooms, and afterwards no limit would cover them.
+    /// Returns whether there may be more.
     pub fn delete_empty_rooms<S: Storage>(&mut self, storage: &mut S, creator: &Principal) -> Result<bool, S::Error> {
         if storage.format_version() < ROOM_ORIGINS_FORMAT {
             return Ok(false);

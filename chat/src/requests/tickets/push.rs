@@ -151,13 +151,15 @@ pub(crate) fn remove_orphaned_subscriptions<S: Storage>(storage: &mut S, account
     storage.subscriptions(Subscribed::Orphans(account))?.iter().try_for_each(|one| storage.set_subscription(one, false))
 }
 
-/// The leader's record of its progress with Web Push: for each subscription, the message up to which it needs no more notifications.
+/// The content of a log entry in which the leader records how far it has got with sending Web Push notifications. It
+/// lists browser subscriptions, each with the id of the message up to which that browser needs no more notifications.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pushed(pub Vec<(SubscriptionId, MessageId)>);
 
 impl Pushed {
-    /// A special message id in a `Pushed` record that deletes the subscription, because the push service has reported
-    /// it as gone.
+    /// A special message id in the leader's log record of sent Web Push notifications (`Pushed`). Instead of recording
+    /// a browser subscription's progress, it deletes the subscription, because the push service has reported it as
+    /// gone.
     pub const GONE: MessageId = MessageId(0);
 
     pub(crate) fn apply<S: Storage>(&self, storage: &mut S) -> Result<Outcome, S::Error> {

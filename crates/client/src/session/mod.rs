@@ -109,8 +109,9 @@ impl Reply {
         self.data.iter().filter_map(|line| Message::parse(line))
     }
 
-    /// Returns the metadata of the reply's messages, such as edits and reactions. It needs [`ClientExtras::known_with_replies`], or
-    /// [`ClientExtras::incident_events_with_replies`] for only the events of incidents.
+    /// Returns the metadata, such as edits and reactions, of the messages in this reply to a `history` or `find`
+    /// (search) request. The client must have been opened with the option [`ClientExtras::known_with_replies`], or with
+    /// [`ClientExtras::incident_events_with_replies`] to get only the events of on-call incidents.
     pub fn known(&self) -> impl Iterator<Item = ChatEvent> {
         self.data.iter().filter_map(|line| ChatEvent::parse(line))
     }

@@ -58,7 +58,8 @@ pub struct Introduction {
 }
 
 impl Introduction {
-    /// Returns whether this replica's build can read everything that the log of `other` may contain.
+    /// Returns whether this replica's release is new enough to replicate the log of the peer `other`: it can read the
+    /// log format (the version of the entries' contents) that the peer uses.
     pub fn can_follow(&self, other: &Self) -> bool {
         self.reads >= other.uses
     }

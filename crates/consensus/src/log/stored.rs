@@ -62,8 +62,9 @@ impl Batch {
             && peer_runs.is_empty()
     }
 
-    /// Returns whether the batch writes term and vote, or their `primary-backup` counterpart, the views. Frames that depend on them wait
-    /// until the batch is durable.
+    /// Returns whether this batch of disk writes changes Raft's term and vote, or their counterpart in `primary-backup`
+    /// mode, the views (the agreed sets of replicas that must store each entry). Messages to other replicas that depend
+    /// on those must wait until the batch is durable.
     pub fn writes_hard_state(&self) -> bool {
         self.hard_state.is_some() || self.views.is_some()
     }

@@ -59,13 +59,16 @@ pub struct Tickets {
 }
 
 impl Tickets {
-    /// Creates the tracker after a start. The log is durable up to `last`, because recording the start in the log's file has synced it.
+    /// Creates the tracker of which log writes are on disk, for a replica that has just started with a log that ends at
+    /// `last`. All of that log is durable, because the replica has synced the file when it recorded its start there.
     pub fn recovered(last: Index) -> Self {
         Self { durable: DurableIndex(last), ..Self::default() }
     }
 
-    /// Returns the sequence number for a batch of writes after which the log ends at `last`. `hard` says whether the batch writes term and
-    /// vote, or their `primary-backup` counterpart, the views.
+    /// Registers a batch of log writes as on its way to disk, and returns the sequence number with which it will be
+    /// confirmed as durable. After the batch, the log ends at `last`. `hard` says whether it writes Raft's term and
+    /// vote, or their counterpart in `primary-backup` mode, the views (the agreed sets of replicas that must store each
+    /// entry).
     pub fn issue(&mut self, last: Index, hard: bool) -> Ticket {
         self.issued = self.issued.next();
         self.pending.push_back(PendingBatch { ticket: self.issued, last });

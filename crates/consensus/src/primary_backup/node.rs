@@ -145,14 +145,15 @@ impl BackupNode {
         &self.views
     }
 
-    /// Returns whether this process has learnt, since it started, that it is in an installed view: a set of replica processes that have all
-    /// agreed to store each entry.
+    /// Returns whether this process has learnt, since it started, that it belongs to a working replica set of the
+    /// `primary-backup` mode (an installed view): a set of processes that have all agreed to store each log entry.
     pub fn is_warm(&self) -> bool {
         self.warm
     }
 
-    /// Returns the other processes in the newest view (set of replicas) that this one has accepted, except those known to have exited. The
-    /// heartbeat actor looks for proof of such an exit.
+    /// Returns the peer processes that the replica's heartbeat actor should probe while they are silent, to prove that
+    /// they have exited. They are the others in the newest view (set of replicas that must all store each entry) that
+    /// this one has accepted, except those already known to have exited.
     pub fn watched(&self) -> Vec<(Member, Run)> {
         let members = self.views.promised.members.iter().copied();
         members.filter(|(m, run)| *m != self.common.me && run.boot > NO_RUN.boot && !self.is_dead(*m, *run)).collect()
