@@ -13,9 +13,10 @@ pub const VIEW_NUMBER_MAX: u64 = (1 << 23) - 1;
 const INDEX_BITS: u32 = 40;
 
 impl Mode {
-    /// Returns the id of whatever the entry at `term` and `index` creates, such as a message. Ids ascend along the log.
-    /// In `primary-backup` mode the high bits hold `term` (the view number), so two entries with the same index never
-    /// share an id, even if one of them was never acknowledged, or should not have been.
+    /// Returns the id of whatever the log entry at `term` and `index` creates, such as a message. Ids ascend along the
+    /// log. In `primary-backup` replication mode the high bits hold `term`, which there numbers the views (successive
+    /// sets of replicas that must all store an entry). So two entries with the same index never share an id, even if
+    /// one of them was never acknowledged, or should not have been.
     #[inline]
     pub fn id(self, term: Term, index: Index) -> u64 {
         match self {
@@ -37,7 +38,8 @@ pub struct ViewId {
 }
 
 impl ViewId {
-    /// The id of the initial view of a new cluster, which precedes all others and has no proposer or leader.
+    /// In `primary-backup` mode, the id of a new cluster's initial view (set of replicas that must all store an entry).
+    /// That view precedes all others, and no replica has proposed it or leads it.
     pub const NONE: Self =
         Self { number: 0, proposer: Member { id: ReplicaId(0), incarnation: Incarnation(0) }, boot: Boot(0) };
 }
@@ -66,17 +68,21 @@ pub struct View {
 }
 
 impl View {
-    /// Returns whether exactly this process (`run`) of `member` is in the view. After a restart, it is a different process.
+    /// Returns whether exactly this process (`run`) of the replica `member` is in the view, the set of replicas that
+    /// must all store an entry in `primary-backup` mode. After a restart, a replica is a different process.
     pub fn names(&self, member: Member, run: Run) -> bool {
         self.members.contains(&(member, run))
     }
 
-    /// Returns whether `member` is in the view, even if it has restarted since.
+    /// Returns whether the replica `member` is in the view (the set of replicas that must all store an entry in
+    /// `primary-backup` mode), even if it has restarted since the view was formed.
     pub fn has(&self, member: Member) -> bool {
         self.members.iter().any(|(m, _)| *m == member)
     }
 
-    /// Returns the view's proposer and the process of it that leads, or `None` for the initial view of a new cluster.
+    /// Returns the leader of this view (a set of replicas that must all store an entry in `primary-backup` mode): the
+    /// replica that proposed it, and which process of that replica leads. It is `None` for a new cluster's initial
+    /// view.
     pub fn leader(&self) -> Option<(Member, Run)> {
         self.members.iter().copied().find(|(m, run)| *m == self.id.proposer && run.boot == self.id.boot)
     }

@@ -40,7 +40,7 @@ const DATA_LINES: [&str; 15] = [
     "heartbeat",
 ];
 
-/// A message as `msg|<id>|<from>|<to>|<time>|<text>` shows it.
+/// A chat message as a test client receives it from the server, in a line `msg|<id>|<from>|<to>|<time>|<text>`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Msg {
     /// The message's id.

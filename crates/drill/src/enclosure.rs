@@ -15,8 +15,9 @@ pub const INSIDE: &str = "--enclosed";
 /// The purpose of the btrfs commands, for the message of a skipped drill.
 const QUOTAS: &str = "create a disk with quotas";
 
-/// Runs this program again in new Linux namespaces, with [`INSIDE`] added, replacing this process. Returns only if that fails. With
-/// `network`, it gets an empty network namespace, in which even the loopback is down.
+/// Isolates a fault-injection test: replaces this process by the same program in new Linux namespaces, with the option
+/// [`INSIDE`] added so that it knows that it is isolated. Returns only if that fails. With `network`, it gets an empty
+/// network namespace, in which even the loopback is down.
 pub fn enter(network: bool) -> DrillError {
     let mut namespaces = vec!["--mount"];
     if network {

@@ -49,7 +49,8 @@ use report::Report;
 use sites::RoundTrips;
 use stage::{DrillRun, Options};
 
-/// What a fault-injection test needs of the machine, apart from processes and loopback.
+/// The special environment that a fault-injection test needs, such as a virtual network or disks that it can fill.
+/// Every test may start processes and use the loopback interface.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Needs {
     /// The fault-injection test needs nothing special.

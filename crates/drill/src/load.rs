@@ -30,7 +30,8 @@ pub struct Pace {
 }
 
 impl Pace {
-    /// A fast rate of sending that still leaves processor time for others on a shared machine.
+    /// A fast rate of messages for the client that sends in the background during a fault-injection test. It still
+    /// leaves processor time for others on a shared machine.
     pub const STEADY: Self = Self { between: Duration::from_millis(4), text_bytes: 0 };
 }
 
@@ -59,7 +60,8 @@ pub struct Written {
 }
 
 impl Written {
-    /// Returns the texts that were acknowledged.
+    /// Returns the texts of the messages that a test's background client has sent and that the cluster has
+    /// acknowledged.
     pub fn acknowledged(&self) -> &[String] {
         &self.attempted[..self.sent.len()]
     }
@@ -84,7 +86,8 @@ pub struct Load {
 }
 
 impl Load {
-    /// Starts a thread that sends messages through `writer`, at least `least` in all.
+    /// Starts the background client of a fault-injection test: a thread that sends numbered messages through `writer`,
+    /// at the rate and size of `pace`. When told to finish, it continues until it has sent at least `least` in all.
     pub fn start(writer: KeyedWriter, pace: Pace, least: usize) -> Self {
         let shared = Arc::new(Shared::default());
         let (go_on, ending) = mpsc::channel();

@@ -27,7 +27,8 @@ pub struct Mark {
     pub label: String,
 }
 
-/// One acknowledged request.
+/// One point in the chart of a fault-injection test: when an acknowledged request was first tried, and how long it
+/// took.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Point {
     /// When the request was first tried, measured from when the test began to send messages.

@@ -34,7 +34,8 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    /// Records every TCP packet that this host sends, receives or passes on.
+    /// Starts to record every TCP packet that this host sends, receives or passes on. The payloads that go to or from
+    /// `ports` are kept apart from all others.
     ///
     /// # Errors
     /// [`DrillError::Skip`] where the kernel does not allow it.

@@ -18,7 +18,7 @@ pub use self::wan::{RoundTrips, SITES};
 use super::network::{Network, address};
 use super::{Cluster, DrillError};
 
-/// The web port of each replica.
+/// The port on which each replica serves HTTP in the tests with simulated distant data centres.
 pub const WEB_PORT: u16 = 8001;
 
 /// A simulated wide-area network between three data centres (sites) with one replica each, and their nameserver.

@@ -26,7 +26,8 @@ pub const BETWEEN: usize = 25;
 const RECOVERY_WAIT: Duration = Duration::from_secs(90);
 /// The time limit for reading a mailbox at a repaired replica.
 const READ_WAIT: Duration = Duration::from_secs(60);
-/// The config key of the extra port, the web port, that replicas get in the tests with small disks.
+/// The name of the setting for a replica's HTTP port. Replicas get this extra port in the fault-injection tests that
+/// give each of them a small disk to fill.
 pub const WEB: &str = "web_port";
 /// The size of a small disk. It is more than any drill writes, so that it is full only when the drill fills it.
 const SMALL_DISK_MEGABYTES: u64 = 96;
@@ -219,7 +220,8 @@ impl DrillRun {
         }
     }
 
-    /// Fills a replica's small disk, except for about `left` bytes.
+    /// Fills the small disk that the fault-injection test has mounted for the data of replica `id`, until only about
+    /// `left` bytes are free.
     pub fn fill_but(&mut self, id: u16, left: u64) -> Result<(), DrillError> {
         fill_disk(&self.ballast(id), left)
     }
@@ -265,8 +267,9 @@ impl DrillRun {
         }
     }
 
-    /// Records the messages that the receiving account was given. The test's final comparison uses them, and does not read that account's
-    /// remaining messages from the replicas.
+    /// Records the messages that a fault-injection test has itself read from the account to which its background client
+    /// sends. The final check for lost, duplicated and reordered messages then uses them, and does not read that
+    /// account's remaining messages from the replicas.
     pub fn record_reading(&mut self, messages: Vec<Msg>) {
         self.readings.push(messages.into_iter().map(|message| message.text).collect());
     }
@@ -414,15 +417,17 @@ impl Probe {
         Ok(Self { client: LineClient::visit(cluster.address(id), READER, ACK_WAIT)?, asked_after: 0 })
     }
 
-    /// Requests the receiving account's messages, without waiting for the reply. The reply must contain every message
-    /// that was acknowledged before this call.
+    /// Begins a check for a stale read: requests the messages that the test's background client has sent, as their
+    /// recipient, without waiting for the reply. The reply must contain every message that was acknowledged before this
+    /// call.
     pub fn ask(&mut self, stage: &DrillRun) -> Result<(), DrillError> {
         self.asked_after = stage.acked();
         self.client.send("6|")
     }
 
-    /// Waits for the reply to `ask`, and adds the result to the test's report under the name `fact`. Returns whether the read was served. A
-    /// refusal is allowed, but an answer that lacks acknowledged messages fails the test.
+    /// Ends a check for a stale read: waits for the messages that `ask` has requested, and adds the result to the
+    /// test's report under the name `fact`. Returns whether the read was served. A refusal is allowed, but an answer
+    /// that lacks acknowledged messages fails the test.
     pub fn answer(&mut self, stage: &mut DrillRun, fact: &str) -> Result<bool, DrillError> {
         let reply = self.client.reply()?;
         if let Some(rest) = reply.last.strip_prefix("retry|") {

@@ -72,7 +72,8 @@ impl KeyedWriter {
         self.refusals
     }
 
-    /// Sends `text` with the idempotency key `key` until it is acknowledged; returns the message's id, or 0 for [`NOBODY`].
+    /// Sends the chat message `text` with the idempotency key `key` until it is acknowledged. Returns the message's id,
+    /// or 0 if the recipient is [`NOBODY`], an account that deliberately does not exist.
     ///
     /// # Errors
     /// [`DrillError::Timeout`] when no replica says `ok` in time; [`DrillError::Refused`] for an `err|`;

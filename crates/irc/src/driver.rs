@@ -50,8 +50,8 @@ struct IrcConnection<'g, S, K> {
 }
 
 impl Gateway {
-    /// Returns how often the tasks of all connections have been polled. The increase since an earlier call tells how busy the gateway has
-    /// been.
+    /// Returns how often the async tasks of all the IRC gateway's connections have been polled. The increase since an
+    /// earlier call tells how busy the gateway has been.
     pub fn turns(&self) -> u64 {
         self.turns.get()
     }
@@ -61,8 +61,8 @@ impl Gateway {
         self.gateway_state.borrow_mut().forget_expired(Instant::now());
     }
 
-    /// Serves one IRC connection until it ends. Its commands are relayed to the cluster by a chat client with the
-    /// options `replicas`.
+    /// Serves one IRC connection until it ends. The gateway relays its commands to the cluster through a client of the
+    /// native chat protocol, which it opens with the connection options `replicas` and the further settings `extras`.
     ///
     /// `unacknowledged` returns how many of the bytes written to `stream` the peer's kernel has not acknowledged. `stream` is never
     /// flushed, so it must not buffer writes.

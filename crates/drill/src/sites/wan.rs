@@ -20,7 +20,7 @@ const JITTER: f64 = 0.2;
 pub struct RoundTrips(pub [u64; 3]);
 
 impl RoundTrips {
-    /// Returns the round-trip time between two sites.
+    /// Returns the round-trip time between the two sites (simulated data centres) with these ids.
     pub fn between(self, one: u16, other: u16) -> Duration {
         Duration::from_millis(match (one.min(other), one.max(other)) {
             (1, 2) => self.0[0],
@@ -30,7 +30,7 @@ impl RoundTrips {
         })
     }
 
-    /// Returns the round-trip time from a site to its nearest neighbour.
+    /// Returns the round-trip time from a site (simulated data centre) to the nearest other one.
     pub fn to_nearest(self, site: u16) -> Duration {
         let others = SITES.into_iter().filter(|&other| other != site);
         others.map(|other| self.between(site, other)).min().expect("there are other sites")
@@ -86,7 +86,8 @@ pub struct Wan {
 }
 
 impl Wan {
-    /// Creates a network without loss.
+    /// Creates the model of a wide-area network with these round-trip times, and with no packet loss set. `seed`
+    /// determines its random numbers.
     pub fn new(round_trips: RoundTrips, seed: u64) -> Self {
         Self {
             round_trips,

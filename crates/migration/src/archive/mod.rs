@@ -60,7 +60,8 @@ enum Location {
 pub(crate) struct Reader(Option<ZipArchive<BufReader<File>>>);
 
 impl Archive {
-    /// Opens the export at `path`, and checks what can be checked without reading its files.
+    /// Opens the Slack or Mattermost export at `path` (a ZIP, a directory or a JSONL file), and checks what can be
+    /// checked without reading its files. Returns it together with which of the two products made it.
     pub fn open(path: &Path) -> Result<(Self, Product)> {
         let no_input = |source| MigrationError::NoInput { path: path.to_owned(), source };
         let shown = path.to_string_lossy();
@@ -99,7 +100,8 @@ impl Archive {
 }
 
 impl Index {
-    /// Returns the file with this normalised path.
+    /// Looks up a file of a Slack or Mattermost export by its path inside the export. The path must be normalised: in
+    /// Unicode NFC, with `/` between its parts, and without empty parts or `.`.
     pub fn get(&self, path: &str) -> Option<&Entry> {
         self.entries.get(path)
     }
@@ -169,7 +171,8 @@ fn is_bulk_file(name: &str) -> bool {
 }
 
 impl Reader {
-    /// Opens the file that the index lists under `path`. Reading it fails if it is damaged, or longer than the index says.
+    /// Opens a file inside a Slack or Mattermost export. `entry` is what the export's list of files has under `path`.
+    /// Reading the file fails if it is damaged, or longer than that list says.
     pub fn open(&mut self, path: &str, entry: &Entry) -> Result<Box<dyn Read + '_>> {
         match (&entry.location, &mut self.0) {
             (Location::InZip(number), Some(archive)) => zip::open(archive, *number, path),

@@ -38,7 +38,8 @@ where
         Self { survey, out, now, files: BTreeMap::new(), bytes: 0 }
     }
 
-    /// Writes all lines, in the order that Mattermost requires. Progress is reported in messages.
+    /// Exports chat history as the JSON lines of Mattermost's bulk format: writes all channels, users and messages, in
+    /// the order that Mattermost requires. `on_progress` gets the number of messages done, and their total.
     pub fn write_all(&mut self, on_progress: OnProgress<'_>) -> Result<()> {
         let survey = self.survey;
         self.write_line("version", &json!(1))?;

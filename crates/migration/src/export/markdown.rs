@@ -11,7 +11,8 @@ use crate::error::{MigrationError, Result};
 /// How many messages are read at a time.
 const PAGE_MESSAGES: usize = 1_000;
 
-/// The times of the messages to write. Both ends are included, and `None` means no limit.
+/// The period whose messages are written when a room is exported as Markdown. Both ends are included, and `None` means
+/// no limit.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Period {
     /// The earliest time.

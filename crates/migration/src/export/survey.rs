@@ -102,7 +102,8 @@ where
         Ok(())
     }
 
-    /// Returns whether the export has the messages, reactions and memberships of this account.
+    /// Returns whether the export of chat history that is being written has the messages, reactions and room
+    /// memberships of this account. An export covers either all accounts or a single one.
     pub fn includes(&self, account: AccountId) -> bool {
         self.author.is_none_or(|author| author == account)
     }

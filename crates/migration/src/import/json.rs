@@ -61,7 +61,8 @@ impl Nesting {
 }
 
 impl<'a> Items<'a> {
-    /// Begins to read a file, and skips its byte order mark. `file` names it in errors.
+    /// Begins to read a JSON or JSONL file of a Slack or Mattermost export one value at a time, and skips its byte
+    /// order mark. `file` is the name that errors show for it.
     pub fn new(input: Box<dyn Read + 'a>, file: &'a str) -> Result<Self> {
         let input = BufReader::with_capacity(BUFFER_BYTES, input);
         let list = ListState::Unopened;
@@ -102,7 +103,8 @@ impl<'a> Items<'a> {
         Ok(true)
     }
 
-    /// Moves to the next item of the list that the file consists of. Returns `false` after the last one.
+    /// In a file that consists of one JSON array, moves to the array's next element, which `parse` can then read.
+    /// Returns `false` after the last one.
     pub fn next_item(&mut self) -> Result<bool> {
         if self.list == ListState::Unopened {
             if self.peek_past_space()? != Some(b'[') {
@@ -133,7 +135,8 @@ impl<'a> Items<'a> {
         Ok(true)
     }
 
-    /// Parses the current line or item.
+    /// Deserialises the JSON value to which the reader has last moved: a line of a JSONL file, or an element of a
+    /// file's JSON array.
     pub fn parse<T: DeserializeOwned>(&self) -> Result<T> {
         serde_json::from_slice(&without_lone_surrogates(&self.item)).map_err(|error| {
             let text = error.to_string();
@@ -144,7 +147,8 @@ impl<'a> Items<'a> {
         })
     }
 
-    /// Creates the error for a problem with the current line or item.
+    /// Creates the error for the problem `what` with the JSON value that was last read from a file to import. The error
+    /// names the file, and the line at which that value begins.
     pub fn error(&self, what: impl ToString) -> MigrationError {
         MigrationError::at_line(self.file, self.item_line, what)
     }
@@ -213,17 +217,19 @@ fn without_lone_surrogates(json: &[u8]) -> Cow<'_, [u8]> {
 pub(super) struct Scalar(pub String);
 
 impl Scalar {
-    /// Returns the text, unless it is empty.
+    /// Returns the text of this JSON string, number or boolean from a file to import, or `None` if the text is empty.
     pub fn given(&self) -> Option<&str> {
         Some(self.0.as_str()).filter(|text| !text.is_empty())
     }
 
-    /// Returns whether the value is present, and neither false nor zero.
+    /// Reads this JSON value from a file to import as a flag: returns whether it is present and not empty, and neither
+    /// `false` nor `0`.
     pub fn is_set(&self) -> bool {
         !matches!(self.0.as_str(), "" | "false" | "0")
     }
 
-    /// Reads a decimal number, and returns it multiplied by ten to the power of `digits`. Further digits are dropped.
+    /// Reads this JSON value as a decimal number, and returns it multiplied by ten to the power of `digits`, without
+    /// further digits: `1.239` with 2 digits gives 123. Returns `None` if it is not such a number, or does not fit.
     pub fn scaled(&self, digits: usize) -> Option<u64> {
         let (whole, fraction) = self.0.split_once('.').unwrap_or((&self.0, ""));
         let mut number: u64 = whole.parse().ok()?;

@@ -20,8 +20,9 @@ use crate::OnProgress;
 use crate::archive::Archive;
 use crate::error::{MigrationError, Result};
 
-/// Everything that an import will do. Its records have this order: the beginning, the accounts, the rooms, the messages with their
-/// reactions, the members of each room, and the clean-up.
+/// Everything that an import of a Slack or Mattermost export will do. It is sent to the cluster as numbered records, in
+/// this order: the beginning, the accounts, the rooms, the messages with their reactions, the members of each room, and
+/// the clean-up of the import's temporary data.
 pub struct Plan {
     /// The hash that identifies the import.
     pub id: ImportId,
@@ -73,7 +74,9 @@ pub(super) struct PlannedRoom {
 }
 
 impl Source {
-    /// Assigns the names and converts all messages, which includes reading the attached files. Progress is reported in messages.
+    /// Prepares the import of this Slack or Mattermost export: chooses the names of accounts and rooms, and converts
+    /// all messages, which includes reading the attached files. `on_progress` gets the number of messages done, and
+    /// their total.
     pub fn plan(self, settings: ImportSettings, on_progress: OnProgress<'_>) -> Result<Plan> {
         let id = self.id();
         let Self { mut archive, mut team, spool, renames } = self;
@@ -123,7 +126,8 @@ impl Source {
 }
 
 impl Plan {
-    /// Returns the name of each account and room that the import creates, with the number of its record.
+    /// Returns the name of each account and room that an import of chat history creates, with the number of the record
+    /// (one of the import's numbered steps) that creates it.
     pub fn names(&self) -> impl Iterator<Item = (u64, &Name)> {
         let accounts = self.accounts.iter().map(|account| &account.name);
         (2..).zip(accounts.chain(self.rooms.iter().map(|room| &room.name)))

@@ -7,7 +7,9 @@ use chat::{ImportId, ImportRecord, ImportStep, PasswordHash};
 use super::plan::Plan;
 use crate::error::{MigrationError, Result};
 
-/// The records of an import, in order. An account in them is not merged, and has a password that nobody knows.
+/// An iterator over the records of an import of chat history: the numbered steps to send to the cluster, in order. A
+/// step that creates an account does not allow using an existing one of that name, and sets a password that nobody
+/// knows.
 pub struct Records {
     import: ImportId,
     /// The number of the last record that was produced or skipped.
@@ -16,13 +18,15 @@ pub struct Records {
 }
 
 impl Plan {
-    /// Returns the number of the import's records.
+    /// Returns how many records this import of chat history consists of. A record is one numbered step, such as
+    /// creating an account or a message.
     pub fn record_count(&self) -> u64 {
         let members: usize = self.rooms.iter().map(|room| room.members.len() + usize::from(room.is_open)).sum();
         1 + (self.accounts.len() + self.rooms.len() + members) as u64 + self.message_steps + self.clean_steps
     }
 
-    /// Returns the records that follow the one with the number `applied`.
+    /// Returns the records (numbered steps) of this import of chat history that follow the one with the number
+    /// `applied`, so that an interrupted import can continue. With 0, it returns all of them.
     pub fn records_after(&self, applied: u64) -> Records {
         let mut head = vec![ImportStep::Begin { records: self.record_count(), settings: self.settings }];
         head.extend(self.accounts.iter().map(|account| ImportStep::Account {

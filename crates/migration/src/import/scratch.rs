@@ -35,12 +35,12 @@ impl ScratchWriter {
         Ok(Self { out: BufWriter::new(file.try_clone()?), file: ScratchFile(file), length: 0, flushed: 0 })
     }
 
-    /// Returns the number of bytes that were written.
+    /// Returns the number of bytes that have been written to this temporary file so far.
     pub fn length(&self) -> u64 {
         self.length
     }
 
-    /// Ends the writing, and returns the file for reading.
+    /// Flushes what was written to this temporary file of an import, and returns the file for reading.
     pub fn finish(mut self) -> io::Result<Arc<ScratchFile>> {
         self.flush()?;
         Ok(Arc::new(self.file))

@@ -13,7 +13,7 @@ use crate::OnProgress;
 use crate::archive::{Archive, Product};
 use crate::error::Result;
 
-/// An export whose lists and messages have all been read and checked.
+/// A Slack or Mattermost export to import, whose users, channels and messages have all been read and checked.
 pub struct Source {
     pub(super) archive: Archive,
     pub(super) team: Team,
@@ -40,7 +40,8 @@ impl Source {
         Ok(Self { archive, team, spool, renames })
     }
 
-    /// Returns the hash of the export's contents and of the renames. It does not depend on how the export was packed.
+    /// Returns the id of this import of chat history: a hash of the contents of the Slack or Mattermost export, and of
+    /// the names that the operator has chosen to change. It does not depend on how the export was packed.
     pub fn id(&self) -> ImportId {
         let mut hasher = self.spool.hasher.clone();
         hasher.update(serde_json::to_vec(&self.team).expect("a team has only texts and numbers"));

@@ -8,8 +8,9 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::body::{self, BodyKind};
 use super::payload::{self, Origin};
 
-/// The storage of the state machine: the chat's state, and next to it the applied index, the digest and the sequence number of each
-/// replica's last applied proposal. All of it changes in one transaction.
+/// The storage of the replicated state machine: the accounts, rooms and messages, and next to them the index of the
+/// last applied log entry, a running hash (digest) of the applied entries, and the sequence number of each replica's
+/// last applied proposal. All of it changes in one transaction.
 ///
 /// Most methods cannot fail, because they concern a few numbers that a storage on disk keeps in memory between commits.
 pub trait MachineStorage {

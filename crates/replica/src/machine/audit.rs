@@ -43,7 +43,8 @@ pub struct DigestAudit {
 }
 
 impl DigestAudit {
-    /// Creates an audit for the replica `me` that knows no state digests yet.
+    /// Creates the checker with which the replica `me` compares digests (hashes) of its state with those of other
+    /// replicas, to detect that one has diverged. It knows no digests yet.
     pub fn new(me: ReplicaId) -> Self {
         Self { me, checkpoints: BTreeMap::new(), differ: BTreeSet::new() }
     }

@@ -23,8 +23,9 @@ use plainsong_consensus::{
     Address, Body, ClusterId, ExtraAddresses, Format, Founding, Incarnation, Member, Membership, Mode, ReplicaId,
 };
 
-/// The variant of [`Body`] that a stored line represents. The line alone does not tell, because a command may look like any of the others.
-/// The numbers must never change; SQLite stores 0 and 1 without using a byte.
+/// Which variant of [`Body`], the content of a log entry, a stored line of text represents. The line alone does not
+/// tell, because a client's command may look like any of the other variants. The numbers must never change; SQLite
+/// stores 0 and 1 without using a byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum BodyKind {
@@ -41,7 +42,8 @@ pub enum BodyKind {
 }
 
 impl BodyKind {
-    /// Returns the kind that is stored as `number`, or `None` if there is no such kind.
+    /// Returns the kind of log entry (no-op, command, membership change and so on) that is stored as `number`, or
+    /// `None` if there is no such kind.
     #[inline]
     pub fn from_number(number: u8) -> Option<Self> {
         let all = [Self::Noop, Self::Command, Self::Founding, Self::Membership, Self::Allow];
@@ -90,7 +92,8 @@ pub fn line(body: &Body) -> Cow<'_, [u8]> {
     }
 }
 
-/// Parses a line that [`line()`] printed for a body of this kind. No input makes it panic.
+/// Parses the content (body) of a log entry from the line of text in which it is stored, as [`line()`] prints it.
+/// `kind` says what it is: a no-op, a command, a membership change and so on. No input makes it panic.
 pub fn parse(kind: BodyKind, line: Bytes) -> Result<Body, BadBody> {
     let bad = BadBody(kind);
     if kind == BodyKind::Command {

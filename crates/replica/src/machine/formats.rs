@@ -41,7 +41,8 @@ use std::sync::OnceLock;
 use chat::{AccountChange, Change, Command, MessageChange, MessageExtras, RoomChange, RoomRequest};
 use plainsong_consensus::Format;
 
-/// The log formats that a build knows beyond version 0.2.0, and which commands depend on them.
+/// The log format versions that a build knows, and which commands depend on them. Each version is a numbered addition
+/// to what the log and the state could contain in release 0.2.0, such as new kinds of entries.
 #[derive(Clone, Copy, Debug)]
 pub struct Formats {
     /// For each format, starting with format 1, the SQL that adds its tables to `state.db`. It runs once, in the transaction that allows
@@ -63,15 +64,16 @@ pub const PRUNE_BLOCKS: Format = Format(6);
 /// The log format version that adds Web Push subscriptions, the key that signs requests to push services, and the
 /// record of which messages were sent as notifications.
 pub const PUSHES: Format = Format(chat::SUBSCRIPTIONS_FORMAT);
-/// The log format version from which a retention period spares the messages that were sent before the period was set. A
-/// leader deletes no expired messages until this format is allowed.
+/// The log format version from which a retention period (the configured time after which messages are deleted) spares
+/// the messages that were sent before the period was set. A leader deletes no expired messages until the cluster has
+/// enabled this version.
 pub const EXACT_RETENTION_FORMAT: Format = Format(chat::EXACT_RETENTION_FORMAT);
 /// The log format version that adds on-call paging.
 pub const PAGING: Format = Format(chat::PAGING_FORMAT);
 /// The log format version that lets an operator erase messages, and give a room to another owner.
 pub const MODERATION: Format = Format(chat::MODERATION_FORMAT);
-/// The log format version that adds the `forget` entry, which makes each replica rewrite its files without removed
-/// content. Builds that read it also exchange reports on their progress with that.
+/// The log format version that adds the `forget` entry, which makes each replica rewrite its files so that no deleted
+/// content remains on disk. Builds that read it also report to each other how far they are with that rewriting.
 pub const FORGET: Format = Format(chat::FORGET_FORMAT);
 /// The log format version that adds the entries with which chat history is imported.
 pub const IMPORT: Format = Format(chat::IMPORT_FORMAT);
@@ -210,10 +212,11 @@ fn wants(command: &Command) -> Format {
 static OVERRIDDEN: OnceLock<Formats> = OnceLock::new();
 
 impl Formats {
-    /// The log formats that this release knows.
+    /// The log format versions (numbered additions to what the log may contain) that this release of the server knows.
     pub const RELEASED: Self = Self { steps: &STEPS, needs, wants };
 
-    /// Returns the formats that this process knows: the released ones, unless a test has replaced them.
+    /// Returns the log format versions (numbered additions to what the log may contain) that this process knows: those
+    /// of this release, unless a test has replaced them.
     pub fn for_this_process() -> Self {
         *OVERRIDDEN.get().unwrap_or(&Self::RELEASED)
     }
@@ -225,12 +228,13 @@ impl Formats {
         let _ = OVERRIDDEN.set(self);
     }
 
-    /// Returns the newest format that this build can read.
+    /// Returns the newest version of the replicated log's format that this build can read.
     pub fn newest(&self) -> Format {
         Format(self.steps.len() as u64)
     }
 
-    /// Returns the SQL that takes a state from format `from` to the later format `to`, or `None` if this build does not know `to`.
+    /// Returns the SQL scripts that upgrade a replica's state database from the log format version `from` to the later
+    /// version `to`, or `None` if this build does not know `to`.
     pub fn between(&self, from: Format, to: Format) -> Option<&'static [&'static str]> {
         let [from, to] = [from, to].map(|format| usize::try_from(format.0).ok());
         self.steps.get(from?..to?)

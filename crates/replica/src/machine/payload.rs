@@ -37,7 +37,8 @@ pub struct Origin {
     pub n: u64,
 }
 
-/// The decoded payload of a command entry.
+/// The decoded payload of a log entry that carries a chat command, such as sending a message: the command, which
+/// replica proposed it, and the values that the leader has added.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Proposal<'a> {
     /// Whether the recipient of a `send` was online when the leader appended the entry.
@@ -55,8 +56,9 @@ pub struct Proposal<'a> {
 #[error("not '<flag><id>.<incarnation>.<boot>.<n>[;<quota>]|<command>'")]
 pub struct BadPayload;
 
-/// Encodes a command as the payload of a log entry, without the values that the leader fills in later. Until then, the payload says that
-/// the recipient is not online.
+/// Encodes a chat command and its proposer as the payload of a log entry. The leader later fills in the limits that
+/// apply and whether the recipient of a message is online. Until then, the payload says that the recipient is not
+/// online.
 pub fn encode(origin: Origin, command_line: &str) -> BytesMut {
     let mut payload = BytesMut::with_capacity(PREFIX_BYTES_MAX + command_line.len());
     // Each message passes here, and `write!` is slow for numbers.
@@ -78,9 +80,9 @@ pub fn encode(origin: Origin, command_line: &str) -> BytesMut {
     payload
 }
 
-/// Returns a log entry's `payload` with the values that the leader fills in: whether the recipient of a `send` is
-/// online, and the limits that the command needs. Existing values are replaced. Bytes that are not a payload are
-/// returned unchanged.
+/// Returns a log entry's `payload` with the values that the leader fills in: whether the recipient of a chat message is
+/// online, and those limits on accounts and stored messages from `quota` that the entry's command needs. Existing
+/// values are replaced. Bytes that are not a payload are returned unchanged.
 pub fn stamp(payload: &[u8], quota: Quota, is_online: impl Fn(&str) -> bool) -> Bytes {
     let mut block = BytesMut::with_capacity(payload.len() + quota.text_bytes());
     stamp_into(&mut block, payload, quota, is_online);
@@ -126,7 +128,8 @@ pub fn decode(payload: &[u8]) -> Result<Proposal<'_>, BadPayload> {
     Ok(Proposal { online, quota, origin: parse_origin(origin).ok_or(BadPayload)?, command })
 }
 
-/// Returns the command of a payload without checking the fields before it, which is much cheaper than [`decode`].
+/// Returns the text of the chat command in a log entry's payload, without checking the fields before it, such as the
+/// proposer. That is much cheaper than [`decode`].
 pub fn peek_command(payload: &[u8]) -> Option<&str> {
     Some(chat::split_field(std::str::from_utf8(payload).ok()?)?.1)
 }

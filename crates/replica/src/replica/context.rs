@@ -43,7 +43,8 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    /// Creates the context of a replica that has just started, and whose members have these addresses.
+    /// Creates the state that all parts of a replica share (the time, the consensus node, what is known of the cluster,
+    /// and the queued I/O actions) for a replica that has just started. `addresses` are those of the cluster's members.
     pub fn new(settings: ReplicaSettings, node: Core, addresses: BTreeMap<ReplicaId, Address>, now: Now) -> Self {
         let silence_timeout = 2 * settings.election_timeout_max;
         Self {
@@ -143,8 +144,9 @@ impl Context {
         self.formats.voters_without(format, self.node.log().voters())
     }
 
-    /// Asks the leader to enable the newest log format that affects a command. Some commands require that format, and others only have a
-    /// corrected effect in it. Returns a refusal only if the command cannot enter the log until a newer format is enabled.
+    /// Asks the leader to enable the newest log format version that affects a chat command. Some commands require that
+    /// version, and others only have a corrected effect in it. Returns a temporary refusal for the client only if the
+    /// command cannot enter the log until a newer version is enabled.
     pub fn request_format_for(&mut self, command: &Command) -> Option<RetryLater> {
         let why = self.formats.wanted_format(command).and_then(|format| self.request_format(format));
         why.filter(|_| self.formats.required_format(command).is_some())
@@ -173,7 +175,8 @@ impl Context {
         Some(RetryLater { code: RetryCode::Upgrading, text })
     }
 
-    /// Appends an entry that allows `format`, if this replica leads and all voters can read it.
+    /// Appends the log entry that enables the log format version `format` for the cluster, so that later entries may
+    /// use it. Does nothing unless this replica leads and all voters can read that version.
     pub fn allow_format(&mut self, format: Format) {
         if self.formats.try_allow(format, self.node.status(), self.node.log().voters()) {
             log::info!("all voters can read format {format}: the log may contain it from now on");

@@ -59,12 +59,14 @@ impl<'a> Scenario<'a> {
         self.stage.sites.as_ref().expect("the drill has asked for sites")
     }
 
-    /// Returns `short` if the test was started with `--short`, and `full` otherwise.
+    /// Chooses a value by the length of the fault-injection test: returns `short` if it was started with `--short`, the
+    /// option for a quicker run with fewer rounds, and `full` otherwise.
     pub fn by_form<T>(&self, short: T, full: T) -> T {
         if self.stage.options.short { short } else { full }
     }
 
-    /// Returns the time limit for an operation that should finish within `promised`: that time, or a multiple of it with `--short`.
+    /// Returns a test's time limit for an operation that should finish within `promised`. It is that time, or a
+    /// multiple of it with `--short`, the option for a quick run that must also pass on a busy machine.
     pub fn allowed(&self, promised: Duration) -> Duration {
         promised * self.by_form(SHORT_FORM_SLACK, 1)
     }

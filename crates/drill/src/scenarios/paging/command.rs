@@ -5,8 +5,8 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use crate::{Cluster, DrillError};
 
-/// How many milliseconds the test's `oncall.command` runs, which is about as long as a request to a phone service
-/// takes.
+/// In the test of on-call paging, how many milliseconds the script runs that stands in for paging a person (the
+/// `oncall.command` setting). That is about as long as a request to a phone service takes.
 pub const RUN_MS: u64 = 200;
 /// The file in the cluster's directory to which each call appends a line.
 const CALLS_FILE: &str = "calls";
@@ -22,8 +22,8 @@ pub struct Call {
     pub incident: String,
 }
 
-/// Writes the test's `oncall.command` script, and the empty file in which it records its calls, to the cluster's
-/// directory.
+/// For the test of on-call paging, writes two files to the cluster's directory: the script that replicas run in place
+/// of paging a person (the `oncall.command` setting), and the empty file in which it records its calls.
 pub fn install_command(cluster: &Cluster) -> Result<(), DrillError> {
     let script = format!(
         "#!/bin/sh\necho \"$(date +%s%3N)|$1|$3\" >>\"${{0%/*}}/{CALLS_FILE}\"\nexec sleep {}\n",
@@ -36,7 +36,8 @@ pub fn install_command(cluster: &Cluster) -> Result<(), DrillError> {
         .map_err(DrillError::io("write the command for pages"))
 }
 
-/// Returns all calls of the test's `oncall.command` so far, in the order in which they were recorded.
+/// For the test of on-call paging, returns all calls so far of the script that replicas run in place of paging a person
+/// (the `oncall.command` setting), in the order in which they were recorded.
 pub fn read_calls(cluster: &Cluster) -> Result<Vec<Call>, DrillError> {
     let text =
         fs::read_to_string(cluster.dir().join(CALLS_FILE)).map_err(DrillError::io("read the command's calls"))?;

@@ -8,7 +8,8 @@ use super::command::Call;
 /// How many milliseconds before its due time a page may go out. The cluster's time is not exactly that of the machine's clock.
 const EARLY_MS_MAX: i64 = 500;
 
-/// An incident that nobody acknowledges, alone in its room. Times are in milliseconds since the Unix epoch.
+/// In the test of on-call paging, an incident (an alert) that nobody acknowledges, so that it pages one account after
+/// another. It is the only incident in its chat room. Times are in milliseconds since the Unix epoch.
 #[derive(Debug)]
 pub struct Incident {
     pub id: String,
@@ -20,14 +21,16 @@ pub struct Incident {
     pub steps: BTreeSet<Step>,
 }
 
-/// One step of an incident's escalation, as its `paged` event records it.
+/// In the test of on-call paging, one step of an unacknowledged incident's escalation: which account was paged and
+/// when, according to the `paged` event that the server has recorded for it.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Step {
     pub logged_ms: i64,
     pub account: String,
 }
 
-/// The result of comparing the pages that were sent with those that were due, for all incidents together.
+/// The result of the test of on-call paging, for all incidents together: how the pages (alerts to the people on call)
+/// that were sent compare with those that were due.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Verdict {
     /// The number of `paged` events.
@@ -44,9 +47,9 @@ pub struct Verdict {
     pub faults: Vec<String>,
 }
 
-/// Checks that each escalation step of these incidents paged the right account, and measures how late it was. `calls`
-/// are the calls of `oncall.command`. They must include those of all logged steps, and may include those of later
-/// steps.
+/// For the test of on-call paging, checks that each escalation step of these incidents paged the right account, and
+/// measures how late it was. Steps are due `escalate` apart. `calls` are the recorded runs of the script that sends a
+/// page. They must include those of all logged steps, and may include those of later steps.
 pub fn judge(incidents: &[Incident], calls: &[Call], escalate: Duration) -> Verdict {
     let mut verdict = Verdict::default();
     for incident in incidents {

@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-/// The name of the `status` detail that describes the answering replica's certificate. Its value is a [`CertificateStatus`].
+/// The name of the detail (an extra name and value in the reply to the `status` request) that describes the answering
+/// replica's TLS certificate. Its value is a [`CertificateStatus`].
 pub const CERTIFICATE_DETAIL: &str = "certificate";
 
 /// The longest notice of the expiry of a certificate that the operator renews.
@@ -29,8 +30,10 @@ impl CertificateStatus {
         Some(Self { expires, lifetime, is_automatic: words.next()? == "acme" })
     }
 
-    /// Returns whether the certificate should have been renewed by `now`, in Unix seconds. A replica begins to renew its own after half of
-    /// the lifetime, so with a third left it has failed for long. Other programs renew only then.
+    /// Returns whether the TLS certificate should have been renewed by `now`, in Unix seconds. A replica that renews
+    /// its own begins after half of the lifetime, so with a third left it has failed for long. Other programs renew
+    /// only then, so their certificates are overdue with a quarter of the lifetime or 14 days left, whichever is
+    /// shorter.
     #[must_use]
     pub fn is_overdue(&self, now: u64) -> bool {
         let notice = if self.is_automatic { self.lifetime / 3 } else { NOTICE_SECONDS_MAX.min(self.lifetime / 4) };

@@ -80,7 +80,8 @@ impl ElectionTimers {
         Self { avoided, ..self }
     }
 
-    /// Updates the timers for an event. `random` is between 0 and 1.
+    /// Updates the timers that start elections for an event, such as having heard from the leader. `random` is between
+    /// 0 and 1, and chooses the random election timeout.
     pub fn handle(&mut self, now: Instant, message: ToElection, random: f64) {
         match message {
             ToElection::LeaderHeard => self.on_leader_heard(now, random),

@@ -58,12 +58,14 @@ impl ClusterFormats {
         self.reads.remove(&id);
     }
 
-    /// Returns the format that `command` needs if it is not allowed yet, or `None` if the command may enter the log.
+    /// Returns the log format version that `command` needs, if the cluster has not enabled that version yet. `None`
+    /// means that the command may enter the replicated log now.
     pub fn required_format(&self, command: &Command) -> Option<Format> {
         Some((self.known.needs)(command)).filter(|needed| *needed > self.allowed)
     }
 
-    /// Returns the format that `command` needs, or whose newer rules it would benefit from, if that format is not allowed yet.
+    /// Returns the log format version that `command` needs, or under whose newer rules it would work better, if the
+    /// cluster has not enabled that version yet. Otherwise returns `None`.
     pub fn wanted_format(&self, command: &Command) -> Option<Format> {
         let machine::Formats { needs, wants, .. } = self.known;
         Some(needs(command).max(wants(command))).filter(|wanted| *wanted > self.allowed)
@@ -79,8 +81,9 @@ impl ClusterFormats {
         self.reads.get(&id).is_some_and(|reads| *reads >= format)
     }
 
-    /// Returns whether to append an entry that allows `format`, and if so, records it as appended. That is the case on the leader once all voters can
-    /// read it, and only once for each term and format.
+    /// Returns whether to append the log entry that enables the log format version `format` for the cluster, and if so,
+    /// records it as appended. That is the case on the leader once all voters can read that version, and only once for
+    /// each term and version.
     pub fn try_allow(&mut self, format: Format, status: NodeStatus, voters: &[Member]) -> bool {
         let entry = Some((status.term, format));
         let is_due = status.role == NodeRole::Leader && format > self.allowed && self.written != entry;
@@ -91,7 +94,8 @@ impl ClusterFormats {
         allows
     }
 
-    /// Records committed entries that are about to be applied. Returns the newest format that they allow, if any.
+    /// Looks through committed log entries that are about to be applied for those that enable a log format version for
+    /// the cluster. Records and returns the newest version that they enable, if any.
     pub fn apply(&mut self, entries: &[Entry]) -> Option<Format> {
         let newest = entries.iter().filter_map(|entry| entry.body.allows()).max();
         self.allowed = self.allowed.max(newest.unwrap_or_default());

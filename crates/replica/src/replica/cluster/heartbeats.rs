@@ -53,8 +53,8 @@ impl Heartbeats {
         self.report_leader_heard(now, actions);
     }
 
-    /// Returns whether an order to campaign is outdated, because another candidate has just asked for this replica's vote. The election
-    /// timers run on another thread, so this could happen:
+    /// Returns whether the election timer's order to start an election is outdated, because another candidate has just
+    /// asked for this replica's vote. The election timers run on another thread, so this could happen:
     ///   1. Replica 5 votes for 2. Its timer has fired a moment before, so it asks for pre-votes right afterwards.
     ///   2. The others have not heard from the winner yet, and grant them. Replica 5 begins a new term, which deposes 2.
     ///   3. It lacks the first entry of 2, and loses. The next election waits for a timeout.
@@ -62,8 +62,8 @@ impl Heartbeats {
         self.vote_requested_at.is_some_and(|at| now < at + STALE_CAMPAIGN_WINDOW)
     }
 
-    /// Tells the election timers to campaign soon. If they have yet to learn that the leader was heard, they are told that first, because
-    /// it resets them.
+    /// Tells the election timers to start an election soon, by adding to `actions`. If they have yet to learn that this
+    /// replica has heard from the leader, they are told that first, because that news resets them.
     pub fn campaign_soon(&mut self, now: Instant, actions: &mut Vec<Action>) {
         self.vote_requested_at = None;
         self.report_leader_heard(now, actions);

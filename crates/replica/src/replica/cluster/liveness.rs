@@ -76,7 +76,8 @@ pub enum Reason {
 }
 
 impl Reason {
-    /// Returns how long to wait for the probe's answer.
+    /// Returns how long to wait for an answer when this replica connects to a peer, for this reason, to test whether
+    /// the peer's process is still running.
     pub fn timeout(self) -> Duration {
         match self {
             // A process that dies closes its descriptors one by one. So its port may accept a connection when its heartbeat link
@@ -89,7 +90,8 @@ impl Reason {
     }
 }
 
-/// An action that the liveness tracker asks the heartbeat thread to carry out.
+/// An action that the tracker of which replicas are alive asks its caller, the thread that handles heartbeats, to carry
+/// out, such as sending to a peer or testing whether its process still runs.
 #[derive(Debug)]
 pub enum LivenessAction {
     /// Pass this event to the replica.

@@ -29,8 +29,8 @@ impl Members {
         &self.directory
     }
 
-    /// Announces the members and their addresses to the rest of this process with `Action::Publish`, if they have
-    /// changed.
+    /// Announces the cluster's replicas and their addresses to the rest of this process if they have changed since the
+    /// last time. It does so by queueing an `Action::Publish` for the code that performs the replica's I/O.
     pub fn publish(&mut self, cx: &mut Context) {
         let directory = current_directory(&cx.node, &cx.settings);
         if directory != self.directory {

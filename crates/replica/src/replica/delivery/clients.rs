@@ -38,7 +38,9 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    /// Registers a new session. If the replica is shutting down, the session is ended with `bye_code`.
+    /// Registers the session of a new client connection. `user` is whom its work counts against, and `backlog` counts
+    /// the updates that are queued for it. If the replica is shutting down, the session is ended with the reason
+    /// `bye_code`.
     pub fn open(&mut self, cx: &Context, session: SessionId, user: User, backlog: Backlog, bye_code: Option<ByeCode>) {
         self.registry.open(session, user, backlog);
         if let Some(code) = bye_code {
@@ -133,13 +135,15 @@ impl Clients {
         self.registry.answer_applied(session, slot, cx.message_id_at(index), response, AsOf(index.0));
     }
 
-    /// Tells a session that its write ended without a known outcome, and why its client should retry.
+    /// Tells a client's session that its write request ended without a known outcome, and why the client should retry.
+    /// `slot` identifies the request within the session.
     pub fn refuse_write(&mut self, session: SessionId, slot: Slot, why: RetryLater) {
         self.metrics.refused += 1;
         self.registry.answer_write(session, slot, Err(why), AsOf::default());
     }
 
-    /// Answers a read, for which the state had applied the log up to `applied`. If the read ends a `login`, the session is logged in.
+    /// Answers a client's read request, which ran when the log had been applied up to `applied`. If the read is the
+    /// last step of logging in, `login` has the account, and the client's session is logged in to it.
     pub fn answer_read(
         &mut self,
         cx: &mut Context,

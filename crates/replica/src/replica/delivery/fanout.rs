@@ -25,7 +25,8 @@ pub const PAUSE: Duration = Duration::from_millis(2);
 /// The maximum number of pushes that wait for an account's next wave. Beyond that, the connections read the messages from the mailbox.
 const WAITING_MAX: usize = 256;
 
-/// A message or event line to send, unrequested, to all connections of an account.
+/// A protocol line with a chat message or an event, such as a change to a room, that the server sends unrequested to
+/// all connections of an account.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Push {
     /// The id of the entry that caused the push. For a message, this is the message's id.
@@ -37,7 +38,8 @@ pub struct Push {
     pub requester: Option<SessionId>,
 }
 
-/// What one wave sends. A wave goes once through all connections of an account, a few at a time.
+/// What is sent in one wave, which is one pass over an account's many connections, a few at a time: the waiting
+/// messages and events or, if there were too many, a notice that they were dropped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WaveContent {
     Lines(Vec<Push>),
@@ -100,15 +102,17 @@ impl FanoutScheduler {
         }
     }
 
-    /// Records that the connection at `position` in the account's list has ended, so that the later ones move up.
+    /// For an account whose many connections are sent new messages a few at a time, records that the connection at
+    /// `position` in its list has ended. The later ones move up, and the pass in progress must not skip any of them.
     pub fn on_connection_removed(&mut self, account: AccountId, position: usize) {
         if let Some(fanout) = self.by_account.get_mut(&account) {
             fanout.served -= usize::from(position < fanout.served);
         }
     }
 
-    /// Sends waiting lines to [`PUSHES_PER_STEP`] connections, if the pause is over. `count` returns the number of connections of an
-    /// account, and `show` gets the connections and their lines.
+    /// For accounts with very many connections, sends waiting messages and events to the next [`PUSHES_PER_STEP`]
+    /// connections, if the pause since the last step is over. `count` returns the number of connections of an account,
+    /// and `show` does the sending: it gets a range of the account's connections and their lines.
     pub fn push_step(
         &mut self,
         now: Instant,

@@ -26,7 +26,8 @@ pub struct PushRounds {
 }
 
 impl PushRounds {
-    /// Queues a room member's session that has new messages, to be served in the next round of sending.
+    /// Queues the session of a large room's member that has new messages. Such members are sent their messages in
+    /// rounds, a few members at a time, and this one is served in the next round.
     pub fn add(&mut self, member: SessionId) {
         self.next.push_back(member);
     }

@@ -111,7 +111,8 @@ impl Registry {
         self.sessions.entry(id).or_insert(session).address = address;
     }
 
-    /// Returns the address or account that the session's work counts against when this replica shares its time fairly.
+    /// Returns whom the work for this client session counts against when the replica shares its time fairly among
+    /// clients: the client's IP address or, after a login, its account at that address.
     pub fn user(&self, session: SessionId) -> User {
         let entry = self.sessions.get(&session);
         entry.map_or(User::Replica, |entry| match &entry.logged_in_as {
@@ -194,8 +195,9 @@ impl Registry {
         }
     }
 
-    /// Answers a session's write, which took effect as the log entry with the message id `at`. Call it before the
-    /// entry's messages and events are sent to sessions.
+    /// Answers a client session's write request, which has taken effect as a log entry. `at` is the message id that
+    /// belongs to that entry. Call it before the entry's messages and events are sent to sessions, so that this session
+    /// gets the answer in their place.
     pub fn answer_applied(
         &mut self,
         session: SessionId,
@@ -221,8 +223,9 @@ impl Registry {
         }
     }
 
-    /// Answers a session's request to record deliveries or how far a chat was read, once it has been applied. Unless
-    /// the session waits for the answer, it is sent together with a later update.
+    /// Answers a client session's request to record that messages were delivered, or how far a chat was read, once it
+    /// has been applied. Unless the session waits for the answer, it is held back to be sent together with a later
+    /// update.
     pub fn answer_receipt(
         &mut self,
         ReceiptRequest { session, slot, awaited }: ReceiptRequest,
@@ -417,7 +420,9 @@ impl Registry {
         }
     }
 
-    /// Takes the updates that are due, by session: those from the current batch of events, and messages that were held back long enough.
+    /// Takes the updates (answers, new messages and events) that are due to be sent to clients, grouped by session:
+    /// those that were queued since the last call, and messages that were held back long enough to be sent with an
+    /// answer.
     pub fn flush(&mut self, now: Instant) -> Vec<(SessionId, Vec<SessionUpdate>)> {
         let Self { sessions, by_account, fanout, due, .. } = self;
         let of = |account| by_account.get(&account).map_or(&[][..], Vec::as_slice);
@@ -471,7 +476,8 @@ impl Registry {
         }
     }
 
-    /// Returns the time by which `flush` must be called next, or `None` if nothing is waiting.
+    /// Returns the time by which `flush` must be called next to send clients the messages and answers that were held
+    /// back, or `None` if nothing is waiting.
     pub fn next_flush_at(&self) -> Option<Instant> {
         let held = self.held.front().map(|(at, _)| *at + HELD_MAX);
         earlier(held, earlier(self.due.gradual.next_due_at(), self.fanout.next_due_at()))

@@ -95,8 +95,8 @@ impl WriteTimes {
         self.needs_probe = false;
     }
 
-    /// Updates how long the write in progress has taken. One call adds at most [`WATCHED_MAX`], so call it several
-    /// times within that period, unless the disk is idle.
+    /// Updates how long the disk write in progress has taken. One call adds at most [`WATCHED_MAX`], so that a
+    /// suspended process does not blame its disk. So call it several times within that period, unless the disk is idle.
     pub fn watch(&mut self, now: Instant) {
         if !self.is_idle() {
             let (at, time) = self.watched;
@@ -127,7 +127,8 @@ impl WriteTimes {
         self.is_idle() && now >= self.since + pause
     }
 
-    /// Returns the current write time of this replica's disk, or zero if it is too short to matter.
+    /// Returns how long a write currently takes on this replica's disk: the longer of the write in progress and the
+    /// slowest recent one. It is zero if that is too short to matter.
     pub fn own(&self) -> Duration {
         Some(self.watched.1.max(self.remembered.0)).filter(|time| *time >= WRITE_TIME_MIN).unwrap_or_default()
     }

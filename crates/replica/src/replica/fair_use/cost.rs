@@ -10,13 +10,14 @@ const KEY: usize = 12;
 /// The cost of a write that can touch thousands of rows, in microseconds. Most touch few, but hundreds of such writes must not be in flight
 /// at once.
 const MANY_ROWS: usize = 200;
-/// The cost of sending a new message to one more connection on any replica, in microseconds.
+/// For sharing a replica's time fairly among clients, the estimated work of sending a new message to one more
+/// connection on any replica, in microseconds.
 pub const PUSH: usize = 4;
 /// The number of bytes that are checked, sent and stored in a microsecond.
 const BYTES: usize = 64;
 
-/// Estimates the cost in microseconds of a command whose printed form has `bytes` bytes. For a message, `readers` is the number of
-/// this replica's connections that will receive it.
+/// For sharing a replica's time fairly among clients, estimates the work in microseconds that a chat command of `bytes`
+/// bytes of text causes. For a message, `readers` is the number of this replica's connections that will receive it.
 pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
     let more = match command {
         Command::Send { context, .. } => {

@@ -40,14 +40,16 @@ impl PeerLinks {
         self.links.contains_key(&id)
     }
 
-    /// Records that a line has arrived from the replica `id`.
+    /// Records that a line of the protocol between replicas has arrived from the replica `id`, which shows that it was
+    /// reachable at `now`.
     pub fn record_line(&mut self, id: ReplicaId, now: Instant) {
         if let Some(link) = self.links.get_mut(&id) {
             link.last_line_at = now;
         }
     }
 
-    /// Sets the replicas that answer heartbeats. A replica that has just linked may not have been asked yet.
+    /// Sets which replicas answer heartbeats. A connected peer that drops out of `living` counts as hanging. One that
+    /// has just connected and was never in it does not, because it may not have been sent a heartbeat yet.
     pub fn set_living(&mut self, living: BTreeSet<ReplicaId>) {
         for (id, link) in &mut self.links {
             link.is_silent = !living.contains(id) && (link.is_silent || self.living.contains(id));

@@ -28,7 +28,8 @@ impl<'a> Readiness<'a> {
         Self { cluster, reports, front }
     }
 
-    /// Returns whether a replica that has applied the log up to `applied` is still catching up.
+    /// Returns whether a replica that has applied the log up to `applied` is still catching up: it trails the most
+    /// advanced replica by too many entries, or by too much time.
     pub fn is_behind(&self, applied: Index) -> bool {
         self.front.0.saturating_sub(applied.0) > LAG_ENTRIES_MAX
             || applied < self.front && self.cluster.lag.is_behind(applied)

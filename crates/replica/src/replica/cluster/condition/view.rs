@@ -40,7 +40,8 @@ pub struct Cluster {
     pub silence_timeout: Duration,
 }
 
-/// What is known about the disks of the replicas, besides their own reports.
+/// What this replica has found out about the disks in the cluster, besides what each replica reports on itself: whether
+/// its own is full, which are slow, and which lack attached files.
 #[derive(Debug, Default)]
 pub struct DiskConditions {
     /// Whether this replica's disk is full.
@@ -190,7 +191,9 @@ impl Cluster {
         self.update_contact(now);
     }
 
-    /// Records a new state of the links between all replicas, and logs those that have broken or recovered.
+    /// Records which network links between all replicas work and their round-trip times, and logs those that have
+    /// broken or recovered. From these times and `election_timeout_max`, it derives how long a peer may be silent and
+    /// count as reachable.
     pub fn set_network(&mut self, network: LinkMap, election_timeout_max: Duration) {
         let before = &self.network;
         for (one, other) in network.cuts().filter(|(one, other)| !before.is_cut(*one, *other)) {
@@ -285,8 +288,9 @@ impl Cluster {
 
     // --- reports -----------------------------------------------------------------------------------------------
 
-    /// Records the reports on the condition of replicas that came with a heartbeat or its reply. Returns the result of
-    /// comparing the state digests, for each other replica in those reports.
+    /// Records the reports on the condition of replicas that came with a heartbeat or its reply. Each has a digest
+    /// (hash) of that replica's state. Returns, for each other replica in the reports, the result of comparing digests
+    /// to detect a state that has diverged.
     pub fn record_reports(&mut self, reports: Vec<ReplicaReport>) -> Vec<Comparison> {
         let voters = self.voting_ids();
         let others = reports.iter().filter(|report| report.id != self.me.id);
@@ -306,7 +310,8 @@ impl Cluster {
         self.audit.note(self.me.id, checkpoint, &self.voting_ids())
     }
 
-    /// Records the highest log index that any replica has applied. The others count as behind unless they reach it within `lag_max`.
+    /// Records the highest log index that any replica has applied, from this replica's own index `applied` and the
+    /// others' reports. A replica counts as lagging behind unless it reaches that index within `lag_max`.
     pub fn track_lag(&mut self, applied: Index, lag_max: Duration, now: Instant) {
         let others = self.reports.values().filter(|report| report.id != self.me.id);
         self.lag.record(others.map(|report| report.applied).fold(applied, Index::max), lag_max, now);
