@@ -33,7 +33,8 @@ impl<'a> Rotation<'a> {
         Self { schedule, handoffs: schedule.paging.shifts.as_ref().map(Handoffs::new) }
     }
 
-    /// Returns the accounts that an incident pages at the time `at`, first to last.
+    /// Returns the accounts that are alerted of an incident in this room at the time `at`, in the order of escalation.
+    /// The first is the one who is on call.
     pub fn order(&self, at: Millis) -> Vec<AccountId> {
         let Schedule { paging, available, .. } = self.schedule;
         let mut order = paging.rotation.clone();

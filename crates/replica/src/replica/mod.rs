@@ -152,7 +152,8 @@ impl Replica {
         HealthCheck { cx: &self.cx, peers: &self.peers, forgetting: &self.forgetting, files: self.files.stats(), now }
     }
 
-    /// Returns whether `turn` must be called again at once.
+    /// Returns whether the replica has work left, so that the caller must at once call `turn` again, the method that
+    /// returns the next I/O actions to perform.
     pub fn needs_turn(&self) -> bool {
         self.cx.needs_turn
     }
@@ -168,7 +169,8 @@ impl Replica {
         self.clients.online.names(after, limit, |id| self.cx.cluster.is_silent(id))
     }
 
-    /// Lifts the limit on the number of accounts, which this replica writes into log entries while it leads. For simulations.
+    /// Lifts the configured limit on the number of accounts, for simulations. While this replica leads, it writes that
+    /// limit into log entries, so that all replicas enforce the same one.
     pub fn allow_accounts(&mut self) {
         self.cx.settings.quota.accounts = None;
     }
@@ -180,8 +182,9 @@ impl Replica {
         self.route(event);
     }
 
-    /// Returns the next actions. Perform them in order, pass back the results of entries that were applied at once, and call this again
-    /// while [`needs_turn`](Self::needs_turn) is true.
+    /// Processes what the events so far have made possible, and returns the next I/O actions, such as disk writes and
+    /// messages to peers. The caller must perform them in order, pass back as events the results of log entries that it
+    /// has applied at once, and call this again while [`needs_turn`](Self::needs_turn) is true.
     pub fn turn(&mut self, now: Now) -> Vec<Action> {
         self.cx.now = now;
         self.run_timers();

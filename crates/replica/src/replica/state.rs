@@ -16,7 +16,8 @@ pub(crate) struct StateQueue {
 }
 
 impl StateQueue {
-    /// Creates the queue for a state that has applied the log up to `applied`.
+    /// Creates the tracker of the jobs for the thread that applies log entries to the chat's database and answers
+    /// queries. `applied` is the index of the last entry that the database already includes.
     pub fn new(applied: Index) -> Self {
         Self { last_submitted: applied, unanswered: 0 }
     }

@@ -39,7 +39,8 @@ pub struct SessionActions {
     pub client: Option<IpAddr>,
 }
 
-/// How often the kernel must be polled for the bytes that the client has acknowledged.
+/// How often a client connection must ask the kernel how many of the sent bytes the client has acknowledged over TCP.
+/// Those acknowledgements show which chat messages were delivered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AckPolling {
     /// No message waits for a TCP acknowledgement. Poll only to find out whether the client is still there.
@@ -194,7 +195,8 @@ impl SessionCore {
         std::mem::take(&mut self.actions)
     }
 
-    /// Returns the kinds of requests that were started or continued since the last call.
+    /// Returns the kinds of client requests that this connection has started or continued since the last call, and
+    /// resets that set. The caller uses them to describe what the connection has spent its time on.
     #[inline]
     pub fn take_ops(&mut self) -> Ops {
         let continuing = if self.barrier.is_some() { self.barrier_op } else { Ops::default() };
@@ -229,7 +231,8 @@ impl SessionCore {
         self.principal.as_ref().map(|principal| principal.id)
     }
 
-    /// Returns how often the kernel must be polled for the client's acknowledgements.
+    /// Returns how often the caller must ask the kernel how many of the sent bytes the client has acknowledged over
+    /// TCP. Those acknowledgements show which chat messages were delivered.
     #[inline]
     pub fn watch(&self) -> AckPolling {
         if self.mailbox.marks.wait() && self.needs_acks_soon() {
@@ -253,8 +256,8 @@ impl SessionCore {
         self.phase == SessionPhase::Ending || delivering || self.mailbox.marks.room() < UNACKNOWLEDGED_MAX / 2
     }
 
-    /// Returns the number of unsent bytes to which the output must shrink for the session to continue, or `None` if it does not wait for
-    /// that.
+    /// If this client connection is waiting for its output to drain, returns the number of unsent bytes to which the
+    /// output must shrink before it can continue. Returns `None` if it does not wait for that.
     #[inline]
     pub fn waits_for_unsent(&self) -> Option<u64> {
         match self.phase {
@@ -264,7 +267,8 @@ impl SessionCore {
         }
     }
 
-    /// Whether requests or replies wait for room in the output.
+    /// Returns whether this connection has paused requests or replies until the client has read enough to make room in
+    /// the output buffer.
     #[inline]
     pub fn has_stopped_requests(&self) -> bool {
         self.is_stopped

@@ -17,7 +17,8 @@ use crate::session::delivery::backlog::Missed;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SessionId(pub u64);
 
-/// Identifies a request to the replica within its session. Later requests have higher slots.
+/// The id of a request that a client's session makes to the replica, by which the answer is matched to it. It is unique
+/// within that session, and later requests have higher ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Slot(pub u64);
 
@@ -140,7 +141,8 @@ pub struct LoginConfirmed {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AsOf(pub u64);
 
-/// The reason why a request ended without an outcome, which the client gets as a `retry` line.
+/// A temporary failure that has ended a request without a definite result. The client gets it as a `retry` line, with a
+/// code and an explanation, and may repeat the request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RetryLater {
     pub code: RetryCode,
@@ -256,7 +258,8 @@ pub(super) fn unknown() -> Reply<'static> {
     Reply::retry(RetryCode::Unknown, "it may have been done; check, or repeat it with the same key")
 }
 
-/// A request of the HTTP listener about an attached file. It is passed to a session as a line that no other client can send.
+/// A request to upload or download an attached file, which the HTTP listener makes for its client. It is passed to that
+/// client's chat session as a line of text that no other client can send.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FileRequest {
     /// Asks whether a message with a file would be refused. The answer ends with `known` if there was a request with the same idempotency

@@ -112,14 +112,15 @@ impl Replies {
         self.waiting.len()
     }
 
-    /// Returns the bytes of memory held.
+    /// Returns the bytes of memory that this connection's queue of pending replies takes.
     pub fn held(&self) -> usize {
         let texts: usize = self.texts.iter().map(|(_, text)| text.capacity()).sum();
         let far = self.sent.far.capacity() * size_of::<(MessageId, Millis)>();
         self.waiting.capacity() * size_of::<WaitingReply>() + self.fields.bytes.capacity() + texts + far
     }
 
-    /// Returns by how many bytes the queue's memory could grow if another reply of `reply_bytes` bytes were added.
+    /// Returns by how many bytes the memory of this connection's queue of pending replies could grow if another reply
+    /// of `reply_bytes` bytes were added.
     pub fn grows_by(&self, reply_bytes: usize) -> usize {
         let waiting = if self.waiting.len() == self.waiting.capacity() { GROWTH_BYTES } else { 0 };
         waiting + self.fields.grows_by(reply_bytes)
@@ -130,8 +131,9 @@ impl Replies {
         self.in_flight_bytes
     }
 
-    /// Reserves the next place in the reply order for a write that is in flight. `slot` identifies the request, and
-    /// must be higher than earlier ones. `to` is the recipient of a `send`.
+    /// Reserves the next place in the order of a connection's replies for a write whose outcome is not known yet.
+    /// `slot` is the request's id, and must be higher than earlier ones. `key` is its idempotency key, `to` is the
+    /// recipient if it sends a message, and `entry_bytes` is the size of its log entry.
     pub fn await_outcome(&mut self, slot: u64, key: Option<&Key>, to: Option<&Name>, entry_bytes: usize) {
         let key = key.map_or("", Key::as_str);
         let name = to.map_or("", Name::as_str);
@@ -160,7 +162,9 @@ impl Replies {
         self.add_text(slot, reply, ReplyState::Text);
     }
 
-    /// Queues a complete reply after the earlier ones, and holds it back until [`Replies::release_held`] is called.
+    /// Queues a complete reply for the client after the earlier ones, but holds it back until [`Replies::release_held`]
+    /// is called with the request id `slot`. The refusal of a login waits like this until the connection is logged out
+    /// of its previous account.
     pub fn add_held(&mut self, slot: u64, reply: &[u8]) {
         self.add_text(slot, reply, ReplyState::HeldText);
     }
@@ -210,7 +214,8 @@ impl Replies {
         }
     }
 
-    /// Lets the reply that `add_held` queued for the request id `slot` be written. Returns whether there was one.
+    /// Allows a reply that `add_held` has queued and held back, under the request id `slot`, to be written to the
+    /// client. Returns whether there was such a reply.
     pub fn release_held(&mut self, slot: u64) -> bool {
         let found = self.find(slot).filter(|at| matches!(self.waiting[*at].state, ReplyState::HeldText));
         if let Some(at) = found {

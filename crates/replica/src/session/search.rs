@@ -61,8 +61,8 @@ pub enum SearchAbort {
 }
 
 impl Search {
-    /// Runs the search in a simulation, where the state has no file, so that [`NamesSnapshot`] has all names. A search of messages finds no
-    /// candidates.
+    /// Runs this search for names or messages in a simulation, where the chat's database has no file, so that the
+    /// in-memory [`NamesSnapshot`] has all names. A search of messages always finds nothing there.
     pub fn run_in_memory(&self) -> SearchResult {
         match self {
             Self::All { pattern, after, limit, now } => {

@@ -142,8 +142,9 @@ impl PeerField for ImportInquiry {
     }
 }
 
-/// The line of an admin connection with which the caller proves that it knows the cluster's secret. It holds a request,
-/// or announces one that is too large for that line.
+/// The line with which a caller on an administrative connection (an operator's command or a joining replica) states its
+/// request, and proves that it knows the cluster's secret. It holds the request itself, or announces one that is too
+/// large for a line and follows as raw bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdminOpening {
     /// The request itself.
@@ -152,7 +153,8 @@ pub enum AdminOpening {
     Body(AdminBody),
 }
 
-/// Describes the bytes that follow the opening line of an admin connection.
+/// The kind, length and hash of the payload of an administrative request that is too large for one line, such as an
+/// uploaded file. The payload follows the line that announces it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AdminBody {
     /// What the bytes are.
@@ -322,7 +324,8 @@ impl LeaderChange {
     }
 }
 
-/// The addresses of all replicas.
+/// The network addresses of all replicas of the cluster, as a member sends them in its answer to an operator's command
+/// or a joining replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Addresses {
     /// The cluster's id, once the cluster has been created.

@@ -4,7 +4,8 @@ use plainsong_consensus::{Index, ReplicaId};
 
 use super::fields::{PeerField, PeerFields, put};
 
-/// The text that tells an operator why `plainsong forget` is not possible in a cluster in the mode `primary-backup`.
+/// The text that tells an operator why the command `plainsong forget`, which makes replicas rewrite their files without
+/// removed chat content, is not possible in the replication mode `primary-backup`: that mode keeps the whole log.
 pub const NO_CUT_IN_PRIMARY_BACKUP: &str =
     "a cluster with `replication: primary-backup` keeps its whole log, so it cannot forget";
 

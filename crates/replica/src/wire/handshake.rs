@@ -96,7 +96,8 @@ impl Credentials {
         Self { as_written: Some(key(&self.cluster_name, secret)), ..self }
     }
 
-    /// Returns credentials with only the key of the untrimmed secret, or `None` if there is no such key.
+    /// Returns credentials whose only key is derived from the cluster's secret with its surrounding whitespace, as
+    /// releases up to 0.2.0 derive it, for authenticating to such a replica. Returns `None` if there is no such key.
     pub fn as_written(&self) -> Option<Self> {
         let key = self.as_written?;
         Some(Self { cluster_name: self.cluster_name.clone(), key, as_written: None })
@@ -163,8 +164,9 @@ impl LinkRefusal {
         matches!(self, Self::DuplicateId(_) | Self::Removed(_))
     }
 
-    /// Prints the refusal for the other side, without LF. One that makes the refused process exit is authenticated with the cluster's
-    /// secret, over `transcript`.
+    /// Prints the line, without LF, that tells a connecting replica why its handshake is refused. A refusal that makes
+    /// the refused process exit is authenticated with the cluster's secret, by an HMAC over `transcript`, the lines of
+    /// the handshake so far.
     pub fn print(&self, transcript: &mut Transcript) -> String {
         let line = format!("refuse|{self}");
         if self.is_fatal() { transcript.prove(Side::Acceptor, &line) } else { line }
@@ -278,7 +280,9 @@ pub struct Transcript {
 }
 
 impl Transcript {
-    /// Starts an empty transcript. If the connection is encrypted, `session` is the value that only the two ends of the TLS session know.
+    /// Starts an empty record of a handshake's lines, over which both sides compute HMACs to prove that they know the
+    /// cluster's secret. If the connection is encrypted, `session` is a value that only the two ends of the TLS session
+    /// know, which binds those proofs to that session.
     pub fn new(credentials: &Credentials, session: Option<[u8; 32]>) -> Self {
         let begin = |key: &MacKey| {
             let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes a key of any length");

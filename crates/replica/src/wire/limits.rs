@@ -14,7 +14,8 @@ pub const HANDSHAKE_LINE_BYTES: usize = 2048;
 pub const ADMIN_LINE_BYTES: usize = HANDSHAKE_LINE_BYTES + chat::limits::ERASE_IDS_MAX * "18446744073709551615,".len();
 /// The maximum size of one chunk of a snapshot or a file, in bytes.
 pub const CHUNK_BYTES_MAX: usize = 256 << 10;
-/// The maximum number of entries in a snapshot's description: the entry that created the cluster, and the newest membership.
+/// The maximum number of log entries that a replica sends along when it offers a snapshot to another one. They are the
+/// entry that created the cluster, and the newest entry that changed its membership.
 pub const SNAPSHOT_ENTRIES_MAX: u64 = 2;
 /// The maximum number of names in one of the lines that tell a peer which accounts are online.
 pub const PRESENCE_NAMES_PER_LINE: usize = 64;

@@ -19,7 +19,8 @@ const HALF_MAX: Duration = Duration::from_secs(300);
 pub(super) struct PlacedOrder(Order);
 
 impl PlacedOrder {
-    /// Places an order for these names. The first order of a cluster creates its account, and so accepts the authority's terms.
+    /// Orders a TLS certificate for the DNS `names` from the ACME certificate authority at the URL `directory`. The
+    /// first order of a cluster creates its account there, and so accepts the authority's terms.
     pub async fn place(
         transport: Transport,
         directory: &str,
@@ -35,7 +36,8 @@ impl PlacedOrder {
         .await
     }
 
-    /// Has the names validated, and returns a new private key followed by its chain of certificates, in PEM format.
+    /// Completes this ACME certificate order: has the certificate authority validate the DNS names, and returns a new
+    /// private key followed by its chain of certificates, in PEM format.
     pub async fn complete(mut self) -> Result<String, String> {
         with_time_limit(async {
             self.validate().await?;

@@ -42,27 +42,33 @@ pub(super) struct Failures {
 }
 
 impl Failures {
-    /// Returns the number of failed orders.
+    /// Returns the number of failed ACME certificate orders that this record counts: those that failed in the
+    /// validation of a name, and those since then that failed before it.
     pub fn count(&self) -> u32 {
         self.validations.saturating_add(self.outages)
     }
 
-    /// Adds an order that failed after the authority was asked to validate a name.
+    /// Returns this record of failed ACME certificate orders with one more, which failed at `now` after the certificate
+    /// authority was asked to validate a DNS name. `hosts_answered` says whether all hosts behind the certificate's
+    /// names answered this replica's own test of the challenge.
     pub fn with_validation(self, now: u64, hosts_answered: bool) -> Self {
         Self { last: now, validations: self.validations.saturating_add(1), outages: 0, hosts_answered, ..self }
     }
 
-    /// Adds an order that failed before the authority was asked to validate a name.
+    /// Returns this record of failed ACME certificate orders with one more, which failed at `now` before the
+    /// certificate authority was asked to validate a DNS name, for example because it was unreachable.
     pub fn with_outage(self, now: u64) -> Self {
         Self { last: now, outages: self.outages.saturating_add(1), ..self }
     }
 
-    /// Adds the wait that the authority has asked for in a `Retry-After` header.
+    /// Returns this record of failed ACME certificate orders with the wait of `seconds` from `now` that the certificate
+    /// authority has asked for in a `Retry-After` header. The wait is capped.
     pub fn with_retry_after(self, now: u64, seconds: u64) -> Self {
         Self { not_before: now + seconds.min(RETRY_AFTER_MAX), ..self }
     }
 
-    /// Corrects the times if the clock has been set back since the last failure.
+    /// Returns this record of failed ACME certificate orders, with its times moved back if the system clock has been
+    /// set back to before the last failure. Otherwise the next order would wait too long.
     pub fn as_of(self, now: u64) -> Self {
         let jump = self.last.saturating_sub(now);
         Self { last: self.last - jump, not_before: self.not_before.saturating_sub(jump), ..self }
@@ -79,8 +85,9 @@ pub(super) struct Schedule {
 }
 
 impl Schedule {
-    /// Returns the earliest time for an order that has been due since `due_since`. `hosts_answer` says whether all hosts behind the
-    /// certificate's names answer challenges at the moment.
+    /// Returns the earliest time, in Unix seconds, at which to order a TLS certificate over ACME, given that one has
+    /// been needed since `due_since`, and the earlier `failures`. `hosts_answer` says whether all hosts behind the
+    /// certificate's names answer ACME challenges at the moment.
     pub fn next_order(&self, failures: &Failures, due_since: u64, hosts_answer: bool) -> u64 {
         // A host that is starting, or a DNS record that is new, costs no failed validation. A host that stays down must not stop renewals.
         let patience = if hosts_answer { 0 } else { self.retry_seconds };

@@ -39,7 +39,8 @@ impl Store {
         self.replace(&self.certificate_file(), pem.as_bytes())
     }
 
-    /// Reads the failed attempts. A missing or damaged file counts as none.
+    /// Reads the record of this replica's failed attempts to get a TLS certificate over ACME from the disk. A missing
+    /// or damaged file counts as no failures.
     pub fn read_failures(&self) -> Failures {
         fs::read(self.failures_file()).ok().and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default()
     }

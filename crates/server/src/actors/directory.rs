@@ -48,7 +48,8 @@ impl Shared {
         }
     }
 
-    /// Publishes what the replica tells peers about itself, its term and its commit index, for handshakes and crash reports.
+    /// Copies the replica's self-description for handshakes with peers, its Raft term and its commit index into this
+    /// shared state, so that other threads can read them for handshakes and crash reports.
     pub fn show(&self, replica: &Replica) {
         *self.introduction.lock().expect("no thread panics while it holds this: a panic aborts") =
             replica.introduction();
@@ -88,12 +89,14 @@ impl PeerLinkState {
         if kind == LinkKind::Data { self.data.is_some() } else { self.has_heartbeat_link }
     }
 
-    /// Returns whether the peer's process at the other end of the data link has answered a dial from this replica, at any address.
+    /// Returns whether the peer process that is at the other end of the data connection (the one that carries the log)
+    /// has also answered an outgoing connection attempt from this replica, at any address.
     pub fn has_answered(&self) -> bool {
         self.data.is_some_and(|run| self.answered.as_ref().is_some_and(|(answered, _)| *answered == run))
     }
 
-    /// Returns whether the peer's process `run` has answered a dial to `address`.
+    /// Returns whether `run`, one particular start of the other replica's process, has answered a connection attempt
+    /// from this replica to `address`.
     pub fn has_answered_at(&self, run: Run, address: &str) -> bool {
         self.answered.as_ref().is_some_and(|(answered, at)| *answered == run && at.contains(address))
     }
@@ -115,7 +118,8 @@ impl LinkTable {
         self.0.send_modify(|table| change(table.entry(id).or_default()));
     }
 
-    /// Records that the process `run` of replica `id` has answered a dial to `address`.
+    /// Records that `run`, one particular start of the process of replica `id`, has answered a connection attempt from
+    /// this replica to `address`. This shows that the process can be reached there.
     pub fn record_answer(&self, id: ReplicaId, run: Run, address: &str) {
         self.change(id, |link| {
             let known = link.answered.take().filter(|(known, _)| *known == run);

@@ -45,8 +45,8 @@ pub enum User {
 }
 
 impl User {
-    /// Returns the `User` that a connection counts as after it logs in to `account`. `self` is what it counted as
-    /// before.
+    /// Returns the `User` (the unit among which a replica shares its time fairly) that a connection counts as after it
+    /// logs in to `account`. `self` is what it counted as before.
     #[must_use]
     pub fn logged_in(self, account: AccountId) -> Self {
         match self {
@@ -55,7 +55,8 @@ impl User {
         }
     }
 
-    /// Returns the address whose share this user is part of, or `None` for the replica's own work.
+    /// Returns the client IP address against whose fair share of the replica's time this user's work counts, or `None`
+    /// for the replica's own work.
     pub fn address(self) -> Option<ClientAddress> {
         match self {
             Self::Replica | Self::Pushes | Self::Pages | Self::Import => None,

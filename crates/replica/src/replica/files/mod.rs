@@ -75,7 +75,8 @@ impl FileReplication {
         self.table.stats()
     }
 
-    /// Handles a session's request to be answered once a file is stored, on this replica or on enough replicas as `durability` says.
+    /// Handles a client session's request to be answered once an attached file is on disk. `durability` says whether
+    /// this replica's disk suffices, or whether as many replicas must have the file as it takes to commit a log entry.
     pub fn store(
         &mut self,
         cx: &mut Context,
@@ -87,15 +88,16 @@ impl FileReplication {
         self.wait_for(cx, FileWaiter::Session(session, slot, durability), hash, bytes)
     }
 
-    /// Handles an operator's request to be answered once a file is stored on enough replicas.
+    /// Handles an operator's request, identified by `number`, to be answered once an attached file is on the disks of
+    /// as many replicas as it takes to commit a log entry.
     pub fn store_for_operator(&mut self, cx: &mut Context, number: u64, hash: FileHash, bytes: u64) {
         if let Err(why) = self.wait_for(cx, FileWaiter::Operator(number), hash, bytes) {
             operators::refuse(cx, number, &why);
         }
     }
 
-    /// Answers the operator's request `number` with the bytes of attached files that count towards
-    /// `limits.files_total`.
+    /// Answers the operator's request with the id `number`, which asks how many bytes the attached files take. They are
+    /// counted as for `limits.files_total`, the configured limit on the total size of all attached files.
     pub fn report_usage(&self, cx: &mut Context, number: u64) {
         let verdict = ChangeVerdict::Done(cx.node.applied());
         operators::answer(cx, number, verdict, Some(AdminReply::FileUsage(self.stats().taken())));
@@ -192,7 +194,8 @@ impl FileReplication {
         self.table.on_link_down(id);
     }
 
-    /// Answers the requests whose file is stored now, and fetches the files that are lacking.
+    /// Advances the replication of attached files: answers the requests whose file is now on the required disks, and
+    /// asks other replicas for the next parts of the files that this replica lacks.
     pub fn advance_transfers(&mut self, cx: &mut Context, registry: &mut Registry) {
         if self.table.is_idle() {
             return;
@@ -218,7 +221,8 @@ impl FileReplication {
         }
     }
 
-    /// Refuses requests that have waited too long. From time to time, compares the files on the disk with those of all messages.
+    /// Does the periodic work for attached files. It refuses the requests that have waited too long for a file to be
+    /// stored, and from time to time compares the files on the disk with those that chat messages refer to.
     pub fn tick(&mut self, cx: &mut Context, requests: &mut Requests, registry: &mut Registry) {
         let now = cx.now.at;
         for waiter in self.table.expire(now, cx.settings.request_timeout + cx.round_trips(4)) {
@@ -247,7 +251,8 @@ impl FileReplication {
         }
     }
 
-    /// Handles a page of the files that messages refer to, and deletes those on the disk that the page shows to be unreferenced.
+    /// Handles the answer to a database query for one page of the list of attached files that chat messages refer to.
+    /// It deletes the files on the disk that this page shows to be unreferenced.
     pub fn on_listed(&mut self, cx: &mut Context, answer: &Answer) {
         if let Answer::Files(listed) = answer {
             for hash in self.table.on_page_listed(listed, cx.now.at) {
@@ -289,13 +294,15 @@ fn file_not_stored(by: FileDurability) -> RetryLater {
 const BLOCK_BYTES: u64 = 4096;
 
 impl FileStats {
-    /// Returns the bytes that one file of this length counts towards `limits.files_total`.
+    /// Returns how many bytes an attached file of this length counts towards `limits.files_total`, the configured limit
+    /// on the total size of all attached files. That is its length plus one disk block.
     pub fn taken_by(bytes: u64) -> u64 {
         bytes.saturating_add(BLOCK_BYTES)
     }
 
-    /// Returns the bytes that count towards `limits.files_total`. They include files that are still being fetched, and one block for each
-    /// file, because small files take space too.
+    /// Returns how many bytes this replica's attached files count towards `limits.files_total`, the configured limit on
+    /// their total size. They include files that are still being fetched, and one disk block for each file, because
+    /// small files take space too.
     pub fn taken(&self) -> u64 {
         self.bytes.saturating_add(self.lacking_bytes).saturating_add((self.count + self.lacking) * BLOCK_BYTES)
     }

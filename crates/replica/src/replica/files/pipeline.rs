@@ -38,12 +38,13 @@ pub struct Pipeline {
 }
 
 impl Pipeline {
-    /// Creates a pipeline that fetches from `source`, starting at `offset`.
+    /// Creates the state of a download of one attached file from the replica `source`, starting at the byte `offset`.
+    /// No part is requested yet.
     pub fn new(source: FileSource, offset: u64) -> Self {
         Self { source, requested: VecDeque::new(), received: offset, part_bytes: None, window: 1, last_arrival: None }
     }
 
-    /// The replica that sends the parts.
+    /// Returns the replica from which this attached file is being downloaded.
     pub fn source(&self) -> ReplicaId {
         self.source.id
     }
@@ -76,8 +77,9 @@ impl Pipeline {
         self.window = window.max(2).min(useful).min(WINDOW_MAX);
     }
 
-    /// Returns the offsets to request now, of a file with `whole` bytes. Parts that are still being written (`writing`) count towards the
-    /// limit on parts in flight.
+    /// Returns the byte offsets of the parts to request now in the download of an attached file of `whole` bytes, and
+    /// records them as requested. `writing` is the number of received parts that are still being written to disk, which
+    /// count towards the limit on parts in flight.
     pub fn requests(&mut self, whole: u64, writing: usize, now: Instant) -> Vec<u64> {
         let mut offsets = Vec::new();
         while self.requested.len() + writing < self.window {

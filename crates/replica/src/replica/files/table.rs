@@ -11,7 +11,8 @@ use super::fetching::FileFetcher;
 use super::pipeline::FileSource;
 use crate::session::messages::{FileDurability, SessionId, Slot};
 
-/// How long a file that no message refers to is kept after it was last stored or requested.
+/// How long an attached file that no chat message refers to is protected from deletion after it was last stored or
+/// requested. A file is stored before its message is in the log, so it is unreferenced at first.
 pub const CLAIMED_FOR: Duration = Duration::from_secs(60);
 /// The number of files in one page of a sweep, which compares the files on disk with those of the messages.
 pub const PAGE: usize = 1_000;
@@ -32,7 +33,8 @@ pub enum FileWaiter {
 }
 
 impl FileWaiter {
-    /// Returns whether the file must be on enough replicas, and not only on this one.
+    /// Returns whether this requester waits until its attached file is on as many replicas as it takes to commit a log
+    /// entry, and not only on this one.
     pub fn needs_quorum(self) -> bool {
         matches!(self, Self::Session(.., FileDurability::Quorum) | Self::Operator(_))
     }
@@ -159,7 +161,8 @@ impl Files {
 
     // --- requests ----------------------------------------------------------------------------------------------
 
-    /// Registers a request that waits until the file is stored and the log is applied up to `upto`.
+    /// Registers a request that is to be answered once an attached file is stored and this replica has applied the log
+    /// up to `upto`. If the file is not on this disk, it will be fetched from another replica.
     pub fn add_waiter(&mut self, hash: FileHash, bytes: u64, upto: Index, waiter: FileWaiter, now: Instant) {
         self.require(hash, bytes, now);
         if let FileWaiter::Replica(requester) = waiter {
@@ -217,15 +220,17 @@ impl Files {
         self.needs_planning = true;
     }
 
-    /// Returns the unfinished requests to other replicas to store a file, which are repeated to each peer that
-    /// connects. Each has the file's hash, its length, and the log index that the peer must have applied.
+    /// Returns this replica's unfinished requests that other replicas store an attached file, so that they can be
+    /// repeated to a peer that has just connected. Each has the file's hash, its length, and the log index that the
+    /// peer must have applied before it confirms.
     pub fn open_store_requests(&self) -> Vec<(FileHash, u64, Index)> {
         let requests = self.waits.iter().filter(|wait| wait.waiter.needs_quorum());
         requests.map(|wait| (wait.hash, wait.bytes, wait.upto)).collect()
     }
 
-    /// Removes and returns the requests whose file is stored on this replica and, if they need a quorum, on `needed` of
-    /// the `voters`. Each comes with the file's hash and the log index that had to be applied.
+    /// Removes and returns the requests to store an attached file that can be answered now: the file is on this replica
+    /// and, if the request needs a quorum, on `needed` of the `voters`. Each comes with the file's hash and the log
+    /// index up to which the request required the log to be applied.
     pub fn take_satisfied(
         &mut self,
         me: ReplicaId,
@@ -242,7 +247,8 @@ impl Files {
         self.waits.extract_if(.., is_kept).map(|wait| (wait.waiter, wait.hash, wait.upto)).collect()
     }
 
-    /// Forgets the requests, confirmations and transfers of a replica whose link is down.
+    /// Handles the loss of the connection to the replica `id`. It drops that replica's requests to store attached files
+    /// and its confirmations of having stored some, and abandons the downloads from it.
     pub fn on_link_down(&mut self, id: ReplicaId) {
         self.waits.retain(|wait| wait.waiter != FileWaiter::Replica(id));
         // It may come back with another disk.
@@ -263,7 +269,8 @@ impl Files {
 
     // --- fetching ----------------------------------------------------------------------------------------------
 
-    /// Returns the parts to request, as source replica, file and offset. `are_all` says whether all other replicas are linked.
+    /// Returns the parts of missing attached files to request from other replicas now, each as source replica, file and
+    /// offset. `linked` has the connected replicas, and `are_all` says whether all other voters are among them.
     pub fn plan_fetches(
         &mut self,
         linked: &[FileSource],
@@ -304,8 +311,8 @@ impl Files {
         self.fetching.is_lost(hash)
     }
 
-    /// Postpones fetching a file, so that the replicas closer to its source can fetch it first. `from` is the latest time at which those
-    /// replicas are expected to begin.
+    /// Postpones downloading an attached file, so that the replicas closer to the one that has it can fetch it first.
+    /// `from` is the latest time at which those replicas are expected to begin their downloads.
     pub fn defer_to_nearer(&mut self, hash: FileHash, from: Instant) {
         self.fetching.defer_to_nearer(hash, from);
     }
@@ -316,7 +323,9 @@ impl Files {
         self.needs_planning = true;
     }
 
-    /// Returns whether this replica lacks files, if the other replicas must be told of a change. Otherwise returns `None`.
+    /// Checks whether this replica has been missing an attached file for a few seconds, which the other replicas must
+    /// know. Returns the answer if they must be told now because it has changed, and records it as told. Otherwise
+    /// returns `None`.
     pub fn take_behind_change(&mut self, now: Instant) -> Option<bool> {
         self.was_whole |= self.has_compared && self.fetching.is_done();
         let is_behind = self.fetching.has_file_missing_for(BEHIND_AFTER, now);
@@ -328,7 +337,8 @@ impl Files {
         (previous != Some(is_behind)).then_some(is_behind)
     }
 
-    /// Returns what the other replicas were last told: whether this one lacks files. `None` means that it is not known yet.
+    /// Returns whether this replica is missing attached files, according to what it last told the other replicas.
+    /// `None` means that it has told them nothing yet, because it does not know yet.
     pub fn reported_behind(&self) -> Option<bool> {
         self.reported_behind
     }
@@ -359,8 +369,8 @@ impl Files {
         Some(sweep.after)
     }
 
-    /// Abandons the comparison of the files on disk with those that messages refer to, because its read was refused, and schedules a new
-    /// one.
+    /// Abandons the periodic comparison of the attached files on disk with those that chat messages refer to, because
+    /// the database query that lists the latter was refused. It schedules a new comparison.
     pub fn on_list_failed(&mut self, now: Instant) {
         self.sweep = Sweep { due: Some(now + SWEEP_PAUSE), ..Sweep::default() };
     }
@@ -408,7 +418,8 @@ impl Files {
 
     // --- queries -----------------------------------------------------------------------------------------------
 
-    /// Returns whether no request waits and no file is lacking.
+    /// Returns whether there is no work on attached files: no request waits for one to be stored, and this replica
+    /// lacks none.
     pub fn is_idle(&self) -> bool {
         self.waits.is_empty() && self.fetching.count() == 0
     }

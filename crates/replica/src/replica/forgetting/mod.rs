@@ -91,8 +91,9 @@ impl Forgetting {
         }
     }
 
-    /// Handles a peer's progress report, request or grant for a turn to rewrite files without removed content. Returns
-    /// whether this replica must now stop serving for its own turn.
+    /// Handles a peer's message about forgetting, in which replicas stop serving one at a time to rewrite their files
+    /// without removed content. The message reports progress, asks the leader for permission to do so, or grants it.
+    /// Returns whether this replica must now stop serving to rewrite its own files.
     pub fn on_peer_line(&mut self, cx: &mut Context, from: ReplicaId, line: ForgetLine) -> bool {
         match line {
             ForgetLine::Report(report) if report.id == from => self.reports.record(report, cx.now.at),
@@ -116,9 +117,10 @@ impl Forgetting {
         false
     }
 
-    /// Reports this replica's progress with rewriting its files without removed content, and asks the leader for a turn
-    /// to do so when one is needed. Returns whether this replica, as the leader, must now stop serving for its own
-    /// turn.
+    /// Does the periodic work of forgetting, in which replicas stop serving one at a time to rewrite their files
+    /// without removed content. It reports this replica's progress to the others, and asks the leader for permission
+    /// when a rewrite is needed. Returns whether this replica, as the leader, must now stop serving for its own
+    /// rewrite.
     pub fn tick(&mut self, cx: &mut Context) -> bool {
         self.permissions.track_leadership(cx);
         if self.requested == Index(0) || cx.is_stopping {
@@ -161,8 +163,8 @@ impl Forgetting {
         self.status_requests.push(number);
     }
 
-    /// Records how much disk space this replica needs to rewrite its files and how much is free, and answers the
-    /// operators who wait for that.
+    /// Records how much disk space this replica needs to rewrite its data files without removed chat content, and how
+    /// much is free. It then answers the operators' status requests that were waiting for this measurement.
     pub fn on_room_measured(&mut self, cx: &mut Context, room: Room) {
         if self.own.done < self.requested {
             self.own.on_room_measured(room, cx.now.at);

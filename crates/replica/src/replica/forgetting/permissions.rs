@@ -36,8 +36,9 @@ pub(super) struct Permissions {
 }
 
 impl Permissions {
-    /// Records when this replica begins or ceases to lead, because a new leader must wait for the permissions of the
-    /// previous one to expire.
+    /// Records when this replica begins or ceases to lead. The leader permits one replica at a time to stop and rewrite
+    /// its data files without removed chat content, so a new leader must wait for the permissions of the previous one
+    /// to expire.
     pub fn track_leadership(&mut self, cx: &Context) {
         let term = cx.node.status().term;
         if !cx.is_leader() {
@@ -47,8 +48,9 @@ impl Permissions {
         }
     }
 
-    /// Records that a replica is permitted to stop and rewrite its files, and returns `true`. Returns `false` instead
-    /// if this replica does not lead, or a replica may still act on a permission from this leader or an earlier one.
+    /// Records that a replica is permitted to stop serving and rewrite its data files without removed chat content, and
+    /// returns `true`. Returns `false` instead if this replica does not lead, or a replica may still act on such a
+    /// permission from this leader or an earlier one.
     pub fn try_grant(&mut self, cx: &Context) -> bool {
         self.track_leadership(cx);
         let has_settled = |since: Instant| since + grant_settles_after(cx) <= cx.now.at;

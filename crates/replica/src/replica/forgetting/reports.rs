@@ -17,8 +17,9 @@ const TURN_MAX: Duration = Duration::from_secs(5 * 60);
 pub(super) struct Reports(BTreeMap<ReplicaId, (ForgetReport, Instant)>);
 
 impl Reports {
-    /// Discards the report of a replica that has reconnected, because its disk may be blank now. The replica reports again if it knows of a
-    /// `forget` entry.
+    /// Discards what the replica `id` has reported on rewriting its files without removed chat content, because it has
+    /// reconnected and its disk may be blank now. It reports again if it knows of a `forget` log entry, which orders
+    /// such a rewrite.
     pub fn on_link_up(&mut self, id: ReplicaId) {
         self.0.remove(&id);
     }
@@ -36,8 +37,8 @@ impl Reports {
         }
     }
 
-    /// Returns the other replicas' progress reports, to send to a peer that has just connected. Their phase is reset to
-    /// `Serving`, because it may be outdated.
+    /// Returns the other replicas' reports on rewriting their files without removed chat content, to send to a peer
+    /// that has just connected. What each was doing at the time may be outdated, so its phase is reset to `Serving`.
     pub fn to_pass_on(&self) -> impl Iterator<Item = ForgetReport> {
         self.0.values().map(|(report, _)| ForgetReport { phase: ForgetPhase::Serving, ..*report })
     }
@@ -48,8 +49,9 @@ impl Reports {
         self.0.get(&id).map_or(Index(0), |(report, _)| report.done)
     }
 
-    /// Returns whether the replica `id` has yet to rewrite its files for the `forget` entry at `requested`, and is able
-    /// to. This is assumed if there is no report on it.
+    /// Returns whether the replica `id` has yet to rewrite its files without removed chat content, as ordered by the
+    /// `forget` log entry at the index `requested`, and is able to. This is assumed if there is no report on that
+    /// replica.
     pub fn waits(&self, id: ReplicaId, requested: Index) -> bool {
         self.0.get(&id).is_none_or(|(report, _)| report.done < requested && report.phase != ForgetPhase::Blocked)
     }

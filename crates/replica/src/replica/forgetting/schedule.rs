@@ -31,14 +31,16 @@ pub struct ForgetSchedule {
 }
 
 impl ForgetSchedule {
-    /// Creates the schedule of automatic `forget` entries (`log.forget_days`) for a replica that has just started.
+    /// Creates, for a replica that has just started, the schedule on which the leader appends a `forget` log entry
+    /// every `log.forget_days` days. Such an entry makes all replicas rewrite their files without removed chat content.
     pub fn new(settings: &ForgetSettings) -> Self {
         let since = settings.requested.map(|record| record.time.0).or(settings.founded_at);
         Self { interval: settings.interval, since, leading: None, paused_until: None, has_warned: false }
     }
 
     /// Learns when the cluster was created from the first entries of the log, as they are applied. The wait for the
-    /// first automatic `forget` entry counts from that time.
+    /// first automatic `forget` entry, which makes all replicas rewrite their files without removed chat content,
+    /// counts from that time.
     pub fn on_first_entries(&mut self, entries: &[Entry]) {
         self.since = self.since.or(founding_time(entries));
     }

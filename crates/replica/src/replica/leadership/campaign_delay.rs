@@ -48,8 +48,8 @@ impl CampaignDelay {
         }
     }
 
-    /// Delays this replica's own campaign, because it has granted a pre-vote for `term`. Only the first grant for a term counts, or a
-    /// candidate that cannot win would hold it back for ever.
+    /// Delays this replica's own candidacy for leader, because it has granted another replica a pre-vote for `term`.
+    /// Only the first grant for a term counts, or a candidate that cannot win would hold this replica back for ever.
     pub fn record_prevote(&mut self, cx: &mut Context, term: Term) {
         if self.prevoted_term != term {
             self.prevoted_term = term;

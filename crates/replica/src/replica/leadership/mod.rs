@@ -97,7 +97,8 @@ impl Leadership {
         cx.step(successor.map_or(Input::HandOver, Input::HandOverTo));
     }
 
-    /// Hands leadership over if this leader is listed in `avoid_as_leader`, as soon as a replica that is not listed can lead.
+    /// Hands leadership over if the setting `avoid_as_leader`, which lists the replicas that should not lead, names
+    /// this leader. It does so as soon as a replica that is not listed can lead.
     pub fn hand_over_if_avoided(&mut self, cx: &mut Context) {
         if cx.settings.avoided.contains(&cx.id())
             && cx.is_leader()

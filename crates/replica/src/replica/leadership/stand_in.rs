@@ -22,7 +22,8 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// Records that the leader is about to hand over to this replica, which is to lead until the links of `original` work again.
+    /// Records that the leader is about to hand leadership over to this replica as a temporary substitute. This replica
+    /// is to lead until the broken connections of `original`, the replica that led before, work again.
     pub fn on_request(&mut self, original: ReplicaId, now: Instant) {
         self.request = Some((original, now));
     }
@@ -39,7 +40,8 @@ impl Placement {
         self.original = None;
     }
 
-    /// Returns whether the pause since the last attempt to hand leadership over has passed, and if so, records a new
+    /// Limits how often a leader tries to hand leadership over because of broken connections between replicas, or back
+    /// after their repair. Returns whether the pause since the last attempt has passed, and if so, records a new
     /// attempt.
     pub fn begin_attempt(&mut self, now: Instant) -> bool {
         let is_due = self.attempted_at.is_none_or(|at| now >= at + ATTEMPT_PAUSE);

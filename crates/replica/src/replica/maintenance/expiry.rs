@@ -19,7 +19,8 @@ use crate::machine::formats::EXACT_RETENTION_FORMAT;
 use crate::replica::settings::ExpiryPace;
 use crate::replica::tasks::{LeaderTask, TaskContext, TaskReply};
 
-/// Schedules the leader's commands that delete expired messages, once a majority's clocks have agreed for long enough.
+/// Decides when the leader proposes the log entries that delete chat messages whose retention period is over. It does
+/// so only once the wall clocks of a majority of the voters have agreed for long enough.
 #[derive(Debug)]
 pub struct Expiry {
     pace: ExpiryPace,

@@ -116,8 +116,8 @@ impl LogRetention {
         self.has_synced = true;
     }
 
-    /// Records that the log entries up to `checkpoint` have been prepared for removal. `None` means that no entries may
-    /// be removed yet.
+    /// Records that another thread has finished the work that must precede log compaction, such as archiving, for the
+    /// entries up to `checkpoint`, so that they may now be removed. `None` means that no entries may be removed yet.
     pub fn on_prepared(&mut self, checkpoint: Option<Checkpoint>) {
         self.preparing = false;
         self.prepared = checkpoint;

@@ -49,8 +49,8 @@ impl Default for Shutdown {
 }
 
 impl Shutdown {
-    /// Returns the code for the `bye` line with which a new client is disconnected at once during a shutdown, or `None`
-    /// while the replica serves.
+    /// If this replica is shutting down, returns the reason code for the `bye` line, the last line that a client gets,
+    /// with which a new client is disconnected at once. Returns `None` while the replica serves.
     pub fn bye_code_if_stopping(&self) -> Option<ByeCode> {
         (!matches!(self.phase, Phase::Serving)).then_some(self.bye_code)
     }
@@ -60,7 +60,8 @@ impl Shutdown {
         matches!(self.reason, StopReason::Install(_))
     }
 
-    /// Begins the shutdown. Returns `false` if it had begun already; otherwise the caller hands leadership over.
+    /// Begins this replica's orderly shutdown. `bye_code` is the reason that clients are given when they are
+    /// disconnected. Returns `false` if the shutdown had begun already; otherwise the caller must hand leadership over.
     pub fn begin(&mut self, cx: &mut Context, bye_code: ByeCode) -> bool {
         self.bye_code = bye_code;
         // A replica that must stop does not restart.
@@ -90,8 +91,8 @@ impl Shutdown {
         }
     }
 
-    /// Advances a shutdown to its next phase (from handing leadership over, to closing the sessions, to stopping) when
-    /// the present one is complete or has timed out.
+    /// Advances this replica's shutdown to its next phase when the present one is complete or has timed out. The
+    /// replica first hands leadership over, then closes its client connections, and finally stops.
     pub fn tick(&mut self, cx: &mut Context, registry: &mut Registry) {
         let now = cx.now.at;
         match &mut self.phase {

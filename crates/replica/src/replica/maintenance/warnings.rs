@@ -70,7 +70,8 @@ impl Warnings {
         }
     }
 
-    /// Returns a warning, once, if the first start of the cluster has been waiting for the same `awaited` replicas for a while. The list is
+    /// Returns a warning for the diagnostic log, once, if a new cluster cannot be created because its first start has
+    /// been waiting for the same replicas for a while. `awaited` lists those replicas, each with the reason, and is
     /// empty as soon as the cluster exists.
     pub fn check_founding(
         &mut self,
@@ -93,9 +94,10 @@ impl Warnings {
         Some((Level::Warn, text))
     }
 
-    /// Returns a warning if the next failure would stop the cluster, or an informational line when that is over. On the leader, `margin`
-    /// holds the number of replicas that may fail and the replicas that are not fit to take over; elsewhere it is `None`. The warning comes
-    /// only after `delay`, because the first answers to a new leader's heartbeats take a moment.
+    /// Returns a warning for the diagnostic log if the failure of one more replica would stop the cluster, or an
+    /// informational line when that danger is over. On the leader, `margin` holds how many more replicas may fail, and
+    /// the replicas that are down or otherwise unfit; elsewhere it is `None`. The warning comes only after `delay`,
+    /// because the first answers to a new leader's heartbeats take a moment.
     pub fn check_margin(
         &mut self,
         margin: Option<(usize, Vec<ReplicaId>)>,

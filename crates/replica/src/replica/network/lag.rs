@@ -23,7 +23,8 @@ pub struct LagTracker {
 }
 
 impl LagTracker {
-    /// Records `front`, the highest log index that any replica has applied. The others have to reach it within `lag_max`.
+    /// Records `front`, the highest log index that any replica has applied by now. A replica that has not applied the
+    /// log that far within `lag_max` counts as lagging.
     pub fn record(&mut self, front: Index, lag_max: Duration, now: Instant) {
         match self.recent.back().map(|(at, _)| now.duration_since(*at)) {
             Some(gap) if gap < SAMPLE_INTERVAL => return,

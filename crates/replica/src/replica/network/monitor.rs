@@ -12,7 +12,8 @@ use plainsong_consensus::{Format, ReplicaId, Run};
 use super::map::LinkMap;
 use crate::wire::{LinkReport, PeerLine, PeerLink};
 
-/// The first log format version whose builds know pings and link reports. An earlier build would close the link on receiving one.
+/// The first version of the log format whose builds understand the pings between replicas, and the reports on which
+/// peers each can reach. A build that reads only earlier formats would close the connection on receiving either.
 pub const PINGS: Format = Format(9);
 /// The time between two pings.
 pub const PING_INTERVAL: Duration = Duration::from_millis(250);
@@ -92,13 +93,15 @@ impl LinkMonitor {
         }
     }
 
-    /// Sets the peer process at the other end of the data connection. `None`: there is no connection, or the peer does not know pings.
+    /// Records which process (`run`) of the replica `id` is at the other end of the data connection, which carries log
+    /// entries and votes. `None` means that there is no such connection, or that the peer's build is too old for pings.
     pub fn set_data_link(&mut self, id: ReplicaId, run: Option<Run>, now: Instant) {
         self.peers.entry(id).or_default().data = run;
         self.ping(id, now);
     }
 
-    /// Sets the peer process at the other end of the heartbeat connection.
+    /// Records which process (`run`) of the replica `id` is at the other end of the separate connection that carries
+    /// heartbeats and pings. `None` means that there is no such connection over which to ping it.
     pub fn set_heartbeat_link(&mut self, id: ReplicaId, run: Option<Run>, now: Instant) {
         self.peers.entry(id).or_default().heartbeat = run;
         self.ping(id, now);
@@ -117,7 +120,8 @@ impl LinkMonitor {
         self.peers.get(&id).map(MonitoredPeer::round_trip).unwrap_or_default()
     }
 
-    /// When [`LinkMonitor::tick`] has work to do. `None`: there has never been a peer to ping.
+    /// Returns when the other replicas are next due to be pinged, which [`LinkMonitor::tick`] does. Returns `None` if
+    /// there has never been a peer to ping.
     pub fn next_tick(&self) -> Option<Instant> {
         Some(self.pinged_at.or(self.epoch)? + PING_INTERVAL)
     }
@@ -218,7 +222,8 @@ impl LinkMonitor {
         }
     }
 
-    /// Takes the lines that are to be sent over the heartbeat connections.
+    /// Takes the queued pings, pongs and reports on which replicas can reach each other, grouped by receiving replica.
+    /// The caller sends them over the connections that carry heartbeats.
     pub fn take_lines(&mut self) -> Vec<(ReplicaId, Vec<PeerLine>)> {
         std::mem::take(&mut self.outbox)
     }

@@ -43,8 +43,9 @@ pub fn actor(effect: &Effect) -> Option<AccountId> {
 }
 
 impl Activity {
-    /// Creates an empty tracker of account activity. `last` and `last_before` say how far into the past
-    /// [`Activity::last`] and [`Activity::last_before`] must be able to look.
+    /// Creates an empty tracker of when accounts have read or written something, which shows who is away and should be
+    /// notified. `last` is how long it must remember an account's latest activity ([`Activity::last`]), and
+    /// `last_before` how long the activity before a given message ([`Activity::last_before`]).
     pub fn new(last: Duration, last_before: Duration) -> Self {
         Self { last_kept: last.max(last_before), earlier_kept: last_before, periods: HashMap::default(), trimmed: None }
     }

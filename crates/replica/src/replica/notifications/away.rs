@@ -85,8 +85,9 @@ pub enum AwayCommandResult {
 }
 
 impl AwayOutput {
-    /// Creates the notification channel that runs the configured command when a message has been unread for `after`. Schedules the startup
-    /// scan, which reads recent messages and the accounts that were already notified.
+    /// Creates the notifier that runs the away command (the configured program that notifies an absent user) when a
+    /// message has been unread for `after`. It schedules the database queries that a replica needs after its start: for
+    /// the accounts that were already notified, and then for recent messages.
     pub fn new(after: Duration, schedule: &mut Schedule, now: Instant) -> Self {
         schedule.add(Check::NotifiedAccounts, now);
         Self {
@@ -99,12 +100,14 @@ impl AwayOutput {
         }
     }
 
-    /// Schedules a query for the unread messages of `account`, because a message that it should be notified of arrived at the time `at`.
+    /// Schedules a database query for the unread messages of `account`, because a message that it should be notified of
+    /// arrived at the time `at`. The answer decides whether the configured program that notifies absent users is run.
     pub fn alert_account(&self, schedule: &mut Schedule, account: AccountId, at: Instant) {
         schedule.add(Check::Unread(account), at + self.after);
     }
 
-    /// Records which accounts an applied entry shows to be active, to have been notified, or to have returned after a notification.
+    /// Updates the state of the away command (the configured program that notifies absent users) from an applied log
+    /// entry. The entry may show that accounts are active, have been notified, or have returned after a notification.
     pub fn on_applied(&mut self, schedule: &mut Schedule, effect: &Effect, now: Instant) {
         if let Some(record) = actor(effect).and_then(|account| self.notified.get_mut(&account)) {
             record.has_acted = true;
@@ -129,8 +132,9 @@ impl AwayOutput {
         }
     }
 
-    /// Drops the scheduled queries about messages that are so old that an earlier leader has handled them. The leader
-    /// keeps all queries that are scheduled for single accounts.
+    /// Drops the scheduled database queries for the away command (the configured program that notifies absent users)
+    /// whose messages are so old that an earlier leader has handled them. If this replica leads, it keeps all queries
+    /// for the unread messages of a single account.
     pub fn trim(&mut self, schedule: &mut Schedule, is_leader: bool, now: Instant) {
         if self.trimmed_at.is_some_and(|at| now.duration_since(at) < TRIM_INTERVAL) {
             return;
@@ -146,8 +150,9 @@ impl AwayOutput {
         }
     }
 
-    /// Takes the next due query about unread messages from the schedule. Only one is open at a time, and no notification command runs
-    /// before the startup scan of recent messages is complete.
+    /// Takes the next due database query for the away command (the configured program that notifies absent users of
+    /// unread messages) from the schedule. Only one such query is unanswered at a time, and the program is not run
+    /// before the recent messages have been read after the replica's start.
     pub fn next_check(
         &self,
         schedule: &mut Schedule,
@@ -197,7 +202,9 @@ impl AwayOutput {
         None
     }
 
-    /// Handles the answer to a scheduled query. Returns the unread messages for which to run the notification command now, if any.
+    /// Handles the answer to a database query that was scheduled for the away command (the configured program that
+    /// notifies absent users). Returns a summary of one account's unread messages if that program is to be run for them
+    /// now.
     pub fn on_answer(
         &mut self,
         schedule: &mut Schedule,
@@ -273,8 +280,9 @@ impl AwayOutput {
         Some(unread)
     }
 
-    /// Records that the notification command for `account` has ended. Returns the `called` log entry, which records that the account was
-    /// notified, unless the command will be run again.
+    /// Records that the configured program that notifies absent users has ended for `account`. Returns the `called` log
+    /// entry to propose, which records that the account was notified, unless the program has failed and will be run
+    /// again.
     pub fn on_command_ended(
         &mut self,
         schedule: &mut Schedule,
@@ -298,8 +306,9 @@ impl AwayOutput {
         None
     }
 
-    /// Returns the log entries to propose now: `called` (was notified) for the accounts whose earlier such entry was
-    /// lost, and `back` for notified accounts that are active again.
+    /// Returns the log entries to propose now that record which absent users were notified of unread messages. A
+    /// `called` entry says that accounts were notified, and is repeated here if the earlier one was lost. A `back`
+    /// entry says that notified accounts are active again, so that they can be notified anew.
     pub fn take_entries(&mut self, now: Instant) -> Vec<Command> {
         if !self.is_enabled {
             return Vec::new();

@@ -65,7 +65,8 @@ impl PushOutput {
         Self { after, ..Self::default() }
     }
 
-    /// Turns the sending of Web Push notifications on or off. After a change, it starts again from the list of all subscriptions.
+    /// Turns the sending of Web Push notifications on or off. A change discards what is known and scheduled for each
+    /// browser's subscription, and schedules a new read of all subscriptions from the database.
     pub fn enable(&mut self, schedule: &mut Schedule, is_enabled: bool, now: Instant) {
         if self.is_enabled == is_enabled {
             return;
@@ -78,7 +79,8 @@ impl PushOutput {
         schedule.add(Check::Subscriptions(SubscriptionId(0)), now);
     }
 
-    /// Records the subscriptions that an applied entry has changed, or the messages that it has deleted, which may be on a lock screen.
+    /// Updates the sender of Web Push notifications from an applied log entry. It records changes of an account's
+    /// subscriptions, and deleted messages, whose text a device may still show in an earlier notification.
     pub fn on_applied(&mut self, effect: &Effect) {
         match effect {
             Effect::Subscribed { account, all, .. } if self.is_enabled => {
@@ -95,14 +97,17 @@ impl PushOutput {
         }
     }
 
-    /// Schedules a query for each Web Push subscription of `account`, because it should be notified of a new message in `chat`.
+    /// Schedules a database query for each Web Push subscription of `account`, because the account should be notified
+    /// of a new message in `chat` (a room, or the sender of a direct message). The query shows whether the message is
+    /// still unread, and so needs a notification.
     pub fn alert_account(&self, schedule: &mut Schedule, account: AccountId, chat: AccountId, now: Instant) {
         if !self.browsers.is_empty() {
             self.schedule_browsers(schedule, account, chat, now + READ_WITHIN);
         }
     }
 
-    /// Schedules a query for the members that should be notified of a new message in `room`.
+    /// Schedules a database query that finds the members of `room` who should get a Web Push notification of a new
+    /// message there. `mentions_all` says whether the message mentions the whole room.
     pub fn alert_room(&self, schedule: &mut Schedule, room: AccountId, mentions_all: bool, now: Instant) {
         if !self.browsers.is_empty() {
             schedule.add(Check::Listeners(room, mentions_all), now + READ_WITHIN);
@@ -129,8 +134,8 @@ impl PushOutput {
         }
     }
 
-    /// Takes the next due query from the schedule, and reserves one of the limited concurrent attempts for the notification that may
-    /// follow.
+    /// Takes the next due database query for Web Push notifications from the schedule, with its purpose. If its answer
+    /// may lead to a notification, this reserves one of the limited number of concurrent requests to push services.
     pub fn next_check(&mut self, schedule: &mut Schedule, now: Instant) -> Option<(Check, Query)> {
         self.find_taken_back(schedule, now);
         if !self.is_enabled || schedule.open(Lane::Pushes).count() >= OPEN_CHECKS_MAX || self.slots.is_full() {
@@ -283,7 +288,8 @@ impl PushOutput {
         }
     }
 
-    /// Returns the record of which messages were sent as Web Push notifications, to append to the log, or `None` if no entry is due.
+    /// Returns a record, to append to the log, of the message up to which Web Push subscriptions need no further
+    /// notification, so that the next leader does not repeat any. Returns `None` if no such entry is due.
     pub fn take_progress(&mut self, now: Instant) -> Option<Pushed> {
         if self.progress.is_empty() || self.progress_taken_at.is_some_and(|at| now < at + INTERVAL) {
             return None;

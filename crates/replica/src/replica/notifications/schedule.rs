@@ -11,8 +11,8 @@ use super::due_queue::DueQueue;
 /// Identifies a Web Push subscription by its account and its id.
 pub type Subscriber = (AccountId, SubscriptionId);
 
-/// A query that the notifier schedules against the chat's state. Only the state knows what is still unread, so a scheduled query never
-/// means that a notification must follow.
+/// A database query that is scheduled in order to find out whom to notify of unread messages. Only the chat's database
+/// knows what is still unread when the time comes, so a scheduled query never means that a notification must follow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Check {
     /// Which accounts had the away command (the program that notifies absent users) already notified before this replica started?
@@ -52,7 +52,8 @@ impl Check {
         }
     }
 
-    /// Returns the subscription that may get a Web Push notification once this query is answered.
+    /// If this query asks for the unread messages of one Web Push subscription, returns that subscription, which may
+    /// get a notification once the query is answered. Returns `None` for all other queries.
     pub fn subscriber(self) -> Option<Subscriber> {
         if let Self::Unpushed(subscriber) = self { Some(subscriber) } else { None }
     }
@@ -70,7 +71,8 @@ pub struct AnsweredAt {
     pub wall: Millis,
 }
 
-/// The notifier's queries about unread messages: those that are scheduled, and those that are sent but not answered yet.
+/// The database queries with which the leader finds out whom to notify of unread messages: those that are scheduled for
+/// a later time, and those that are sent but not answered yet.
 #[derive(Debug, Default)]
 pub struct Schedule {
     lanes: [DueQueue<Check>; 3],

@@ -43,8 +43,9 @@ impl Scheduler {
         }
     }
 
-    /// Turns the command for absent users (`away`) and Web Push (`push`) on or off. Each is on while this replica leads, and the log can
-    /// record its progress.
+    /// Turns the two kinds of notification of unread messages on or off: the configured program that notifies absent
+    /// users (`away`), and Web Push (`push`). Each should be on only while this replica leads, and the log's format can
+    /// record which notifications were sent.
     pub fn enable(&mut self, away: bool, push: bool, now: Instant) {
         if let Some(output) = &mut self.away {
             output.is_enabled = away;
@@ -54,7 +55,8 @@ impl Scheduler {
         }
     }
 
-    /// Updates the schedule with the effect of an applied entry.
+    /// Updates the schedule of notifications of unread messages with the effect of an applied log entry, such as a new
+    /// message or an account's activity.
     pub fn on_applied(&mut self, effect: &Effect, now: Instant) {
         self.activity.on_applied(effect, now);
         if let Some(away) = &mut self.away {
@@ -108,8 +110,9 @@ impl Scheduler {
         }
     }
 
-    /// Returns the next due check of what is unread, with the query that performs it. Call it until it returns `None`. `id_at` gives the id
-    /// of a message at an index.
+    /// Returns the next due database query that finds out whom to notify of unread messages, with the `Check` that says
+    /// what it is for. Call this until it returns `None`. `id_at` converts a log index to the id of a message at that
+    /// index.
     pub fn next_check(&mut self, now: Instant, id_at: impl Fn(Index) -> MessageId) -> Option<(Check, Query)> {
         let Self { schedule, activity, away, push } = self;
         let for_away = away.as_ref().and_then(|away| away.next_check(schedule, activity, now, id_at));

@@ -14,8 +14,9 @@ use super::plan::{Plan, in_entries, is_in_future};
 
 /// The maximum number of `oncall.command` processes, which alert on-call accounts, that run at the same time.
 pub const COMMANDS_MAX: usize = 8;
-/// The maximum number of on-call pages (alerts to one account) in progress. Half are reserved for the rooms that run
-/// `oncall.command`, so that other rooms cannot delay those.
+/// The maximum number of on-call pages (alerts to one account about incidents) in progress. Half are reserved for the
+/// rooms for which the operator has enabled `oncall.command`, an external program that delivers pages, so that other
+/// rooms cannot delay those.
 pub const PAGES_MAX: usize = 128;
 /// The maximum number of pages in flight for one room.
 const ROOM_PAGES_MAX: usize = 16;
@@ -95,8 +96,9 @@ impl Dispatcher {
         self.pages.get_mut(&id)
     }
 
-    /// Returns the escalation steps of the room's incidents whose pages have begun. Other steps can still be bundled
-    /// with new ones.
+    /// For on-call paging, returns the escalation steps of the room's incidents for which an alert (a page) has already
+    /// begun. A step is one turn to alert somebody of an incident. Steps that have not begun can still be combined with
+    /// new ones into one alert.
     pub fn begun_steps(&mut self, room: AccountId) -> BTreeSet<Step> {
         if self.broadcasts.get(&room).is_some_and(|broadcast| broadcast.open == 0 && broadcast.ended.is_empty()) {
             self.broadcasts.remove(&room);
@@ -105,16 +107,18 @@ impl Dispatcher {
         self.pages_of(room).map(|page| &page.steps).chain(for_all).flatten().copied().collect()
     }
 
-    /// Returns how many more on-call pages may begin, either in the rooms that run `oncall.command` (`uses_command`) or
-    /// in the others.
+    /// Returns how many more on-call pages (alerts to one account) may begin. Two groups of rooms have separate limits,
+    /// and `uses_command` selects one: the rooms whose pages are also delivered by the external program in the setting
+    /// `oncall.command`, or the others.
     pub fn free_slots(&self, uses_command: bool) -> usize {
         let pages = || self.pages.values().filter(|page| page.uses_command == uses_command);
         let free = PAGES_MAX / 2 - pages().count();
         if uses_command { free.min(COMMANDS_MAX - pages().filter(|page| page.awaits_command).count()) } else { free }
     }
 
-    /// Begins an on-call page for each account in `plan`, but at most `slots` pages. An account that the room is paging
-    /// or has paged recently must wait, so that its incidents are bundled.
+    /// Begins an on-call page (an alert about the incidents of `room`) for each account that `plan` says must be
+    /// alerted, but at most `slots` pages. An account that is being alerted for this room, or was recently, must wait,
+    /// so that its incidents are combined into one later page.
     pub fn begin_pages(
         &mut self,
         room: AccountId,
@@ -177,8 +181,9 @@ impl Dispatcher {
         dispatch
     }
 
-    /// Removes an on-call page that has ended. Returns it with the log entries that record its escalation steps, or
-    /// `None` if `id` is unknown.
+    /// Removes an on-call page (an alert to one account about incidents) that has ended. Returns it with the log
+    /// entries to propose, which record who was alerted so that the incidents can escalate further, or `None` if `id`
+    /// is unknown.
     pub fn end_page(&mut self, id: PageId, end: PageEnd, now: Millis) -> Option<(OpenPage, Vec<LeaderEntry>)> {
         let page = self.pages.remove(&id)?;
         let room = page.room;
@@ -215,8 +220,9 @@ impl Dispatcher {
         Some((page, entries))
     }
 
-    /// Drops the escalation steps that page a whole room (`@all`) and have no page in progress, in the room `only` or
-    /// else in all rooms. They are not logged, so they will be taken again.
+    /// For on-call paging, abandons the alerts to all members of a room (the escalation step `@all`) for which no
+    /// single member is being alerted at the moment. It does so in the room `only`, or else in all rooms. These steps
+    /// are not recorded in the log, so they will be taken again.
     pub fn abandon_broadcasts(&mut self, only: Option<AccountId>) {
         self.broadcasts.retain(|room, broadcast| broadcast.open > 0 || only.is_some_and(|only| only != *room));
     }

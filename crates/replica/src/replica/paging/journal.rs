@@ -32,19 +32,22 @@ struct RoomEntries {
 }
 
 impl Journal {
-    /// Returns whether the room has paging entries that are not applied yet. Until they are, the state still shows the
-    /// timers that they end as due.
+    /// Returns whether log entries of on-call paging, such as the record of an alert, are queued or proposed for the
+    /// room and not applied yet. Until they are, the database still shows the escalation timers that they have dealt
+    /// with as due.
     pub fn is_writing(&self, room: AccountId) -> bool {
         self.rooms.contains_key(&room)
     }
 
-    /// Returns the number of rooms that have entries which are not applied yet.
+    /// Returns the number of chat rooms for which log entries of on-call paging are queued or proposed, and not applied
+    /// yet.
     pub fn rooms(&self) -> usize {
         self.rooms.len()
     }
 
-    /// Queues a paging entry for the log. `uses_command` says whether its room runs `oncall.command`; such rooms do not
-    /// wait for the others.
+    /// Queues a log entry of on-call paging, such as the record of an alert, to be proposed. `uses_command` says
+    /// whether its room's alerts are also delivered by the external program in the setting `oncall.command`; the
+    /// entries of such rooms are exempt from the shared limit on entries in flight.
     pub fn push(&mut self, entry: LeaderEntry, uses_command: bool) {
         let id = entry.room;
         let is_new = !self.is_writing(id);
@@ -55,14 +58,16 @@ impl Journal {
         }
     }
 
-    /// Lets the rooms whose paging entries were refused propose them again.
+    /// Ends the pause of the rooms whose log entries of on-call paging (such as records of alerts) were refused, so
+    /// that those entries are proposed again.
     pub fn resume(&mut self) {
         for room in std::mem::take(&mut self.paused) {
             self.make_ready(room);
         }
     }
 
-    /// Takes the paging entries to propose for the log now. [`Journal::on_reply`] must follow for each.
+    /// Takes the queued log entries of on-call paging, such as records of alerts, that may be proposed now. The caller
+    /// must report the result of each proposal with [`Journal::on_reply`].
     pub fn take(&mut self) -> Vec<LeaderEntry> {
         let mut entries = Vec::new();
         while let Some(room) =
@@ -82,7 +87,8 @@ impl Journal {
         entries
     }
 
-    /// Records that the proposal of `entry` has been answered, and queues the entry again if `retries` is set.
+    /// Records that the proposal of `entry`, a log entry of on-call paging, has been answered. If `retries` is set, the
+    /// entry is queued again, and its room pauses before it proposes more.
     pub fn on_reply(&mut self, entry: LeaderEntry, retries: bool) {
         let id = entry.room;
         let room = self.rooms.get_mut(&id).expect("a room is kept while it has entries in flight");

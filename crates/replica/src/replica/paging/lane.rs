@@ -20,8 +20,9 @@ pub(super) struct Lane {
 }
 
 impl Lane {
-    /// Makes up to `free_slots` of the rooms that wait to begin an on-call page due at once, and reserves one page for
-    /// each of them.
+    /// For on-call paging, offers free capacity to the rooms that wait because too many alerts (pages) were in
+    /// progress. It reserves one page for each of the first rooms, until `free_slots` are reserved, and schedules an
+    /// immediate check of their incidents.
     pub fn invite(&mut self, free_slots: usize) {
         while self.invited.len() < free_slots
             && let Some(room) = self.waiting.pop_front()
@@ -31,8 +32,9 @@ impl Lane {
         }
     }
 
-    /// Returns how many on-call pages `room` may begin, out of `free_slots`, and releases the one that `invite` may
-    /// have reserved for it. A room without a reservation gets none while others wait.
+    /// Returns how many on-call pages (alerts to one account) `room` may begin now, given that the limit on concurrent
+    /// pages allows `free_slots` more. It releases the page that `invite` may have reserved for the room while it
+    /// waited. A room without such a reservation gets none while other rooms wait.
     pub fn take_turn(&mut self, room: AccountId, free_slots: usize) -> usize {
         let was_invited = self.invited.remove(&room);
         if was_invited || self.waiting.is_empty() { free_slots.saturating_sub(self.invited.len()) } else { 0 }
@@ -45,7 +47,8 @@ impl Lane {
         }
     }
 
-    /// Returns whether any room waits to begin an on-call page, or has timers that must be checked by `time`.
+    /// For on-call paging, returns whether any room waits to begin an alert because too many are in progress, or has
+    /// timers, such as for the escalation of an incident, that must be checked by `time`.
     pub fn has_work_by(&self, time: Millis) -> bool {
         !self.waiting.is_empty() || self.wakeups.has_due(time)
     }

@@ -21,8 +21,9 @@ pub(super) struct Plan {
 }
 
 impl Plan {
-    /// Decides whom to page and what to log for a room's expired timers in `work`. It leaves out the escalation steps
-    /// in `begun`, whose pages are already in progress.
+    /// For on-call paging, decides whom to alert and which log entries to write, given a room's expired timers in
+    /// `work`, such as those of incidents that must escalate. It leaves out the escalation steps in `begun`, whose
+    /// alerts are already in progress.
     pub fn new(work: &DueWork, begun: &BTreeSet<Step>, now: Millis) -> Self {
         let order = Rotation::new(&work.schedule).order(now);
         let mut plan = Self::default();

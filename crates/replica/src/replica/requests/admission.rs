@@ -30,7 +30,8 @@ impl<Job> Admission<Job> {
         }
     }
 
-    /// Sets the limit of the work in flight. Jobs that were admitted before continue.
+    /// Sets the limit on the total cost of the jobs that have been admitted from this queue and are not finished. Jobs
+    /// that were admitted before continue, even if they exceed the new limit.
     pub fn set_limit(&mut self, in_flight_max: u32) {
         self.in_flight_max = in_flight_max.into();
     }
@@ -62,8 +63,8 @@ impl<Job> Admission<Job> {
         self.in_flight = self.in_flight.checked_sub(cost.into()).expect("what is done was admitted");
     }
 
-    /// Counts the amount by which a job exceeded its estimated cost against the fair share of `user`. It has an effect only while jobs
-    /// wait.
+    /// Counts `cost`, the amount by which a job exceeded its estimated cost, against `user`, so that other users'
+    /// queued jobs are admitted sooner. It has an effect only while jobs wait for capacity.
     pub fn charge(&mut self, user: User, cost: u32) {
         if cost > 0 && !self.shared.is_empty() {
             self.shared.charge(user, cost);

@@ -46,9 +46,9 @@ impl ProposalBatcher {
         self.due = self.due.or(Some(now + self.wait(IN_ROUND)));
     }
 
-    /// Takes the collected proposals for appending. Returns `None` if there are none, they should wait for more, or
-    /// they are not for `term`. `is_in_round` says whether the log has uncommitted entries. Call this after each batch
-    /// of events, so that it notices when those are committed.
+    /// Takes the proposals that the leader has collected to append to the log as one batch. Returns `None` if there are
+    /// none, the batch should wait for more, or they are not for `term`. `is_in_round` says whether the log has
+    /// uncommitted entries. Call this after each batch of events, so that it notices when those entries are committed.
     pub fn take(&mut self, term: Term, is_in_round: bool, now: Instant) -> Option<Vec<Bytes>> {
         let mut are_few = true;
         if !is_in_round {

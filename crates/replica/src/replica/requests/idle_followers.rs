@@ -15,8 +15,9 @@ use crate::wire::PeerLine;
 /// How long a follower counts as having a client after it has forwarded a write. This covers a `POST`, which has no account online.
 const CLIENT_ACTIVE_FOR: Duration = Duration::from_secs(10);
 
-/// What the leader needs, besides the list of who is online where, to recognise followers without clients, which need not hear of a commit
-/// at once.
+/// The leader's records for delaying commit notices to followers that have no clients, which saves network writes.
+/// Together with the list of the accounts that are online at each replica, they show which follower need not hear of a
+/// commit at once.
 #[derive(Debug, Default)]
 pub struct IdleFollowers {
     /// When each follower last forwarded a write.

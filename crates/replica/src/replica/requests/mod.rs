@@ -58,7 +58,8 @@ impl Requests {
         }
     }
 
-    /// Returns a new number for a request of a background task of the leader, such as notifications or expiry.
+    /// Returns a new id for a read or a write that one of the leader's background tasks makes, such as sending
+    /// notifications or deleting expired messages. The id routes the reply back to that task.
     pub fn next_task_request(&mut self) -> TaskRequest {
         self.last_task_request.0 += 1;
         self.last_task_request
@@ -75,8 +76,8 @@ impl Requests {
         (!is_empty).then(|| format!("{:?}, and {:?}", self.writes, self.reads))
     }
 
-    /// Marks all unanswered requests as unsent if there is a new leader, or a new connection to it, so that they are
-    /// sent again. Returns whether it did.
+    /// Records the current leader and its term. If that leader is new, or the connection to it is, this marks all
+    /// unanswered reads and writes as unsent, so that they are sent to it again. Returns whether it marked them.
     pub fn follow_leader(&mut self, leader: (Term, ReplicaId)) -> bool {
         let is_new = self.sent_to != Some(leader);
         if is_new {

@@ -62,7 +62,8 @@ impl<Read> Prefetches<Read> {
         of.waiting.push_back((self.last, query, read));
     }
 
-    /// Starts the next prefetch, if a thread is free for it. Returns its number and its query.
+    /// Starts the next prefetch, in which a helper thread loads a query's data from disk ahead of time, if one waits
+    /// and a thread is free for it. Returns the number that identifies the prefetch, and its query.
     pub fn next(&mut self) -> Option<(u64, Query)> {
         if self.in_progress.len() >= PREFETCHES_MAX {
             return None;

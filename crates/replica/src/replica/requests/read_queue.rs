@@ -114,8 +114,9 @@ impl ReadQueue {
         self.ready.push(read.user, 1, read);
     }
 
-    /// Groups all waiting reads into one request to the leader, and returns its number. Returns `None` if no read waits, or a request is
-    /// still open.
+    /// Groups all waiting linearizable reads into one request that the leader confirm its commit index (Raft's
+    /// ReadIndex), and returns the number that identifies the request. Returns `None` if no read waits, or an earlier
+    /// request is still unanswered.
     pub fn begin_confirmation(&mut self) -> Option<u64> {
         if self.asked.is_some() || self.waiting.is_empty() {
             return None;
@@ -141,8 +142,9 @@ impl ReadQueue {
         }
     }
 
-    /// Queues the reads to be run for which the leader has confirmed an index of at most `handed`, the last log entry
-    /// that was passed to the state for applying.
+    /// Queues for execution the linearizable reads that need the log only up to `handed`, the last entry that was
+    /// passed to the state machine for applying. The index that a read needs is the one that the leader has confirmed
+    /// for it.
     pub fn release_up_to(&mut self, handed: Index) {
         // Confirmed indexes never decrease along the queue.
         while let Some((_, read)) = self.confirmed.pop_front_if(|(index, _)| *index <= handed) {

@@ -55,7 +55,8 @@ pub enum WriteWaiter {
     Operator(u64, Box<Command>),
 }
 
-/// The origin of a write, which decides who gets its outcome and whose fair share of the log it uses.
+/// The origin of a write to the replicated log. It says who gets the write's outcome, and against which client address
+/// or account the write counts when the log's capacity is shared fairly.
 #[derive(Clone, Debug)]
 pub struct WriteRequest {
     pub waiter: WriteWaiter,
@@ -184,8 +185,9 @@ impl WriteQueue {
         self.unsent = self.first;
     }
 
-    /// Handles a gap in the sequence numbers of this replica's writes: the state got write `n` while it expected `expected`, so the leader
-    /// lacks those between. Resends from the gap on, but only once for all writes that were sent before.
+    /// Handles a gap in the sequence numbers of this replica's writes: the state machine got write `n` while it
+    /// expected `expected`, so those between never reached the leader. This marks the writes from the gap on to be sent
+    /// again, but only once, although each later write that was already sent reveals the same gap.
     pub fn on_gap(&mut self, n: u64, expected: u64) {
         if expected == self.first && n >= self.resent_before && n < self.unsent {
             self.send_again();

@@ -36,7 +36,8 @@ impl LeaderTasks {
         [&mut self.expiry, &mut self.notifier, &mut self.pager, &mut self.forget_schedule]
     }
 
-    /// Passes the effects of applied entries to all tasks.
+    /// Passes the effects of applied log entries to all background tasks of the leader, such as sending notifications.
+    /// Followers do this too, so that their tasks are ready when they are elected.
     pub fn on_applied(&mut self, effects: &[Effect], now: Instant) {
         for task in self.all() {
             task.on_applied(effects, now);
@@ -50,7 +51,8 @@ impl LeaderTasks {
         }
     }
 
-    /// Passes the reply to a request to the task that made it.
+    /// Passes the reply to a read or a write to the leader's background task (such as sending notifications) that made
+    /// the request.
     pub fn on_reply(&mut self, cx: &mut Context, requests: &mut Requests, request: TaskRequest, reply: TaskReply) {
         let task = self.all().into_iter().find(|task| task.is_waiting_for(request));
         task.expect("each request of a task gets one reply").on_reply(cx, requests, request, reply);

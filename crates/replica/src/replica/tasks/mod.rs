@@ -75,7 +75,8 @@ impl<Tag> Deref for TaskContext<'_, Tag> {
 }
 
 impl<Tag> TaskContext<'_, Tag> {
-    /// Sends a query to the state, and counts its time against the fair share of `user`. The reply carries `tag`.
+    /// Sends a query from one of the leader's background tasks to the chat's database. Its time counts against the fair
+    /// share of `user`. The task gets `tag` back with the reply, to recognise it.
     pub fn read(&mut self, tag: Tag, query: Query, consistency: Consistency, user: User) {
         let waiter = ReadWaiter::Task(self.register(tag));
         let read = QueuedRead { waiter, arrived: self.cx.now.at, query, user };
@@ -85,7 +86,8 @@ impl<Tag> TaskContext<'_, Tag> {
         }
     }
 
-    /// Proposes a log entry. The reply carries `tag`.
+    /// Proposes a log entry for one of the leader's background tasks. The task gets `tag` back with the reply, to
+    /// recognise it.
     pub fn write(&mut self, tag: Tag, command: &Command) {
         let waiter = WriteWaiter::Task(self.register(tag));
         self.requests.write(self.cx, command, WriteRequest::internal(waiter, self.cx.now.at));
@@ -101,7 +103,8 @@ impl<Tag> TaskContext<'_, Tag> {
         self.cx.act(action);
     }
 
-    /// Returns whether the log may contain entries of `format`. If not, the leader enables it as soon as all voters can read it.
+    /// Returns whether the cluster has enabled the version `format` of the log format, so that a background task may
+    /// propose entries that need it. If not, the leader enables it as soon as all voters can read it.
     pub fn require_format(&mut self, format: Format) -> bool {
         self.cx.allow_format(format);
         format <= self.cx.formats.allowed
@@ -127,12 +130,13 @@ impl<T: LeaderTask> TaskRunner<T> {
         Self { task, pending: BTreeMap::new() }
     }
 
-    /// Returns the task.
+    /// Returns the background task of the leader, such as on-call paging, that this runner wraps.
     pub fn task(&self) -> &T {
         &self.task
     }
 
-    /// Calls `work` with the task and its context. This is how the results of a task's I/O reach it.
+    /// Calls `work` with the wrapped background task of the leader, and with the context through which the task reads,
+    /// writes and starts I/O. This is how the results of a task's I/O, such as a Web Push request, are passed to it.
     pub fn run(
         &mut self,
         cx: &mut Context,

@@ -14,7 +14,8 @@ const CALENDAR_MILLIS: u64 = 90 * 24 * 60 * 60 * 1_000;
 /// The maximum number of periods in the calendar.
 const CALENDAR_PERIODS_MAX: usize = 200;
 
-/// Handles `oncall`: prints a room's settings, and its on-call order at the time `at`, or now.
+/// Handles the client request `oncall`: prints a room's settings for on-call paging, and the order in which accounts
+/// are alerted of an incident at the time `at`, or now if that is `None`.
 pub async fn oncall(ctx: HandlerContext, account: AccountId, room: Name, at: Option<Millis>) -> HandlerResult {
     let at = match at {
         Some(at) => at,
@@ -44,8 +45,9 @@ fn oncall_lines(schedule: &Schedule, subscriptions: &BTreeMap<AccountId, usize>,
     lines
 }
 
-/// Handles `calendar|#room`, which only the HTTP listener sends: prints `shift|name|from|until` for the period in progress and the next
-/// ones. The name is empty while nobody is on call.
+/// Handles the request `calendar|#room`, which only the HTTP listener sends, to get a room's on-call calendar. It
+/// prints a line `shift|name|from|until` for the current on-call shift and for each of the next ones. The name is empty
+/// while nobody is on call.
 pub async fn calendar(ctx: HandlerContext, account: AccountId, room: Name) -> HandlerResult {
     let now = now(&ctx).await?;
     let (schedule, _) = read_schedule(&ctx, account, &room).await?;

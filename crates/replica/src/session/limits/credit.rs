@@ -18,8 +18,9 @@ const GROWTH: u64 = 2;
 #[derive(Clone, Copy, Debug)]
 pub struct WriteCredit(u64);
 
-/// Whether a connection's next write may be submitted at once, must wait, or must be checked first. This keeps writes
-/// that would be refused out of the log.
+/// Whether a connection's next write may be submitted to the replicated log at once, must wait for the answers to
+/// earlier ones, or must first be checked against the chat's database. This keeps writes that would be refused, such as
+/// messages to unknown accounts, from filling the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CreditDecision {
     Go,
@@ -50,7 +51,8 @@ impl WriteCredit {
         self.0 = IN_FLIGHT_BYTES_MAX.min(self.0 + GROWTH * entry_bytes);
     }
 
-    /// Halves the bytes of writes that this connection may have in flight without prior validation, because the replica is overloaded.
+    /// Halves this connection's credit, because the replica is overloaded. The credit is the bytes of writes that it
+    /// may have in flight to the log without first checking whether they would be refused.
     pub fn slowed(&mut self) {
         self.0 /= 2;
     }

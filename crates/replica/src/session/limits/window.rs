@@ -11,7 +11,8 @@
 use chat::limits::{HISTORY_MESSAGES_MAX, LINE_BYTES_DEFAULT, SERVER_LINE_EXTRA_BYTES};
 use plainsong_bounds::OutputBuffer;
 
-/// The memory limit of a connection in bytes, with the default `limits.line_bytes`.
+/// The most bytes of memory that one client connection may hold, if `limits.line_bytes`, the setting for the maximum
+/// length of a request line, has its default value.
 pub const HELD_BYTES_MAX: usize = OutputBuffer::BYTES_MAX;
 /// The memory limit of a connection in bytes, without the room for one longest server line.
 const BASE_BYTES: usize = HELD_BYTES_MAX - LINE_BYTES_DEFAULT - SERVER_LINE_EXTRA_BYTES;
@@ -19,7 +20,8 @@ const BASE_BYTES: usize = HELD_BYTES_MAX - LINE_BYTES_DEFAULT - SERVER_LINE_EXTR
 pub const INPUT_BYTES_MAX: usize = 8 * 1024;
 /// The maximum size of the log entries of a connection's requests in flight, in bytes. The replica holds them, not the connection.
 pub const IN_FLIGHT_BYTES_MAX: u64 = 256 * 1024;
-/// The bytes that are always reserved for tracking messages that are not marked as delivered yet.
+/// The part of a client connection's memory limit, in bytes, that is always reserved for tracking the messages that
+/// were sent to the client and are not marked as delivered yet.
 pub const RECEIPTS_BYTES_MAX: usize = 3 * 1024;
 /// A connection's buffer is shrunk when it has more than this many bytes of unused capacity.
 pub const UNUSED_BYTES_MAX: usize = OutputBuffer::UNUSED_BYTES_MAX;
@@ -111,7 +113,8 @@ impl MemoryBudget {
         self.free(held, REPLY_BYTES_MAX) >= DATA_BYTES_MAX
     }
 
-    /// Returns whether a request may start whose reply takes `bytes` of memory while it waits for earlier ones.
+    /// Returns whether the connection has enough free memory to start a request whose reply takes `bytes` bytes while
+    /// it is queued behind the replies to earlier requests. `held` is the memory that the connection uses now.
     pub fn may_wait(&self, held: &MemoryUsage, bytes: usize) -> bool {
         bytes <= self.free_after_message_reserve(held)
     }
@@ -126,18 +129,21 @@ impl MemoryBudget {
         bytes <= self.free(held, REPLY_BYTES_MAX)
     }
 
-    /// Returns how many bytes of names the answer to a `list` may have.
+    /// Returns how many bytes of account names may be in the answer to the client request `list`, given the memory that
+    /// the connection already uses (`held`).
     pub fn names(&self, held: &MemoryUsage) -> usize {
         self.free(held, REPLY_BYTES_MAX).min(NAMES_BYTES_MAX)
     }
 
-    /// Returns how many bytes the next page of messages may have without its last line, or `None` if no page fits yet.
+    /// Returns how many bytes of stored messages the connection may read and send as its next page, given the memory
+    /// that it already uses (`held`). The page's last line may go beyond that size. Returns `None` if no page fits yet.
     pub fn page(&self, held: &MemoryUsage) -> Option<usize> {
         let room = self.free_after_message_reserve(held);
         (held.output <= OUTPUT_BYTES_LOW && room > 0).then_some(room.min(PAGE_BYTES_MAX))
     }
 
-    /// Returns the most bytes that a page of `page_bytes` takes, including its last line.
+    /// Returns the most bytes of a connection's memory that a page of stored messages takes if it is read with the size
+    /// limit `page_bytes`. That is one line more, because the page's last line may go beyond the limit.
     pub fn page_cost(&self, page_bytes: usize) -> usize {
         page_bytes + self.server_line_bytes()
     }

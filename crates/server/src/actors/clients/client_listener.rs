@@ -94,7 +94,8 @@ impl SessionFactory {
     }
 }
 
-/// The protocol of a port.
+/// The protocol that one of the server's listening ports speaks with clients, such as the line-based chat protocol,
+/// HTTP or IRC.
 #[derive(Clone)]
 pub enum PortProtocol {
     Lines,

@@ -89,8 +89,8 @@ impl IrcListener {
         self.translate(channel, &user, replica, ClientExtras::default().over(Box::new(near))).await;
     }
 
-    /// Runs the standalone gateway forever: each IRC client gets its own connection to one of `replicas`. The current thread must run a
-    /// `LocalSet`.
+    /// Runs the IRC gateway forever as a program of its own, outside any replica. It accepts IRC clients, and gives
+    /// each its own connection to one of the chat servers in `replicas`. The current thread must run a `LocalSet`.
     ///
     /// The future is boxed so that it is compiled in this crate, because the caller's package is not optimised.
     pub fn serve_alone(

@@ -69,7 +69,9 @@ impl AdminConnection {
         await_answer(stream, request).await
     }
 
-    /// Sends a file with this hash and length, and returns the answer to [`AdminRequest::KeepFile`]. It reads the file with blocking calls.
+    /// Uploads an attached file with this hash and length to the replica, and returns its answer to
+    /// [`AdminRequest::KeepFile`], the request to store the file on enough replicas. It reads the file with blocking
+    /// calls.
     pub async fn upload(self, file: &File, hash: FileHash, bytes: u64) -> Result<AdminAnswer, LinkError> {
         let mut stream = self.announce(AdminBody { kind: BodyKind::File, bytes, hash }).await?;
         let mut buffer = vec![0; STEP_BYTES];

@@ -111,8 +111,9 @@ impl Identity {
         }
     }
 
-    /// Connects to a replica that may be at any of these addresses. If there are several, it dials the first that answers a
-    /// probe, because two links of one kind would replace each other.
+    /// Connects to the replica `to`, which may be at any of these addresses. If there are several, it first tests them
+    /// all with a handshake that opens no lasting connection, and then connects to the first that answers. Connecting
+    /// to all would not work, because a second connection of the same `kind` replaces the first.
     pub async fn dial_any(
         &self,
         addresses: &[String],
