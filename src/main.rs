@@ -28,7 +28,8 @@ mod plugins {
         fn __nss_configure_lookup(database: *const c_char, services: *const c_char) -> c_int;
     }
 
-    /// Restricts lookups from now on: hosts are found in /etc/hosts and by DNS, and users in /etc/passwd.
+    /// Keeps the C library from loading name service (NSS) plugins, which can crash a statically linked program. From
+    /// now on, hosts are looked up only in /etc/hosts and by DNS, and users only in /etc/passwd.
     pub fn disable() {
         let databases: [(&CStr, &CStr); 2] = [(c"hosts", c"files dns"), (c"passwd", c"files")];
         for (database, services) in databases {

@@ -35,7 +35,9 @@ pub(super) struct Checker<'a> {
 }
 
 impl Checker<'_> {
-    /// Checks a replica whose host has these addresses.
+    /// For `plainsong check-config --online`, examines one replica over the network: its ports, identity, cluster
+    /// secret, certificate and clock. `addresses` are the IP addresses of its host. Returns the findings to show to the
+    /// operator.
     pub async fn check(&self, replica: &ReplicaConfig, addresses: &BTreeSet<IpAddr>) -> Vec<Finding> {
         let who = format!("replica {} ({})", replica.id, replica.host);
         let probes = join_all(addresses.iter().map(async |ip| Some((*ip, probe_ports(replica, *ip).await?)))).await;

@@ -12,7 +12,8 @@ use super::filter::command;
 /// The placeholder for a hidden field, so that a line keeps its number of fields.
 const HIDDEN: &[u8] = b"(hidden)";
 
-/// Returns an entry's body as one line, without LF and with its secrets hidden.
+/// Formats the content of a replicated log entry as one line for `plainsong log`, without a line feed. Secrets, such as
+/// password hashes and Web Push keys, are hidden.
 pub fn line(of: &Body) -> Cow<'_, [u8]> {
     let stored = body::line(of);
     match (of, command(of)) {

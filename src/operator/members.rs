@@ -74,7 +74,8 @@ pub(crate) fn access(config: &Config) -> Result<PeerAccess, Failure> {
     })
 }
 
-/// Removes a replica from the cluster. If `runs` is true, as for `plainsong leave`, the replica is removed only if it answers.
+/// Removes a replica from the cluster, for `plainsong leave` and `plainsong remove`. With `runs`, which `leave` sets,
+/// the replica must be running: it is removed only if it answers.
 pub fn remove(args: &MemberArgs, config: &Config, runs: bool) -> Result<(), Failure> {
     block_on(async {
         let access = access(config)?;

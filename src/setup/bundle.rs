@@ -21,8 +21,9 @@ const BYTES_MAX: u64 = 4 << 20;
 pub(super) struct Bundle(BTreeMap<String, String>);
 
 impl Bundle {
-    /// Reads the files that the host of `replica` needs: the config `file`, and those of its secret, keys, certificates and firewall rules
-    /// that are in the same folder. A certificate for another host is left out.
+    /// For `plainsong setup`, reads the files to install on the host of `replica`: the config `file`, and the files of
+    /// the cluster's secret, keys, certificates and firewall rules that are in the same folder. A certificate for
+    /// another host is left out.
     pub fn collect(file: &Path, config: &Config, replica: &ReplicaConfig) -> Result<Self, Failure> {
         let mut bundle = Self::default();
         bundle.insert(CONFIG_FILE, read(file)?);
@@ -45,7 +46,8 @@ impl Bundle {
         Ok(bundle)
     }
 
-    /// Reads a bundle that [`Bundle::to_json`] has written.
+    /// Reads the config and the other files to install on this host, which `plainsong setup --via` on another host has
+    /// encoded with [`Bundle::to_json`].
     pub fn from_json(input: impl Read) -> Result<Self, Failure> {
         let invalid =
             || Failure::new(Exit::Data, "standard input is not from `plainsong setup --via`, or it is incomplete");

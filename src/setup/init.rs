@@ -62,7 +62,8 @@ pub struct InitArgs {
     pub force: bool,
 }
 
-/// Runs `plainsong init`. `named` is the value of `--config`, if it was given.
+/// Runs `plainsong init`: writes the config, the secret and the keys of a new production cluster, and prints what to do
+/// next. `named` is the value of `--config`, if it was given.
 pub fn run(args: &InitArgs, named: Option<PathBuf>) -> Result<(), Failure> {
     let file = named.unwrap_or_else(|| PACKAGED_FILE.into());
     let look_up = |name: &str| Ok((name, 0).to_socket_addrs()?.map(|address: SocketAddr| address.ip()).collect());

@@ -49,7 +49,8 @@ pub struct SetupArgs {
     pub from_stdin: bool,
 }
 
-/// Runs `plainsong setup`. `file` is the config to install.
+/// Runs `plainsong setup`: installs the cluster's files on one host, loads its firewall rules, and starts its replica
+/// as a service. `file` is the config to install.
 pub fn run(args: &SetupArgs, file: &Path) -> Result<(), Failure> {
     if args.from_stdin {
         return install(args, &Bundle::from_json(io::stdin().lock())?);

@@ -40,7 +40,7 @@ pub(super) struct Plan {
 }
 
 impl Plan {
-    /// Returns the text of the config file.
+    /// Returns the text of the config file that `plainsong init` writes for a new cluster.
     pub fn config(&self) -> String {
         let name = &self.common_name;
         let cluster = &name[..name.len().min(CLUSTER_NAME_BYTES_MAX)];
@@ -86,7 +86,8 @@ limits: {{ connections_per_address: 2000 }}
         )
     }
 
-    /// Returns the nftables rules that let only the hosts reach the unencrypted and the internal port.
+    /// Returns the nftables rules that `plainsong init` writes for a new cluster. They let only the cluster's own hosts
+    /// reach the unencrypted client port and the port for traffic between replicas.
     pub fn firewall(&self) -> String {
         let mut allowed = String::new();
         for (family, is_ipv4) in [("ip", true), ("ip6", false)] {
@@ -109,7 +110,8 @@ table inet plainsong {{
         )
     }
 
-    /// Returns what the operator does next: the DNS records, the firewall rules and the commands.
+    /// Returns the instructions that `plainsong init` prints for a new cluster: the DNS records to create, the firewall
+    /// rules, and the commands that the operator runs next.
     pub fn next_steps(&self) -> String {
         let name = &self.common_name;
         let shared = self.addresses().map(|address| (name, address));
@@ -150,7 +152,7 @@ The chat is then at https://{name}
         )
     }
 
-    /// Returns the addresses of all hosts.
+    /// Returns the IP addresses of all hosts of the new cluster that `plainsong init` configures.
     pub fn addresses(&self) -> impl Iterator<Item = IpAddr> {
         self.hosts.iter().flat_map(|host| host.addresses.iter().copied())
     }

@@ -78,8 +78,9 @@ impl BaseState {
         ignore_not_found(fs::remove_dir_all(self.folder())).map_err(StorageError::io("remove", self.folder()))
     }
 
-    /// Returns the index and digest of the base state (the state as of the log's beginning). If the log was compacted and no base state
-    /// fits it, first copies the live state.
+    /// Returns the log index and the digest (a rolling hash of all applied entries) of the base state, a second copy of
+    /// the state database from which the compacted log can be replayed. If the log was compacted and no such copy fits
+    /// it, first makes one from the live state.
     pub fn require(&self, should_stop: ShouldStop<'_>) -> Result<Checkpoint, StorageError> {
         let log = LogReader::open(&self.data)?;
         let owner = log.owner()?;
@@ -174,8 +175,9 @@ impl BaseState {
         Ok(Some(mark))
     }
 
-    /// Deletes the base state (the state as of the log's beginning) and records the live state's index and digest, so that the log can
-    /// later be compacted up to that entry without a base state.
+    /// Gives up the base state, the second copy of the state from which the compacted log is replayed, when it cannot
+    /// be written. Deletes that copy, and records the live state's log index and digest (a rolling hash of all applied
+    /// entries). The log can later be compacted up to that entry without a base state.
     pub fn discard_and_mark(&self) -> Result<(), StorageError> {
         self.remove()?;
         let owner = LogReader::open(&self.data)?.owner()?;
@@ -317,7 +319,9 @@ impl StateSource {
         Ok(Some(Self { at: at.index, time, held: Some(conn) }))
     }
 
-    /// Creates a working copy of the state as of this starting point in the folder `into`, which must not contain a state.
+    /// Creates the state database from which a replay of `owner`'s log starts, in the folder `into`, which must not
+    /// contain a state. It is a working copy of the state saved for the log's beginning, or empty if the replay starts
+    /// at entry 1.
     pub fn state(&self, into: &Path, owner: &LogOwner) -> Result<StateStore, StorageError> {
         let Some(source) = &self.held else { return StateStore::create_scratch(into, owner) };
         db::copy_in_transaction(source, &into.join(state::FILE), &mut || false)?;

@@ -15,7 +15,8 @@ use super::state::{self, StateStore, StateView};
 /// The pause between two checks of whether a running replica has written its state.
 const WRITE_PAUSE: Duration = Duration::from_millis(50);
 
-/// A consistent state that includes every entry which the replica's log had when it was opened.
+/// A consistent, read-only view of a replica's state database for offline tools. It includes the effect of every entry
+/// that the replica's log had when the view was opened, whether the replica runs or not.
 #[derive(Debug)]
 pub struct CurrentState {
     view: StateView,

@@ -183,8 +183,9 @@ impl StorageError {
         }
     }
 
-    /// Classifies an error from using the state: SQLite errors that only damage can cause become `Corrupt`. This is safe to conclude
-    /// because only one store writes that file, with a few fixed statements.
+    /// Classifies an error from using the state database: SQLite errors that only a damaged file can cause become
+    /// `Corrupt`, and others are returned unchanged. This is safe to conclude because that file has only one writer,
+    /// which uses a few fixed statements.
     pub fn of_state(self) -> Self {
         match self {
             Self::Sqlite(error) if is_damage(&error) => Self::corrupt(STATE, error.to_string()),

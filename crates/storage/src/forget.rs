@@ -59,7 +59,8 @@ pub enum ForgetStep {
 }
 
 impl ForgetStep {
-    /// Describes the step for an operator.
+    /// Describes this step of purging deleted content from a replica's files, in a few words for the progress output
+    /// that an operator sees.
     pub fn describe(self) -> &'static str {
         match self {
             Self::Purging => "deleting the rows of deleted accounts and rooms",
@@ -86,7 +87,8 @@ fn marker_line(index: Index, member: Member) -> String {
     format!("{text}|{:08x}\n", crc32fast::hash(text.as_bytes()))
 }
 
-/// Measures how much disk space `forget` needs to rewrite the files of the data directory `data`, and how much is free.
+/// Measures how much disk space the `forget` command needs to purge deleted content by rewriting the files of the data
+/// directory `data`, and how much is free.
 ///
 /// It writes one new copy of the state at a time, and deletes the old file afterwards. So it needs room for one copy of
 /// the state, which the new base state (the copy from which replays start) then takes. The new log is small, because

@@ -13,7 +13,8 @@ use super::error::StorageError;
 pub(super) struct Num(pub u64);
 
 impl Num {
-    /// Clamps an id or the end of a range from a client to the largest value that can be stored. No stored value is greater.
+    /// Converts a number for an SQL query, such as an id or the end of a range that a client gave, clamping it to
+    /// SQLite's largest integer (`i64::MAX`). No stored value is greater.
     pub fn bound(number: u64) -> Self {
         Self(number.min(i64::MAX as u64))
     }

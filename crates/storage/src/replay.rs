@@ -32,7 +32,8 @@ pub struct ReplayTarget {
 }
 
 impl ReplayTarget {
-    /// Returns the goal of reading and applying all entries up to `index`.
+    /// Returns the target for a replay (a rebuild of the state from the log) that reads and applies all entries up to
+    /// `index`, and stops there.
     pub fn index(index: Index) -> Self {
         Self { read_to: index, apply_to: index }
     }

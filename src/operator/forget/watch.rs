@@ -59,7 +59,8 @@ impl Watch {
         Self { entry, replicas: BTreeMap::new(), began: now, active_at: now, printed_at: now }
     }
 
-    /// Records what the replicas answered in one round of polling. Returns the lines to print, and what to do next.
+    /// While `plainsong forget` waits for the replicas to purge deleted content from their files, records the progress
+    /// that they reported in one round of polling. Returns the lines to print, and whether to go on waiting.
     pub fn update(&mut self, observations: &BTreeMap<ReplicaId, Observation>, now: Instant) -> (Vec<String>, Verdict) {
         let mut lines = Vec::new();
         let mut obstacles = Vec::new();

@@ -38,7 +38,8 @@ impl<'a> Cluster<'a> {
         Ok(self.status(import, &[])?.progress)
     }
 
-    /// Returns those of `names` that are already in use by an account or a room.
+    /// For an import of chat history, asks the cluster which of `names` are already in use by an account or a room, and
+    /// returns those.
     pub fn taken_names(&self, import: ImportId, names: &[Name]) -> Result<Vec<Name>, Failure> {
         let mut taken = Vec::new();
         for some in names.chunks(ImportInquiry::NAMES_MAX) {
@@ -48,7 +49,8 @@ impl<'a> Cluster<'a> {
         Ok(taken)
     }
 
-    /// Returns the bytes that the cluster's files count towards `limits.files_total`.
+    /// Asks the cluster how many bytes of attached files count towards its storage quota, the setting
+    /// `limits.files_total`.
     pub fn file_usage(&self) -> Result<u64, Failure> {
         match self.read(&AdminRequest::FileUsage)? {
             Some(AdminReply::FileUsage(bytes)) => Ok(bytes),
@@ -75,18 +77,20 @@ impl<'a> Cluster<'a> {
         reply.map_err(|failure| explain_if_outdated(failure, self.operator, self.config))
     }
 
-    /// Sends an admin request that changes something, and retries it for a limited time until a member gives a final
-    /// reply.
+    /// For an import of chat history, sends an operator's request that changes the cluster's data. Retries it for a
+    /// limited time, until a replica gives a final reply.
     pub async fn write(&self, request: &AdminRequest) -> Result<Option<AdminReply>, Failure> {
         repeat(WRITE_PATIENCE, async || self.write_once(request).await).await
     }
 
-    /// Sends a request that changes something to one member after the other, until one can answer it.
+    /// For an import of chat history, sends an operator's request that changes the cluster's data to one replica after
+    /// the other, until one can answer it. It makes only one such round.
     pub async fn write_once(&self, request: &AdminRequest) -> Result<Option<AdminReply>, Failure> {
         Ok(ask_for_change(&self.contacts, &self.access, request).await?.answered.answer.reply)
     }
 
-    /// Sends a file, and waits until a majority has it.
+    /// For an import of chat history, uploads an attached file to the cluster, and waits until a majority of the
+    /// replicas has it.
     pub async fn upload(&self, file: &File, hash: FileHash, bytes: u64) -> Result<(), Failure> {
         let send = async || Ok(upload(&self.contacts, &self.access, file, hash, bytes).await?.answered.answer.reply);
         match repeat(WRITE_PATIENCE, send).await? {

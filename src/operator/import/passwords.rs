@@ -26,8 +26,10 @@ pub(super) struct Passwords<'a> {
 }
 
 impl<'a> Passwords<'a> {
-    /// Reads the passwords from the `file` that an earlier run has written, or else generates them for the new, active
-    /// accounts that are not imported yet. `applied` is the number of the last record that the cluster has applied.
+    /// Prepares the passwords of the accounts that an import of chat history creates. Reads them from the `file` that
+    /// an earlier run has written, or else generates them for the new, active accounts that are not imported yet.
+    /// `applied` is the number of the import's last record that the cluster has applied. The `merged` accounts exist
+    /// already, and get none.
     pub fn prepare(
         file: Option<&'a Path>,
         plan: &Plan,

@@ -49,8 +49,8 @@ pub struct Replicator {
 }
 
 impl Replicator {
-    /// Creates the actor that drives this process's replica. Its `ActionTargets` arrive later, in a message, because they need the address
-    /// of this actor.
+    /// Creates the actor that drives this process's replica. The handles of the threads that do the replica's I/O
+    /// (`ActionTargets`) arrive later, in a message, because those threads need the address of this actor.
     pub fn new(settings: ReplicaSettings, node: Core, shared: Arc<Shared>) -> Self {
         let replica = Replica::new(settings, node, now());
         shared.directory.send_replace(replica.directory().clone());

@@ -40,12 +40,14 @@ impl Stopwatch {
         Self { now, reading: reading.unwrap_or_else(|| read(now)) }
     }
 
-    /// Returns when the current lap began.
+    /// Returns when the stopwatch began to measure the current piece of work (the current lap).
     pub fn now(&self) -> Instant {
         self.now
     }
 
-    /// Ends a lap, and returns its processor time. `what` names the work in a warning, and must not quote a client.
+    /// Ends the piece of work that the stopwatch is measuring (a lap), begins the next, and returns the processor time
+    /// that it took. If that is too long, a warning is logged in which `what` names the work; it must not quote a
+    /// client.
     pub fn lap(&mut self, what: impl FnOnce() -> String) -> Duration {
         let begun = std::mem::replace(&mut self.now, Instant::now());
         let mut took = self.now - begun;

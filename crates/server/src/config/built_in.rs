@@ -36,7 +36,8 @@ pub fn default_config_path() -> PathBuf {
     }
 }
 
-/// Whether the path stands for the built-in config.
+/// Returns whether a config file's path is empty. The empty path stands for the default config that is built into the
+/// program, and is used when no config file is found.
 #[must_use]
 pub fn is_built_in(path: &Path) -> bool {
     path.as_os_str().is_empty()

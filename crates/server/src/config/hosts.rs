@@ -8,8 +8,9 @@ use plainsong_client::Resolver;
 use super::{Config, ReplicaConfig, Signup};
 
 impl ReplicaConfig {
-    /// Returns the socket address on which the replica listens for `port`: `bind`, or else an address of `host`. If no address is
-    /// remembered, the DNS lookup can block for seconds.
+    /// Returns the socket address on which the replica listens for `port`. Its IP address is the replica's `bind`
+    /// setting, or else one that its `host` setting resolves to. Unless an earlier lookup is remembered, DNS can block
+    /// for seconds.
     pub fn listening(&self, port: u16) -> io::Result<SocketAddr> {
         match self.bind {
             Some(ip) => Ok(SocketAddr::new(ip, port)),

@@ -49,16 +49,20 @@ pub use tls::pem::{BadPem, Item};
 pub use tls::{Pem, TlsConfig, TlsError, authorities, provider, read_pem, system_authorities};
 pub use web::{MetricsFor, WebConfig};
 
-/// The highest replica id: an id must fit ten bits, so that numbers with an id in them stay small.
+/// The highest id that the config may give to a replica. An id must fit ten bits, so that numbers which have a replica
+/// id packed into them stay small.
 pub const REPLICA_ID_MAX: u16 = 1023;
-/// The smallest `limits.line_bytes`: a request with the longest name, an idempotency key and a few words must fit.
+/// The smallest allowed value of the setting `limits.line_bytes`, the maximum length of a client's request line. A
+/// request with the longest name, an idempotency key and a few words must fit.
 pub const LINE_BYTES_MIN: u32 = 256;
-/// The largest `limits.line_bytes`: every connection may hold a few lines in memory.
+/// The largest allowed value of the setting `limits.line_bytes`, the maximum length of a client's request line. It is
+/// bounded because every connection may hold a few lines in memory.
 pub const LINE_BYTES_MAX: u32 = 1 << 20;
 /// The longest cluster name, in bytes. The first line that a replica sends on every client connection contains the name.
 pub const CLUSTER_NAME_BYTES_MAX: usize = 64;
 
-/// The smallest `log.keep_entries`: a follower that is slightly behind must get entries, not a snapshot.
+/// The smallest limit that the setting `log.keep_entries` may set on how many of the newest log entries compaction
+/// keeps. A follower that is slightly behind must get entries, not a snapshot.
 pub const KEEP_ENTRIES_MIN: u64 = 1_000;
 
 /// The content of the config file. Durations are in milliseconds here; the methods return [`Duration`]s.
@@ -117,7 +121,7 @@ pub struct Config {
     pub oncall: OnCallConfig,
 }
 
-/// The replication mode.
+/// How the cluster replicates its log: to a majority of the replicas (Raft), or to all running ones (primary-backup).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Replication {

@@ -35,13 +35,15 @@ impl Default for OnCallConfig {
 }
 
 impl OnCallConfig {
-    /// Returns the program to run for pages, if one is set.
+    /// Returns the external program that the leader runs to send an on-call page (the setting `oncall.command`), or
+    /// `None` if none is set.
     #[must_use]
     pub fn program(&self) -> Option<&Path> {
         (!self.command.as_os_str().is_empty()).then_some(&self.command)
     }
 
-    /// Returns the normalized names of the rooms whose pages run the command. There are none if no command is set.
+    /// For on-call paging, returns the normalized names of the rooms whose pages are sent by running the external
+    /// program in the setting `oncall.command`. There are none if no program is set.
     #[must_use]
     pub fn command_rooms(&self) -> Vec<Name> {
         if self.program().is_none() {
@@ -50,7 +52,8 @@ impl OnCallConfig {
         self.rooms.iter().filter_map(|room| Name::fold_room(room).ok()).collect()
     }
 
-    /// Returns a warning for the operator if rooms are listed, but no command is set to run for them.
+    /// Returns a warning for the operator if `oncall.rooms` lists rooms whose on-call pages should be sent by an
+    /// external program, but `oncall.command` names no such program.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
         (self.program().is_none() && !self.rooms.is_empty()).then(|| {

@@ -39,7 +39,9 @@ impl Default for PushConfig {
 }
 
 impl Config {
-    /// The contact that push services get with each push: `push.contact`, or else the first `web_url` with HTTPS.
+    /// Returns the URL at which browsers' push services can contact the operator, which is sent with each Web Push
+    /// request. It is the setting `push.contact`, or else the first HTTPS address of a replica's web client
+    /// (`web_url`).
     #[must_use]
     pub fn push_contact(&self) -> Option<String> {
         let urls = self.replicas.iter().filter_map(|replica| self.web_url(replica));

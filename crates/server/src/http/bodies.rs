@@ -27,14 +27,16 @@ impl<Holder> Default for BodyBudget<Holder> {
 }
 
 impl<Holder> BodyBudget<Holder> {
-    /// Registers a new body, which holds no memory yet.
+    /// Registers an HTTP request body from `user` with the memory budget that all incoming bodies share. It holds no
+    /// memory yet. `holder` is dropped when the body ends, or is aborted to make room for others.
     pub fn begin(&mut self, user: User, holder: Holder) -> BodyId {
         self.last.0 += 1;
         self.held.insert(self.last, (user, 0, holder));
         self.last
     }
 
-    /// Gives a body `bytes` more memory, and aborts bodies until the total is within the budget. Returns `false` if this body was aborted.
+    /// Charges `bytes` more memory to an incoming HTTP request body. While all such bodies together exceed their
+    /// budget, it aborts bodies of the user who holds the most. Returns `false` if this body was aborted.
     pub fn take(&mut self, id: BodyId, bytes: usize) -> bool {
         let Some((_, held, _)) = self.held.get_mut(&id) else { return false };
         *held += bytes;
@@ -47,7 +49,7 @@ impl<Holder> BodyBudget<Holder> {
         self.held.contains_key(&id)
     }
 
-    /// Removes a body, and releases its memory.
+    /// Removes an HTTP request body from the memory budget that all incoming bodies share, which frees its part of it.
     pub fn end(&mut self, id: BodyId) {
         self.bytes -= self.held.remove(&id).map_or(0, |(_, bytes, _)| bytes);
     }

@@ -22,7 +22,8 @@ use crate::memory;
 /// The line that asks a replica for its progress while it rewrites its files to purge deleted content. The internal
 /// port answers it during that time.
 pub const PROGRESS_QUESTION: &str = "forgetting?\n";
-/// The prefix of the answer to [`PROGRESS_QUESTION`]. A description of the current step follows it.
+/// The prefix of a replica's answer to [`PROGRESS_QUESTION`], which asks how far it has come in rewriting its files to
+/// purge deleted content. A description of the current step follows the prefix.
 pub const PROGRESS_ANSWER: &str = "forgetting|";
 
 /// How often the thread looks for new connections.

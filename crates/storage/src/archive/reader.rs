@@ -159,7 +159,8 @@ impl ArchiveRows {
         self.next > self.last
     }
 
-    /// Returns the next entry, or `None` at the end. With the last entry it also reads the trailer, which verifies gzip's checksum.
+    /// Reads the next entry from a gzip file of archived log entries, or returns `None` at the end. With the last entry
+    /// it also reads the file's trailer, which verifies gzip's checksum.
     pub fn next(&mut self) -> Result<Option<Entry>, StorageError> {
         if self.is_at_end() {
             return Ok(None);

@@ -90,8 +90,8 @@ impl LogStore {
         self.conn.path().map_or(Ok(()), |file| db::reserve(Path::new(file)))
     }
 
-    /// Makes the batches durable with one transaction and one fsync, or does nothing if all are empty. After an error, none of them is in
-    /// the file.
+    /// Makes batches of changes to the replicated log, such as new entries and votes, durable with one transaction and
+    /// one fsync. Does nothing if all are empty. After an error, none of them is in the file.
     pub fn write(&mut self, batches: &[Batch]) -> Result<(), StorageError> {
         if batches.iter().all(is_empty) {
             return Ok(());

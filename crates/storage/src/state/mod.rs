@@ -193,8 +193,9 @@ impl StateStore {
         db::execute(&self.conn, "BEGIN IMMEDIATE", [])
     }
 
-    /// Commits the transaction: the applied changes, the applied index and the digest are stored atomically. After an error, everything is
-    /// as it was at `begin`.
+    /// Commits the state database's transaction. The changes of the applied log entries, the index of the last of them
+    /// and the digest (a rolling hash of all applied entries) are stored atomically. After an error, everything is as
+    /// it was at `begin`.
     pub fn commit(&mut self) -> Result<(), StorageError> {
         self.assert_open();
         let result = self.try_commit();
@@ -209,8 +210,9 @@ impl StateStore {
         result
     }
 
-    /// Does some of the next commit's writing in advance, in proportion to what was applied since the last call. It
-    /// runs between two replies, when no client waits for it.
+    /// Writes some buffered changes to the state database early, so that its next commit is shorter. The amount is in
+    /// proportion to the log entries applied since the last call. It runs between two replies, when no client waits for
+    /// it.
     pub fn work_ahead(&mut self) -> Result<(), StorageError> {
         self.assert_open();
         self.buffer.get_mut().write_ahead(&self.conn)?;

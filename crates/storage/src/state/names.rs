@@ -52,7 +52,8 @@ impl StateStore {
 }
 
 impl NamesReader {
-    /// Returns whether the write-ahead log has grown too large. While it is, no `NamesView` may be opened.
+    /// Returns whether the state database's write-ahead log has grown too large. While it is, no view of the account
+    /// names (`NamesView`) may be opened, because an open view keeps that log from restarting.
     pub fn is_wal_too_large(&self) -> bool {
         fs::metadata(&self.wal).is_ok_and(|wal| wal.len() > WAL_BYTES_MAX)
     }
@@ -69,8 +70,8 @@ impl NamesReader {
         look().map_err(StorageError::of_state)
     }
 
-    /// Opens a consistent view of all account names that is at least as new as `now`, which holds the changes that were
-    /// not committed to the file yet.
+    /// Opens a consistent view of all account names that is at least as new as `now`. That snapshot holds the changes
+    /// to names which were applied in memory, but not committed to the state database yet.
     pub fn view<'a>(&'a self, now: &'a NamesSnapshot) -> Result<NamesView<'a>, StorageError> {
         let open = || {
             let tx = self.conn.unchecked_transaction()?;

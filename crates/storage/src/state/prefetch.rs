@@ -68,14 +68,16 @@ impl StateStore {
 }
 
 impl Prefetcher {
-    /// Returns a prefetcher for another thread, which shares this one's stop flag.
+    /// Returns another prefetcher, which warms the kernel's cache for queries of the state database, for use on another
+    /// thread. Calling `stop` on either one stops both.
     pub fn for_another_thread(&self) -> Self {
         let file = self.file.clone();
         let memtable = self.memtable.clone();
         Self { file, memtable, should_stop: Arc::clone(&self.should_stop), stop_checks: Arc::default(), store: None }
     }
 
-    /// Aborts the running prefetches of all threads that share the stop flag, and makes later ones do nothing.
+    /// Stops warming the kernel's cache for queries of the state database, in this prefetcher and its copies for other
+    /// threads. Their running prefetches are aborted, and later ones do nothing.
     pub fn stop(&self) {
         self.should_stop.store(true, Ordering::Relaxed);
     }

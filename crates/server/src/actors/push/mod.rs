@@ -76,8 +76,8 @@ impl Pusher {
         jobs.map(Self)
     }
 
-    /// Begins one attempt to send a notification to its push service. An [`Event::PushEnded`] follows, or an [`Event::PushTestEnded`] for a
-    /// test notification.
+    /// Begins one attempt to send a Web Push notification to the push service of the recipient's browser. The replica
+    /// learns the outcome from an [`Event::PushEnded`], or from an [`Event::PushTestEnded`] for a test notification.
     pub fn begin(&self, push: Box<OutgoingPush>) {
         self.0.send(PushJob::Ordinary(push)).expect("a panic aborts the process");
     }

@@ -27,7 +27,8 @@ use crate::actors::clients::kernel::Kernel;
 use crate::actors::messages::{JobEnded, SessionOpened, SessionUpdates};
 use crate::actors::stopwatch::Stopwatch;
 
-/// The client at the other end of a connection, with its session id and its share of the connection limits.
+/// The client at the other end of a connection: its session id, its IP address, and the permit that keeps it counted
+/// against the limits on the number of connections.
 #[derive(Debug)]
 pub struct Peer {
     pub session: SessionId,

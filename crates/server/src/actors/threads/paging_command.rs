@@ -20,7 +20,8 @@ use crate::actors::envelope::ActorSender;
 /// The characters of a room's name that are percent-encoded in a link: all but the unreserved ones of RFC 3986.
 const ENCODED_IN_LINK: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// A handle to the thread that runs `oncall.command`. Dropping it ends the thread, and kills the programs that are still running.
+/// A handle to the thread that sends on-call pages by running an external program, which the operator names in the
+/// setting `oncall.command`. Dropping it ends the thread, and kills the programs that are still running.
 #[derive(Debug)]
 pub struct PagingCommand(UnboundedSender<Arc<Page>>);
 
@@ -41,7 +42,8 @@ impl PagingCommand {
         start_tasks("paging", runner, async |runner, page: Arc<Page>| runner.run(&page).await).map(Self)
     }
 
-    /// Starts the `oncall.command` program for one on-call page. An [`Event::PageCommandEnded`] follows.
+    /// Sends one on-call page by starting the external program that the operator names in the setting `oncall.command`.
+    /// The replica learns the outcome from an [`Event::PageCommandEnded`].
     pub fn begin(&self, page: Arc<Page>) {
         self.0.send(page).expect("a panic aborts the process");
     }

@@ -186,7 +186,8 @@ impl HttpListener {
     }
 }
 
-/// Serves one HTTP connection until it ends. If the connection is over a limit and only gets a refusal, the caller limits the time.
+/// Serves one HTTP connection at the web port until it ends. If `peer` is an error, the connection exceeds a limit on
+/// the number of connections and is only sent a refusal; the caller must then put a timeout on this call.
 pub async fn serve(
     stream: TcpStream,
     address: IpAddr,

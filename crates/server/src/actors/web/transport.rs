@@ -29,7 +29,8 @@ use crate::http::frames::WebSocketCodec;
 
 /// The pause between two WebSocket pings. Proxies end connections that are silent for a minute.
 pub const PING_EVERY: Duration = Duration::from_secs(25);
-/// How long after an unanswered ping the peer counts as gone. With `PING_EVERY`, that is a minute after it was last heard.
+/// How long after an unanswered WebSocket ping the client counts as gone. Together with the pause before the ping
+/// (`PING_EVERY`), that is a minute after it was last heard.
 pub const ANSWER_MAX: Duration = Duration::from_secs(35);
 /// The maximum bytes of a session's output that are passed to TLS at a time.
 const PIECE_BYTES: usize = 16 * 1024;
@@ -60,12 +61,14 @@ struct WebSocket {
 #[derive(Clone)]
 pub struct TransportHalf(Rc<RefCell<Transport>>);
 
-/// Creates the reading and writing halves for lines without WebSocket frames, usually over TLS.
+/// Splits a client's connection, usually one with TLS, into a reading and a writing half. They carry the lines of the
+/// chat protocol as they are, without WebSocket frames.
 pub fn lines(channel: Channel) -> (TransportHalf, TransportHalf) {
     split(channel, None)
 }
 
-/// Creates the reading and writing halves for lines in WebSocket frames. `input` is what has already been read from `channel`.
+/// Splits a client's WebSocket connection into a reading and a writing half, which carry the lines of the chat protocol
+/// in frames. `input` is what has already been read from `channel`, and `line_bytes` is the maximum length of a line.
 pub fn web_socket(channel: Channel, input: &[u8], line_bytes: usize) -> (TransportHalf, TransportHalf) {
     let mut frames = WebSocketCodec::new(line_bytes);
     let mut lines = BytesMut::new();

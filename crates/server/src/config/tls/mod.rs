@@ -140,7 +140,8 @@ impl TlsConfig {
 }
 
 impl Config {
-    /// Returns the `tls` section if it names a certificate for the replicas on this host to present.
+    /// Returns the config's `tls` section if it names a certificate file, which the replicas on this host then present
+    /// to TLS clients. Returns `None` otherwise.
     #[must_use]
     pub fn certificate(&self) -> Option<&TlsConfig> {
         self.tls.as_ref().filter(|tls| !tls.cert.as_os_str().is_empty())
@@ -196,7 +197,8 @@ impl Config {
         Ok(warnings)
     }
 
-    /// The address of a replica's `irc_port`, with the scheme that says whether it speaks TLS.
+    /// Returns the URL at which IRC clients reach a replica: `ircs://host:port` with TLS, and `irc://host:port`
+    /// without. Returns `None` if the replica has no `irc_port` setting.
     #[must_use]
     pub fn irc_url(&self, replica: &ReplicaConfig) -> Option<String> {
         let scheme = if self.has_tls() { "ircs" } else { "irc" };

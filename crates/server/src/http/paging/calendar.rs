@@ -36,8 +36,8 @@ pub fn request(room: &Name) -> String {
     format!("calendar|{room}")
 }
 
-/// Builds the iCalendar response from the data lines of the reply to [`request`]. `cluster_id` keeps the events of
-/// different clusters apart.
+/// Builds the HTTP response with a room's on-call schedule as iCalendar. `lines` are the schedule's periods, from the
+/// chat protocol's reply to [`request`]. `cluster_id` keeps the calendar events of different clusters apart.
 pub fn response(room: &Name, cluster_id: &str, lines: &[String], now: Millis) -> Response<Bytes> {
     let mut calendar = Writer::default();
     calendar.line("BEGIN:VCALENDAR");

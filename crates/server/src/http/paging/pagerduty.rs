@@ -49,7 +49,8 @@ enum Action {
     Resolve,
 }
 
-/// Finds the routing key in the body of an event, and checks that the body is JSON.
+/// Checks that the body of a PagerDuty event is JSON, and parses its `routing_key` field. Here that key names the room
+/// to alert, the sending account and that account's login token.
 pub fn routing_key(body: &[u8]) -> Result<RoutingKey, Refusal> {
     #[derive(Deserialize)]
     #[serde(expecting = "an object")]
@@ -93,7 +94,8 @@ impl Event {
         Ok(Self { action, dedup, dedup_key })
     }
 
-    /// Returns the chat protocol request that carries out the event in `room`, with the idempotency key `key`.
+    /// Returns the chat protocol request that carries out this PagerDuty event: it triggers, acknowledges or resolves
+    /// an on-call incident in `room`. `key` is the request's idempotency key.
     pub fn request(&self, key: &Key, room: &Name) -> String {
         let dedup = &self.dedup;
         match &self.action {
@@ -103,7 +105,7 @@ impl Event {
         }
     }
 
-    /// Builds the response for an event that was carried out.
+    /// Builds the `202 Accepted` response, with JSON as in PagerDuty's Events API, for an event that was carried out.
     pub fn success(&self) -> Response<Bytes> {
         let body = format!(r#"{{"status":"success","message":"Event processed","dedup_key":{}}}"#, self.dedup_key);
         json_response(StatusCode::ACCEPTED, body)
@@ -119,8 +121,9 @@ pub fn refusal(status: StatusCode, line: &str) -> Response<Bytes> {
     )
 }
 
-/// Builds the response for a request that the web port refuses before it reads the event. There is no reply of the chat
-/// protocol yet, so one is derived from `status` and `why`.
+/// Builds the PagerDuty-style JSON response for a request to the Events API that is refused before its body is read.
+/// Such a response is built from a reply of the chat protocol. There is none yet, so one is made from `status` and
+/// `why`.
 pub fn early_refusal(status: StatusCode, why: &str) -> Response<Bytes> {
     let reply = match status {
         StatusCode::SERVICE_UNAVAILABLE => Reply::retry(RetryCode::Busy, why),

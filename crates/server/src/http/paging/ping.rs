@@ -34,7 +34,9 @@ pub struct Ping {
 }
 
 impl Ping {
-    /// Parses the path and the query of a ping. Returns the ping and its routing key.
+    /// Parses the path and the query of a ping, the HTTP request with which a monitored job (such as a cron job)
+    /// reports its status. Returns the ping and its routing key, which names a room, an account and that account's
+    /// login token.
     pub fn parse(path: &str, query: Option<&str>) -> Result<(Self, RoutingKey), Refusal> {
         let (key, job, suffix) = match path.splitn(5, '/').collect::<Vec<_>>()[..] {
             ["", "ping", key, job] => (key, job, "0"),
@@ -69,8 +71,9 @@ impl Ping {
         Ok((Self { signal, room: key.room.clone(), job, timeout }, key))
     }
 
-    /// Returns the chat protocol's `heartbeat` request for this ping. Only a failure uses the idempotency key `key` and
-    /// the job's `output`, which must be empty or a valid message text.
+    /// Returns the chat protocol's `heartbeat` request that records this ping, a monitored job's report of its status.
+    /// Only a report of failure uses the idempotency key `key` and the job's `output`, which must be empty or a valid
+    /// message text.
     pub fn request(&self, key: &Key, output: &str) -> String {
         let Self { signal, room, job, timeout } = self;
         match (signal, timeout) {
@@ -85,7 +88,8 @@ impl Ping {
     }
 }
 
-/// Builds the response to a successful ping. Its body is exactly `OK`, without a line feed.
+/// Builds the HTTP response to an accepted ping, the request with which a monitored job reports its status. Its body is
+/// exactly `OK`, without a line feed.
 pub fn success() -> Response<Bytes> {
     crate::http::text(StatusCode::OK, "").map(|_| Bytes::from_static(b"OK"))
 }
@@ -100,7 +104,8 @@ pub struct JobOutput {
 }
 
 impl JobOutput {
-    /// Creates an empty output that keeps `end_bytes` at each end.
+    /// Creates an empty buffer for the output that a monitored job sends with its status report. It keeps only the
+    /// first and the last `end_bytes` bytes.
     pub fn new(end_bytes: usize) -> Self {
         Self { head: Vec::new(), tail: VecDeque::new(), end_bytes, has_gap: false }
     }
@@ -115,7 +120,8 @@ impl JobOutput {
         self.has_gap |= excess > 0;
     }
 
-    /// Returns the bytes that were kept, with a line that marks the omitted middle, if there is one.
+    /// Returns the beginning and the end that were kept of a monitored job's output. If its middle was omitted, a line
+    /// between them says so.
     pub fn into_bytes(mut self) -> Vec<u8> {
         if self.has_gap {
             self.head.extend_from_slice(GAP.as_bytes());

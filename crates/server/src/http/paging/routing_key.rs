@@ -20,8 +20,9 @@ pub struct RoutingKey {
 }
 
 impl RoutingKey {
-    /// Parses a routing key. It may be percent-encoded, in a URL and in JSON alike, so that the same key works in both. No refusal quotes
-    /// the key.
+    /// Parses a routing key, such as `ops:alerts:ticket-…`, with which a monitoring system names a room, an account and
+    /// a login token. It may be percent-encoded, in a URL and in JSON alike, so that the same key works in both. No
+    /// error message quotes the key.
     pub fn parse(given: &str) -> Result<Self, Refusal> {
         let malformed = || {
             Refusal::new(ErrCode::BadRequest, "a routing key is a room, an account and a ticket: ops:alerts:ticket-…")

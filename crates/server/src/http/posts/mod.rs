@@ -29,7 +29,8 @@ use crate::text::{self, NotText};
 /// The response header that carries the protocol's final reply line when the body must be Slack's `ok`.
 const REPLY_HEADER: HeaderName = HeaderName::from_static("plainsong-reply");
 
-/// The message that the body of a `POST` contains.
+/// The chat message that was read from the body of an HTTP `POST`: its text, and its group of alerts if the body is an
+/// alert notification.
 #[derive(Debug, PartialEq, Eq)]
 pub struct PostContent {
     /// The text, which may be too long for one line.
@@ -82,15 +83,17 @@ pub fn is_from_alertmanager(headers: &HeaderMap) -> bool {
     headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Alertmanager/"))
 }
 
-/// Decides whether the request that sends a posted message must be repeated, with the same idempotency key.
+/// For a message that is posted over HTTP, tracks whether it is still unknown if the cluster has stored it. While it
+/// is, the server repeats its chat protocol request for the message, with the same idempotency key.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Attempts {
     is_unknown: bool,
 }
 
 impl Attempts {
-    /// Records a reply, and returns whether the outcome is still unknown. Once the message may have been stored, only `ok` or `err` settles
-    /// it.
+    /// Records the reply to one attempt to store a message that was posted over HTTP. Returns `true` if the attempt
+    /// must be repeated because the outcome is unknown. Once the message may have been stored, only an `ok` or `err`
+    /// reply settles it.
     pub fn should_retry(&mut self, reply: &Reply<'_>) -> bool {
         match reply {
             Reply::Retry { code: Code::Known(RetryCode::Unknown), .. } => self.is_unknown = true,
@@ -101,8 +104,9 @@ impl Attempts {
     }
 }
 
-/// Returns the HTTP status for the `ok`, `err` or `retry` line that ends a reply. With `is_notification`, a rate limit
-/// gives 503 instead of 429, because Alertmanager retries only after a 5xx status.
+/// Returns the HTTP status for the `ok`, `err` or `retry` line that ends a reply of the chat protocol. If the request
+/// is an alert notification (`is_notification`), a rate limit gives 503 instead of 429, because Alertmanager retries
+/// only after a 5xx status.
 pub fn status(reply: &Reply<'_>, is_notification: bool) -> StatusCode {
     match reply {
         Reply::Ok(_) => StatusCode::OK,

@@ -60,7 +60,7 @@ impl Paragraph {
         self.text.push_str(text);
     }
 
-    /// Returns the text.
+    /// Returns the message text that was built from the appended pieces of ordinary text, mentions and links.
     pub fn finish(self) -> String {
         self.text
     }

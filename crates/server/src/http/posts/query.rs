@@ -18,7 +18,8 @@ pub enum BodyFormat {
     Slack,
 }
 
-/// The known query parameters of a request. Their order does not matter, and unknown ones are ignored.
+/// The query parameters of an HTTP `POST` that sends a chat message, such as the body's format and the sender. Their
+/// order does not matter, and unknown ones are ignored.
 #[derive(Debug, Default)]
 pub struct PostParameters<'q> {
     /// The body's format, which the parameter `alertmanager` or `slack` selects with any value.
@@ -34,7 +35,7 @@ pub struct PostParameters<'q> {
 }
 
 impl<'q> PostParameters<'q> {
-    /// Reads the query of a request.
+    /// Parses the query string of an HTTP `POST` that sends a chat message. Unknown parameters are ignored.
     pub fn parse(query: Option<&'q str>) -> Self {
         let mut found = Self::default();
         for (name, value) in form_urlencoded::parse(query.unwrap_or_default().as_bytes()) {

@@ -36,7 +36,8 @@ impl PostCredentials {
         Ok(Self { name, password: password.to_owned() })
     }
 
-    /// Returns the `login` request line for these credentials.
+    /// Returns the chat protocol's `login` request line that logs in the sender of an HTTP `POST` with these
+    /// credentials.
     pub fn login(&self) -> String {
         format!("login|{}|{}", self.name, self.password)
     }

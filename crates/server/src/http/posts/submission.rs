@@ -18,19 +18,21 @@ const ENVELOPE_BYTES_MAX: usize = KEY_BYTES_MAX + NAME_BYTES_MAX + 10;
 /// the same text.
 pub const TRIGGER_EXTRA_BYTES: usize = "trigger||".len() + DEDUP_BYTES_MAX;
 
-/// Returns the size in bytes of the longest text that fits into one request of `line_bytes`, whatever its idempotency
-/// key and its recipient.
+/// Returns the size in bytes of the longest message text that fits into one chat protocol request, whatever its
+/// idempotency key and its recipient. `line_bytes` is the maximum length of a request line.
 pub fn text_bytes_max(line_bytes: usize) -> usize {
     line_bytes.saturating_sub(ENVELOPE_BYTES_MAX)
 }
 
-/// Returns the request line that triggers an incident. `text` must be a valid message text.
+/// Returns the chat protocol's `trigger` request line, which raises an on-call incident in `room`. `key` is the
+/// idempotency key, and `dedup` the incident's deduplication key. `text` must be a valid message text.
 pub fn trigger_line(key: &Key, room: &Name, dedup: Option<&Dedup>, text: &str) -> String {
     let dedup = dedup.map_or("", Dedup::as_str);
     format!("@{key}|trigger|{room}||{dedup}|{text}")
 }
 
-/// What the path of a `POST` asks for.
+/// What the URL path of an HTTP `POST` asks to be done with its text: to send it as an ordinary message, or to trigger
+/// or resolve an on-call incident with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PostKind {
     /// `/rooms/ops` or `/users/bob`: the text is an ordinary message.
@@ -70,12 +72,15 @@ impl Submission {
         Self { to, content, action, line_bytes }
     }
 
-    /// Returns whether the body was an alert notification.
+    /// Returns whether the body of this HTTP `POST` was a notification of alerts from Alertmanager or a similar
+    /// program.
     pub fn is_notification(&self) -> bool {
         self.content.alert_group.is_some()
     }
 
-    /// Derives the first idempotency key of a notification from its body, so that every replica computes the same one.
+    /// For an alert notification that Alertmanager or a similar program has posted, derives the idempotency key of its
+    /// first message from its body, so that every replica computes the same one. Later reminders get keys derived from
+    /// it.
     pub fn notification_key(&self, from: &Name, body: &[u8]) -> Key {
         let key = key_of(&[&from.as_str(), &self.to.as_str(), &self.content.text.as_str(), &body]);
         // The same notification may also be posted as an ordinary message, and a key belongs to one request.
@@ -88,7 +93,8 @@ impl Submission {
         }
     }
 
-    /// Returns the request line that stores the text, or its first part if it is split. `key` is the idempotency key.
+    /// Returns the first chat protocol request line that carries out this HTTP `POST`. It stores the posted text, or
+    /// its first part if it is split into several messages. `key` is the idempotency key.
     pub fn first_request(&self, key: &Key) -> String {
         match &self.action {
             Action::Trigger(dedup) => trigger_line(key, &self.to, dedup.as_ref(), &self.incident_texts()[0]),
@@ -96,9 +102,9 @@ impl Submission {
         }
     }
 
-    /// Returns the request lines that follow the first one: the remaining parts of the text, and possibly a `resolve`.
-    /// The first request had the idempotency key `key` and the result `first`. `is_own_key` says whether the sender
-    /// chose that key.
+    /// Returns the chat protocol request lines that complete this HTTP `POST` after its first request. They send the
+    /// remaining parts of a long text, and possibly resolve an on-call incident. The first request had the idempotency
+    /// key `key` and the result `first`. `is_own_key` says whether the sender chose that key.
     pub fn later_requests(&self, key: &Key, is_own_key: bool, first: &Stored) -> Vec<String> {
         let id = first.id.0.to_be_bytes();
         match &self.action {
@@ -124,7 +130,8 @@ impl Submission {
         }
     }
 
-    /// Returns whether a successful `POST` is answered with the reply to its first request, rather than to its last.
+    /// An HTTP `POST` can take several chat protocol requests. Returns whether its response on success is the reply to
+    /// the first of them, rather than to the last. That is so if it triggers an on-call incident.
     pub fn answers_with_first_reply(&self) -> bool {
         matches!(self.action, Action::Trigger(_))
     }
@@ -139,7 +146,8 @@ impl Submission {
     }
 }
 
-/// The result of a successful `send` or `trigger`.
+/// The id and time that the chat protocol returns for a successful `send` request, which stores a message, or `trigger`
+/// request, which raises an on-call incident.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stored {
     /// The id of the message, or of the incident.

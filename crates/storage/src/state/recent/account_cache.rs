@@ -60,7 +60,8 @@ impl AccountCache {
         Ok(self.by_name(conn, name)?.map(|living| living.row.account.id))
     }
 
-    /// Returns the existing account or room with this id, mutably so that its counters can be changed.
+    /// Returns the existing account or room with this id, from the cache or else from the database. It is mutable so
+    /// that its counters, such as that of undelivered messages, can be changed.
     pub fn by_id(&mut self, conn: &Connection, id: AccountId) -> Result<Option<&mut CachedAccount>, StorageError> {
         if self.by_id.contains_key(&id) {
             return Ok(self.by_id.get_mut(&id));
@@ -168,8 +169,8 @@ impl AccountCache {
 }
 
 impl CachedAccount {
-    /// Applies `change` to the counters in the account's cached row, and marks the row to be written at the next
-    /// commit.
+    /// Lets `change` update the counters in an account's cached database row, such as that of its undelivered messages,
+    /// and marks the row to be written at the next commit.
     pub fn count(&mut self, change: impl FnOnce(&mut AccountRow)) {
         change(&mut self.row);
         self.dirty = true;

@@ -103,12 +103,14 @@ impl AccountRows {
         self.len == 0
     }
 
-    /// Returns the number and size of the account's undelivered messages among these rows.
+    /// Returns the number and size of the account's undelivered messages, counting only these in-memory entries of its
+    /// message list, which are not written to the database yet.
     pub fn undelivered_count(&self, account: u64) -> Undelivered {
         self.accounts.get(&account).map_or_else(Undelivered::default, |account| account.waiting)
     }
 
-    /// Adds a row for a message that the account sent or received. The account must not have a row for that message yet.
+    /// Adds a message that the account sent or received to the in-memory part of its message list. The account must not
+    /// have a row for that message yet.
     pub fn insert(&mut self, account: u64, row: MailboxRow) {
         let account = self.accounts.entry(account).or_default();
         match account.rows.back() {
@@ -139,7 +141,8 @@ impl AccountRows {
         Some(row)
     }
 
-    /// Updates the recorded text length of a message, if it is undelivered. Returns whether the message has a row here.
+    /// Updates the text length that the in-memory part of an account's message list records for a message, if that
+    /// message is undelivered. Returns whether the message is listed there.
     pub fn resize(&mut self, account: u64, id: u64, bytes: Option<NonZeroU32>) -> bool {
         let Some(account) = self.accounts.get_mut(&account) else { return false };
         let Some(at) = account.find(id) else { return false };
@@ -151,25 +154,28 @@ impl AccountRows {
         true
     }
 
-    /// Returns all rows, each with its account, in no particular order.
+    /// Returns the entries of all accounts' message lists that this collection holds in memory, each with its account's
+    /// id, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = (u64, &MailboxRow)> {
         self.accounts.iter().flat_map(|(id, account)| account.rows.iter().map(|row| (*id, row)))
     }
 
-    /// Returns an account's rows within a range of ids, in order.
+    /// Returns the in-memory entries of an account's message list whose message ids are in `ids`, in ascending order.
     pub fn range(&self, account: u64, ids: RangeInclusive<u64>) -> impl DoubleEndedIterator<Item = &MailboxRow> {
         let account = self.accounts.get(&account);
         account.map(|account| account.rows.range(account.positions(ids))).into_iter().flatten()
     }
 
-    /// Returns an account's undelivered rows within a range of ids. It scans nothing if the account has none.
+    /// Returns the in-memory entries of an account's message list that are undelivered, and whose message ids are in
+    /// `ids`. It scans nothing if the account has no undelivered ones.
     pub fn waiting(&self, account: u64, ids: RangeInclusive<u64>) -> impl Iterator<Item = &MailboxRow> {
         let account = self.accounts.get(&account).filter(|account| account.waiting.messages > 0);
         let rows = account.map(|account| account.rows.range(account.positions(ids)));
         rows.into_iter().flatten().filter(|row| row.waiting.is_some())
     }
 
-    /// Marks an account's undelivered rows within a range of ids as delivered, and calls `mark` with each id.
+    /// In the in-memory part of an account's message list, marks the undelivered messages whose ids are in `ids` as
+    /// delivered, and calls `mark` with each of their ids.
     pub fn deliver(&mut self, account: u64, ids: RangeInclusive<u64>, mut mark: impl FnMut(u64)) {
         let Some(account) = self.accounts.get_mut(&account).filter(|account| account.waiting.messages > 0) else {
             return;
@@ -182,8 +188,9 @@ impl AccountRows {
         }
     }
 
-    /// Removes up to `max` of the oldest rows of the account with the lowest id that has any, and returns them with
-    /// that id. Returns `None` if no rows are left.
+    /// Takes the next in-memory entries of accounts' message lists that are to be written to the database: up to `max`
+    /// of the oldest ones of the account with the lowest id that has any. Returns them with that id, or `None` if none
+    /// are left.
     pub fn pop_some(&mut self, max: usize) -> Option<(u64, Vec<MailboxRow>)> {
         if self.len == 0 {
             return None;
@@ -207,7 +214,7 @@ impl AccountRows {
         }
     }
 
-    /// Removes and returns all rows of an account, in order.
+    /// Removes and returns all in-memory entries of an account's message list, in the order of their message ids.
     pub fn take(&mut self, account: u64) -> Vec<MailboxRow> {
         match self.accounts.entry(account) {
             Entry::Occupied(account) => {

@@ -67,7 +67,8 @@ impl FeedQueue {
         Some(message)
     }
 
-    /// Drops the messages up to `id`. The index must read them from the state's file instead.
+    /// Drops the messages up to `id` from the in-memory queue of new messages for the search index. If the index still
+    /// needs them, it must read them from the state database instead.
     pub fn drop_upto(&mut self, id: u64) {
         while self.messages.front().is_some_and(|first| first.id.0 <= id) {
             self.pop();
@@ -75,8 +76,9 @@ impl FeedQueue {
         self.after = self.after.max(id);
     }
 
-    /// Removes and returns the messages after the id `after`, until they add up to `bytes`. Returns `None` if the queue has dropped some of
-    /// them.
+    /// Takes the messages after the id `after` from the in-memory queue of new messages for the search index, until
+    /// their sizes add up to `bytes`. Returns `None` if the queue has dropped some of them, so that they must be read
+    /// from the database.
     pub fn take(&mut self, after: u64, bytes: u64) -> Option<Vec<IndexableMessage>> {
         self.drop_upto(after);
         let left = self.bytes.saturating_sub(bytes);
@@ -114,7 +116,8 @@ impl Feed {
         if has_index { self.pending.push(message()) } else { self.pending = FeedQueue::default() }
     }
 
-    /// Adds a file name to the newest pending message. A file always comes in the same log entry as its message.
+    /// Adds the name of an attached file to the newest message that waits to be passed to the search index, if that is
+    /// the message `id`. A file always comes in the same log entry as its message.
     pub fn add_file(&mut self, id: MessageId, name: &FileName) {
         if let Some(message) = self.pending.messages.back_mut().filter(|message| message.id == id) {
             message.file = Some(name.clone());

@@ -113,8 +113,9 @@ impl SearchIndex {
         })
     }
 
-    /// Returns candidate messages for a search that are older than `before`. `may_continue` is called before each segment: it can abort the
-    /// search with an error, and may [catch up](Self::catch_up). If the index turns out to be damaged, the result says that nothing is
+    /// Looks up messages older than `before` that may match a full-text search; the caller must still check each one.
+    /// `may_continue` is called before each segment (a part of the index): it can abort the search with an error, and
+    /// may [index new messages](Self::catch_up). If the index turns out to be damaged, the result says that nothing is
     /// indexed.
     pub fn find_candidates<E>(
         &mut self,

@@ -45,7 +45,8 @@ pub(crate) struct MailboxPage {
 }
 
 impl MailboxPage {
-    /// Returns the distinct names of the other parties of this page's messages, in the order of their first appearance.
+    /// For one page of an account's message list (a database row with consecutive entries), returns the ids of the
+    /// distinct names that its messages were exchanged with, in the order of their first appearance.
     pub fn names(&self) -> Vec<NameId> {
         let mut names: Vec<NameId> = Vec::new();
         for entry in &self.entries {

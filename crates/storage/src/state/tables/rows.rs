@@ -113,12 +113,14 @@ pub(crate) const ACCOUNTS: Table<6, 2> = Table {
 };
 
 impl<const NUMBERS: usize, const TEXTS: usize> Table<NUMBERS, TEXTS> {
-    /// Builds the `SELECT` whose rows [`Table::read`] decodes. `which` is the SQL that follows the table's name.
+    /// Builds a `SELECT` of all columns of this table of the state database, and of each row's checksum, as
+    /// [`Table::read`] decodes them. `which` is the SQL that follows the table's name, such as a `WHERE` clause.
     pub fn select(&self, which: &str) -> String {
         format!("SELECT {}, crc FROM {} {which}", self.columns, self.name)
     }
 
-    /// Verifies a row's checksum, and returns its numbers and texts.
+    /// Verifies the checksum of a row of this table of the state database, and returns the values of its integer
+    /// columns and of its text columns.
     pub fn read<'r>(&self, row: &'r Row<'_>) -> Result<([u64; NUMBERS], [&'r str; TEXTS]), StorageError> {
         let mut numbers = [0; NUMBERS];
         let mut texts = [""; TEXTS];
@@ -139,7 +141,8 @@ impl<const NUMBERS: usize, const TEXTS: usize> Table<NUMBERS, TEXTS> {
         }
     }
 
-    /// Visits the rows that `which` selects, until `visit` returns `false`.
+    /// Calls `visit` with the integer and text columns of each row of this table that the SQL clause `which` selects,
+    /// until it returns `false`. Each row's checksum is verified.
     pub fn visit(
         &self,
         conn: &Connection,
@@ -228,12 +231,13 @@ const KEPT: u64 = 3;
 const WITH_PASSWORD: u64 = 4;
 
 impl AccountRow {
-    /// Creates the row of an account without undelivered messages or idempotency keys.
+    /// Creates the database row of an account that has no undelivered messages and no stored idempotency keys. `living`
+    /// is `false` for a deleted account. `name_id` is the id of the first account that had its name.
     pub fn empty(account: Account, living: bool, name_id: NameId) -> Self {
         Self { account, living, keeps_name: false, undelivered: 0, undelivered_bytes: 0, keys: 0, name_id }
     }
 
-    /// Decodes a row of [`ACCOUNTS`].
+    /// Decodes an account or a room from the integer and text columns of its row in the database table [`ACCOUNTS`].
     pub fn new([id, life, undelivered, undelivered_bytes, keys, name_id]: [u64; 6], [name, hash]: [&str; 2]) -> Self {
         let password = (life >= WITH_PASSWORD).then(|| PasswordHash::from_stored(hash));
         let account = Account { id: AccountId(id), name: Name::from_stored(name), password };
@@ -343,7 +347,8 @@ impl MessageRow {
         self.text.as_str().len() as u64
     }
 
-    /// Converts the row into the chat rules' message type, with the given names.
+    /// Converts a message's database row, which has only the ids of its sender and its recipient, into a
+    /// `chat::Message` with their names `from` and `to`.
     pub fn named(self, from: Name, to: Name) -> chat::Message {
         chat::Message { id: self.id, from, to, time: self.time, text: self.text }
     }
