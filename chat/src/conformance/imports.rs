@@ -28,6 +28,11 @@ fn each_import_has_its_own_progress_and_ids<S: Storage>(storage: &mut S) {
     ok(storage.remove_imported_ids(ONE, 2));
     let found = [(ONE, "é"), (ONE, "bob"), (ONE, "#ops"), (OTHER, "#ops")];
     assert_eq!(found.map(|(import, key)| ok(storage.imported_id(import, key))), [Some(1), None, None, Some(4)]);
+    let further = ImportProgress { applied: 2, ..progress };
+    ok(storage.set_import_progress(ONE, &further, MessageId(7)));
+    ok(storage.set_import_progress(OTHER, &progress, MessageId(8)));
+    let both = [ONE, OTHER].map(|import| ok(storage.import_progress(import)));
+    assert_eq!(both, [(further, MessageId(7)), (progress, MessageId(8))]);
 }
 
 fn an_imported_message_is_no_clock_regression<S: Storage>(storage: &mut S) {

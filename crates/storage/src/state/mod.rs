@@ -44,6 +44,7 @@ use crate::number::Num;
 
 use recent::account_cache::AccountCache;
 use recent::facts_cache::FactsCache;
+use recent::import_cache::ImportCache;
 use recent::inbox_counts::InboxCountCache;
 use recent::memtable::{FlushLimits, Memtable, SharedMemtable};
 use recent::write_buffer::WriteBuffer;
@@ -75,6 +76,7 @@ pub struct StateStore {
     buffer: RefCell<WriteBuffer>,
     inbox_counts: RefCell<InboxCountCache>,
     facts_cache: RefCell<FactsCache>,
+    import_cache: RefCell<ImportCache>,
     memtable: SharedMemtable,
     feed: search_index::Feed,
     /// The names that were created or deleted since the last commit, which readers of the file do not see yet.
@@ -148,6 +150,7 @@ impl StateStore {
             buffer: RefCell::default(),
             inbox_counts: RefCell::default(),
             facts_cache: RefCell::default(),
+            import_cache: RefCell::default(),
             feed: search_index::Feed::default(),
             conn,
             owner,
@@ -245,6 +248,7 @@ impl StateStore {
     /// Writes what is kept in memory and must be in the file with the next commit.
     fn write(&mut self) -> Result<(), StorageError> {
         self.buffer.get_mut().write(&self.conn)?;
+        self.import_cache.get_mut().write(&self.conn)?;
         let accounts = self.accounts.get_mut();
         let rows_min = self.memtable.read().pace.rows_min;
         self.memtable.flush(&self.conn, accounts, rows_min)?;
@@ -264,6 +268,7 @@ impl StateStore {
         self.buffer = RefCell::default();
         self.inbox_counts = RefCell::default();
         self.facts_cache = RefCell::default();
+        self.import_cache = RefCell::default();
         let pace = self.memtable.read().pace;
         let memtable = Memtable::load(&self.conn, self.progress.flushed, pace)?;
         *self.memtable.write() = memtable;

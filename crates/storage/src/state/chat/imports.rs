@@ -29,6 +29,9 @@ impl StateStore {
 
 impl ImportStorage for StateStore {
     fn import_progress(&self, import: ImportId) -> Result<(ImportProgress, MessageId), StorageError> {
+        if let Some(running) = self.import_cache.borrow_mut().get(import) {
+            return Ok((running.progress, running.last_message));
+        }
         let [_, applied, records, oldest, text_bytes, file_bytes, last_message] =
             self.import_rows(&IMPORTS, "WHERE id = ?1", [Bits(import.0)])?.pop().unwrap_or_default();
         let settings = ImportSettings { oldest: Millis(oldest), text_bytes, file_bytes };
@@ -41,26 +44,40 @@ impl ImportStorage for StateStore {
         progress: &ImportProgress,
         last_message: MessageId,
     ) -> Result<(), StorageError> {
-        let ImportProgress { applied, records, settings: ImportSettings { oldest, text_bytes, file_bytes } } =
-            *progress;
-        IMPORTS.put(self.writer(), [import.0, applied, records, oldest.0, text_bytes, file_bytes, last_message.0], [])
+        self.assert_open();
+        self.import_cache.get_mut().set_progress(&self.conn, import, *progress, last_message)
     }
 
     fn has_imports(&self) -> Result<bool, StorageError> {
-        Ok(!self.import_rows(&IMPORTS, "LIMIT 1", [])?.is_empty())
+        Ok(!self.import_cache.borrow().is_empty() || !self.import_rows(&IMPORTS, "LIMIT 1", [])?.is_empty())
     }
 
     fn imported_id(&self, import: ImportId, key: &str) -> Result<Option<u64>, StorageError> {
-        let mut found =
+        let mut cache = self.import_cache.borrow_mut();
+        let running = cache.get(import);
+        if let Some(id) = running.as_ref().and_then(|running| running.id_for(key)) {
+            return Ok(Some(id));
+        }
+        let mut rows =
             self.import_rows(&IMPORTED_IDS, "WHERE import = ?1 AND key = ?2", params![Bits(import.0), key])?;
-        Ok(found.pop().map(|[_, id]| id))
+        let found = rows.pop().map(|[_, id]| id);
+        if let Some((running, id)) = running.zip(found) {
+            running.remember(key, id);
+        }
+        Ok(found)
     }
 
     fn set_imported_id(&mut self, import: ImportId, key: &str, id: u64) -> Result<(), StorageError> {
+        if let Some(running) = self.import_cache.get_mut().get(import) {
+            running.remember(key, id);
+        }
         IMPORTED_IDS.put(self.writer(), [import.0, id], [key])
     }
 
     fn remove_imported_ids(&mut self, import: ImportId, limit: usize) -> Result<(), StorageError> {
+        if let Some(running) = self.import_cache.get_mut().get(import) {
+            running.forget_ids();
+        }
         let sql = "DELETE FROM imported_ids WHERE import = ?1 AND key IN
                    (SELECT key FROM imported_ids WHERE import = ?1 ORDER BY key LIMIT ?2)";
         db::execute(self.writer(), sql, params![Bits(import.0), Num::bound(limit as u64)])
