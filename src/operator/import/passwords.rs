@@ -4,9 +4,9 @@
 //! those that are still to be created.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::fs::{self, File};
 use std::io::ErrorKind;
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
 use chat::{Name, Password, PasswordHash};
@@ -21,8 +21,8 @@ use crate::{Exit, Failure};
 pub(super) struct Passwords<'a> {
     file: Option<&'a Path>,
     by_name: BTreeMap<Name, String>,
-    /// The lines of the file, if it does not exist yet.
-    unwritten: Vec<String>,
+    /// The lines of the file, if it has yet to be written. There are none if the export has no active accounts.
+    unwritten: Option<Vec<String>>,
 }
 
 impl<'a> Passwords<'a> {
@@ -44,11 +44,14 @@ impl<'a> Passwords<'a> {
         let mut pending = new.iter().filter(|(record, _)| *record > applied).map(|(_, account)| *account);
         match fs::symlink_metadata(file) {
             Err(error) if error.kind() == ErrorKind::NotFound => {
+                let mut lines = Vec::new();
                 for PlannedAccount { name, mail, .. } in pending {
                     let password = generated::password()?;
-                    passwords.unwritten.push(format!("{name}\t{mail}\t{password}"));
+                    lines.push(format!("{name}\t{mail}\t{password}"));
                     passwords.by_name.insert(name.clone(), password);
                 }
+                // An empty file would hide that an earlier run has set passwords.
+                passwords.unwritten = Some(lines).filter(|lines| !lines.is_empty() || new.is_empty());
             }
             found => {
                 // Somebody else could know the passwords in any other file.
@@ -64,10 +67,17 @@ impl<'a> Passwords<'a> {
         Ok(passwords)
     }
 
-    /// Writes the generated passwords to their file, unless an earlier run has done so, or no account needs a password.
+    /// Writes the generated passwords to their file, unless an earlier run has done so.
     pub fn store(&self) -> Result<(), Failure> {
-        match self.file.filter(|_| !self.unwritten.is_empty()) {
-            Some(file) => generated::store(&self.unwritten.join("\n"), file),
+        match self.file.zip(self.unwritten.as_deref()) {
+            Some((file, [])) => File::options()
+                .write(true)
+                .create_new(true)
+                .mode(0o600)
+                .open(file)
+                .map(drop)
+                .map_err(|error| Failure::new(Exit::Io, format!("cannot write {}: {error}", file.display()))),
+            Some((file, lines)) => generated::store(&lines.join("\n"), file),
             None => Ok(()),
         }
     }
@@ -91,14 +101,14 @@ impl<'a> Passwords<'a> {
     }
 }
 
-/// Reads a file of passwords. Returns `None` unless it has lines, and each is that of one of `accounts`.
+/// Reads a file of passwords. Returns `None` if a line is not that of one of `accounts`, or if the file is empty and they are not.
 fn read(file: &Path, accounts: &BTreeMap<&str, &PlannedAccount>) -> Option<BTreeMap<Name, String>> {
     let read_line = |line: &str| {
         let [name, mail, password] = line.split('\t').collect::<Vec<_>>()[..] else { return None };
         let account = accounts.get(name).filter(|account| account.mail == mail && !password.is_empty())?;
         Some((account.name.clone(), password.to_owned()))
     };
-    let text = fs::read_to_string(file).ok().filter(|text| !text.is_empty())?;
+    let text = fs::read_to_string(file).ok().filter(|text| !text.is_empty() || accounts.is_empty())?;
     text.lines().map(read_line).collect()
 }
 

@@ -103,6 +103,7 @@ fn assert_imported(path: &Path, mut expected: Chats) {
     let passwords = text_of(&cluster.dir().join("passwords.tsv"));
     let report = printed(&cluster, &["import", &text_of(path), "--passwords", &passwords]);
     assert!(report.contains(&format!("\nmessages\t{}\n", expected.values().map(Vec::len).sum::<usize>())), "{report}");
+    assert!(Path::new(&passwords).exists(), "the file is written even if no account is active");
     let mut visitor = Person::new(&cluster, 1, "visitor");
     for (chat, messages) in &mut expected {
         messages.sort_by_key(|(time, ..)| *time);
