@@ -184,3 +184,21 @@ impl Context {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::machine::Formats;
+    use crate::replica::network::map::tests::map_with_cuts;
+    use crate::replica::testkit::voter;
+
+    #[test]
+    fn a_replica_is_cut_off_when_it_has_lacked_the_leader_of_its_peers_for_a_while() {
+        let mut cx = voter(3, Formats::RELEASED).0.cx;
+        cx.cluster.network = map_with_cuts(3, &[(1, 2)]);
+        assert!(!cx.is_cut_off_from_leader(2 * CUT_OFF_AFTER), "nobody has a leader");
+        cx.cluster.network.reports.get_mut(&ReplicaId(3)).expect("it is alive").leader = Some(ReplicaId(2));
+        assert!(!cx.is_cut_off_from_leader(CUT_OFF_AFTER / 2), "the report may be from before an election");
+        assert!(cx.is_cut_off_from_leader(2 * CUT_OFF_AFTER));
+    }
+}

@@ -409,4 +409,18 @@ mod tests {
             assert!(fields.bytes.capacity() <= GROWTH_BYTES + 20);
         }
     }
+
+    /// The memory limit of a connection relies on the announcement.
+    #[test]
+    fn the_buffer_grows_by_no_more_than_it_has_announced() {
+        for (spare, taken) in (0..8).flat_map(|spare| (0..8).map(move |taken| (spare, taken))) {
+            for more in 1..16 {
+                let mut fields = ReplyBytes { bytes: vec![0; 16], taken };
+                fields.bytes.truncate(16 - spare);
+                let most = fields.bytes.capacity() + fields.grows_by(more);
+                fields.put(&[&vec![1; more]]);
+                assert!(fields.bytes.capacity() <= most, "{spare} spare, {taken} taken, {more} more");
+            }
+        }
+    }
 }

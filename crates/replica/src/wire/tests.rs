@@ -239,6 +239,18 @@ fn an_append_that_contradicts_itself_is_refused() {
     }
 }
 
+#[test]
+fn a_snapshot_whose_founding_record_is_not_the_first_entry_is_refused() {
+    for (index, is_valid) in [(1, true), (2, false)] {
+        let mut offer = samples().into_iter().find(|line| matches!(line, PeerLine::Frame(Frame::Snapshot { .. })));
+        let Some(PeerLine::Frame(Frame::Snapshot { snapshot, .. })) = &mut offer else { panic!("there is a sample") };
+        snapshot.named[0].index = Index(index);
+        let mut bytes = BytesMut::new();
+        encode(&offer.expect("there is a sample"), &mut bytes);
+        assert_eq!(Decoder::new(4096).next(&mut bytes).is_ok(), is_valid, "at index {index}");
+    }
+}
+
 /// The first 80 bytes were logged, and with them the hash of a password.
 #[test]
 fn the_error_for_a_bad_line_does_not_quote_it() {

@@ -187,4 +187,20 @@ mod tests {
         formats.allowed = Format(1);
         assert_eq!(formats.required_format(&EXPIRE), None);
     }
+
+    #[test]
+    fn a_new_leader_does_not_allow_a_format_again() {
+        let (mut replica, now) = leader(NEWER);
+        replica.cx.formats.allowed = Format(1);
+        replica.cx.allow_format(Format(1));
+        assert_eq!(applies(&mut replica, now), (Vec::new(), None));
+    }
+
+    #[test]
+    fn a_replica_tells_its_peers_which_format_it_reads_and_which_is_in_use() {
+        let (mut replica, _) = leader(machine::Formats::RELEASED);
+        replica.cx.formats.allowed = Format(1);
+        let introduction = replica.introduction();
+        assert_eq!((introduction.reads, introduction.uses), (machine::Formats::RELEASED.newest(), Format(1)));
+    }
 }

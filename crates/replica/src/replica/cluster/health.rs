@@ -229,6 +229,7 @@ mod tests {
     use crate::machine::Formats;
     use crate::replica::Replica;
     use crate::replica::cluster::condition::LAG_ENTRIES_MAX;
+    use crate::replica::events::FileEvent;
     use crate::replica::testkit::{leader, member, voter};
     use crate::wire::ReplicaReport;
     use plainsong_consensus::{Address, Checkpoint, NodeRole, NodeStatus, Term};
@@ -293,5 +294,35 @@ mod tests {
         assert!(!start(&replica, now).0, "it does not vote yet");
         replica.cx.cluster.disks.is_full = true;
         assert!(start(&replica, now).0, "only the operator can help");
+    }
+
+    /// The values of the details of `status` with this name.
+    fn details(check: &HealthCheck<'_>, what: &str) -> Vec<String> {
+        let details = check.status().details.into_iter();
+        details.filter(|detail| detail.what == what).map(|detail| detail.value.to_string()).collect()
+    }
+
+    #[test]
+    fn the_status_shows_each_link_and_says_isolated_only_if_all_are_down() {
+        let (replica, now) = voter(3, Formats::RELEASED);
+        let mut replica = with_addresses(replica, 3);
+        let later = now.at + LINKING_TIME;
+        assert!(details(&replica.health_check(now.at), "isolated").is_empty(), "it has just started");
+        assert_eq!(details(&replica.health_check(later), "isolated"), ["yes"]);
+        replica.cx.cluster.link_up(member(2), now.at);
+        replica.cx.formats.link_up(ReplicaId(2), PINGS);
+        assert_eq!(details(&replica.health_check(later), "link"), ["2 up", "3 down"]);
+        assert!(details(&replica.health_check(later), "isolated").is_empty());
+    }
+
+    #[test]
+    fn the_status_counts_the_files_on_the_disk_and_the_lost_ones() {
+        let (mut replica, now) = leader(Formats::RELEASED);
+        replica.files.on_event(&mut replica.cx, FileEvent::Listed(vec![(chat::FileHash([1; 32]), 9)]));
+        let mut check = replica.health_check(now.at);
+        assert_eq!(details(&check, "files"), ["1 9"]);
+        assert!(details(&check, LOST_FILES_DETAIL).is_empty());
+        check.files.lost = 2;
+        assert_eq!(details(&check, LOST_FILES_DETAIL), ["2"]);
     }
 }

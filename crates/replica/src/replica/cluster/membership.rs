@@ -80,3 +80,28 @@ impl Members {
 fn current_directory(node: &Core, settings: &ReplicaSettings) -> MemberDirectory {
     MemberDirectory::new(node, settings.me, &settings.given, settings.joins)
 }
+
+#[cfg(test)]
+mod tests {
+    use plainsong_consensus::{Address, Index, ReplicaId};
+
+    use super::*;
+    use crate::machine::Formats;
+    use crate::replica::testkit::voter;
+
+    /// The addresses of these replicas on one host, as of the entry `at`.
+    fn addresses(at: u64, host: &str, ids: &[u16]) -> Addresses {
+        let address = |id: &u16| Address::new(ReplicaId(*id), format!("{host}:500{id}"), format!("{host}:700{id}"));
+        Addresses { cluster: None, at: Index(at), addresses: ids.iter().map(address).collect() }
+    }
+
+    #[test]
+    fn newer_addresses_replace_those_of_the_others_but_not_the_own_one() {
+        let (mut replica, _) = voter(3, Formats::RELEASED);
+        replica.cx.settings.given = addresses(5, "old", &[1, 2, 3]);
+        replica.members.adopt_addresses(&mut replica.cx, addresses(9, "new", &[1, 4, 5]));
+        replica.members.adopt_addresses(&mut replica.cx, addresses(7, "late", &[1, 2, 4]));
+        let known: Vec<_> = replica.directory().addresses.values().cloned().collect();
+        assert_eq!(known, [addresses(5, "old", &[1]).addresses, addresses(9, "new", &[4, 5]).addresses].concat());
+    }
+}

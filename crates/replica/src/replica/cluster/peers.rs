@@ -92,3 +92,23 @@ pub(crate) fn compare_clocks(cx: &mut Context) {
         ),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use plainsong_consensus::Format;
+
+    use super::*;
+    use crate::machine::Formats;
+    use crate::replica::testkit::{member, voter};
+
+    #[test]
+    fn the_release_is_told_only_to_peers_that_can_read_it() {
+        for (reads, is_told) in [(Format(NOTICES.0 - 1), false), (NOTICES, true)] {
+            let (mut replica, _) = voter(3, Formats::RELEASED);
+            let peer = Introduction { member: member(2), reads, ..replica.introduction() };
+            replica.peers.on_link_up(&mut replica.cx, &peer);
+            let lines = &replica.cx.to_peers[&ReplicaId(2)];
+            assert_eq!(lines.contains(&PeerLine::Release(RELEASE.to_owned())), is_told, "format {reads}");
+        }
+    }
+}

@@ -127,6 +127,7 @@ mod tests {
         assert!(!online.is_online("bob", |_| true) && online.is_online("ann", |_| true), "ann is here");
         assert_eq!(names(&online, None, 9, &[2, 3]), "ann");
         assert_eq!(names(&online, None, 9, &[]), "ann bob", "nothing is forgotten");
+        assert_eq!(online.count(), 5, "an account counts once for each replica");
     }
 
     #[test]

@@ -34,3 +34,18 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
     };
     u32::try_from(FEW_ROWS + bytes / BYTES + command.key().map_or(0, |_| KEY) + more).unwrap_or(u32::MAX)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_write_costs_more_for_its_length_its_readers_and_the_messages_that_it_erases() {
+        let cost = |line, bytes, readers| estimate(&Command::parse(line).expect(line), bytes, readers) as usize;
+        let send = "ann#2|5|#ops|hi";
+        assert_eq!(cost(send, 0, 1), FEW_ROWS);
+        assert_eq!(cost(send, 10 * BYTES, 1), FEW_ROWS + 10);
+        assert_eq!(cost(send, 0, 101), FEW_ROWS + 100 * PUSH);
+        assert_eq!(cost("ann#2|8|70,71,77", 0, 0), FEW_ROWS + 3);
+    }
+}

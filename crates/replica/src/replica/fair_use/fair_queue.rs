@@ -355,6 +355,18 @@ mod tests {
     }
 
     #[test]
+    fn a_user_that_was_idle_goes_before_busy_ones_that_queue_one_job_at_a_time() {
+        let mut queue = FairQueue::default();
+        push(&mut queue, "abc", 4);
+        for _ in 0..4 {
+            let served = pop(&mut queue, 1);
+            push(&mut queue, &served, 4);
+        }
+        push(&mut queue, "z", 4);
+        assert_eq!(pop(&mut queue, 4), "zbca");
+    }
+
+    #[test]
     fn one_expensive_job_among_a_thousand_users_is_forgotten_after_a_few_rounds() {
         let mut queue = FairQueue::default();
         for n in 0..1_000 {

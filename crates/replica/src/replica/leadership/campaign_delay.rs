@@ -88,3 +88,31 @@ impl CampaignDelay {
         has_just_lost && voters_write_times(cx, times).0.first().is_some_and(|fastest| own > MUCH_SLOWER * *fastest)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use plainsong_consensus::ReplicaId;
+
+    use super::*;
+    use crate::machine::Formats;
+    use crate::replica::testkit::voter;
+
+    #[test]
+    fn a_replica_that_has_granted_a_prevote_waits_until_slow_disks_can_have_stored_the_votes() {
+        let write_time = Duration::from_secs(1);
+        let mut cx = voter(3, Formats::RELEASED).0.cx;
+        let start = cx.now.at;
+        let mut times = WriteTimes::new(start);
+        for id in [2, 3] {
+            times.on_peer_report(ReplicaId(id), write_time);
+        }
+        cx.cluster.disks.majority_write_time = write_time;
+        let mut delay = CampaignDelay::default();
+        delay.record_prevote(&mut cx, Term(1));
+        for (writes, is_delayed) in [(0, true), (2, true), (3, false)] {
+            cx.now.at = start + writes * write_time;
+            delay.campaign(&mut cx, &times);
+            assert_eq!(delay.take_delayed(), is_delayed, "after {writes} writes");
+        }
+    }
+}

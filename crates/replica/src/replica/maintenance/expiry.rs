@@ -204,6 +204,21 @@ mod tests {
     }
 
     #[test]
+    fn the_reply_to_a_step_starts_the_next_one_if_there_is_more_to_delete() {
+        for (more, steps) in [(false, 1), (true, 2)] {
+            let (mut replica, now) = leader(Formats::RELEASED);
+            replica.cx.settings.quota.retention = Some(60);
+            replica.cx.formats.allowed = EXACT_RETENTION_FORMAT;
+            let expiry = Expiry::new(ExpiryPace { steady_alone: Duration::ZERO, ..ExpiryPace::USUAL });
+            TaskRunner::new(expiry).run(&mut replica.cx, &mut replica.requests, |expiry, cx| {
+                expiry.tick(cx);
+                expiry.on_reply(cx, (), TaskReply::Outcome(Outcome::Expired { messages: 9, more }));
+            });
+            assert_eq!(run_until_idle(&mut replica, now).0.len(), steps, "more: {more}");
+        }
+    }
+
+    #[test]
     fn no_step_is_proposed_while_a_voter_does_not_read_format_9() {
         let older = Formats { steps: &Formats::RELEASED.steps[..8], ..Formats::RELEASED };
         assert_eq!(appended(older, Some(60)), []);

@@ -94,3 +94,46 @@ impl Snapshots {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use plainsong_consensus::founding::Introduction;
+    use plainsong_consensus::{Checkpoint, DurableIndex, Frame, Index, Term};
+
+    use super::*;
+    use crate::machine::Formats;
+    use crate::replica::events::Event;
+    use crate::replica::testkit::{member, run_until_idle, voter};
+
+    #[test]
+    fn a_follower_that_does_not_fetch_its_snapshot_gets_another_offer_after_a_pause() {
+        let (mut replica, now) = voter(3, Formats::RELEASED);
+        let [second, third] = [2, 3].map(|id| Introduction { member: member(id), ..replica.introduction() });
+        let from_second = |frame| Event::Lines(member(2), vec![PeerLine::Frame(frame)]);
+        let (term, index) = (Term(1), Index(2));
+        for event in [
+            Event::LinkUp(second),
+            Event::LeaderLost,
+            Event::Campaign,
+            from_second(Frame::PreVoteReply { term, granted: true }),
+            from_second(Frame::VoteReply { term, granted: true }),
+            from_second(Frame::AppendOk { term, matched: DurableIndex::claimed_by_peer(index) }),
+        ] {
+            replica.handle(now, event);
+            run_until_idle(&mut replica, now);
+        }
+        replica.cx.step(Input::Applied(index));
+        replica.cx.step(Input::StateDurable(index));
+        replica.cx.step(Input::Cut(Checkpoint { index, digest: 0 }));
+        replica.handle(now, Event::LinkUp(third));
+        run_until_idle(&mut replica, now);
+        assert!(replica.node().is_offering_snapshot(), "replica 3 lacks an entry that was removed");
+
+        let offers_after = |time| {
+            replica.cx.now.at = now.at + time;
+            replica.snapshots.tick(&mut replica.cx, &mut replica.state);
+            replica.cx.actions.drain(..).any(|action| matches!(action, Action::Transfer(TransferJob::Create(_))))
+        };
+        assert_eq!([1, 2, 3, 4].map(|halves| halves * REOFFER_AFTER / 2).map(offers_after), [false, true, false, true]);
+    }
+}

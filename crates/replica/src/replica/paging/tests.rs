@@ -161,3 +161,23 @@ fn a_free_slot_goes_to_the_room_that_has_waited_longest() {
     assert_eq!(lane.wakeups.pop_due(NOW), Some(first));
     assert_eq!(lane.take_turn(first, 1), 1);
 }
+
+#[test]
+fn no_more_rooms_are_woken_than_slots_are_free() {
+    let [first, second] = [1, 2].map(AccountId);
+    let mut lane = Lane::default();
+    lane.wait_for_slot(first);
+    lane.wait_for_slot(second);
+    lane.invite(1);
+    assert_eq!([lane.wakeups.pop_due(NOW), lane.wakeups.pop_due(NOW)], [Some(first), None]);
+    assert_eq!(lane.take_turn(first, 1), 1);
+}
+
+#[test]
+fn a_room_is_not_looked_at_before_its_time() {
+    let mut lane = Lane::default();
+    lane.wakeups.add(ROOM, NOW);
+    let before = Millis(NOW.0 - 1);
+    assert_eq!((lane.has_work_by(before), lane.wakeups.pop_due(before)), (false, None));
+    assert_eq!((lane.has_work_by(NOW), lane.wakeups.pop_due(NOW)), (true, Some(ROOM)));
+}

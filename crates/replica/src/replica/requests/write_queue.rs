@@ -324,6 +324,7 @@ mod tests {
         assert_eq!(sent(&mut queue, usize::MAX, start), "2");
         assert_eq!(queue.resolve(2, 1, start).map(|(waiter, _)| waiter), Some(waiter(2)));
         assert!(queue.is_idle());
+        assert_eq!((queue.held_bytes, queue.sent_bytes), (0, 0), "expired writes take no room from later ones");
     }
 
     #[test]

@@ -71,3 +71,22 @@ impl Replica {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::machine::Formats;
+    use crate::replica::Now;
+    use crate::replica::testkit::{leader, run_until_idle, voter};
+
+    #[test]
+    fn a_replica_ticks_more_often_while_it_waits_for_a_leader() {
+        let pause = |(mut replica, start): (Replica, Now)| {
+            let now = Now { at: start.at + Duration::from_secs(1), wall: start.wall + 1_000 };
+            run_until_idle(&mut replica, now);
+            replica.next_wakeup() - now.at
+        };
+        assert_eq!(pause(voter(3, Formats::RELEASED)), TICK_INTERVAL);
+        assert_eq!(pause(leader(Formats::RELEASED)), IDLE_TICK_INTERVAL);
+    }
+}

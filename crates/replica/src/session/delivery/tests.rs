@@ -106,6 +106,27 @@ fn skipped_pushes_are_read_from_the_mailbox() {
     assert_eq!(ids(&world.conns[1].hear()).len(), 1, "it is told one by one again");
 }
 
+#[test]
+fn a_burst_larger_than_the_output_buffer_is_pushed_in_parts_without_reading_the_mailbox() {
+    let mut world = eve_and_bob();
+    world.say(1, "2|bob");
+    let line = format!("5|bob|{}\n", "x".repeat(2_000));
+    for _ in 0..200 {
+        world.conns[0].send(line.as_bytes());
+        while world.serve(0) || world.tell(0) {}
+    }
+    let bob = &mut world.conns[1];
+    assert_eq!(bob.updates.len(), 200);
+    let mut updates = Vec::from_iter(bob.updates.drain(..)).into_iter();
+    while updates.len() > 0 {
+        let before = updates.len();
+        bob.core.on_some_updates(&mut updates);
+        assert!(updates.len() < before, "each call makes progress");
+        bob.settle();
+    }
+    assert_eq!(ids(&bob.hear()), Vec::from_iter(3..203));
+}
+
 /// Each `deliver` once searched all messages that the account had sent since its last push.
 #[test]
 fn what_a_connection_sent_is_not_searched() {

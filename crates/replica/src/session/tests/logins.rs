@@ -96,6 +96,21 @@ fn a_login_that_was_being_checked_while_the_password_changed_is_refused() {
 }
 
 #[test]
+fn a_login_to_an_account_that_was_deleted_meanwhile_says_so_unless_names_are_hidden() {
+    for (hides_names, code) in [(false, "NO_SUCH_USER"), (true, "WRONG_PASSWORD")] {
+        let (mut world, _) = people();
+        let n = world.connect(SessionConfig { hides_names, ..config() });
+        world.conns[n].send(b"2|bob|right\n");
+        assert!(world.serve(n) && world.tell(n), "it is looked up and checked");
+        let enter = world.conns[n].requests.pop_front().expect("it asks to log in");
+        assert!(world.say(0, "2|bob|right\n4").ends_with("ok|delete|bob\n"));
+        world.conns[n].requests.push_back(enter);
+        world.run();
+        refused(&world.conns[n].hear(), code);
+    }
+}
+
+#[test]
 fn an_account_cannot_block_itself() {
     let (mut world, _) = people();
     world.say(0, "2|bob|right");

@@ -141,6 +141,17 @@ fn an_awaited_file_is_fetched_before_other_missing_files() {
 }
 
 #[test]
+fn a_few_missing_files_are_fetched_at_once() {
+    let now = Instant::now();
+    let mut files = Files::default();
+    files.on_disk_listed(Vec::new(), now);
+    for byte in 1..50 {
+        files.require(hash(byte), 9, now);
+    }
+    assert_eq!(files.plan_fetches(&[near(2)], false, now).len(), FETCHES_MAX);
+}
+
+#[test]
 fn an_unreferenced_file_is_removed_after_its_claim_expires() {
     let now = Instant::now();
     let mut files = Files::default();

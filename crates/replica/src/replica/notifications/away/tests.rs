@@ -232,6 +232,19 @@ fn a_notified_account_is_back_after_it_has_read_or_written_something() {
 }
 
 #[test]
+fn an_account_that_has_just_returned_is_not_checked_while_its_back_entry_is_under_way() {
+    let start = Instant::now();
+    let mut leader = Leader::with_notified(&[BOB], start);
+    leader.0.on_applied(&sent(5, ANN, BOB), start);
+    let now = start + 10 * MINUTE;
+    leader.0.on_applied(&read(BOB), now);
+    assert_eq!(leader.next_account(now), None);
+    leader.0.on_applied(&recorded(ActivityKind::Back), now);
+    assert_eq!(leader.next_account(now + 9 * MINUTE), None, "it was active 9 minutes ago");
+    assert_eq!(leader.next_account(now + 10 * MINUTE), Some(BOB));
+}
+
+#[test]
 fn a_command_that_fails_is_run_three_times_and_one_that_is_missing_until_it_exists() {
     use AwayCommandResult::{Failed, NotStarted};
     let mut now = Instant::now();
