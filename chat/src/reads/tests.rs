@@ -239,6 +239,28 @@ fn a_history_that_does_not_fit_is_named_and_comes_later() {
 }
 
 #[test]
+fn a_page_of_history_has_a_message_even_if_its_event_lines_fill_it() {
+    let mut state = mailbox([10]);
+    state.set_format(crate::rules::MESSAGE_FACTS_FORMAT);
+    let Ok(()) = state.set_fact(MessageId(10), &crate::Fact::Edited(Millis(11)), true);
+    let page = HistoryPage::Before(MessageId::MAX).into();
+    let query = Query::History { account: BOB, with: None, page, limit: 9, bytes_max: 1 };
+    let Ok(Answer::History { about, messages, rest, .. }) = answer(&state, &query) else { panic!("another answer") };
+    assert!(!about.is_empty());
+    assert_eq!((ids(&messages), rest), (vec![10], vec![]));
+}
+
+#[test]
+fn a_reader_who_is_mentioned_by_name_and_with_the_room_is_told_once() {
+    let (from, to) = (Name::from_stored("ann"), Name::from_stored("#ops"));
+    let text = Text::from_stored("@bob @all");
+    let message = crate::Message { id: MessageId(10), from, to, time: Millis(10), text };
+    let facts = [BOB, AccountId(3)].map(crate::Fact::Mentioned);
+    let lines = message.line_with_facts(&message.to, &facts, |_| true);
+    assert_eq!(String::from_utf8_lossy(&lines).matches("|mentioned|").count(), 1, "{lines:?}");
+}
+
+#[test]
 fn list_shows_some_and_counts_all() {
     let mut state = MapStorage::new();
     for (id, name) in ["abe", "ann", "bob", "cyd", "dan"].into_iter().enumerate() {

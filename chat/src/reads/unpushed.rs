@@ -158,3 +158,23 @@ pub(super) fn listeners<S: Storage>(storage: &S, room: AccountId, to_all: bool) 
     found.remove(&room);
     Ok(found.into_iter().collect())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rules::apply;
+    use crate::{Command, MapStorage, Quota};
+
+    #[test]
+    fn the_message_at_the_read_mark_of_a_room_is_read() {
+        let mut state = MapStorage::new();
+        let lines =
+            ["|1|ann", "|1|bob", "ann#1|14|#ops", "bob#2|14|#ops", "ann#1|5|#ops|x", "ann#1|5|#ops|y", "|mark||2:3:5"];
+        for (index, line) in (1..).zip(lines) {
+            let command = Command::parse(line).expect("a command");
+            let Ok(_) = apply(&mut state, index, Millis(index), true, &Quota::NONE, &command, &mut Vec::new());
+        }
+        let unread = [5, 6].map(|id| is_unread(&state, AccountId(2), AccountId(3), MessageId(id)));
+        assert_eq!(unread, [Ok(false), Ok(true)]);
+    }
+}

@@ -357,4 +357,13 @@ mod tests {
         assert!(follower.needs_empty_append());
         assert_eq!((follower.next, fill(&mut follower, 64 * KIB)), (next, 0));
     }
+
+    #[test]
+    fn entries_from_the_disk_are_sent_as_many_at_a_time_as_fit_and_at_least_one() {
+        let entries = (1..=9).map(|index| crate::quorum::paper::entry(index, 1)).collect();
+        let mut read = ReadAhead { entries, is_loading: false };
+        let mut take = |next, bytes_max| read.take(Index(next), Index(9), bytes_max).map(|taken| taken.len());
+        assert_eq!(take(1, 3 * Entry::OVERHEAD_BYTES), Some(3));
+        assert_eq!(take(4, 1), Some(1));
+    }
 }

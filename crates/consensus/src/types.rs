@@ -320,3 +320,17 @@ pub struct Run {
     /// A random number that distinguishes two starts with the same boot count.
     pub nonce: u32,
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_must_fit_into_a_field_of_a_line() {
+        let is_well_formed = |text: &str| Address::new(ReplicaId(1), "a:1", text).is_well_formed();
+        assert!(is_well_formed(&"a".repeat(Address::BYTES_MAX)));
+        for text in ["", "a|b:1", "a b:1", "a\u{7}:1", &"a".repeat(Address::BYTES_MAX + 1)] {
+            assert!(!is_well_formed(text), "{text:?}");
+        }
+    }
+}

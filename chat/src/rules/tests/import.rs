@@ -75,6 +75,19 @@ fn records_are_printed_as_they_are_read() {
 }
 
 #[test]
+fn an_imported_message_names_its_file_so_that_a_backup_includes_it() {
+    let file = format!("{} 3 image/png b.png", "ab".repeat(32));
+    let line = format!("operator|import|{IMPORT}|7|message|ann|bob|1970-01-01T00:00:00.000Z||||{file}|x");
+    let command = Command::parse(&line).expect("a command");
+    assert_eq!(command.file().map(ToString::to_string), Some(file));
+}
+
+#[test]
+fn a_step_of_cleaning_is_charged_for_all_ids_that_it_may_remove() {
+    assert!(crate::ImportStep::Clean.rows() as usize >= crate::limits::IMPORT_CLEAN_IDS_MAX);
+}
+
+#[test]
 fn a_repeated_record_and_one_after_a_gap_change_nothing() {
     let mut world = importing();
     let before = world.state.clone();
@@ -159,6 +172,16 @@ fn the_retention_of_an_imported_message_begins_at_the_import() {
     let Ok(_) = apply(&mut world.state, 20, time_of(20), false, &quota, &command, &mut Vec::new());
     let Ok(delivery) = world.state.oldest_delivery();
     assert_eq!(delivery.map(|it| (it.at, it.time, it.range.to)), Some((20, time_of(20), MessageId(20))));
+}
+
+#[test]
+fn find_does_not_read_imported_messages_beyond_its_times() {
+    let mut world = importing();
+    let ids = [10, 20, 30].map(|time| MessageId(world.import_message("bob", "ann", time)));
+    let line = format!("find|x after:{} before:{}", Millis(15), Millis(25));
+    let Ok(Request::Find(query)) = crate::requests::parse(&line, true).request else { panic!("{line}") };
+    let Answer::SearchScope(scope) = world.ask(&Query::SearchScope(ann(), query)) else { panic!("another answer") };
+    assert_eq!(ids.map(|id| scope.after < id && id < scope.before), [false, true, false], "{scope:?}");
 }
 
 /// Mixes imported and new messages in a room and a direct chat, and compares `history` and the scope of `find` with a scan.

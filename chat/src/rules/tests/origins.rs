@@ -130,6 +130,17 @@ fn empty_rooms_are_deleted_with_their_creator() {
 }
 
 #[test]
+fn a_room_whose_creator_is_gone_counts_for_its_last_member_and_not_for_an_earlier_owner() {
+    let mut world = world();
+    for line in ["eve#2|14|#team", "ann#3|14|#team", "bob#4|14|#team", "ann#3|5|#team|x"] {
+        world.say(line);
+    }
+    play(&mut world, &[("eve#2|4", "ok|deleted"), ("ann#3|15|#team", "ok|left"), ("bob#4|15|#team", "ok|left")]);
+    let empty_rooms = |id| world.state.empty_rooms_of(AccountId(id), 9).map(|rooms| rooms.len());
+    assert_eq!([3, 4].map(empty_rooms), [Ok(0), Ok(1)]);
+}
+
+#[test]
 fn the_name_of_a_closed_account_stays_taken_until_the_operator_creates_it_again() {
     let mut world = world();
     play(

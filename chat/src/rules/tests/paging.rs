@@ -78,6 +78,24 @@ fn a_page_that_an_acknowledgement_overtakes_is_not_logged_but_counts_for_bundlin
 }
 
 #[test]
+fn a_room_remembers_only_the_newest_page_of_each_account_for_bundling() {
+    let mut world = team();
+    world.request("ann", "trigger|#ops|||disk");
+    for account in [1, 2, 1] {
+        world.page(5, account);
+    }
+    let Ok(paging) = world.state.room_paging(ROOM);
+    let newest = [(AccountId(2), time_of(7)), (AccountId(1), time_of(8))];
+    assert_eq!(paging.expect("the room has paged").recent_pages, newest);
+}
+
+#[test]
+fn a_request_that_retimes_all_incidents_is_charged_for_all_of_them() {
+    let Ok(Request::Change(change)) = requests::parse("set|#ops|escalate|1m", true).request else { panic!("a change") };
+    assert!(change.rows() as usize >= INCIDENTS_MAX);
+}
+
+#[test]
 fn an_escalation_while_a_page_is_on_its_way_is_not_lost() {
     let mut world = team();
     world.request("ann", "trigger|#ops|||disk");

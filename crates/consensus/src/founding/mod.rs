@@ -319,4 +319,23 @@ mod tests {
         assert_eq!([[5, 4, 5], [4, 5, 5], [3, 4, 4]].map(record), [4, 4, 3]);
         assert_eq!(record([4, 2, 4]), 0, "that one reads no record with a format");
     }
+
+    #[test]
+    fn a_blank_replica_copies_only_a_record_that_fits_its_config_and_names_it() {
+        use crate::quorum::paper::{founded, member};
+
+        let (recovered, settings) = founded(Mode::Quorum, 1, 3, 0);
+        let may_copy = |joins, mode, members: &[u16]| {
+            let ids = settings.ids.clone();
+            let founder = Founder::new(&recovered, Mode::Quorum, ids, 0, joins, ClusterId(9), Format(0));
+            let members = members.iter().copied().map(member).collect();
+            founder.may_copy(&Founding { cluster: ClusterId(1), mode, members, format: Format(0) })
+        };
+        assert!(may_copy(false, Mode::Quorum, &[1, 2]));
+        assert!(!may_copy(true, Mode::Quorum, &[1, 2]), "it was told to join a running cluster");
+        assert!(!may_copy(false, Mode::PrimaryBackup, &[1, 2, 3]), "another mode");
+        assert!(!may_copy(false, Mode::Quorum, &[2, 3]), "it is not named");
+        assert!(!may_copy(false, Mode::Quorum, &[1, 2, 4]), "one is not configured");
+        assert!(!may_copy(false, Mode::Quorum, &[1]), "no majority");
+    }
 }

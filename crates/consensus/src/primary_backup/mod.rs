@@ -64,5 +64,7 @@ mod lead;
 mod node;
 mod propose;
 mod role;
+#[cfg(test)]
+mod tests;
 
 pub use node::BackupNode;

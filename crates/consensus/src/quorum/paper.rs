@@ -5,24 +5,24 @@ use bytes::Bytes;
 use crate::founding::Introduction;
 use crate::*;
 
-const CLUSTER: ClusterId = ClusterId(1);
+pub(crate) const CLUSTER: ClusterId = ClusterId(1);
 
-fn member(id: u16) -> Member {
+pub(crate) fn member(id: u16) -> Member {
     Member { id: ReplicaId(id), incarnation: Incarnation(1) }
 }
 
-fn entry(index: u64, term: u64) -> Entry {
+pub(crate) fn entry(index: u64, term: u64) -> Entry {
     Entry { index: Index(index), term: Term(term), time: 0, body: Body::Noop }
 }
 
-/// Replica 1 of a founded cluster, in term `term`, linked to all others. The log holds the founding record.
-fn replica(voters: u16, term: u64) -> Node {
+/// What replica `me` of a founded cluster starts with, in term `term`. The log holds the founding record.
+pub(crate) fn founded(mode: Mode, me: u16, voters: u16, term: u64) -> (Recovered, Settings) {
     let members: Vec<Member> = (1..=voters).map(member).collect();
-    let record = Founding { cluster: CLUSTER, mode: Mode::Quorum, members: members.clone(), format: Format(0) };
+    let record = Founding { cluster: CLUSTER, mode, members: members.clone(), format: Format(0) };
     let run = |boot| Run { boot: Boot(boot), nonce: 0 };
     let recovered = Recovered {
         views: None,
-        me: member(1),
+        me: member(me),
         boot: Boot(1),
         hard_state: HardState { term: Term(term), vote: None },
         founding: FoundingState::Sealed,
@@ -33,7 +33,7 @@ fn replica(voters: u16, term: u64) -> Node {
         record: Some(record),
         applied: Index(1),
         cluster: None,
-        peer_runs: (2..=voters).map(|id| (member(id), run(1))).collect(),
+        peer_runs: (1..=voters).filter(|id| *id != me).map(|id| (member(id), run(1))).collect(),
     };
     let ids = (1..=voters).map(ReplicaId).collect();
     let settings = Settings {
@@ -45,15 +45,25 @@ fn replica(voters: u16, term: u64) -> Node {
         fresh_cluster: CLUSTER,
         reads: Format(0),
     };
+    (recovered, settings)
+}
+
+/// Replica 1 of a founded cluster, in term `term`, linked to all others.
+fn replica(voters: u16, term: u64) -> Node {
+    replica_with_id(1, voters, term)
+}
+
+fn replica_with_id(me: u16, voters: u16, term: u64) -> Node {
+    let (recovered, settings) = founded(Mode::Quorum, me, voters, term);
     let mut node = Node::new(&recovered, settings);
-    for id in 2..=voters {
+    for id in (1..=voters).filter(|id| *id != me) {
         node.step(0, Input::LinkUp(introduction(id, Some(CLUSTER))));
     }
     answer(&mut node);
     node
 }
 
-fn introduction(id: u16, cluster: Option<ClusterId>) -> Introduction {
+pub(crate) fn introduction(id: u16, cluster: Option<ClusterId>) -> Introduction {
     let founding = if cluster.is_some() { FoundingState::Sealed } else { FoundingState::Blank };
     let last = Index(u64::from(cluster.is_some()));
     let run = Run { boot: Boot(1), nonce: 0 };
@@ -89,7 +99,7 @@ fn sent(outputs: &[Output]) -> Vec<Frame> {
     outputs.iter().filter_map(frame).collect()
 }
 
-fn append(term: u64, prev: (u64, u64), commit: u64, entries: Vec<Entry>) -> Frame {
+pub(crate) fn append(term: u64, prev: (u64, u64), commit: u64, entries: Vec<Entry>) -> Frame {
     let (prev, prev_term) = (Index(prev.0), Term(prev.1));
     Frame::Append { term: Term(term), prev, prev_term, commit: Index(commit), entries }
 }
@@ -222,4 +232,70 @@ fn a_clock_that_was_a_day_ahead_for_a_moment_dates_no_later_entry() {
         }
     }
     assert_eq!(times, [1_001, 86_401_002, 1_003]);
+}
+
+#[test]
+fn of_two_rivals_the_higher_id_withdraws_but_only_once_for_a_term() {
+    let mut node = replica_with_id(2, 3, 0);
+    for campaigns_on in [false, true] {
+        node.step(0, Input::Campaign);
+        answer(&mut node);
+        receive(&mut node, 1, Frame::PreVote { term: Term(1), last: Index(1), last_term: Term(0) });
+        receive(&mut node, 3, Frame::PreVoteReply { term: Term(1), granted: true });
+        assert_eq!(node.status().term == Term(1), campaigns_on);
+    }
+}
+
+#[test]
+fn a_removal_is_in_the_committed_membership_only_once_it_is_committed() {
+    let removal = Membership { voters: vec![member(1), member(2)], removed: vec![member(3)], addresses: Vec::new() };
+    for (commit, removed) in [(1, vec![]), (2, vec![member(3)])] {
+        let mut node = replica(3, 0);
+        let entries = vec![Entry { body: Body::Membership(removal.clone()), ..entry(2, 1) }];
+        receive(&mut node, 2, append(1, (1, 0), commit, entries));
+        let core = mode::Core::Quorum(Box::new(node));
+        assert_eq!(core.committed_membership().expect("the founders are committed").removed, removed);
+    }
+}
+
+pub(crate) fn holds(index: u64) -> Frame {
+    Frame::AppendOk { term: Term(1), matched: DurableIndex::claimed_by_peer(Index(index)) }
+}
+
+/// The leader of term 1. Both followers hold entry 2, and the entries 3 to 5 are on their way in one append each.
+fn leader_with_appends_in_flight() -> Node {
+    let mut node = replica(3, 0);
+    node.step(0, Input::Campaign);
+    answer(&mut node);
+    receive(&mut node, 2, Frame::PreVoteReply { term: Term(1), granted: true });
+    receive(&mut node, 2, Frame::VoteReply { term: Term(1), granted: true });
+    receive(&mut node, 2, holds(2));
+    receive(&mut node, 3, holds(2));
+    for _ in 3..=5 {
+        node.step(0, Input::Propose(vec![Bytes::from_static(b"x")]));
+        answer(&mut node);
+    }
+    node
+}
+
+#[test]
+fn a_rejection_amid_the_appends_in_flight_repeats_them_and_a_stale_one_does_not() {
+    let mut node = leader_with_appends_in_flight();
+    let rejects = |prev| Frame::AppendReject { term: Term(1), prev: Index(prev), hint: Index(2), hint_term: Term(1) };
+    assert_eq!(sent(&receive(&mut node, 2, rejects(1))), []);
+    let frames = sent(&receive(&mut node, 2, rejects(3)));
+    assert!(matches!(frames[..], [Frame::Append { prev: Index(2), .. }]), "{frames:?}");
+}
+
+#[test]
+fn a_follower_that_was_sent_all_compacted_entries_needs_no_snapshot() {
+    let mut node = leader_with_appends_in_flight();
+    receive(&mut node, 3, holds(5));
+    let index = Index(5);
+    node.step(0, Input::Applied(index));
+    node.step(0, Input::StateDurable(index));
+    node.step(0, Input::Cut(Checkpoint { index, digest: 0 }));
+    answer(&mut node);
+    assert_eq!(node.common.log.base(), index);
+    assert!(!receive(&mut node, 2, holds(3)).contains(&Output::MakeSnapshot(index)));
 }
