@@ -44,8 +44,10 @@ impl ProgressLine {
     /// Returns a callback that shows a task's progress, given the amount done and the total. Both are shifted right by
     /// `shift` bits, for example by 20 to show bytes as MiB.
     pub(crate) fn callback(what: &'static str, unit: &'static str, shift: u32) -> impl FnMut(u64, u64) {
-        let mut line = Self::of(what, 0, unit);
+        // The task begins with its first report, which may come long after this call.
+        let mut line = None;
         move |done, all| {
+            let line = line.get_or_insert_with(|| Self::of(what, 0, unit));
             line.entries = all >> shift;
             line.at(done >> shift);
         }

@@ -1,5 +1,8 @@
 //! Converts between reactions and the emoji names of Slack and Mattermost. Pure.
 
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
 use chat::Reaction;
 use chat::limits::REACTION_BYTES_MAX;
 use emojis::SkinTone;
@@ -8,6 +11,22 @@ use plainsong_server::text::emoji;
 /// The endings with which Mattermost names the skin tones of an emoji. A longer one precedes those that it ends with.
 const SKIN_TONES: [&str; 5] =
     ["_medium_light_skin_tone", "_medium_dark_skin_tone", "_medium_skin_tone", "_light_skin_tone", "_dark_skin_tone"];
+/// Names that Slack has kept from early versions of Unicode, or has made up.
+const SLACK_NAMES: [(&str, &str); 8] = [
+    ("the_horns", "🤘"),
+    ("face_palm", "🤦"),
+    ("simple_smile", "🙂"),
+    ("hugging_face", "🤗"),
+    ("spock_hand", "🖖"),
+    ("white_frowning_face", "☹️"),
+    ("face_with_cowboy_hat", "🤠"),
+    ("i_love_you_hand_sign", "🤟"),
+];
+/// The emojis by their names in Unicode, with underscores between the words, and by [`SLACK_NAMES`].
+static LONG_NAMES: LazyLock<HashMap<String, &str>> = LazyLock::new(|| {
+    let unicode = emojis::iter().map(|emoji| (emoji.name().to_lowercase().replace([' ', '-'], "_"), emoji.as_str()));
+    unicode.chain(SLACK_NAMES.map(|(name, emoji)| (name.to_owned(), emoji))).collect()
+});
 /// The name that an export gives a reaction which is no emoji.
 const SUBSTITUTE: &str = "speech_balloon";
 
@@ -23,9 +42,15 @@ pub(crate) fn from_name(name: &str) -> Option<Reaction> {
 }
 
 fn find_emoji(name: &str) -> Option<String> {
-    // Slack writes some names with hyphens.
-    let in_crate = || emojis::get_by_shortcode(name).or_else(|| emojis::get_by_shortcode(&name.replace('-', "_")));
-    emoji::by_name(name).or_else(|| Some(in_crate()?.as_str())).map(str::to_owned).or_else(|| flag(name))
+    let by_shortcode = |name: &str| emoji::by_name(name).or_else(|| Some(emojis::get_by_shortcode(name)?.as_str()));
+    // Slack writes some names with hyphens, and adds a word to others, as in `unicorn_face` and `large_green_circle`.
+    let by_words = || {
+        let name = name.replace('-', "_");
+        let shortened = [name.strip_suffix("_face"), name.strip_prefix("large_")].into_iter().flatten();
+        let mut names = std::iter::once(name.as_str()).chain(shortened);
+        names.find_map(|name| by_shortcode(name).or_else(|| LONG_NAMES.get(name).copied()))
+    };
+    by_shortcode(name).or_else(by_words).map(str::to_owned).or_else(|| flag(name))
 }
 
 /// Returns the flag for a name such as `flag-de`.
@@ -55,6 +80,11 @@ mod tests {
             ("+1_medium_dark_skin_tone", "👍"),
             ("otter", "🦦"),
             ("man-shrugging", "🤷‍♂️"),
+            ("rolling_on_the_floor_laughing", "🤣"),
+            ("face_with_monocle", "🧐"),
+            ("unicorn_face", "🦄"),
+            ("large_green_circle", "🟢"),
+            ("the_horns", "🤘"),
             ("flag-de", "🇩🇪"),
             ("flag-zz", "flag-zz"),
             ("party parrot", "party_parrot"),

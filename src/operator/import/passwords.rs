@@ -59,7 +59,10 @@ impl<'a> Passwords<'a> {
                     found.is_file() && found.mode() & 0o077 == 0 && found.uid() == rustix::process::geteuid().as_raw()
                 });
                 let accounts = new.iter().map(|(_, account)| (account.name.as_str(), *account)).collect();
+                // A run that merges all active accounts writes an empty file, and a later run no longer knows which ones it merged.
+                let may_be_empty = new.is_empty() || applied > 0;
                 let earlier = is_private.then(|| read(file, &accounts)).flatten();
+                let earlier = earlier.filter(|earlier| may_be_empty || !earlier.is_empty());
                 let earlier = earlier.filter(|earlier| pending.all(|account| earlier.contains_key(&account.name)));
                 passwords.by_name = earlier.ok_or_else(|| not_ours(file))?;
             }
@@ -101,19 +104,44 @@ impl<'a> Passwords<'a> {
     }
 }
 
-/// Reads a file of passwords. Returns `None` if a line is not that of one of `accounts`, or if the file is empty and they are not.
+/// Reads a file of passwords. Returns `None` if a line is not that of one of `accounts`.
 fn read(file: &Path, accounts: &BTreeMap<&str, &PlannedAccount>) -> Option<BTreeMap<Name, String>> {
     let read_line = |line: &str| {
         let [name, mail, password] = line.split('\t').collect::<Vec<_>>()[..] else { return None };
         let account = accounts.get(name).filter(|account| account.mail == mail && !password.is_empty())?;
         Some((account.name.clone(), password.to_owned()))
     };
-    let text = fs::read_to_string(file).ok().filter(|text| !text.is_empty() || accounts.is_empty())?;
-    text.lines().map(read_line).collect()
+    fs::read_to_string(file).ok()?.lines().map(read_line).collect()
 }
 
 fn not_ours(file: &Path) -> Failure {
     let file = file.display();
     let what = format!("{file} exists, and is not the private passwords file of this import");
     Failure::new(Exit::Failed, format!("nothing was changed: {what}: name a new file, or move this one away"))
+}
+
+#[cfg(test)]
+mod tests {
+    use plainsong_migration::import::Source;
+
+    use super::*;
+
+    #[test]
+    fn the_empty_file_of_a_run_that_merged_all_accounts_is_accepted_when_it_is_resumed() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        fs::write(folder.path().join("users.json"), r#"[{"id":"U1","name":"anna"}]"#).expect("written");
+        fs::write(folder.path().join("channels.json"), "[]").expect("written");
+        let settings = chat::ImportSettings { oldest: chat::Millis(0), text_bytes: 8192, file_bytes: 0 };
+        let source = Source::read(folder.path(), &[], &mut |_, _| {}).expect("an export");
+        let plan = source.plan(settings, &mut |_, _| {}).expect("a plan");
+        let file = folder.path().join("passwords.tsv");
+        let prepare = |applied, merged: &BTreeSet<Name>| Passwords::prepare(Some(&file), &plan, applied, merged);
+        let merged = plan.accounts.iter().map(|account| account.name.clone()).collect();
+        prepare(0, &merged).and_then(|passwords| passwords.store()).expect("written");
+        assert!(prepare(plan.record_count(), &BTreeSet::new()).is_ok());
+        assert!(
+            prepare(0, &BTreeSet::new()).is_err(),
+            "it lacks the password of an account that is still to be created"
+        );
+    }
 }

@@ -103,11 +103,22 @@ impl<'a> Items<'a> {
         Ok(true)
     }
 
+    /// Returns whether the file begins with a JSON array. Call it before `next_item`.
+    pub fn is_list(&mut self) -> Result<bool> {
+        Ok(self.peek_past_space()? == Some(b'['))
+    }
+
     /// In a file that consists of one JSON array, moves to the array's next element, which `parse` can then read.
     /// Returns `false` after the last one.
     pub fn next_item(&mut self) -> Result<bool> {
         if self.list == ListState::Unopened {
-            if self.peek_past_space()? != Some(b'[') {
+            // Tools that are written in Go save an empty list as `null`.
+            if self.peek_past_space()? == Some(b'n') {
+                self.take_until(|_| None)?;
+                self.list = ListState::Closed;
+                return self.parse::<()>().map(|()| false);
+            }
+            if !self.is_list()? {
                 return Err(self.error("broken JSON: the file does not begin with a list"));
             }
             self.input.consume(1);

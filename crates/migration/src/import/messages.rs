@@ -31,10 +31,23 @@ pub(super) fn text_of(body: &Body, team: &Team, names: &Names) -> String {
                 };
                 assigned.as_ref().map(|assigned| &assigned.name)
             };
-            let text = one_line(&markup::convert(text, rich.as_deref(), &find));
+            let text = one_line(&without_token_urls(markup::convert(text, rich.as_deref(), &find)));
             if *is_action && !text.is_empty() { format!("/me {text}") } else { text }
         }
     }
+}
+
+/// Removes the URLs of files that carry one of Slack's access tokens, such as the image in a bot's attachment.
+fn without_token_urls(text: String) -> String {
+    const TOKEN: &str = "t=xox";
+    if !text.contains(TOKEN) {
+        return text;
+    }
+    let words = text.split_inclusive(char::is_whitespace).map(|word| {
+        let has_token = word.contains("slack.com/") && word.contains(TOKEN);
+        if has_token { &word[word.trim_end().len()..] } else { word }
+    });
+    words.collect::<String>().trim_end().to_owned()
 }
 
 /// Divides a text and its files into messages. `missing` are the names of files that are left out. With `keeps_file`, the first file stays
@@ -42,7 +55,7 @@ pub(super) fn text_of(body: &Body, team: &Team, names: &Names) -> String {
 pub(super) fn parts(
     mut text: String,
     files: Vec<File>,
-    missing: &[FileName],
+    missing: &[String],
     text_bytes: usize,
     keeps_file: bool,
 ) -> Vec<Part> {
@@ -50,7 +63,7 @@ pub(super) fn parts(
         if !text.is_empty() {
             text.push(LINE_SEPARATOR);
         }
-        text += &format!("[file: {}]", name.as_str());
+        text += &format!("[file: {}]", one_line(name).replace(LINE_SEPARATOR, " "));
     }
     let texts = pieces(&text, text_bytes).into_iter().filter_map(|piece| Text::new(piece).ok());
     let mut parts: Vec<Part> = texts.map(|text| Part { text, file: None, has_original_text: true }).collect();

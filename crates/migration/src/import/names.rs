@@ -63,15 +63,20 @@ impl Names {
         let mut people = vec![None; team.people.len()];
         let unlisted = (0..team.people.len()).filter(|id| !team.people[*id].is_listed && team.people[*id].appears);
         let mut order: Vec<usize> = team.listed.iter().copied().chain(unlisted).collect();
-        order.sort_by_key(|id| (!team.people[*id].is_listed, team.people[*id].is_bot));
+        let name_of =
+            |id: usize| Some(&team.people[id].name).filter(|name| !name.is_empty()).unwrap_or(&team.people[id].key);
+        order.sort_by_cached_key(|id| {
+            (!team.people[*id].is_listed, team.people[*id].is_bot, loses_characters("", name_of(*id)))
+        });
         for id in order {
-            let person = &team.people[id];
-            people[id] = Some(used.assign("", if person.name.is_empty() { &person.key } else { &person.name }));
+            people[id] = Some(used.assign("", name_of(id)));
         }
         rename(&mut people, renames.iter().filter(|rename| !rename.new.is_room()))?;
 
         let mut chats = vec![None; team.chats.len()];
-        for (id, chat) in team.chats.iter().enumerate() {
+        let mut order: Vec<_> = team.chats.iter().enumerate().collect();
+        order.sort_by_cached_key(|(_, chat)| loses_characters("#", &chat.name));
+        for (id, chat) in order {
             if matches!(chat.kind, ChatKind::Public | ChatKind::Private) && (chat.is_listed || chat.messages > 0) {
                 chats[id] = Some(used.assign("#", &chat.name));
             }
@@ -143,13 +148,23 @@ impl UsedNames {
 /// Returns a text from which [`numbered`] makes an allowed name, at least from the number 2 on. If the whole of `original` cannot be kept,
 /// such as a mix of alphabets, it keeps the ASCII characters.
 fn base_of(sign: &str, original: &str) -> String {
-    let folded = Name::fold(original).map_or_else(|_| original.to_lowercase().nfc().collect(), |name| name.to_string());
-    let full = with_hyphens(&folded, |char| Name::fold(&format!("{char}")).ok().map(|name| name.to_string()));
+    let full = folded_with_hyphens(original);
     let ascii = with_hyphens(&full, |_| None);
     let fallback = if sign.is_empty() { "user" } else { "room" };
     let candidates = [&full, full.trim_start_matches(FORBIDDEN_FIRST), ascii.trim_matches(FORBIDDEN_FIRST)];
     let is_usable = |base: &&str| !base.is_empty() && [2, u64::MAX].iter().all(|n| numbered(sign, base, *n).is_some());
     candidates.into_iter().find(is_usable).unwrap_or(fallback).to_owned()
+}
+
+/// Returns whether only a part of `original` can be kept. Such a name is assigned after the others, because that part may be one of them.
+fn loses_characters(sign: &str, original: &str) -> bool {
+    base_of(sign, original) != folded_with_hyphens(original)
+}
+
+/// Folds a name to lower case, and replaces the characters that names may not contain with hyphens.
+fn folded_with_hyphens(original: &str) -> String {
+    let folded = Name::fold(original).map_or_else(|_| original.to_lowercase().nfc().collect(), |name| name.to_string());
+    with_hyphens(&folded, |char| Name::fold(&format!("{char}")).ok().map(|name| name.to_string()))
 }
 
 /// Replaces each run of characters that names may not contain with one hyphen. `fold` converts a character outside of ASCII, or refuses it.

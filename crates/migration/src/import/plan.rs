@@ -221,21 +221,20 @@ impl Planner<'_> {
     }
 
     /// Reads a message's files. Returns those that are imported, their paths, and the names of the others.
-    fn read_files(&mut self, all: &[Attachment]) -> Result<(Vec<chat::File>, Vec<String>, Vec<chat::FileName>)> {
+    fn read_files(&mut self, all: &[Attachment]) -> Result<(Vec<chat::File>, Vec<String>, Vec<String>)> {
         let mut files = Vec::new();
         let mut paths = Vec::new();
         let mut missing = Vec::new();
         for Attachment { name, found } in all {
-            let name = messages::file_name(name);
             match found.as_ref().filter(|(_, bytes)| (1..=self.settings.file_bytes).contains(bytes)) {
                 Some((path, bytes)) => {
                     let (hash, kind) = copy_file(self.archive, path, &mut std::io::sink())?;
-                    files.push(chat::File { hash, bytes: *bytes, kind, name });
+                    files.push(chat::File { hash, bytes: *bytes, kind, name: messages::file_name(name) });
                     paths.push(path.clone());
                 }
                 None => {
                     self.leave_out("file", 1);
-                    missing.push(name);
+                    missing.push(name.clone());
                 }
             }
         }

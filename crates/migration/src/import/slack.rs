@@ -105,6 +105,10 @@ pub(super) fn read(
     on_progress: OnProgress<'_>,
 ) -> Result<()> {
     read_list(archive, "users.json", |user| add_user(team, &user))?;
+    // Most exports do not list Slackbot.
+    let slackbot = team.person(SLACKBOT);
+    let slackbot = &mut team.people[slackbot];
+    (slackbot.name, slackbot.is_bot, slackbot.is_active) = ("slackbot".to_owned(), true, false);
     let mut chats = Vec::new();
     for (file, kind) in CHAT_LISTS {
         read_list(archive, file, |channel: Channel| {
@@ -140,7 +144,8 @@ pub(super) fn read(
         let mut messages = 0;
         for (path, entry) in files {
             let mut items = Items::new(reader.open(path, entry)?, path)?;
-            while items.next_item()? {
+            let is_day = items.is_list()?;
+            while is_day && items.next_item()? {
                 items.parse::<IgnoredAny>()?;
                 messages += 1;
             }
@@ -163,9 +168,9 @@ fn read_list<T: DeserializeOwned>(archive: &mut Archive, file: &str, mut add: im
 fn add_user(team: &mut Team, user: &User) {
     let Some(key) = user.id.given().or(user.name.given()) else { return team.leave_out("user-without-id", 1) };
     let person = team.list_person(key);
-    person.name = if key == SLACKBOT { "slackbot".to_owned() } else { user.name.0.clone() };
+    person.name = user.name.0.clone();
     person.mail = user.profile["email"].as_str().unwrap_or_default().to_owned();
-    person.is_bot = user.is_bot.is_set() || key == SLACKBOT;
+    person.is_bot = user.is_bot.is_set();
     let is_guest = user.is_restricted.is_set() || user.is_ultra_restricted.is_set();
     person.is_active = !person.is_bot && !is_guest && !user.deleted.is_set();
 }
@@ -204,9 +209,18 @@ struct ChatReader<'a> {
 
 impl ChatReader<'_> {
     fn add(&mut self, mut message: Message) -> Result<()> {
-        match self.convert(&mut message) {
+        // The files and reactions that are left out count only if their message is imported.
+        let totals = std::mem::take(&mut self.team.left_out);
+        let converted = self.convert(&mut message);
+        let left_out = std::mem::replace(&mut self.team.left_out, totals);
+        match converted {
             Err(why) => self.team.leave_out(why.unwrap_or(&message.subtype), 1),
-            Ok((place, post)) if self.spool.add(place, &post)? => self.team.count_post(self.chat, &post),
+            Ok((place, post)) if self.spool.add(place, &post)? => {
+                self.team.count_post(self.chat, &post);
+                for (what, count) in left_out {
+                    self.team.leave_out(&what, count);
+                }
+            }
             // Slack repeats a reply that was also sent to the channel.
             Ok(_) => {}
         }
@@ -259,7 +273,6 @@ impl ChatReader<'_> {
     fn author(&mut self, message: &Message) -> Option<PersonId> {
         let name_of = |profile: &'_ Option<Named>| profile.as_ref()?.name.given().map(str::to_owned);
         let (id, name) = match message.user.given() {
-            Some(SLACKBOT) => (self.team.person(SLACKBOT), Some("slackbot".to_owned())),
             Some(user) => (self.team.person(user), name_of(&message.user_profile)),
             None => {
                 let name = message.username.given().map(str::to_owned).or_else(|| name_of(&message.bot_profile));

@@ -196,3 +196,39 @@ fn renames_apply_to_mentions_and_make_another_import() {
         assert!(with(renames).is_err_and(|error| error.contains(why)), "{renames:?}");
     }
 }
+
+#[test]
+fn empty_lists_stray_files_and_an_unlisted_slackbot_are_understood() {
+    let mut files = with_messages(&Value::Null);
+    files.extend([
+        json_file("groups.json", &Value::Null),
+        json_file("misc/meta.json", &json!({})),
+        json_file("dms.json", &json!([{ "id": "D1", "members": ["U1", "USLACKBOT"] }])),
+        json_file("D1/2020-01-01.json", &json!([{ "ts": "1", "user": "U1", "text": "remind me" }])),
+    ]);
+    let (state, _) = import(&files, SETTINGS);
+    assert_eq!(state.messages, ["1000 anna>slackbot: remind me"]);
+    files.push(("mpims.json".to_owned(), b"nothing".to_vec()));
+    assert!(plan(unpacked(&files).path(), SETTINGS, &[]).is_err());
+}
+
+#[test]
+fn a_file_that_is_left_out_keeps_its_name_counts_once_and_leaves_no_token() {
+    let image = "https://files.slack.com/files-pri/T1-F1/a.png?t=xoxe-1-2";
+    let shared = json!({ "ts": "1", "user": "U1", "files": [{ "name": "Q1/Q2\nplan" }, { "mode": "tombstone" }] });
+    let graph = json!({ "ts": "2", "user": "U1", "text": format!("see <{image}|this>\nor <https://a.example/>") });
+    let (state, report) = import(&with_messages(&json!([shared, shared, graph])), SETTINGS);
+    assert_eq!(state.messages[0], "1000 anna>#ops: [file: Q1/Q2 plan]");
+    assert_eq!(state.messages[1].replace(" ⏎", "⏎"), "2000 anna>#ops: see this⏎or https://a.example/");
+    assert!(report.contains("left-out|file|2\n"), "{report}");
+}
+
+#[test]
+fn a_name_that_loses_characters_does_not_take_another_one() {
+    let files = vec![
+        json_file("users.json", &json!([{ "id": "U1", "name": "bob-боб" }, { "id": "U2", "name": "bob" }])),
+        json_file("channels.json", &json!([{ "id": "C1", "name": "web-разработка" }, { "id": "C2", "name": "web" }])),
+    ];
+    let (_, report) = import(&files, SETTINGS);
+    assert!(report.starts_with("renamed|bob-боб|bob-2\nrenamed|#web-разработка|#web-2\naccounts"), "{report}");
+}
