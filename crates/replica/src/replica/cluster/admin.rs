@@ -82,7 +82,7 @@ impl PendingChanges {
         self.open.remove(&number).map(|_| number)
     }
 
-    /// Returns whether no change is waiting for an answer.
+    /// Returns `true` if no membership change that an operator has requested at this replica is still pending.
     pub fn is_empty(&self) -> bool {
         self.open.is_empty()
     }

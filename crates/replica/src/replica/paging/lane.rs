@@ -33,8 +33,8 @@ impl Lane {
     }
 
     /// Returns how many on-call pages (alerts to one account) `room` may begin now, given that the limit on concurrent
-    /// pages allows `free_slots` more. It releases the page that `invite` may have reserved for the room while it
-    /// waited. A room without such a reservation gets none while other rooms wait.
+    /// pages allows `free_slots` more. If `invite` reserved a slot for the room while it waited, this call uses up that
+    /// reservation. A room without one gets none while other rooms wait.
     pub fn take_turn(&mut self, room: AccountId, free_slots: usize) -> usize {
         let was_invited = self.invited.remove(&room);
         if was_invited || self.waiting.is_empty() { free_slots.saturating_sub(self.invited.len()) } else { 0 }
