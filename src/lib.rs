@@ -269,7 +269,7 @@ fn execute(cli: Cli) -> Result<(), Failure> {
         }
         CliCommand::Cluster(args) => cluster::run(&file, &load(&file, &args.data)?),
         CliCommand::Init(args) => setup::init::run(&args, cli.config),
-        CliCommand::Setup(args) => setup::install::run(&args, &file),
+        CliCommand::Setup(args) => setup::install::run(&args, cli.config.as_deref()),
         CliCommand::Client(args) => client::run(&args, &file),
         CliCommand::Send(args) => send::run(&args, &file),
         CliCommand::Irc(args) => irc::run(&args, &file),

@@ -81,8 +81,11 @@ pub fn run(args: &ReportArgs, config: &Config, file: &Path) -> Result<(), Failur
     text += &format!("\n== Status\n{status}\n== Leaders\n{leaders}\n== Configs\n{}", compare(&hosts));
     text.extend(hosts.iter().map(|host| host.text.as_str()));
     // A host with an earlier release prints a secret that was pasted as `secret_file`, and has logged it.
-    if let Ok(secret) = config.read_secret() {
-        text = text.replace(without_padding(&secret), "(hidden)");
+    for secret in config.read_secret().into_iter().chain(Config::pasted_secrets(file)) {
+        // A private key has several lines, which a log shows one by one.
+        for line in without_padding(&secret).lines().map(str::trim).filter(|line| !line.is_empty()) {
+            text = text.replace(line, "(hidden)");
+        }
     }
     output::print(&text)?;
     for host in hosts.iter().filter(|host| host.config.is_none()) {

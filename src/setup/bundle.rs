@@ -71,7 +71,8 @@ impl Bundle {
 
     /// Writes the config to `file`, and the other files next to it. Returns the names of the files that have changed.
     ///
-    /// The config comes last, so that it never names a file that is missing. An earlier config is kept with the suffix `.old`.
+    /// The config comes last, so that it never names a file that is missing. An earlier config and earlier firewall rules
+    /// are kept with the suffix `.old`.
     pub fn write(&self, file: &Path) -> Result<Vec<String>, Failure> {
         let others = self.0.iter().filter(|(name, _)| *name != CONFIG_FILE);
         let others = others.map(|(name, text)| (file.with_file_name(name), text.as_str()));
@@ -81,7 +82,8 @@ impl Bundle {
             if before.as_deref() == Some(text.as_bytes()) {
                 continue;
             }
-            if let Some(before) = before.filter(|before| path == file && !is_packaged_default(before)) {
+            let is_edited_by_hand = path == file || path.ends_with(FIREWALL_FILE);
+            if let Some(before) = before.filter(|before| is_edited_by_hand && !is_packaged_default(before)) {
                 write_private(&path.with_added_extension("old"), &before)?;
             }
             write_private(&path, text.as_bytes())?;

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io;
-use std::net::{SocketAddr, ToSocketAddrs as _};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};
 
 use chat::comma_separated;
@@ -12,7 +12,7 @@ use plainsong_server::config::{Config, ConfigError, LETS_ENCRYPT, PACKAGED_FILE,
 
 use super::FIREWALL_FILE;
 use super::bundle::{self, Bundle, CONFIG_FILE, is_packaged_default};
-use super::hosts::{parse_hosts, parse_name};
+use super::hosts::{Host, parse_hosts, parse_name};
 use super::plan::{ACCOUNT_KEY_FILE, CERT_FILE, CertificateSource, KEY_FILE, Plan, SECRET_FILE};
 use crate::access::{is_public, variable};
 use crate::terminal::output;
@@ -57,7 +57,7 @@ pub struct InitArgs {
     /// The PEM file with the private key for --cert
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "cert")]
     pub key: Option<PathBuf>,
-    /// Replace a config that exists; it is kept as config.yaml.old
+    /// Replace a config and firewall rules that exist; they are kept with the suffix .old
     #[arg(long)]
     pub force: bool,
 }
@@ -74,6 +74,7 @@ pub fn run(args: &InitArgs, named: Option<PathBuf>) -> Result<(), Failure> {
         .map_err(|problems| Failure::new(Exit::Usage, format!("{}: {}", problems[0].what, problems[0].advice)))?;
     if !args.force {
         check_nothing_is_lost(&file, &text)?;
+        check_rules_are_kept(&file.with_file_name(FIREWALL_FILE), &plan.firewall())?;
     }
     let mut bundle = secrets(args, &plan, &file)?;
     bundle.insert(FIREWALL_FILE, plan.firewall());
@@ -128,6 +129,15 @@ fn check_nothing_is_lost(file: &Path, new: &str) -> Result<(), Failure> {
     }
 }
 
+/// Fails if `file` has other firewall rules than `new`. The operator corrects them by hand when a host gets a new address.
+fn check_rules_are_kept(file: &Path, new: &str) -> Result<(), Failure> {
+    if fs::read(file).is_ok_and(|old| old != new.as_bytes()) {
+        let why = format!("{} exists already, with other rules: add --force to replace it", file.display());
+        return Err(Failure::new(Exit::Failed, why));
+    }
+    Ok(())
+}
+
 /// Returns the secret, keys and certificate that the config names, except for a secret and an account key that are already next to `file`.
 fn secrets(args: &InitArgs, plan: &Plan, file: &Path) -> Result<Bundle, Failure> {
     let is_missing = |name: &str| !fs::metadata(file.with_file_name(name)).is_ok_and(|found| found.len() > 0);
@@ -162,6 +172,13 @@ fn warnings(plan: &Plan) -> Vec<String> {
     let mut warnings = Vec::new();
     if plan.hosts.len() < 3 {
         warnings.push("with fewer than three hosts, the chat stops whenever one of them is down".to_owned());
+    }
+    let has_ipv6 = |host: &Host| host.addresses.iter().any(IpAddr::is_ipv6);
+    if plan.hosts.iter().any(has_ipv6) && !plan.hosts.iter().all(has_ipv6) {
+        warnings.push(
+            "only some hosts have an IPv6 address: if the others can use IPv6 too, give their addresses, or the firewall blocks them"
+                .to_owned(),
+        );
     }
     let private = comma_separated(plan.addresses().filter(|address| !is_public(*address)));
     if !private.is_empty() && plan.certificates == CertificateSource::Acme(LETS_ENCRYPT.to_owned()) {

@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 
 use chat::comma_separated;
 use clap::Args;
-use plainsong_server::config::{Config, PACKAGED_FILE, ReplicaConfig, is_built_in, without_padding};
+use plainsong_server::config::{Config, PACKAGED_FILE, ReplicaConfig, without_padding};
 
 use super::FIREWALL_FILE;
 use super::bundle::{Bundle, CONFIG_FILE};
@@ -50,18 +50,18 @@ pub struct SetupArgs {
 }
 
 /// Runs `plainsong setup`: installs the cluster's files on one host, loads its firewall rules, and starts its replica
-/// as a service. `file` is the config to install.
-pub fn run(args: &SetupArgs, file: &Path) -> Result<(), Failure> {
+/// as a service. `named` is the value of `--config`; the default is the file that `plainsong init` writes.
+pub fn run(args: &SetupArgs, named: Option<&Path>) -> Result<(), Failure> {
     if args.from_stdin {
         return install(args, &Bundle::from_json(io::stdin().lock())?);
     }
-    let config = Config::load(file)?;
-    if is_built_in(file) || config.replicas.iter().all(|replica| replica.exposed().is_none()) {
-        return Err(Failure::new(
-            Exit::Config,
-            "the config is not for a cluster of hosts: write one with `plainsong init`",
-        ));
-    }
+    let file = named.unwrap_or(Path::new(PACKAGED_FILE));
+    let config = file.try_exists().unwrap_or(true).then(|| Config::load(file)).transpose()?;
+    let Some(config) = config.filter(|config| config.replicas.iter().any(|replica| replica.exposed().is_some())) else {
+        let why =
+            format!("{} is not the config of a cluster of hosts: write one with `plainsong init`", file.display());
+        return Err(Failure::new(Exit::Config, why));
+    };
     let replica = find_replica(&config, args.id)?;
     let bundle = Bundle::collect(file, &config, replica)?;
     match &args.via {
@@ -85,6 +85,12 @@ fn send(args: &SetupArgs, via: &str, replica: &ReplicaConfig, bundle: &Bundle) -
             Exit::Config,
             format!("the `host` of replica {} is not safe in a shell command", args.id),
         ));
+    }
+    if let Some(flag) = via.split_whitespace().find(|word| ["-t", "-tt", "-it", "-ti"].contains(word)) {
+        let why = format!(
+            "remove {flag} from --via: a terminal would show the secrets that are sent, so `sudo` must work without a password"
+        );
+        return Err(Failure::new(Exit::Usage, why));
     }
     let option = if args.no_firewall { " --no-firewall" } else { "" };
     let prefix = place.fill_in(via);
@@ -160,12 +166,20 @@ fn check_no_other_cluster(file: &Path, new: &Config, bundle: &Bundle) -> Result<
     if old.cluster == new.cluster && !has_other_secret {
         return Ok(());
     }
-    let why = format!(
-        "{} has the data of a cluster with another name or secret ({}), so nothing was changed: stop its replica, and move that \
-         directory aside",
-        dir.display(),
-        old.cluster
-    );
+    let dir = dir.display();
+    let why = if old.cluster == new.cluster {
+        format!(
+            "{dir} has the data of a cluster with another secret, so nothing was changed\nto change the cluster's secret, stop all \
+             replicas, and copy the new one to {} on every host\nif that data is from an earlier cluster, stop its replica, and move \
+             the directory aside",
+            old.secret_file.display()
+        )
+    } else {
+        format!(
+            "{dir} has the data of another cluster ({}), so nothing was changed: stop its replica, and move that directory aside",
+            old.cluster
+        )
+    };
     Err(Failure::new(Exit::Failed, why))
 }
 

@@ -46,6 +46,16 @@ fn init_needs_the_terms_accepted_and_never_replaces_a_secret() {
     assert_eq!(init(&["203.0.113.4", "--accept-terms", "--force"]).0, Some(0));
     assert_eq!(secrets(), first);
     assert!(fs::read_to_string(folder.path().join("firewall.nft")).expect("it exists").contains("203.0.113.4"));
+
+    fs::write(folder.path().join("firewall.nft"), "corrected by hand").expect("written");
+    let (code, printed) = init(&["203.0.113.4", "--accept-terms"]);
+    assert!(code == Some(1) && printed.contains("firewall.nft exists already"), "{printed}");
+    let (code, printed) = init(&["203.0.113.4,2001:db8::4", "--accept-terms", "--force"]);
+    assert!(code == Some(0) && printed.contains("only some hosts have an IPv6 address"), "{printed}");
+    assert_eq!(fs::read_to_string(folder.path().join("firewall.nft.old")).expect("it is kept"), "corrected by hand");
+
+    let (code, printed) = plainsong(&config, &["setup", "-i", "2", "--via", "false -tt {host}"]);
+    assert!(code == Some(2) && printed.contains("remove -tt from --via"), "{printed}");
 }
 
 #[test]
@@ -95,6 +105,11 @@ fn a_secret_that_is_pasted_in_place_of_its_file_is_never_printed() {
             let (_, printed) = plainsong(&config, words);
             assert!(!printed.contains(SECRET) && printed.contains("takes the name of a file"), "{words:?}: {printed}");
         }
+        // An earlier release has written it to the host's log.
+        let log = folder.path().join("log");
+        fs::write(&log, format!("cannot read {SECRET}\n")).expect("written");
+        let (_, printed) = plainsong(&config, &["report", "--via", &format!("cat {}; true {{id}}", log.display())]);
+        assert!(!printed.contains(SECRET) && printed.contains("cannot read (hidden)"), "{printed}");
     }
 }
 

@@ -49,7 +49,7 @@ pub(crate) fn start(
         },
         http_port: replica.http_port.expect("a config with `acme` has it"),
         schedule: Schedule { retry_seconds: acme.retry_seconds.into(), replicas: config.replicas.len() as u64 },
-        failures: store.read_failures(),
+        failures: Failures::default(),
         store,
         sender,
         renew_at: 0,
@@ -84,6 +84,11 @@ impl CertificateRequest {
     fn heading(&self) -> String {
         format!("Ordered from {}\n", self.directory)
     }
+
+    /// Describes what is ordered, and from whom. Stored failures count only while this stays the same.
+    fn description(&self) -> String {
+        format!("{} from {}", comma_separated(&self.names), self.directory)
+    }
 }
 
 /// The state of the thread. Times are in Unix seconds.
@@ -105,7 +110,7 @@ struct Renewal {
 }
 
 impl Renewal {
-    /// Puts the stored certificate to use, if there is one.
+    /// Puts the stored certificate to use, if there is one, and reads the record of failed orders.
     fn load(&mut self) {
         let stored = self.store.read_certificate().map_err(|error| error.to_string());
         if let Err(why) = stored.and_then(|pem| pem.map_or(Ok(()), |pem| self.install(&pem))) {
@@ -114,7 +119,13 @@ impl Renewal {
                 self.store.certificate_file().display()
             );
         }
+        self.failures = self.store.read_failures(&self.request.description());
         self.sender.set_failures(self.failures.count());
+        if self.failures.count() > 0 {
+            let now = unix_seconds();
+            let next = self.schedule.next_order(&self.failures.as_of(now), now, true);
+            log::warn!("the last order of a certificate has failed; the next attempt is at {} or later", time(next));
+        }
     }
 
     /// Presents this certificate to new connections, and plans its renewal.
@@ -223,7 +234,7 @@ impl Renewal {
     fn record(&mut self, failures: Failures) {
         self.failures = failures;
         // On a full disk, the limits still hold for as long as this process runs.
-        if let Err(error) = self.store.write_failures(&failures) {
+        if let Err(error) = self.store.write_failures(self.request.description(), failures) {
             log::debug!("the failed orders of certificates cannot be recorded: {error}");
         }
     }

@@ -5,7 +5,17 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
+use serde::{Deserialize, Serialize};
+
 use super::schedule::Failures;
+
+/// The content of the file of failures.
+#[derive(Deserialize, Serialize)]
+struct FailedOrders {
+    /// What was ordered, and from whom.
+    order: String,
+    failures: Failures,
+}
 
 /// The files of one replica in the folder for automatic certificates.
 pub(super) struct Store {
@@ -39,14 +49,16 @@ impl Store {
         self.replace(&self.certificate_file(), pem.as_bytes())
     }
 
-    /// Reads the record of this replica's failed attempts to get a TLS certificate over ACME from the disk. A missing
-    /// or damaged file counts as no failures.
-    pub fn read_failures(&self) -> Failures {
-        fs::read(self.failures_file()).ok().and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default()
+    /// Reads the record of this replica's failed attempts to get the TLS certificate that `order` describes. A missing or damaged
+    /// file counts as no failures, and so does one about other names or another certificate authority.
+    pub fn read_failures(&self, order: &str) -> Failures {
+        let stored =
+            fs::read(self.failures_file()).ok().and_then(|json| serde_json::from_slice::<FailedOrders>(&json).ok());
+        stored.filter(|stored| stored.order == order).map(|stored| stored.failures).unwrap_or_default()
     }
 
-    pub fn write_failures(&self, failures: &Failures) -> io::Result<()> {
-        self.replace(&self.failures_file(), &serde_json::to_vec(failures)?)
+    pub fn write_failures(&self, order: String, failures: Failures) -> io::Result<()> {
+        self.replace(&self.failures_file(), &serde_json::to_vec(&FailedOrders { order, failures })?)
     }
 
     /// Replaces a file atomically and durably.
@@ -72,9 +84,10 @@ mod tests {
         let data = tempfile::tempdir().expect("a temporary folder");
         let [one, two] = [1, 2].map(|id| Store::new(data.path().join("certificates"), id));
         let failures = Failures::default().with_validation(7, true);
-        one.write_failures(&failures).and_then(|()| one.write_certificate("pem")).expect("written");
-        assert_eq!((one.read_failures(), one.read_certificate().expect("read")), (failures, Some("pem".to_owned())));
-        assert_eq!((two.read_failures(), two.read_certificate().expect("read")), (Failures::default(), None));
+        one.write_failures("a".to_owned(), failures).and_then(|()| one.write_certificate("pem")).expect("written");
+        assert_eq!((one.read_failures("a"), one.read_certificate().expect("read")), (failures, Some("pem".to_owned())));
+        assert_eq!((two.read_failures("a"), two.read_certificate().expect("read")), (Failures::default(), None));
+        assert_eq!(one.read_failures("b"), Failures::default(), "they were those of another order");
         let mode = |path: &Path| fs::metadata(path).expect("it exists").mode() & 0o777;
         assert_eq!((mode(&one.folder), mode(&one.certificate_file())), (0o700, 0o600));
     }

@@ -3,19 +3,34 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
-use super::SECRET_BYTES_MIN;
+use super::{Config, SECRET_BYTES_MIN, Secret};
 
 /// The settings that name a file with a secret or a private key.
 pub(super) const SETTINGS: [&str; 3] = ["secret_file", "tls.key", "acme.account_key"];
 /// The file name that replaces a value that may be a secret. Errors and `check-config --print` show it as the path.
 pub(super) const PLACEHOLDER: &str = "(hidden: this setting takes the name of a file, not its content)";
 
+impl Config {
+    /// Returns the values in the config file `path` that [`Config::load`] hides, because they look like a secret in place of a file name.
+    #[must_use]
+    pub fn pasted_secrets(path: &Path) -> Vec<Secret> {
+        let Some(mut config) = super::read(path).ok().and_then(|bytes| Self::parse(&bytes).ok()) else {
+            return Vec::new();
+        };
+        let folder = path.parent().unwrap_or(Path::new(""));
+        let pasted = config.paths_mut().filter(|(key, value)| SETTINGS.contains(key) && may_be_secret(folder, value));
+        pasted.map(|(_, value)| value.to_string_lossy().as_ref().into()).collect()
+    }
+}
+
 /// Returns whether the value of one of [`SETTINGS`] may be the secret itself: no such file exists in `folder`, and the value does not look
 /// like a path.
 pub(super) fn may_be_secret(folder: &Path, value: &Path) -> bool {
     let path = super::resolve(folder, value).unwrap_or_else(|_| folder.join(value));
     let is_missing = path.symlink_metadata().is_err_and(|error| error.kind() != ErrorKind::PermissionDenied);
-    is_missing && !looks_like_path(&value.to_string_lossy())
+    let has_folder =
+        value.parent().is_some_and(|parent| parent.file_name().is_some()) && path.parent().is_some_and(Path::is_dir);
+    is_missing && !has_folder && !looks_like_path(&value.to_string_lossy())
 }
 
 fn looks_like_path(value: &str) -> bool {
@@ -26,7 +41,9 @@ fn looks_like_path(value: &str) -> bool {
     let is_short = |part: &str| part.len() < SECRET_BYTES_MIN;
     let is_rooted = ["/", "./", "../", "~/", "$HOME/"].iter().any(|root| value.starts_with(root));
     let is_plain_path = is_rooted && value.split('/').all(is_short) && !value.ends_with('=');
-    is_short(value) || has_extension || name == "secret" || is_plain_path
+    let is_system_path =
+        ["/etc/", "/run/", "/var/", "/srv/", "/opt/", "/home/"].iter().any(|root| value.starts_with(root));
+    is_short(value) || is_system_path || has_extension || name == "secret" || is_plain_path
 }
 
 #[cfg(test)]
@@ -53,6 +70,9 @@ mod tests {
         {
             assert!(!is_hidden(path), "{path}");
         }
+        assert!(!is_hidden("/run/credentials/plainsong@1.service/cluster"));
+        fs::create_dir(folder.path().join("secrets")).expect("created");
+        assert!(!is_hidden("secrets/production"), "its folder exists");
         fs::write(folder.path().join("the-secret-of-our-cluster"), "").expect("written");
         assert!(!is_hidden("the-secret-of-our-cluster"), "the file exists");
     }
