@@ -95,7 +95,7 @@ pub enum ImportStep {
     Member { room: Name, account: Name },
     /// Lets anybody join the room.
     Open(Name),
-    /// Deletes up to [`IMPORT_CLEAN_IDS_MAX`](crate::limits::IMPORT_CLEAN_IDS_MAX) of the temporary mappings from names
+    /// Deletes up to [`IMPORT_CLEAN_IDS_MAX`] of the temporary mappings from names
     /// and thread numbers to ids, which the import has stored for its later records.
     Clean,
 }
