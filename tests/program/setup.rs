@@ -41,8 +41,8 @@ fn init_needs_the_terms_accepted_and_never_replaces_a_secret() {
     assert!(first.iter().flat_map(|text| text.lines()).all(|line| !printed.contains(line)), "{printed}");
     assert_eq!(fs::metadata(folder.path().join("secret")).expect("it exists").mode() & 0o777, 0o600);
 
-    let (code, printed) = init(&["203.0.113.4", "--accept-terms"]);
-    assert!(code == Some(1) && printed.contains("exists already: add --force"), "{printed}");
+    let (code, printed) = init(&["other.example=203.0.113.4", "--accept-terms"]);
+    assert!(code == Some(1) && printed.contains("config.yaml exists already: add --force"), "{printed}");
     assert_eq!(init(&["203.0.113.4", "--accept-terms", "--force"]).0, Some(0));
     assert_eq!(secrets(), first);
     assert!(fs::read_to_string(folder.path().join("firewall.nft")).expect("it exists").contains("203.0.113.4"));
