@@ -6,7 +6,7 @@ use crate::requests::name_of;
 const COMMANDS: [&str; 8] = ["login", "create", "passwd", "password", "register", "signin", "signup", "logon"];
 
 /// Requests that take a password.
-const REQUESTS: [&str; 3] = ["login", "create", "passwd"];
+const REQUESTS: [&str; 4] = ["login", "create", "passwd", "redeem"];
 
 /// Detects a login that a user has typed as a chat message by mistake. If `text` begins with a slash command or a
 /// protocol request that takes a password, returns `text` from the start of that command or request. Such a text must

@@ -34,7 +34,7 @@ pub mod limits;
 /// The traits that [`Storage`] combines. Import them to call storage methods on a concrete type.
 pub mod prelude {
     pub use crate::{
-        AccountStorage, ActivityStorage, ChoiceStorage, FactStorage, ImportStorage, InboxStorage, KeyStorage,
+        AccountStorage, ActivityStorage, ChoiceStorage, FactStorage, ImportStorage, InboxStorage, KeyStorage, LinkStorage, ProfileStorage,
         MailboxStorage, MemberStorage, MessageStorage, PagingStorage, RetentionStorage, RoomStorage, StorageBase,
         SubscriptionStorage, TicketStorage,
     };
@@ -75,7 +75,7 @@ pub use requests::rooms::changes::RoomRequest;
 pub use requests::rooms::ownership::{MEMBER_RECORDS_FORMAT, ROOM_OFFERS_FORMAT};
 pub use requests::tickets::push::{PushChange, PushRequest, Pushed, SUBSCRIPTIONS_FORMAT};
 pub use requests::{Parsed, Request};
-pub use rules::command::{Command, MessageExtras, Principal, recipient};
+pub use rules::command::{Command, Principal, recipient};
 pub use rules::erasure::{Erasure, MODERATION_FORMAT};
 pub use rules::forget::{FORGET_FORMAT, ForgetRecord};
 pub use rules::notices::ActivityKind;
@@ -122,9 +122,21 @@ pub use types::password::{Password, PasswordFingerprint, PasswordHash, TicketTex
 pub use types::pattern::Pattern;
 pub use types::push_hosts::PushHosts;
 pub use types::room::{
-    ConversationEvent, Departure, EventKind, MemberRecord, ReadMark, Room, RoomChange, RoomMember, UNKNOWN_ADDER,
+    ConversationEvent, Departure, EventKind, MemberRecord, ReadMark, Room, RoomChange, RoomMember, UNKNOWN_ADDER, topic_by_word,
 };
 pub use types::subscription::{Device, Endpoint, PushKey, Subscription, SubscriptionId};
 pub use types::terms::each_term;
 pub use types::text::{BadText, Text};
 pub use types::ticket::{TICKET_PREFIX, TicketHash};
+pub use reads::people::{AccountProfile, NamedLink, PeopleAnswer, PeopleQuery, UnmatchedMention};
+pub use requests::admin::ONLY_ADMINS;
+pub use requests::admin::actions::AdminAction;
+pub use requests::admin::links::{LinkRequest, NewLink};
+pub use requests::admin::redemption::Redemption;
+pub use requests::pins::PinRequest;
+pub use requests::profiles::ProfileChange;
+pub use rules::message_extras::MessageExtras;
+pub use storage::links::LinkStorage;
+pub use storage::profiles::ProfileStorage;
+pub use types::link::{Link, LinkId, LinkPurpose, LinkState, LinkToken};
+pub use types::profile::{DisplayName, PEOPLE_FORMAT, PasswordReset, Pause, Person, Profile, QuietHours, role_word};

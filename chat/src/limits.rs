@@ -228,6 +228,39 @@ pub const STEPS_PER_ENTRY_MAX: usize = 100;
 /// The maximum number of characters of an incident's text that an on-call notification or a list of incidents shows.
 pub const PAGE_TEXT_CHARS_MAX: usize = 300;
 
+/// The maximum length of a display name.
+pub const DISPLAY_NAME_BYTES_MAX: usize = 128;
+
+/// The maximum number of accounts in one answer to `people` or `whois`.
+pub const PEOPLE_MAX: usize = 100;
+
+/// The number of its last password resets that an account remembers.
+pub const PASSWORD_RESETS_MAX: usize = 10;
+
+/// The longest time for which an account can pause its notifications: 366 days.
+pub const PAUSE_MILLIS_MAX: u64 = PAGING_DURATION_MILLIS_MAX;
+
+/// The maximum number of pinned messages in one room.
+pub const PINS_MAX: usize = 50;
+
+/// The maximum number of invitations and reset links that are valid at the same time.
+pub const VALID_LINKS_MAX: usize = 100;
+
+/// The maximum number of stored links. Beyond it, the oldest one that is no longer valid is removed.
+pub const STORED_LINKS_MAX: usize = 300;
+
+/// The maximum number of people who can use one invitation.
+pub const LINK_USES_MAX: u32 = 1_000;
+
+/// The maximum number of rooms that one invitation names.
+pub const LINK_ROOMS_MAX: usize = 20;
+
+/// The longest lifetime of an invitation: 30 days.
+pub const INVITATION_MILLIS_MAX: u64 = 30 * RESET_LINK_MILLIS;
+
+/// The lifetime of a link that resets a password: one day.
+pub const RESET_LINK_MILLIS: u64 = 24 * 60 * 60 * 1_000;
+
 /// The length of `u64::MAX` in decimal.
 const NUMBER_DIGITS_MAX: usize = 20;
 /// The length of a printed time, such as `2026-01-02T03:04:05.678Z`.
@@ -243,6 +276,7 @@ pub const MESSAGE_LINE_OVERHEAD_BYTES: usize =
 const REFUSAL_LINE_BYTES_MAX: usize = "@||retry||\n".len() + KEY_BYTES_MAX + CODE_BYTES_MAX + HUMAN_TEXT_BYTES_MAX;
 
 const _: () = assert!(LINE_BYTES_MIN <= LINE_BYTES_DEFAULT);
+const _: () = assert!(VALID_LINKS_MAX < STORED_LINKS_MAX, "a link that has ended can always make room");
 const _: () = assert!(MESSAGE_LINE_OVERHEAD_BYTES <= SERVER_LINE_EXTRA_BYTES, "a text that came in must go out");
 const _: () = assert!(REFUSAL_LINE_BYTES_MAX <= LINE_BYTES_MIN + SERVER_LINE_EXTRA_BYTES);
 const _: () = assert!(2 * NAME_BYTES_MAX + KEY_BYTES_MAX < LINE_BYTES_MIN, "the longest name and key can be sent to");

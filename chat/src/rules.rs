@@ -33,6 +33,7 @@ pub(super) mod command;
 pub(super) mod erasure;
 pub(super) mod forget;
 mod import;
+pub(crate) mod message_extras;
 pub(super) mod notices;
 pub(super) mod operator;
 pub(super) mod outcome;
@@ -205,6 +206,7 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
             accounts::may_sign_up(storage, name, entry.quota)?;
             accounts::create(storage, Account { id: AccountId(index), name: name.clone(), password: password.clone() })?
         }
+        Command::Redeem(redemption) => redemption.apply(storage, entry)?,
         Command::Delete { principal, .. } => accounts::delete(storage, principal, entry)?,
         Command::Send { principal, to, text, context, .. } if to.is_room() => {
             entry.post_to_room(storage, principal, to, text, context)?
@@ -216,6 +218,7 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
         Command::Change { principal, change, .. } => change.apply(storage, principal, entry)?,
         Command::Passwd { principal, password, .. } => {
             entry.effects.push(Effect::PasswordChanged { at: MessageId(index), account: principal.id });
+            entry.revoke_resets_of(storage, principal.id)?;
             accounts::set_password(storage, principal.id, password)?
         }
         Command::Ticket { principal, ticket, ends, .. } => {
@@ -292,6 +295,7 @@ pub fn predict_outcome<S: Storage>(storage: &S, quota: &Quota, command: &Command
 fn check<S: Storage>(storage: &S, quota: &Quota, command: &Command) -> OrRefused<(), S> {
     match command {
         Command::Create { name, .. } => accounts::may_sign_up(storage, name, quota),
+        Command::Redeem(redemption) => redemption.check(storage, quota).map(drop),
         Command::Send { principal, to, text, context, .. } => {
             let to = match to.is_room() {
                 true => rooms::room_and_membership(storage, principal.id, to)?.0.id,

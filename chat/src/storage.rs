@@ -11,6 +11,7 @@ pub(super) mod facts;
 pub(super) mod imports;
 pub(super) mod inboxes;
 pub(super) mod keys;
+pub(super) mod links;
 pub(super) mod mailboxes;
 #[cfg(any(test, feature = "testing"))]
 pub(super) mod map_storage;
@@ -18,6 +19,7 @@ pub(super) mod members;
 pub(super) mod messages;
 pub(super) mod names;
 pub(super) mod paging;
+pub(super) mod profiles;
 pub(super) mod retention;
 pub(super) mod rooms;
 pub(super) mod subscriptions;
@@ -30,10 +32,12 @@ use facts::FactStorage;
 use imports::ImportStorage;
 use inboxes::InboxStorage;
 use keys::KeyStorage;
+use links::LinkStorage;
 use mailboxes::MailboxStorage;
 use members::MemberStorage;
 use messages::MessageStorage;
 use paging::PagingStorage;
+use profiles::ProfileStorage;
 use retention::RetentionStorage;
 use rooms::RoomStorage;
 use subscriptions::SubscriptionStorage;
@@ -55,10 +59,12 @@ pub trait Storage:
     + ImportStorage
     + InboxStorage
     + KeyStorage
+    + LinkStorage
     + MailboxStorage
     + MemberStorage
     + MessageStorage
     + PagingStorage
+    + ProfileStorage
     + RetentionStorage
     + RoomStorage
     + SubscriptionStorage

@@ -32,15 +32,17 @@ pub enum EntryKind {
     Ticket,
     /// A change that an operator made to an account or a room, or messages that an operator erased
     Operator,
+    /// An admin's action, or the use of an invitation or a reset link
+    Admin,
     /// A client's acknowledgement of messages
     Ack,
     /// Account activity that replicas recorded: logins, and who is away
     Notice,
     /// Joining, leaving, changing or deleting a room
     Room,
-    /// An edit of a message, or a reaction to it
+    /// An edit of a message, a reaction to it, or a pin
     Message,
-    /// An account's settings for which messages alert it and who can write to it
+    /// An account's settings: its display name, which messages alert it and when, and who can write to it
     Choice,
     /// Web Push subscriptions, and records of what was pushed
     Push,
@@ -141,8 +143,9 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             }
             Command::Ack { .. } => EntryKind::Ack,
             Command::Change { change: Change::Room(_), .. } => EntryKind::Room,
-            Command::Change { change: Change::Message(_), .. } => EntryKind::Message,
-            Command::Change { change: Change::Choice(_) | Change::PruneBlocks(_), .. } => EntryKind::Choice,
+            Command::Change { change: Change::Message(_) | Change::Pin(_), .. } => EntryKind::Message,
+            Command::Change { change: Change::Choice(_) | Change::PruneBlocks(_) | Change::Profile(_), .. } => EntryKind::Choice,
+            Command::Change { change: Change::Admin(_) | Change::NewLink(_), .. } | Command::Redeem(_) => EntryKind::Admin,
             Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => EntryKind::Push,
             Command::Change { change: Change::Paging(_), .. } | Command::Paging(_) => EntryKind::Oncall,
             Command::Mark { .. } => EntryKind::Mark,
@@ -166,6 +169,7 @@ fn concerns(command: &Command, account: &Name) -> bool {
         | Command::Ticket { principal, .. }
         | Command::Ack { principal, .. } => principal.name == *account,
         Command::Change { principal, change, .. } => principal.name == *account || change.concerns(account),
+        Command::Redeem(redemption) => redemption.name == *account,
         Command::Import(record) => record.step.concerns(account),
         Command::OperatorErase(Erasure::Listed { .. })
         | Command::Mark { .. }

@@ -1,4 +1,4 @@
-//! Formats an entry for `plainsong log`: as it is stored, but without the hashes of passwords and tickets, or the keys and endpoints of Web
+//! Formats an entry for `plainsong log`: as it is stored, but without the hashes of passwords, tickets and links, or the keys and endpoints of Web
 //! Push. A copy of the output must not help anyone to guess a password or to send a notification to a phone. This module is pure.
 
 use std::borrow::Cow;
@@ -45,9 +45,10 @@ fn ends_with_hash(command: &Command) -> bool {
             | AccountChange::Owner(_)
             | AccountChange::EndRoom
             | AccountChange::Suspend
+            | AccountChange::Admin(_)
             | AccountChange::Resume => false,
         },
-        Command::Passwd { .. } | Command::Ticket { .. } => true,
+        Command::Passwd { .. } | Command::Ticket { .. } | Command::Redeem(_) | Command::Change { change: Change::NewLink(_), .. } => true,
         Command::Import(record) => matches!(record.step, ImportStep::Account { .. }),
         Command::Delete { .. }
         | Command::Send { .. }
@@ -95,6 +96,9 @@ mod tests {
             format!("operator|@k|13|bob|{phc}"),
             format!("bob#12|22|{ticket}"),
             format!("bob#12|22|end|{ticket}"),
+            format!("ann#2|48|invite|7d|5|#ops|0000000000000001|{ticket}"),
+            format!("ann#2|48|reset|bob|0000000000000001|{ticket}"),
+            format!("|50|90|zoe|{phc}"),
         ] {
             let (before, _) = command.rsplit_once('|').expect("fields");
             assert_eq!(shown(&command), format!("{before}|(hidden)"));

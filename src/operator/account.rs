@@ -1,4 +1,4 @@
-//! `plainsong account`: an operator lists all accounts, creates one, sets another password, suspends one, or closes it.
+//! `plainsong account`: an operator lists all accounts, creates one, sets another password, makes one an admin, suspends one, or closes it.
 //!
 //! The cluster's secret proves to any member that this is an operator, as for `plainsong remove`.
 //!
@@ -36,10 +36,12 @@ change.
 
 Examples:
   plainsong account create bob            (prompts for the password)
+  plainsong account create ann --admin    (ann can invite others from the web client)
+  plainsong account admin bob             (--remove takes the role away)
   plainsong account create cron --generate --to ~/.plainsong --join '#ops'
   plainsong account create alerts --ticket --join '#ops'
   plainsong account password bob          (also logs bob out everywhere)
-  plainsong account list
+  plainsong account list                  (--admin lists only the admins)
   plainsong account suspend bob           (`resume` lifts the suspension)
   plainsong account close bob
   plainsong account close bob --erase     (also erases all that bob has sent)
@@ -60,6 +62,8 @@ pub enum AccountAction {
     Password,
     /// List all accounts with their last login, whether they are suspended, and their rooms
     List,
+    /// Make the account an admin, who can invite and suspend people, reset their passwords, and moderate rooms
+    Admin,
     /// Close the account's connections, and refuse its logins and direct messages to it. It keeps its password, rooms and messages
     Suspend,
     /// Lift the account's suspension
@@ -97,6 +101,12 @@ pub struct AccountArgs {
     /// for an account that is already deleted, too
     #[arg(long)]
     pub erase: bool,
+    /// With `create`: make the new account an admin. With `list`: list only the admins
+    #[arg(long)]
+    pub admin: bool,
+    /// With `admin`: take the role away, and revoke the links that the account has created
+    #[arg(long)]
+    pub remove: bool,
     #[command(flatten)]
     pub operator: OperatorArgs,
 }
@@ -105,7 +115,7 @@ pub struct AccountArgs {
 pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failure> {
     let is_plain = matches!(
         args.action,
-        AccountAction::List | AccountAction::Suspend | AccountAction::Resume | AccountAction::Close
+        AccountAction::List | AccountAction::Admin | AccountAction::Suspend | AccountAction::Resume | AccountAction::Close
     );
     if is_plain && (args.generate || args.password_file.is_some() || args.ticket || !args.rooms.is_empty()) {
         return Err(Failure::new(Exit::Usage, "this action does not take a password, --ticket or --join"));
@@ -113,8 +123,15 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
     if args.erase && args.action != AccountAction::Close {
         return Err(Failure::new(Exit::Usage, "only `close` takes --erase"));
     }
+    if args.admin && !matches!(args.action, AccountAction::Create | AccountAction::List) {
+        let why = "only `create` and `list` take --admin; `plainsong account admin NAME` makes an existing account an admin";
+        return Err(Failure::new(Exit::Usage, why));
+    }
+    if args.remove && args.action != AccountAction::Admin {
+        return Err(Failure::new(Exit::Usage, "only `admin` takes --remove"));
+    }
     let name = match (&args.name, args.action) {
-        (None, AccountAction::List) => return list::run(&args.operator, config),
+        (None, AccountAction::List) => return list::run(&args.operator, config, args.admin),
         (Some(_), AccountAction::List) => {
             return Err(Failure::new(Exit::Usage, "`list` prints all accounts, and takes no name"));
         }
@@ -123,6 +140,7 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
             return erasure::close_account(&args.operator, config, name);
         }
         (Some(name), AccountAction::Close) => return deletion::run(&args.operator, config, name),
+        (Some(name), AccountAction::Admin) => return set_admin(args, config, name, !args.remove),
         (Some(name), _) => name,
     };
     let access = access(config)?;
@@ -173,14 +191,28 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
             format!("suspended account {name}; `plainsong account resume {name}` lifts the suspension")
         }
         AccountAction::Resume => format!("{name} can log in again"),
-        AccountAction::Close | AccountAction::List => unreachable!("they have returned"),
+        AccountAction::Close | AccountAction::List | AccountAction::Admin => unreachable!("they have returned"),
     });
     match (&args.to, generated_password) {
         (Some(file), _) => output::print_stderr(&format!("its password is in {}", file.display())),
         (None, Some(password)) => output::print(&format!("{password}\n"))?,
         (None, None) => {}
     }
+    if args.admin {
+        let context = format!("the account exists, but is not an admin yet (`plainsong account admin {name}`)");
+        set_admin(args, config, name, true).map_err(|failure| failure.within(&context))?;
+    }
     start::run(args, name, &known, file)
+}
+
+fn set_admin(args: &AccountArgs, config: &Config, name: &Name, is_admin: bool) -> Result<(), Failure> {
+    operate(&args.operator, config, name, AccountChange::Admin(is_admin))?;
+    output::print_stderr(&if is_admin {
+        format!("{name} is an admin, and can invite people from the web client")
+    } else {
+        format!("{name} is not an admin")
+    });
+    Ok(())
 }
 
 fn refused(why: impl Into<String>) -> Failure {

@@ -2,15 +2,15 @@
 
 use std::fmt;
 
-/// Parses the 64 hexadecimal digits that [`write()`] prints. Returns `None` for anything else.
-pub(crate) fn parse(printed: &str) -> Option<[u8; 32]> {
+/// Parses two lower-case hexadecimal digits for each of `N` bytes, as [`write()`] prints them. Returns `None` for anything else.
+pub(crate) fn parse<const N: usize>(printed: &str) -> Option<[u8; N]> {
     let digit = |byte: u8| match byte {
         b'0'..=b'9' => Some(byte - b'0'),
         b'a'..=b'f' => Some(byte - b'a' + 10),
         _ => None,
     };
     let pairs = printed.as_bytes().as_chunks::<2>().0;
-    let mut bytes = [0; 32];
+    let mut bytes = [0; N];
     for (byte, [high, low]) in bytes.iter_mut().zip(pairs) {
         *byte = digit(*high)? << 4 | digit(*low)?;
     }

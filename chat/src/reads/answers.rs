@@ -6,6 +6,7 @@ use super::away::{RecentMessage, UnreadSummary};
 use super::erasable::ErasurePage;
 use super::imports::ImportStatus;
 use super::paging::PagingAnswer;
+use super::people::PeopleAnswer;
 use super::unpushed::Unpushed;
 use crate::{
     Account, AccountId, AccountOverview, ChatSummary, ErrCode, File, FileHash, IdRange, Level, LevelSummary,
@@ -73,13 +74,15 @@ pub enum Answer {
     Blocked(Vec<Name>),
     /// The answer to a [`Query::Paging`].
     Paging(PagingAnswer),
+    /// The answer to a [`Query::People`].
+    People(PeopleAnswer),
     /// The query is refused with this code, for example because its room or login token does not exist.
     Refused(ErrCode),
     /// The rooms for [`Query::Rooms`], sorted by name. `next` is the last name that was examined, or `None` if there are no more.
     Rooms { rooms: Vec<Room>, next: Option<Name> },
     /// The page of rooms that [`Query::AllRooms`] asked for.
     AllRooms(Vec<RoomOverview>),
-    /// The page of accounts that [`Query::AllAccounts`] asked for.
+    /// The page of accounts that [`Query::AllAccounts`] or [`Query::Admins`] asked for.
     AllAccounts(Vec<AccountOverview>),
     /// The number of messages that a [`Query::Count`] has counted, and the id after which to continue.
     Count { messages: usize, last: MessageId },

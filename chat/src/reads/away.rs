@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::alerts::{Alerts, alerts, name_of_active, newest};
-use crate::{AccountId, ActivityRecord, Fact, MailboxItem, Message, MessageId, Millis, Name, Storage};
+use crate::{AccountId, ActivityRecord, Fact, MailboxItem, Message, MessageId, Millis, Name, Pause, Storage};
 
 /// A summary of the unread direct messages and mentions of an account that is away.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,6 +24,8 @@ pub struct UnreadSummary {
     pub since: Millis,
     /// The id of the newest of these messages.
     pub newest: MessageId,
+    /// When the account wants no notifications.
+    pub pause: Pause,
 }
 
 /// A recent message, with the accounts that may need to be notified of it.
@@ -75,7 +77,8 @@ pub(super) fn summarize_unread<S: Storage>(storage: &S, account: AccountId) -> R
     let since = storage.message_in_mailbox(*mailbox, *oldest)?.map(|message| message.time).unwrap_or_default();
     let messages = found.len() as u64;
     let from = senders.into_iter().collect();
-    Ok(Some(UnreadSummary { account, name, messages, from, since, newest: *newest }))
+    let pause = storage.profile(account)?.pause;
+    Ok(Some(UnreadSummary { account, name, messages, from, since, newest: *newest, pause }))
 }
 
 /// Looks up the messages with these ids, in the given order. Ids that belong to no message are skipped.

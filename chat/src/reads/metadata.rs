@@ -72,7 +72,7 @@ fn render<S: Storage>(
             _ => true,
         };
         if is_for_reader {
-            let named = if let Fact::Incident { by, .. } = fact { storage.paged_name(*by)? } else { None };
+            let named = if let Fact::Incident { by, .. } | Fact::Pinned { by, .. } = fact { storage.paged_name(*by)? } else { None };
             write_fact(message, chat, fact, named.as_ref().unwrap_or(&message.from), &mut lines);
         }
     }
@@ -135,6 +135,7 @@ fn write_fact(message: &Message, chat: &Name, fact: &Fact, by: &Name, out: &mut 
         }
         Fact::Edited(time) => (EventKind::Edited, *time, id.to_string()),
         Fact::Incident { what, time, .. } => ((*what).into(), *time, id.to_string()),
+        Fact::Pinned { time, .. } => (EventKind::Pinned, *time, id.to_string()),
         Fact::Reacted { .. } => return,
     };
     let chat = chat.as_str();

@@ -18,6 +18,7 @@ pub(super) mod imports;
 mod login;
 mod metadata;
 pub(super) mod paging;
+pub(super) mod people;
 pub(super) mod query;
 mod rooms;
 mod search;
@@ -94,6 +95,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
         Query::Levels(principal) => Answer::Levels(choices::levels(storage, principal)?),
         Query::RoomLevels(account, room) => choices::room_levels(storage, *account, room)?,
         Query::Paging(query) => Answer::Paging(paging::answer(storage, query)?),
+        Query::People(query) => Answer::People(people::answer(storage, query)?),
         Query::Blocked(account) => Answer::Blocked(choices::blocked(storage, *account)?),
         Query::Rooms { account, after, limit } => {
             let (rooms, next) = rooms::rooms(storage, *account, after.as_ref(), *limit)?;
@@ -103,6 +105,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
         Query::AllAccounts { after, limit } => {
             Answer::AllAccounts(operator::accounts(storage, after.as_ref(), *limit)?)
         }
+        Query::Admins { after, limit } => Answer::AllAccounts(operator::admins(storage, after.as_ref(), *limit)?),
         Query::Count { name, after, limit } => {
             let page = |id| storage.history(id, None, HistoryPage::After(*after), *limit);
             let ids = storage.account_id(name)?.map(page).transpose()?.unwrap_or_default();

@@ -5,6 +5,7 @@ use regex_lite::Regex;
 use super::erasable::ErasureSearch;
 use super::imports::ImportInquiry;
 use super::paging::PagingQuery;
+use super::people::PeopleQuery;
 use super::unpushed::PushProgress;
 use crate::{
     AccountId, ActivityRecord, Command, FileHash, HistoryPage, HistoryPosition, Key, MessageId, Name,
@@ -69,6 +70,8 @@ pub enum Query {
     AllRooms { after: Option<Name>, limit: usize },
     /// Lists all accounts by name, for an operator.
     AllAccounts { after: Option<Name>, limit: usize },
+    /// Lists the admins by name, for an operator.
+    Admins { after: Option<Name>, limit: usize },
     /// For an operator: counts the messages that are stored for an account or a room, at most `limit`.
     Count { name: Name, after: MessageId, limit: usize },
     /// For an operator: finds a page of the messages to erase.
@@ -117,6 +120,8 @@ pub enum Query {
     Blocked(AccountId),
     /// A query about on-call schedules, incidents or job heartbeats.
     Paging(PagingQuery),
+    /// A query about profiles, pins, unmatched mentions or links.
+    People(PeopleQuery),
     /// The first half of `read`: finds how far the account has read the chat.
     Read { account: AccountId, chat: Name, up_to: HistoryPosition },
     /// For an `ack` of many messages, which is applied in batches: finds where the next batch towards the id `to` ends. One batch covers at
@@ -137,7 +142,7 @@ impl Query {
             Query::Undelivered { .. } | Query::Feed { .. } => "deliver",
             Query::History { .. } | Query::HistoryRest { .. } => "history",
             Query::Rooms { .. } | Query::AllRooms { .. } => "rooms",
-            Query::AllAccounts { .. } | Query::Count { .. } => "accounts",
+            Query::AllAccounts { .. } | Query::Admins { .. } | Query::Count { .. } => "accounts",
             Query::Erasable(_) => "erase",
             Query::ImportStatus(_) => "import",
             Query::UnreadSummary(_) | Query::Recent(_) | Query::AccountActivity(_) => "away",
@@ -152,6 +157,7 @@ impl Query {
             Query::Levels(_) | Query::RoomLevels(..) => "notify",
             Query::Blocked(_) => "block",
             Query::Paging(query) => query.name(),
+            Query::People(query) => query.name(),
             Query::Read { .. } => "read",
             Query::AckStep { .. } => "ack",
         }

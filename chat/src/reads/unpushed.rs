@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::alerts::{Alerts, alerts, name_of_active};
 use crate::requests::choices::level_in;
 use crate::{
-    AccountId, Level, Message, MessageId, Millis, Name, PushKey, Storage, Subscribed, Subscription, SubscriptionId,
+    AccountId, Level, Message, MessageId, Millis, Name, Pause, PushKey, Storage, Subscribed, Subscription, SubscriptionId,
 };
 
 /// The Web Push notifications that the leader has sent to one subscription, but has not yet recorded in the replicated state.
@@ -39,6 +39,8 @@ pub struct Unpushed {
     pub taken_back: BTreeMap<MessageId, Option<u64>>,
     /// The unread messages that the last Web Push notifications of earlier leaders may have shown.
     pub earlier: Vec<EarlierPush>,
+    /// When the account wants no notifications.
+    pub pause: Pause,
 }
 
 /// A chat with unread messages for which no Web Push notification has been sent yet.
@@ -99,6 +101,7 @@ pub(super) fn unpushed<S: Storage>(
         fresh: Vec::new(),
         taken_back: BTreeMap::new(),
         earlier: Vec::new(),
+        pause: storage.profile(account)?.pause,
     };
     let Some(name) = name_of_active(storage, account)? else { return Ok(Some(found)) };
     let alerts = alerts(storage, (account, &name), MessageId(id.0), all)?;

@@ -5,7 +5,7 @@ use super::{Op, Request};
 use crate::requests::rooms::room;
 use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused};
 use crate::{
-    Account, AccountChange, AccountId, Effect, ErrCode, MessageId, Name, Outcome, Password, PasswordHash, Principal,
+    Account, AccountChange, AccountId, Effect, ErrCode, MessageId, Name, OPERATOR, Outcome, Password, PasswordHash, Principal,
     Quota, Refusal, Storage, split_field,
 };
 
@@ -70,10 +70,15 @@ pub(crate) fn may_sign_up<S: Storage>(storage: &S, name: &Name, quota: &Quota) -
     if quota.accounts == Some(0) {
         return Err(Refused(ErrCode::Forbidden));
     }
+    check_new_account(storage, name, quota.accounts)
+}
+
+/// Checks that the name is free, and that there are fewer accounts than `accounts_max`.
+pub(super) fn check_new_account<S: Storage>(storage: &S, name: &Name, accounts_max: Option<u64>) -> OrRefused<(), S> {
     if storage.account(name)?.is_some() || storage.is_name_reserved(name)? {
         return Err(Refused(ErrCode::NameTaken));
     }
-    match quota.accounts {
+    match accounts_max {
         Some(max) if storage.accounts_count()? >= max => Err(Refused(ErrCode::Forbidden)),
         _ => Ok(()),
     }
@@ -86,6 +91,7 @@ pub(crate) fn delete<S: Storage>(
 ) -> OrRefused<Outcome, S> {
     let account = storage.account(&me.name)?.filter(|account| account.id == me.id);
     let account = account.ok_or(Refused(ErrCode::NoSuchUser))?;
+    entry.revoke_links_of(storage, account.id)?;
     if entry.leave_some_rooms(storage, account.id)? || entry.delete_empty_rooms(storage, me)? {
         return Ok(Outcome::DeletionPending);
     }
@@ -106,6 +112,24 @@ pub(crate) fn set_password<S: Storage>(
     Ok(Outcome::PasswordSet)
 }
 
+/// Suspends an account and closes its connections, or lifts its suspension. A repeat changes nothing.
+pub(super) fn set_suspended<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    Account { id: account, password, .. }: Account,
+    suspends: bool,
+) -> Result<(), S::Error> {
+    if storage.is_suspended(account)? == suspends {
+        return Ok(());
+    }
+    if !suspends {
+        return storage.set_password(account, password.and_then(|marked| marked.without_suspension()).as_ref());
+    }
+    storage.set_password(account, Some(&PasswordHash::suspended(password.as_ref())))?;
+    entry.effects.push(Effect::Suspended { at: MessageId(entry.index), account });
+    entry.revoke_links_of(storage, account)
+}
+
 /// Applies an operator's change to the account or room `name`.
 pub(crate) fn apply_operator_change<S: Storage>(
     storage: &mut S,
@@ -120,7 +144,7 @@ pub(crate) fn apply_operator_change<S: Storage>(
             create(storage, account)
         }
         (AccountChange::EndRoom, _) => Ok(entry.end(storage, &Name::operator(), &room(storage, name)?)?),
-        (AccountChange::Owner(owner), _) => entry.appoint_owner(storage, name, owner),
+        (AccountChange::Owner(owner), _) => entry.appoint_owner(storage, &Name::operator(), name, owner),
         (AccountChange::CloseById(id), found) if found.as_ref().is_none_or(|found| found.id != *id) => {
             let was_deleted = storage.name_of(*id)?.as_ref() == Some(name);
             if was_deleted { Ok(Outcome::Deleted) } else { Err(Refused(ErrCode::NoSuchUser)) }
@@ -130,21 +154,15 @@ pub(crate) fn apply_operator_change<S: Storage>(
             // A suspended account stays so.
             let marked = storage.is_suspended(account)?.then(|| PasswordHash::suspended(Some(password)));
             entry.effects.push(Effect::Gone { at, account });
+            entry.revoke_links_of(storage, account)?;
+            entry.record_reset(storage, account, OPERATOR)?;
             Ok(set_password(storage, account, marked.as_ref().unwrap_or(password))?)
         }
-        (AccountChange::Suspend, Some(Account { id: account, password, .. })) => {
-            if !storage.is_suspended(account)? {
-                storage.set_password(account, Some(&PasswordHash::suspended(password.as_ref())))?;
-                entry.effects.push(Effect::Suspended { at, account });
-            }
+        (AccountChange::Suspend | AccountChange::Resume, Some(account)) => {
+            set_suspended(storage, entry, account, *change == AccountChange::Suspend)?;
             Ok(Outcome::Noted)
         }
-        (AccountChange::Resume, Some(Account { id: account, password, .. })) => {
-            if storage.is_suspended(account)? {
-                storage.set_password(account, password.and_then(|marked| marked.without_suspension()).as_ref())?;
-            }
-            Ok(Outcome::Noted)
-        }
+        (AccountChange::Admin(is_admin), Some(account)) => entry.set_admin(storage, account, *is_admin),
         (AccountChange::Close | AccountChange::CloseById(_), Some(found)) => {
             let account = found.id;
             let outcome = delete(storage, &Principal { name: found.name.clone(), id: account }, entry)?;

@@ -3,9 +3,13 @@
 
 use std::fmt::{self, Write};
 
+use super::admin::actions::AdminAction;
+use super::admin::links::NewLink;
 use super::choices::ChoiceRequest;
 use super::message_changes::MessageRequest;
 use super::paging::request::PagingRequest;
+use super::pins::PinRequest;
+use super::profiles::ProfileChange;
 use super::pruning::PruneBlocks;
 use super::rooms::changes::RoomRequest;
 use super::tickets::push::PushChange;
@@ -118,6 +122,14 @@ changes! {
     Push(PushChange),
     /// A change to a room's on-call settings, incidents or job heartbeats.
     Paging(Box<PagingRequest>),
+    /// A change to an account's display name, or to the times at which its notifications are paused.
+    Profile(ProfileChange),
+    /// The pinning of a message, or the removal of its pin.
+    Pin(PinRequest),
+    /// An action that only an admin may take.
+    Admin(AdminAction),
+    /// An admin's creation of an invitation or a reset link.
+    NewLink(Box<NewLink>),
 }
 
 impl Change {

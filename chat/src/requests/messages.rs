@@ -28,6 +28,13 @@ pub(super) const REPLY: Op = Op {
     read: |args| id_and_text(args).map(|(id, text)| Request::Reply { id, text }),
 };
 
+pub(super) const MENTIONS: Op = Op {
+    name: "mentions",
+    needs_login: true,
+    help: "mentions|id: the @names in the message that match no one in its chat",
+    read: |args| id(args).map(Request::Mentions),
+};
+
 pub(super) const DELIVER: Op = Op {
     name: "deliver",
     needs_login: true,

@@ -20,15 +20,17 @@ use std::num::NonZeroU32;
 
 use crate::grammar::control::Quoted;
 use crate::{
-    ErrCode, HistoryPage, HistoryPosition, Key, MessageId, MessageIds, Millis, Name, Password, Pattern, Refusal, Text,
+    ErrCode, HistoryPage, HistoryPosition, Key, LinkToken, MessageId, MessageIds, Millis, Name, Password, Pattern, Refusal, Text,
     TicketHash, split_field,
 };
+use admin::links::LinkRequest;
 use arguments::BAD_ARGUMENTS;
 use change::Change;
 use find::SearchQuery;
 use tickets::push::{self, PushRequest};
 
 pub(crate) mod accounts;
+pub(crate) mod admin;
 mod arguments;
 pub(crate) mod change;
 pub(crate) mod chats;
@@ -40,6 +42,8 @@ pub(crate) mod message_changes;
 pub(crate) mod messages;
 pub(crate) mod names;
 pub(crate) mod paging;
+pub(crate) mod pins;
+pub(crate) mod profiles;
 pub(crate) mod pruning;
 pub(crate) mod rooms;
 mod settings;
@@ -119,8 +123,8 @@ pub enum Request {
     Ping { text: Option<Text> },
     /// `passwd` (op 13): sets a new password for the account that is logged in.
     Passwd { new: Password },
-    /// A change to a room, a message, an incident, or the account's blocks and notification levels (ops 14, 15, 20, 21, 23 to 25, 28 to
-    /// 30, 32, 34 to 38, 40), which becomes [`crate::Command::Change`].
+    /// A change to a room, a message, an incident or the account's settings, or an admin's action (ops 14, 15, 20, 21, 23 to 25, 28 to
+    /// 30, 32, 34 to 38, 40, 43 to 45, 48), which becomes [`crate::Command::Change`].
     Change(Change),
     /// `reply` (op 26): sends a reply to the message `id`, in the same chat. It becomes [`crate::Query::Partner`], and
     /// then [`crate::Command::Send`].
@@ -162,6 +166,24 @@ pub enum Request {
     /// `heartbeat` (op 40) with only a room: lists the scheduled jobs that the room monitors. It becomes
     /// [`crate::PagingQuery::JobHeartbeats`].
     JobHeartbeats(Name),
+    /// `people` (op 41): lists the accounts whose name or display name contains `text`. It becomes [`crate::PeopleQuery::Search`].
+    People { after: Option<Name>, text: String },
+    /// `whois` (op 42): looks up accounts by name. It becomes [`crate::PeopleQuery::Named`].
+    Whois(Vec<Name>),
+    /// `profile` (op 43) without arguments: shows the account's own settings. It becomes [`crate::PeopleQuery::OwnProfile`].
+    Profile,
+    /// `pins` (op 46): prints the pinned messages of a room. It becomes [`crate::PeopleQuery::Pins`].
+    Pins(Name),
+    /// `mentions` (op 47): lists the `@` names in a message that match no one. It becomes [`crate::PeopleQuery::Unmatched`].
+    Mentions(MessageId),
+    /// `admin|invite` or `admin|reset` (op 48), which becomes [`Change::NewLink`] once a token has been drawn.
+    CreateLink(LinkRequest),
+    /// `admin|links` (op 48): lists the valid links. It becomes [`crate::PeopleQuery::Links`].
+    Links,
+    /// `link` (op 49): describes the link with this token. It becomes [`crate::PeopleQuery::Link`].
+    Link(LinkToken),
+    /// `redeem` (op 50): uses a link, and logs in. It becomes [`crate::Command::Redeem`].
+    Redeem { token: LinkToken, name: Name, password: Password },
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
     /// `quit`, which closes the connection after the replies to earlier requests.
@@ -237,6 +259,16 @@ ops! {
     "38" RESOLVE: paging,
     "39" INCIDENTS: paging,
     "40" HEARTBEAT: paging,
+    "41" PEOPLE: profiles,
+    "42" WHOIS: profiles,
+    "43" PROFILE: profiles,
+    "44" PIN: pins,
+    "45" UNPIN: pins,
+    "46" PINS: pins,
+    "47" MENTIONS: messages,
+    "48" ADMIN: admin,
+    "49" LINK: admin,
+    "50" REDEEM: admin,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }
@@ -313,7 +345,7 @@ fn no_such_op(word: &str) -> Refusal {
     }
 }
 
-/// Whether a line begins like a `create` or a `login`, with or without a key, whatever follows. If such a line is
+/// Whether a line begins like a `create`, a `login` or a `redeem`, with or without a key, whatever follows. If such a line is
 /// refused for any reason, its connection is logged out.
 pub fn is_login_attempt(line: &[u8]) -> bool {
     let op = match line.strip_prefix(b"@") {
@@ -323,10 +355,10 @@ pub fn is_login_attempt(line: &[u8]) -> bool {
     op.is_some_and(op_is_login_attempt)
 }
 
-/// Returns whether a line, with its key already removed, begins like a `create` or a `login`.
+/// Returns whether a line, with its key already removed, begins like a `create`, a `login` or a `redeem`.
 pub(crate) fn op_is_login_attempt(line: &[u8]) -> bool {
     let word = line.split(|byte| *byte == b'|').next().unwrap_or_default();
-    OPS.iter().any(|row| matches!(row.1.name, "create" | "login") && matches_word(row, word))
+    OPS.iter().any(|row| matches!(row.1.name, "create" | "login" | "redeem") && matches_word(row, word))
 }
 
 /// Returns the `help` line of each request type, without the `help|` prefix.

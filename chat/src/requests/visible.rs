@@ -9,7 +9,7 @@ pub(crate) struct VisibleMessage {
     pub(crate) message: Message,
     pub(crate) from: AccountId,
     /// The recipient: an account or a room.
-    pub(super) to: AccountId,
+    pub(crate) to: AccountId,
 }
 
 /// Looks up a message that `history` would show to the account `me`. Refuses any other id with `NO_SUCH_MESSAGE`.

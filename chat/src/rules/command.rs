@@ -18,6 +18,7 @@
 //! bob#12|@k2|14|#ops|alice            bob brings alice into a room; 15, 20 and 21 as they are typed
 //! |mark|12:70-74|12:7:5000            the same, and how far account 12 has read chat 7
 //! bob#12|22|9f86d0…                   bob has a ticket, of which this is the SHA-256; `22|end|9f86d0…` ends it
+//! |50|90|zoe|$argon2id$v=19$…         zoe uses link 90: see `requests/admin`
 //! operator|@k|13|bob|$argon2id$v=19$…  an operator gives bob another password; 1 makes an account, 4 closes one
 //! operator|@k|4|bob|12                an operator closes bob, unless that is no longer account 12
 //! operator|@k|20|#ops|owner|carol     an operator gives a room to carol
@@ -35,18 +36,13 @@ use std::fmt::{self, Write};
 
 use crate::fnv::Fnv1a;
 use crate::grammar::number;
-use crate::requests::choices::has_blocked;
-use crate::requests::numbers::{ACK, CREATE, DELETE, ERASE, PASSWD, REPLY, SEND, TICKET};
-use crate::requests::rooms::ownership::MEMBER_RECORDS_FORMAT;
-use crate::requests::visible::visible_message;
+use crate::requests::numbers::{ACK, CREATE, DELETE, ERASE, PASSWD, REDEEM, REPLY, SEND, TICKET};
 use crate::rules::notices::ActivityKind;
-use crate::rules::{MESSAGE_FACTS_FORMAT, OrRefused, Refused, catch_refusal};
 use crate::types::import::IMPORT;
-use crate::types::name::ALL;
 use crate::{
-    AccountChange, AccountId, AgreedTime, Change, Erasure, ErrCode, Fact, File, IdRange, ImportRecord, Key,
+    AccountChange, AccountId, AgreedTime, Change, Erasure, File, MessageExtras, IdRange, ImportRecord, Key,
     LeaderEntry, Mentions, MessageId, MessageIds, Millis, Name, PasswordFingerprint, PasswordHash, Pushed, ReadMark,
-    Storage, SubscriptionId, Text, TicketHash, split_field,
+    Redemption,    SubscriptionId, Text, TicketHash, split_field,
 };
 
 /// Replaces the principal in an operator's command. No principal equals it, because it has no `#`.
@@ -74,61 +70,6 @@ pub struct Principal {
     pub id: AccountId,
 }
 
-/// The parts of a new message besides its text: mentions, the message it replies to, and a file.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct MessageExtras {
-    /// The names that the text mentions.
-    pub mentions: Mentions,
-    /// The message to which this one replies, if any.
-    pub replies_to: Option<MessageId>,
-    /// The attached file, if any.
-    pub file: Option<Box<File>>,
-}
-
-impl MessageExtras {
-    /// Returns the facts to store with a message from `me` to the account or room `to`. Refuses a reply whose original is not in that chat.
-    pub(crate) fn facts<S: Storage>(&self, storage: &S, me: &Principal, to: AccountId) -> OrRefused<Vec<Fact>, S> {
-        let Self { mentions, replies_to, file } = self;
-        if storage.format_version() < MESSAGE_FACTS_FORMAT
-            || mentions.is_empty() && replies_to.is_none() && file.is_none()
-        {
-            return Ok(Vec::new());
-        }
-        let is_room = storage.room(to)?.is_some();
-        let mut mentioned = Vec::new();
-        if let Some(id) = replies_to {
-            let seen = visible_message(storage, me.id, *id)?;
-            // The original was looked up before this entry, and its chat may have been deleted since.
-            if !catch_refusal(seen.chat_of(storage, me.id))?.is_ok_and(|(chat, _)| chat == to) {
-                return Err(Refused(if is_room { ErrCode::NoSuchRoom } else { ErrCode::NoSuchUser }));
-            }
-            mentioned.push(seen.from);
-        }
-        for names in mentions.iter() {
-            for name in names {
-                let id = if is_room && name.as_str() == ALL { Some(to) } else { storage.account_id(name)? };
-                if let Some(id) = id {
-                    mentioned.push(id);
-                    break;
-                }
-            }
-        }
-        let mut facts: Vec<Fact> = replies_to.iter().map(|id| Fact::Replied(*id)).collect();
-        facts.extend(file.as_deref().cloned().map(Fact::File));
-        for id in mentioned {
-            let can_read = id == to || is_room && storage.member(to, id)?.is_some();
-            let fact = Fact::Mentioned(id);
-            if !can_read || id == me.id || facts.contains(&fact) {
-                continue;
-            }
-            if storage.format_version() < MEMBER_RECORDS_FORMAT || !has_blocked(storage, id, me.id)? {
-                facts.push(fact);
-            }
-        }
-        Ok(facts)
-    }
-}
-
 /// A validated request to change the state, as the replicated log stores it.
 #[expect(missing_docs, reason = "the fields are those of the request; the others are described")]
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -153,6 +94,8 @@ pub enum Command {
     Change { principal: Principal, key: Option<Key>, change: Change },
     /// `ticket` (op 22): adds a login token, or revokes it if `ends` is set.
     Ticket { principal: Principal, password_fingerprint: Option<PasswordFingerprint>, ticket: TicketHash, ends: bool },
+    /// `redeem` (op 50): creates an account by an invitation, or sets a password by a reset link.
+    Redeem(Redemption),
     /// An operator, authenticated by the cluster's secret, changes the account or room `name`. The idempotency key
     /// ensures that a repeat has no effect.
     Operator { key: Key, name: Name, change: AccountChange },
@@ -204,6 +147,7 @@ impl fmt::Display for Command {
                 }
             }
             Command::Create { .. }
+            | Command::Redeem(_)
             | Command::Mark { .. }
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
@@ -301,6 +245,7 @@ impl Command {
                 };
                 Command::Create { name: Name::from_log(first).ok()?, password }
             }
+            REDEEM => Command::Redeem(Redemption::parse(args)?),
             "mark" => {
                 Command::Mark { marks: parse_marks(first)?, reads: second.map_or(Some(Vec::new()), parse_reads)? }
             }
@@ -329,6 +274,7 @@ impl Command {
             | Command::Passwd { principal, .. }
             | Command::Ticket { principal, .. } => Some(principal),
             Command::Create { .. }
+            | Command::Redeem(_)
             | Command::Delete { .. }
             | Command::Operator { .. }
             | Command::OperatorErase(_)
@@ -363,6 +309,7 @@ impl Command {
             Command::Operator { key, .. } => Some(key),
             Command::OperatorErase(erasure) => erasure.key(),
             Command::Create { .. }
+            | Command::Redeem(_)
             | Command::Delete { .. }
             | Command::Passwd { .. }
             | Command::Ticket { .. }
@@ -440,6 +387,7 @@ impl Command {
         match self {
             Command::Create { name, password: None } => write!(out, "{CREATE}|{name}"),
             Command::Create { name, password: Some(hash) } => write!(out, "{CREATE}|{name}|{}", hash.as_str()),
+            Command::Redeem(redemption) => redemption.write(out),
             Command::Delete { .. } => out.write_str(DELETE),
             Command::Send { text, context: MessageExtras { replies_to: Some(id), file, .. }, .. } => {
                 write_file(file.as_deref(), out)?;

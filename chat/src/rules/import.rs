@@ -14,7 +14,7 @@ use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::types::room::access_word;
 use crate::{
     Account, AccountId, Effect, ErrCode, EventKind, Fact, HistoryPage, IdRange, ImportId, ImportRecord, ImportStep,
-    ImportedMessage, MessageId, Millis, Name, Outcome, PasswordHash, Principal, Room, Storage,
+    ImportedMessage, MessageId, Millis, Name, Outcome, PasswordHash, Principal, Profile, Room, Storage,
 };
 
 /// Applies a record if it is the next one of its import. Refuses it only if it would create a name that is taken.
@@ -34,7 +34,7 @@ pub(crate) fn apply<S: Storage>(
             progress.records = *records;
             progress.settings = *settings;
         }
-        ImportStep::Account { name, is_suspended, may_merge, password } => {
+        ImportStep::Account { name, is_suspended, may_merge, display_name, password } => {
             let id = match storage.account_id(name)? {
                 Some(existing) if *may_merge => existing,
                 Some(_) => return Err(Refused(ErrCode::NameTaken)),
@@ -43,6 +43,9 @@ pub(crate) fn apply<S: Storage>(
                     let password =
                         if *is_suspended { PasswordHash::suspended(Some(password)) } else { password.clone() };
                     storage.insert_account(&Account { id, name: name.clone(), password: Some(password) })?;
+                    if display_name.is_some() {
+                        storage.set_profile(id, &Profile { display_name: display_name.clone(), ..Profile::default() })?;
+                    }
                     id
                 }
             };

@@ -7,7 +7,7 @@ use crate::grammar::number;
 use crate::requests::numbers::{CREATE, DELETE, END, PASSWD, SET};
 use crate::rules::ACTIVITY_FORMAT;
 use crate::types::room::{access_word, parse_access};
-use crate::{AccountId, ActivityRecord, Millis, Name, PasswordHash, Storage, split_field};
+use crate::{AccountId, ActivityRecord, Millis, Name, PasswordHash, Storage, role_word, split_field};
 
 /// A summary of one room, as it appears when an operator lists all rooms.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -143,6 +143,21 @@ pub(crate) fn accounts<S: Storage>(
         names.push(name.clone());
         names.len() < limit
     })?;
+    overviews(storage, names)
+}
+
+/// Lists up to `limit` admins whose names follow `after`.
+pub(crate) fn admins<S: Storage>(storage: &S, after: Option<&Name>, limit: usize) -> Result<Vec<AccountOverview>, S::Error> {
+    let mut names = Vec::new();
+    for admin in storage.admins()? {
+        names.extend(storage.name_of(admin)?.filter(|name| Some(name) > after));
+    }
+    names.sort_unstable();
+    names.truncate(limit);
+    overviews(storage, names)
+}
+
+fn overviews<S: Storage>(storage: &S, names: Vec<Name>) -> Result<Vec<AccountOverview>, S::Error> {
     let mut listed = Vec::with_capacity(names.len());
     for name in names {
         let Some(id) = storage.account_id(&name)? else { continue };
@@ -186,11 +201,14 @@ pub enum AccountChange {
     Suspend,
     /// Lifts a suspension. Requires log format 5.
     Resume,
+    /// Makes the account an admin, or takes that role away. Requires log format 15.
+    Admin(bool),
 }
 
-/// The log's word for a suspension. Like `resume`, it has no op number, because clients have no such request.
+/// The log's word for a suspension. Like `resume` and `role`, it has no op number, because clients have no such request.
 const SUSPEND: &str = "suspend";
 const RESUME: &str = "resume";
+const ROLE: &str = "role";
 
 impl AccountChange {
     /// Writes the change for the log: the op of the matching client request, the name, and any password hash.
@@ -204,6 +222,7 @@ impl AccountChange {
             Self::EndRoom => write!(out, "{END}|{name}"),
             Self::Suspend => write!(out, "{SUSPEND}|{name}"),
             Self::Resume => write!(out, "{RESUME}|{name}"),
+            Self::Admin(is_admin) => write!(out, "{ROLE}|{name}|{}", role_word(*is_admin)),
         }
     }
 
@@ -218,6 +237,7 @@ impl AccountChange {
             (DELETE, Some(id)) => Self::CloseById(AccountId(number::parse(id)?)),
             (SUSPEND, None) => Self::Suspend,
             (RESUME, None) => Self::Resume,
+            (ROLE, Some(role)) => Self::Admin([true, false].into_iter().find(|is_admin| role_word(*is_admin) == role)?),
             (END, None) => Self::EndRoom,
             (SET, Some(setting)) => Self::Owner(Name::from_log(setting.strip_prefix("owner|")?).ok()?),
             _ => return None,

@@ -7,7 +7,7 @@ use std::fmt;
 
 use crate::grammar::number;
 use crate::{
-    AccountChange, AccountId, Command, Done, ErrCode, Level, MessageId, Millis, Principal, Refusal, Reply,
+    AccountChange, AccountId, Command, Done, ErrCode, Level, LinkId, MessageId, Millis, Principal, Refusal, Reply,
     TriggerResult,
 };
 
@@ -59,6 +59,8 @@ pub enum Outcome {
     PasswordSet,
     /// The login token was created or revoked.
     Ticket,
+    /// An invitation or a reset link was created.
+    LinkCreated(LinkId),
     /// The messages up to this id were acknowledged, now or by an earlier request with the same idempotency key.
     Acked(MessageId),
     /// A `Command::Mark` was applied: its messages are marked as delivered or read.
@@ -113,6 +115,7 @@ impl Outcome {
             ("ok", "counted", _) => Outcome::Counted(number()?),
             ("ok", "passwd", None) => Outcome::PasswordSet,
             ("ok", "ticket", None) => Outcome::Ticket,
+            ("ok", "link", _) => Outcome::LinkCreated(LinkId(number()?)),
             ("ok", "acked", _) => Outcome::Acked(MessageId(number()?)),
             ("ok", "marked", None) => Outcome::Marked,
             ("ok", "expired", Some(value)) => {
@@ -144,6 +147,9 @@ impl Outcome {
             }
             (Outcome::Refused(Refusal { code: code @ ErrCode::NoSuchMessage, .. }), Command::OperatorErase(_)) => {
                 return Some(Refusal::new(*code, "one of these messages does not exist; nothing was erased").into());
+            }
+            (Outcome::Refused(Refusal { code: code @ ErrCode::Forbidden, .. }), Command::Operator { name, change: AccountChange::Admin(_), .. }) => {
+                return Some(Refusal::new(*code, format!("an admin needs a password; set one first: plainsong account password {name}")).into());
             }
             (Outcome::Refused(refusal), _) => return Some(refusal.into()),
             (Outcome::Created(_), Command::Create { name, .. } | Command::Operator { name, .. }) => {
@@ -195,6 +201,7 @@ impl fmt::Display for Outcome {
             Outcome::Counted(count) => write!(f, "ok|counted|{count}"),
             Outcome::PasswordSet => f.write_str("ok|passwd"),
             Outcome::Ticket => f.write_str("ok|ticket"),
+            Outcome::LinkCreated(id) => write!(f, "ok|link|{id}"),
             Outcome::Acked(id) => write!(f, "ok|acked|{id}"),
             Outcome::Marked => f.write_str("ok|marked"),
             Outcome::Expired { messages, more: false } => write!(f, "ok|expired|{messages}"),
@@ -227,6 +234,7 @@ mod tests {
             (Outcome::Erased(3), "ok|erased|3".to_owned()),
             (Outcome::PasswordSet, "ok|passwd".to_owned()),
             (Outcome::Ticket, "ok|ticket".to_owned()),
+            (Outcome::LinkCreated(LinkId(90)), "ok|link|90".to_owned()),
             (Outcome::Noted, "ok|noted".to_owned()),
             (Outcome::Level(Level::Mentioned), "ok|level|mentioned".to_owned()),
             (Outcome::Acked(MessageId(0)), "ok|acked|0".to_owned()),

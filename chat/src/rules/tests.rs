@@ -356,7 +356,7 @@ let mut other = World::default();
                 Outcome::Sent { id, .. } => id.0 == world.index,
                 Outcome::Deleted | Outcome::Erased(_) | Outcome::PasswordSet | Outcome::Acked(_) => true,
                 Outcome::Ticket | Outcome::Noted | Outcome::Level(_) | Outcome::Triggered { .. } | Outcome::Counted(_) => true,
-                Outcome::Marked | Outcome::Expired { .. } => true,
+                Outcome::Marked | Outcome::Expired { .. } | Outcome::LinkCreated(_) => true,
                 Outcome::Joined(_) | Outcome::Left | Outcome::RoomSet | Outcome::RoomEnded | Outcome::DeletionPending => true,
             };
             if !made {

@@ -18,6 +18,9 @@ pub trait FactStorage: StorageBase {
     /// Returns up to `limit` messages after `after` that mention this account or room, newest first. Requires log format 2.
     fn mentions(&self, account: AccountId, after: MessageId, limit: usize) -> Result<Vec<MessageId>, Self::Error>;
 
+    /// Returns the pinned messages of an existing room, in ascending order. There are none before log format 15.
+    fn pins(&self, room: AccountId) -> Result<Vec<MessageId>, Self::Error>;
+
     /// Returns the hash and byte length of up to `limit` attached files with a hash greater than `after`, each once, ordered by hash.
     fn files(&self, after: Option<FileHash>, limit: usize) -> Result<Vec<(FileHash, u64)>, Self::Error>;
 }

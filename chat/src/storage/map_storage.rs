@@ -9,10 +9,12 @@ mod facts;
 mod imports;
 mod inboxes;
 mod keys;
+mod links;
 mod mailboxes;
 mod members;
 mod messages;
 mod paging;
+mod profiles;
 mod retention;
 mod rooms;
 mod subscriptions;
@@ -21,7 +23,7 @@ mod tickets;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 
-use crate::{AccountId, MessageId, Name, Room, Storage, StorageBase};
+use crate::{AccountId, Link, LinkId, MessageId, Name, Profile, Room, Storage, StorageBase};
 
 /// The result of an operation on maps, which cannot fail.
 type MapResult<T> = Result<T, Infallible>;
@@ -46,6 +48,8 @@ pub struct MapStorage {
     members: members::Members,
     operator_keys: keys::Keys,
     paging: paging::Paging,
+    profiles: BTreeMap<AccountId, Profile>,
+    links: BTreeMap<LinkId, Link>,
     retention: retention::Retention,
     subscriptions: subscriptions::Subscriptions,
 }

@@ -30,6 +30,15 @@ pub enum Fact {
         /// The time of that log entry.
         time: Millis,
     },
+    /// The message is pinned.
+    Pinned {
+        /// The room of the message.
+        room: AccountId,
+        /// The member that pinned it.
+        by: AccountId,
+        /// When it was pinned.
+        time: Millis,
+    },
     /// An account has reacted to the message.
     Reacted {
         /// The index of the log entry with the reaction, which orders reactions.
@@ -101,6 +110,11 @@ impl Facts {
 
     pub(crate) fn file(&self) -> Option<&File> {
         self.facts.iter().find_map(|fact| if let Fact::File(file) = fact { Some(file) } else { None })
+    }
+
+    /// Returns the fact that says that the message is pinned, if it is.
+    pub(crate) fn pin(&self) -> Option<&Fact> {
+        self.facts.iter().find(|fact| matches!(fact, Fact::Pinned { .. }))
     }
 
     /// Returns each reaction with the accounts that have used it.
@@ -187,4 +201,6 @@ pub enum Choice {
     /// The room's ownership is on offer: the next account that becomes a member owns it. This is stored as a setting of the room about
     /// itself.
     Offered,
+    /// All members of the room may set its topic. This is stored as a setting of the room about itself, too.
+    MembersSetTopic,
 }

@@ -3,6 +3,7 @@
 //! ```text
 //! operator|import|<import>|1|begin|5234|0|8192|10485760            the number of records, and the settings
 //! operator|import|<import>|2|account|bob|active|new|$argon2id$…     or `suspended`, or `merge`
+//! operator|import|<import>|2|account|bob|active|new|Bob Ek|$argon2id$…   the same with a display name
 //! operator|import|<import>|3|room|#ops|the topic                   closed, and without members
 //! operator|import|<import>|4|message|bob|#ops|<time>|<thread>|<replies to>|<edited>|<file>|the text
 //! operator|import|<import>|5|react|bob|#ops|👍                     to the message before it
@@ -15,7 +16,7 @@ use std::fmt;
 
 use crate::grammar::number;
 use crate::limits::{IMPORT_CLEAN_IDS_MAX, TOPIC_BYTES_MAX};
-use crate::{File, Millis, Name, PasswordHash, Reaction, Text, split_field};
+use crate::{DisplayName, File, Millis, Name, PasswordHash, Reaction, Text, split_field};
 
 /// The first log format in which exported chat history, such as that of Slack, can be imported.
 pub const IMPORT_FORMAT: u64 = 14;
@@ -84,7 +85,8 @@ pub enum ImportStep {
     /// Begins an import that consists of `records` records in total.
     Begin { records: u64, settings: ImportSettings },
     /// Creates an account. If the name is taken, `may_merge` says whether to use the existing account, unchanged, or to refuse.
-    Account { name: Name, is_suspended: bool, may_merge: bool, password: PasswordHash },
+    /// A `display_name` requires log format 15.
+    Account { name: Name, is_suspended: bool, may_merge: bool, display_name: Option<DisplayName>, password: PasswordHash },
     /// Creates a closed room without members.
     Room { name: Name, topic: Option<Text> },
     /// Stores a message as delivered and read.
@@ -161,8 +163,13 @@ impl ImportStep {
                 Self::Begin { records: records?, settings }
             }
             "account" => {
-                let [name, state, origin, password] = fields(args)?;
+                let [name, state, origin, rest] = fields(args)?;
+                let (display_name, password) = match rest.rsplit_once('|') {
+                    Some((display_name, password)) => (Some(DisplayName::parse(display_name)?), password),
+                    None => (None, rest),
+                };
                 Self::Account {
+                    display_name,
                     name: account(name)?,
                     is_suspended: flag(STATES, state)?,
                     may_merge: flag(ORIGINS, origin)?,
@@ -223,10 +230,14 @@ impl fmt::Display for ImportStep {
             Self::Begin { records, settings: ImportSettings { oldest, text_bytes, file_bytes } } => {
                 write!(f, "begin|{records}|{}|{text_bytes}|{file_bytes}", oldest.0)
             }
-            Self::Account { name, is_suspended, may_merge, password } => {
+            Self::Account { name, is_suspended, may_merge, display_name, password } => {
                 let state = STATES[usize::from(*is_suspended)];
                 let origin = ORIGINS[usize::from(*may_merge)];
-                write!(f, "account|{name}|{state}|{origin}|{}", password.as_str())
+                write!(f, "account|{name}|{state}|{origin}|")?;
+                if let Some(display_name) = display_name {
+                    write!(f, "{display_name}|")?;
+                }
+                f.write_str(password.as_str())
             }
             Self::Room { name, topic } => write!(f, "room|{name}|{}", OrEmpty(topic)),
             Self::Message(message) => {

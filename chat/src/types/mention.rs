@@ -3,6 +3,7 @@
 //!
 //! Which accounts exist is known only when the entry is applied. So every name that fits is listed, and the longest one that has an
 //! account is meant. In scripts without spaces a name can end after any letter: `@田中さん` lists `田中さん`, `田中さ`, `田中` and `田`.
+//! After `here`, `channel` and `everyone`, the name `all` is listed too.
 
 mod prose;
 mod scripts;
@@ -11,6 +12,7 @@ use std::fmt;
 
 use crate::Name;
 use crate::limits::{MENTION_NAMES_MAX, MENTION_UNSPACED_NAMES_MAX, MENTIONS_MAX, NAME_BYTES_MAX};
+use crate::types::name::ALL;
 use prose::{AT_SIGNS, AtSign};
 use scripts::{is_cjk_punctuation, is_combining, is_folded_cjk, is_letter, is_spaced_letter, is_unspaced};
 
@@ -60,10 +62,14 @@ impl Mentions {
     /// count as a new mention.
     pub fn has_new_since(&self, earlier: &Self) -> bool {
         self.0.iter().any(|names| {
-            // In scripts without spaces the first letter alone is listed too, and many names share it.
-            let shortest = names.iter().rfind(|name| name.as_str().chars().count() > 1).or(names.first());
-            shortest.is_some_and(|name| !earlier.0.iter().any(|known| known.contains(name)))
+            Self::likeliest(names).is_some_and(|name| !earlier.0.iter().any(|known| known.contains(name)))
         })
+    }
+
+    /// Returns the candidate of one mention that its writer has most likely meant: the shortest, which has no punctuation after it.
+    pub(crate) fn likeliest(names: &[Name]) -> Option<&Name> {
+        // In scripts without spaces the first letter alone is listed too, and many names share it.
+        names.iter().rfind(|name| name.as_str().chars().count() > 1).or(names.first())
     }
 
     /// Whether the text mentions nobody.
@@ -77,6 +83,11 @@ impl Mentions {
     #[inline]
     pub fn names(&self) -> usize {
         self.0.iter().map(Vec::len).sum()
+    }
+
+    /// Returns whether the text has `@here`, `@channel` or `@everyone`.
+    pub fn has_alias_of_all(&self) -> bool {
+        self.0.iter().flatten().any(Name::is_alias_of_all)
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &[Name]> {
@@ -153,6 +164,9 @@ fn names(text: &str, effort: &mut WorkBudget) -> Vec<Name> {
         }
     }
     names.reverse();
+    if let Some(alias) = names.iter().position(Name::is_alias_of_all) {
+        names.insert(alias + 1, Name::from_stored(ALL));
+    }
     names
 }
 

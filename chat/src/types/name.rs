@@ -46,8 +46,8 @@ pub enum BadName {
     /// The name is `you`, so its messages would look like the reader's own. Refused for new accounts only.
     #[error("no account can be called '{READER}', because clients show your own messages under this name")]
     Reader,
-    /// The name is `all`, so it could not be mentioned. Refused for new accounts only.
-    #[error("no account can be called '{ALL}', because @{ALL} mentions all members of a room")]
+    /// The name is `all` or one of its aliases, such as `here`, so it would be mistaken for the whole room. Refused for new accounts only.
+    #[error("no account can be called '{ALL}', 'here', 'channel' or 'everyone', because these mention all members of a room")]
     All,
     /// The name contains `|`, `>`, a space or a control character, which would break a protocol line.
     #[error("a name cannot contain '|', '>', spaces or control characters")]
@@ -119,6 +119,9 @@ const READER: &str = "you";
 /// `@all` mentions the members of the room.
 pub(crate) const ALL: &str = "all";
 
+/// The names by which other chat systems mention a whole room. They mean [`ALL`], unless a member of the room has such a name.
+const ALL_ALIASES: [&str; 3] = ["here", "channel", "everyone"];
+
 /// The scripts that a new name must not mix, because many of their letters look alike: `аlice` can begin with a Cyrillic `а`.
 const ALIKE: [Script; 7] =
     [Script::Latin, Script::Greek, Script::Cyrillic, Script::Armenian, Script::Cherokee, Script::Coptic, Script::Lisu];
@@ -165,6 +168,7 @@ impl Name {
         match &*self.0 {
             READER => return Err(BadName::Reader),
             ALL => return Err(BadName::All),
+            _ if self.is_alias_of_all() => return Err(BadName::All),
             _ => {}
         }
         let has = |script: &Script| self.0.chars().any(|char| char.script() == *script);
@@ -173,6 +177,11 @@ impl Name {
         } else {
             Err(BadName::Mixed)
         }
+    }
+
+    /// Returns whether this is `here`, `channel` or `everyone`, which mention a whole room like `all`.
+    pub(crate) fn is_alias_of_all(&self) -> bool {
+        ALL_ALIASES.contains(&self.as_str())
     }
 
     /// Checks that the name has no punctuation that is forbidden in new names, such as `@` or a leading `+`. Every

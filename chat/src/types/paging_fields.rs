@@ -59,6 +59,12 @@ impl PagingDuration {
     }
 }
 
+/// Returns whether `zone` has the form of a time zone's name, such as `Europe/Berlin`.
+pub(crate) fn is_zone_name(zone: &str) -> bool {
+    let is_zone_char = |char: char| char.is_ascii_alphanumeric() || "/_+-".contains(char);
+    (1..=ZONE_BYTES_MAX).contains(&zone.len()) && zone.chars().all(is_zone_char)
+}
+
 /// The start of an on-call rotation: a local time and a time zone, such as `2027-01-04T09:00[Europe/Berlin]`. It prints
 /// exactly as it was typed.
 ///
@@ -73,8 +79,7 @@ impl LocalStart {
     /// Parses a local time, with or without seconds, that is followed by a time zone in brackets.
     pub fn parse(text: &str) -> Option<Self> {
         let (local, zone) = text.strip_suffix(']')?.split_once('[')?;
-        let is_zone_char = |char: char| char.is_ascii_alphanumeric() || "/_+-".contains(char);
-        if !(1..=ZONE_BYTES_MAX).contains(&zone.len()) || !zone.chars().all(is_zone_char) {
+        if !is_zone_name(zone) {
             return None;
         }
         let clock = local.get("2027-01-04T".len()..)?;

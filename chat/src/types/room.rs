@@ -84,6 +84,8 @@ pub enum RoomChange {
     Leave(Option<Name>),
     /// `set|#room|topic`: sets the topic, or clears it with `None`.
     Topic(Option<Text>),
+    /// `set|#room|topic_by`: sets whether all members may set the topic, or only the owner.
+    MembersSetTopic(bool),
     /// `set|#room|access`: sets whether anybody may join.
     Open(bool),
     /// `set|#room|owner`: makes this member the owner.
@@ -178,6 +180,14 @@ tokens! {
         Resolved = "resolved",
         /// The acknowledgement of the incident `value` by `by` has expired.
         Expired = "expired",
+        /// `by` pinned the message `value`.
+        Pinned = "pinned",
+        /// `by` removed the pin of the message `value`.
+        Unpinned = "unpinned",
+        /// `by` changed who may set the room's topic. The event's `value` is `owner` or `members`.
+        TopicBy = "topic_by",
+        /// The account's own profile has changed. The event's `value` names the setting.
+        Profile = "profile",
     }
 }
 
@@ -199,4 +209,14 @@ pub(crate) fn parse_yes_or_no(word: &str) -> Option<bool> {
 /// Reads the word of [`access_word`].
 pub(crate) fn parse_access(word: &str) -> Option<bool> {
     [true, false].into_iter().find(|open| access_word(*open) == word)
+}
+
+/// Returns the value of the setting `topic_by`.
+pub const fn topic_by_word(members_may: bool) -> &'static str {
+    if members_may { "members" } else { "owner" }
+}
+
+/// Reads the word of [`topic_by_word`].
+pub(crate) fn parse_topic_by(word: &str) -> Option<bool> {
+    [true, false].into_iter().find(|members_may| topic_by_word(*members_may) == word)
 }

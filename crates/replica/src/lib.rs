@@ -6,14 +6,16 @@
 //! - [`session`] handles one client connection.
 //! - [`replica`] connects sessions, consensus and storage on one replica.
 //! - [`machine`] applies committed log entries to the chat's state.
-//! - [`rotation`] works out who is on call.
+//! - [`rotation`] works out who is on call, and [`quiet_hours`] whose notifications are paused.
 //! - [`wire`] encodes and decodes the messages between replicas.
 
 pub mod machine;
+pub mod quiet_hours;
 pub mod replica;
 pub mod rotation;
 pub mod session;
 #[cfg(test)]
 #[path = "../../../tests/tier/mod.rs"]
 mod tier;
+mod time_zones;
 pub mod wire;

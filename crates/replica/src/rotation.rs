@@ -1,24 +1,16 @@
 //! Works out who is on call in a room at a given time, from its rotation and its overrides.
 //!
-//! This is the only code that uses the time zone database, which is built into the program. Replicas can have different versions of it, so
-//! the rules that apply log entries never call this module: the leader writes the account that it paged to the log.
+//! This depends on the time zone database, so the rules that apply log entries never call this module: the leader writes the account
+//! that it paged to the log.
 
 use chat::{AccountId, Millis, Schedule, Shifts};
-use jiff::Timestamp;
-use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
+use jiff::tz::TimeZone;
+
+use crate::time_zones::{find_zone, signed, to_unix};
 
 const HOUR_MILLIS: i64 = 60 * 60 * 1_000;
 /// The most hours by which two offsets of a time zone can differ. It bounds the search for the current shift.
 const OFFSET_CHANGE_HOURS_MAX: usize = 52;
-
-/// Returns whether the built-in database has a time zone with this name.
-pub fn is_known_zone(name: &str) -> bool {
-    find_zone(name).is_some()
-}
-
-fn find_zone(name: &str) -> Option<TimeZone> {
-    TimeZoneDatabase::bundled().get(name).ok().filter(|zone| !zone.is_unknown())
-}
 
 /// Computes who is on call in one room at a given time, from the room's schedule and its overrides.
 #[derive(Debug)]
@@ -125,26 +117,13 @@ impl Handoffs {
     }
 }
 
-fn signed(time: Millis) -> i64 {
-    i64::try_from(time.0).unwrap_or(i64::MAX)
-}
-
-/// Converts a local time into Unix time. A local time that is skipped or repeated gets the offset from before the change.
-fn to_unix(zone: &TimeZone, local: i64) -> i64 {
-    let date_time = Offset::UTC.to_datetime(Timestamp::from_millisecond(local).unwrap_or(Timestamp::MAX));
-    let offset = match zone.to_ambiguous_timestamp(date_time).offset() {
-        AmbiguousOffset::Unambiguous { offset } => offset,
-        AmbiguousOffset::Gap { before, .. } | AmbiguousOffset::Fold { before, .. } => before,
-    };
-    local.saturating_sub(i64::from(offset.seconds()) * 1_000)
-}
-
 #[cfg(test)]
 mod tests {
     use chat::{LocalStart, Override, PagingDuration, RoomPaging};
     use proptest::prelude::*;
 
     use super::*;
+    use crate::time_zones::is_known_zone;
 
     fn time(typed: &str) -> Millis {
         Millis::parse_typed(typed).expect(typed)

@@ -10,9 +10,10 @@ use crate::operator::print_all;
 use crate::terminal::output;
 use plainsong_server::config::Config;
 
-/// Prints all accounts, fetching one page of the list after another.
-pub fn run(operator: &OperatorArgs, config: &Config) -> Result<(), Failure> {
-    print_all(operator, config, AdminRequest::Accounts, |reply| {
+/// Prints all accounts or only the admins, fetching one page of the list after another.
+pub fn run(operator: &OperatorArgs, config: &Config, only_admins: bool) -> Result<(), Failure> {
+    let request = if only_admins { AdminRequest::Admins } else { AdminRequest::Accounts };
+    print_all(operator, config, request, |reply| {
         let AdminReply::Accounts(accounts) = reply else { return None };
         Some(accounts.iter().map(|account| (row(account), account.name.clone())).collect())
     })

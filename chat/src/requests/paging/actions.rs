@@ -27,12 +27,12 @@ pub struct Period {
     pub until: Until,
 }
 
-/// When an on-call override (a period in which a chosen member is on call) ends, in the form that the request gave.
+/// When an on-call override or a pause of notifications ends, in the form that the request gave.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Until {
-    /// The override ends at this time.
+    /// It ends at this time.
     Time(Millis),
-    /// The override ends this long after its start.
+    /// It ends this long after its start.
     After(PagingDuration),
 }
 

@@ -11,9 +11,9 @@ use crate::requests::change::Rule;
 use crate::requests::choices;
 use crate::requests::numbers::{END, JOIN, LEAVE, SET};
 use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused};
-use crate::types::room::{access_word, parse_access, parse_yes_or_no, yes_or_no};
+use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or_no, topic_by_word, yes_or_no};
 use crate::{
-    AccountId, Departure, Done, Effect, ErrCode, EventKind, Level, MemberRecord, MessageId, Millis, Name, Outcome,
+    AccountId, Choice, Departure, Done, Effect, ErrCode, EventKind, Level, MemberRecord, MessageId, Millis, Name, Outcome,
     Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER, split_field,
 };
 
@@ -52,6 +52,7 @@ impl Rule for RoomRequest {
             (SET, Some(setting)) => match split_field(setting)? {
                 ("topic", "") => RoomChange::Topic(None),
                 ("topic", topic) if topic.len() <= TOPIC_BYTES_MAX => RoomChange::Topic(Some(Text::new(topic).ok()?)),
+                ("topic_by", word) => RoomChange::MembersSetTopic(parse_topic_by(word)?),
                 ("access", word) => RoomChange::Open(parse_access(word)?),
                 ("owner", NEXT_MEMBER) => RoomChange::Offer,
                 ("owner", name) => RoomChange::Owner(person(name)?),
@@ -75,6 +76,7 @@ impl Rule for RoomRequest {
             RoomChange::Topic(topic) => {
                 write!(out, "{SET}|{room}|topic|{}", topic.as_ref().map_or("", Text::as_str))
             }
+            RoomChange::MembersSetTopic(members_may) => write!(out, "{SET}|{room}|topic_by|{}", topic_by_word(*members_may)),
             RoomChange::Open(open) => write!(out, "{SET}|{room}|access|{}", access_word(*open)),
             RoomChange::Owner(name) => write!(out, "{SET}|{room}|owner|{name}"),
             RoomChange::Offer => write!(out, "{SET}|{room}|owner|{NEXT_MEMBER}"),
@@ -135,6 +137,7 @@ impl Rule for RoomRequest {
             RoomChange::Join(other) | RoomChange::Leave(other) => other.as_ref(),
             RoomChange::Owner(other) | RoomChange::Readd(other) => Some(other),
             RoomChange::Topic(_)
+            | RoomChange::MembersSetTopic(_)
             | RoomChange::Open(_)
             | RoomChange::Notify(_)
             | RoomChange::Offer
@@ -186,6 +189,12 @@ impl ApplyContext<'_> {
                 self.effects.push(Effect::Event(self.event(&room.name, what, &me.name, value)));
                 Outcome::RoomSet
             }
+            Plan::MembersSetTopic(room, members_may) => {
+                storage.set_choice(room.id, room.id, Choice::MembersSetTopic, members_may)?;
+                let event = self.event(&room.name, EventKind::TopicBy, &me.name, topic_by_word(members_may));
+                self.effects.push(Effect::Event(event));
+                Outcome::RoomSet
+            }
             Plan::Offer(room) => {
                 ownership::offer(storage, room.id)?;
                 ownership::set_declines(storage, room.id, me.id, true)?;
@@ -203,13 +212,13 @@ impl ApplyContext<'_> {
         })
     }
 
-    /// Gives the room `name` to its member `owner` on behalf of an operator, and notifies the members.
-    pub fn appoint_owner<S: Storage>(&mut self, storage: &mut S, name: &Name, owner: &Name) -> OrRefused<Outcome, S> {
+    /// Gives the room `name` to its member `owner` on behalf of `by`, who is the operator or an admin, and notifies the members.
+    pub fn appoint_owner<S: Storage>(&mut self, storage: &mut S, by: &Name, name: &Name, owner: &Name) -> OrRefused<Outcome, S> {
         let mut room = super::room(storage, name)?;
         room.owner = Some(other_member(storage, &room, owner)?.account);
         take_offer(storage, &room)?;
         storage.set_room(&room)?;
-        self.effects.push(Effect::Event(self.event(name, EventKind::Owner, &Name::operator(), owner.as_str())));
+        self.effects.push(Effect::Event(self.event(name, EventKind::Owner, by, owner.as_str())));
         Ok(Outcome::RoomSet)
     }
 

@@ -7,15 +7,15 @@ use super::change::Change;
 use super::{Op, Request};
 use crate::limits::TOPIC_BYTES_MAX;
 use crate::rules::{OrRefused, Refused};
-use crate::types::room::{parse_access, parse_yes_or_no};
+use crate::types::room::{parse_access, parse_topic_by, parse_yes_or_no};
 use crate::{
-    AccountId, ErrCode, Level, Name, Refusal, Room, RoomChange, RoomMember, ServerLine, Storage, Text, split_field,
+    AccountId, Choice, ErrCode, Level, Name, PEOPLE_FORMAT, Refusal, Room, RoomChange, RoomMember, ServerLine, Storage, Text, split_field,
 };
 
 pub(crate) mod changes;
 pub(crate) mod messages;
 pub(crate) mod ownership;
-mod plan;
+pub(super) mod plan;
 
 pub(super) const JOIN: Op = Op {
     name: "join",
@@ -80,6 +80,7 @@ fn room_and_name(args: &str) -> Result<(Name, Option<Name>), Refusal> {
 pub(super) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Request, Refusal> {
     let change = match what {
         "topic" => topic(value).map(RoomChange::Topic),
+        "topic_by" => Ok(RoomChange::MembersSetTopic(parse_topic_by(&value.to_ascii_lowercase()).ok_or(BAD_ARGUMENTS)?)),
         "access" => Ok(RoomChange::Open(parse_access(value).ok_or(BAD_ARGUMENTS)?)),
         "notify" => Ok(RoomChange::Notify(Level::from_token(&value.to_ascii_lowercase()).ok_or(BAD_ARGUMENTS)?)),
         "inherit" => Ok(RoomChange::Inherit(parse_yes_or_no(&value.to_ascii_lowercase()).ok_or(BAD_ARGUMENTS)?)),
@@ -136,4 +137,9 @@ pub(crate) fn room_and_membership<S: Storage>(
 pub(crate) fn room<S: Storage>(storage: &S, name: &Name) -> OrRefused<Room, S> {
     let id = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchRoom))?;
     storage.room(id)?.ok_or(Refused(ErrCode::NoSuchRoom))
+}
+
+/// Returns whether the owner of the room lets all its members set the topic.
+pub(crate) fn members_set_topic<S: Storage>(storage: &S, room: AccountId) -> Result<bool, S::Error> {
+    Ok(storage.format_version() >= PEOPLE_FORMAT && storage.choices_about(room, room)?.contains(&Choice::MembersSetTopic))
 }

@@ -2,7 +2,7 @@
 //!
 //! The order of checks is that of the protocol: the room, the membership, the permission, the other account.
 
-use super::{room, room_and_membership};
+use super::{members_set_topic, room, room_and_membership};
 use crate::limits::ADDED_ROOMS_MAX;
 use crate::requests::choices;
 use crate::rules::{OrRefused, ROOM_ORIGINS_FORMAT, Refused, catch_refusal};
@@ -24,6 +24,8 @@ pub(super) enum Plan {
     Leave(Room, RoomMember),
     /// Set the topic, the access or the owner.
     Set(Room, EventKind, String),
+    /// Record whether all members may set the topic.
+    MembersSetTopic(Room, bool),
     /// Let the next member own the room.
     Offer(Room),
     /// Record whether the requesting account can inherit the room.
@@ -60,13 +62,17 @@ pub(super) fn plan<S: Storage>(
             }
             Plan::Leave(room, mine)
         }
-        _ if !owns => return Err(Refused(ErrCode::Forbidden)),
-        RoomChange::Join(None) | RoomChange::Leave(None) => unreachable!("handled above"),
-        RoomChange::Leave(Some(name)) => other_member(storage, &room, name).map(|member| Plan::Leave(room, member))?,
         RoomChange::Topic(topic) => {
+            if !owns && !members_set_topic(storage, room.id)? {
+                return Err(Refused(ErrCode::Forbidden));
+            }
             let value = topic.as_ref().map_or("", Text::as_str).to_owned();
             Plan::Set(Room { topic: topic.clone(), ..room }, EventKind::Topic, value)
         }
+        _ if !owns => return Err(Refused(ErrCode::Forbidden)),
+        RoomChange::Join(None) | RoomChange::Leave(None) => unreachable!("handled above"),
+        RoomChange::Leave(Some(name)) => other_member(storage, &room, name).map(|member| Plan::Leave(room, member))?,
+        RoomChange::MembersSetTopic(members_may) => Plan::MembersSetTopic(room, *members_may),
         RoomChange::Open(open) => Plan::Set(Room { open: *open, ..room }, EventKind::Access, access_word(*open).into()),
         RoomChange::Owner(name) => {
             let owner = Some(other_member(storage, &room, name)?.account);
@@ -166,7 +172,7 @@ fn check_room_limit<S: Storage>(
 }
 
 /// Returns the membership of the account `name`, or refuses if there is no such account, or it is not a member.
-pub(super) fn other_member<S: Storage>(storage: &S, room: &Room, name: &Name) -> OrRefused<RoomMember, S> {
+pub(crate) fn other_member<S: Storage>(storage: &S, room: &Room, name: &Name) -> OrRefused<RoomMember, S> {
     let id = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
     storage.member(room.id, id)?.ok_or(Refused(ErrCode::NotAMember))
 }

@@ -1,6 +1,7 @@
 //! Keeps in memory the blocks and notification levels that accounts have chosen.
 
 use std::collections::BTreeSet;
+use std::mem::discriminant;
 
 use super::{MapResult, MapStorage};
 use crate::{AccountId, Choice, ChoiceStorage};
@@ -30,7 +31,7 @@ impl Choices {
     }
 
     fn set(&mut self, account: AccountId, about: AccountId, choice: Choice, exists: bool) {
-        self.0.retain(|(of, one, other)| (*of, *one) != (account, about) || is_level(other) != is_level(&choice));
+        self.0.retain(|(of, one, other)| (*of, *one, discriminant(other)) != (account, about, discriminant(&choice)));
         if exists {
             self.0.insert((account, about, choice));
         }

@@ -66,6 +66,11 @@ impl FactStorage for MapStorage {
         Ok(self.facts.mentions(account, after).take(limit).collect())
     }
 
+    fn pins(&self, room: AccountId) -> MapResult<Vec<MessageId>> {
+        let is_pin = |fact: &Fact| matches!(fact, Fact::Pinned { room: pinned_in, .. } if *pinned_in == room);
+        Ok(self.facts.0.iter().filter(|(_, fact)| is_pin(fact)).map(|(id, _)| *id).collect())
+    }
+
     fn files(&self, after: Option<FileHash>, limit: usize) -> MapResult<Vec<(FileHash, u64)>> {
         Ok(self.facts.files(after).take(limit).collect())
     }

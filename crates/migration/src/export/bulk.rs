@@ -17,6 +17,8 @@ use crate::{OnProgress, reactions};
 const TEAM: &str = "plainsong";
 /// The replies of a thread that follow this many bytes become posts of their own, because importers limit the length of a line.
 const THREAD_BYTES_MAX: usize = 4 << 20;
+/// The most characters that Mattermost accepts in a first or last name.
+const NAME_PART_CHARS_MAX: usize = 64;
 
 /// Writes the JSONL file of an export.
 pub(super) struct BulkWriter<'a, S> {
@@ -117,7 +119,10 @@ where
             if !existing.contains(id) || state.is_suspended(*id)? {
                 user["delete_at"] = self.now.0.into();
             }
-            add_own(&mut user, [("name", exported.original.as_ref().map(|name| name.as_str()).into())]);
+            let display_name = if self.survey.includes(*id) { state.profile(*id)?.display_name } else { None };
+            let exact = display_name.as_ref().and_then(|name| add_full_name(&mut user, name.as_str()));
+            let name = exported.original.as_ref().map(|name| name.as_str());
+            add_own(&mut user, [("name", name.into()), ("display_name", exact.into())]);
             self.write_line("user", &user)?;
         }
         Ok(())
@@ -218,4 +223,16 @@ fn add_own<const COUNT: usize>(object: &mut Value, fields: [(&str, Value); COUNT
     if !own.is_empty() {
         object["plainsong"] = own.into();
     }
+}
+
+/// Writes a display name into a user's `first_name` and `last_name`. Returns it if it had to be cut to fit them.
+fn add_full_name<'n>(user: &mut Value, display_name: &'n str) -> Option<&'n str> {
+    let (first, last) = display_name.rsplit_once(' ').unwrap_or((display_name, ""));
+    let mut is_cut = false;
+    for (field, part) in [("first_name", first), ("last_name", last)] {
+        let kept: String = part.chars().take(NAME_PART_CHARS_MAX).collect();
+        is_cut |= kept.len() < part.len();
+        user[field] = kept.into();
+    }
+    is_cut.then_some(display_name)
 }

@@ -45,6 +45,7 @@ struct Own {
     id: Scalar,
     name: Scalar,
     owner: Scalar,
+    display_name: Scalar,
     text: Scalar,
     replies_to: Scalar,
     reaction: Scalar,
@@ -75,6 +76,11 @@ struct Channel {
 struct User {
     username: Scalar,
     email: Scalar,
+    first_name: Scalar,
+    last_name: Scalar,
+    nickname: Scalar,
+    /// The name by which a bot is shown.
+    display_name: Scalar,
     roles: Scalar,
     delete_at: Scalar,
     teams: List<Named>,
@@ -224,6 +230,9 @@ impl LineReader<'_> {
         let person = self.team.list_person(key);
         person.name = user.plainsong.name.0.clone();
         person.mail = user.email.0.clone();
+        let full_name = format!("{} {}", user.first_name.0, user.last_name.0);
+        let names = [&user.plainsong.display_name.0, &full_name, &user.display_name.0, &user.nickname.0];
+        person.display_name = names.into_iter().find_map(|name| chat::DisplayName::from_foreign(name));
         person.is_bot |= is_bot;
         person.is_active = !person.is_bot && !user.delete_at.is_set() && !has_role(&user.roles, "system_guest");
         let id = self.team.person(key);

@@ -47,6 +47,8 @@ pub struct Plan {
 pub struct PlannedAccount {
     /// The account's name here.
     pub name: Name,
+    /// The person's name in the export, if it has one.
+    pub display_name: Option<chat::DisplayName>,
     /// The mail address from the export, without control characters. It may be empty.
     pub mail: String,
     /// Whether the account is not suspended.
@@ -296,7 +298,7 @@ impl Planner<'_> {
             let Some(assigned) = self.names.people[id].as_ref().filter(|_| self.needs_account[id]) else { continue };
             let person = &self.team.people[id];
             let mail = report::field(&person.mail);
-            accounts.push(PlannedAccount { name: assigned.name.clone(), mail, is_active: person.is_active });
+            accounts.push(PlannedAccount { name: assigned.name.clone(), display_name: person.display_name.clone(), mail, is_active: person.is_active });
             self.report_name(assigned);
         }
         self.report.renamed.extend(renamed_rooms);

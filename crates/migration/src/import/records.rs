@@ -33,6 +33,7 @@ impl Plan {
             name: account.name.clone(),
             is_suspended: !account.is_active,
             may_merge: false,
+            display_name: account.display_name.clone(),
             password: PasswordHash::unmatchable(),
         }));
         head.extend(

@@ -32,6 +32,7 @@ const SLACKBOT: &str = "USLACKBOT";
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct User {
+    real_name: Scalar,
     id: Scalar,
     name: Scalar,
     deleted: Scalar,
@@ -170,6 +171,8 @@ fn add_user(team: &mut Team, user: &User) {
     let person = team.list_person(key);
     person.name = user.name.0.clone();
     person.mail = user.profile["email"].as_str().unwrap_or_default().to_owned();
+    let names = [user.profile["real_name"].as_str(), user.real_name.given(), user.profile["display_name"].as_str()];
+    person.display_name = names.into_iter().flatten().find_map(chat::DisplayName::from_foreign);
     person.is_bot = user.is_bot.is_set();
     let is_guest = user.is_restricted.is_set() || user.is_ultra_restricted.is_set();
     person.is_active = !person.is_bot && !is_guest && !user.deleted.is_set();

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use chat::Reaction;
+use chat::{DisplayName, Reaction};
 use chat::limits::REACTIONS_MAX;
 use serde::{Deserialize, Serialize};
 
@@ -35,6 +35,10 @@ pub(super) struct Person {
     /// The name from which the account's is derived, or empty if the export has none besides the key.
     pub name: String,
     pub mail: String,
+    /// The name by which the person is shown. It is not part of the import's id, so an export that was imported without display
+    /// names is recognized, and not imported twice.
+    #[serde(skip)]
+    pub display_name: Option<DisplayName>,
     pub is_listed: bool,
     pub is_bot: bool,
     /// Whether the account is not suspended.

@@ -32,13 +32,14 @@
 //! | 12 | an operator erases messages, and gives a room to another owner |
 //! | 13 | the `forget` entry |
 //! | 14 | the records of an import |
+//! | 15 | profiles, admins, links and pins; members set a topic; `@here` passes over an account of that name outside the room |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of it. A released
 //! format never changes either.
 
 use std::sync::OnceLock;
 
-use chat::{AccountChange, Change, Command, MessageChange, MessageExtras, RoomChange, RoomRequest};
+use chat::{AccountChange, Change, Command, ImportStep, MessageChange, MessageExtras, RoomChange, RoomRequest};
 use plainsong_consensus::Format;
 
 /// The log format versions that a build knows, and which commands depend on them. Each version is a numbered addition
@@ -77,8 +78,10 @@ pub const MODERATION: Format = Format(chat::MODERATION_FORMAT);
 pub const FORGET: Format = Format(chat::FORGET_FORMAT);
 /// The log format version that adds the entries with which chat history is imported.
 pub const IMPORT: Format = Format(chat::IMPORT_FORMAT);
+/// The log format version that adds profiles, admins, links and pins.
+pub const PEOPLE: Format = Format(chat::PEOPLE_FORMAT);
 
-const STEPS: [&str; 14] = [
+const STEPS: [&str; 15] = [
     "
         CREATE TABLE departures (
             room INTEGER NOT NULL, account INTEGER NOT NULL, brought INTEGER NOT NULL, crc INTEGER NOT NULL,
@@ -153,6 +156,17 @@ const STEPS: [&str; 14] = [
             account INTEGER NOT NULL, first INTEGER NOT NULL, last INTEGER NOT NULL, partner INTEGER NOT NULL, crc INTEGER NOT NULL,
             PRIMARY KEY (account, first)) STRICT, WITHOUT ROWID;
     ",
+    "
+        CREATE TABLE profiles (
+            account INTEGER PRIMARY KEY, admin INTEGER NOT NULL, paused_until INTEGER NOT NULL, display_name TEXT NOT NULL,
+            quiet_hours TEXT NOT NULL, resets TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE INDEX admins ON profiles (account) WHERE admin = 1;
+        CREATE TABLE links (
+            id INTEGER PRIMARY KEY, creator INTEGER NOT NULL, expires INTEGER NOT NULL, uses_left INTEGER NOT NULL,
+            revoked INTEGER NOT NULL, reset_account INTEGER NOT NULL, hash TEXT NOT NULL, rooms TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE INDEX link_hashes ON links (hash);
+        CREATE INDEX pins ON notes (account, message) WHERE kind = 7;
+    ",
 ];
 
 fn needs(command: &Command) -> Format {
@@ -162,6 +176,8 @@ fn needs(command: &Command) -> Format {
         Command::Change { change, .. } => change_needs(change),
         Command::Pushed(_) => PUSHES,
         Command::Forget => FORGET,
+        Command::Import(record) if matches!(record.step, ImportStep::Account { display_name: Some(_), .. }) => PEOPLE,
+        Command::Redeem(_) | Command::Operator { change: AccountChange::Admin(_), .. } => PEOPLE,
         Command::Import(_) => IMPORT,
         Command::Paging(_) => PAGING,
         Command::Operator { change: AccountChange::CloseById(_) | AccountChange::Owner(_), .. }
@@ -175,13 +191,14 @@ fn needs(command: &Command) -> Format {
 
 /// Returns the format that a change needs. The match is exhaustive, so that a new kind of change does not compile without a format.
 fn change_needs(change: &Change) -> Format {
-    use RoomChange::{End, Inherit, Join, Leave, Notify, Offer, Open, Owner, Readd, Topic};
+    use RoomChange::{End, Inherit, Join, Leave, MembersSetTopic, Notify, Offer, Open, Owner, Readd, Topic};
     match change {
         Change::Room(request) => match request.change {
             Join(_) | Leave(_) | Topic(_) | Open(_) | Owner(_) | End => Format(0),
             Notify(_) => Format(2),
             Offer => Format(chat::ROOM_OFFERS_FORMAT),
             Inherit(_) | Readd(_) => Format(chat::MEMBER_RECORDS_FORMAT),
+            MembersSetTopic(_) => PEOPLE,
         },
         Change::Message(request) => match request.change {
             MessageChange::Edit(_) | MessageChange::React(_) | MessageChange::Unreact(_) => Format(2),
@@ -191,6 +208,7 @@ fn change_needs(change: &Change) -> Format {
         Change::PruneBlocks(_) => PRUNE_BLOCKS,
         Change::Push(_) => PUSHES,
         Change::Paging(_) => PAGING,
+        Change::Profile(_) | Change::Pin(_) | Change::Admin(_) | Change::NewLink(_) => PEOPLE,
     }
 }
 
@@ -203,6 +221,7 @@ fn wants(command: &Command) -> Format {
             RoomChange::Offer => Format(chat::MEMBER_RECORDS_FORMAT),
             _ => Format(0),
         },
+        Command::Send { context, .. } if context.mentions.has_alias_of_all() => PEOPLE,
         Command::Operator { change: AccountChange::Close, .. } => Format(1),
         _ => Format(0),
     }

@@ -21,7 +21,7 @@ pub(super) struct Barrier {
     pub(super) job_since: Instant,
     /// The length of the request's line, in bytes.
     pub(super) cost: usize,
-    /// Whether the request is a `create` or a `login`. Unless such a request succeeds, the connection is logged out.
+    /// Whether the request is a `create`, a `login` or a `redeem`. Unless such a request succeeds, the connection is logged out.
     pub(super) is_login_attempt: bool,
     pub(super) step: Step,
 }

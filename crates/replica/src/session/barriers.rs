@@ -7,7 +7,7 @@ use super::barrier::{Deliver, Step};
 use super::core::SessionCore;
 use super::handlers::tickets::hash;
 use super::handlers::{
-    blocked, calendar, chats, create, file, find, handle_change, history, incidents, job_heartbeats, levels, list,
+    create_link, describe_link, list_links, mentions, people, pins, profile, redeem, whois, blocked, calendar, chats, create, file, find, handle_change, history, incidents, job_heartbeats, levels, list,
     login, logout, members, oncall, passwd, push, read, reply, revoke, room_levels, rooms, status, ticket, who,
 };
 use super::jobs::JobResult;
@@ -19,11 +19,13 @@ impl SessionCore {
     /// the answer can have many lines, the output must have room for a page. `cost` is the length of its line in bytes.
     pub(super) fn begin_barrier(&mut self, key: Option<Key>, cost: usize, request: Request) {
         let bytes_max = if expects_page(&request) { self.expect_page() } else { 0 };
-        let is_login_attempt = matches!(request, Request::Create { .. } | Request::Login { .. });
+        let is_login_attempt = matches!(request, Request::Create { .. } | Request::Login { .. } | Request::Redeem { .. });
         self.open_barrier(key.clone(), cost, is_login_attempt);
         match (request, self.principal.clone()) {
             (Request::Create { name, password }, _) => self.start_handler(|ctx| create(ctx, name, password)),
             (Request::Login { name, password }, _) => self.start_handler(|ctx| login(ctx, name, password)),
+            (Request::Redeem { token, name, password }, _) => self.start_handler(|ctx| redeem(ctx, token, name, password)),
+            (Request::Link(token), _) => self.start_handler(|ctx| describe_link(ctx, token)),
             (Request::Revoke { name, ticket }, _) => self.start_handler(|ctx| revoke(ctx, name, ticket)),
             (Request::List { pattern, after }, _) => self.start_handler(|ctx| list(ctx, pattern, after)),
             (Request::Who { pattern }, _) => self.start_handler(|ctx| who(ctx, pattern)),
@@ -79,6 +81,16 @@ impl SessionCore {
             }
             (Request::JobHeartbeats(room), Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| job_heartbeats(ctx, id, room))
+            }
+            (Request::People { after, text }, Some(_)) => self.start_handler(|ctx| people(ctx, after, text)),
+            (Request::Whois(names), Some(_)) => self.start_handler(|ctx| whois(ctx, names)),
+            (Request::Profile, Some(Principal { id, .. })) => self.start_handler(|ctx| profile(ctx, id)),
+            (Request::Pins(room), Some(Principal { id, .. })) => self.start_handler(|ctx| pins(ctx, id, room)),
+            (Request::Mentions(message), Some(Principal { id, .. })) => self.start_handler(|ctx| mentions(ctx, id, message)),
+            (Request::Links, Some(Principal { id, .. })) => self.start_handler(|ctx| list_links(ctx, id)),
+            (Request::CreateLink(request), Some(principal)) => {
+                let password_fingerprint = self.password_fingerprint;
+                self.start_handler(|ctx| create_link(ctx, principal, password_fingerprint, request));
             }
             (Request::Delete, Some(principal)) => self.begin_delete(principal),
             (Request::Deliver { limit }, Some(_)) => self.barrier().step = Step::Deliver(Deliver::new(limit)),
@@ -190,5 +202,11 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::OnCall { .. }
             | Request::Incidents(_)
             | Request::JobHeartbeats(_)
+            | Request::People { .. }
+            | Request::Whois(_)
+            | Request::Profile
+            | Request::Mentions(_)
+            | Request::Links
+            | Request::Link(_)
     )
 }

@@ -13,7 +13,7 @@
 //!
 //! caller:  rooms||<proof>                                  or, to continue a list, rooms|#ops|<proof>
 //! member:  room|#ops|3|open|ann|<time>|<topic>             after the address book: one line for each room
-//! member:  ok|1                                        accounts in the same way
+//! member:  ok|1                                        accounts and admins in the same way
 //!
 //! caller:  count|#ops|0|<proof>                            the messages of a mailbox after this id
 //! member:  ok|<how many>|<id of the last one>             of one step; 0 at the end
@@ -89,6 +89,8 @@ pub enum AdminRequest {
     Rooms(String),
     /// Asks for the page of the list of accounts that begins after this name.
     Accounts(String),
+    /// Asks for the page of the list of admins that begins after this name.
+    Admins(String),
     /// Asks to count the next batch of messages of an account or a room, after this message id.
     Count(String, u64),
     /// Asks for a page of the messages that an operator wants to erase.
@@ -190,6 +192,7 @@ variants!(AdminRequest {
     "account" Account(command),
     "rooms" Rooms(after),
     "accounts" Accounts(after),
+    "admins" Admins(after),
     "count" Count(name, after),
     "erasable" Erasable(search),
     "leaders" Leaders {},
@@ -241,6 +244,8 @@ impl AdminRequest {
                 AccountChange::EndRoom => format!("end the room {name}"),
                 AccountChange::Suspend => format!("suspend the account {name}"),
                 AccountChange::Resume => format!("resume the account {name}"),
+                AccountChange::Admin(true) => format!("make the account {name} an admin"),
+                AccountChange::Admin(false) => format!("remove the admin role of the account {name}"),
             },
             Self::Account(Command::OperatorErase(erasure)) => match erasure {
                 Erasure::Listed { .. } => format!("erase {} messages by id", erasure.ids().len()),

@@ -17,7 +17,7 @@ use xxhash_rust::xxh3::Xxh3;
 use super::tables::pages;
 use super::tables::rows::{
     self, ACCOUNTS, BACKDATED, CHOICES, DATES, DELIVERIES, DEPARTURES, FALLS, FROM_RECIPIENT, FROM_SENDER,
-    IMPORTED_IDS, IMPORTS, INCIDENTS, JOB_HEARTBEATS, KEYS, MEMBER_RECORDS, MEMBERS, MESSAGE, MessageRow, NOTES,
+    IMPORTED_IDS, IMPORTS, INCIDENTS, JOB_HEARTBEATS, KEYS, LINKS, PROFILES, MEMBER_RECORDS, MEMBERS, MESSAGE, MessageRow, NOTES,
     NOTICES, PAGING_ROOMS, PROTECTED_RANGES, PUSH_KEY, QUIET_RANGES, READS, ROOMS, SUBSCRIPTIONS, TICKETS, Table,
 };
 use super::{StateProgress, StateStore};
@@ -153,6 +153,9 @@ impl<'a> ComparedState<'a> {
         if format >= chat::IMPORT_FORMAT {
             all.extend([self.table(&IMPORTS, Some)?, self.table(&IMPORTED_IDS, Some)?]);
             all.extend([self.table(&BACKDATED, Some)?, self.table(&QUIET_RANGES, Some)?]);
+        }
+        if format >= chat::PEOPLE_FORMAT {
+            all.extend([self.table(&PROFILES, Some)?, self.table(&LINKS, Some)?]);
         }
         Ok(all)
     }

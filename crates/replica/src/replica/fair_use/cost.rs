@@ -23,7 +23,7 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
         Command::Send { context, .. } => {
             PUSH * readers.saturating_sub(1) as usize + FEW_ROWS * context.mentions.names()
         }
-        Command::Change { .. } | Command::Delete { .. } | Command::Ticket { .. } => MANY_ROWS,
+        Command::Change { .. } | Command::Delete { .. } | Command::Ticket { .. } | Command::Redeem(_) => MANY_ROWS,
         Command::Operator { change: AccountChange::Close | AccountChange::CloseById(_), .. } => MANY_ROWS,
         Command::Erase { ids, .. } => ids.as_slice().len(),
         Command::OperatorErase(erasure) => FEW_ROWS * erasure.ids().len(),

@@ -275,6 +275,10 @@ impl AwayOutput {
             schedule.add(Check::Unread(unread.account), at.now + (self.after - age));
             return None;
         }
+        if let Some(due) = at.next_check_if_paused(&unread.pause) {
+            schedule.add(Check::Unread(unread.account), due);
+            return None;
+        }
         self.running.insert(unread.account, unread.newest);
         self.notified.entry(unread.account).or_default();
         Some(unread)

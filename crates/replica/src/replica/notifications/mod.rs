@@ -7,6 +7,8 @@
 //!  Web Push                    after seconds; for each of his browsers and each chat
 //! ```
 //!
+//! While an account has paused its notifications, both outputs postpone its checks. Pages do not pass through this module.
+//!
 //! The scheduler decides whom a message alerts, and keeps all checks in one schedule. An output decides how long to wait, how many
 //! notifications may be under way, and what to record in the log. Only the leader notifies. If it dies before its entry is committed, the
 //! next leader repeats that notification.
@@ -132,7 +134,7 @@ mod tests {
     /// Lets the state answer that Bob has had an unread message since this time. Returns whether the command is run.
     fn answer_unread(replica: &mut Replica, since: Millis) -> bool {
         let name = chat::Name::from_stored("bob");
-        let unread = UnreadSummary { account: BOB, name, messages: 1, from: Vec::new(), since, newest: MessageId(5) };
+        let unread = UnreadSummary { account: BOB, name, messages: 1, from: Vec::new(), since, newest: MessageId(5), pause: chat::Pause::default() };
         let reply = TaskReply::Answer(Answer::UnreadSummary(Some(unread)), Index(2));
         replica.tasks.notifier.run(&mut replica.cx, &mut replica.requests, |notifier, cx| {
             notifier.on_reply(cx, Check::Unread(BOB), reply);

@@ -256,11 +256,18 @@ impl PushOutput {
         activity: &Activity,
         subscriber @ (account, id): Subscriber,
         mut found: Unpushed,
-        AnsweredAt { newest, now, wall, .. }: AnsweredAt,
+        at @ AnsweredAt { newest, now, wall, .. }: AnsweredAt,
     ) -> Option<OutgoingPush> {
         let browser = self.browsers.get_mut(&subscriber)?;
         if let Some(pushed) = browser.advance(&mut found, newest, wall) {
             self.progress.insert(id, pushed);
+        }
+        if !found.fresh.is_empty()
+            && let Some(due) = at.next_check_if_paused(&found.pause)
+        {
+            // Only new messages wait. A silent push that removes the text of a message that was taken back is still sent.
+            found.fresh.clear();
+            schedule.add(Check::Unpushed(subscriber), due);
         }
         let rested = |message| activity.last_before(account, message).map(|at| at + self.after);
         let (due, next) = browser.choose(&mut found, rested, self.after, (now, wall))?;

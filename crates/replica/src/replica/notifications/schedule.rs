@@ -1,12 +1,16 @@
 //! The one schedule of all notifications: which checks of the state are due when, and which are waiting for an answer.
 
 use std::collections::BTreeSet;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use chat::{AccountId, MessageId, Millis, SubscriptionId};
+use chat::{AccountId, MessageId, Millis, Pause, SubscriptionId};
 use plainsong_consensus::Index;
 
 use super::due_queue::DueQueue;
+use crate::quiet_hours::paused_until;
+
+/// The longest wait before a paused account is checked again. It limits the harm of a clock that is corrected during the pause.
+const PAUSED_WAIT_MAX: Duration = Duration::from_secs(15 * 60);
 
 /// Identifies a Web Push subscription by its account and its id.
 pub type Subscriber = (AccountId, SubscriptionId);
@@ -69,6 +73,14 @@ pub struct AnsweredAt {
     pub now: Instant,
     /// The wall-clock time, by the clock from which messages get their timestamps.
     pub wall: Millis,
+}
+
+impl AnsweredAt {
+    /// Returns when to check an account again if its notifications are paused now, and otherwise `None`.
+    pub fn next_check_if_paused(&self, pause: &Pause) -> Option<Instant> {
+        let until = paused_until(pause, self.wall)?;
+        Some(self.now + Duration::from_millis(until.0 - self.wall.0).min(PAUSED_WAIT_MAX))
+    }
 }
 
 /// The database queries with which the leader finds out whom to notify of unread messages: those that are scheduled for

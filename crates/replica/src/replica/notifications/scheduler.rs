@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, Answer, Command, Effect, Fact, MessageId, Query, UnreadSummary};
+use chat::{AccountId, Answer, Command, Effect, EventKind, Fact, MessageId, Query, UnreadSummary};
 use plainsong_consensus::Index;
 
 use super::activity::Activity;
@@ -67,6 +67,8 @@ impl Scheduler {
         }
         match effect {
             Effect::Push { to, from, .. } => self.alert_account(*to, *from, now),
+            // The account may have ended a pause, during which messages were held back.
+            Effect::NotifyAccount { account, event } if event.what == EventKind::Profile => self.alert_account(*account, *account, now),
             Effect::MessagePosted { room, message, facts, .. } => {
                 self.alert_room(*room, message.id, facts.contains(&Fact::Mentioned(*room)), now);
                 for fact in facts {

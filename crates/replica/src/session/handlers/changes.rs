@@ -25,13 +25,18 @@ pub async fn handle_change(
     }
     match (&outcome, change.answer(&outcome)) {
         (Outcome::Refused(refusal), _) => Err(change.refusal(refusal.code).into()),
-        (_, Some(answer)) => Ok(ctx.done(Done::Later(&answer))),
+        (_, Some(answer)) => {
+            if let Change::Admin(action) = &change {
+                log::info!("the admin {} {}", principal.name, action.describe());
+            }
+            Ok(ctx.done(Done::Later(&answer)))
+        }
         _ => Err(unexpected_answer(&outcome)),
     }
 }
 
 /// Writes a change, unless the state already shows its outcome: a refusal, or the first answer to its key.
-async fn attempt(
+pub(super) async fn attempt(
     ctx: &HandlerContext,
     principal: &Principal,
     key: Option<&Key>,

@@ -1,4 +1,4 @@
-//! Handlers for `history` and `find`, which read past messages page by page, as fast as the client takes them.
+//! Handlers for `history`, `pins` and `find`, which read past messages page by page, as fast as the client takes them.
 //!
 //! `history` shows one moment. The linearizable read selects the messages by id, and later pages read those. A message can be erased
 //! meanwhile. Then the answer ends with `retry`, because it could show one of two messages that were erased together.
@@ -9,7 +9,7 @@
 use std::cmp::Reverse;
 
 use chat::{
-    AccountId, Answer, Change, ChoiceAction, ChoiceRequest, Command, Done, MessageId, Principal, Query, Reply,
+    AccountId, Answer, Change, ChoiceAction, ChoiceRequest, Command, Done, MessageId, Name, PeopleAnswer, PeopleQuery, topic_by_word, Principal, Query, Reply,
     RetryCode, SEARCH_RESULTS_MAX, SearchQuery, SearchScope,
 };
 
@@ -28,6 +28,21 @@ pub async fn history(ctx: HandlerContext, account: AccountId, query: Query) -> H
     ctx.needs_login();
     let count = print(&ctx, account, SessionOp::Read(query)).await?;
     Ok(ctx.done(Done::History { count }))
+}
+
+/// Handles `pins`: prints the pinned messages of a room.
+pub async fn pins(ctx: HandlerContext, account: AccountId, name: Name) -> HandlerResult {
+    ctx.needs_login();
+    let (room, ids, members_set_topic) = match ctx.read(Query::People(PeopleQuery::Pins { account, room: name.clone() })).await? {
+        Answer::People(PeopleAnswer::Pins { room, ids, members_set_topic }) => (room, ids, members_set_topic),
+        other => return Err(refused(&other)),
+    };
+    let mut count = 0;
+    if !ids.is_empty() {
+        let page = Query::HistoryRest { account, mailbox: Some(room), ids, noted: 0, bytes_max: ctx.room().await? };
+        count = print(&ctx, account, SessionOp::ReadLocal(page)).await?;
+    }
+    Ok(ctx.done(Done::Later(&format!("pins|{name}|{count}|{}", topic_by_word(members_set_topic)))))
 }
 
 /// Writes the metadata of the messages, such as edits and reactions, and then the messages. Returns the number of messages.

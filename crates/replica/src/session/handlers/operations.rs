@@ -1,7 +1,7 @@
 //! The reads, writes and background jobs that request handlers can await.
 
 use bytes::{Bytes, BytesMut};
-use chat::{AccountId, Answer, Command, Outcome, Password, PasswordHash, Query, Reply, RetryCode, ServerLine};
+use chat::{AccountId, Answer, Command, Millis, Outcome, Password, PasswordHash, Query, Reply, RetryCode, ServerLine};
 
 use super::context::HandlerContext;
 use crate::session::jobs::{Job, JobResult};
@@ -51,6 +51,23 @@ impl HandlerContext {
         match self.ask(SessionOp::Write(command)).await? {
             SessionResponse::Outcome(outcome) => Ok(outcome),
             other => Err(unexpected_answer(&other)),
+        }
+    }
+
+    /// Returns the current time, by the clock from which log entries get their timestamps.
+    pub(super) async fn now(&self) -> Result<Millis, Reply<'static>> {
+        match self.ask(SessionOp::Time).await? {
+            SessionResponse::Time(now) => Ok(now),
+            other => Err(unexpected_answer(&other)),
+        }
+    }
+
+    /// Draws the random bits of a ticket or of a link's token.
+    pub(super) async fn random_bits(&self) -> Result<u128, Reply<'static>> {
+        match self.start(Job::GenerateTicket).await? {
+            JobResult::TicketGenerated(bits) => Ok(bits),
+            // The unexpected result is not printed, because it could contain a secret.
+            _ => Err(unknown()),
         }
     }
 

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use chat::{AccountId, Answer, Done, Millis, Name, PagingAnswer, PagingQuery, Query, Reply, Schedule};
 
 use super::context::{HandlerContext, HandlerResult};
-use super::operations::{refused, unexpected_answer};
+use super::operations::refused;
 use crate::rotation::Rotation;
-use crate::session::messages::{SessionOp, SessionResponse};
+use crate::session::messages::SessionOp;
 
 /// The calendar includes the periods that begin within this time: 90 days.
 const CALENDAR_MILLIS: u64 = 90 * 24 * 60 * 60 * 1_000;
@@ -19,7 +19,7 @@ const CALENDAR_PERIODS_MAX: usize = 200;
 pub async fn oncall(ctx: HandlerContext, account: AccountId, room: Name, at: Option<Millis>) -> HandlerResult {
     let at = match at {
         Some(at) => at,
-        None => now(&ctx).await?,
+        None => ctx.now().await?,
     };
     let (schedule, subscriptions) = read_schedule(&ctx, account, &room).await?;
     let next = Rotation::new(&schedule).next_change(at);
@@ -49,7 +49,7 @@ fn oncall_lines(schedule: &Schedule, subscriptions: &BTreeMap<AccountId, usize>,
 /// prints a line `shift|name|from|until` for the current on-call shift and for each of the next ones. The name is empty
 /// while nobody is on call.
 pub async fn calendar(ctx: HandlerContext, account: AccountId, room: Name) -> HandlerResult {
-    let now = now(&ctx).await?;
+    let now = ctx.now().await?;
     let (schedule, _) = read_schedule(&ctx, account, &room).await?;
     let lines = calendar_lines(&schedule, now);
     drop(schedule);
@@ -129,13 +129,6 @@ async fn read_schedule(
     match ctx.read(Query::Paging(PagingQuery::Schedule { account, room: room.clone() })).await? {
         Answer::Paging(PagingAnswer::Schedule(schedule, subscriptions)) => Ok((schedule, subscriptions)),
         other => Err(refused(&other)),
-    }
-}
-
-async fn now(ctx: &HandlerContext) -> Result<Millis, Reply<'static>> {
-    match ctx.ask(SessionOp::Time).await? {
-        SessionResponse::Time(now) => Ok(now),
-        other => Err(unexpected_answer(&other)),
     }
 }
 

@@ -14,8 +14,7 @@ use sha2::{Digest, Sha256};
 
 use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::operations::{refused, unexpected_answer};
-use crate::session::jobs::{Job, JobResult};
-use crate::session::messages::{SessionOp, SessionResponse, unknown};
+use crate::session::messages::{SessionOp, SessionResponse};
 
 /// What a request does with a login token (a ticket), which a client can use instead of its password.
 pub enum TicketAction {
@@ -50,11 +49,7 @@ pub async fn ticket(ctx: HandlerContext, principal: Principal, wanted: TicketAct
         }
         TicketAction::New { password_fingerprint } => password_fingerprint,
     };
-    let ticket = match ctx.start(Job::GenerateTicket).await? {
-        JobResult::TicketGenerated(bits) => Password::ticket(bits),
-        // The unexpected result is not printed, because it could contain the bits of a ticket.
-        _ => return Err(unknown()),
-    };
+    let ticket = Password::ticket(ctx.random_bits().await?);
     match ctx.write(Command::Ticket { principal, password_fingerprint, ticket: hash(&ticket), ends: false }).await? {
         Outcome::Ticket => Ok(show(&ctx, Some(ticket))),
         other => Err(ticket_refusal_reply(other)),

@@ -17,6 +17,8 @@ const BLOCKED: u64 = 2;
 
 const OFFERED: u64 = 3;
 
+const MEMBERS_SET_TOPIC: u64 = 4;
+
 const LEVELS: [Level; 3] = [Level::All, Level::Mentioned, Level::Nothing];
 
 /// The choices of an account that has at least this many are always looked up in the database, not in the cache.
@@ -27,6 +29,7 @@ fn kind_and_value(choice: Choice) -> [u64; 2] {
         Choice::Level(level) => [LEVEL, level as u64],
         Choice::Blocked => [BLOCKED, 0],
         Choice::Offered => [OFFERED, 0],
+        Choice::MembersSetTopic => [MEMBERS_SET_TOPIC, 0],
     }
 }
 
@@ -88,6 +91,7 @@ impl StateStore {
             let choice = match kind {
                 BLOCKED => Choice::Blocked,
                 OFFERED => Choice::Offered,
+                MEMBERS_SET_TOPIC => Choice::MembersSetTopic,
                 _ => Choice::Level(*LEVELS.get(usize::try_from(value).ok()?)?),
             };
             Some((AccountId(account), AccountId(about), choice))

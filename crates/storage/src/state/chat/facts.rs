@@ -37,6 +37,9 @@ const FILE: u64 = 5;
 /// The `notes.kind` of an event of an incident.
 const INCIDENT: u64 = 6;
 
+/// The `notes.kind` of a pin, whose `account` is the room. The index `pins` hard-codes this value.
+const PINNED: u64 = 7;
+
 /// Returns the columns `kind`, `account`, `number` and `word` of a fact's row.
 fn row(fact: &Fact) -> ([u64; 3], Cow<'_, str>) {
     match fact {
@@ -46,6 +49,7 @@ fn row(fact: &Fact) -> ([u64; 3], Cow<'_, str>) {
         Fact::File(file) => ([FILE, 0, file.bytes], file.to_string().into()),
         Fact::Edited(time) => ([EDITED, 0, time.0], "".into()),
         Fact::Incident { at, what, by, time } => ([INCIDENT, by.0, time.0], format!("{at} {what}").into()),
+        Fact::Pinned { room, by, time } => ([PINNED, room.0, time.0], by.to_string().into()),
         Fact::Reacted { at, by, reaction } => ([REACTED, by.0, at.0], reaction.as_str().into()),
     }
 }
@@ -66,6 +70,7 @@ fn fact([_, kind, account, number]: [u64; 4], [word]: [&str; 1]) -> Option<Fact>
                 time: Millis(number),
             })
         }
+        PINNED => Some(Fact::Pinned { room: AccountId(account), by: AccountId(word.parse().ok()?), time: Millis(number) }),
         REACTED => {
             Some(Fact::Reacted { at: MessageId(number), by: AccountId(account), reaction: Reaction::from_stored(word) })
         }
@@ -110,6 +115,14 @@ impl FactStorage for StateStore {
             "INDEXED BY mentions WHERE kind = 2 AND account = ?1 AND message > ?2 ORDER BY message DESC LIMIT ?3";
         let within = [account.0, after.0, limit as u64].map(Num::bound);
         rows::NOTES.all(&self.conn, which, within, |[message, ..], _| MessageId(message))
+    }
+
+    fn pins(&self, room: AccountId) -> Result<Vec<MessageId>, StorageError> {
+        if self.format_version() < chat::PEOPLE_FORMAT {
+            return Ok(Vec::new());
+        }
+        let which = "INDEXED BY pins WHERE kind = 7 AND account = ?1 ORDER BY message";
+        NOTES.all(&self.conn, which, [Num::bound(room.0)], |[message, ..], _| MessageId(message))
     }
 
     fn files(&self, after: Option<FileHash>, limit: usize) -> Result<Vec<(FileHash, u64)>, StorageError> {

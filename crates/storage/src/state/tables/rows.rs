@@ -98,6 +98,12 @@ pub(crate) const BACKDATED: Table<2, 0> = Table { name: "backdated", columns: "a
 /// The table of id ranges of imported direct messages that do not count as unread, although they come after the
 /// account's last read message. Requires log format 14.
 pub(crate) const QUIET_RANGES: Table<4, 0> = Table { name: "quiet_ranges", columns: "account, first, last, partner" };
+/// The table of accounts' display names, roles, pauses and password resets. Requires log format 15.
+pub(crate) const PROFILES: Table<3, 3> =
+    Table { name: "profiles", columns: "account, admin, paused_until, display_name, quiet_hours, resets" };
+/// The table of invitations and reset links. Requires log format 15.
+pub(crate) const LINKS: Table<6, 2> =
+    Table { name: "links", columns: "id, creator, expires, uses_left, revoked, reset_account, hash, rooms" };
 pub(crate) const READS: Table<3, 0> = Table { name: "reads", columns: "account, name_id, up_to" };
 pub(crate) const KEYS: Table<4, 2> = Table { name: "keys", columns: "account, at, time, request, key, outcome" };
 pub(crate) const TICKETS: Table<2, 1> = Table { name: "tickets", columns: "account, at, hash" };

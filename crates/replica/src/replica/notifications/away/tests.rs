@@ -94,7 +94,7 @@ impl Leader {
     fn answer_unread(&mut self, account: AccountId, age: Duration, now: Instant) -> bool {
         let name = Name::from_stored("bob");
         let unread =
-            UnreadSummary { account, name, messages: 1, from: Vec::new(), since: ago(age), newest: MessageId(5) };
+            UnreadSummary { account, name, messages: 1, from: Vec::new(), since: ago(age), newest: MessageId(5), pause: chat::Pause::default() };
         self.answer(Check::Unread(account), Answer::UnreadSummary(Some(unread)), now).is_some()
     }
 

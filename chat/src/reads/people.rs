@@ -1,0 +1,219 @@
+//! The queries about profiles, pins, unmatched mentions and links.
+//!
+//! The state has no clock. So these answers carry the stored times, and the caller decides what is paused or expired now.
+
+use unicode_normalization::UnicodeNormalization as _;
+use unicode_normalization::char::is_combining_mark;
+
+use crate::requests::admin::{can_see, require_admin};
+use crate::requests::rooms::{members_set_topic, room_and_membership};
+use crate::requests::visible::{VisibleMessage, visible_message};
+use crate::rules::OrRefused;
+use crate::rules::message_extras::resolve_mention;
+use crate::types::name::ALL;
+use crate::{
+    AccountId, Link, LinkId, LinkPurpose, LinkState, Mentions, MessageId, Millis, Name, OPERATOR, PasswordHash,
+    Profile, Storage, TicketHash,
+};
+
+/// The maximum number of accounts that one search query examines.
+const EXAMINED_MAX: usize = 250;
+/// The maximum number of links in one answer. Each can name 20 rooms.
+const LINKS_PAGE: usize = 8;
+
+/// A query about people, pins or links.
+#[expect(missing_docs, reason = "the comment of each variant names its fields")]
+#[derive(Clone, Debug)]
+pub enum PeopleQuery {
+    /// Examines some accounts after the name `after`, and returns up to `limit` whose name or display name contains `text`.
+    Search { after: Option<Name>, text: String, limit: usize },
+    /// Looks up the accounts with these names.
+    Named(Vec<Name>),
+    /// Reads the profile of the account that asks.
+    OwnProfile(AccountId),
+    /// Lists the pinned messages of a room of which `account` is a member.
+    Pins { account: AccountId, room: Name },
+    /// Finds the `@` names that match no one in the chat of the message `id`, which `account` can see.
+    Unmatched { account: AccountId, id: MessageId },
+    /// Lists, for an admin, a page of the links after the id `after` that are valid at the time `now`.
+    Links { admin: AccountId, after: LinkId, now: Millis },
+    /// Looks up the link whose token has this hash.
+    Link(TicketHash),
+}
+
+impl PeopleQuery {
+    /// Returns the name of the request that causes this query, for the operator's log.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Search { .. } => "people",
+            Self::Named(_) => "whois",
+            Self::OwnProfile(_) => "profile",
+            Self::Pins { .. } => "pins",
+            Self::Unmatched { .. } => "mentions",
+            Self::Links { .. } => "admin",
+            Self::Link(_) => "link",
+        }
+    }
+}
+
+/// The answer to a [`PeopleQuery`].
+#[expect(missing_docs, reason = "the comment of each variant names its fields")]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PeopleAnswer {
+    /// The accounts that were `found`. For a search, `next` is the name after which to continue, unless all were examined.
+    People { found: Vec<AccountProfile>, next: Option<Name> },
+    /// The account's own `profile`, and for each of its password `resets` the name of who made it, and the time.
+    OwnProfile { profile: Box<Profile>, resets: Vec<(Name, Millis)> },
+    /// The `ids` of the pinned messages of the `room`, and whether its `members_set_topic`.
+    Pins { room: AccountId, ids: Vec<MessageId>, members_set_topic: bool },
+    /// The names that match no one, in the order of the text.
+    Unmatched(Vec<UnmatchedMention>),
+    /// The links that were found, the oldest first. A list ends with an empty page.
+    Links(Vec<NamedLink>),
+}
+
+/// An account with its profile.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AccountProfile {
+    /// The account name.
+    pub name: Name,
+    /// Whether the account is suspended.
+    pub is_suspended: bool,
+    /// Its profile, without the password resets, which only its owner may see.
+    pub profile: Profile,
+}
+
+/// An `@` name in a message that matches no one in the message's chat.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnmatchedMention {
+    /// The name.
+    pub name: Name,
+    /// Whether an account has that name, outside of the chat.
+    pub has_account: bool,
+}
+
+/// A link, with the names for the ids that it stores.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NamedLink {
+    /// The link.
+    pub link: Link,
+    /// The name of the admin who created it.
+    pub creator: Name,
+    /// The name of the account that it resets, or the names of its rooms that the reader may know of.
+    pub targets: Vec<Name>,
+}
+
+pub(super) fn answer<S: Storage>(storage: &S, query: &PeopleQuery) -> OrRefused<PeopleAnswer, S> {
+    Ok(match query {
+        PeopleQuery::Search { after, text, limit } => search(storage, after.as_ref(), text, *limit)?,
+        PeopleQuery::Named(names) => {
+            let mut found = Vec::new();
+            for name in names {
+                found.extend(account_profile(storage, name)?);
+            }
+            PeopleAnswer::People { found, next: None }
+        }
+        PeopleQuery::OwnProfile(account) => {
+            let profile = storage.profile(*account)?;
+            let resets = profile.resets.iter().map(|reset| Ok((name_of_actor(storage, reset.by)?, reset.time)));
+            PeopleAnswer::OwnProfile { resets: resets.collect::<Result<_, S::Error>>()?, profile: Box::new(profile) }
+        }
+        PeopleQuery::Pins { account, room } => {
+            let room = room_and_membership(storage, *account, room)?.0.id;
+            PeopleAnswer::Pins { room, ids: storage.pins(room)?, members_set_topic: members_set_topic(storage, room)? }
+        }
+        PeopleQuery::Unmatched { account, id } => {
+            PeopleAnswer::Unmatched(unmatched(storage, &visible_message(storage, *account, *id)?)?)
+        }
+        PeopleQuery::Links { admin, after, now } => {
+            require_admin(storage, *admin)?;
+            let valid = storage.links()?.into_iter().filter(|link| link.id > *after && link.state(*now) == LinkState::Valid);
+            let named = valid.take(LINKS_PAGE).map(|link| named_link(storage, *admin, link));
+            PeopleAnswer::Links(named.collect::<Result<_, _>>()?)
+        }
+        PeopleQuery::Link(hash) => {
+            let named = storage.link_by_hash(hash)?.map(|link| named_link(storage, link.creator, link));
+            PeopleAnswer::Links(named.transpose()?.into_iter().collect())
+        }
+    })
+}
+
+fn search<S: Storage>(storage: &S, after: Option<&Name>, text: &str, limit: usize) -> Result<PeopleAnswer, S::Error> {
+    let mut names = Vec::new();
+    storage.names(after, &mut |name| {
+        names.push(name.clone());
+        names.len() <= EXAMINED_MAX
+    })?;
+    let wanted = searchable(text.trim().trim_start_matches('@'));
+    let mut found = Vec::new();
+    for (examined, name) in names.iter().enumerate() {
+        if examined == EXAMINED_MAX || examined > 0 && found.len() >= limit {
+            return Ok(PeopleAnswer::People { found, next: Some(names[examined - 1].clone()) });
+        }
+        found.extend(account_profile(storage, name)?.filter(|AccountProfile { profile, .. }| {
+            let display_name = profile.display_name.as_ref().map_or("", |name| name.as_str());
+            [name.as_str(), display_name].iter().any(|name| searchable(name).contains(&wanted))
+        }));
+    }
+    Ok(PeopleAnswer::People { found, next: None })
+}
+
+/// Returns a name as searches compare it: in lower case, without accents, and with straight apostrophes.
+fn searchable(name: &str) -> String {
+    if name.is_ascii() {
+        return name.to_ascii_lowercase();
+    }
+    let letters = name.nfkd().filter(|char| !is_combining_mark(*char)).flat_map(char::to_lowercase);
+    letters.map(|char| if char == '’' { '\'' } else { char }).collect()
+}
+
+fn account_profile<S: Storage>(storage: &S, name: &Name) -> Result<Option<AccountProfile>, S::Error> {
+    let Some(account) = storage.account(name)? else { return Ok(None) };
+    let is_suspended = account.password.as_ref().is_some_and(PasswordHash::is_suspended);
+    let profile = Profile { resets: Vec::new(), ..storage.profile(account.id)? };
+    Ok(Some(AccountProfile { name: account.name, is_suspended, profile }))
+}
+
+/// Returns the name of an admin, who may have been deleted, or of the operator.
+fn name_of_actor<S: Storage>(storage: &S, actor: AccountId) -> Result<Name, S::Error> {
+    let name = if actor == OPERATOR { None } else { storage.name_of(actor)? };
+    Ok(name.unwrap_or_else(Name::operator))
+}
+
+/// Adds the names to a link. Rooms that `viewer`, an admin, cannot see are left out.
+fn named_link<S: Storage>(storage: &S, viewer: AccountId, link: Link) -> Result<NamedLink, S::Error> {
+    let mut targets = Vec::new();
+    match &link.purpose {
+        LinkPurpose::Reset(account) => targets.extend(storage.name_of(*account)?),
+        LinkPurpose::Invitation(rooms) => {
+            for id in rooms {
+                if let Some(room) = storage.room(*id)?
+                    && can_see(storage, viewer, &room)?
+                {
+                    targets.push(room.name);
+                }
+            }
+        }
+    }
+    Ok(NamedLink { creator: name_of_actor(storage, link.creator)?, targets, link })
+}
+
+/// Finds the mentions that reach no one. It goes by membership, not by the stored mentions, which would reveal who blocks the sender.
+fn unmatched<S: Storage>(storage: &S, visible: &VisibleMessage) -> Result<Vec<UnmatchedMention>, S::Error> {
+    let VisibleMessage { message, from, to } = visible;
+    let room = message.to.is_room().then_some(*to);
+    let mut found = Vec::new();
+    for names in Mentions::of(message.text.as_str()).iter() {
+        let mention = match resolve_mention(storage, names, room)? {
+            Some(id) if id == *to || id == *from || storage.member(*to, id)?.is_some() => continue,
+            Some(id) => storage.name_of(id)?.map(|name| UnmatchedMention { name, has_account: true }),
+            // In a direct chat, `@all` needs no warning: the only other reader is notified anyway.
+            None if names.iter().any(|name| name.as_str() == ALL) => continue,
+            None => Mentions::likeliest(names).map(|name| UnmatchedMention { name: name.clone(), has_account: false }),
+        };
+        if let Some(mention) = mention.filter(|mention| !found.contains(mention)) {
+            found.push(mention);
+        }
+    }
+    Ok(found)
+}

@@ -1,0 +1,132 @@
+//! What admins may do: the request `admin`, and the requests `link` and `redeem` with which others use an admin's links.
+//!
+//! The role gives no view of direct messages or of other people's closed rooms. To an admin, those look as if they did not exist.
+//! An admin has no power over another admin, so that one stolen password cannot take over the others.
+
+pub(crate) mod actions;
+pub(crate) mod links;
+pub(crate) mod redemption;
+
+use actions::AdminAction;
+use links::LinkRequest;
+
+use super::arguments::{BAD_ARGUMENTS, count, given, id, no_args};
+use super::change::Change;
+use super::rooms::room;
+use super::{Op, Request};
+use crate::limits::{INVITATION_MILLIS_MAX, LINK_ROOMS_MAX, LINK_USES_MAX};
+use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::{
+    Account, AccountId, ErrCode, LinkId, LinkToken, Name, Outcome, PagingDuration, Password, Principal, Refusal, Room,
+    Storage, split_field,
+};
+
+pub(super) const ADMIN: Op = Op {
+    name: "admin",
+    needs_login: true,
+    help: "admin|invite|7d|uses|#room… or admin|reset|name or admin|links or admin|revoke|link or admin|suspend|name or \
+           admin|resume|name or admin|erase|id or admin|owner|#room|name: only for admins",
+    read: |args| {
+        let (action, args) = split_field(args).unwrap_or((args, ""));
+        let name = |typed| Ok::<_, Refusal>(Name::fold(given(typed).ok_or(BAD_ARGUMENTS)?)?);
+        let action = match action.to_ascii_lowercase().as_str() {
+            "links" => return no_args(args, Request::Links),
+            "invite" => return invitation(args).map(Request::CreateLink),
+            "reset" => return Ok(Request::CreateLink(LinkRequest::Reset(name(args)?))),
+            "revoke" => AdminAction::Revoke(LinkId(id(args)?.0)),
+            "suspend" => AdminAction::Suspend(name(args)?),
+            "resume" => AdminAction::Resume(name(args)?),
+            "erase" => AdminAction::Erase(id(args)?),
+            "owner" => {
+                let (room, owner) = split_field(args).ok_or(BAD_ARGUMENTS)?;
+                AdminAction::HandOver { owner: name(owner)?, room: Name::fold_room(room)? }
+            }
+            _ => return Err(BAD_ARGUMENTS),
+        };
+        Ok(Request::Change(Change::Admin(action)))
+    },
+};
+
+pub(super) const LINK: Op = Op {
+    name: "link",
+    needs_login: false,
+    help: "link|token: describes the invitation or the reset link with this token",
+    read: |args| Ok(Request::Link(LinkToken::new(given(args).ok_or(BAD_ARGUMENTS)?)?)),
+};
+
+pub(super) const REDEEM: Op = Op {
+    name: "redeem",
+    needs_login: false,
+    help: "redeem|token|name|password: creates the account by an invitation, or sets its password by a reset link, and logs in",
+    read: |args| {
+        let (token, login) = split_field(args).ok_or(BAD_ARGUMENTS)?;
+        let (name, password) = split_field(login).ok_or(BAD_ARGUMENTS)?;
+        let password = Password::chosen(password)?.ok_or(BAD_ARGUMENTS)?;
+        Ok(Request::Redeem { token: LinkToken::new(token)?, name: Name::fold(name)?, password })
+    },
+};
+
+/// Parses the arguments `lifetime|uses[|#room…]`.
+fn invitation(args: &str) -> Result<LinkRequest, Refusal> {
+    let mut fields = args.split('|');
+    let (Some(lifetime), Some(uses)) = (fields.next(), fields.next()) else { return Err(BAD_ARGUMENTS) };
+    let lifetime = PagingDuration::parse(lifetime).filter(|lifetime| lifetime.millis() <= INVITATION_MILLIS_MAX);
+    let lifetime = lifetime.ok_or_else(|| Refusal::bad_request("write a lifetime such as 12h or 7d, of at most 30d"))?;
+    let Ok(Some(uses)) = count(uses, LINK_USES_MAX) else {
+        return Err(Refusal::bad_request(format!("an invitation is for 1 to {LINK_USES_MAX} people")));
+    };
+    let mut rooms = Vec::new();
+    for (number, typed) in fields.filter(|typed| !typed.is_empty()).enumerate() {
+        if number == LINK_ROOMS_MAX {
+            return Err(Refusal::bad_request(format!("an invitation names at most {LINK_ROOMS_MAX} rooms")));
+        }
+        let room = Name::fold_room(typed)?;
+        if !rooms.contains(&room) {
+            rooms.push(room);
+        }
+    }
+    Ok(LinkRequest::Invitation { lifetime, uses: uses.get(), rooms })
+}
+
+/// The error text for an account that is not an admin.
+pub const ONLY_ADMINS: &str = "only an admin may do that";
+
+/// Refuses an account that is not an admin.
+pub(crate) fn require_admin<S: Storage>(storage: &S, account: AccountId) -> OrRefused<(), S> {
+    if storage.profile(account)?.is_admin { Ok(()) } else { Err(Refused(ErrCode::Forbidden)) }
+}
+
+/// Returns whether an admin can see the room: it is open, or the admin is a member.
+pub(crate) fn can_see<S: Storage>(storage: &S, admin: AccountId, room: &Room) -> Result<bool, S::Error> {
+    Ok(room.open || storage.member(room.id, admin)?.is_some())
+}
+
+/// Returns the room with this name, and refuses with `NO_SUCH_ROOM` if the admin cannot see it.
+fn visible_room<S: Storage>(storage: &S, admin: AccountId, name: &Name) -> OrRefused<Room, S> {
+    let room = room(storage, name)?;
+    if can_see(storage, admin, &room)? { Ok(room) } else { Err(Refused(ErrCode::NoSuchRoom)) }
+}
+
+/// Returns the account with this name, and refuses if it is an admin, whom only the operator manages.
+fn managed_account<S: Storage>(storage: &S, name: &Name) -> OrRefused<Account, S> {
+    let account = storage.account(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
+    if storage.profile(account.id)?.is_admin { Err(Refused(ErrCode::Forbidden)) } else { Ok(account) }
+}
+
+impl ApplyContext<'_> {
+    /// Makes an account an admin on behalf of the operator, or takes that role away. An account without a password is refused, because
+    /// anyone can log in to it.
+    pub(super) fn set_admin<S: Storage>(&mut self, storage: &mut S, account: Account, is_admin: bool) -> OrRefused<Outcome, S> {
+        if is_admin && account.password.and_then(|password| password.without_suspension()).is_none() {
+            return Err(Refused(ErrCode::Forbidden));
+        }
+        let mut profile = storage.profile(account.id)?;
+        if profile.is_admin != is_admin {
+            profile.is_admin = is_admin;
+            storage.set_profile(account.id, &profile)?;
+            self.revoke_links_of(storage, account.id)?;
+            self.notify_of_profile(&Principal { name: account.name, id: account.id }, &Name::operator(), "role");
+        }
+        Ok(Outcome::Noted)
+    }
+}

@@ -1,0 +1,109 @@
+//! Pinned messages: `pin` and `unpin` change them, and `pins` lists those of a room.
+
+use std::fmt::{self, Write};
+
+use super::arguments::{BAD_ARGUMENTS, given, id};
+use super::change::{Change, Rule};
+use super::visible::{VisibleMessage, visible_message};
+use super::{Op, Request, numbers};
+use crate::grammar::number;
+use crate::limits::PINS_MAX;
+use crate::rules::{ApplyContext, OrRefused, Refused};
+use crate::{ErrCode, EventKind, Fact, MessageId, Name, Outcome, Principal, Quota, Refusal, Storage};
+
+pub(super) const PIN: Op = Op {
+    name: "pin",
+    needs_login: true,
+    help: "pin|id: pins the message in its room",
+    read: |args| Ok(Request::Change(Change::Pin(PinRequest { id: id(args)?, is_pinned: true }))),
+};
+
+pub(super) const UNPIN: Op = Op {
+    name: "unpin",
+    needs_login: true,
+    help: "unpin|id: removes the pin of the message",
+    read: |args| Ok(Request::Change(Change::Pin(PinRequest { id: id(args)?, is_pinned: false }))),
+};
+
+pub(super) const PINS: Op = Op {
+    name: "pins",
+    needs_login: true,
+    help: "pins|#room: the pinned messages of the room, oldest first",
+    read: |args| Ok(Request::Pins(Name::fold_room(given(args).ok_or(BAD_ARGUMENTS)?)?)),
+};
+
+/// A request to pin a message of a room, or to remove its pin.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PinRequest {
+    /// The message.
+    pub id: MessageId,
+    /// Whether the message is to be pinned afterwards.
+    pub is_pinned: bool,
+}
+
+impl PinRequest {
+    /// Validates the request. Returns the message, and its present pin.
+    fn plan<S: Storage>(&self, storage: &S, me: &Principal) -> OrRefused<(VisibleMessage, Option<Fact>), S> {
+        let visible = visible_message(storage, me.id, self.id)?;
+        if !visible.message.to.is_room() {
+            return Err(Refused(ErrCode::Forbidden));
+        }
+        let pin = storage.facts(self.id)?.pin().cloned();
+        if self.is_pinned && pin.is_none() && storage.pins(visible.to)?.len() >= PINS_MAX {
+            return Err(Refused(ErrCode::TooMany));
+        }
+        Ok((visible, pin))
+    }
+}
+
+impl Rule for PinRequest {
+    fn read(op: &str, args: &str) -> Option<Self> {
+        let is_pinned = match op {
+            numbers::PIN => true,
+            numbers::UNPIN => false,
+            _ => return None,
+        };
+        Some(Self { id: MessageId(number::parse(args)?), is_pinned })
+    }
+
+    fn write(&self, out: &mut impl Write) -> fmt::Result {
+        write!(out, "{}|{}", if self.is_pinned { numbers::PIN } else { numbers::UNPIN }, self.id)
+    }
+
+    fn check<S: Storage>(&self, storage: &S, _: &Quota, me: &Principal) -> OrRefused<(), S> {
+        self.plan(storage, me).map(drop)
+    }
+
+    fn apply<S: Storage>(&self, storage: &mut S, me: &Principal, entry: &mut ApplyContext<'_>) -> OrRefused<Outcome, S> {
+        let (visible, pin) = self.plan(storage, me)?;
+        let (pin, what) = match (pin, self.is_pinned) {
+            (None, true) => (Fact::Pinned { room: visible.to, by: me.id, time: entry.time }, EventKind::Pinned),
+            (Some(pin), false) => (pin, EventKind::Unpinned),
+            (Some(_), true) | (None, false) => return Ok(Outcome::Noted),
+        };
+        storage.set_fact(self.id, &pin, self.is_pinned)?;
+        entry.notify_readers(storage, &visible, &me.name, what, &self.id.to_string())?;
+        Ok(Outcome::Noted)
+    }
+
+    fn refusal(&self, code: ErrCode) -> Refusal {
+        match code {
+            ErrCode::Forbidden => Refusal::new(code, "only the messages of a room can be pinned"),
+            ErrCode::TooMany => Refusal::new(code, format!("a room has at most {PINS_MAX} pins; remove one first")),
+            _ => Refusal::of(code),
+        }
+    }
+
+    fn answer(&self, outcome: &Outcome) -> Option<String> {
+        let op = if self.is_pinned { PIN.name } else { UNPIN.name };
+        (*outcome == Outcome::Noted).then(|| format!("{op}|{}", self.id))
+    }
+
+    fn concerns(&self, _: &Name) -> bool {
+        false
+    }
+
+    fn rows(&self) -> u32 {
+        PINS_MAX as u32
+    }
+}

@@ -1,0 +1,142 @@
+//! Handlers for invitations and reset links: `admin|invite`, `admin|reset` and `admin|links`, and `link` and `redeem`, which need no login.
+//!
+//! A token exists only in the connection that creates or uses it. The log and the state get its SHA-256, and the diagnostic log its id.
+
+use chat::{
+    AccountId, Change, Command, Done, ErrCode, LinkId, LinkPurpose, LinkRequest, LinkState, LinkToken, Name, NamedLink,
+    NewLink, ONLY_ADMINS, Outcome, Password, PasswordFingerprint, PasswordHash, PeopleAnswer, PeopleQuery, Principal,
+    Redemption, Refusal, Reply, RetryCode, TicketHash,
+};
+use chat::limits::VALID_LINKS_MAX;
+use sha2::{Digest, Sha256};
+
+use super::changes::attempt;
+use super::context::{HandlerContext, HandlerResult, LoginMethod};
+use super::login::enter;
+use super::operations::unexpected_answer;
+use super::people::ask;
+
+fn hash(token: &LinkToken) -> TicketHash {
+    TicketHash(Sha256::digest(token.as_str()).into())
+}
+
+/// Handles `admin|invite` and `admin|reset`. `password_fingerprint` identifies the password with which the connection logged in, and is
+/// `None` if it used a ticket.
+pub async fn create_link(
+    ctx: HandlerContext,
+    admin: Principal,
+    password_fingerprint: Option<PasswordFingerprint>,
+    request: LinkRequest,
+) -> HandlerResult {
+    let password_fingerprint = password_fingerprint.ok_or(Refusal::by_ticket())?;
+    let token = LinkToken::from_bits(ctx.random_bits().await?);
+    let description = request.describe();
+    let change = Change::NewLink(Box::new(NewLink { request, password_fingerprint, hash: hash(&token) }));
+    let outcome = attempt(&ctx, &admin, None, &change).await?;
+    match (&outcome, change.answer(&outcome)) {
+        (Outcome::Refused(refusal), _) => Err(change.refusal(refusal.code).into()),
+        (Outcome::LinkCreated(id), Some(answer)) => {
+            log::info!("the admin {} created link {id}: {description}", admin.name);
+            Ok(ctx.done(Done::Later(&format!("{answer}|{}", token.as_str()))))
+        }
+        _ => Err(unexpected_answer(&outcome)),
+    }
+}
+
+/// Handles `admin|links`: prints the valid links, page by page.
+pub async fn list_links(ctx: HandlerContext, admin: AccountId) -> HandlerResult {
+    ctx.needs_login();
+    let now = ctx.now().await?;
+    let mut after = LinkId(0);
+    let mut count = 0;
+    while count < VALID_LINKS_MAX {
+        let page = match ask(&ctx, PeopleQuery::Links { admin, after, now }, count == 0).await {
+            Ok(PeopleAnswer::Links(page)) => page,
+            Ok(other) => return Err(unexpected_answer(&other)),
+            Err(reply) if reply == Reply::err(ErrCode::Forbidden) => return Err(Refusal::new(ErrCode::Forbidden, ONLY_ADMINS).into()),
+            Err(reply) => return Err(reply),
+        };
+        let Some(last) = page.last() else { break };
+        after = last.link.id;
+        count += page.len();
+        for NamedLink { link, creator, targets } in page {
+            let line = format!("link|{}|{}|{creator}|{}|{}|{}\n", link.id, link.kind(), link.expires, link.uses_left, joined(&targets));
+            ctx.print_lines(line.as_bytes());
+        }
+    }
+    Ok(ctx.done(Done::Later(&format!("admin|links|{count}"))))
+}
+
+fn joined(names: &[Name]) -> String {
+    names.iter().map(Name::as_str).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the link that has this token, and its present state.
+async fn look_up(ctx: &HandlerContext, token: &LinkToken) -> Result<(NamedLink, LinkState), Reply<'static>> {
+    let found = match ask(ctx, PeopleQuery::Link(hash(token)), true).await? {
+        PeopleAnswer::Links(mut found) => found.pop().ok_or_else(LinkToken::unknown)?,
+        other => return Err(unexpected_answer(&other)),
+    };
+    let state = found.link.state(ctx.now().await?);
+    Ok((found, state))
+}
+
+/// Handles `link`: describes the link that has this token.
+pub async fn describe_link(ctx: HandlerContext, token: LinkToken) -> HandlerResult {
+    let (NamedLink { link, creator, targets }, state) = look_up(&ctx, &token).await?;
+    let targets = if state == LinkState::Valid { joined(&targets) } else { String::new() };
+    Ok(ctx.done(Done::Later(&format!("link|{}|{state}|{creator}|{}|{targets}", link.kind(), link.expires))))
+}
+
+/// Handles `redeem`: creates the account by an invitation, or sets its password by a reset link, and logs in to it.
+pub async fn redeem(ctx: HandlerContext, token: LinkToken, name: Name, password: Password) -> HandlerResult {
+    let (link, creator, reset_account) = check_link(&ctx, &token, &name).await?;
+    let command = |password| Command::Redeem(Redemption { link, name: name.clone(), password });
+    // A name that is taken costs neither a hash nor an entry.
+    if let Some(outcome) = ctx.predict_outcome(command(PasswordHash::unmatchable())).await? {
+        return Err(explain_refusal(&ctx, &token, outcome).await);
+    }
+    let password = ctx.hash(reset_account, password).await?;
+    let fingerprint = PasswordFingerprint::of(Some(&password));
+    let (id, method) = match (ctx.write(command(password)).await?, reset_account) {
+        (Outcome::Created(id), None) => (id, LoginMethod::Create(fingerprint)),
+        (Outcome::PasswordSet, Some(id)) => (id, LoginMethod::Password(fingerprint)),
+        (other, _) => return Err(explain_refusal(&ctx, &token, other).await),
+    };
+    let effect = if reset_account.is_some() { "reset the password of" } else { "created" };
+    log::info!("link {link} of the admin {creator} {effect} the account {name}");
+    enter(&ctx, Principal { name: name.clone(), id }, method).await.map_err(|_| {
+        // The link is used by now, and `UNKNOWN` is the only code that does not claim that nothing was done.
+        Reply::retry(RetryCode::Unknown, format!("{name} has this password now, but you are not logged in; log in"))
+    })
+}
+
+/// Checks that the link is valid, and can be used with this name. Returns its id, its admin, and the account that it resets, if any.
+async fn check_link(ctx: &HandlerContext, token: &LinkToken, name: &Name) -> Result<(LinkId, Name, Option<AccountId>), Reply<'static>> {
+    let (NamedLink { link, creator, targets }, state) = look_up(ctx, token).await?;
+    state.check()?;
+    match link.purpose {
+        LinkPurpose::Invitation(_) => {
+            name.check_new_name().map_err(Refusal::from)?;
+            Ok((link.id, creator, None))
+        }
+        LinkPurpose::Reset(account) if targets.contains(name) => Ok((link.id, creator, Some(account))),
+        LinkPurpose::Reset(_) => {
+            Err(Refusal::new(ErrCode::Forbidden, format!("this link sets the password of {}", joined(&targets))).into())
+        }
+    }
+}
+
+/// Builds the reply for a use that the rules have refused. They report only a code, so the link is read again: somebody else may have
+/// used it a moment earlier.
+async fn explain_refusal(ctx: &HandlerContext, token: &LinkToken, outcome: Outcome) -> Reply<'static> {
+    let Outcome::Refused(refusal) = outcome else { return unexpected_answer(&outcome) };
+    if refusal.code != ErrCode::Forbidden {
+        return refusal.into();
+    }
+    match look_up(ctx, token).await.map(|(_, state)| state.check()) {
+        Ok(Err(why)) => why.into(),
+        Ok(Ok(())) => Refusal::create_failed(refusal.code).into(),
+        Err(reply) => reply,
+    }
+}
