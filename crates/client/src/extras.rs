@@ -41,9 +41,9 @@ impl ClientExtras {
     }
 
     /// Lets the program tell the metadata of old messages, such as edits and reactions, from live changes. The metadata
-    /// of the messages that a `history` or `find` (search) request returns is then part of the reply, in
+    /// of the messages that a `history`, `pins` or `find` (search) request returns is then part of the reply, in
     /// [`Reply::known`](super::Reply::known). It is not reported as a live [`Event::Happened`](super::Event::Happened),
-    /// and neither are old reactions to messages that the client fetches by itself. This also turns on
+    /// and neither are old reactions and pins of messages that the client fetches by itself. This also turns on
     /// [`ClientExtras::incident_events_with_replies`], which does the same for the events of on-call incidents.
     #[must_use]
     pub fn known_with_replies(mut self) -> Self {

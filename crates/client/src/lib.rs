@@ -43,6 +43,11 @@
 //! incident is an [`Event::Happened`], for which [`ChatEvent::incident`] returns the id. A `history` repeats old steps in the same form, so
 //! a program that acts on pages needs [`ClientExtras::incident_events_with_replies`].
 //!
+//! **People and pins.** [`Reply::people`], [`Reply::profile`] and [`Reply::unmatched_mentions`] parse the replies to `people` and `whois`,
+//! `profile` and `mentions`. The reply to `pins` has the form of a history. [`Client::redeem`] uses an invitation or a reset link.
+//! `admin|invite` and `admin|reset` need a login with the password, like `passwd`. They take no idempotency key, so they end with
+//! `retry|UNKNOWN` instead of being repeated once they may have taken effect.
+//!
 //! **Partitions.** If its replica has no leader, the client asks the other replicas, and moves to the first that has one. Until then it stays
 //! connected.
 //!
@@ -62,6 +67,7 @@ mod link;
 mod mailbox;
 mod oncall;
 mod options;
+mod people;
 mod queued;
 mod request;
 mod resolver;
@@ -80,6 +86,7 @@ pub use line::{Chat, ChatEvent, FinalLine, Message, Remark, Verdict};
 use link::{ClientCall, Link};
 pub use oncall::{Incident, Triggered};
 pub use options::{ClientOptions, ConnectError, Fetch, Remember, RequestError};
+pub use people::{PasswordReset, Profile, UnmatchedMention};
 use queued::QueueReader;
 pub use resolver::Resolver;
 use session::KeptData;

@@ -14,6 +14,8 @@ pub(crate) struct AccountLogin {
 pub(crate) enum RequestKind {
     Create(AccountLogin),
     Login(AccountLogin),
+    /// A `redeem`, with the name and the password that it sets. Its token is not kept.
+    Redeem(AccountLogin),
     Logout,
     Delete,
     Send,
@@ -29,9 +31,9 @@ pub(crate) enum RequestKind {
         /// Whether the account is no longer a member of the room afterwards.
         leaves: bool,
     },
-    /// An edit, an `unsend`, a reaction or a reply.
+    /// An edit, an `unsend`, a reaction, a reply, a `pin` or an `unpin`.
     MessageChange,
-    /// `notify`, `block` or `unblock` with arguments.
+    /// `notify`, `block`, `unblock` or `profile` with arguments.
     Choice,
     /// A `push` that sets or removes a Web Push subscription. Of several, the last one counts.
     Push,
@@ -42,6 +44,10 @@ pub(crate) enum RequestKind {
     },
     /// Any other change of an incident, an override or a job's heartbeat.
     OnCallChange,
+    /// `admin|invite` or `admin|reset`. Each attempt that takes effect creates another link.
+    CreateLink,
+    /// Any other `admin` request that changes something.
+    AdminChange,
     Ping,
     Quit,
     /// A read, or no valid request.
@@ -89,6 +95,7 @@ impl RequestKind {
         match name_of(op).unwrap_or_default() {
             "create" => RequestKind::Create(AccountLogin::parse(args)),
             "login" => RequestKind::Login(AccountLogin::parse(args)),
+            "redeem" => RequestKind::Redeem(AccountLogin::parse(args.split_once('|').map_or("", |(_, who)| who))),
             "logout" => RequestKind::Logout,
             "delete" => RequestKind::Delete,
             "send" => RequestKind::Send,
@@ -102,13 +109,18 @@ impl RequestKind {
             // With a name, another member has to leave.
             "leave" => RequestKind::Room { leaves: args.split('|').nth(1).is_none_or(str::is_empty) },
             "end" => RequestKind::Room { leaves: true },
-            "edit" | "unsend" | "react" | "unreact" | "reply" => RequestKind::MessageChange,
-            "notify" | "block" | "unblock" if !args.is_empty() => RequestKind::Choice,
+            "edit" | "unsend" | "react" | "unreact" | "reply" | "pin" | "unpin" => RequestKind::MessageChange,
+            "notify" | "block" | "unblock" | "profile" if !args.is_empty() => RequestKind::Choice,
             "push" => RequestKind::Push,
             "trigger" => RequestKind::Trigger { room: Name::fold_room(args.split('|').next().unwrap_or(args)).ok() },
             "override" | "acknowledge" | "escalate" | "resolve" => RequestKind::OnCallChange,
             // With only a room, it lists the heartbeats.
             "heartbeat" if args.split_once('|').is_some_and(|(_, job)| !job.is_empty()) => RequestKind::OnCallChange,
+            "admin" => match args.split('|').next().unwrap_or(args).to_ascii_lowercase().as_str() {
+                "invite" | "reset" => RequestKind::CreateLink,
+                "links" => RequestKind::Other,
+                _ => RequestKind::AdminChange,
+            },
             "quit" => RequestKind::Quit,
             _ => RequestKind::Other,
         }
@@ -120,6 +132,7 @@ impl RequestKind {
             RequestKind::Ping | RequestKind::Other => Class::Read,
             RequestKind::Create(_)
             | RequestKind::Login(_)
+            | RequestKind::Redeem(_)
             | RequestKind::Logout
             | RequestKind::Delete
             | RequestKind::Deliver
@@ -131,6 +144,8 @@ impl RequestKind {
             | RequestKind::Push
             | RequestKind::Trigger { .. }
             | RequestKind::OnCallChange
+            | RequestKind::CreateLink
+            | RequestKind::AdminChange
             | RequestKind::Quit => Class::Alone,
         }
     }
@@ -146,7 +161,21 @@ impl RequestKind {
                 | RequestKind::Choice
                 | RequestKind::Trigger { .. }
                 | RequestKind::OnCallChange
+                | RequestKind::AdminChange
         )
+    }
+
+    /// Returns the account to which this request logs in, if it does. A refusal of such a request ends the previous login.
+    pub(crate) fn login(&self) -> Option<&AccountLogin> {
+        match self {
+            RequestKind::Create(who) | RequestKind::Login(who) | RequestKind::Redeem(who) => Some(who),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the request is refused after a login with a ticket.
+    pub(crate) fn needs_password(&self) -> bool {
+        matches!(self, RequestKind::Passwd(_) | RequestKind::Delete | RequestKind::CreateLink)
     }
 }
 
@@ -215,8 +244,25 @@ mod tests {
     }
 
     #[test]
+    fn changes_of_profiles_pins_and_accounts_get_a_key_unless_they_create_a_link() {
+        for line in ["profile|name|Zoë", "43|pause|", "pin|61", "45|61", "admin|suspend|bob", "48|revoke|3"] {
+            let kind = read(line).1;
+            assert!(kind.takes_key() && kind.class() == Class::Alone, "{line}");
+        }
+        for line in ["admin|invite|7d|1", "48|reset|bob", "redeem|link-1|bob|pw"] {
+            let kind = read(line).1;
+            assert!(!kind.takes_key() && kind.class() == Class::Alone, "{line}");
+        }
+        for line in ["people", "whois|bob", "profile", "43|", "pins|#ops", "mentions|9", "admin|links", "link|link-1"] {
+            assert_eq!(read(line).1, RequestKind::Other, "{line}");
+        }
+    }
+
+    #[test]
     fn debug_does_not_print_a_password() {
-        let shown = format!("{:?}", read("2|bob|geheim").1);
-        assert!(shown.contains("bob") && !shown.contains("geheim"), "{shown}");
+        for line in ["2|bob|geheim", "redeem|link-geheim|bob|geheim"] {
+            let shown = format!("{:?}", read(line).1);
+            assert!(shown.contains("bob") && !shown.contains("geheim"), "{shown}");
+        }
     }
 }

@@ -149,11 +149,14 @@ impl ClientSession {
     fn answered(&mut self, id: RequestId, echo: Option<&str>, last: FinalLine) {
         let received = self.mailbox.received();
         let Some(slot) = self.slot(id) else { return };
-        if last.verdict() != Verdict::Ok && matches!(slot.kind, RequestKind::Create(_) | RequestKind::Login(_)) {
+        if last.verdict() != Verdict::Ok && slot.kind.login().is_some() {
             self.on_login_refused();
         }
         let Some(slot) = self.slot(id) else { return };
-        if let Verdict::Retry(code) = last.verdict() {
+        // If a link may have been created, the caller decides whether to create another one.
+        if let Verdict::Retry(code) = last.verdict()
+            && !(code == Some(RetryCode::Unknown) && slot.kind == RequestKind::CreateLink)
+        {
             slot.refuse(last.clone());
             if code == Some(RetryCode::Upgrading) && self.gives_up_on_upgrades {
                 self.wait_for_upgrade(id, &last);
@@ -219,6 +222,7 @@ impl ClientSession {
                 return;
             }
             (RequestKind::Create(_), _, Some(Done::Login { name, .. })) => Some(Done::Create { name }),
+            (RequestKind::Redeem(_), _, Some(login @ Done::Login { .. })) => Some(login),
             (RequestKind::Passwd(_), Verdict::Ok, _) => Some(Done::Passwd { name: &name }),
             (RequestKind::Delete, Verdict::Err(Some(ErrCode::NoSuchUser)), _) => Some(Done::Delete { name: &name }),
             _ => None,
@@ -243,7 +247,10 @@ impl ClientSession {
     /// Updates the session after a request has succeeded. `done` contains the folded name.
     fn took_effect(&mut self, kind: &RequestKind, done: Done<'_>) {
         match (kind, done) {
-            (RequestKind::Create(who) | RequestKind::Login(who), Done::Create { name } | Done::Login { name, .. }) => {
+            (
+                RequestKind::Create(who) | RequestKind::Login(who) | RequestKind::Redeem(who),
+                Done::Create { name } | Done::Login { name, .. },
+            ) => {
                 self.switch_account(Some(AccountLogin { name: name.to_owned(), password: who.password.clone() }));
                 self.ask_for_ticket();
                 let has_mail = matches!(done, Done::Login { undelivered: 1.., .. });

@@ -15,7 +15,7 @@ impl ChatEvent {
     /// Returns whether this event could be the metadata of an old message in a reply. Any other event is live.
     fn may_be_old(&self) -> bool {
         match self.what.as_str() {
-            "replied" | "file" | "mentioned" | "reacted" | "created" => true,
+            "replied" | "file" | "mentioned" | "reacted" | "pinned" | "created" => true,
             "edited" => !self.value.contains('|'),
             _ => false,
         }
@@ -27,10 +27,15 @@ impl ChatEvent {
         let Some(rest) = self.value.strip_prefix(id) else { return false };
         match self.what.as_str() {
             "replied" | "file" => rest.starts_with('|'),
-            "mentioned" | "edited" => rest.is_empty(),
+            "mentioned" | "edited" | "pinned" => rest.is_empty(),
             "reacted" => rest.starts_with('|') && self.time == time,
             _ => false,
         }
+    }
+
+    /// Returns whether a program would take this event for a live one even if it only describes an old message.
+    fn looks_live(&self) -> bool {
+        matches!(self.what.as_str(), "reacted" | "pinned")
     }
 }
 
@@ -54,7 +59,8 @@ impl ClientSession {
             self.emit(Event::Happened(event));
             return;
         };
-        if self.is_bounded && !event.may_be_old() {
+        // A live `pinned` that has been undone must not become a part of the reply.
+        if (self.is_bounded && !event.may_be_old()) || event.what == "unpinned" {
             // No push comes between the lines of a reply, so the events before this one have happened now, too.
             self.emit_undecided();
             self.emit(Event::Happened(event));
@@ -71,11 +77,11 @@ impl ClientSession {
         self.undecided.extract_if(.., |event| event.what == "created" || event.describes(&id, time)).collect()
     }
 
-    /// Handles a `msg` line: reports the events that were held back before it, except old reactions to that message.
+    /// Handles a `msg` line: reports the events that were held back before it, except that message's old reactions and pin.
     pub(super) fn decide_at_message(&mut self, message: &Message) {
         if !self.undecided.is_empty() {
             let id = message.id.to_string();
-            self.undecided.retain(|event| event.what != "reacted" || !event.describes(&id, message.time));
+            self.undecided.retain(|event| !event.looks_live() || !event.describes(&id, message.time));
             self.emit_undecided();
         }
         self.emit_incident_events();
@@ -96,17 +102,17 @@ impl ClientSession {
         if self.chats.will_show(id, self.page_bytes_max()) {
             known.extend(incident_events);
         }
-        for event in known.into_iter().filter(|event| event.what != "reacted") {
+        for event in known.into_iter().filter(|event| !event.looks_live()) {
             self.emit(Event::Happened(event));
         }
         self.data(line);
     }
 
     /// Reports the events that are still held back at the end of a reply. If the reply is incomplete, it drops
-    /// reactions and the events of incidents, because they may belong to old messages that never came.
+    /// reactions, pins and the events of incidents, because they may belong to old messages that never came.
     pub(super) fn decide_at_end(&mut self, is_whole: bool) {
         // A pushed `created` has its message directly after it.
-        self.undecided.retain(|event| event.what != "created" && (is_whole || event.what != "reacted"));
+        self.undecided.retain(|event| event.what != "created" && (is_whole || !event.looks_live()));
         self.emit_undecided();
         if is_whole {
             self.emit_incident_events();

@@ -5,7 +5,8 @@
 //! - **Every request gets one reply, in the order of the requests.**
 //! - **Changes happen once.** Sends, erasures, acknowledgements, and changes of rooms and incidents have a key, and are repeated with the
 //!   same key after a lost connection or `retry|UNKNOWN`. Other changes cannot have one. So a login finds out whether they were done: after
-//!   `create` and `passwd` with the new password, after `delete` with the old one.
+//!   `create`, `redeem` and `passwd` with the new password, after `delete` with the old one. A request that creates a link is not repeated
+//!   once it may have taken effect.
 //! - **Order.** Requests are repeated in their order, before newer ones. After a failure, one request is sent alone, and the next ones after
 //!   its reply. But if a pipelined send gets a `retry`, later ones may have been accepted. `in_flight_max: 1` prevents this.
 //! - **No request is sent in another situation** than the one for which it was made: see [`Class`].
@@ -286,6 +287,7 @@ impl ClientSession {
                 slot.requeue(true);
             }
         }
+        self.settle_where(|slot| slot.maybe_done && slot.kind == RequestKind::CreateLink);
         self.quit_is_done();
     }
 
@@ -461,7 +463,7 @@ impl ClientSession {
         self.is_login_ended = false;
     }
 
-    /// Handles a refused `create` or `login`, which has also ended the previous login.
+    /// Handles a refused `create`, `login` or `redeem`, which has also ended the previous login.
     fn on_login_refused(&mut self) {
         if let Some(who) = &self.credentials {
             self.mailbox.new_era(&who.name);
@@ -469,17 +471,19 @@ impl ClientSession {
         }
     }
 
-    /// Whether a `passwd` of this client may have been done on a connection that was lost.
+    /// Whether a `passwd` or a `redeem` of this client may have been done on a connection that was lost.
     fn may_have_new_password(&self) -> bool {
-        let mut slots = self.slots.iter();
-        slots.any(|slot| matches!(slot.kind, RequestKind::Passwd(_)) && slot.probe(self.credentials.as_ref()).is_some())
+        self.slots.iter().any(|slot| {
+            matches!(slot.kind, RequestKind::Passwd(_) | RequestKind::Redeem(_))
+                && slot.probe(self.credentials.as_ref()).is_some()
+        })
     }
 
     fn has_pending_login(&self) -> bool {
-        self.slots.iter().find(|slot| slot.state == SlotState::Waiting).is_some_and(|slot| {
-            matches!(slot.kind, RequestKind::Create(_) | RequestKind::Login(_))
-                || slot.probe(self.credentials.as_ref()).is_some()
-        })
+        self.slots
+            .iter()
+            .find(|slot| slot.state == SlotState::Waiting)
+            .is_some_and(|slot| slot.kind.login().is_some() || slot.probe(self.credentials.as_ref()).is_some())
     }
 
     fn ready(&mut self) {

@@ -148,14 +148,15 @@ impl RequestSlot {
         if self.key_is_ours { None } else { self.key.clone() }
     }
 
-    /// Returns the credentials for a test login that shows whether this `create`, `delete` or `passwd` took effect, or
-    /// `None` if no such check is needed. `now` holds the current credentials.
+    /// Returns the credentials for a test login that shows whether this `create`, `redeem`, `delete` or `passwd` took
+    /// effect, or `None` if no such check is needed. `now` holds the current credentials.
     pub(super) fn probe(&self, now: Option<&AccountLogin>) -> Option<AccountLogin> {
         if !self.maybe_done {
             return None;
         }
         match &self.kind {
             RequestKind::Create(who) => Some(who.clone()),
+            RequestKind::Redeem(who) if who.password.is_some() => Some(who.clone()),
             RequestKind::Delete => now.cloned(),
             RequestKind::Passwd(new) => {
                 now.map(|who| AccountLogin { name: who.name.clone(), password: Some(new.clone()) })

@@ -9,6 +9,7 @@
 mod accounts;
 mod extras;
 mod incidents;
+mod people;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 

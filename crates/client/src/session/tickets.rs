@@ -6,7 +6,7 @@ use chat::Done;
 use super::{ClientSession, InFlightLine, LinkPhase};
 use crate::line::FinalLine;
 use crate::options::Remember;
-use crate::request::{AccountLogin, RequestKind};
+use crate::request::AccountLogin;
 
 impl ClientSession {
     pub(super) fn restore(&mut self) {
@@ -15,9 +15,7 @@ impl ClientSession {
             return;
         }
         if let Some(who) = &self.credentials {
-            // These are refused after a login with a ticket.
-            let needs_password = who.password.is_some()
-                && self.slots.iter().any(|slot| matches!(slot.kind, RequestKind::Passwd(_) | RequestKind::Delete));
+            let needs_password = who.password.is_some() && self.slots.iter().any(|slot| slot.kind.needs_password());
             let ticket = self.ticket.clone().filter(|_| !needs_password);
             let line = match ticket {
                 None => who.login_line(),

@@ -1,0 +1,147 @@
+//! Display names, quiet hours, pins and links: parsers for the replies to their requests, and a shorthand for `redeem`.
+
+use chat::{Done, ErrCode, Millis, Person, Refusal};
+
+use crate::{Client, FinalLine, Reply, RequestError};
+
+/// The settings of the logged-in account, from the reply to `profile`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Profile {
+    /// The display name, which is empty if the account has none.
+    pub display_name: String,
+    /// Whether the account is an admin.
+    pub is_admin: bool,
+    /// When the pause of the account's notifications ends, if one is set. This does not include the quiet hours.
+    pub paused_until: Option<Millis>,
+    /// The daily quiet hours, such as `22:00-07:00[Europe/Berlin]`, or an empty string for none.
+    pub quiet_hours: String,
+    /// The latest resets of the account's password, the oldest first.
+    pub resets: Vec<PasswordReset>,
+}
+
+/// A reset of an account's password, which its owner should be told about.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PasswordReset {
+    /// The admin who created the reset link, or `@operator`.
+    pub by: String,
+    /// When the password was reset.
+    pub time: Millis,
+}
+
+/// An `@name` that has alerted no one, from the reply to `mentions`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct UnmatchedMention {
+    /// The name, without its `@`.
+    pub name: String,
+    /// Whether the account exists, but is not in the message's chat. Otherwise no account has the name.
+    pub is_outside: bool,
+}
+
+impl Reply {
+    /// Returns the accounts in the reply to `people` or `whois`. Display names are not unique, so always show the account name too.
+    pub fn people(&self) -> impl Iterator<Item = Person> {
+        self.data.iter().filter_map(|line| Person::parse(line))
+    }
+
+    /// Returns the account's settings if this is the successful reply to a `profile` without arguments.
+    pub fn profile(&self) -> Option<Profile> {
+        self.final_line.result_of("profile")?.parse::<u64>().ok()?;
+        let mut profile = Profile::default();
+        for line in &self.data {
+            match line.splitn(3, '|').collect::<Vec<_>>()[..] {
+                ["profile", "name", name] => name.clone_into(&mut profile.display_name),
+                ["profile", "role", role] => profile.is_admin = role == "admin",
+                ["profile", "pause", until] => profile.paused_until = Millis::parse(until),
+                ["profile", "quiet", hours] => hours.clone_into(&mut profile.quiet_hours),
+                ["reset", by, time] => {
+                    profile.resets.extend(Millis::parse(time).map(|time| PasswordReset { by: by.to_owned(), time }));
+                }
+                _ => {}
+            }
+        }
+        Some(profile)
+    }
+
+    /// Returns the names in the reply to `mentions`.
+    pub fn unmatched_mentions(&self) -> impl Iterator<Item = UnmatchedMention> {
+        self.data.iter().filter_map(|line| {
+            let mut fields = line.strip_prefix("unmatched|")?.split('|');
+            Some(UnmatchedMention { name: fields.next()?.to_owned(), is_outside: fields.next()? == "outside" })
+        })
+    }
+}
+
+impl FinalLine {
+    /// If this line ends a page of `people` that is not the last, returns the name after which the next page begins.
+    pub fn next_people_after(&self) -> Option<&str> {
+        self.result_of("people")?.split('|').nth(1).filter(|after| !after.is_empty())
+    }
+
+    /// If this line ends the reply to `pins`, returns whether every member of the room can set its topic.
+    pub fn members_can_set_topic(&self) -> Option<bool> {
+        Some(self.result_of("pins")?.split('|').nth(2)? == "members")
+    }
+
+    /// Returns the fields after `ok|<op>|`, or `None` for any other line.
+    fn result_of(&self, op: &str) -> Option<&str> {
+        let Some(Done::Later(result)) = self.done() else { return None };
+        result.strip_prefix(op)?.strip_prefix('|')
+    }
+}
+
+impl Client {
+    /// Uses an invitation or a reset link, and logs in to the account. The client logs in again after every reconnect.
+    ///
+    /// The result is that of `create` for an invitation, and that of `login` for a reset. If the reply was lost, the client finds out
+    /// what happened by logging in, and the result is then that of `login` in both cases.
+    pub async fn redeem(&self, token: &str, name: &str, password: &str) -> Result<FinalLine, RequestError> {
+        if token.contains('|') || name.contains('|') {
+            let text = "the token or the name contains a '|'; the request was not sent";
+            return Ok(FinalLine::new(Refusal::new(ErrCode::BadRequest, text)));
+        }
+        self.final_line(format!("redeem|{token}|{name}|{password}")).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TIME: &str = "2026-11-21T14:40:00.000Z";
+
+    fn reply(lines: &str) -> Reply {
+        let mut data: Vec<String> = lines.replace("TIME", TIME).lines().map(str::to_owned).collect();
+        let final_line = FinalLine::from_wire(&data.pop().expect("a final line"), None);
+        Reply { data, key: None, final_line }
+    }
+
+    #[test]
+    fn a_profile_is_parsed_only_from_the_reply_that_lists_it() {
+        let time = Millis::parse(TIME).expect("a time");
+        let listed = "profile|name|A | B\nprofile|role|admin\nprofile|pause|TIME\nprofile|quiet|\nprofile|later|x\n\
+                      reset|@operator|TIME\nok|profile|6";
+        let expected = Profile {
+            display_name: "A | B".to_owned(),
+            is_admin: true,
+            paused_until: Some(time),
+            quiet_hours: String::new(),
+            resets: vec![PasswordReset { by: "@operator".to_owned(), time }],
+        };
+        assert_eq!(reply(listed).profile(), Some(expected));
+        assert_eq!(["ok|profile|name", "err|BAD_REQUEST|no such op"].map(|last| reply(last).profile()), [None, None]);
+    }
+
+    #[test]
+    fn final_lines_give_the_next_page_and_who_can_set_the_topic() {
+        assert_eq!(reply("ok|people|0|bob").final_line.next_people_after(), Some("bob"));
+        assert_eq!(reply("ok|people|2|").final_line.next_people_after(), None);
+        for (last, can_set) in
+            [("ok|pins|#ops|0|members", Some(true)), ("ok|pins|#ops|3|owner", Some(false)), ("ok|pin|3", None)]
+        {
+            assert_eq!(reply(last).final_line.members_can_set_topic(), can_set, "{last}");
+        }
+    }
+}
