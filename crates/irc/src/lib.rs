@@ -16,6 +16,7 @@
 //! exchange       what passes between those two
 //! push_queue     the pushes that wait for the dialog, within a limit in bytes
 //! shared         what all connections share: who is online, members of large rooms, where each client left off, the newest lines
+//! name_cache     the display names that were looked up recently
 //! name_set       sets of names that share their memory
 //! writer  line   lines to the client; lines from it
 //! text  caps     texts in both directions; capabilities
@@ -27,6 +28,7 @@ mod dialog;
 mod driver;
 mod exchange;
 mod line;
+mod name_cache;
 mod name_set;
 mod numerics;
 mod push_queue;

@@ -20,6 +20,7 @@ pub(crate) const RPL_WHOISSERVER: &str = "312";
 pub(crate) const RPL_ENDOFWHO: &str = "315";
 pub(crate) const RPL_ENDOFWHOIS: &str = "318";
 pub(crate) const RPL_WHOISCHANNELS: &str = "319";
+pub(crate) const RPL_WHOISSPECIAL: &str = "320";
 pub(crate) const RPL_LISTSTART: &str = "321";
 pub(crate) const RPL_LIST: &str = "322";
 pub(crate) const RPL_LISTEND: &str = "323";

@@ -1,5 +1,5 @@
-//! What the connections of a gateway share: who is online, the members of large rooms, where each client left off, and what is known
-//! about the lines of recent messages. All of it is lost when the gateway ends.
+//! What the connections of a gateway share: who is online, the members of large rooms, where each client left off, display names, and
+//! what is known about the lines of recent messages. All of it is lost when the gateway ends.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::rc::Rc;
@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use chat::MessageId;
 use plainsong_client::Message;
 
+use crate::name_cache::DisplayNameCache;
 use crate::name_set::NameSet;
 
 /// The time between two `who` requests, with which the gateway polls who is online.
@@ -79,6 +80,7 @@ pub(crate) struct GatewayShared {
     bookmarks: HashMap<String, Vec<Bookmark>>,
     /// The shared member lists, by room.
     pub(crate) members: HashMap<String, SharedMembers>,
+    pub(crate) display_names: DisplayNameCache,
     /// For each multi-line message, the greatest number of IRC lines with which it was shown.
     line_counts: BTreeMap<MessageId, usize>,
     /// The keys of `line_counts`, the oldest entry first.
@@ -130,6 +132,7 @@ impl GatewayShared {
 
     pub(crate) fn forget_expired(&mut self, now: Instant) {
         self.members.retain(|_, shared| now < shared.claimed_at + SHARED_MEMBERS_KEPT);
+        self.display_names.forget_expired(now);
     }
 
     /// Returns the greatest number of IRC lines with which a message was shown, or 1 if none is remembered.

@@ -181,6 +181,25 @@ fn irssi_shows_a_page_and_acknowledges_it() {
 }
 
 #[test]
+fn irssi_shows_a_display_name_as_the_real_name() {
+    if !has("irssi", Command::new("irssi").arg("--version")) {
+        return;
+    }
+    let _turn = together();
+    let cluster = cluster(1, "");
+    let mut bob = bob(&cluster, 1);
+    bob.insists("profile|name|Bob O'Brien");
+    bob.insists("profile|pause|1h");
+    let mut irssi = Irssi::start(&cluster.dir().join("irssi"), within(&cluster));
+    // The answer to WHOIS goes to the status window, which has no log yet.
+    irssi.log = cluster.dir().join("irssi/all.log");
+    irssi.types(&format!("/log open {} ALL", irssi.log.display()));
+    irssi.types("/whois bob");
+    let log = irssi.shows("End of WHOIS");
+    assert!(log.contains("ircname  : Bob O'Brien") && log.contains("has paused notifications until"), "{log}");
+}
+
+#[test]
 fn weechat_logs_in_by_sasl_and_talks_in_a_room_that_it_joins_twice() {
     if !has("weechat", Command::new("weechat-headless").arg("--version")) {
         return;

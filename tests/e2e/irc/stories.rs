@@ -114,6 +114,11 @@ fn rooms_and_people() {
 }
 
 #[test]
+fn display_names_pauses_and_who_sets_the_topic() {
+    play_both("people");
+}
+
+#[test]
 fn messages_in_both_directions() {
     play_both("messages");
 }

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use chat::{Done, Millis, ServerLine};
 use plainsong_client::Reply;
 
+use super::real_names::batches;
 use super::{Dialog, PAGES_MAX, ReplyResult, code};
 use crate::name_set::NameSetBuilder;
 use crate::shared::MemberList;
@@ -159,15 +160,16 @@ impl Dialog {
         let Some(joined) = self.rooms.get(room) else { return };
         let mut changed = joined.members.clone();
         changed.toggle(&list.members);
-        for shows_newcomers in [false, true] {
-            for name in changed.iter() {
-                self.take_step().await;
-                match (shows_newcomers, list.members.contains(name)) {
-                    (false, false) => self.on_member_left(room, name, time, None).await,
-                    (true, true) => self.on_member_joined(room, name, time),
-                    _ => {}
-                }
+        for name in changed.iter() {
+            self.take_step().await;
+            if !list.members.contains(name) {
+                self.on_member_left(room, name, time, None).await;
             }
+        }
+        for mut names in batches(changed.iter()) {
+            self.take_step().await;
+            names.retain(|name| list.members.contains(name));
+            self.on_members_joined(room, &names, time).await;
         }
         self.owner_changed(room, Author::at("", time), &list.owner);
     }

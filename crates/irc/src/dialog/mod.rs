@@ -18,6 +18,7 @@ mod paging;
 mod people;
 mod presence;
 mod pushes;
+mod real_names;
 mod render;
 mod rooms;
 

@@ -1,9 +1,10 @@
-//! Handles `MODE`. Every room is `+nt`, a closed one is `+i`, and its owner is `+o`.
+//! Handles `MODE`. Every room is `+n`, a closed one is `+i`, and its owner is `+o`. A room is `+t` unless all members can set its topic.
 
-use chat::{ErrCode, Refusal};
-use plainsong_client::FinalLine;
+use chat::{ErrCode, Refusal, RetryCode};
+use plainsong_client::{FinalLine, Verdict};
 
 use super::{Dialog, ReplyResult, account_name, refusal, room_name};
+use crate::exchange::ReplyPart;
 use crate::line::IrcLine;
 use crate::numerics::*;
 use crate::writer::Author;
@@ -30,6 +31,25 @@ impl Dialog {
         }
     }
 
+    pub(super) fn topic_lock_changed(&mut self, room: &str, author: Author<'_>, is_locked: bool) {
+        let Some(joined) = self.rooms.get_mut(room) else { return };
+        if joined.is_topic_locked.replace(is_locked) != Some(is_locked) {
+            self.out.line(author, &["MODE", room, if is_locked { "+t" } else { "-t" }], None);
+        }
+    }
+
+    /// Asks whether only the owner can set a room's topic. That is assumed if the replica refuses to say, because it runs an earlier
+    /// release or the account is not in the room.
+    pub(super) async fn fetch_topic_lock(&mut self, room: &str) -> ReplyResult<bool> {
+        match self.ask_for(format!("pins|{room}"), ReplyPart::WithoutTexts).await {
+            Ok(reply) => Ok(reply.final_line.members_can_set_topic() != Some(true)),
+            Err(last) if matches!(last.verdict(), Verdict::Err(_) | Verdict::Retry(Some(RetryCode::Upgrading))) => {
+                Ok(true)
+            }
+            Err(last) => Err(last),
+        }
+    }
+
     pub(super) async fn mode(&mut self, line: &IrcLine) {
         let target = line.param(0);
         let modes = line.param(1);
@@ -51,7 +71,12 @@ impl Dialog {
             self.wait_for_room().await;
             match (mode, is_set) {
                 ('+' | '-', _) => is_set = mode == '+',
-                ('n' | 't', true) => {}
+                ('n', true) => {}
+                ('t', _) => {
+                    if let Err(last) = self.set_topic_lock(target, is_set).await {
+                        self.refuse("MODE", target, "", &last);
+                    }
+                }
                 ('i', _) => self.set_access(target, is_set).await,
                 ('o', _) => match names.next() {
                     None => {
@@ -65,7 +90,9 @@ impl Dialog {
                     let room = room_name(target).map_or(target.to_owned(), |room| room.to_string());
                     self.out.numeric(RPL_ENDOFBANLIST, &[&room], "End of ban list");
                 }
-                _ => self.out.numeric(ERR_UNKNOWNMODE, &[&mode.to_string()], "rooms have only the modes +nt, i and o"),
+                _ => {
+                    self.out.numeric(ERR_UNKNOWNMODE, &[&mode.to_string()], "rooms have only the modes +n, t, i and o")
+                }
             }
         }
         if let Some(whom) = new_owner.or(old_owner)
@@ -78,8 +105,25 @@ impl Dialog {
     async fn send_modes(&mut self, typed: &str) -> ReplyResult<()> {
         let room = room_name(typed)?;
         let is_closed = self.listed_room(room.as_str()).await?.is_closed;
-        self.rooms.entry(room.to_string()).and_modify(|joined| joined.is_closed = Some(is_closed));
-        self.out.addressed(RPL_CHANNELMODEIS, &[room.as_str(), if is_closed { "+nti" } else { "+nt" }], None);
+        let is_topic_locked = self.fetch_topic_lock(room.as_str()).await?;
+        if let Some(joined) = self.rooms.get_mut(room.as_str()) {
+            joined.is_closed = Some(is_closed);
+            joined.is_topic_locked = Some(is_topic_locked);
+        }
+        let modes = format!("+n{}{}", if is_topic_locked { "t" } else { "" }, if is_closed { "i" } else { "" });
+        self.out.addressed(RPL_CHANNELMODEIS, &[room.as_str(), &modes], None);
+        Ok(())
+    }
+
+    async fn set_topic_lock(&mut self, typed: &str, is_locked: bool) -> ReplyResult<()> {
+        // Bots send `+nt` when they join. That must not fail if the room has these modes, whoever sends it and whatever the release.
+        if is_locked && self.fetch_topic_lock(room_name(typed)?.as_str()).await? {
+            return Ok(());
+        }
+        let room =
+            self.change_room(typed, "set", if is_locked { "|topic_by|owner" } else { "|topic_by|members" }).await?;
+        self.rooms.entry(room.to_string()).and_modify(|joined| joined.is_topic_locked = Some(is_locked));
+        self.own_line(&["MODE", room.as_str(), if is_locked { "+t" } else { "-t" }], None);
         Ok(())
     }
 

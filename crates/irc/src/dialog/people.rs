@@ -5,6 +5,7 @@ use chat::{Done, ErrCode, Name, ServerLine};
 use plainsong_client::Reply;
 
 use super::presence::AWAY;
+use super::real_names::{RealNames, batches};
 use super::{Dialog, ReplyResult, account_name, refusal, room_name};
 use crate::line::IrcLine;
 use crate::name_set::{NameSet, NameSetBuilder};
@@ -93,18 +94,33 @@ impl Dialog {
         let whox = line.param(1).split_once('%').map(|(_, asked)| asked.split_once(',').unwrap_or((asked, "0")));
         let server = self.out.server.clone();
         let mut is_offline = list.offline.contains_ascending();
-        for name in list.members.iter() {
-            self.wait_for_room().await;
-            let flags =
-                format!("{}{}", if is_offline(name) { "G" } else { "H" }, if name == list.owner { "@" } else { "" });
-            let Some((fields, token)) = whox else {
-                self.out.numeric(RPL_WHOREPLY, &[&room, USER, HOST, &server, name, &flags], &format!("0 {name}"));
-                continue;
-            };
-            let all = [token, &room, USER, "255.255.255.255", HOST, &server, name, &flags, "0", "0", name, "n/a"];
-            let asked = WHOX_FIELDS.chars().zip(all).filter(|(field, _)| fields.contains(*field));
-            let words: Vec<&str> = asked.map(|(_, word)| word).collect();
-            self.out.addressed(RPL_WHOSPCRPL, &words, fields.contains('r').then_some(name));
+        let mut needs_real_names = whox.is_none_or(|(fields, _)| fields.contains('r'));
+        for names in batches(list.members.iter()) {
+            let found = if needs_real_names { self.look_up(&names).await.ok() } else { None };
+            // After a failure, the rest of the list does not wait for further attempts.
+            needs_real_names = found.is_some();
+            let real_names: RealNames = found.into_iter().flatten().collect();
+            for name in names {
+                self.wait_for_room().await;
+                let real_name = real_names.of(name);
+                let flags = format!(
+                    "{}{}",
+                    if is_offline(name) { "G" } else { "H" },
+                    if name == list.owner { "@" } else { "" }
+                );
+                let Some((fields, token)) = whox else {
+                    self.out.numeric(
+                        RPL_WHOREPLY,
+                        &[&room, USER, HOST, &server, name, &flags],
+                        &format!("0 {real_name}"),
+                    );
+                    continue;
+                };
+                let all = [token, &room, USER, "255.255.255.255", HOST, &server, name, &flags, "0", "0", name, "n/a"];
+                let asked = WHOX_FIELDS.chars().zip(all).filter(|(field, _)| fields.contains(*field));
+                let words: Vec<&str> = asked.map(|(_, word)| word).collect();
+                self.out.addressed(RPL_WHOSPCRPL, &words, fields.contains('r').then_some(real_name));
+            }
         }
         let mask = Name::fold_either(mask).map_or(mask.to_owned(), |mask| mask.to_string());
         self.out.numeric(RPL_ENDOFWHO, &[&mask], "End of WHO list");
@@ -154,7 +170,10 @@ impl Dialog {
                 return;
             }
         };
-        self.out.numeric(RPL_WHOISUSER, &[&name, USER, HOST, "*"], &name);
+        let people = self.look_up(&[&name]).await.unwrap_or_default();
+        let paused_until = people.first().and_then(|person| person.paused_until);
+        let real_names: RealNames = people.into_iter().collect();
+        self.out.numeric(RPL_WHOISUSER, &[&name, USER, HOST, "*"], real_names.of(&name));
         let shared = self.rooms.iter().filter(|(_, joined)| joined.members.contains(name.as_str()));
         let shared = shared.map(|(room, joined)| format!("{}{room}", if joined.owner == name { "@" } else { "" }));
         let shared: Vec<String> = shared.collect();
@@ -162,6 +181,9 @@ impl Dialog {
         self.out.numeric(RPL_WHOISSERVER, &[&name, &self.out.server.clone()], "Plainsong");
         if !is_online {
             self.out.numeric(RPL_AWAY, &[&name], AWAY);
+        }
+        if let Some(until) = paused_until {
+            self.out.numeric(RPL_WHOISSPECIAL, &[&name], &format!("has paused notifications until {until}"));
         }
         self.out.numeric(RPL_ENDOFWHOIS, &[&name], "End of WHOIS list");
     }

@@ -191,13 +191,17 @@ impl Dialog {
                     let _ = Box::pin(self.find_room(chat, false)).await;
                 }
             }
-            "joined" => self.on_member_joined(chat, if value.is_empty() { by } else { value }, *time),
+            "joined" => self.on_members_joined(chat, &[if value.is_empty() { by } else { value }], *time).await,
             "left" => self.on_member_left(chat, by, *time, None).await,
             "removed" => self.on_member_left(chat, value, *time, Some((by, by))).await,
             "ended" => self.on_member_left(chat, &me, *time, Some(("", &format!("{by} has deleted the room")))).await,
             "topic" => self.topic_changed(chat, author, value),
             "owner" => self.owner_changed(chat, author, value),
             "access" => self.access_changed(chat, author, value == "closed"),
+            "topic_by" => self.topic_lock_changed(chat, author, value != "members"),
+            "profile" => self.gateway_state.borrow_mut().display_names.forget(chat),
+            // IRC has no pins.
+            "pinned" | "unpinned" => {}
             "read" => self.read_moved(chat, MessageId(value.parse().unwrap_or(0))).await,
             "created" => self.send_new_account_notice(by, *time),
             "edited" | "reacted" | "unreacted" | "erased" => self.message_changed(event).await,

@@ -49,6 +49,8 @@ pub(super) struct JoinedRoom {
     topic: TopicHash,
     /// Whether the room is closed (`+i`), or `None` if the client does not know yet.
     pub(super) is_closed: Option<bool>,
+    /// Whether only the owner can set the topic (`+t`), or `None` if the client does not know yet.
+    pub(super) is_topic_locked: Option<bool>,
     pub(super) read: MessageId,
     /// Whether the gateway has sent a `JOIN` unasked, and the client's own `JOIN` has not arrived yet.
     awaits_join: bool,
@@ -148,8 +150,10 @@ impl Dialog {
         };
         let read_at = if self.has(Caps::READ_MARKER) { self.time_of_read(chat).await? } else { None };
         let topic = self.topic_of(listed).await?;
+        let me = self.me.clone();
+        let real_names = self.real_names_for_joins(&[&me]).await;
         self.wait_for_room().await;
-        self.send_join(&self.me.clone(), room, self.date());
+        self.send_join(&me, real_names.of(&me), room, self.date());
         if !topic.is_empty() {
             self.out.numeric(RPL_TOPIC, &[room], &topic);
         }
@@ -159,6 +163,7 @@ impl Dialog {
             unverified_since,
             topic: TopicHash::of(&topic),
             is_closed: None,
+            is_topic_locked: None,
             read: chat.read,
             awaits_join: !is_asked,
         };
@@ -192,9 +197,9 @@ impl Dialog {
         found
     }
 
-    fn send_join(&mut self, name: &str, room: &str, time: Millis) {
+    fn send_join(&mut self, name: &str, real_name: &str, room: &str, time: Millis) {
         if self.has(Caps::EXTENDED_JOIN) {
-            self.out.line(Author::at(name, time), &["JOIN", room, name], Some(name))
+            self.out.line(Author::at(name, time), &["JOIN", room, name], Some(real_name))
         } else {
             self.out.line(Author::at(name, time), &["JOIN", room], None)
         }
@@ -208,12 +213,16 @@ impl Dialog {
         self.out.numeric(RPL_ENDOFNAMES, &[room], "End of NAMES list");
     }
 
-    pub(super) fn on_member_joined(&mut self, room: &str, name: &str, time: Millis) {
+    /// Sends a `JOIN` for each of `names` that the client does not know as a member yet. `names` is at most one batch of a lookup.
+    pub(super) async fn on_members_joined(&mut self, room: &str, names: &[&str], time: Millis) {
         let now = self.now();
-        let Some(joined) = self.rooms.get_mut(room) else { return };
+        let Some(joined) = self.rooms.get_mut(room).filter(|_| !names.is_empty()) else { return };
         joined.note_change(now);
-        if joined.members.insert(name) {
-            self.send_join(name, room, time);
+        let newcomers: Vec<&str> = names.iter().copied().filter(|name| joined.members.insert(name)).collect();
+        let real_names = self.real_names_for_joins(&newcomers).await;
+        for name in newcomers {
+            self.wait_for_room().await;
+            self.send_join(name, real_names.of(name), room, time);
             self.note_newcomer(name);
         }
     }
@@ -295,6 +304,7 @@ impl Dialog {
         let Some(joined) = self.rooms.get_mut(room) else { return Ok(()) };
         joined.unverified_since = None;
         let knows_access = joined.is_closed.is_some();
+        let knows_topic_lock = joined.is_topic_locked.is_some();
         let has_read_more = joined.read < chat.read;
         let has_new_topic = joined.topic != listed.topic;
         self.show_member_differences(room, &list, time).await;
@@ -306,6 +316,10 @@ impl Dialog {
         if knows_access {
             let is_closed = self.listed_room(room).await?.is_closed;
             self.access_changed(room, server, is_closed);
+        }
+        if knows_topic_lock {
+            let is_locked = self.fetch_topic_lock(room).await?;
+            self.topic_lock_changed(room, server, is_locked);
         }
         if has_read_more {
             self.read_moved(room, chat.read).await;
@@ -392,7 +406,7 @@ impl Dialog {
             return;
         }
         self.out.addressed(RPL_INVITING, &[name.as_str(), room.as_str()], None);
-        self.on_member_joined(room.as_str(), name.as_str(), self.date());
+        self.on_members_joined(room.as_str(), &[name.as_str()], self.date()).await;
     }
 
     pub(super) async fn topic(&mut self, line: &IrcLine) {

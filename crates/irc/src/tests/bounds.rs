@@ -38,6 +38,7 @@ fn a_long_answer_waits_for_a_client_that_does_not_read_and_is_complete_when_it_d
     for (command, counted, count) in [
         ("CHATHISTORY LATEST #ops * 1000", " PRIVMSG ", 20_000),
         ("WHO #ops", " 352 ", 5002),
+        ("WHO #ops %nr", " :USER", 5000),
         ("NAMES #ops", "user", 5000),
         ("LIST", " 322 ", 1000),
         (&modes, " 472 ", 490),

@@ -6,6 +6,7 @@ mod incidents;
 mod logins;
 mod messages;
 mod missed;
+mod people;
 mod replica;
 mod rooms;
 

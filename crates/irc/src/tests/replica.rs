@@ -20,6 +20,8 @@ pub(super) struct FakeReplica {
     pub(super) undelivered: u64,
     /// The lines of members that it has sent.
     pub(super) member_lines: usize,
+    /// The number of `whois` requests that it has answered.
+    pub(super) lookups: usize,
 }
 
 impl FakeReplica {
@@ -85,6 +87,12 @@ impl FakeReplica {
                 let last = format!("members|#ops|{}|{}", lines.len(), self.members.len() + 1);
                 (lines, last)
             }
+            ["whois", ref names @ ..] => {
+                assert!(names.len() <= 100, "a replica refuses {} names", names.len());
+                self.lookups += 1;
+                let line = |name: &&str| format!("person|{name}|member|active|-|{}", Self::display_name(name));
+                (names.iter().map(line).collect(), format!("whois|{}", names.len()))
+            }
             ["history", chat, from, count] => {
                 let lines = self.history(chat, from, count.parse().expect("a count"), part);
                 let last = format!("history|{}", lines.len());
@@ -93,6 +101,11 @@ impl FakeReplica {
             _ => panic!("unexpected request: {request}"),
         };
         (data, format!("ok|{last}"))
+    }
+
+    /// Returns the display name of an account, which has the greatest possible length.
+    pub(super) fn display_name(name: &str) -> String {
+        format!("{:x<128}", name.to_uppercase())
     }
 
     fn messages_in(&self, chat: &str) -> impl DoubleEndedIterator<Item = &(u64, &'static str, &'static str, String)> {
