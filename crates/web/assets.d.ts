@@ -34,7 +34,7 @@ type Known = { reactions: Reaction[]; file?: Attached; original?: number; isCall
 type Item = Line & Partial<Known> & {
   key?: string; note?: string; day?: string; isNew?: boolean; begun?: number; state?: string; error?: string; isNext?: boolean;
   isMine?: boolean; quoted?: Line | null; replies?: Line[]; isUnfolded?: boolean; by?: string; names?: string[]; mentioned?: string[];
-  incident?: { state: string; label: string };
+  incident?: { state: string; label: string }; displayName?: string; isPinned?: boolean; everyone?: string[];
 };
 
 /** An event of an incident. One's own has no time from the server: it has that of the step before it, and `doneAt` by this device's clock. */
@@ -49,6 +49,19 @@ type RoomSchedule = {
   order: { name: string; hasPush: boolean }[]; overrides: Shift[]; shifts: Shift[]; nextChange: number;
 };
 type JobHeartbeat = { name: string; timeout: string; reportedAt: number; isDown: boolean };
+
+/** An account as `people` and `whois` describe it. `pausedUntil` is 0 unless its notifications are paused. */
+type Person = { name: string; displayName: string; isAdmin: boolean; isSuspended: boolean; pausedUntil: number };
+/** Daily quiet hours. `from` and `until` are times of day as `HH:MM` in the time zone `zone`. */
+type QuietHours = { from: string; until: string; zone: string };
+/** The pinned messages of a room as of the time `savedAt`, and who may set its topic. */
+type RoomPins = { lines: Line[]; savedAt: number; topicBy: string };
+/** A `pins` request without a reply, and the changes that events have reported since it was sent. */
+type PinFetch = { room: string; pinned: Set<number>; unpinned: Set<number>; edited: Map<number, string>; topicBy?: string };
+/** A valid link. `target` has the rooms of an invitation, or the account of a reset link. */
+type AdminLink = { id: string; kind: string; by: string; expires: number; usesLeft: number; target: string };
+/** A tab of the admin panel. `load` fetches what it shows. */
+type AdminTab = { element: HTMLElement; load(): unknown; draw(): void };
 
 type Named = { name: string };
 /** Texts by their names. */
@@ -70,6 +83,8 @@ type Shell = {
   ended(why: string): void; tell(line: Line): void; key(): string; pusher?: Pusher;
   /** Leaves a replica that cannot reach a leader, if another address is worth a try. Returns whether it did. */
   moveOn(): boolean;
+  /** Sends requests on a connection of their own, and resolves with a reply for each. */
+  exchange(requests: Fields[]): Promise<Reply[]>;
 };
 /** The browser's part of Web Push. `subscribe` takes the key of the cluster, and gives the fields of the request `push`. */
 type Pusher = { isWanted(): boolean; subscribe(key: string): Promise<string[]>; unsubscribe(): unknown; storeLogin(login: WorkerLogin): void };

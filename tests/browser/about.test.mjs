@@ -258,7 +258,7 @@ test('who calls people that are not in the room is told so', () => {
   ann.settle();
   /** @type {[string, string][]} */
   const cases = [
-    ['@bob @all @nobody root@cyd look', ''],
+    ['@bob @all root@cyd look', ''],
     ['@Cyd, @bob: look', '\u2068cyd\u2069 is not in \u2068#ops\u2069'],
   ];
   for (const [text, told] of cases) {

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 
 import { findMentions } from '../../crates/web/assets/text/mentions.js';
 import { FakeOnCall, ONCALL_SETTINGS } from './fake-oncall.mjs';
+import { FakePeople, PEOPLE_OPS } from './fake-people.mjs';
 
 /**
  * `reactions` has the accounts of each kind, and `edited` the time of the last edit.
@@ -39,7 +40,7 @@ import { FakeOnCall, ONCALL_SETTINGS } from './fake-oncall.mjs';
 /** Requests that the release before does not know. */
 const NEW = ['edit', 'react', 'unreact', 'reply', 'find', 'notify', 'block', 'unblock', 'push', 'unsend'];
 /** Requests that a replica answers from its state, while pushes go on. */
-const READ = /^(chats|history|members|incidents)\||^(notify|incidents)$/;
+const READ = /^(chats|history|members|incidents|pins)\||^(notify|incidents)$/;
 const MISSED = 'note|EVENTS_MISSED|ask again';
 /** How the files begin that are shown, and their types. */
 const PICTURES = Object.entries({ '\x89PNG': 'png', '\xff\xd8\xff': 'jpeg', GIF8: 'gif' });
@@ -73,6 +74,7 @@ export class Fake {
   /** The subscription of each ticket. @type {Map<string, string>} */
   subscriptions = new Map();
   oncall = new FakeOnCall(this);
+  people = new FakePeople(this);
 
   /** A replica loses the leader, and tells its connections. @param {string} door @param {string} code */
   cut(door, code) {
@@ -130,16 +132,17 @@ export class Fake {
       this.tooFast -= 1;
       return answer('retry|SLOW_DOWN|too fast');
     }
-    const act = /** @type {ActName} */ (`do_${op}`);
-    if (!this[act] || (this.isOld && NEW.includes(op))) return answer('err|BAD_REQUEST|no such op');
+    /** @type {Act} */
+    const act = PEOPLE_OPS.includes(op) ? (...all) => this.people.serve(op, ...all) : this[/** @type {ActName} */ (`do_${op}`)];
+    if (!act || (this.isOld && NEW.includes(op))) return answer('err|BAD_REQUEST|no such op');
     const isEnd = op === 'ticket' && args.length === 3;
     if (isEnd && this.isOld) return answer('err|BAD_REQUEST|too many arguments');
-    const isFree = isEnd || ['create', 'login', 'list', 'who', 'status', 'ping'].includes(op) || (op === 'ack' && args[0] === '0');
+    const isFree = isEnd || ['create', 'login', 'list', 'who', 'status', 'ping', 'link', 'redeem'].includes(op) || (op === 'ack' && args[0] === '0');
     if (!account && !isFree) return answer('err|NOT_LOGGED_IN|log in first');
     const done = key && account?.keys.get(key);
     if (done) return answer(done.line === line ? done.answer : 'err|KEY_REUSED|another request');
     // Those that are free need no account.
-    const text = this[act](connection, args, /** @type {Account} */ (account));
+    const text = act.call(this, connection, args, /** @type {Account} */ (account));
     if (key && text.startsWith('ok|')) account?.keys.set(key, { line, answer: text });
     return answer(text);
   }
@@ -177,6 +180,7 @@ export class Fake {
     connection.me = null;
     if (!account) return 'err|NO_SUCH_USER|none';
     if (secret !== account.password && !account.tickets.has(secret)) return 'err|WRONG_PASSWORD|wrong';
+    if (this.people.profileOf(account.name).isSuspended) return 'err|FORBIDDEN|suspended';
     const isByTicket = account.tickets.has(secret);
     Object.assign(connection, { me: account.name, ticket: isByTicket ? secret : '', isByTicket });
     return `ok|login|${account.name}|0`;
@@ -361,8 +365,9 @@ export class Fake {
    * @param {Line} [original]
    */
   mentions(text, readers, from, original) {
-    const called = findMentions(text).map((names) => names.find((name) => name === 'all' || this.accounts.has(name)));
-    return readers.filter((name) => name !== from && (called.includes(name) || called.includes('all') || name === original?.from));
+    const isAll = (/** @type {string} */ name) => this.people.isEveryone(name, readers);
+    const called = findMentions(text).flatMap((names) => names.find((name) => isAll(name) || this.accounts.has(name)) ?? []);
+    return readers.filter((name) => name !== from && (called.includes(name) || called.some(isAll) || name === original?.from));
   }
 
   /** What one account calls the chat of a line. @param {Line} line @param {string} me */
@@ -381,6 +386,7 @@ export class Fake {
       ...(edited ? [event(edited, 'edited', from, id)] : []),
       ...[...reactions].map(([kind, names]) => event(time, 'reacted', first(names).join(), id, kind, names.length)),
       ...this.oncall.eventsOf(id),
+      ...this.people.eventsOf(line),
     ];
   }
 
@@ -556,13 +562,15 @@ export class Fake {
   /** @type {Act} */
   do_heartbeat = (...all) => this.oncall.serve('heartbeat', ...all);
 
-  /** `topic`, `access`, `notify` and the on-call settings. @type {Act} */
+  /** `topic`, `topic_by`, `access`, `notify` and the on-call settings. @type {Act} */
   do_set(connection, [name, what, ...rest], account) {
     if (ONCALL_SETTINGS.includes(what)) return this.oncall.serve('set', connection, [name, what, ...rest], account);
     const me = account.name;
     const room = this.rooms.get(name);
     const value = rest.join('|');
-    if (room?.members[0] !== me) return 'err|FORBIDDEN|not the owner';
+    const isShared = what === 'topic' && this.people.sharedTopics.has(name) && room?.members.includes(me);
+    if (!room || (room.members[0] !== me && !isShared)) return 'err|FORBIDDEN|not the owner';
+    if (what === 'topic_by') this.people.sharedTopics[value === 'members' ? 'add' : 'delete'](name);
     if (what === 'topic') room.topic = value;
     if (what === 'access') room.isClosed = value === 'closed';
     if (what === 'notify') room.level = value;

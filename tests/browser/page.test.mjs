@@ -69,13 +69,16 @@ test('a command or a request with a password is not sent, whatever stands in fro
     '> @-k|login|ann|secret',
     '@k1| login|ann|secret',
     '/login|ann|secret',
+    'redeem|link-0123|ann|secret',
+    '@k1|50|link-0123|ann|secret',
+    '/redeem link-0123 ann secret',
   ]) {
     assert.ok(mayHoldPassword(typed), typed);
     assert.equal(ann.talk.outbox.say(typed, ann.now), false, typed);
     assert.match(ann.talk.problem, /^Not sent\..*password/, typed);
   }
   assert.doesNotMatch(JSON.stringify([ann.keep, ann.tab]), /secret/);
-  const ordinary = ['login works again', 'create a backup, please', '1. login', '12|a', 'the table: 1|2', '@bob login', '/loginctl is a program'];
+  const ordinary = ['login works again', 'create a backup, please', '1. login', '12|a', '500|a', 'redeem the voucher', 'the table: 1|2', '@bob login', '/loginctl is a program'];
   for (const typed of ordinary) assert.ok(!mayHoldPassword(typed), typed);
   assert.ok(!mayHoldPassword('@'.repeat(200_000)));
 });

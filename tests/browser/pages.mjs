@@ -1,6 +1,8 @@
 // @ts-check
 // Pages without a browser, for tests: each speaks to the cluster in memory (fake.mjs), and reads when the test lets it.
 
+import { parseFinalLine } from '../../crates/web/assets/connection/exchange.js';
+import { request } from '../../crates/web/assets/connection/wire.js';
 import { Keep } from '../../crates/web/assets/store/keep.js';
 import { Log, view } from '../../crates/web/assets/store/log.js';
 import { Talk } from '../../crates/web/assets/store/talk.js';
@@ -14,6 +16,14 @@ export function numbers(seed) {
     state = (state * 48271) % 2147483647;
     return state / 2147483647;
   };
+}
+
+/** Sends requests on a connection of their own, as the web client does. @param {Fake} fake @param {Fields[]} requests */
+export async function exchange(fake, requests) {
+  const connection = fake.connect();
+  requests.forEach((fields) => connection.write(request(...fields)));
+  connection.close();
+  return connection.queue.flatMap((line) => parseFinalLine(line) ?? []);
 }
 
 /** A page: what it stores survives `reload`. */
@@ -53,6 +63,7 @@ export class Page {
         this.cut();
       },
       moveOn: () => false,
+      exchange: (/** @type {Fields[]} */ requests) => exchange(this.fake, requests),
       learned: (/** @type {string[]} */ doors) => (this.doors = doors),
       served() {},
       ended: (/** @type {string} */ why) => Object.assign(this, { why }).cut(),
@@ -94,6 +105,18 @@ export class Page {
       this.now += 500;
       this.talk.tick(this.now);
     }
+  }
+
+  /** Reads until an action of this page has its result. @template T @param {Promise<T>} action */
+  async finish(action) {
+    let isDone = false;
+    const result = action.finally(() => (isDone = true));
+    for (let round = 0; round < 100 && !isDone; round++) {
+      this.settle();
+      await new Promise(setImmediate);
+    }
+    if (!isDone) throw new Error('the action has no result');
+    return result;
   }
 
   shown() {

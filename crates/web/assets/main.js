@@ -1,6 +1,7 @@
 // @ts-check
 // The entry point: joins the conversation (store/talk.js), the connection (connection/socket.js) and the views (views/app.js).
 
+import { createExchange } from './connection/exchange.js';
 import { Link } from './connection/link.js';
 import { watchRelease } from './connection/release.js';
 import { Connection } from './connection/socket.js';
@@ -33,6 +34,7 @@ const talk = new Talk(keep, tab, {
     if (isLeaving) connection.leave();
     return isLeaving;
   },
+  exchange: createExchange(link),
   key: () => Array.from(crypto.getRandomValues(new Uint8Array(12)), (byte) => byte.toString(36).padStart(2, '0')).join(''),
   tell: (line) => app.tell(line),
   pusher: { isWanted: () => canNotify(keep), subscribe, unsubscribe, storeLogin },

@@ -14,7 +14,7 @@ const ESCAPES = /\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)?|[ -/]
 const CONTROL = /[\0-\x08\n-\x1f\x7f-\x9f]/;
 
 /** How many fields these have. The last one takes the rest of the line. @type {Record<string, number>} */
-const FIELDS = { msg: 6, past: 6, event: 6, chat: 7, room: 5, incident: 6, err: 3, retry: 3, note: 3, bye: 3 };
+const FIELDS = { msg: 6, past: 6, event: 6, chat: 7, room: 5, incident: 6, person: 6, profile: 3, err: 3, retry: 3, note: 3, bye: 3 };
 
 /** A line of the server, without its key: its first word, and all its fields. @param {string} line */
 export function read(line) {
@@ -117,7 +117,7 @@ export function pieces(text) {
 export const commandIn = (typed) => typed.match(/^\/(?!me\s)\p{L}+(?=\s|$)/u)?.[0] ?? '';
 
 // Whatever stands in front, also the key of a request.
-const SECRET = /^[^\p{L}\d/]*(?:(?<=@)[^|\s]{1,64}\|[^\p{L}\d/]*)?(?:\/+(?:login|create|passwd|password|signin)(?![^\s|])|\/*(?:login|create|passwd|1|2|13)\|)/iu;
+const SECRET = /^[^\p{L}\d/]*(?:(?<=@)[^|\s]{1,64}\|[^\p{L}\d/]*)?(?:\/+(?:login|create|passwd|password|signin|redeem)(?![^\s|])|\/*(?:login|create|passwd|redeem|1|2|13|50)\|)/iu;
 
 /**
  * Whether a text begins like a command or a request that takes a password: `/login bob …`, `login|bob|…`. The terminal client

@@ -2,6 +2,7 @@
 // The login of a conversation: with a password or a ticket, as the same account at each next replica, until a person signs out.
 
 import { addEndings, clear, ended, endings, isTicket } from './ending.js';
+import { clearPins } from '../pins/saved-pins.js';
 import { saved } from '../store/recent-messages.js';
 import { take } from '../store/left.js';
 import { explainRefusal } from '../store/rooms.js';
@@ -35,13 +36,18 @@ export class Login {
     if (talk.me === name) return;
     const isOther = (/** @type {Keep} */ storage, /** @type {string} */ key) => this.account?.isNew || storage.get(key) !== name;
     if (isOther(talk.tab, 'of')) talk.tab.clear();
-    if (isOther(talk.keep, 'name')) ['ticket', 'muted', 'marked', 'last'].forEach((key) => talk.keep.set(key));
+    if (isOther(talk.keep, 'name')) {
+      ['ticket', 'muted', 'marked', 'last', 'people', 'seenReset'].forEach((key) => talk.keep.set(key));
+      clearPins(talk.keep);
+    }
     talk.tab.set('of', name);
     talk.keep.set('name', name);
     take(talk.keep, talk.tab, name);
     talk.me = name;
     talk.outbox.lines = talk.tab.get('lines', []);
     talk.requests.resumeActs();
+    talk.people.restore();
+    talk.pins.restore();
     talk.alerts.levels = new Map(talk.keep.get('muted', []).map((/** @type {string} */ other) => [other, 'nothing']));
   }
 
@@ -53,6 +59,7 @@ export class Login {
     login.isKnown = true;
     this.speakFor(login.name);
     Object.keys(saved(talk.keep)).forEach((name) => talk.chats.meet(name));
+    for (const [room, { lines }] of talk.pins.rooms) if (lines.length) talk.chats.meet(room);
   }
 
   enter() {
@@ -77,9 +84,9 @@ export class Login {
       // Another account may have this name one day.
       if (code === 'NO_SUCH_USER' && talk.tab.get('of') === login.name) talk.tab.clear();
       const isNew = login.op === 'create';
-      const why = isNew ? 'Sign-up is closed here' : 'This account is suspended, or has no password';
+      const closed = 'Sign-up is closed here. Ask an admin for an invitation link, or the operator of this server for an account.';
       /** @type {Texts} */
-      const own = { FORBIDDEN: `${why}. Ask the operator of this server${isNew ? ' for an account' : ''}.` };
+      const own = { FORBIDDEN: isNew ? closed : 'This account is suspended, or has no password. Ask an admin, or the operator of this server.' };
       if (!isNew && !isTicket(login.secret)) own.NO_SUCH_USER = 'No account has this name. Sign up creates it.';
       if (isTicket(login.secret)) own.WRONG_PASSWORD = 'You were signed out. Sign in again.';
       own.BAD_NAME = explainRefusal(code, reason);

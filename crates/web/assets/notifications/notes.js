@@ -44,6 +44,8 @@ export class Notes {
 
   /** Shows a message, unless it is read by then. @param {Line} line */
   tell(line) {
+    // The sender's display name is looked up during the wait.
+    this.talk.people.get(line.from);
     setTimeout(() => {
       if (this.done.has(line.id) || this.isOver(line)) return;
       this.tabs.postMessage(line.id);
@@ -57,7 +59,7 @@ export class Notes {
   async show(line) {
     const chat = chatOf(line, this.talk.me);
     const text = [...toPlainText(line)].slice(0, LETTERS_MAX).join('');
-    const news = { chat, id: line.id, from: line.from, text, count: this.talk.alerts.counts().get(chat) ?? 1 };
+    const news = { chat, id: line.id, from: this.talk.people.label(line.from), text, count: this.talk.alerts.counts().get(chat) ?? 1 };
     const worker = await findWorker();
     if (this.isOver(line)) return;
     this.latest.set(chat, news);

@@ -17,6 +17,8 @@ export class Alerts {
   counted = new Map();
   /** The chats of the mentions that came since, by their ids. @type {Map<number, string>} */
   since = new Map();
+  /** The newest message of each chat whose notification is held back by a pause. @type {Map<string, Line>} */
+  held = new Map();
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -123,6 +125,17 @@ export class Alerts {
     // What was there before the page was opened is counted, and not told. After a login, messages can come twice.
     if (level === 'nothing' || (level !== 'all' && !isCall) || line.id <= this.floor || this.told.has(line.id)) return;
     this.told.add(line.id);
-    talk.shell.tell(line);
+    if (talk.profile.isPaused()) this.held.set(name, line);
+    else talk.shell.tell(line);
+  }
+
+  /** When a pause has ended, notifies about the messages that it held back and that are still unread. */
+  tick() {
+    const { chats, logs, profile, shell } = this.talk;
+    if (!this.held.size || profile.isPaused()) return;
+    for (const [name, line] of this.held) {
+      if (chats.get(name) && !chats.isRead(line) && !logs.erased.includes(line.id) && this.level(name) !== 'nothing') shell.tell(line);
+    }
+    this.held.clear();
   }
 }

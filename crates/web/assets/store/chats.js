@@ -74,6 +74,7 @@ export class Chats {
     this.doubt();
     talk.logs.drop(name);
     talk.incidents.drop(name);
+    talk.pins.drop(name);
     talk.problem ||= why;
     if (talk.open === name) talk.show('');
   }
@@ -134,6 +135,7 @@ export class Chats {
       else if (talk.alerts.isMentioned) talk.alerts.count();
       this.isListed = true;
       this.listed = new Set(fresh.keys());
+      if (isAll) talk.pins.onListed();
       if (talk.open && !this.all.has(talk.open)) {
         if (isAll && talk.open.startsWith('#')) this.stayOutside(talk.open);
         else this.meet(talk.open);

@@ -1,6 +1,8 @@
 // @ts-check
 // The rooms and accounts of the server that this account can see. No event announces a new one, so they are fetched from time to time. Pure.
 
+import { EVERYONE } from '../text/mentions.js';
+
 /** The sidebar lists this many people with whom there is no chat yet. The others are found by typing a name. */
 const PEOPLE_SHOWN = 30;
 
@@ -42,6 +44,13 @@ export class Directory {
   hasAccount(name) {
     const { me, chats, presence } = this.talk;
     return name === me || this.people.has(name) || chats.all.has(name) || Boolean(presence.here?.people.some((member) => member.name === name));
+  }
+
+  /** The names that mention all members of the open chat. Replicas of earlier releases know only `all`. */
+  get everyone() {
+    const { open, presence, profile } = this.talk;
+    if (!open.startsWith('#')) return [];
+    return EVERYONE.filter((name) => name === 'all' || (profile.isSupported && !presence.here?.people.some((member) => member.name === name)));
   }
 
   /** Adds accounts that the members of a room have shown to exist. @param {string[]} names */

@@ -75,6 +75,7 @@ export class Logs {
     this.all.forEach((log) => log.amend(ids, text));
     amend(this.talk.keep, ids, text);
     this.talk.incidents.amend(ids, text);
+    this.talk.pins.amend(ids, text);
   }
 
   /** Events may have been missed. The open chat is fetched again at once, and the others one by one. */

@@ -2,8 +2,8 @@
 // What the page stores in the browser. Never a password.
 //
 // For all pages: name, ticket, addresses of the replicas, chats marked as unread, whether to notify, whether the cluster may push, the
-// newest lines of chats, what closed pages have left. For one page, until it is closed: lines without an answer, unsent texts, and
-// the account to which they belong.
+// newest lines of chats, pins, display names, what closed pages have left. For one page, until it is closed: lines without an answer,
+// unsent texts, and the account to which they belong.
 
 const MINE = 'plainsong.';
 
@@ -30,6 +30,11 @@ export class Keep {
     } catch {
       // It is full, or forbidden: the page works on, and forgets with the next reload.
     }
+  }
+
+  /** Returns how many characters a stored value takes. @param {string} name */
+  sizeOf(name) {
+    return this.storage[MINE + name]?.length ?? 0;
   }
 
   names() {

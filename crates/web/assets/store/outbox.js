@@ -7,6 +7,7 @@
 // - Lines and files of a chat keep their order, too. Only a file that is slow on a working connection lets later lines pass.
 
 import { BLOCKED, asText, commandIn, isTooLong, mayHoldPassword, pieces, sentence } from '../connection/wire.js';
+import { warnAboutMentions } from './unmatched-mentions.js';
 
 export class Outbox {
   /** @type {Unsent[]} */
@@ -128,7 +129,7 @@ export class Outbox {
       if (line.original) log?.learn('replied', talk.me, `${id}|${line.original}`);
       log?.add(said);
       talk.chats.count(said);
-      if (to.startsWith('#')) talk.search.checkCalls(to, line.text);
+      warnAboutMentions(talk, said);
     }
     this.store();
   }

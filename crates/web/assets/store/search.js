@@ -4,6 +4,7 @@
 import { findMentions } from '../text/mentions.js';
 import { asName, exactly, inside, quoted, sentence } from '../connection/wire.js';
 import { explainRefusal } from './rooms.js';
+import { describeOutsiders } from './unmatched-mentions.js';
 
 /** The length of the names in one request for accounts: a regex has at most 1 KiB. */
 const NAMES_LENGTH_MAX = 300;
@@ -54,20 +55,29 @@ export class Search {
   }
 
   /**
-   * People whose names begin so: at once those of the open room and of the chats, then all. One's own name counts only as a whole.
+   * People whose account names or display names begin so: at once those of the open room and of the chats, then all. One's own name counts only as a whole.
    * @param {string} begun @param {(names: string[]) => void} done
    */
   people(begun, done) {
     const { talk } = this;
     const small = begun.toLowerCase();
     const near = [{ name: talk.me }, ...(talk.presence.here?.people ?? []), ...talk.chats.all.values()].map(({ name }) => name);
-    const tell = (/** @type {string[]} */ names) => done([...new Set(names)].filter((name) => (name !== talk.me || name === small) && name.startsWith(small)));
-    tell(near);
+    const found = new Set(near);
+    const tell = (/** @type {string[]} */ names) => {
+      names.forEach((name) => found.add(name));
+      const matching = [...found].filter((name) => (name !== talk.me || name === small) && talk.people.matches(name, small));
+      // Anyone can choose any display name, so those who have the typed account name come first.
+      done(matching.sort((a, b) => Number(b.startsWith(small)) - Number(a.startsWith(small))));
+    };
+    tell([]);
     if (!small) return;
-    const ask = () => talk.ask(['list', `^${quoted(small)}`], ({ data }) => {
-      if (this.askForPeople === ask) this.askForPeople = null;
-      tell([...near, ...data.map(([, name]) => name)]);
-    });
+    const ask = () => {
+      talk.ask(['list', `^${quoted(small)}`], ({ data }) => {
+        if (this.askForPeople === ask) this.askForPeople = null;
+        tell(data.map(([, name]) => name));
+      });
+      talk.people.search(small, tell);
+    };
     this.askForPeople = ask;
     if (talk.isIn) ask();
   }
@@ -78,7 +88,7 @@ export class Search {
    */
   resolveMentions(mentions, done) {
     const { talk } = this;
-    const known = new Set(['all', talk.me, ...(talk.presence.here?.people ?? []).map(({ name }) => name)]);
+    const known = new Set(['all', ...talk.directory.everyone, talk.me, ...(talk.presence.here?.people ?? []).map(({ name }) => name)]);
     const pick = (/** @type {string[][]} */ some) => [...new Set(some.flatMap((names) => names.find((name) => known.has(name)) ?? []))];
     const unknown = [...new Set(mentions.flat())].filter((name) => asName(name) && !known.has(name));
     const askNext = () => {
@@ -110,13 +120,12 @@ export class Search {
     if (room !== talk.open) return;
     const mentions = findMentions(text);
     this.resolveMentions(mentions, (pick) => {
-      const known = pick(mentions).filter((name) => name !== 'all' && !talk.presence.here?.people.some((person) => person.name === name));
+      const known = pick(mentions).filter((name) => !talk.directory.everyone.includes(name) && !talk.presence.here?.people.some((person) => person.name === name));
       // Some may have joined a moment ago.
       if (known.length) talk.ask(['members', room], ({ fields, data: members }) => {
         const missing = known.filter((name) => !members.some(([, member]) => member === name));
         if (!missing.length || members.length < Number(fields?.[4])) return;
-        const are = missing.length > 1 ? 'are' : 'is';
-        talk.fail(`${missing.map(inside).join(', ')} ${are} not in ${inside(room)}, and cannot read this. Add them with /invite, or by clicking the room's name.`);
+        talk.fail(describeOutsiders(missing, room));
       });
     });
   }

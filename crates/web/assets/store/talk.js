@@ -13,7 +13,10 @@ import { Login } from '../login/login.js';
 import { Logs } from './history.js';
 import { Marks } from './read-marks.js';
 import { Outbox } from './outbox.js';
+import { People } from '../people/people.js';
+import { Pins } from '../pins/pins.js';
 import { Presence } from './presence.js';
+import { Profile } from '../people/profile.js';
 import { Push } from '../notifications/push-subscription.js';
 import { CUT_OFF, Requests } from '../connection/requests.js';
 import { Schedule } from '../oncall/schedule.js';
@@ -42,6 +45,9 @@ export class Talk {
   directory = new Directory(this);
   incidents = new Incidents(this);
   schedule = new Schedule(this);
+  people = new People(this);
+  profile = new Profile(this);
+  pins = new Pins(this);
   /** @type {Upload[]} */
   uploads = [];
 
@@ -123,6 +129,8 @@ export class Talk {
     this.incidents.refresh();
     this.alerts.fetchLevels();
     this.logs.check();
+    this.profile.fetch();
+    this.pins.check();
     this.search.askForPeople?.();
     this.deliver();
   }
@@ -151,6 +159,8 @@ export class Talk {
       this.schedule.isStale = true;
       this.alerts.fetchLevels();
       this.logs.check();
+      this.profile.fetch();
+      this.pins.check();
     }
   }
 
@@ -176,12 +186,15 @@ export class Talk {
     this.push.tick();
     this.logs.tick();
     this.incidents.tick();
+    this.alerts.tick();
+    this.people.tick();
+    this.pins.tick();
   }
 
   /** How long `tick` has nothing to do. */
   wait() {
     const isBusy = this.requests.later.length || this.marks.toRead || this.logs.unchecked.size || this.toAck > this.acked || !this.hasQuorum;
-    return isBusy ? TICK_BUSY : TICK_IDLE;
+    return isBusy || (this.isIn && this.pins.isBusy) ? TICK_BUSY : TICK_IDLE;
   }
 
   /** @param {string} problem */
@@ -203,7 +216,8 @@ export class Talk {
   /** @param {string[]} event */
   happened(event) {
     const [, name, time, what, by, value] = event;
-    if (this.about.learned(event) || this.incidents.onEvent(event)) return;
+    if (this.about.learned(event) || this.incidents.onEvent(event) || this.pins.onEvent(event)) return;
+    if (what === 'profile') return this.profile.fetch();
     this.schedule.onEvent(event);
     const chat = this.chats.get(name);
     const log = this.logs.get(name);
@@ -259,6 +273,7 @@ export class Talk {
     if (name) {
       if (!name.startsWith('#')) this.chats.meet(name);
       this.logs.open(name);
+      this.people.refresh([name]);
       if (this.isIn) {
         this.logs.refresh(name);
         this.presence.look();

@@ -8,6 +8,9 @@ const LETTER_ENDS_MAX = 12;
 /** No name that is typed has more characters. */
 const TYPED_MAX = 96;
 
+/** The names that mention all members of a room. All but the first do so only if no member has that name. */
+export const EVERYONE = ['all', 'here', 'channel', 'everyone'];
+
 /** The scripts that put no spaces around names: Thai, Lao, Tibetan, Burmese, Khmer, Chinese, Japanese and Korean. */
 const UNSPACED = /[\u0e00-\u109f\u1100-\u11ff\u1780-\u17ff\u3005-\u3007\u3040-\u31ff\u3400-\u9fff\uac00-\ud7ff\uf900-\ufaff\uff66-\uffdc\u{20000}-\u{3ffff}]/u;
 const CJK_PUNCTUATION = '\u3001-\u3004\u3008-\u301f！（），：；？｡､';

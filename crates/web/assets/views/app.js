@@ -1,13 +1,17 @@
 // @ts-check
 // The whole interface: sets up the other views, draws them, and handles the keys and buttons that belong to none of them.
 
+import { eraseAsAdmin } from '../admin/moderation.js';
+import { setUpAdmin } from '../admin/panel.js';
 import { setUpFiles } from '../attachments/files.js';
 import { addressOf, asName, chatOf, messageIn, nameIn } from '../connection/wire.js';
+import { setUpLinkPage } from '../login/link-page.js';
 import { setUpAway } from '../login/sign-out-elsewhere.js';
 import { canNotify } from '../notifications/browser-push.js';
 import { Notes } from '../notifications/notes.js';
 import { setUpIncidents } from '../oncall/incident-list.js';
 import { setUpOnCall } from '../oncall/panel.js';
+import { setUpPins } from '../pins/panel.js';
 import { drawChatHeader } from './chat-header.js';
 import { setUpMessage } from './composer.js';
 import { confirmLoss, help, pickEmoji, question } from './dialogs.js';
@@ -29,6 +33,8 @@ export function setUpApp(talk, connection, changed) {
   const { link } = connection;
   const drawTheme = setUpTheme(keep, changed);
   addIcons();
+  // This comes before the router, which would take the token of a link for the name of a room.
+  const drawLinkPage = setUpLinkPage(talk, connection, { changed, signOut });
   /** A chat was opened, and its message field gets the focus as soon as it is drawn. */
   let wantsFocus = false;
   const router = setUpRouter(talk, {
@@ -47,6 +53,8 @@ export function setUpApp(talk, connection, changed) {
   const search = setUpSearch(talk, acts);
   const { draw: drawSide, find, forget } = setUpSide(talk, acts, search.start);
   const drawPanels = setUpPanels(talk, acts);
+  const drawPins = setUpPins(talk, acts);
+  const drawAdmin = setUpAdmin(talk, acts);
   const files = setUpFiles(talk, tab, link, acts);
   const message = setUpMessage(talk, tab, acts, files, erase);
   const rows = setUpRows(talk, changed, files.show);
@@ -55,15 +63,19 @@ export function setUpApp(talk, connection, changed) {
 
   function draw() {
     drawTheme();
-    const isApp = Boolean(talk.login.account?.isKnown);
-    if ($('gate').hidden !== isApp || $('app').hidden === isApp) {
+    const isLink = drawLinkPage();
+    const isApp = !isLink && Boolean(talk.login.account?.isKnown);
+    const isGate = !isLink && !isApp;
+    if ($('gate').hidden === isGate || $('app').hidden === isApp) {
       $('app').hidden = !isApp;
-      $('gate').hidden = isApp;
+      $('gate').hidden = !isGate;
       if (isApp) enter();
-      if (!isTouch()) $(isApp ? 'open' : 'name').focus();
+      if (!isTouch() && !isLink) $(isApp ? 'open' : 'name').focus();
     }
     if (isApp) drawApp();
-    else drawGate();
+    else if (isGate) drawGate();
+    // An on-call page also rings while a link covers the chats.
+    else if (talk.me) incidents.draw();
     files.draw();
     away.draw();
     notes.tidy();
@@ -116,6 +128,8 @@ export function setUpApp(talk, connection, changed) {
     rows.draw();
     moveTools();
     drawPanels();
+    drawPins();
+    drawAdmin();
     $('app').classList.toggle('old', !talk.canReact);
     if (wantsFocus) $('message').focus();
     wantsFocus = false;
@@ -135,7 +149,7 @@ export function setUpApp(talk, connection, changed) {
 
   /** @param {Line} line */
   function tell(line) {
-    const isSeen = document.hasFocus() && rows.isPinned() && chatOf(line, talk.me) === talk.open;
+    const isSeen = document.hasFocus() && !$('app').hidden && rows.isPinned() && chatOf(line, talk.me) === talk.open;
     if (isSeen) notes.seen(line);
     else if (canNotify(keep)) notes.tell(line);
   }
@@ -161,8 +175,15 @@ export function setUpApp(talk, connection, changed) {
     return Boolean(isSure);
   }
 
+  /** Deletes another person's message from a room after a question. @param {Line} line */
+  async function moderate({ id, from }) {
+    const isSure = await confirmLoss(`Delete this message of ${from} for everyone?`, 'Delete', 'You do this as an admin, and the server records it under your name. It cannot be undone.');
+    if (isSure) fail(await eraseAsAdmin(talk, id));
+  }
+
   const moveTools = setUpTools({
-    erase,
+    erase: (item) => (item.isMine ? erase(item) : moderate(item)),
+    pin: async ({ id, isPinned }) => fail(await talk.pins.setPinned(talk.open, id, !isPinned)),
     drop: (item, key) => talk.outbox.drop(key),
     again: (item, key) => talk.outbox.again(key),
     react: ({ id }, kind) => talk.about.react(id, kind),

@@ -2,6 +2,7 @@
 // What introduces the open chat: the bar above it, and the row before its first message.
 
 import { inside } from '../connection/wire.js';
+import { describePause } from '../people/quiet-hours.js';
 import { parts } from '../text/text.js';
 import { chatIcon, drawChatLabel } from './chat-label.js';
 import { $, el, made, put } from './dom.js';
@@ -23,7 +24,9 @@ export function drawChatHeader(talk) {
   drawTopic($('topic'), talk.chats.get(open)?.topic ?? '');
   const count = here?.people.filter((person) => person.isHere).length;
   const presence = `${talk.log?.isUnmet(talk.me) ? 'new account, ' : ''}${online.has(open) ? 'online' : 'offline'}`;
-  put($('here'), isRoom ? `${count ?? 0} online` : presence);
+  const pause = isRoom ? '' : describePause(talk.people.get(open), Date.now());
+  put($('here'), isRoom ? `${count ?? 0} online` : `${presence}${pause && ' · paused'}`);
+  $('here').title = pause;
   // Without a connection, nothing is known about the others.
   $('here').hidden = !talk.isIn || (isRoom && !here);
   $('here').classList.toggle('online', isRoom ? Boolean(count) : online.has(open));

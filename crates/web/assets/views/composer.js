@@ -161,9 +161,11 @@ export function setUpMessage(talk, tab, acts, files, remove) {
     const begun = word.slice(1);
     if (word[0] === '/') return show(edit ? [] : findCommands(word), Infinity);
     if (word[0] === ':') return show(findEmoji(begun));
-    const everybody = talk.open.startsWith('#') && 'all'.startsWith(begun) ? ['all'] : [];
-    // A slip must not alert the whole room: `@all` comes last.
-    talk.search.people(begun, (names) => show([...names, ...everybody].map((name) => [`@${name}`])));
+    const everybody = talk.directory.everyone.filter((name) => name.startsWith(begun));
+    /** @type {(name: string) => Choice} */
+    const toChoice = (name) => [`@${name}`, everybody.includes(name) ? 'Notifies all members' : talk.people.get(name).displayName];
+    // A slip must not alert the whole room: `@all` and its synonyms come last.
+    talk.search.people(begun, (names) => show([...names.filter((name) => !everybody.includes(name)), ...everybody].map(toChoice)));
   });
   return { answer, correct, draw };
 }

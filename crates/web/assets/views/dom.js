@@ -2,6 +2,8 @@
 // Elements, by `textContent` alone: what people write never becomes markup.
 
 import { avatar } from './avatar.js';
+import { icon } from './icons.js';
+import { drawName } from '../people/person-name.js';
 import { isFromBot } from '../text/bots.js';
 import { highlightMentions } from '../text/mention-highlights.js';
 import { withEmoji } from '../text/emoji.js';
@@ -108,7 +110,7 @@ export function made(part) {
 /** The text of a line, of which at first only so much is shown. @param {Item} item @param {string} me */
 function body(item, me) {
   const { first, last, count, isTall, all } = shape(item.text);
-  const show = (/** @type {Part[]} */ parts) => highlightMentions(parts, item.mentioned ?? [], me).map(made);
+  const show = (/** @type {Part[]} */ parts) => highlightMentions(parts, item.mentioned ?? [], me, item.everyone).map(made);
   const text = said('div', 'text', '');
   const place = isAction(item.text) ? said('span', '', '') : text;
   place.append(...show(first));
@@ -188,19 +190,20 @@ export function incidentState({ state, label }) {
 export function updateItem(node, item, me, showFile) {
   if (!item.text) return;
   const { id, state, isNext, isMine, isCall, text, time, error, isEdited, original, quoted, file, reactions = [], replies, isUnfolded, incident } = item;
-  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, isUnfolded, item.mentioned, incident]);
+  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, isUnfolded, item.mentioned, incident, item.everyone, item.displayName, item.isPinned]);
   if (node.sign === sign) return;
   const look = ['line', state, isNext && 'next', isMine && 'mine', isCall && 'call', isAction(text) && 'action', isNotice(text) && 'notice', isEdited && 'edited'];
   const [content] = node.getElementsByClassName('body');
   // What was unfolded or selected stays so, unless the text changed.
-  const isSame = node.item?.text === text && !node.item.file === !file && `${node.item.mentioned}` === `${item.mentioned}`;
-  const same = isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file|replies|incident/.test(className)) : file?.name === text ? [] : body(item, me);
+  const isSame = node.item?.text === text && !node.item.file === !file && `${node.item.mentioned}` === `${item.mentioned}` && `${node.item.everyone}` === `${item.everyone}`;
+  const same = isSame ? [...content.children].filter(({ className }) => !/quote|kinds|file|replies|incident|pinmark/.test(className)) : file?.name === text ? [] : body(item, me);
   const [focused] = /** @type {HTMLButtonElement[] & Row[]} */ (all('button:focus', content));
   content.replaceChildren(
     original ? quote(quoted) : '',
     ...same,
     file ? content.querySelector('.file') ?? showFile(item) : '',
     incident ? incidentState(incident) : '',
+    item.isPinned ? el('div', { className: 'pinmark' }, icon('pin'), 'Pinned') : '',
     reactions.length ? kinds(reactions, me) : '',
     replies ? answers(replies, isUnfolded) : '',
   );
@@ -208,6 +211,7 @@ export function updateItem(node, item, me, showFile) {
   const isTwin = (/** @type {HTMLButtonElement} */ { name, value }) => name === focused.name && value === focused.value;
   if (focused) [...content.querySelectorAll('button')].find(isTwin)?.focus({ preventScroll: true });
   Object.assign(node, { sign, className: look.filter(Boolean).join(' '), item });
+  drawName(node.getElementsByClassName('who')[0], { name: item.from, displayName: item.displayName });
   const [stamp] = node.getElementsByTagName('time');
   stamp.textContent = clock(time);
   stamp.title = new Date(time).toLocaleString('en-GB');

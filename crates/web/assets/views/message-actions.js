@@ -10,9 +10,17 @@ export function setUpTools(deeds) {
   const box = $('log');
   const tools = $('tools');
 
+  /** Names the pin button after what it would do to the line that has the buttons. */
+  function labelPin() {
+    const [pin] = all('[name=pin]', tools);
+    const label = /** @type {Row | null} */ (tools.closest('.line'))?.item.isPinned ? 'Unpin' : 'Pin';
+    if (pin.title !== label) pin.title = pin.ariaLabel = label;
+  }
+
   /** Puts the buttons into a line. Where they would cover its text, they stand above it, or below at the top. @param {Row} row */
   function place(row) {
     if (!row.contains(tools)) row.append(tools);
+    labelPin();
     const text = new Range();
     const [first] = all('.body > *', row);
     text.selectNodeContents(first);
@@ -40,6 +48,7 @@ export function setUpTools(deeds) {
     if (!isTouch() || around(event, 'a')) return;
     const wasAtEnd = $('down').hidden;
     row.append(tools);
+    labelPin();
     tools.className = isOpen ? '' : 'picked';
     if (wasAtEnd) box.scrollTop = box.scrollHeight;
     tools.scrollIntoView({ block: 'nearest' });
@@ -66,5 +75,6 @@ export function setUpTools(deeds) {
   return () => {
     const row = tools.closest('.line');
     if (!row?.isConnected || !(tools.className || row.matches(':hover, :focus-within') || all('dialog[open]')[0])) all(LINE, box).at(-1)?.append(tools);
+    labelPin();
   };
 }

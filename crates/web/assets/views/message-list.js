@@ -54,9 +54,13 @@ export function setUpRows(talk, changed, showFile) {
     [hasAbove, hasBelow, wantsMore] = [from > 0, from + shown.length < items.length, false];
     // Until a replica says which messages mention this person, the text decides.
     if (!talk.canReact) for (const item of shown) item.isCall ||= !item.isMine && mayMention(item.text ?? '', me);
-    const isKnown = (/** @type {string} */ name) => (name === 'all' ? open.startsWith('#') : talk.directory.hasAccount(name));
+    const { everyone } = talk.directory;
+    const isKnown = (/** @type {string} */ name) => everyone.includes(name) || (name !== 'all' && talk.directory.hasAccount(name));
     for (const item of shown) item.mentioned = findMentions(item.text ?? '').flatMap((names) => names.find(isKnown) ?? []);
     for (const item of shown) {
+      if (item.from) item.displayName = talk.people.get(item.from).displayName;
+      item.everyone = item.mentioned?.filter((name) => everyone.includes(name));
+      item.isPinned = talk.pins.has(open, item.id);
       const incident = talk.incidents.get(item.id);
       if (incident) item.incident = { state: incident.state, label: `Incident ${item.id} · ${describeState(incident, me)}` };
     }

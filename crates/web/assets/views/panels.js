@@ -8,6 +8,9 @@ import { setUpDefaultLevel } from './default-level.js';
 import { confirmLoss, isOutside, question } from './dialogs.js';
 import { $, around, button, counting, el, put, said, sync } from './dom.js';
 import { canNotify, needsInstalling } from '../notifications/browser-push.js';
+import { drawName } from '../people/person-name.js';
+import { describePause } from '../people/quiet-hours.js';
+import { setUpProfileSettings } from '../people/settings.js';
 import { askForPeople, askForTopic } from './room-questions.js';
 import { addressOf, exactly, isPassword, sentence } from '../connection/wire.js';
 
@@ -15,6 +18,7 @@ import { addressOf, exactly, isPassword, sentence } from '../connection/wire.js'
 export function setUpPanels(talk, acts) {
   const { changed, fail, signOut } = acts;
   const defaultLevel = setUpDefaultLevel(talk, acts);
+  const drawProfile = setUpProfileSettings(talk, acts);
   const room = $('room');
   const account = $('account');
   // A click next to a question must not lose what was typed.
@@ -55,11 +59,13 @@ export function setUpPanels(talk, acts) {
     isBlocked = false;
     ask();
     talk.presence.look();
+    talk.people.refresh([talk.open, ...(talk.presence.here?.people ?? []).map(({ name }) => name)]);
     room.showModal();
     drawRoom();
   };
   $('bring').onclick = () => askForPeople(talk, acts);
   $('settopic').onclick = () => askForTopic(talk, acts);
+  $('topicby').onclick = async () => fail(await talk.pins.setTopicShared(talk.open, !talk.pins.isTopicShared(talk.open)));
   $('access').onclick = async () => {
     const name = talk.open;
     const isPrivate = talk.directory.isPrivate(name);
@@ -96,6 +102,7 @@ export function setUpPanels(talk, acts) {
     if (!talk.push.isTesting) talk.push.testResult = '';
     account.showModal();
     drawAccount();
+    drawProfile();
   };
   $('newpassword').onclick = async () => {
     account.close();
@@ -142,6 +149,7 @@ export function setUpPanels(talk, acts) {
 
   function draw() {
     if (account.open) drawAccount();
+    drawProfile();
     if (isAwaited && talk.push.problem) {
       isAwaited = false;
       fail(talk.push.problem);
@@ -161,19 +169,27 @@ export function setUpPanels(talk, acts) {
     const topic = talk.chats.get(name)?.topic ?? '';
     drawChatLabel($('roomname'), talk, name);
     put($('access'), isPrivate ? 'Make public' : 'Make private');
-    put($('about'), isRoom ? describeAccess(talk, name) : talk.presence.online.has(name) ? 'Online' : 'Offline');
+    const state = [talk.presence.online.has(name) ? 'Online' : 'Offline', !isRoom && describePause(talk.people.get(name), Date.now())];
+    put($('about'), isRoom ? describeAccess(talk, name) : state.filter(Boolean).join(' · '));
     put($('membercount'), counting(all, 'member'));
     drawTopic($('fulltopic'), topic || 'No topic yet');
     $('level').value = talk.alerts.level(name);
     for (const id of ['topicrow', 'memberrow', 'leave']) $(id).hidden = !isRoom;
     $('block').hidden = isRoom || !talk.canReact || name === talk.me;
     put($('block'), isBlocked ? 'Unblock' : 'Block');
-    for (const id of ['settopic', 'access', 'end', 'default']) $(id).hidden = !isOwner;
+    for (const id of ['access', 'end', 'default']) $(id).hidden = !isOwner;
+    $('settopic').hidden = !isOwner && !talk.pins.isTopicShared(name);
+    $('topicby').hidden = !isOwner || !talk.profile.isSupported;
+    $('topicby').ariaPressed = `${talk.pins.isTopicShared(name)}`;
     if (isOwner) defaultLevel.show(name);
     const make = (/** @type {Named} */ person) => el('li', {}, el('a', { href: addressOf(person.name) }, avatar(person.name), said('span', '', person.name)), el('small'));
     sync($('members'), isRoom ? people.map((person) => ({ key: person.name, ...person })) : [], make, (node, person) => {
       node.className = person.isHere ? 'online' : '';
-      put(node.children[1], [person.isOwner && 'owner', person.isHere ? 'online' : 'offline'].filter(Boolean).join(' · '));
+      const details = talk.people.get(person.name);
+      const pause = describePause(details, Date.now());
+      drawName(node.firstChild.lastChild, details);
+      put(node.children[1], [person.isOwner && 'owner', person.isHere ? 'online' : 'offline', pause && 'paused'].filter(Boolean).join(' · '));
+      node.children[1].title = pause;
       const canRemove = isOwner && !person.isOwner;
       if (canRemove && !node.children[2]) node.append(button('Remove', { className: 'bad quiet', value: person.name, ariaLabel: `Remove ${person.name}` }));
       else if (!canRemove) node.children[2]?.remove();

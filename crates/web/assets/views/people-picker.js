@@ -2,6 +2,8 @@
 // A field for choosing several people. The chosen ones stand in it as chips, and the list below it offers the others.
 
 import { asText } from '../connection/wire.js';
+import { matchesDisplayName } from '../people/names.js';
+import { drawName } from '../people/person-name.js';
 import { foldName } from '../text/mentions.js';
 import { avatar } from './avatar.js';
 import { all, button, el, put, said, sync } from './dom.js';
@@ -29,7 +31,10 @@ export function makePeoplePicker(talk, excluded, changed) {
   // A click leaves the focus in the field.
   const list = el('div', { role: 'listbox', ariaLabel: 'Suggestions', tabIndex: 0, onmousedown: () => false });
   const empty = el('p', { className: 'hint' });
-  const typed = () => splitNames(field.value)[0] ?? '';
+  const known = () => [...new Set([...talk.directory.people, ...matches])];
+  /** Whether the field has several words that begin a display name. A space then does not end a name. */
+  const isFullName = () => /\S\s/.test(field.value) && known().some((name) => matchesDisplayName(talk.people.peek(name), field.value));
+  const typed = () => (isFullName() ? foldName(field.value.trim()) : splitNames(field.value)[0] ?? '');
   const rows = () => all('p', list);
   const { mark } = steer(field, rows, () => (typed() ? rows()[0] : undefined));
 
@@ -54,14 +59,17 @@ export function makePeoplePicker(talk, excluded, changed) {
     return chip;
   }
 
+  /** @param {Row} row a chip or an option @param {{ key: string }} person */
+  const updateName = (row, { key }) => drawName(row.children[1], talk.people.get(key));
+
   function draw() {
     const word = typed();
-    const known = new Set([...talk.directory.people, ...matches]);
-    const isOffered = (/** @type {string} */ name) => name.includes(word) && name !== talk.me && !chosen.has(name) && !excluded.includes(name);
+    const isMatch = (/** @type {string} */ name) => name.includes(word) || talk.people.matches(name, word);
+    const isOffered = (/** @type {string} */ name) => isMatch(name) && name !== talk.me && !chosen.has(name) && !excluded.includes(name);
     const rank = (/** @type {string} */ name) => (name === word ? 0 : name.startsWith(word) ? 1 : 2);
-    const offered = [...known].filter(isOffered).sort((a, b) => rank(a) - rank(b)).slice(0, OFFERED_MAX);
-    sync(chips, [...chosen].map((key) => ({ key })), makeChip);
-    sync(list, offered.map((key) => ({ key })), ({ key }) => el('p', { role: 'option', onclick: () => choose([key]) }, avatar(key), said('span', '', key)));
+    const offered = known().filter(isOffered).sort((a, b) => rank(a) - rank(b)).slice(0, OFFERED_MAX);
+    sync(chips, [...chosen].map((key) => ({ key })), makeChip, updateName);
+    sync(list, offered.map((key) => ({ key })), ({ key }) => el('p', { role: 'option', onclick: () => choose([key]) }, avatar(key), said('span', '', key)), updateName);
     list.hidden = !offered.length;
     put(empty, offered.length ? '' : word ? 'Nobody else has this name.' : 'There is nobody else to add.');
     mark();
@@ -70,7 +78,7 @@ export function makePeoplePicker(talk, excluded, changed) {
 
   function onInput() {
     const words = field.value.split(SEPARATOR);
-    if (words.length > 1) choose(splitNames(words.slice(0, -1).join(' ')), words.at(-1));
+    if (words.length > 1 && !isFullName()) choose(splitNames(words.slice(0, -1).join(' ')), words.at(-1));
     const word = typed();
     if (word) {
       talk.search.people(word, (names) => {
@@ -92,7 +100,13 @@ export function makePeoplePicker(talk, excluded, changed) {
     else return false;
     return true;
   });
-  if (talk.isIn) talk.directory.fetchPeople(draw);
+  if (talk.isIn) {
+    talk.directory.fetchPeople(async () => {
+      draw();
+      if (talk.profile.isSupported) await talk.people.lookUp(known().slice(0, OFFERED_MAX));
+      draw();
+    });
+  }
 
   const element = el('div', { className: 'picker' },
     el('label', { htmlFor: field.id }, 'People'), el('div', { className: 'entry' }, chips, field), el('div', { className: 'offers' }, list, empty));

@@ -2,6 +2,7 @@
 // The search field, and its results in the main pane. The results have an entry in the browser's history, so *Back* returns to them.
 
 import { addressOf, chatOf, inside } from '../connection/wire.js';
+import { drawName } from '../people/person-name.js';
 import { clock, dayName } from '../store/log.js';
 import { MessageSearch } from '../store/message-search.js';
 import { flat } from '../text/text.js';
@@ -80,7 +81,7 @@ export function setUpSearch(talk, { changed, go }) {
     $('results').hidden = !isShown();
     if (!search) return;
     const { hits, isLoading, hasMore } = search;
-    sync($('hits'), hits.map((line) => ({ key: `${line.id}`, ...line })), makeHit);
+    sync($('hits'), hits.map((line) => ({ key: `${line.id}`, ...line })), makeHit, (row, { from }) => drawName(row.getElementsByClassName('who')[0], talk.people.get(from)));
     if (!isShown()) return;
     search.fetchNext();
     put($('found'), summarize(search));

@@ -3,9 +3,8 @@
 
 import { asName } from '../connection/wire.js';
 import { arrange, counted } from '../store/order.js';
-import { avatar } from './avatar.js';
 import { drawChatLabel } from './chat-label.js';
-import { $, around, el, put, said, sync, visible } from './dom.js';
+import { $, around, el, put, sync, visible } from './dom.js';
 import { showNewChat } from './new-chat.js';
 import { onKey, steer } from './suggestions.js';
 import { setUpUnreadHints } from './unread-hints.js';
@@ -177,7 +176,7 @@ export function setUpSide(talk, acts, search) {
   /** Lists what matches the text in the field, the best match first. @param {string} typed */
   function listMatches(typed) {
     const small = typed.toLowerCase();
-    const isLike = (/** @type {Named} */ { name }) => name.includes(small);
+    const isLike = (/** @type {Named} */ { name }) => name.includes(small) || talk.people.matches(name, small);
     const rank = (/** @type {Named} */ { name }) => name.length + (name.replace('#', '').startsWith(small.replace('#', '')) ? 0 : 100);
     const best = (/** @type {Named[]} */ all) => all.filter(isLike).sort((a, b) => rank(a) - rank(b));
     const chats = [...talk.chats.all.values()];
@@ -196,11 +195,6 @@ export function setUpSide(talk, acts, search) {
   function listAll() {
     const everyone = talk.directory.withoutChat.map((name) => ({ name }));
     return { ...arrange([...talk.chats.all.values()]), others: talk.directory.joinable, everyone, rest: [] };
-  }
-
-  function drawAccount() {
-    const { firstChild: label } = $('me');
-    if (label.textContent !== talk.me) label.replaceChildren(avatar(talk.me), said('span', 'name', talk.me));
   }
 
   function draw() {
@@ -222,7 +216,7 @@ export function setUpSide(talk, acts, search) {
     const hasRooms = [...talk.chats.all.keys()].some((name) => name.startsWith('#'));
     $('general').hidden = talk.chats.all.has(GENERAL) || (hasRooms && !talk.directory.rooms.has(GENERAL));
     put($('waiting'), `${talk.chats.unread(true) || ''}`);
-    if (talk.me) drawAccount();
+    if (talk.me) drawChatLabel($('me').firstChild, talk, talk.me);
     drawUnreadHints();
     refresh();
   }

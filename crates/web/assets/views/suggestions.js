@@ -1,7 +1,7 @@
 // @ts-check
 // Suggestions for what is being typed. One is marked: Enter and Tab take it, the arrows move the mark, and Esc closes the list.
 
-import { all, el, isComposing, sync } from './dom.js';
+import { all, el, isComposing, put, sync } from './dom.js';
 import { foldName } from '../text/mentions.js';
 
 /** So many suggestions are shown for a word. */
@@ -69,8 +69,11 @@ export function listChoices(field, take, columns) {
   return (/** @type {Choice[]} */ choices, typed = '') => {
     list.hidden = !choices.length;
     // A row keeps its mark when more choices come.
-    sync(list, choices.map(([key, name = '']) => ({ key, name })), ({ key, name }) =>
-      el('p', { role: 'option', className: key === typed ? 'whole' : '', title: name, onclick: () => take(key) }, key, ' ', el('small', {}, name)));
+    sync(list, choices.map(([key, name = '']) => ({ key, name })), ({ key }) =>
+      el('p', { role: 'option', className: key === typed ? 'whole' : '', onclick: () => take(key) }, key, ' ', el('small', { dir: 'auto' })), (row, { name }) => {
+      row.title = name;
+      put(row.lastChild, name);
+    });
     mark();
   };
 }

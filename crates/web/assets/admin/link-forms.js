@@ -1,0 +1,87 @@
+// @ts-check
+// The dialogs that create an invitation or a reset link, and the one that shows the new link.
+
+import { inside } from '../connection/wire.js';
+import { addressOfLink } from '../login/redemption.js';
+import { drawChatLabel } from '../views/chat-label.js';
+import { showDialog } from '../views/dialogs.js';
+import { button, el, put } from '../views/dom.js';
+import { labelControl, showRequestForm, textField } from '../views/forms.js';
+import { createLink } from './links.js';
+
+const LIFETIMES = [['1h', '1 hour'], ['1d', '1 day'], ['7d', '7 days'], ['30d', '30 days']];
+const USES_MAX = 1000;
+const ROOMS_MAX = 20;
+
+/** Shows a new link. Closing the dialog removes it from the page. @param {string} title @param {string} note @param {string} token */
+function showLink(title, note, token) {
+  const { row, input } = textField('Link', { value: addressOfLink(location.origin + location.pathname, token), readOnly: true, onfocus: () => input.select() });
+  const status = el('p', { className: 'hint', role: 'status' });
+  const copy = button('Copy link', { className: 'main' });
+  copy.onclick = async () => {
+    // Only pages with HTTPS may copy.
+    const isCopied = await navigator.clipboard?.writeText(input.value).then(() => true, () => false);
+    if (!isCopied) input.focus();
+    put(status, isCopied ? 'Link copied.' : 'Copy the selected link.');
+  };
+  const buttons = el('div', { className: 'buttons' }, button('Done', { onclick: () => dialog.close() }), copy);
+  const form = el('form', { onsubmit: () => false }, el('p', { className: 'hint' }, `${note} It is shown only now, so copy it.`), row, status, buttons);
+  const dialog = showDialog('question', title, form);
+  copy.focus();
+}
+
+const passwordField = () => textField('Your password', { type: 'password', autocomplete: 'current-password' }, 'Creating a link needs your password.');
+
+/** Offers the rooms that the admin can see. @param {Talk} talk */
+function roomsField(talk) {
+  const names = [...new Set([...talk.directory.rooms.keys(), ...talk.chats.listed])].filter((name) => name.startsWith('#')).sort();
+  const boxes = names.map((name) => el('input', { type: 'checkbox', value: name, checked: name === '#general' && !talk.directory.isPrivate(name) }));
+  const labels = boxes.map((box) => {
+    const label = el('span', { className: 'label' });
+    drawChatLabel(label, talk, box.value);
+    return el('label', {}, box, label);
+  });
+  const hint = names.length ? 'They can read all earlier messages of these rooms.' : 'There are no rooms yet.';
+  const row = el('fieldset', {}, el('legend', {}, 'Rooms to join'), el('div', { className: 'choices' }, ...labels), el('small', {}, hint));
+  return { row, read: () => boxes.filter((box) => box.checked).map((box) => box.value) };
+}
+
+/** @param {Talk} talk @param {() => void} created is called when the link exists */
+export function askForInvitation(talk, created) {
+  const lifetime = el('select', {}, ...LIFETIMES.map(([value, text]) => el('option', { value, selected: value === '7d' }, text)));
+  const uses = textField('Number of people', { type: 'number', value: '1', min: '1', max: `${USES_MAX}`, required: true });
+  const rooms = roomsField(talk);
+  const password = passwordField();
+  const parts = [el('div', { className: 'pair' }, labelControl('Expires after', lifetime), uses.row), rooms.row, password.row];
+  showRequestForm('Invite people', 'Create link', parts, async (dialog) => {
+    const chosen = rooms.read();
+    const count = uses.input.valueAsNumber;
+    if (chosen.length > ROOMS_MAX) return `Choose at most ${ROOMS_MAX} rooms.`;
+    const { token, problem } = await createLink(talk, password.input.value, 'invite', [lifetime.value, count, ...chosen]);
+    password.input.value = '';
+    if (!token) return problem;
+    created();
+    if (!dialog.open) return '';
+    dialog.close();
+    showLink('Invitation link', `Anyone who has this link can create an account, until ${count === 1 ? 'one person has' : `${count} people have`} done so.`, token);
+    return '';
+  });
+}
+
+/** @param {Talk} talk @param {string} name @param {() => void} created is called when the link exists */
+export function askForReset(talk, name, created) {
+  const who = inside(name);
+  const warning = el('p', { className: 'caution' }, `Whoever opens this link gets the account ${who}, with its direct messages and private rooms. Give it only to its owner.`);
+  const note = el('p', { className: 'hint' }, `Using the link signs ${who} out on all devices, and ${who} sees that you made it.`);
+  const password = passwordField();
+  showRequestForm(`Reset the password of ${name}`, 'Create link', [warning, note, password.row], async (dialog) => {
+    const { token, problem } = await createLink(talk, password.input.value, 'reset', [name]);
+    password.input.value = '';
+    if (!token) return problem;
+    created();
+    if (!dialog.open) return '';
+    dialog.close();
+    showLink(`Reset link for ${name}`, `This link works once, within a day, and gives the account ${who} to whoever opens it.`, token);
+    return '';
+  });
+}

@@ -1,0 +1,58 @@
+// @ts-check
+// Creates, lists and revokes invitations and reset links. Pure.
+
+import { isPassword } from '../connection/wire.js';
+import { isTicket } from '../login/ending.js';
+import { explain, submit } from '../people/requests.js';
+
+/** A link is requested at most this often while the outcome is unknown. */
+const ATTEMPTS_MAX = 3;
+const WRONG_PASSWORD = 'Your password is wrong.';
+/** @type {Texts} */
+const REFUSALS = {
+  WRONG_PASSWORD,
+  SLOW_DOWN: 'There were too many attempts. Wait a moment, and try again.',
+  UNKNOWN: 'The servers did not confirm it. Try again.',
+};
+
+/** Fetches the valid links, the oldest first. @param {Talk} talk @returns {Promise<{ links: AdminLink[], problem: string }>} */
+export async function listLinks(talk) {
+  const { data, problem } = await submit(talk, ['admin', 'links']);
+  const links = data.map(([, id, kind, by, expires, usesLeft, target = '']) => ({ id, kind, by, expires: Date.parse(expires), usesLeft: Number(usesLeft), target }));
+  return { links, problem };
+}
+
+/** Revokes a link, and resolves with the reason if that has failed. @param {Talk} talk @param {string} id */
+export const revokeLink = async (talk, id) => (await submit(talk, ['admin', 'revoke', id])).problem;
+
+/**
+ * Creates a link on a connection of its own, which logs in with the password. The result has the `token` if that has worked.
+ * @param {Talk} talk @param {string} password @param {'invite' | 'reset'} kind @param {Fields} args
+ * @returns {Promise<{ token?: string, problem: string }>}
+ */
+export async function createLink(talk, password, kind, args) {
+  if (!password || !isPassword(password) || isTicket(password)) return { problem: password ? WRONG_PASSWORD : 'Type your password.' };
+  if (!talk.isIn || !talk.hasQuorum) return { problem: 'Links cannot be created while the servers are out of reach.' };
+  const { me } = talk;
+  const before = await listLinks(talk);
+  if (before.problem) return { problem: before.problem };
+  /** @type {Reply} */
+  let reply = { code: 'UNKNOWN', data: [] };
+  let unknownOutcomes = 0;
+  while (reply.code === 'UNKNOWN' && unknownOutcomes < ATTEMPTS_MAX) {
+    const [login, created] = await talk.shell.exchange([['login', me, password], ['admin', kind, ...args]]);
+    reply = login.code ? login : created;
+    if (reply.code === 'UNKNOWN') unknownOutcomes++;
+  }
+  const [, , , id, token] = reply.fields ?? [];
+  if (unknownOutcomes && talk.me === me) revokeLostLinks(talk, kind, [id, ...before.links.map((link) => link.id)]);
+  return { token, problem: explain(reply, REFUSALS) };
+}
+
+/** Revokes the links that attempts without a reply have created. No one knows their tokens. @param {Talk} talk @param {string} kind @param {string[]} keptIds */
+async function revokeLostLinks(talk, kind, keptIds) {
+  const { links } = await listLinks(talk);
+  for (const link of links) {
+    if (link.by === talk.me && link.kind === kind && !keptIds.includes(link.id)) await revokeLink(talk, link.id);
+  }
+}

@@ -1,0 +1,65 @@
+// @ts-check
+// The admin panel's list of people, with the buttons that suspend an account and reset its password.
+
+import { drawName } from '../people/person-name.js';
+import { avatar } from '../views/avatar.js';
+import { confirmLoss } from '../views/dialogs.js';
+import { button, el, put, said, sync } from '../views/dom.js';
+import { askForReset } from './link-forms.js';
+import { listPeople, setSuspended } from './moderation.js';
+
+/** @param {Talk} talk @param {Acts} acts @returns {AdminTab} */
+export function makePeopleTab(talk, { changed, fail }) {
+  const field = el('input', { type: 'search', ariaLabel: 'Search people', placeholder: 'Search people', autocomplete: 'off', autocapitalize: 'none', oninput: () => load() });
+  const list = el('ul', { className: 'entries', ariaLabel: 'People' });
+  const status = el('p', { className: 'hint', role: 'status' }, 'Loading…');
+  const more = button('Show more people', { hidden: true, onclick: () => load(next) });
+  /** @type {string[]} */
+  let names = [];
+  let next = '';
+  /** Counts the loads, so that a late reply does not replace a newer one. */
+  let loads = 0;
+
+  async function load(after = '') {
+    const own = ++loads;
+    const page = await listPeople(talk, field.value, after);
+    if (own !== loads) return;
+    names = [...(after ? names : []), ...page.people.map(({ name }) => name)];
+    next = page.next;
+    put(status, page.problem || (names.length || next ? '' : 'Nobody has this name.'));
+    changed();
+  }
+
+  /** @param {string} name */
+  async function toggleSuspension(name) {
+    const { isSuspended } = talk.people.get(name);
+    const note = 'They are signed out everywhere, and cannot sign in until an admin resumes the account. Their messages stay.';
+    if (isSuspended || (await confirmLoss(`Suspend ${name}?`, 'Suspend', note))) fail(await setSuspended(talk, name, !isSuspended));
+  }
+
+  /** @param {{ key: string }} person */
+  function makeRow({ key: name }) {
+    const reset = button('Reset password', { ariaLabel: `Reset password of ${name}`, onclick: () => askForReset(talk, name, changed) });
+    const suspend = button('', { onclick: () => toggleSuspension(name) });
+    return el('li', {}, avatar(name), el('div', {}, said('span', 'name', ''), el('small')), el('span', { className: 'buttons' }, reset, suspend));
+  }
+
+  /** @param {Row} row @param {{ key: string }} person */
+  function updateRow({ children: [, text, buttons] }, { key: name }) {
+    const person = talk.people.get(name);
+    const [reset, suspend] = buttons.children;
+    drawName(text.firstChild, person);
+    put(text.lastChild, [person.isAdmin && 'admin', person.isSuspended && 'suspended', person.pausedUntil > Date.now() && 'paused'].filter(Boolean).join(' · '));
+    // Only the operator resets or suspends an admin.
+    buttons.hidden = person.isAdmin;
+    reset.hidden = person.isSuspended;
+    put(suspend, person.isSuspended ? 'Resume' : 'Suspend');
+    suspend.ariaLabel = `${suspend.textContent} ${name}`;
+  }
+
+  function draw() {
+    sync(list, names.map((key) => ({ key })), makeRow, updateRow);
+    more.hidden = !next;
+  }
+  return { element: el('div', {}, field, list, status, more), load, draw };
+}

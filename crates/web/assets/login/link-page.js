@@ -1,0 +1,120 @@
+// @ts-check
+// The page of an invitation or a reset link. It takes the place of the sign-in form or the chats, until the link is used or left.
+
+import { isExposed } from '../connection/exposure.js';
+import { addressOf, inside } from '../connection/wire.js';
+import { asDisplayName, checkDisplayName } from '../people/names.js';
+import { $, button, el, isTouch, put } from '../views/dom.js';
+import { onSubmit, textField } from '../views/forms.js';
+import { Redemption, tokenIn } from './redemption.js';
+
+const ROOM_LIST = new Intl.ListFormat('en-GB');
+
+/** Says who has made a link, and what it does. @param {NonNullable<Redemption['link']>} link */
+function describeLink({ kind, by, rooms, name }) {
+  if (kind === 'reset') return `The admin ${inside(by)} made this link for the account ${inside(name)}. A new password signs the account out on all devices.`;
+  return `${inside(by)} invites you to ${rooms.length ? ROOM_LIST.format(rooms.map(inside)) : 'this team'}.`;
+}
+
+/**
+ * Returns the function that draws the page, and tells whether it is shown. Call this before anything else reads the page's address.
+ * @param {Talk} talk @param {Connection} connection @param {{ changed(): void, signOut(): void }} acts
+ */
+export function setUpLinkPage(talk, connection, { changed, signOut }) {
+  const content = el('div');
+  const signedIn = el('p', { className: 'hint' });
+  const leave = button('', { onclick: close });
+  const page = el('main', { id: 'linkpage' }, el('div', { className: 'card' }, content, signedIn, leave));
+  /** @type {Redemption | undefined} */
+  let current;
+
+  function close() {
+    current = undefined;
+    content.replaceChildren();
+    page.remove();
+    changed();
+  }
+
+  /** Opens the link in the address, if there is one, and removes its token from the address bar and the history. */
+  function takeLink() {
+    const token = tokenIn(location.hash);
+    if (token === undefined) return;
+    history.replaceState(null, '', talk.open ? addressOf(talk.open) : location.pathname);
+    document.querySelectorAll('dialog').forEach((dialog) => dialog.close());
+    current = new Redemption(talk.shell.exchange, token);
+    check(current);
+  }
+
+  /** @param {Redemption} redemption */
+  async function check(redemption) {
+    content.replaceChildren(el('h1', {}, 'Plainsong'), el('p', { role: 'status' }, 'Checking the link…'));
+    changed();
+    await redemption.describe();
+    show(redemption);
+  }
+
+  /** Shows the form of a valid link, or why the link cannot be used. @param {Redemption} redemption */
+  function show(redemption) {
+    if (redemption !== current) return;
+    const { link, problem, canRetry } = redemption;
+    if (link) {
+      content.replaceChildren(el('h1', {}, link.kind === 'reset' ? 'Set a new password' : 'Join your team'), el('p', {}, describeLink(link)), makeForm(redemption, link));
+      if (!isTouch()) /** @type {HTMLElement | null} */ (content.querySelector('input:not([readonly])'))?.focus();
+    } else {
+      const retry = canRetry ? button('Try again', { className: 'main', onclick: () => check(redemption) }) : '';
+      content.replaceChildren(el('h1', {}, canRetry ? 'Please try again' : 'This link does not work'), el('p', { role: 'alert' }, problem), retry);
+    }
+    changed();
+  }
+
+  /** @param {Redemption} redemption @param {NonNullable<Redemption['link']>} link */
+  function makeForm(redemption, link) {
+    const isReset = link.kind === 'reset';
+    const nameHint = isReset ? '' : 'You sign in with it, and others mention you by it. It has no spaces, and cannot be changed.';
+    const name = textField('Account name', { value: link.name, readOnly: isReset, autocomplete: 'username', autocapitalize: 'none', spellcheck: false, maxLength: 64 }, nameHint);
+    const display = textField('Display name (optional)', { autocomplete: 'name', dir: 'auto' }, 'Such as your full name. You can change it later.');
+    const password = textField(isReset ? 'New password' : 'Password', { type: 'password', autocomplete: 'new-password' });
+    const warning = isExposed(location) ? el('p', { className: 'error', role: 'alert' }, `${$('exposed').textContent}`) : '';
+    const error = el('p', { className: 'error', role: 'alert' });
+    const submit = el('button', { className: 'main' }, isReset ? 'Set password' : 'Create account');
+    const form = el('form', {}, warning, name.row, isReset ? '' : display.row, password.row, error, submit);
+    onSubmit(form, submit, error, async () => {
+      const displayName = asDisplayName(display.input.value);
+      const secret = password.input.value;
+      if (checkDisplayName(displayName)) return checkDisplayName(displayName);
+      const result = await redemption.redeem(name.input.value, secret);
+      if (result.name && redemption === current) enter(link, result.name, secret, displayName);
+      else if (!redemption.link) show(redemption);
+      return result.problem;
+    });
+    return form;
+  }
+
+  /** Signs in to the link's account, and opens its first room. @param {NonNullable<Redemption['link']>} link @param {string} name @param {string} password @param {string} displayName */
+  async function enter(link, name, password, displayName) {
+    const before = talk.login.account?.name;
+    if (before === name) talk.login.out('');
+    else if (before) signOut();
+    close();
+    history.replaceState(null, '', link.rooms.length ? addressOf(link.rooms[0]) : location.pathname);
+    connection.signIn('login', name, password);
+    // What the browser has stored under this name belongs to a deleted account.
+    if (talk.login.account) talk.login.account.isNew = link.kind === 'invite';
+    if (displayName) talk.fail(await talk.profile.setDisplayName(displayName));
+  }
+
+  addEventListener('popstate', takeLink);
+  addEventListener('hashchange', takeLink);
+  takeLink();
+
+  return function draw() {
+    if (!current) return false;
+    // The end of a login resets the document, which removes this page.
+    if (!page.isConnected) document.body.append(page);
+    const me = talk.login.account?.name;
+    const losesLogin = me && current.link && current.link.name !== me;
+    put(signedIn, losesLogin ? `You are signed in as ${inside(me)}. Using this link signs that account out in this browser.` : '');
+    put(leave, me ? `Continue as ${me}` : 'Go to sign-in');
+    return true;
+  };
+}

@@ -1,0 +1,80 @@
+// @ts-check
+// The use of an invitation or a reset link. The token stays in memory, and goes nowhere but into these two requests. Pure.
+
+import { asName, inside, isPassword, sentence } from '../connection/wire.js';
+import { NEEDS_UPGRADE, explain } from '../people/requests.js';
+import { explainRefusal } from '../store/rooms.js';
+import { isTicket } from './ending.js';
+
+const PREFIX = '#link=';
+const TOKEN = /^link-[\da-f]{32}$/;
+/** `redeem` is sent at most this often while its outcome is unknown. */
+const ATTEMPTS_MAX = 3;
+
+const UNKNOWN_LINK = 'This link is not valid. Check that you have copied all of it, or ask an admin for a new one.';
+const UNSURE = 'The servers did not confirm it. Try again with the same name and password.';
+/** @type {Texts} */
+const STATES = { used: 'has already been used', expired: 'has expired', revoked: 'has been revoked' };
+
+/** Returns the address at which a link is opened. @param {string} page @param {string} token */
+export const addressOfLink = (page, token) => `${page}${PREFIX}${token}`;
+
+/** Returns the token in the fragment of an address, or `undefined` if it is no link. @param {string} hash */
+export const tokenIn = (hash) => (hash.startsWith(PREFIX) ? hash.slice(PREFIX.length) : undefined);
+
+export class Redemption {
+  /** What the link is for, while it is valid. `name` is the account of a reset link. @type {{ kind: string, by: string, rooms: string[], name: string } | null} */
+  link = null;
+  /** Why the link cannot be used. */
+  problem = '';
+  /** Whether that problem may pass. */
+  canRetry = false;
+  /** Whether an earlier `redeem` may have taken effect. */
+  isUnsure = false;
+
+  /** @param {Shell['exchange']} exchange @param {string} token */
+  constructor(exchange, token) {
+    this.exchange = exchange;
+    // A mail program may take the full stop after a link for a part of it.
+    this.token = token.replace(/[.,;:!?)]+$/, '');
+  }
+
+  /** Asks what the link is for, and sets either `link` or `problem`. */
+  async describe() {
+    const [reply] = TOKEN.test(this.token) ? await this.exchange([['link', this.token]]) : [{ code: 'FORBIDDEN', data: [] }];
+    const [, , kind, state, by, , target = ''] = reply.fields ?? [];
+    const isReset = kind === 'reset';
+    this.link = state === 'valid' ? { kind, by, rooms: isReset ? [] : target.split(' ').filter(Boolean), name: isReset ? target : '' } : null;
+    this.canRetry = Boolean(reply.isForNow) || reply.code === 'BAD_REQUEST';
+    this.problem = explain(reply, { FORBIDDEN: UNKNOWN_LINK, BAD_REQUEST: NEEDS_UPGRADE });
+    if (!reply.code && !this.link) this.problem = `This ${isReset ? 'reset link' : 'invitation'} ${STATES[state] ?? 'is not valid'}. Ask ${inside(by)} for a new one.`;
+  }
+
+  /** Uses the link. The result has the account's `name` if that has worked. @param {string} typedName @param {string} password @returns {Promise<{ name?: string, problem: string }>} */
+  async redeem(typedName, password) {
+    const name = asName(typedName.trim().replace(/^@/, ''));
+    if (!name || name.startsWith('#')) return { problem: typedName.trim() ? sentence('BAD_NAME') : 'Choose an account name.' };
+    if (!password.trim()) return { problem: 'Choose a password.' };
+    if (!isPassword(password) || isTicket(password)) return { problem: 'This password is not allowed.' };
+
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const [reply] = await this.exchange([['redeem', this.token, name, password]]);
+      if (!reply.code) return { name: reply.fields?.[2], problem: '' };
+      this.isUnsure ||= reply.code === 'UNKNOWN';
+      if (this.isUnsure) {
+        // If the login works, an earlier attempt has taken effect, and that is also the reason for a refusal.
+        const [login] = await this.exchange([['login', name, password]]);
+        if (!login.code) return { name: login.fields?.[2], problem: '' };
+        if (login.isForNow) break;
+      }
+      if (reply.code !== 'UNKNOWN') return { problem: await this.explainFailure(reply) };
+    }
+    return { problem: UNSURE };
+  }
+
+  /** Explains a refused `redeem`. Someone else may have used the link since it was described. @param {Reply} reply */
+  async explainFailure(reply) {
+    if (reply.code === 'FORBIDDEN') await this.describe();
+    return this.problem || explain(reply, { BAD_NAME: explainRefusal('BAD_NAME', reply.reason), NAME_TAKEN: 'This account name is taken. Choose another one.' });
+  }
+}
