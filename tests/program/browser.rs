@@ -86,8 +86,8 @@ fn the_logic_of_the_page_holds_by_itself() {
         return skipped("there is no `node`");
     };
     let files = [
-        "about", "exposure", "files", "moves", "oncall", "page", "people", "pictures", "push", "recovery", "rooms",
-        "search", "text",
+        "about", "exposure", "files", "links", "moves", "oncall", "page", "people", "pictures", "pins", "profiles",
+        "push", "recovery", "rooms", "search", "text",
     ]
     .map(|name| format!("{name}.test.mjs"));
     let status = node.arg("--test").args(files).status().expect("node runs");
@@ -170,6 +170,11 @@ fn every_state_of_the_page_is_accessible_and_fits_its_screen() {
     browse("looks.mjs");
 }
 
+#[test]
+fn the_states_of_names_links_admins_and_pins_are_accessible_and_fit_their_screen() {
+    browse("people-looks.mjs");
+}
+
 /// Replicas with web ports. Pages know these by other ports, on which the test listens, and can lose answers.
 struct Stage {
     cluster: Cluster,
@@ -247,6 +252,14 @@ impl Stage {
 fn the_page_works_in_a_real_browser_while_replicas_die_and_hang() {
     let Some(node) = driver() else { return };
     play(node, "run.mjs", Stage::start(Path::new(BINARY), false, ""));
+}
+
+#[test]
+fn a_team_of_six_is_set_up_with_one_shell_command_and_a_browser() {
+    let Some(mut node) = driver() else { return };
+    let stage = Stage::start(Path::new(BINARY), false, "accounts: { signup: closed }\n");
+    node.env("PLAINSONG_CLUSTER_CONFIG", stage.cluster.config());
+    play(node, "onboarding.mjs", stage);
 }
 
 #[test]

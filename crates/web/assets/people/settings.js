@@ -3,7 +3,7 @@
 
 import { inside } from '../connection/wire.js';
 import { showRequestForm, textField } from '../views/forms.js';
-import { $, el, put, sync } from '../views/dom.js';
+import { $, counting, el, put, sync } from '../views/dom.js';
 import { describePause, tomorrowMorning } from './quiet-hours.js';
 
 const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -12,6 +12,14 @@ const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 function describeReset({ by, time }) {
   const when = new Date(time).toLocaleString('en-GB', { dateStyle: 'long', timeStyle: 'short' });
   return by === '@operator' ? `The operator reset your password on ${when}.` : `Your password was reset on ${when}, with a link from the admin ${inside(by)}.`;
+}
+
+/** Words the banner about new resets, which has room for only the newest. @param {{ by: string, time: number }[]} resets */
+function announceResets(resets) {
+  const newest = resets.at(-1);
+  if (!newest) return '';
+  const others = resets.length > 1 ? ` Your settings list ${counting(resets.length - 1, 'earlier reset')}.` : '';
+  return `${describeReset(newest)}${others} If you did not ask for this, tell the operator of this server.`;
 }
 
 /** Says why notifications are held back now, or returns an empty string. @param {Talk['profile']} profile @param {number} now */
@@ -69,7 +77,7 @@ export function setUpProfileSettings(talk, { changed, fail }) {
     put($('paused').lastChild, pause);
     const unseen = profile.unseenResets(now);
     $('resetnotice').hidden = !unseen.length;
-    put($('resetnotice').firstChild, unseen.length ? `${unseen.map(describeReset).join(' ')} If you did not ask for this, tell the operator of this server.` : '');
+    put($('resetnotice').firstChild, announceResets(unseen));
     if (!$('account').open) return;
 
     for (const id of ['namerow', 'pauserow', 'quietrow']) $(id).hidden = !profile.isSupported;

@@ -65,7 +65,7 @@ export function setUpPins(talk, { fail, go }) {
     const count = pins.linesOf(open).length;
     $('app').classList.toggle('pinning', canPin);
     $('pins').hidden = !canPin && !count;
-    $('pins').ariaLabel = `Pinned messages${count ? ` (${count})` : ''}`;
+    $('pins').ariaLabel = `Pinned messages${count ? `: ${count}` : ''}`;
     put($('pins').lastChild, `${count || ''}`);
     if (shown?.room !== open) shown?.dialog.close();
     if (shown?.dialog.open) drawDialog(shown);
