@@ -43,6 +43,15 @@ pub(super) const SLASH_COMMANDS: &[(&str, &str, &str)] = &[
     ("/public", "", "make the room public: anyone can join"),
     ("/owner", "NAME", "make another member the owner of the room"),
     ("/deleteroom", "", "delete the room and all its messages"),
+    ("/name", "[TEXT|off]", "show, set or remove your display name"),
+    ("/people", "[TEXT]", "find people by either name, and see who is paused"),
+    ("/pause", "[2h|tomorrow]", "pause notifications for a while, or until 09:00"),
+    ("/resume", "", "end the pause"),
+    ("/quiet", "[22-7 [ZONE]]", "show or set daily quiet hours; /quiet off removes them"),
+    ("/pin", "[^N|ID]", "pin the newest message of the room, or another one"),
+    ("/unpin", "[^N|ID]", "remove that pin"),
+    ("/pins", "[#ROOM]", "list the pinned messages of the room"),
+    ("/topicby", "members", "let all members set the topic, or: /topicby owner"),
     ("/page", "[@NAME] TEXT", "page whoever is on call in the room, or one member"),
     ("/ack", "[ID [2h]]", "acknowledge an incident, or all triggered in the room"),
     ("/escalate", "ID", "page the next person now"),
@@ -74,15 +83,19 @@ const UNLISTED_COMMANDS: [&str; 3] = ["/invite", "/access", "/end"];
 /// The last command on the first screen of `/help`.
 const LAST_ON_FIRST_HELP_SCREEN: &str = "/help";
 
+/// The first command on the screen of `/help people`.
+const FIRST_ON_PEOPLE_HELP_SCREEN: &str = "/name";
+
 /// The first command on the screen of `/help oncall`, which lists all commands from this one on.
 const FIRST_ON_ONCALL_HELP_SCREEN: &str = "/page";
 
-/// Returns the commands that `/help`, `/help more` and `/help oncall` list.
-pub(super) fn help_screens() -> [&'static [(&'static str, &'static str, &'static str)]; 3] {
+/// Returns the commands that `/help`, `/help more`, `/help people` and `/help oncall` list.
+pub(super) fn help_screens() -> [&'static [(&'static str, &'static str, &'static str)]; 4] {
     let position = |wanted| SLASH_COMMANDS.iter().position(|(word, ..)| *word == wanted).expect("it is in the table");
     let (general, oncall) = SLASH_COMMANDS.split_at(position(FIRST_ON_ONCALL_HELP_SCREEN));
+    let (general, people) = general.split_at(position(FIRST_ON_PEOPLE_HELP_SCREEN));
     let (first, more) = general.split_at(position(LAST_ON_FIRST_HELP_SCREEN) + 1);
-    [first, more, oncall]
+    [first, more, people, oncall]
 }
 
 /// Command names that earlier releases or other chat programs use, each with its equivalent here.
@@ -103,6 +116,9 @@ const ALIASES: &[(&str, &str)] = &[
     ("/names", "/members"),
     ("/search", "/find"),
     ("/acknowledge", "/ack"),
+    ("/whois", "/people"),
+    ("/nick", "/name"),
+    ("/dnd", "/pause"),
 ];
 
 /// The maximum number of wrong, missing, extra or swapped letters for which a command is suggested.
@@ -137,10 +153,20 @@ pub(super) fn login_line(name: &str, password: Option<&str>) -> String {
     password.map_or_else(|| format!("login|{name}"), |password| format!("login|{name}|{password}"))
 }
 
+/// Returns the first field of a line, after an optional key.
+fn first_field(line: &str) -> &str {
+    let line = line.strip_prefix('@').and_then(|keyed| keyed.split_once('|')).map_or(line, |(_, rest)| rest);
+    line.split('|').next().unwrap_or_default()
+}
+
+/// Returns the name of the protocol request with which the line begins, if any.
+pub(super) fn request_name(line: &str) -> Option<&'static str> {
+    requests::name_of(first_field(line))
+}
+
 /// Returns whether the line begins with the name or number of a protocol request, after an optional key.
 pub(super) fn starts_with_request(line: &str) -> bool {
-    let line = line.strip_prefix('@').and_then(|keyed| keyed.split_once('|')).map_or(line, |(_, rest)| rest);
-    let op = line.split('|').next().unwrap_or_default();
+    let op = first_field(line);
     // A help line has the form `<number>|<name>|<explanation>`.
     requests::help_lines().any(|help| help.split('|').take(2).any(|known| known.eq_ignore_ascii_case(op)))
 }

@@ -11,6 +11,9 @@ mod files;
 mod message_actions;
 mod oncall;
 mod password_check;
+mod people;
+mod pins;
+mod profile;
 mod replies;
 mod rooms;
 mod search;
@@ -20,13 +23,14 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use super::chats::ChatStates;
-use super::commands::login_line;
+use super::commands::{login_line, request_name};
 use super::editor::{Editor, TypedLine};
 use super::escape::escape_for_terminal;
 use super::keys::Keystroke;
 use super::names::{Names, common_prefix};
 use super::outages::OutageTracker;
 use super::passwords::{login_at, password_start};
+use super::people::Directory;
 use super::render::MessageFormatter;
 use super::rooms::list;
 use super::screen::{Prompt, Screen};
@@ -41,6 +45,9 @@ pub(super) use files::FileTransfer;
 use files::PendingTransfer;
 use message_actions::ShownMessages;
 use oncall::{IncidentTexts, OnCallRequest};
+use people::PeopleRequest;
+use pins::PinRequest;
+use profile::{OwnProfile, ProfileRequest};
 
 /// How long to wait for each outstanding reply when the user quits.
 const QUIT_WAIT_MAX: Duration = Duration::from_secs(2);
@@ -86,6 +93,12 @@ enum PendingRequest {
     Topic(String),
     /// A request of on-call paging.
     OnCall(OnCallRequest),
+    /// A request about other accounts.
+    People(PeopleRequest),
+    /// A request that reads or changes the account's own settings.
+    Profile(ProfileRequest),
+    /// A request that lists or changes pins.
+    Pin(PinRequest),
     /// Any other request. The reply is printed.
     Other,
 }
@@ -118,6 +131,8 @@ pub(super) struct Console {
     formatter: MessageFormatter,
     editor: Editor,
     names: Names,
+    directory: Directory,
+    profile: OwnProfile,
     outages: OutageTracker,
     account: Option<String>,
     /// The open room or conversation.
@@ -161,7 +176,7 @@ pub(super) struct Console {
     is_suspended: bool,
     /// The search that `/more` continues.
     next_results: Option<Search>,
-    /// The date and time at the latest keystroke, from which a search derives days such as `yesterday`.
+    /// The date and time at the latest keystroke or event. It decides what `yesterday` means, and whether a pause has ended.
     wall_clock: Timestamp,
 }
 
@@ -262,7 +277,7 @@ impl Console {
 
     // ---- keys -----------------------------------------------------------------------------------------------------
 
-    /// Sets the date and time for the keystrokes that follow.
+    /// Sets the date and time for the keystrokes and events that follow.
     pub(super) fn set_wall_clock(&mut self, time: Timestamp) {
         self.wall_clock = time;
     }
@@ -478,6 +493,7 @@ impl Console {
         if !request.is_empty() {
             let what = match requests::parse(&request, true).request {
                 _ if find_password_command(&request).is_some() => PendingRequest::Password,
+                _ if request_name(&request) == Some("pins") => PendingRequest::Pin(PinRequest::List),
                 Ok(Request::History { .. }) => PendingRequest::Messages,
                 Ok(Request::Find(_)) => {
                     let fields_before = if request.starts_with('@') { 2 } else { 1 };
@@ -525,12 +541,19 @@ impl Console {
             return;
         }
         let line = &self.editor.text()[..self.editor.cursor()];
-        let (start, found) = self.names.complete(line, self.to.is_some());
+        let (start, mut found) = self.names.complete(line, self.to.is_some());
+        let begun = &line[start..];
+        if !begun.starts_with(['/', ':', '#']) {
+            let mut by_display_name = self.directory.matching(begun);
+            by_display_name.retain(|account| !account.starts_with(begun));
+            found.append(&mut by_display_name);
+        }
         let common = common_prefix(&found);
-        if common.len() > line.len() - start {
+        if found.len() == 1 || common.len() > begun.len() && common.starts_with(begun) {
             self.editor.complete(start, common);
         } else if found.len() > 1 {
-            self.print_notice(&list(&found, " ", CANDIDATES_MAX));
+            let labels: Vec<String> = found.iter().map(|word| self.directory.label(word)).collect();
+            self.print_notice(&list(&labels, " ", CANDIDATES_MAX));
         }
     }
 
@@ -538,6 +561,11 @@ impl Console {
 
     pub(super) fn print_notice(&mut self, text: &str) {
         let line = self.formatter.format_notice(text);
+        self.screen.print(&line);
+    }
+
+    fn print_alert(&mut self, text: &str) {
+        let line = self.formatter.format_alert(text);
         self.screen.print(&line);
     }
 

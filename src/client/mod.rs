@@ -12,6 +12,8 @@
 //! - In a terminal, it shows direct messages and those of the open room. For any other room, it reports once that there are new messages.
 //! - In a terminal, it shows the events of incidents in every room, and rings the bell when its account is paged. A page in a history does
 //!   not ring.
+//! - While the account's notifications are paused, only a page rings the bell.
+//! - A display name is shown only after its account name.
 //! - In a terminal, it keeps looking for a replica until the user quits.
 //! - Text from other users cannot control the terminal.
 
@@ -26,7 +28,9 @@ mod names;
 mod oncall;
 mod outages;
 mod passwords;
+mod people;
 mod pipe;
+mod quiet_hours;
 mod render;
 mod rooms;
 mod screen;
@@ -57,6 +61,9 @@ clears the line, and Ctrl-D or /quit exits.
 
 /page TEXT pages whoever is on call in the open room, and /help oncall lists the related commands. The terminal's bell rings when you \
 are paged.
+
+/name sets your display name, /pause and /quiet hold back notifications and the bell, except for pages, and /pin pins a message. /help \
+people lists the related commands.
 
 If its replica fails, the client connects to another one, logs in again, retries unanswered requests, and shows each new message once.
 

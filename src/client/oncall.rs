@@ -34,7 +34,7 @@ pub(super) fn on_one_line(text: &str) -> String {
 pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Option<Vec<String>> {
     let Some(Done::Later(result)) = reply.final_line.done() else { return None };
     let local = |time: &str| match Millis::parse(time) {
-        Some(time) => formatter.local(time).strftime("%a %Y-%m-%d %H:%M").to_string(),
+        Some(time) => formatter.day_and_time(time),
         None => time.to_owned(),
     };
     let count = |count: &str, thing| counted(count.parse().unwrap_or_default(), thing);

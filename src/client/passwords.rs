@@ -3,7 +3,7 @@
 use chat::requests;
 use chat::{Request, find_password_command};
 
-use super::commands::is_known_command;
+use super::commands::{is_known_command, request_name};
 
 /// Returns the position of a possible password in a line, even a mistyped one: `login alice pw`, `> /login alice pw`, `/passwd pw`.
 pub(super) fn password_start(line: &str) -> Option<usize> {
@@ -40,7 +40,8 @@ fn secret_field(line: &str) -> Option<usize> {
         let op = fields.first().map_or("", |(op, _)| op.trim_start_matches(['/', '0'])).to_lowercase();
         let names = match requests::name_of(&op).unwrap_or(&op) {
             "create" | "login" | "register" | "signin" | "signup" | "logon" => 2,
-            "passwd" | "password" => 1,
+            // The token of a link is a secret, too.
+            "passwd" | "password" | "redeem" => 1,
             _ if fields.is_empty() => continue,
             _ => return None,
         };
@@ -60,6 +61,8 @@ pub(super) fn holds_no_password(line: &str) -> bool {
         return is_known_command(word) && !WITH_PASSWORD.contains(&word);
     }
     match requests::parse(line, true).request {
+        // The token of a link is as good as a password.
+        _ if matches!(request_name(line), Some("redeem" | "link")) => false,
         Ok(Request::Create { .. } | Request::Login { .. } | Request::Passwd { .. }) | Err(_) => false,
         Ok(_) => true,
     }
@@ -87,6 +90,7 @@ mod tests {
             "13|pw",
             "/passwd pw",
             "passwd pw",
+            "redeem|pw",
         ] {
             assert_eq!(password_start(line), Some(line.len() - 2), "{line}");
         }
@@ -134,6 +138,9 @@ mod tests {
             "create|alice",
             "/passwd pw",
             "13|pw",
+            "redeem|link-0123456789abcdef0123456789abcdef|alice|pw",
+            "@k|50|link-0123456789abcdef0123456789abcdef|alice|pw",
+            "LINK|link-0123456789abcdef0123456789abcdef",
             "4|pw",
             "delete pw",
             "pw",

@@ -1,8 +1,8 @@
 //! The non-interactive client. It reads request lines, and writes the replies in the same order. It acknowledges a message only after it
 //! has flushed the message to the output.
 //!
-//! A `create` or a `login` is answered before the next line is sent. If it fails, no account is logged in, as with `nc`: the client library
-//! would log in to the previous one again, and the next lines would take effect under the wrong name.
+//! A `create`, `login` or `redeem` is answered before the next line is sent. If it fails, no account is logged in, as with `nc`: the client
+//! library would log in to the previous one again, and the next lines would take effect under the wrong name.
 
 use std::borrow::Cow;
 use std::io;

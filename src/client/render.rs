@@ -117,6 +117,11 @@ impl MessageFormatter {
         self.local_time(Timestamp::from_millisecond(millis).unwrap_or(Timestamp::MAX))
     }
 
+    /// Formats a time of the protocol with its weekday and date, in the user's time zone.
+    pub(super) fn day_and_time(&self, time: Millis) -> String {
+        self.local(time).strftime("%a %Y-%m-%d %H:%M").to_string()
+    }
+
     /// Converts a time to the user's time zone.
     pub(super) fn local_time(&self, time: Timestamp) -> ZonedDateTime {
         time.to_zoned_datetime(self.zone.clone())
@@ -262,6 +267,13 @@ fn outcome(last: &FinalLine) -> String {
             ["notify", chat, level] => format!("{chat} notifies you about {}", describe_level(level)),
             ["notify", _] => {
                 "by default, you are notified about all direct messages, and about mentions in rooms".to_owned()
+            }
+            ["pins", room, "0", ..] => format!("{room} has no pinned messages; /pin pins the newest one"),
+            ["pins", room, count, ..] => {
+                format!(
+                    "{} in {room}; /unpin ID removes a pin",
+                    counted(count.parse().unwrap_or_default(), "pinned message")
+                )
             }
             ["block", name] => format!("blocked: {name}"),
             ["unblock", name] => format!("unblocked: {name}"),

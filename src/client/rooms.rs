@@ -18,19 +18,20 @@ pub(super) fn chat_of<'a>(message: &'a Message, me: &str) -> &'a str {
     if is_room(&message.to) || message.from == me { &message.to } else { &message.from }
 }
 
-/// Returns a message's label: the sender, and the recipient unless that is clear. `open` is the open chat.
-pub(super) fn speaker(message: &Message, me: &str, open: Option<&str>) -> String {
+/// Returns a message's label: the sender, and the recipient unless that is clear. `sender` is the sender's name as it is to be shown,
+/// and `open` is the open chat.
+pub(super) fn speaker(message: &Message, sender: &str, me: &str, open: Option<&str>) -> String {
     let Message { from, to, .. } = message;
     if open == Some(to) {
-        from.clone()
+        sender.to_owned()
     } else if is_room(to) {
-        format!("{to} {from}")
+        format!("{to} {sender}")
     } else if from == me && to != me {
-        format!("{from} (to {to})")
+        format!("{sender} (to {to})")
     } else if open.is_some_and(is_room) {
-        format!("{from} (to you)")
+        format!("{sender} (to you)")
     } else {
-        from.clone()
+        sender.to_owned()
     }
 }
 
@@ -46,6 +47,8 @@ pub(super) fn describe_event(what: &str, by: &str, value: &str, me: &str) -> Opt
         ("removed", _) => format!("{by} removed {about}"),
         ("topic", "") => format!("{by} removed the topic"),
         ("topic", topic) => format!("{by} set the topic: {topic}"),
+        ("topic_by", "members") => format!("{by} let all members set the topic"),
+        ("topic_by", _) => format!("{by} let only the owner set the topic"),
         ("access", "closed") => format!("{by} made the room private: only members can add people"),
         ("access", _) => format!("{by} made the room public: anyone can join"),
         ("owner", _) if value == me => "you now own the room".to_owned(),
@@ -120,7 +123,7 @@ mod tests {
             ("alice", "bob", Some("#ops"), "alice (to bob)"),
             ("alice", "alice", None, "alice"),
         ] {
-            assert_eq!(speaker(&message(from, to), "alice", open), shown, "{from} to {to} at {open:?}");
+            assert_eq!(speaker(&message(from, to), from, "alice", open), shown, "{from} to {to} at {open:?}");
         }
         assert_eq!(chat_of(&message("alice", "bob"), "alice"), "bob");
         assert_eq!(chat_of(&message("bob", "alice"), "alice"), "bob");

@@ -151,6 +151,7 @@ async fn run_session(
             },
             // Taking the next event acknowledges the earlier messages, which have been written.
             event = events.next() => {
+                console.set_wall_clock(Timestamp::now());
                 let more = std::iter::from_fn(|| events.try_next()).take(EVENTS_AT_ONCE);
                 for event in event.into_iter().chain(more) {
                     console.on_event(&event, Instant::now());

@@ -8,6 +8,7 @@ mod hostile;
 mod oncall;
 mod outages;
 mod pastes;
+mod people;
 mod pty;
 mod rooms;
 

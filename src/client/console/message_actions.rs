@@ -6,6 +6,7 @@ use std::time::Instant;
 use chat::{Mentions, MessageId};
 use plainsong_client::Message;
 
+use super::pins::PinRequest;
 use super::{Console, PendingRequest};
 use crate::client::render::{INDENT, without_notice_prefix};
 use crate::client::rooms::chat_of;
@@ -34,10 +35,12 @@ pub(super) struct EarlyFacts {
     is_mention: bool,
     /// The reactions, each with the text that shows it and who reacted.
     reactions: BTreeMap<String, String>,
+    /// Who has pinned the message, if it is pinned.
+    pinned_by: Option<String>,
 }
 
 impl ShownMessages {
-    fn find(&self, id: MessageId) -> Option<&Message> {
+    pub(super) fn find(&self, id: MessageId) -> Option<&Message> {
         self.messages.iter().map(|(_, message)| message).find(|message| message.id == id)
     }
 
@@ -45,28 +48,37 @@ impl ShownMessages {
         self.ahead.get(&id).is_some_and(|ahead| ahead.is_mention)
     }
 
-    /// Removes the details collected about message `id` (what it replies to, its file and its reactions), and returns
-    /// them as lines to show below it.
+    /// Records who has pinned a message that is about to arrive, or that it is not pinned.
+    pub(super) fn set_pinned_by(&mut self, id: MessageId, by: Option<String>) {
+        self.ahead.entry(id).or_default().pinned_by = by;
+        if self.ahead.len() > RECENT_MAX {
+            self.ahead.pop_first();
+        }
+    }
+
+    /// Removes the details collected about message `id` (what it replies to, its file, its reactions and its pin), and
+    /// returns them as lines to show below it.
     pub(super) fn facts(&mut self, id: MessageId) -> Vec<String> {
-        let EarlyFacts { replies_to, file, reactions, .. } = self.ahead.remove(&id).unwrap_or_default();
+        let EarlyFacts { replies_to, file, reactions, pinned_by, .. } = self.ahead.remove(&id).unwrap_or_default();
         let reactions = reactions.into_values().collect::<Vec<_>>().join("  ");
         let facts = [
             replies_to.map(|original| format!("in reply to {original}")),
             file.map(|file| format!("file: {file}")),
             Some(reactions).filter(|reactions| !reactions.is_empty()),
+            pinned_by.map(|by| format!("pinned by {by}")),
         ];
         facts.into_iter().flatten().map(|fact| format!("{INDENT}{fact}")).collect()
     }
 
     /// Returns the `back`-th newest message of a chat for which `matches_filter` holds. 1 is the newest.
-    fn nth(&self, chat: &str, back: usize, matches_filter: impl Fn(&Message) -> bool) -> Option<&Message> {
+    pub(super) fn nth(&self, chat: &str, back: usize, matches_filter: impl Fn(&Message) -> bool) -> Option<&Message> {
         let of_chat = self.messages.iter().rev().filter(|(of, message)| of == chat && matches_filter(message));
         of_chat.map(|(_, message)| message).nth(back.checked_sub(1)?)
     }
 }
 
 /// Returns the sender and the beginning of a message, to identify it.
-fn quote(message: &Message) -> String {
+pub(super) fn quote(message: &Message) -> String {
     let whole = without_notice_prefix(&message.text);
     let text: String = whole.replace(LINE_SEPARATOR, " / ").chars().take(QUOTE_CHARS).collect();
     let more = if whole.chars().count() > QUOTE_CHARS { "…" } else { "" };
@@ -92,7 +104,7 @@ fn describe_file(value: &str) -> Option<String> {
 }
 
 /// Splits an optional `^N` from the rest of a command: `^3 text` means the third newest message. The default is 1.
-fn split_back_reference(rest: &str) -> (usize, &str) {
+pub(super) fn split_back_reference(rest: &str) -> (usize, &str) {
     let Some(marked) = rest.strip_prefix('^') else { return (1, rest) };
     let (count, text) = marked.split_once(' ').unwrap_or((marked, ""));
     count.parse().map_or((1, rest), |count| (count, text.trim_start()))
@@ -170,15 +182,22 @@ impl Console {
         }
     }
 
+    /// Returns whether old messages of `chat` may be about to arrive, so that events about messages describe those.
+    pub(super) fn is_history_due(&self, chat: &str) -> bool {
+        let is_opening = self.opening.as_ref().is_some_and(|opening| opening.chat == chat);
+        is_opening
+            || matches!(
+                self.pending_requests.front(),
+                Some((PendingRequest::Messages | PendingRequest::Search(_) | PendingRequest::Pin(PinRequest::List), _))
+            )
+    }
+
     /// Handles an event about a message, such as an edit, a reaction or a mention. `value` begins with the message's id.
     pub(super) fn on_message_event(&mut self, chat: &str, what: &str, by: &str, value: &str) {
         let (id, value) = value.split_once('|').unwrap_or((value, ""));
         let id = MessageId(id.parse().unwrap_or(0));
         let (how, count) = value.split_once('|').unwrap_or((value, ""));
-        let is_opening = self.opening.as_ref().is_some_and(|opening| opening.chat == chat);
-        let is_answer =
-            matches!(self.pending_requests.front(), Some((PendingRequest::Messages | PendingRequest::Search(_), _)));
-        let is_change = !matches!(what, "replied" | "mentioned" | "file") && !is_opening && !is_answer;
+        let is_change = !matches!(what, "replied" | "mentioned" | "file") && !self.is_history_due(chat);
         let Some(message) = self.recent.find(id).map(quote).filter(|_| is_change) else {
             let ahead = self.recent.ahead.entry(id).or_default();
             match (what, count.parse().unwrap_or(0)) {
@@ -209,9 +228,10 @@ impl Console {
         }
     }
 
-    /// Shows a message by calling `show`, with the message that it replies to above it, and its file and reactions below it.
+    /// Shows a message by calling `show`, with the message that it replies to above it, and its file, reactions and pin below it.
     pub(super) fn show_with(&mut self, message: MessageId, show: impl FnOnce(&mut Self)) {
-        let EarlyFacts { replies_to, file, reactions, .. } = self.recent.ahead.remove(&message).unwrap_or_default();
+        let EarlyFacts { replies_to, file, reactions, pinned_by, .. } =
+            self.recent.ahead.remove(&message).unwrap_or_default();
         if let Some(original) = replies_to.and_then(|to| self.recent.find(to)).map(quote) {
             self.print_notice(&format!("in reply to {original}"));
         }
@@ -221,6 +241,9 @@ impl Console {
         }
         if !reactions.is_empty() {
             self.print_notice(&format!("  {}", reactions.into_values().collect::<Vec<_>>().join("  ")));
+        }
+        if let Some(by) = pinned_by {
+            self.print_notice(&format!("  pinned by {by}"));
         }
     }
 }

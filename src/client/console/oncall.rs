@@ -300,9 +300,4 @@ impl Console {
         }
         lines
     }
-
-    fn print_alert(&mut self, text: &str) {
-        let line = self.formatter.format_alert(text);
-        self.screen.print(&line);
-    }
 }

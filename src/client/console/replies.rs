@@ -7,6 +7,7 @@ use plainsong_client::{ChatEvent, Event, Message, Reply, Verdict};
 
 use super::message_actions::ShownMessages;
 use super::oncall::IncidentTexts;
+use super::profile::{OwnProfile, explain_refusal};
 use super::{Console, PendingRequest, QUIT_WAIT_MAX, TEXT_BYTES_MIN};
 use crate::client::chats::ChatStates;
 use crate::client::editor::TypedLine;
@@ -28,10 +29,12 @@ impl Console {
             Event::Happened(event) if event.what == "oncall" || event.incident().is_some() => {
                 self.on_paging_event(event)
             }
+            Event::Happened(event) if event.what == "profile" => self.refresh_profile(now),
             Event::Happened(ChatEvent { chat, what, by, value, .. }) => self.on_room_event(chat, what, by, value),
             Event::Chats(chats) => {
                 self.listed(chats);
                 self.submit_as("notify".to_owned(), PendingRequest::Mark, now);
+                self.refresh_profile(now);
             }
             Event::Reply(reply) => self.reply(reply, now),
             Event::Connected { replica, again, .. } => {
@@ -56,6 +59,9 @@ impl Console {
             Event::Note(note) if note.code == NoteCode::EventsMissed.as_str() && !self.is_raw => {
                 self.request_chats(PendingRequest::Mark, now);
                 self.check_for_missed_pages(now);
+                if self.profile.is_supported() {
+                    self.refresh_profile(now);
+                }
             }
             Event::Note(note) if note.code == RetryCode::Upgrading.as_str() => {
                 self.on_cluster_responding(now);
@@ -71,6 +77,7 @@ impl Console {
             Event::Other(line) => self.screen.print(&escape_for_terminal(line)),
             Event::Ended(_) => self.quit_deadline = Some(now),
         }
+        self.look_up_wanted_names(now);
     }
 
     fn on_cluster_responding(&mut self, now: Instant) {
@@ -107,6 +114,10 @@ impl Console {
             self.incident_texts = IncidentTexts::default();
             self.ticket = None;
             self.next_results = None;
+        }
+        if self.account.as_deref() != name {
+            self.profile = OwnProfile::default();
+            self.profile.is_awaited = name.is_some();
         }
         self.account = name.map(str::to_owned);
     }
@@ -146,9 +157,11 @@ impl Console {
             self.print_raw(&Event::Reply(reply.clone()));
             return;
         }
+        self.learn_people(reply, now);
         let last = &reply.final_line;
         match (pending_requests, last.done()) {
             (PendingRequest::Message { to, text }, Some(Done::Sent { online, id, time, .. })) => {
+                self.check_mentions(&to, id, &text, now);
                 let from = self.account.clone().unwrap_or_default();
                 self.remember_message(&Message { id, from, to: to.clone(), time, text });
                 self.report_new_account(&to, id);
@@ -187,6 +200,9 @@ impl Console {
             {
                 self.print_notice("error: only the owner of the room can do that");
             }
+            (PendingRequest::Change { what: "topic_by", .. }, None) => {
+                self.print_notice(&format!("error: {}", explain_refusal(last)));
+            }
             (PendingRequest::Change { room, what, value }, Some(_)) => {
                 let me = self.account.clone().unwrap_or_default();
                 self.on_room_event(&room, what, &me, &value);
@@ -206,6 +222,14 @@ impl Console {
             (PendingRequest::Search(search), Some(_)) => self.on_search_results(search, reply),
             (PendingRequest::Topic(room), Some(_)) => self.print_topic(&room),
             (PendingRequest::OnCall(request), _) => self.on_oncall_reply(request, reply),
+            (PendingRequest::People(request), _) => self.on_people_reply(request, reply, now),
+            (PendingRequest::Profile(request), _) => self.on_profile_reply(&request, reply, now),
+            (PendingRequest::Pin(request), _) => self.on_pin_reply(&request, reply),
+            // The user has changed a setting with a line of the protocol.
+            (PendingRequest::Other, Some(Done::Later(result))) if result.starts_with("profile|") => {
+                self.print_reply(reply);
+                self.refresh_profile(now);
+            }
             (PendingRequest::Ticket(pending), _) => self.on_ticket(pending, reply),
             (PendingRequest::MessageAction, None) => self.print_notice(&format!("error: {}", refusal(last))),
             (

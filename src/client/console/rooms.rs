@@ -52,6 +52,8 @@ impl Console {
         self.submit_as(format!("history|{name}||{count}"), PendingRequest::HistoryPage(name.to_owned()), now);
         if is_room(name) {
             self.submit_as(format!("members|{name}"), PendingRequest::Members(name.to_owned()), now);
+        } else {
+            self.look_up_partner(name, now);
         }
         if let Some(line) = self.returned.take() {
             self.editor.put(line);
@@ -139,7 +141,7 @@ impl Console {
         let chat = chat_of(message, &me);
         let is_mention = self.recent.is_mention(message.id);
         if message.from != me && self.chats.alerts(chat, is_mention) {
-            self.screen.ring();
+            self.ring_unless_paused();
         }
         if let Some(opening) = self.opening.as_mut().filter(|opening| opening.chat == chat) {
             opening.waiting.push(message.clone());
@@ -165,7 +167,8 @@ impl Console {
         let me = self.account.clone().unwrap_or_default();
         self.report_new_account(chat_of(message, &me), message.id);
         self.remember_message(message);
-        let speaker = speaker(message, &me, self.to.as_deref());
+        self.directory.want(&message.from, now);
+        let speaker = speaker(message, &self.directory.label(&message.from), &me, self.to.as_deref());
         self.show_with(message.id, |console| {
             for line in console.formatter.message(message, &speaker) {
                 console.screen.print(&line);
@@ -226,6 +229,10 @@ impl Console {
             }
             "replied" | "mentioned" | "file" | "edited" | "reacted" | "unreacted" => {
                 self.on_message_event(chat, what, by, value);
+                return;
+            }
+            "pinned" | "unpinned" => {
+                self.on_pin_event(chat, what, by, MessageId(value.parse().unwrap_or(0)));
                 return;
             }
             "created" => {

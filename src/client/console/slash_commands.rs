@@ -55,7 +55,7 @@ impl Console {
                 None => self.print_notice("open a chat first, with /to #ROOM or /to NAME"),
             },
             "/members" | "/add" | "/topic" | "/leave" | "/remove" | "/access" | "/private" | "/public" | "/owner"
-            | "/deleteroom" => match split_room(word, rest, self.to.clone()) {
+            | "/deleteroom" | "/pins" | "/topicby" => match split_room(word, rest, self.to.clone()) {
                 Some((room, rest)) => match Name::fold_room(&room) {
                     Ok(room) => self.run_room_command(word, room.as_str(), rest.trim(), now),
                     Err(bad) => self.print_notice(&bad.to_string()),
@@ -85,6 +85,9 @@ impl Console {
             "/page" | "/ack" | "/escalate" | "/resolve" | "/oncall" | "/incidents" | "/override" => {
                 self.run_oncall_command(word, rest, now);
             }
+            "/name" | "/pause" | "/resume" | "/quiet" => self.run_profile_command(word, rest, now),
+            "/people" => self.search_people(rest, now),
+            "/pin" | "/unpin" => self.change_pin(word, rest, now),
             "/file" => self.send_file(rest, now),
             "/save" => self.save_file(rest, now),
             "/notify" if rest.is_empty() => self.submit("notify".to_owned(), now),
@@ -127,6 +130,13 @@ impl Console {
             ("/topic", "") if self.chats.topic(room).is_some() => self.print_topic(room),
             ("/topic", "") => self.request_chats(PendingRequest::Topic(room.to_owned()), now),
             ("/topic", _) => self.request_room_change(room, "topic", rest, now),
+            ("/topicby", "members" | "owner") => self.request_room_change(room, "topic_by", rest, now),
+            ("/topicby", _) => {
+                self.print_notice(
+                    "usage: /topicby members lets all members set the topic, and /topicby owner only the owner",
+                );
+            }
+            ("/pins", _) => self.list_pins(room, now),
             ("/leave", "") => self.request_room_change(room, "left", "", now),
             ("/leave", _) => self.print_notice("/leave alone leaves the room; /remove NAME removes someone else"),
             ("/access", "open" | "closed") => self.request_room_change(room, "access", rest, now),
@@ -214,7 +224,7 @@ impl Console {
 
     /// Prints one screen of help as a table. `topic` is the argument of `/help`.
     fn print_help(&mut self, topic: &str) {
-        let [first_screen, second_screen, oncall_screen] = help_screens();
+        let [first_screen, second_screen, people_screen, oncall_screen] = help_screens();
         let (heading, rows, footer) = match topic {
             "" => (
                 "COMMAND",
@@ -222,6 +232,7 @@ impl Console {
                 "Tab completes commands and names. To send a text that starts with /, type //",
             ),
             "oncall" => ("COMMAND", oncall_screen, "The bell rings when you are paged, whatever /notify says."),
+            "people" => ("COMMAND", people_screen, "On-call pages ring the bell even while notifications are paused."),
             "keys" => ("KEY", KEYS, "Pasted text is sent as one message."),
             _ => (
                 "COMMAND",
@@ -233,8 +244,9 @@ impl Console {
         for (word, arguments, help) in rows {
             self.screen.print(&format!("  {:<22}{help}", format!("{word} {arguments}")));
         }
-        if topic != "keys" && topic != "oncall" {
+        if !["keys", "people", "oncall"].contains(&topic) {
             let words: Vec<&str> = oncall_screen.iter().map(|(word, ..)| *word).collect();
+            self.print_notice("/help people explains display names, pauses, quiet hours and pins");
             self.print_notice(&format!("/help oncall explains {}", words.join(" ")));
         }
         self.print_notice(footer);

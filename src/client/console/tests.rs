@@ -4,6 +4,7 @@ mod accounts;
 mod message_actions;
 mod oncall;
 mod passwords;
+mod people;
 mod rooms;
 mod search;
 
@@ -63,6 +64,12 @@ impl TestUser {
         self.receives(&Event::Message(Message { id: MessageId(id), from, to, time: noon(), text }))
     }
 
+    /// Delivers a live event, such as `paged|alice|52`.
+    fn sees_event(&mut self, room: &str, event: &str) -> String {
+        let event = ChatEvent::parse(&format!("event|{room}|{}|{event}", noon())).expect("an event");
+        self.receives(&Event::Happened(event))
+    }
+
     /// Like `receives_in_room`, for a message of which the replica reports that it mentions Alice.
     fn is_mentioned(&mut self, room: &str, id: u64, text: &str) -> String {
         let [chat, what, by, value] = [room, "mentioned", "bob", &id.to_string()].map(str::to_owned);
@@ -70,15 +77,17 @@ impl TestUser {
         self.receives_in_room(room, id, text)
     }
 
-    /// Creates Alice, who is logged in and has three unread messages in #ops.
+    /// Creates Alice, who is logged in and has three unread messages in #ops. Her replica knows no profiles, so no lookups
+    /// come between her requests.
     fn logged_in() -> TestUser {
         let mut alice = TestUser::connected();
         alice.types("/login alice\r");
         alice.is_answered(Done::Login { name: "alice", undelivered: 0 });
         let notice = alice.receives(&Event::Chats(vec![listed("#lunch", 20, 20, 0), listed("#ops", 50, 40, 3)]));
         assert!(notice.contains("unread: #ops 3; /to #ops opens it\n"), "{notice:?}");
-        assert_eq!(alice.types(""), ["notify"]);
+        assert_eq!(alice.types(""), ["notify", "profile"]);
         alice.is_answered(Done::Later("notify|0"));
+        alice.is_answered(chat::Reply::err(ErrCode::BadRequest));
         alice
     }
 
@@ -506,6 +515,8 @@ fn each_slash_command_sends_its_request() {
         ("/owner bob", "set|#ops|owner|bob"),
         ("/access closed", "set|#ops|access|closed"),
         ("/topic disks", "set|#ops|topic|disks"),
+        ("/topicby members", "set|#ops|topic_by|members"),
+        ("/pins #lunch", "pins|#lunch"),
         ("/leave", "leave|#ops"),
     ] {
         alice.console.to = Some("#ops".to_owned());

@@ -6,14 +6,6 @@ use super::*;
 
 const BELL: char = '\x07';
 
-impl TestUser {
-    /// Delivers a live event, such as `paged|alice|52`.
-    fn sees_event(&mut self, room: &str, event: &str) -> String {
-        let event = ChatEvent::parse(&format!("event|{room}|{}|{event}", noon())).expect("an event");
-        self.receives(&Event::Happened(event))
-    }
-}
-
 #[test]
 fn commands_become_requests_and_are_confirmed_in_words() {
     let mut alice = TestUser::logged_in();

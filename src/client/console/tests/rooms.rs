@@ -71,6 +71,7 @@ fn help_is_a_table_of_commands_or_of_keys() {
     for (line, heading, row) in [
         ("/help\r", "  COMMAND               WHAT IT DOES\n", "  /add NAME…            add people to the room\n"),
         ("/help more\r", "  COMMAND               WHAT IT DOES\n", "  /private              make the room private"),
+        ("/help people\r", "  COMMAND               WHAT IT DOES\n", "  /resume               end the pause\n"),
         ("/help keys\r", "  KEY                   WHAT IT DOES\n", "  Ctrl-L                clear the screen\n"),
     ] {
         alice.types(line);

@@ -1,0 +1,220 @@
+//! Tests of display names, pauses, unmatched mentions and pins.
+
+use chat::RetryCode;
+
+use super::*;
+
+const BELL: char = '\x07';
+const PEOPLE: [&str; 2] = ["person|alice|member|active|-|", "person|bob|member|active|-|Robert O'Neil"];
+
+impl TestUser {
+    /// Creates Alice at noon, who has logged in and is waiting for her profile.
+    fn awaiting_profile() -> TestUser {
+        let mut alice = TestUser::connected();
+        alice.sets_clock("2026-12-17T12:00:00Z");
+        alice.types("/login alice\r");
+        alice.is_answered(Done::Login { name: "alice", undelivered: 0 });
+        alice.receives(&Event::Chats(vec![listed("#ops", 50, 40, 3)]));
+        assert_eq!(alice.types(""), ["notify", "profile"]);
+        alice.is_answered(Done::Later("notify|0"));
+        alice
+    }
+
+    /// Creates Alice, who has these lines in her profile, knows Bob's display name, and has opened #ops.
+    fn with_profile(profile: &[&str]) -> TestUser {
+        let mut alice = TestUser::awaiting_profile();
+        alice.answers("", profile, "profile|4");
+        alice.answers("people", &PEOPLE, "people|2|");
+        alice.opens_ops();
+        alice
+    }
+
+    fn sets_clock(&mut self, time: &str) {
+        self.console.set_wall_clock(time.parse().expect("a time"));
+    }
+
+    /// Checks that `request` is the only new request, or that there is none if it is empty, and answers the oldest pending one.
+    #[track_caller]
+    fn answers(&mut self, request: &str, data: &[&str], result: &str) -> String {
+        assert_eq!(self.types("").join("\n"), request);
+        self.receives_reply(data, Done::Later(result))
+    }
+
+    #[track_caller]
+    fn enters(&mut self, line: &str, request: &str) {
+        assert_eq!(self.types(&format!("{line}\r")).join("\n"), request);
+    }
+}
+
+#[test]
+fn a_message_shows_the_display_name_after_the_account_name_once_it_is_known() {
+    let mut alice = TestUser::with_profile(&[]);
+    assert!(alice.receives_in_room("#ops", 60, "hi").contains("12:00 bob \"Robert O'Neil\": hi\n"));
+    let from_eve =
+        |id| Event::Message(Message::parse(&format!("msg|{id}|eve|#ops|{}|pay", noon())).expect("a message"));
+    assert!(alice.receives(&from_eve(61)).contains("12:00 eve: pay\n"));
+    alice.answers("whois|eve", &["person|eve|member|active|-|bob"], "whois|1");
+    assert!(alice.receives(&from_eve(62)).contains("12:00 eve \"bob\": pay\n"));
+    assert_eq!(alice.types(""), [""; 0]);
+}
+
+#[test]
+fn tab_completes_a_display_name_to_its_account_name() {
+    let mut alice = TestUser::with_profile(&[]);
+    for (typed, completed) in [("hi @rob", "hi @bob"), ("/to O'Ne", "/to bob"), ("@b", "@bob"), ("#rob", "#rob")] {
+        alice.types(typed);
+        alice.types("\t");
+        assert_eq!(alice.console.editor.take().text, completed);
+    }
+    alice.console.directory.set("eve", Some("Roberta".to_owned()), alice.now);
+    alice.types("@rob");
+    alice.types("\t");
+    assert!(alice.console.text().contains("bob \"Robert O'Neil\" eve \"Roberta\"\n"));
+    assert_eq!(alice.console.editor.text(), "@rob");
+}
+
+#[test]
+fn a_changed_setting_is_confirmed_as_the_replica_has_stored_it() {
+    let mut alice = TestUser::with_profile(&[]);
+    let paused = "profile|pause|2026-12-18T09:00:00.000Z";
+    for (line, request, stored, shown) in [
+        ("/name A  | B", "profile|name|A  | B", "profile|name|A | B", "others see you as alice \"A | B\""),
+        ("/name off", "profile|name|", "profile|name|", "you have no display name"),
+        ("/pause tomorrow", "profile|pause|2026-12-18T09:00:00Z", paused, "paused until Fri 2026-12-18 09:00"),
+        ("/resume", "profile|pause|", "profile|pause|", "notifications are on"),
+        ("/quiet 22-7", "profile|quiet|22:00-07:00[UTC]", "profile|quiet|22:00-07:00[UTC]", "are 22:00-07:00 (UTC)"),
+        ("/resume", "profile|pause|", "profile|quiet|11:00-13:00[UTC]", "your quiet hours hold notifications back"),
+    ] {
+        alice.enters(line, request);
+        alice.answers("", &[], "profile|changed");
+        let text = alice.answers("profile", &[stored], "profile|4");
+        assert!(text.contains(shown), "{line}: {text:?}");
+    }
+}
+
+#[test]
+fn a_pause_or_quiet_hours_hold_back_the_bell_until_they_end_but_never_for_a_page() {
+    for setting in ["profile|pause|2026-12-17T13:00:00.000Z", "profile|quiet|12:30-14:00[Europe/Berlin]"] {
+        let mut alice = TestUser::with_profile(&[setting]);
+        let shown = alice.is_mentioned("#ops", 60, "@alice?");
+        assert!(shown.contains("@alice?") && !shown.contains(BELL), "{setting}: {shown:?}");
+        assert!(alice.sees_event("#ops", "paged|alice|52").contains(BELL), "{setting}");
+        alice.sets_clock("2026-12-17T13:00:00Z");
+        assert!(alice.is_mentioned("#ops", 61, "@alice!").contains(BELL), "{setting}");
+    }
+}
+
+#[test]
+fn a_pause_that_was_set_on_another_device_holds_back_the_bell() {
+    let mut alice = TestUser::with_profile(&[]);
+    alice.sees_event("alice", "profile|alice|pause");
+    assert_eq!(alice.answers("profile", &["profile|pause|2026-12-17T13:00:00.000Z"], "profile|4"), "");
+    assert!(!alice.is_mentioned("#ops", 60, "@alice?").contains(BELL));
+}
+
+#[test]
+fn the_bell_for_messages_at_login_waits_for_the_profile() {
+    for (pause, rings) in [("profile|pause|", true), ("profile|pause|2026-12-17T13:00:00.000Z", false)] {
+        let mut alice = TestUser::awaiting_profile();
+        assert!(!alice.is_mentioned("#ops", 60, "@alice?").contains(BELL));
+        assert_eq!(alice.answers("", &[pause], "profile|4").contains(BELL), rings, "{pause}");
+    }
+}
+
+#[test]
+fn a_recent_password_reset_is_reported_once() {
+    let resets = ["reset|@operator|2026-10-01T08:00:00.000Z", "reset|bob|2026-12-16T08:00:00.000Z"];
+    let mut alice = TestUser::awaiting_profile();
+    let shown = alice.answers("", &resets, "profile|6");
+    assert!(shown.contains("your password was reset on Wed 2026-12-16 08:00 by the admin bob"), "{shown:?}");
+    assert_eq!(shown.matches("was reset").count(), 1, "{shown:?}");
+    alice.answers("people", &[], "people|0|");
+    alice.sees_event("alice", "profile|alice|name");
+    assert_eq!(alice.answers("profile", &resets, "profile|6"), "");
+}
+
+#[test]
+fn people_continues_after_an_empty_page_and_shows_who_is_paused() {
+    let mut alice = TestUser::with_profile(&[]);
+    alice.enters("/whois @zo", "people|zo");
+    alice.answers("", &[], "people|0|max");
+    let zoe = "person|zoe|admin|active|2026-12-17T13:00:00.000Z|Zoë";
+    let shown = alice.answers("people|>max|zo", &[zoe], "people|1|");
+    assert!(shown.contains("  zoe \"Zoë\"  admin, paused until Thu 2026-12-17 13:00\n1 account\n"), "{shown:?}");
+}
+
+#[test]
+fn a_writer_is_warned_about_mentions_that_alerted_no_one() {
+    let mut alice = TestUser::with_profile(&[]);
+    alice.enters("mail root@db1", "5|#ops|mail root@db1");
+    alice.is_answered(sent("#ops", true));
+    alice.enters("@bbo @carol @here", "5|#ops|@bbo @carol @here");
+    alice.is_answered(sent("#ops", true));
+    let shown = alice.answers("mentions|7", &["unmatched|bbo|unknown", "unmatched|carol|outside"], "mentions|2");
+    assert!(shown.contains("@bbo alerted no one: no account has this name"), "{shown:?}");
+    assert!(shown.contains("@carol alerted no one: carol is not in #ops; /add carol #ops adds them"), "{shown:?}");
+}
+
+#[test]
+fn a_pin_names_its_message_by_position_or_by_id() {
+    let mut alice = TestUser::with_profile(&[]);
+    for (line, request, shown) in [
+        ("/pin", "pin|50", "you pinned bob: on it\n"),
+        ("/unpin ^2", "unpin|40", "you unpinned alice: disk 3\n"),
+        ("/pin 7", "pin|7", "you pinned message 7"),
+    ] {
+        alice.enters(line, request);
+        assert!(alice.answers("", &[], request).contains(shown), "{line}");
+    }
+    for (line, shown) in
+        [("/pin it", "usage: /pin"), ("/pin ^9", "no such message"), ("/topicby bob", "usage: /topicby")]
+    {
+        alice.enters(line, "");
+        assert!(alice.console.text().contains(shown), "{line}");
+    }
+}
+
+#[test]
+fn a_live_pin_is_announced_and_an_old_one_is_shown_below_its_message() {
+    let mut alice = TestUser::with_profile(&[]);
+    assert!(alice.sees_event("#ops", "pinned|bob|40").contains("bob pinned alice: disk 3\n"));
+    assert!(alice.sees_event("#ops", "unpinned|bob|7").contains("bob unpinned message 7"));
+    assert_eq!(alice.sees_event("#lunch", "pinned|bob|8"), "");
+    assert_eq!(alice.sees_event("#ops", "pinned|bob|60"), "");
+    assert!(alice.receives_in_room("#ops", 60, "missed").contains(": missed\n  pinned by bob\n"));
+    alice.enters("/pins", "pins|#ops");
+    assert_eq!(alice.sees_event("#ops", "pinned|bob|40") + &alice.sees_event("#ops", "reacted|bob|40|x|1"), "");
+    let shown = alice.answers("", &["past|40|alice|#ops|2026-12-17T12:00:00.000Z|disk 3"], "pins|#ops|1|owner");
+    assert!(shown.contains("disk 3 (40)\n      x bob\n      pinned by bob\n1 pinned message in #ops"), "{shown:?}");
+}
+
+#[test]
+fn refusals_of_an_earlier_release_are_explained_only_for_typed_commands() {
+    for (refusal, explanation) in [
+        (chat::Reply::Err { code: ErrCode::BadRequest.into(), text: "no such op: 'x'".into() }, "earlier release"),
+        (chat::Reply::retry(RetryCode::Upgrading, "missing: 3"), "once every replica is upgraded: missing: 3"),
+    ] {
+        let mut alice = TestUser::awaiting_profile();
+        assert_eq!(alice.is_answered(refusal.clone()), "");
+        alice.opens_ops();
+        assert!(alice.is_mentioned("#ops", 60, "@alice?").contains(BELL));
+        alice.enters("@bob!", "5|#ops|@bob!");
+        alice.is_answered(sent("#ops", true));
+        for line in ["/name Al\r", "/pause 1h\r", "/quiet\r", "/people\r", "/pin\r", "/pins\r"] {
+            assert_eq!(alice.types(line).len(), 1, "{line}");
+            assert!(alice.is_answered(refusal.clone()).contains(explanation), "{line}");
+        }
+    }
+}
+
+#[test]
+fn the_token_and_the_password_of_a_link_are_neither_shown_nor_remembered() {
+    let mut zoe = TestUser::connected();
+    let line = format!("redeem|link-{}|zoe|geheim", "ab".repeat(16));
+    zoe.types(&line);
+    assert_eq!(zoe.types("\r"), [line]);
+    let shown = zoe.console.text();
+    assert!(!shown.contains("geheim") && !shown.contains("abab") && zoe.console.is_checking_password(), "{shown:?}");
+    assert!(zoe.is_answered(Done::Create { name: "zoe" }).ends_with("[1] zoe> "));
+    assert_eq!(zoe.console.take_history_lines(), [""; 0]);
+}

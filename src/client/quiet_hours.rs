@@ -1,0 +1,119 @@
+//! Translates `/pause` and `/quiet` into the protocol's terms, and decides whether notifications are paused. This module is pure.
+
+use chat::{PagingDuration, QuietHours};
+use jiff::civil::Time;
+use jiff::tz::TimeZone;
+use jiff::{Timestamp, ZonedDateTime};
+
+/// The local hour at which a pause "until tomorrow" ends.
+const MORNING_HOUR: i8 = 9;
+
+const PAUSE_USAGE: &str =
+    "usage: /pause 30m, /pause 2h or /pause tomorrow pauses notifications, and /resume ends the pause";
+
+const QUIET_USAGE: &str = "usage: /quiet 22:00-07:00 sets daily quiet hours in this machine's time zone, \
+                           /quiet 22:00-07:00 Europe/Berlin in another one, and /quiet off removes them";
+
+/// Converts the argument of `/pause` into the value for `profile|pause`, or returns the notice that explains it.
+pub(super) fn pause_value(typed: &str, now: &ZonedDateTime) -> Result<String, &'static str> {
+    match typed.to_lowercase().as_str() {
+        "off" => Ok(String::new()),
+        "tomorrow" | "until tomorrow" => {
+            let morning = now.date().tomorrow().map_err(|_| PAUSE_USAGE)?.at(MORNING_HOUR, 0, 0, 0);
+            let morning = morning.to_zoned_datetime(now.time_zone().clone()).map_err(|_| PAUSE_USAGE)?;
+            Ok(morning.timestamp().strftime("%Y-%m-%dT%H:%M:%SZ").to_string())
+        }
+        duration if PagingDuration::parse(duration).is_some() => Ok(duration.to_owned()),
+        _ => Err(PAUSE_USAGE),
+    }
+}
+
+/// Converts the arguments of `/quiet` into the value for `profile|quiet`, or returns the notice that explains them. The replica checks a
+/// time zone that was typed.
+pub(super) fn quiet_value(typed: &str, local: &TimeZone) -> Result<String, &'static str> {
+    if typed.eq_ignore_ascii_case("off") {
+        return Ok(String::new());
+    }
+    let (hours, zone) = typed.split_once([' ', '[']).unwrap_or((typed, ""));
+    let (start, end) = parse_hours(hours).ok_or(QUIET_USAGE)?;
+    let zone = match zone.trim_matches([' ', '[', ']']) {
+        "" => local
+            .iana_name()
+            .ok_or("this machine's time zone has no name; add one, as in /quiet 22:00-07:00 Europe/Berlin")?,
+        zone if zone.contains([' ', '|']) => return Err(QUIET_USAGE),
+        zone => zone,
+    };
+    Ok(format!("{}-{}[{zone}]", start.strftime("%H:%M"), end.strftime("%H:%M")))
+}
+
+/// Parses a range such as `22:00-07:00`, `9:30-12:00` or `22-7`.
+fn parse_hours(hours: &str) -> Option<(Time, Time)> {
+    let parse_time = |time: &str| {
+        let (hour, minute) = time.split_once(':').unwrap_or((time, "0"));
+        Time::new(hour.parse().ok()?, minute.parse().ok()?, 0, 0).ok()
+    };
+    let (start, end) = hours.split_once('-')?;
+    Some((parse_time(start)?, parse_time(end)?))
+}
+
+/// Returns whether `now` is within daily quiet hours such as `22:00-07:00[Europe/Berlin]`. An empty setting has no such hours.
+pub(super) fn is_within(quiet_hours: &str, now: Timestamp) -> bool {
+    let Some(QuietHours { from, until, zone }) = QuietHours::parse(quiet_hours) else { return false };
+    let Ok(zone) = TimeZone::get(&zone) else { return false };
+    let local = now.to_zoned_datetime(zone);
+    let minute = 60 * u16::from(local.hour().unsigned_abs()) + u16::from(local.minute().unsigned_abs());
+    if from < until { (from..until).contains(&minute) } else { minute >= from || minute < until }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn berlin() -> TimeZone {
+        TimeZone::get("Europe/Berlin").expect("a known zone")
+    }
+
+    fn at(time: &str) -> Timestamp {
+        time.parse().expect("a time")
+    }
+
+    #[test]
+    fn a_pause_until_tomorrow_ends_in_the_local_morning_also_when_the_clocks_change() {
+        let now = at("2027-03-27T20:00:00Z").to_zoned_datetime(berlin());
+        for (typed, value) in [("tomorrow", "2027-03-28T07:00:00Z"), ("2H", "2h"), ("off", "")] {
+            assert_eq!(pause_value(typed, &now).as_deref(), Ok(value));
+        }
+        assert_eq!(["2", "soon", "1h|x"].map(|typed| pause_value(typed, &now).is_err()), [true; 3]);
+    }
+
+    #[test]
+    fn quiet_hours_are_in_the_local_zone_unless_one_is_given() {
+        for (typed, value) in [
+            ("22-7", "22:00-07:00[Europe/Berlin]"),
+            ("9:30-12:00 Asia/Tokyo", "09:30-12:00[Asia/Tokyo]"),
+            ("22:00-07:00[UTC]", "22:00-07:00[UTC]"),
+            ("off", ""),
+        ] {
+            assert_eq!(quiet_value(typed, &berlin()).as_deref(), Ok(value));
+        }
+        for typed in ["22", "25-7", "22:61-7", "22-7 a b", "22-7 a|b"] {
+            assert_eq!(quiet_value(typed, &berlin()), Err(QUIET_USAGE), "{typed}");
+        }
+        assert!(quiet_value("22-7", &TimeZone::fixed(jiff::tz::offset(2))).is_err_and(|why| why.contains("no name")));
+    }
+
+    #[test]
+    fn quiet_hours_include_their_start_but_not_their_end() {
+        for (hours, time, is_quiet) in [
+            ("22:00-07:00[Europe/Berlin]", "2026-12-17T20:59:59Z", false),
+            ("22:00-07:00[Europe/Berlin]", "2026-12-17T21:00:00Z", true),
+            ("22:00-07:00[Europe/Berlin]", "2026-12-18T05:59:59Z", true),
+            ("22:00-07:00[Europe/Berlin]", "2026-12-18T06:00:00Z", false),
+            ("12:00-13:00[UTC]", "2026-12-17T12:30:00Z", true),
+            ("12:00-13:00[UTC]", "2026-12-17T13:00:00Z", false),
+            ("", "2026-12-17T12:30:00Z", false),
+        ] {
+            assert_eq!(is_within(hours, at(time)), is_quiet, "{hours} at {time}");
+        }
+    }
+}
