@@ -34,9 +34,9 @@ pub mod limits;
 /// The traits that [`Storage`] combines. Import them to call storage methods on a concrete type.
 pub mod prelude {
     pub use crate::{
-        AccountStorage, ActivityStorage, ChoiceStorage, FactStorage, ImportStorage, InboxStorage, KeyStorage, LinkStorage, ProfileStorage,
-        MailboxStorage, MemberStorage, MessageStorage, PagingStorage, RetentionStorage, RoomStorage, StorageBase,
-        SubscriptionStorage, TicketStorage,
+        AccountStorage, ActivityStorage, ChoiceStorage, FactStorage, ImportStorage, InboxStorage, KeyStorage,
+        LinkStorage, MailboxStorage, MemberStorage, MessageStorage, PagingStorage, ProfileStorage, RetentionStorage,
+        RoomStorage, StorageBase, SubscriptionStorage, TicketStorage,
     };
 }
 
@@ -55,11 +55,16 @@ pub use reads::away::{RecentMessage, UnreadSummary};
 pub use reads::erasable::{ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget};
 pub use reads::imports::{ImportInquiry, ImportStatus};
 pub use reads::paging::{ConfirmedPage, DueWork, PagingAnswer, PagingQuery, Schedule};
+pub use reads::people::{AccountProfile, NamedLink, PeopleAnswer, PeopleQuery, UnmatchedMention};
 pub use reads::query::{Credential, Query};
 pub use reads::shown::ShownRanges;
 pub use reads::unpushed::{EarlierPush, PushProgress, Unpushed, UnpushedChat};
 /// The compiled form of a [`Pattern`].
 pub use regex_lite::Regex;
+pub use requests::admin::ONLY_ADMINS;
+pub use requests::admin::actions::AdminAction;
+pub use requests::admin::links::{LinkRequest, NewLink};
+pub use requests::admin::redemption::Redemption;
 pub use requests::change::Change;
 pub use requests::chats::ChatSummary;
 pub use requests::choices::{ChoiceAction, ChoiceRequest, LevelSummary};
@@ -69,6 +74,8 @@ pub use requests::names::NameCollector;
 pub use requests::paging::actions::{Alert, IncidentSelector, JobAction, PagingSetting, Period, Until};
 pub use requests::paging::leader_entries::{LeaderEntry, LeaderRecord};
 pub use requests::paging::request::PagingRequest;
+pub use requests::pins::PinRequest;
+pub use requests::profiles::ProfileChange;
 pub use requests::pruning::PruneBlocks;
 pub use requests::rooms::MemberSummary;
 pub use requests::rooms::changes::RoomRequest;
@@ -78,6 +85,7 @@ pub use requests::{Parsed, Request};
 pub use rules::command::{Command, Principal, recipient};
 pub use rules::erasure::{Erasure, MODERATION_FORMAT};
 pub use rules::forget::{FORGET_FORMAT, ForgetRecord};
+pub use rules::message_extras::MessageExtras;
 pub use rules::notices::ActivityKind;
 pub use rules::operator::{AccountChange, AccountOverview, RoomOverview};
 pub use rules::outcome::Outcome;
@@ -94,6 +102,7 @@ pub use storage::facts::FactStorage;
 pub use storage::imports::ImportStorage;
 pub use storage::inboxes::InboxStorage;
 pub use storage::keys::{IdempotencyRecord, KeyStorage, OPERATOR};
+pub use storage::links::LinkStorage;
 pub use storage::mailboxes::{HistoryPage, HistoryPosition, MailboxItem, MailboxStorage, Received};
 #[cfg(any(test, feature = "testing"))]
 pub use storage::map_storage::MapStorage;
@@ -101,6 +110,7 @@ pub use storage::members::MemberStorage;
 pub use storage::messages::{Envelope, MessageStorage};
 pub use storage::names::{AccountNames, NameChanges, NamesSnapshot, NetNameChanges};
 pub use storage::paging::{PagingStorage, TimerSummary};
+pub use storage::profiles::ProfileStorage;
 pub use storage::retention::{AgreedTime, Delivery, RetentionStorage};
 pub use storage::rooms::RoomStorage;
 pub use storage::subscriptions::{Subscribed, SubscriptionStorage};
@@ -111,6 +121,7 @@ pub use types::import::{
     IMPORT_FORMAT, ImportId, ImportProgress, ImportRecord, ImportSettings, ImportStep, ImportedMessage,
 };
 pub use types::key::{BadKey, Key};
+pub use types::link::{Link, LinkId, LinkPurpose, LinkState, LinkToken};
 pub use types::mention::Mentions;
 pub use types::message::{AccountId, IdRange, Message, MessageId, MessageIds};
 pub use types::name::{BadName, Name};
@@ -120,23 +131,13 @@ pub use types::paging::{
 pub use types::paging_fields::{Dedup, JobName, LocalStart, PagingDuration};
 pub use types::password::{Password, PasswordFingerprint, PasswordHash, TicketText};
 pub use types::pattern::Pattern;
+pub use types::profile::{DisplayName, PEOPLE_FORMAT, PasswordReset, Pause, Person, Profile, QuietHours, role_word};
 pub use types::push_hosts::PushHosts;
 pub use types::room::{
-    ConversationEvent, Departure, EventKind, MemberRecord, ReadMark, Room, RoomChange, RoomMember, UNKNOWN_ADDER, topic_by_word,
+    ConversationEvent, Departure, EventKind, MemberRecord, ReadMark, Room, RoomChange, RoomMember, UNKNOWN_ADDER,
+    topic_by_word,
 };
 pub use types::subscription::{Device, Endpoint, PushKey, Subscription, SubscriptionId};
 pub use types::terms::each_term;
 pub use types::text::{BadText, Text};
 pub use types::ticket::{TICKET_PREFIX, TicketHash};
-pub use reads::people::{AccountProfile, NamedLink, PeopleAnswer, PeopleQuery, UnmatchedMention};
-pub use requests::admin::ONLY_ADMINS;
-pub use requests::admin::actions::AdminAction;
-pub use requests::admin::links::{LinkRequest, NewLink};
-pub use requests::admin::redemption::Redemption;
-pub use requests::pins::PinRequest;
-pub use requests::profiles::ProfileChange;
-pub use rules::message_extras::MessageExtras;
-pub use storage::links::LinkStorage;
-pub use storage::profiles::ProfileStorage;
-pub use types::link::{Link, LinkId, LinkPurpose, LinkState, LinkToken};
-pub use types::profile::{DisplayName, PEOPLE_FORMAT, PasswordReset, Pause, Person, Profile, QuietHours, role_word};

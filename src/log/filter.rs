@@ -144,8 +144,12 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             Command::Ack { .. } => EntryKind::Ack,
             Command::Change { change: Change::Room(_), .. } => EntryKind::Room,
             Command::Change { change: Change::Message(_) | Change::Pin(_), .. } => EntryKind::Message,
-            Command::Change { change: Change::Choice(_) | Change::PruneBlocks(_) | Change::Profile(_), .. } => EntryKind::Choice,
-            Command::Change { change: Change::Admin(_) | Change::NewLink(_), .. } | Command::Redeem(_) => EntryKind::Admin,
+            Command::Change { change: Change::Choice(_) | Change::PruneBlocks(_) | Change::Profile(_), .. } => {
+                EntryKind::Choice
+            }
+            Command::Change { change: Change::Admin(_) | Change::NewLink(_), .. } | Command::Redeem(_) => {
+                EntryKind::Admin
+            }
             Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => EntryKind::Push,
             Command::Change { change: Change::Paging(_), .. } | Command::Paging(_) => EntryKind::Oncall,
             Command::Mark { .. } => EntryKind::Mark,

@@ -48,7 +48,10 @@ fn ends_with_hash(command: &Command) -> bool {
             | AccountChange::Admin(_)
             | AccountChange::Resume => false,
         },
-        Command::Passwd { .. } | Command::Ticket { .. } | Command::Redeem(_) | Command::Change { change: Change::NewLink(_), .. } => true,
+        Command::Passwd { .. }
+        | Command::Ticket { .. }
+        | Command::Redeem(_)
+        | Command::Change { change: Change::NewLink(_), .. } => true,
         Command::Import(record) => matches!(record.step, ImportStep::Account { .. }),
         Command::Delete { .. }
         | Command::Send { .. }

@@ -115,7 +115,11 @@ pub struct AccountArgs {
 pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failure> {
     let is_plain = matches!(
         args.action,
-        AccountAction::List | AccountAction::Admin | AccountAction::Suspend | AccountAction::Resume | AccountAction::Close
+        AccountAction::List
+            | AccountAction::Admin
+            | AccountAction::Suspend
+            | AccountAction::Resume
+            | AccountAction::Close
     );
     if is_plain && (args.generate || args.password_file.is_some() || args.ticket || !args.rooms.is_empty()) {
         return Err(Failure::new(Exit::Usage, "this action does not take a password, --ticket or --join"));
@@ -124,7 +128,8 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
         return Err(Failure::new(Exit::Usage, "only `close` takes --erase"));
     }
     if args.admin && !matches!(args.action, AccountAction::Create | AccountAction::List) {
-        let why = "only `create` and `list` take --admin; `plainsong account admin NAME` makes an existing account an admin";
+        let why =
+            "only `create` and `list` take --admin; `plainsong account admin NAME` makes an existing account an admin";
         return Err(Failure::new(Exit::Usage, why));
     }
     if args.remove && args.action != AccountAction::Admin {

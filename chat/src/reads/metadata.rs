@@ -72,7 +72,11 @@ fn render<S: Storage>(
             _ => true,
         };
         if is_for_reader {
-            let named = if let Fact::Incident { by, .. } | Fact::Pinned { by, .. } = fact { storage.paged_name(*by)? } else { None };
+            let named = if let Fact::Incident { by, .. } | Fact::Pinned { by, .. } = fact {
+                storage.paged_name(*by)?
+            } else {
+                None
+            };
             write_fact(message, chat, fact, named.as_ref().unwrap_or(&message.from), &mut lines);
         }
     }

@@ -127,7 +127,8 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PeopleQuery) -> OrRefused<
         }
         PeopleQuery::Links { admin, after, now } => {
             require_admin(storage, *admin)?;
-            let valid = storage.links()?.into_iter().filter(|link| link.id > *after && link.state(*now) == LinkState::Valid);
+            let valid =
+                storage.links()?.into_iter().filter(|link| link.id > *after && link.state(*now) == LinkState::Valid);
             let named = valid.take(LINKS_PAGE).map(|link| named_link(storage, *admin, link));
             PeopleAnswer::Links(named.collect::<Result<_, _>>()?)
         }

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::alerts::{Alerts, alerts, name_of_active};
 use crate::requests::choices::level_in;
 use crate::{
-    AccountId, Level, Message, MessageId, Millis, Name, Pause, PushKey, Storage, Subscribed, Subscription, SubscriptionId,
+    AccountId, Level, Message, MessageId, Millis, Name, Pause, PushKey, Storage, Subscribed, Subscription,
+    SubscriptionId,
 };
 
 /// The Web Push notifications that the leader has sent to one subscription, but has not yet recorded in the replicated state.

@@ -5,8 +5,8 @@ use super::{Op, Request};
 use crate::requests::rooms::room;
 use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused};
 use crate::{
-    Account, AccountChange, AccountId, Effect, ErrCode, MessageId, Name, OPERATOR, Outcome, Password, PasswordHash, Principal,
-    Quota, Refusal, Storage, split_field,
+    Account, AccountChange, AccountId, Effect, ErrCode, MessageId, Name, OPERATOR, Outcome, Password, PasswordHash,
+    Principal, Quota, Refusal, Storage, split_field,
 };
 
 pub(super) const CREATE: Op = Op {

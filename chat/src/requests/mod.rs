@@ -20,8 +20,8 @@ use std::num::NonZeroU32;
 
 use crate::grammar::control::Quoted;
 use crate::{
-    ErrCode, HistoryPage, HistoryPosition, Key, LinkToken, MessageId, MessageIds, Millis, Name, Password, Pattern, Refusal, Text,
-    TicketHash, split_field,
+    ErrCode, HistoryPage, HistoryPosition, Key, LinkToken, MessageId, MessageIds, Millis, Name, Password, Pattern,
+    Refusal, Text, TicketHash, split_field,
 };
 use admin::links::LinkRequest;
 use arguments::BAD_ARGUMENTS;

@@ -74,7 +74,12 @@ impl Rule for PinRequest {
         self.plan(storage, me).map(drop)
     }
 
-    fn apply<S: Storage>(&self, storage: &mut S, me: &Principal, entry: &mut ApplyContext<'_>) -> OrRefused<Outcome, S> {
+    fn apply<S: Storage>(
+        &self,
+        storage: &mut S,
+        me: &Principal,
+        entry: &mut ApplyContext<'_>,
+    ) -> OrRefused<Outcome, S> {
         let (visible, pin) = self.plan(storage, me)?;
         let (pin, what) = match (pin, self.is_pinned) {
             (None, true) => (Fact::Pinned { room: visible.to, by: me.id, time: entry.time }, EventKind::Pinned),

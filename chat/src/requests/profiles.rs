@@ -122,7 +122,12 @@ impl Rule for ProfileChange {
         Ok(())
     }
 
-    fn apply<S: Storage>(&self, storage: &mut S, me: &Principal, entry: &mut ApplyContext<'_>) -> OrRefused<Outcome, S> {
+    fn apply<S: Storage>(
+        &self,
+        storage: &mut S,
+        me: &Principal,
+        entry: &mut ApplyContext<'_>,
+    ) -> OrRefused<Outcome, S> {
         let mut profile = storage.profile(me.id)?;
         match self {
             Self::DisplayName(name) => profile.display_name = name.clone(),
@@ -172,7 +177,12 @@ impl ApplyContext<'_> {
     }
 
     /// Records in an account's profile that `by` has reset its password. Does nothing before log format 15.
-    pub(super) fn record_reset<S: Storage>(&self, storage: &mut S, account: AccountId, by: AccountId) -> Result<(), S::Error> {
+    pub(super) fn record_reset<S: Storage>(
+        &self,
+        storage: &mut S,
+        account: AccountId,
+        by: AccountId,
+    ) -> Result<(), S::Error> {
         if storage.format_version() < PEOPLE_FORMAT {
             return Ok(());
         }

@@ -40,9 +40,9 @@ use crate::requests::numbers::{ACK, CREATE, DELETE, ERASE, PASSWD, REDEEM, REPLY
 use crate::rules::notices::ActivityKind;
 use crate::types::import::IMPORT;
 use crate::{
-    AccountChange, AccountId, AgreedTime, Change, Erasure, File, MessageExtras, IdRange, ImportRecord, Key,
-    LeaderEntry, Mentions, MessageId, MessageIds, Millis, Name, PasswordFingerprint, PasswordHash, Pushed, ReadMark,
-    Redemption,    SubscriptionId, Text, TicketHash, split_field,
+    AccountChange, AccountId, AgreedTime, Change, Erasure, File, IdRange, ImportRecord, Key, LeaderEntry, Mentions,
+    MessageExtras, MessageId, MessageIds, Millis, Name, PasswordFingerprint, PasswordHash, Pushed, ReadMark,
+    Redemption, SubscriptionId, Text, TicketHash, split_field,
 };
 
 /// Replaces the principal in an operator's command. No principal equals it, because it has no `#`.

@@ -44,7 +44,8 @@ pub(crate) fn apply<S: Storage>(
                         if *is_suspended { PasswordHash::suspended(Some(password)) } else { password.clone() };
                     storage.insert_account(&Account { id, name: name.clone(), password: Some(password) })?;
                     if display_name.is_some() {
-                        storage.set_profile(id, &Profile { display_name: display_name.clone(), ..Profile::default() })?;
+                        storage
+                            .set_profile(id, &Profile { display_name: display_name.clone(), ..Profile::default() })?;
                     }
                     id
                 }

@@ -57,7 +57,11 @@ impl MessageExtras {
 }
 
 /// Returns what one mention means: the account with the first of its candidate `names` that has one, or the `room` for `@all`.
-pub(crate) fn resolve_mention<S: Storage>(storage: &S, names: &[Name], room: Option<AccountId>) -> Result<Option<AccountId>, S::Error> {
+pub(crate) fn resolve_mention<S: Storage>(
+    storage: &S,
+    names: &[Name],
+    room: Option<AccountId>,
+) -> Result<Option<AccountId>, S::Error> {
     for name in names {
         if room.is_some() && name.as_str() == ALL {
             return Ok(room);
@@ -65,7 +69,9 @@ pub(crate) fn resolve_mention<S: Storage>(storage: &S, names: &[Name], room: Opt
         let Some(account) = storage.account_id(name)? else { continue };
         // An old account called `here` does not keep `@here` from working in the rooms of others.
         let is_outsider = match room {
-            Some(room) if name.is_alias_of_all() && storage.format_version() >= PEOPLE_FORMAT => storage.member(room, account)?.is_none(),
+            Some(room) if name.is_alias_of_all() && storage.format_version() >= PEOPLE_FORMAT => {
+                storage.member(room, account)?.is_none()
+            }
             _ => false,
         };
         if !is_outsider {

@@ -147,7 +147,11 @@ pub(crate) fn accounts<S: Storage>(
 }
 
 /// Lists up to `limit` admins whose names follow `after`.
-pub(crate) fn admins<S: Storage>(storage: &S, after: Option<&Name>, limit: usize) -> Result<Vec<AccountOverview>, S::Error> {
+pub(crate) fn admins<S: Storage>(
+    storage: &S,
+    after: Option<&Name>,
+    limit: usize,
+) -> Result<Vec<AccountOverview>, S::Error> {
     let mut names = Vec::new();
     for admin in storage.admins()? {
         names.extend(storage.name_of(admin)?.filter(|name| Some(name) > after));

@@ -148,8 +148,17 @@ impl Outcome {
             (Outcome::Refused(Refusal { code: code @ ErrCode::NoSuchMessage, .. }), Command::OperatorErase(_)) => {
                 return Some(Refusal::new(*code, "one of these messages does not exist; nothing was erased").into());
             }
-            (Outcome::Refused(Refusal { code: code @ ErrCode::Forbidden, .. }), Command::Operator { name, change: AccountChange::Admin(_), .. }) => {
-                return Some(Refusal::new(*code, format!("an admin needs a password; set one first: plainsong account password {name}")).into());
+            (
+                Outcome::Refused(Refusal { code: code @ ErrCode::Forbidden, .. }),
+                Command::Operator { name, change: AccountChange::Admin(_), .. },
+            ) => {
+                return Some(
+                    Refusal::new(
+                        *code,
+                        format!("an admin needs a password; set one first: plainsong account password {name}"),
+                    )
+                    .into(),
+                );
             }
             (Outcome::Refused(refusal), _) => return Some(refusal.into()),
             (Outcome::Created(_), Command::Create { name, .. } | Command::Operator { name, .. }) => {

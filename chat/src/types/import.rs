@@ -86,7 +86,13 @@ pub enum ImportStep {
     Begin { records: u64, settings: ImportSettings },
     /// Creates an account. If the name is taken, `may_merge` says whether to use the existing account, unchanged, or to refuse.
     /// A `display_name` requires log format 15.
-    Account { name: Name, is_suspended: bool, may_merge: bool, display_name: Option<DisplayName>, password: PasswordHash },
+    Account {
+        name: Name,
+        is_suspended: bool,
+        may_merge: bool,
+        display_name: Option<DisplayName>,
+        password: PasswordHash,
+    },
     /// Creates a closed room without members.
     Room { name: Name, topic: Option<Text> },
     /// Stores a message as delivered and read.

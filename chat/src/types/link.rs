@@ -30,7 +30,10 @@ impl LinkToken {
 
     /// Returns the refusal of a token that belongs to no link.
     pub fn unknown() -> Refusal {
-        Refusal::new(ErrCode::Forbidden, "this link is not known here; check that it is complete, or ask an admin for a new one")
+        Refusal::new(
+            ErrCode::Forbidden,
+            "this link is not known here; check that it is complete, or ask an admin for a new one",
+        )
     }
 
     /// Returns the secret as text. Show it only to the admin who has created the link.

@@ -61,9 +61,9 @@ impl Mentions {
     /// Whether the text has a mention that an earlier version of it lacked. A change to the punctuation or words after a name does not
     /// count as a new mention.
     pub fn has_new_since(&self, earlier: &Self) -> bool {
-        self.0.iter().any(|names| {
-            Self::likeliest(names).is_some_and(|name| !earlier.0.iter().any(|known| known.contains(name)))
-        })
+        self.0
+            .iter()
+            .any(|names| Self::likeliest(names).is_some_and(|name| !earlier.0.iter().any(|known| known.contains(name))))
     }
 
     /// Returns the candidate of one mention that its writer has most likely meant: the shortest, which has no punctuation after it.

@@ -47,7 +47,9 @@ pub enum BadName {
     #[error("no account can be called '{READER}', because clients show your own messages under this name")]
     Reader,
     /// The name is `all` or one of its aliases, such as `here`, so it would be mistaken for the whole room. Refused for new accounts only.
-    #[error("no account can be called '{ALL}', 'here', 'channel' or 'everyone', because these mention all members of a room")]
+    #[error(
+        "no account can be called '{ALL}', 'here', 'channel' or 'everyone', because these mention all members of a room"
+    )]
     All,
     /// The name contains `|`, `>`, a space or a control character, which would break a protocol line.
     #[error("a name cannot contain '|', '>', spaces or control characters")]

@@ -103,7 +103,10 @@ fn normalize(typed: &str) -> String {
 /// the latter.
 fn is_invisible(char: char) -> bool {
     let is_directional = matches!(char, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}');
-    let is_filler = matches!(char, '\u{ad}' | '\u{115f}' | '\u{1160}' | '\u{200b}' | '\u{2800}' | '\u{3164}' | '\u{feff}' | '\u{ffa0}');
+    let is_filler = matches!(
+        char,
+        '\u{ad}' | '\u{115f}' | '\u{1160}' | '\u{200b}' | '\u{2800}' | '\u{3164}' | '\u{feff}' | '\u{ffa0}'
+    );
     is_directional || is_filler || ('\u{2060}'..='\u{206f}').contains(&char)
 }
 
@@ -243,7 +246,9 @@ mod tests {
         let hours = QuietHours::parse("22:30-7:05[Europe/Berlin]").expect("valid");
         assert_eq!((hours.from, hours.until), (1_350, 425));
         assert_eq!(hours.to_string(), "22:30-07:05[Europe/Berlin]");
-        for wrong in ["22:00-07:00", "22:00-22:00[UTC]", "24:00-07:00[UTC]", "22:60-07:00[UTC]", "22-7[UTC]", "1:00-2:00[a|b]"] {
+        for wrong in
+            ["22:00-07:00", "22:00-22:00[UTC]", "24:00-07:00[UTC]", "22:60-07:00[UTC]", "22-7[UTC]", "1:00-2:00[a|b]"]
+        {
             assert_eq!(QuietHours::parse(wrong), None, "{wrong}");
         }
     }

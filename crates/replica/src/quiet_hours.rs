@@ -12,7 +12,8 @@ const DAY_MILLIS: i64 = 24 * 60 * MINUTE_MILLIS;
 /// the quiet hours lasts until those end.
 pub fn paused_until(pause: &Pause, now: Millis) -> Option<Millis> {
     let after_pause = pause.until.map_or(now, |until| until.max(now));
-    let end = pause.quiet_hours.as_ref().and_then(|hours| end_of_quiet_hours(hours, after_pause)).unwrap_or(after_pause);
+    let end =
+        pause.quiet_hours.as_ref().and_then(|hours| end_of_quiet_hours(hours, after_pause)).unwrap_or(after_pause);
     (end > now).then_some(end)
 }
 

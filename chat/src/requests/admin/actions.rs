@@ -10,7 +10,9 @@ use crate::requests::change::Rule;
 use crate::requests::numbers::ADMIN;
 use crate::requests::rooms::plan::other_member;
 use crate::rules::{ApplyContext, OrRefused, Refused};
-use crate::{AccountId, ErrCode, Link, LinkId, MessageId, Name, Outcome, Principal, Quota, Refusal, Storage, split_field};
+use crate::{
+    AccountId, ErrCode, Link, LinkId, MessageId, Name, Outcome, Principal, Quota, Refusal, Storage, split_field,
+};
 
 /// An action that only an admin may take. Its log entry names the admin.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,11 +87,18 @@ impl Rule for AdminAction {
             Self::Revoke(id) => link(storage, *id).map(drop),
             Self::Suspend(name) | Self::Resume(name) => managed_account(storage, name).map(drop),
             Self::Erase(id) => room_of_message(storage, me.id, *id).map(drop),
-            Self::HandOver { room, owner } => other_member(storage, &visible_room(storage, me.id, room)?, owner).map(drop),
+            Self::HandOver { room, owner } => {
+                other_member(storage, &visible_room(storage, me.id, room)?, owner).map(drop)
+            }
         }
     }
 
-    fn apply<S: Storage>(&self, storage: &mut S, me: &Principal, entry: &mut ApplyContext<'_>) -> OrRefused<Outcome, S> {
+    fn apply<S: Storage>(
+        &self,
+        storage: &mut S,
+        me: &Principal,
+        entry: &mut ApplyContext<'_>,
+    ) -> OrRefused<Outcome, S> {
         require_admin(storage, me.id)?;
         match self {
             Self::Revoke(id) => entry.revoke_link(storage, link(storage, *id)?)?,

@@ -102,7 +102,11 @@ impl Rule for Box<NewLink> {
                     return None;
                 }
                 let uses = number::parse(uses)?.try_into().ok()?;
-                (LinkRequest::Invitation { lifetime: PagingDuration::parse(lifetime)?, uses, rooms }, password_fingerprint, hash)
+                (
+                    LinkRequest::Invitation { lifetime: PagingDuration::parse(lifetime)?, uses, rooms },
+                    password_fingerprint,
+                    hash,
+                )
             }
             ("reset", [name, password_fingerprint, hash]) => {
                 (LinkRequest::Reset(Name::from_log(name).ok()?), password_fingerprint, hash)
@@ -115,7 +119,9 @@ impl Rule for Box<NewLink> {
 
     fn write(&self, out: &mut impl Write) -> fmt::Result {
         match &self.request {
-            LinkRequest::Invitation { lifetime, uses, rooms } => write!(out, "{ADMIN}|invite|{lifetime}|{uses}|{}", joined(rooms))?,
+            LinkRequest::Invitation { lifetime, uses, rooms } => {
+                write!(out, "{ADMIN}|invite|{lifetime}|{uses}|{}", joined(rooms))?
+            }
             LinkRequest::Reset(name) => write!(out, "{ADMIN}|reset|{name}")?,
         }
         write!(out, "|{}|{}", self.password_fingerprint, self.hash)
@@ -125,10 +131,16 @@ impl Rule for Box<NewLink> {
         self.purpose(storage, me).map(drop)
     }
 
-    fn apply<S: Storage>(&self, storage: &mut S, me: &Principal, entry: &mut ApplyContext<'_>) -> OrRefused<Outcome, S> {
+    fn apply<S: Storage>(
+        &self,
+        storage: &mut S,
+        me: &Principal,
+        entry: &mut ApplyContext<'_>,
+    ) -> OrRefused<Outcome, S> {
         let purpose = self.purpose(storage, me)?;
         let stored = storage.links()?;
-        let (valid, ended): (Vec<_>, Vec<_>) = stored.iter().partition(|link| link.state(entry.time) == LinkState::Valid);
+        let (valid, ended): (Vec<_>, Vec<_>) =
+            stored.iter().partition(|link| link.state(entry.time) == LinkState::Valid);
         let is_replaced = |link: &Link| matches!(purpose, LinkPurpose::Reset(_)) && link.purpose == purpose;
         if valid.iter().filter(|link| !is_replaced(link)).count() >= VALID_LINKS_MAX {
             return Err(Refused(ErrCode::TooMany));
@@ -143,7 +155,15 @@ impl Rule for Box<NewLink> {
         };
         let id = LinkId(entry.index);
         let expires = Millis(entry.time.0.saturating_add(lifetime));
-        storage.set_link(&Link { id, hash: self.hash, creator: me.id, expires, uses_left, is_revoked: false, purpose })?;
+        storage.set_link(&Link {
+            id,
+            hash: self.hash,
+            creator: me.id,
+            expires,
+            uses_left,
+            is_revoked: false,
+            purpose,
+        })?;
         Ok(Outcome::LinkCreated(id))
     }
 
@@ -151,7 +171,9 @@ impl Rule for Box<NewLink> {
         let text = match (code, &self.request) {
             (ErrCode::Forbidden, LinkRequest::Invitation { .. }) => ONLY_ADMINS.to_owned(),
             (ErrCode::Forbidden, LinkRequest::Reset(_)) => {
-                format!("{ONLY_ADMINS}; only the operator can reset an admin, and a suspended account must be resumed first")
+                format!(
+                    "{ONLY_ADMINS}; only the operator can reset an admin, and a suspended account must be resumed first"
+                )
             }
             (ErrCode::NoSuchRoom, _) => "one of these rooms does not exist, or is closed to you".to_owned(),
             (ErrCode::TooMany, _) => format!("{VALID_LINKS_MAX} links are valid already; revoke one first"),

@@ -71,7 +71,8 @@ fn invitation(args: &str) -> Result<LinkRequest, Refusal> {
     let mut fields = args.split('|');
     let (Some(lifetime), Some(uses)) = (fields.next(), fields.next()) else { return Err(BAD_ARGUMENTS) };
     let lifetime = PagingDuration::parse(lifetime).filter(|lifetime| lifetime.millis() <= INVITATION_MILLIS_MAX);
-    let lifetime = lifetime.ok_or_else(|| Refusal::bad_request("write a lifetime such as 12h or 7d, of at most 30d"))?;
+    let lifetime =
+        lifetime.ok_or_else(|| Refusal::bad_request("write a lifetime such as 12h or 7d, of at most 30d"))?;
     let Ok(Some(uses)) = count(uses, LINK_USES_MAX) else {
         return Err(Refusal::bad_request(format!("an invitation is for 1 to {LINK_USES_MAX} people")));
     };
@@ -116,7 +117,12 @@ fn managed_account<S: Storage>(storage: &S, name: &Name) -> OrRefused<Account, S
 impl ApplyContext<'_> {
     /// Makes an account an admin on behalf of the operator, or takes that role away. An account without a password is refused, because
     /// anyone can log in to it.
-    pub(super) fn set_admin<S: Storage>(&mut self, storage: &mut S, account: Account, is_admin: bool) -> OrRefused<Outcome, S> {
+    pub(super) fn set_admin<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        account: Account,
+        is_admin: bool,
+    ) -> OrRefused<Outcome, S> {
         if is_admin && account.password.and_then(|password| password.without_suspension()).is_none() {
             return Err(Refused(ErrCode::Forbidden));
         }

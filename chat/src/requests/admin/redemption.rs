@@ -3,9 +3,9 @@
 use std::fmt::{self, Write};
 
 use super::can_see;
+use crate::grammar::number;
 use crate::requests::accounts::{check_new_account, create, set_password};
 use crate::requests::numbers::REDEEM;
-use crate::grammar::number;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     Account, AccountId, Effect, ErrCode, Link, LinkId, LinkPurpose, LinkState, MessageId, Name, Outcome, PasswordHash,
@@ -42,7 +42,9 @@ impl Redemption {
         let link = link.ok_or(Refused(ErrCode::Forbidden))?;
         match link.purpose {
             // A limit of zero stands for `signup: closed`, which an invitation overrides.
-            LinkPurpose::Invitation(_) => check_new_account(storage, &self.name, quota.accounts.filter(|max| *max > 0))?,
+            LinkPurpose::Invitation(_) => {
+                check_new_account(storage, &self.name, quota.accounts.filter(|max| *max > 0))?
+            }
             LinkPurpose::Reset(account) if storage.account_id(&self.name)? == Some(account) => {}
             LinkPurpose::Reset(_) => return Err(Refused(ErrCode::NoSuchUser)),
         }
@@ -60,7 +62,8 @@ impl Redemption {
         match link.purpose {
             LinkPurpose::Invitation(rooms) => {
                 let id = AccountId(entry.index);
-                let outcome = create(storage, Account { id, name: self.name.clone(), password: Some(self.password.clone()) })?;
+                let outcome =
+                    create(storage, Account { id, name: self.name.clone(), password: Some(self.password.clone()) })?;
                 enter_rooms(storage, entry, link.creator, &Principal { name: self.name.clone(), id }, &rooms)?;
                 Ok(outcome)
             }

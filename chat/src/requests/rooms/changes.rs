@@ -13,8 +13,8 @@ use crate::requests::numbers::{END, JOIN, LEAVE, SET};
 use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused};
 use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or_no, topic_by_word, yes_or_no};
 use crate::{
-    AccountId, Choice, Departure, Done, Effect, ErrCode, EventKind, Level, MemberRecord, MessageId, Millis, Name, Outcome,
-    Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER, split_field,
+    AccountId, Choice, Departure, Done, Effect, ErrCode, EventKind, Level, MemberRecord, MessageId, Millis, Name,
+    Outcome, Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER, split_field,
 };
 
 /// A request to change one room.
@@ -76,7 +76,9 @@ impl Rule for RoomRequest {
             RoomChange::Topic(topic) => {
                 write!(out, "{SET}|{room}|topic|{}", topic.as_ref().map_or("", Text::as_str))
             }
-            RoomChange::MembersSetTopic(members_may) => write!(out, "{SET}|{room}|topic_by|{}", topic_by_word(*members_may)),
+            RoomChange::MembersSetTopic(members_may) => {
+                write!(out, "{SET}|{room}|topic_by|{}", topic_by_word(*members_may))
+            }
             RoomChange::Open(open) => write!(out, "{SET}|{room}|access|{}", access_word(*open)),
             RoomChange::Owner(name) => write!(out, "{SET}|{room}|owner|{name}"),
             RoomChange::Offer => write!(out, "{SET}|{room}|owner|{NEXT_MEMBER}"),
@@ -213,7 +215,13 @@ impl ApplyContext<'_> {
     }
 
     /// Gives the room `name` to its member `owner` on behalf of `by`, who is the operator or an admin, and notifies the members.
-    pub fn appoint_owner<S: Storage>(&mut self, storage: &mut S, by: &Name, name: &Name, owner: &Name) -> OrRefused<Outcome, S> {
+    pub fn appoint_owner<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        by: &Name,
+        name: &Name,
+        owner: &Name,
+    ) -> OrRefused<Outcome, S> {
         let mut room = super::room(storage, name)?;
         room.owner = Some(other_member(storage, &room, owner)?.account);
         take_offer(storage, &room)?;

@@ -9,7 +9,8 @@ use crate::limits::TOPIC_BYTES_MAX;
 use crate::rules::{OrRefused, Refused};
 use crate::types::room::{parse_access, parse_topic_by, parse_yes_or_no};
 use crate::{
-    AccountId, Choice, ErrCode, Level, Name, PEOPLE_FORMAT, Refusal, Room, RoomChange, RoomMember, ServerLine, Storage, Text, split_field,
+    AccountId, Choice, ErrCode, Level, Name, PEOPLE_FORMAT, Refusal, Room, RoomChange, RoomMember, ServerLine, Storage,
+    Text, split_field,
 };
 
 pub(crate) mod changes;
@@ -80,7 +81,9 @@ fn room_and_name(args: &str) -> Result<(Name, Option<Name>), Refusal> {
 pub(super) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Request, Refusal> {
     let change = match what {
         "topic" => topic(value).map(RoomChange::Topic),
-        "topic_by" => Ok(RoomChange::MembersSetTopic(parse_topic_by(&value.to_ascii_lowercase()).ok_or(BAD_ARGUMENTS)?)),
+        "topic_by" => {
+            Ok(RoomChange::MembersSetTopic(parse_topic_by(&value.to_ascii_lowercase()).ok_or(BAD_ARGUMENTS)?))
+        }
         "access" => Ok(RoomChange::Open(parse_access(value).ok_or(BAD_ARGUMENTS)?)),
         "notify" => Ok(RoomChange::Notify(Level::from_token(&value.to_ascii_lowercase()).ok_or(BAD_ARGUMENTS)?)),
         "inherit" => Ok(RoomChange::Inherit(parse_yes_or_no(&value.to_ascii_lowercase()).ok_or(BAD_ARGUMENTS)?)),
@@ -141,5 +144,6 @@ pub(crate) fn room<S: Storage>(storage: &S, name: &Name) -> OrRefused<Room, S> {
 
 /// Returns whether the owner of the room lets all its members set the topic.
 pub(crate) fn members_set_topic<S: Storage>(storage: &S, room: AccountId) -> Result<bool, S::Error> {
-    Ok(storage.format_version() >= PEOPLE_FORMAT && storage.choices_about(room, room)?.contains(&Choice::MembersSetTopic))
+    Ok(storage.format_version() >= PEOPLE_FORMAT
+        && storage.choices_about(room, room)?.contains(&Choice::MembersSetTopic))
 }

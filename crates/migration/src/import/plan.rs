@@ -298,7 +298,12 @@ impl Planner<'_> {
             let Some(assigned) = self.names.people[id].as_ref().filter(|_| self.needs_account[id]) else { continue };
             let person = &self.team.people[id];
             let mail = report::field(&person.mail);
-            accounts.push(PlannedAccount { name: assigned.name.clone(), display_name: person.display_name.clone(), mail, is_active: person.is_active });
+            accounts.push(PlannedAccount {
+                name: assigned.name.clone(),
+                display_name: person.display_name.clone(),
+                mail,
+                is_active: person.is_active,
+            });
             self.report_name(assigned);
         }
         self.report.renamed.extend(renamed_rooms);

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use chat::{DisplayName, Reaction};
 use chat::limits::REACTIONS_MAX;
+use chat::{DisplayName, Reaction};
 use serde::{Deserialize, Serialize};
 
 /// A position in [`Team::people`].

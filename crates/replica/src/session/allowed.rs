@@ -1,6 +1,9 @@
 //! Checks which requests a connection may send, depending on how it logged in.
 
-use chat::{Change, ChoiceAction, ChoiceRequest, ErrCode, PagingRequest, PagingSetting, Password, ProfileChange, Refusal, Request};
+use chat::{
+    Change, ChoiceAction, ChoiceRequest, ErrCode, PagingRequest, PagingSetting, Password, ProfileChange, Refusal,
+    Request,
+};
 
 use super::core::{SessionCore, Ticket};
 use super::handlers::tickets::{TicketAction, hash};
@@ -10,7 +13,9 @@ impl SessionCore {
     /// Checks whether this connection may send `request`, and returns the refusal if it may not.
     pub(super) fn allows(&self, request: &Request) -> Result<(), Refusal> {
         match request {
-            Request::Passwd { .. } | Request::Delete | Request::CreateLink(_) if self.logged_in_with().is_some() => Err(Refusal::by_ticket()),
+            Request::Passwd { .. } | Request::Delete | Request::CreateLink(_) if self.logged_in_with().is_some() => {
+                Err(Refusal::by_ticket())
+            }
             Request::Ticket { ends: true } if self.ticket.is_none() => Err(Refusal::no_ticket()),
             // `^$` matches no name. Programs list it to find out whether the replica answers reads.
             Request::List { pattern: Some(pattern), .. } if pattern.to_string() == "^$" => Ok(()),
@@ -23,7 +28,9 @@ impl SessionCore {
                 Err(Refusal::new(ErrCode::BadRequest, "you cannot block your own account"))
             }
             Request::Change(Change::Paging(request)) => match &**request {
-                PagingRequest::Set { setting: PagingSetting::Rotation { shifts: Some(shifts), .. }, .. } => check_time_zone(shifts.start.zone()),
+                PagingRequest::Set { setting: PagingSetting::Rotation { shifts: Some(shifts), .. }, .. } => {
+                    check_time_zone(shifts.start.zone())
+                }
                 _ => Ok(()),
             },
             Request::Change(Change::Profile(ProfileChange::QuietHours(Some(hours)))) => check_time_zone(&hours.zone),
@@ -57,5 +64,8 @@ fn check_time_zone(zone: &str) -> Result<(), Refusal> {
     if is_known_zone(zone) {
         return Ok(());
     }
-    Err(Refusal::new(ErrCode::BadRequest, format!("'{zone}' is not a time zone; use a name such as Europe/Berlin or UTC")))
+    Err(Refusal::new(
+        ErrCode::BadRequest,
+        format!("'{zone}' is not a time zone; use a name such as Europe/Berlin or UTC"),
+    ))
 }

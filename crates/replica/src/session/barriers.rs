@@ -7,8 +7,9 @@ use super::barrier::{Deliver, Step};
 use super::core::SessionCore;
 use super::handlers::tickets::hash;
 use super::handlers::{
-    create_link, describe_link, list_links, mentions, people, pins, profile, redeem, whois, blocked, calendar, chats, create, file, find, handle_change, history, incidents, job_heartbeats, levels, list,
-    login, logout, members, oncall, passwd, push, read, reply, revoke, room_levels, rooms, status, ticket, who,
+    blocked, calendar, chats, create, create_link, describe_link, file, find, handle_change, history, incidents,
+    job_heartbeats, levels, list, list_links, login, logout, members, mentions, oncall, passwd, people, pins, profile,
+    push, read, redeem, reply, revoke, room_levels, rooms, status, ticket, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -19,12 +20,15 @@ impl SessionCore {
     /// the answer can have many lines, the output must have room for a page. `cost` is the length of its line in bytes.
     pub(super) fn begin_barrier(&mut self, key: Option<Key>, cost: usize, request: Request) {
         let bytes_max = if expects_page(&request) { self.expect_page() } else { 0 };
-        let is_login_attempt = matches!(request, Request::Create { .. } | Request::Login { .. } | Request::Redeem { .. });
+        let is_login_attempt =
+            matches!(request, Request::Create { .. } | Request::Login { .. } | Request::Redeem { .. });
         self.open_barrier(key.clone(), cost, is_login_attempt);
         match (request, self.principal.clone()) {
             (Request::Create { name, password }, _) => self.start_handler(|ctx| create(ctx, name, password)),
             (Request::Login { name, password }, _) => self.start_handler(|ctx| login(ctx, name, password)),
-            (Request::Redeem { token, name, password }, _) => self.start_handler(|ctx| redeem(ctx, token, name, password)),
+            (Request::Redeem { token, name, password }, _) => {
+                self.start_handler(|ctx| redeem(ctx, token, name, password))
+            }
             (Request::Link(token), _) => self.start_handler(|ctx| describe_link(ctx, token)),
             (Request::Revoke { name, ticket }, _) => self.start_handler(|ctx| revoke(ctx, name, ticket)),
             (Request::List { pattern, after }, _) => self.start_handler(|ctx| list(ctx, pattern, after)),
@@ -86,7 +90,9 @@ impl SessionCore {
             (Request::Whois(names), Some(_)) => self.start_handler(|ctx| whois(ctx, names)),
             (Request::Profile, Some(Principal { id, .. })) => self.start_handler(|ctx| profile(ctx, id)),
             (Request::Pins(room), Some(Principal { id, .. })) => self.start_handler(|ctx| pins(ctx, id, room)),
-            (Request::Mentions(message), Some(Principal { id, .. })) => self.start_handler(|ctx| mentions(ctx, id, message)),
+            (Request::Mentions(message), Some(Principal { id, .. })) => {
+                self.start_handler(|ctx| mentions(ctx, id, message))
+            }
             (Request::Links, Some(Principal { id, .. })) => self.start_handler(|ctx| list_links(ctx, id)),
             (Request::CreateLink(request), Some(principal)) => {
                 let password_fingerprint = self.password_fingerprint;

@@ -226,7 +226,8 @@ pub fn word(what: &SessionOp) -> &'static str {
             Command::Mark { .. }
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
-            | Command::Forget | Command::Redeem(_)
+            | Command::Forget
+            | Command::Redeem(_)
             | Command::Import(_)
             | Command::Paging(_)
             | Command::Expire(_),

@@ -95,7 +95,9 @@ impl AdminReply {
         let (status, rest) = last.split_once('|').unwrap_or((last, ""));
         let reply = match (request, status) {
             (AdminRequest::Rooms(_), "ok") => Some(Self::Rooms(parse_all(rows, RoomOverview::parse))),
-            (AdminRequest::Accounts(_) | AdminRequest::Admins(_), "ok") => Some(Self::Accounts(parse_all(rows, AccountOverview::parse))),
+            (AdminRequest::Accounts(_) | AdminRequest::Admins(_), "ok") => {
+                Some(Self::Accounts(parse_all(rows, AccountOverview::parse)))
+            }
             (AdminRequest::Leaders, "ok") => Some(Self::Leaders(parse_all(rows, LeaderChange::parse))),
             (AdminRequest::Count(..), "ok") => Self::parse_count(rest),
             (AdminRequest::Erasable(_), "ok") => ErasurePage::parse(rest).map(Self::Erasable),

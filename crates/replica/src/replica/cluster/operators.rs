@@ -67,7 +67,9 @@ pub(crate) fn on_request(
             cx.request_format(NOTICES);
             read(cx, requests, number, Query::AllAccounts { after: Name::fold(&after).ok(), limit: LISTED });
         }
-        AdminRequest::Admins(after) => read(cx, requests, number, Query::Admins { after: Name::fold(&after).ok(), limit: LISTED }),
+        AdminRequest::Admins(after) => {
+            read(cx, requests, number, Query::Admins { after: Name::fold(&after).ok(), limit: LISTED })
+        }
         AdminRequest::Count(name, after) => match Name::fold_either(&name) {
             Ok(name) => read(cx, requests, number, Query::Count { name, after: MessageId(after), limit: COUNTED }),
             Err(bad) => answer(cx, number, ChangeVerdict::Later, Some(AdminReply::Impossible(bad.to_string()))),

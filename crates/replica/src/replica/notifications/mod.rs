@@ -134,7 +134,15 @@ mod tests {
     /// Lets the state answer that Bob has had an unread message since this time. Returns whether the command is run.
     fn answer_unread(replica: &mut Replica, since: Millis) -> bool {
         let name = chat::Name::from_stored("bob");
-        let unread = UnreadSummary { account: BOB, name, messages: 1, from: Vec::new(), since, newest: MessageId(5), pause: chat::Pause::default() };
+        let unread = UnreadSummary {
+            account: BOB,
+            name,
+            messages: 1,
+            from: Vec::new(),
+            since,
+            newest: MessageId(5),
+            pause: chat::Pause::default(),
+        };
         let reply = TaskReply::Answer(Answer::UnreadSummary(Some(unread)), Index(2));
         replica.tasks.notifier.run(&mut replica.cx, &mut replica.requests, |notifier, cx| {
             notifier.on_reply(cx, Check::Unread(BOB), reply);

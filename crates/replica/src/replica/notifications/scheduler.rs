@@ -68,7 +68,9 @@ impl Scheduler {
         match effect {
             Effect::Push { to, from, .. } => self.alert_account(*to, *from, now),
             // The account may have ended a pause, during which messages were held back.
-            Effect::NotifyAccount { account, event } if event.what == EventKind::Profile => self.alert_account(*account, *account, now),
+            Effect::NotifyAccount { account, event } if event.what == EventKind::Profile => {
+                self.alert_account(*account, *account, now)
+            }
             Effect::MessagePosted { room, message, facts, .. } => {
                 self.alert_room(*room, message.id, facts.contains(&Fact::Mentioned(*room)), now);
                 for fact in facts {

@@ -9,8 +9,8 @@
 use std::cmp::Reverse;
 
 use chat::{
-    AccountId, Answer, Change, ChoiceAction, ChoiceRequest, Command, Done, MessageId, Name, PeopleAnswer, PeopleQuery, topic_by_word, Principal, Query, Reply,
-    RetryCode, SEARCH_RESULTS_MAX, SearchQuery, SearchScope,
+    AccountId, Answer, Change, ChoiceAction, ChoiceRequest, Command, Done, MessageId, Name, PeopleAnswer, PeopleQuery,
+    Principal, Query, Reply, RetryCode, SEARCH_RESULTS_MAX, SearchQuery, SearchScope, topic_by_word,
 };
 
 use super::context::{HandlerContext, HandlerResult};
@@ -33,10 +33,11 @@ pub async fn history(ctx: HandlerContext, account: AccountId, query: Query) -> H
 /// Handles `pins`: prints the pinned messages of a room.
 pub async fn pins(ctx: HandlerContext, account: AccountId, name: Name) -> HandlerResult {
     ctx.needs_login();
-    let (room, ids, members_set_topic) = match ctx.read(Query::People(PeopleQuery::Pins { account, room: name.clone() })).await? {
-        Answer::People(PeopleAnswer::Pins { room, ids, members_set_topic }) => (room, ids, members_set_topic),
-        other => return Err(refused(&other)),
-    };
+    let (room, ids, members_set_topic) =
+        match ctx.read(Query::People(PeopleQuery::Pins { account, room: name.clone() })).await? {
+            Answer::People(PeopleAnswer::Pins { room, ids, members_set_topic }) => (room, ids, members_set_topic),
+            other => return Err(refused(&other)),
+        };
     let mut count = 0;
     if !ids.is_empty() {
         let page = Query::HistoryRest { account, mailbox: Some(room), ids, noted: 0, bytes_max: ctx.room().await? };

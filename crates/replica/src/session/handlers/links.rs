@@ -2,12 +2,12 @@
 //!
 //! A token exists only in the connection that creates or uses it. The log and the state get its SHA-256, and the diagnostic log its id.
 
+use chat::limits::VALID_LINKS_MAX;
 use chat::{
     AccountId, Change, Command, Done, ErrCode, LinkId, LinkPurpose, LinkRequest, LinkState, LinkToken, Name, NamedLink,
     NewLink, ONLY_ADMINS, Outcome, Password, PasswordFingerprint, PasswordHash, PeopleAnswer, PeopleQuery, Principal,
     Redemption, Refusal, Reply, RetryCode, TicketHash,
 };
-use chat::limits::VALID_LINKS_MAX;
 use sha2::{Digest, Sha256};
 
 use super::changes::attempt;
@@ -53,14 +53,23 @@ pub async fn list_links(ctx: HandlerContext, admin: AccountId) -> HandlerResult 
         let page = match ask(&ctx, PeopleQuery::Links { admin, after, now }, count == 0).await {
             Ok(PeopleAnswer::Links(page)) => page,
             Ok(other) => return Err(unexpected_answer(&other)),
-            Err(reply) if reply == Reply::err(ErrCode::Forbidden) => return Err(Refusal::new(ErrCode::Forbidden, ONLY_ADMINS).into()),
+            Err(reply) if reply == Reply::err(ErrCode::Forbidden) => {
+                return Err(Refusal::new(ErrCode::Forbidden, ONLY_ADMINS).into());
+            }
             Err(reply) => return Err(reply),
         };
         let Some(last) = page.last() else { break };
         after = last.link.id;
         count += page.len();
         for NamedLink { link, creator, targets } in page {
-            let line = format!("link|{}|{}|{creator}|{}|{}|{}\n", link.id, link.kind(), link.expires, link.uses_left, joined(&targets));
+            let line = format!(
+                "link|{}|{}|{creator}|{}|{}|{}\n",
+                link.id,
+                link.kind(),
+                link.expires,
+                link.uses_left,
+                joined(&targets)
+            );
             ctx.print_lines(line.as_bytes());
         }
     }
@@ -112,7 +121,11 @@ pub async fn redeem(ctx: HandlerContext, token: LinkToken, name: Name, password:
 }
 
 /// Checks that the link is valid, and can be used with this name. Returns its id, its admin, and the account that it resets, if any.
-async fn check_link(ctx: &HandlerContext, token: &LinkToken, name: &Name) -> Result<(LinkId, Name, Option<AccountId>), Reply<'static>> {
+async fn check_link(
+    ctx: &HandlerContext,
+    token: &LinkToken,
+    name: &Name,
+) -> Result<(LinkId, Name, Option<AccountId>), Reply<'static>> {
     let (NamedLink { link, creator, targets }, state) = look_up(ctx, token).await?;
     state.check()?;
     match link.purpose {

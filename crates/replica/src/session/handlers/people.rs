@@ -5,8 +5,8 @@
 
 use chat::limits::PEOPLE_MAX;
 use chat::{
-    AccountId, AccountProfile, Answer, Done, MessageId, Millis, Name, PeopleAnswer, PeopleQuery, Person, Profile, Query,
-    Reply, role_word,
+    AccountId, AccountProfile, Answer, Done, MessageId, Millis, Name, PeopleAnswer, PeopleQuery, Person, Profile,
+    Query, Reply, role_word,
 };
 
 use super::context::{HandlerContext, HandlerResult};
@@ -20,7 +20,11 @@ const PAGE_PEOPLE: usize = 25;
 const SEARCH_QUERIES_MAX: usize = 20;
 
 /// Runs a query about people. The first query of a request is linearizable. A later one waits for room in the output.
-pub(super) async fn ask(ctx: &HandlerContext, query: PeopleQuery, is_first: bool) -> Result<PeopleAnswer, Reply<'static>> {
+pub(super) async fn ask(
+    ctx: &HandlerContext,
+    query: PeopleQuery,
+    is_first: bool,
+) -> Result<PeopleAnswer, Reply<'static>> {
     if !is_first {
         ctx.room().await?;
     }
@@ -61,7 +65,11 @@ pub async fn whois(ctx: HandlerContext, names: Vec<Name>) -> HandlerResult {
 }
 
 /// Prints the `person` lines of an answer. Returns their number, and the name after which a search continues.
-fn print_people(ctx: &HandlerContext, answer: PeopleAnswer, now: Millis) -> Result<(usize, Option<Name>), Reply<'static>> {
+fn print_people(
+    ctx: &HandlerContext,
+    answer: PeopleAnswer,
+    now: Millis,
+) -> Result<(usize, Option<Name>), Reply<'static>> {
     let PeopleAnswer::People { found, next } = answer else { return Err(unexpected_answer(&answer)) };
     let count = found.len();
     for AccountProfile { name, is_suspended, profile: Profile { display_name, is_admin, pause, .. } } in found {

@@ -112,7 +112,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let name = Name::from_stored;
         let waiting = UnreadSummary {
-pause: chat::Pause::default(),
+            pause: chat::Pause::default(),
             account: AccountId(7),
             name: name("bob"),
             messages: 3,

@@ -70,7 +70,9 @@ fn fact([_, kind, account, number]: [u64; 4], [word]: [&str; 1]) -> Option<Fact>
                 time: Millis(number),
             })
         }
-        PINNED => Some(Fact::Pinned { room: AccountId(account), by: AccountId(word.parse().ok()?), time: Millis(number) }),
+        PINNED => {
+            Some(Fact::Pinned { room: AccountId(account), by: AccountId(word.parse().ok()?), time: Millis(number) })
+        }
         REACTED => {
             Some(Fact::Reacted { at: MessageId(number), by: AccountId(account), reaction: Reaction::from_stored(word) })
         }

@@ -12,7 +12,9 @@ use crate::state::tables::rows::{LINKS, damaged};
 /// Converts a row into a link. An invitation has 0 as its `reset_account`, and spaces separate the ids of its `rooms`.
 fn link([id, creator, expires, uses_left, revoked, reset_account]: [u64; 6], [hash, rooms]: [&str; 2]) -> Option<Link> {
     let purpose = if reset_account == 0 {
-        LinkPurpose::Invitation(rooms.split_whitespace().map(|id| id.parse().ok().map(AccountId)).collect::<Option<_>>()?)
+        LinkPurpose::Invitation(
+            rooms.split_whitespace().map(|id| id.parse().ok().map(AccountId)).collect::<Option<_>>()?,
+        )
     } else {
         LinkPurpose::Reset(AccountId(reset_account))
     };
@@ -33,7 +35,8 @@ impl LinkStorage for StateStore {
     }
 
     fn link_by_hash(&self, hash: &TicketHash) -> Result<Option<Link>, StorageError> {
-        let found = self.links_where("INDEXED BY link_hashes WHERE hash = ?1 ORDER BY id LIMIT 1", [hash.to_string()])?.pop();
+        let found =
+            self.links_where("INDEXED BY link_hashes WHERE hash = ?1 ORDER BY id LIMIT 1", [hash.to_string()])?.pop();
         // The index has no checksum, so a damaged one must not lead to another link.
         match found {
             Some(link) if link.hash != *hash => Err(damaged(format!("link {} is found under another hash", link.id))),
@@ -50,7 +53,8 @@ impl LinkStorage for StateStore {
             LinkPurpose::Invitation(rooms) => (0, rooms.iter().map(AccountId::to_string).collect()),
             LinkPurpose::Reset(account) => (account.0, Vec::new()),
         };
-        let numbers = [link.id.0, link.creator.0, link.expires.0, link.uses_left, link.is_revoked.into(), reset_account];
+        let numbers =
+            [link.id.0, link.creator.0, link.expires.0, link.uses_left, link.is_revoked.into(), reset_account];
         LINKS.put(self.writer(), numbers, [&link.hash.to_string(), &rooms.join(" ")])
     }
 

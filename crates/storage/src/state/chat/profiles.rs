@@ -51,7 +51,9 @@ impl ProfileStorage for StateStore {
         if self.format_version() < PEOPLE_FORMAT {
             return Ok(Vec::new());
         }
-        PROFILES.all(&self.conn, "INDEXED BY admins WHERE admin = 1 ORDER BY account", [], |[account, ..], _| AccountId(account))
+        PROFILES.all(&self.conn, "INDEXED BY admins WHERE admin = 1 ORDER BY account", [], |[account, ..], _| {
+            AccountId(account)
+        })
     }
 }
 

@@ -93,8 +93,15 @@ impl Leader {
     /// Answers that the account has had unread messages, up to message 5, for so long. Returns whether the command runs.
     fn answer_unread(&mut self, account: AccountId, age: Duration, now: Instant) -> bool {
         let name = Name::from_stored("bob");
-        let unread =
-            UnreadSummary { account, name, messages: 1, from: Vec::new(), since: ago(age), newest: MessageId(5), pause: chat::Pause::default() };
+        let unread = UnreadSummary {
+            account,
+            name,
+            messages: 1,
+            from: Vec::new(),
+            since: ago(age),
+            newest: MessageId(5),
+            pause: chat::Pause::default(),
+        };
         self.answer(Check::Unread(account), Answer::UnreadSummary(Some(unread)), now).is_some()
     }
 
