@@ -308,6 +308,7 @@ mod tests {
                 vec![],
                 vec![],
                 vec![13],
+                vec![],
                 vec![8],
                 vec![],
                 vec![11],

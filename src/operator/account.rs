@@ -36,7 +36,7 @@ change.
 
 Examples:
   plainsong account create bob            (prompts for the password)
-  plainsong account create ann --admin    (ann can invite others from the web client)
+  plainsong account create ann --admin    (ann can then invite others)
   plainsong account admin bob             (--remove takes the role away)
   plainsong account create cron --generate --to ~/.plainsong --join '#ops'
   plainsong account create alerts --ticket --join '#ops'

@@ -24,7 +24,7 @@ const LONG_AGO: u64 = 1_452_837_352;
 fn slack_export(cluster: &Cluster, in_ops: &[Value]) -> PathBuf {
     let top = cluster.dir().join("slack");
     let users = json!([
-        { "id": "U1", "name": "anna", "profile": { "email": "anna@a.example" } },
+        { "id": "U1", "name": "anna", "profile": { "email": "anna@a.example", "real_name": "Anna O'Brien" } },
         { "id": "U2", "name": "bob" },
         { "id": "U3", "name": "Jira Cloud", "is_bot": true },
     ]);
@@ -166,6 +166,8 @@ fn a_team_moves_in_silently_and_out_again() {
     assert_eq!(printed(&other, &["import", &zip]), "accounts\t4\nrooms\t2\nmessages\t4\nfiles\t1\n");
     assert_eq!(markdown(&other, 1, "#ops"), expected);
     Person::at(&other, 1).expect("2|anna", "err|*");
+    let imported = Person::new(&other, 1, "dan").reply_to("whois|anna").data;
+    assert_eq!(imported, ["person|anna|member|active|-|Anna O'Brien"]);
 }
 
 #[test]

@@ -10,6 +10,7 @@ mod person;
 
 mod accounts;
 mod addresses;
+mod admins;
 mod alerts;
 mod bench;
 mod damage;
@@ -42,6 +43,7 @@ mod passwords;
 mod people;
 mod presence;
 mod processes;
+mod profiles;
 mod proxy;
 mod released;
 mod robustness;

@@ -37,10 +37,12 @@ const SHELL_LINES_MAX: usize = 250;
 /// The modules that each module of `plainsong-replica` may import. Cargo enforces the layers between crates.
 const MAY_IMPORT: &[(&str, &[&str], &str)] = &[
     ("machine", &[], "applying an entry depends only on the entry and the state"),
-    ("rotation", &[], "the on-call order depends only on a schedule and the time"),
-    ("session", &["rotation"], "a session knows nothing of replication"),
+    ("time_zones", &[], "converting a time needs only the time zone database"),
+    ("rotation", &["time_zones"], "the on-call order depends only on a schedule and the time"),
+    ("quiet_hours", &["time_zones"], "a pause depends only on a profile and the time"),
+    ("session", &["quiet_hours", "rotation", "time_zones"], "a session knows nothing of replication"),
     ("wire", &["machine"], "the messages between replicas do not depend on what a replica does with them"),
-    ("replica", &["machine", "rotation", "session", "wire"], "the replica connects the other modules"),
+    ("replica", &["machine", "quiet_hours", "rotation", "session", "wire"], "the replica connects the other modules"),
 ];
 
 /// Folders whose files must not import each other in a cycle, each with the module that it is in its crate.

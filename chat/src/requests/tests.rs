@@ -187,7 +187,7 @@ fn without_a_login_most_requests_are_refused_after_their_syntax_and_before_their
 fn help_lists_exactly_what_is_served() {
     let lines: Vec<String> = help_lines().collect();
     let numbers: Vec<&str> = lines.iter().map(|line| line.split('|').next().expect("a word")).collect();
-    let served: Vec<String> = (0..=40).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
+    let served: Vec<String> = (0..=50).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
     assert_eq!(numbers, served);
     for line in lines {
         let mut words = line.splitn(3, '|');

@@ -14,6 +14,7 @@ mod message_changes;
 mod origins;
 mod ownership;
 mod paging;
+mod people;
 mod rooms;
 use crate::{HistoryPage, IdRange, Key, MapStorage, Name, Password, PasswordHash, Principal};
 

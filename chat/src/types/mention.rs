@@ -85,9 +85,18 @@ impl Mentions {
         self.0.iter().map(Vec::len).sum()
     }
 
-    /// Returns whether the text has `@here`, `@channel` or `@everyone`.
+    /// Returns whether `@here`, `@channel` or `@everyone` may mean `@all` in the text.
     pub fn has_alias_of_all(&self) -> bool {
-        self.0.iter().flatten().any(Name::is_alias_of_all)
+        self.0.iter().any(|names| position_of_implied_all(names).is_some())
+    }
+
+    /// Makes `@here`, `@channel` and `@everyone` ordinary names. It is for texts from webhooks, whose senders expect that.
+    pub fn drop_aliases_of_all(&mut self) {
+        for names in &mut self.0 {
+            if let Some(all) = position_of_implied_all(names) {
+                names.remove(all);
+            }
+        }
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &[Name]> {
@@ -164,10 +173,22 @@ fn names(text: &str, effort: &mut WorkBudget) -> Vec<Name> {
         }
     }
     names.reverse();
-    if let Some(alias) = names.iter().position(Name::is_alias_of_all) {
+    if let Some(alias) = names.iter().position(Name::is_alias_of_all)
+        && !names[..alias].iter().any(is_package_name)
+    {
         names.insert(alias + 1, Name::from_stored(ALL));
     }
     names
+}
+
+/// Returns whether a name is that of a software package, such as `@here/maps`.
+fn is_package_name(name: &Name) -> bool {
+    name.as_str().split_once('/').is_some_and(|(_, package)| package.starts_with(char::is_alphanumeric))
+}
+
+/// Returns the position of the candidate `all` that was added after an alias of it.
+fn position_of_implied_all(names: &[Name]) -> Option<usize> {
+    names.windows(2).position(|pair| pair[0].is_alias_of_all() && pair[1].as_str() == ALL).map(|alias| alias + 1)
 }
 
 /// Whether a word ends before this text. It goes on in `anna.k`, `anna_k`, `anna-k` and `anna@social.example`.
@@ -229,6 +250,19 @@ mod tests {
             let meant =
                 mentions.iter().filter_map(|names| names.iter().map(Name::as_str).find(|name| accounts.contains(name)));
             assert_eq!(meant.collect::<Vec<_>>().join(" "), expected.trim_start_matches('-'), "{text}");
+        }
+    }
+
+    #[test]
+    fn an_alias_of_all_is_a_whole_word_outside_code() {
+        for text in ["@here", "@Channel: db1 is down", "(@everyone)"] {
+            let mut mentions = Mentions::of(text);
+            assert!(mentions.has_alias_of_all(), "{text}");
+            mentions.drop_aliases_of_all();
+            assert!(!mentions.iter().flatten().any(|name| name.as_str() == ALL), "{text}");
+        }
+        for text in ["@hereford", "@channel-ops", "root@here", "npm install @here/maps", "`@here`", "@all"] {
+            assert!(!Mentions::of(text).has_alias_of_all(), "{text}");
         }
     }
 

@@ -18,9 +18,10 @@ fn steps_go_round_the_order_one_escalation_time_apart_even_if_the_command_fails(
 }
 
 #[test]
-fn a_page_ignores_notification_levels_and_is_not_a_mention() {
+fn a_page_ignores_notification_levels_and_pauses_and_is_not_a_mention() {
     let mut team = Team::new(&["rotation|anna,bob", "escalate|1h"]);
     team.by("anna").expect("notify|#ops|nothing", "ok|notify|#ops|nothing");
+    team.by("bob").expect("profile|pause|1h", "ok|profile|pause");
     let text = "$(id) `id` | -rf; ask @carol";
     let id = team.trigger(&format!("||{text}"));
     team.expect_event("triggered|alerts", &id);

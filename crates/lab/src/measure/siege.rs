@@ -130,7 +130,8 @@ fn run_attack(attack: &'static Attack, program: &Path, seconds: u64, source: Ipv
         push_service,
     };
     attack.probe.prepare(&cluster)?;
-    let mut context = AttackContext::new(ports, source, time, ready, begins);
+    let operator = context::OperatorAccess { program: program.to_owned(), config: cluster.config() };
+    let mut context = AttackContext::new(ports, operator, source, time, ready, begins);
     let attacker = thread::spawn(move || (attack.run)(&mut context).map(|()| context));
     if let Err(silence) = is_ready.recv_timeout(PREPARE_WAIT) {
         anyhow::ensure!(silence == RecvTimeoutError::Disconnected, "the attack is not prepared in time");

@@ -176,7 +176,10 @@ impl SessionCore {
         let principal = self.principal.clone();
         let command = match (request, principal) {
             (Request::Send { to, text }, Some(principal)) => {
-                let context = MessageExtras { mentions: Mentions::of(text.as_str()), ..MessageExtras::default() };
+                let mut context = MessageExtras { mentions: Mentions::of(text.as_str()), ..MessageExtras::default() };
+                if self.config.send_only {
+                    context.mentions.drop_aliases_of_all();
+                }
                 Command::Send { principal, key: key.clone(), to, text, context }
             }
             (Request::Erase { ids }, Some(principal)) => Command::Erase { principal, key: key.clone(), ids },

@@ -19,6 +19,7 @@ use tempfile::TempDir;
 
 mod growth;
 mod paging;
+mod people;
 mod script;
 mod search_index;
 

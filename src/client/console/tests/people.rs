@@ -183,6 +183,7 @@ fn a_live_pin_is_announced_and_an_old_one_is_shown_below_its_message() {
     assert_eq!(alice.sees_event("#ops", "pinned|bob|60"), "");
     assert!(alice.receives_in_room("#ops", 60, "missed").contains(": missed\n  pinned by bob\n"));
     alice.enters("/pins", "pins|#ops");
+    assert!(alice.console.text().contains("/pins"));
     assert_eq!(alice.sees_event("#ops", "pinned|bob|40") + &alice.sees_event("#ops", "reacted|bob|40|x|1"), "");
     let shown = alice.answers("", &["past|40|alice|#ops|2026-12-17T12:00:00.000Z|disk 3"], "pins|#ops|1|owner");
     assert!(shown.contains("disk 3 (40)\n      x bob\n      pinned by bob\n1 pinned message in #ops"), "{shown:?}");

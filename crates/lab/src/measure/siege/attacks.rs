@@ -6,6 +6,7 @@ mod irc;
 mod messages;
 mod oncall;
 mod oncall_web;
+mod people;
 mod strangers;
 mod web;
 
@@ -142,6 +143,13 @@ pub const ATTACKS: &[Attack] = &[
     beside_pages("valid-events", oncall_web::valid_events),
     beside_pages("job-pings", oncall_web::job_pings),
     beside_pages("calendars", oncall_web::calendars),
+    beside_alerts("people", people::searches),
+    Attack { pushes: true, ..beside_alerts("profiles", people::profiles) },
+    beside_alerts("pins", people::pins),
+    Attack { bounds: &[("held_kib_each", AtMost(HELD_KIB_MAX))], ..plain("deaf-pins", people::deaf_pins) },
+    beside_alerts("unmatched-mentions", people::unmatched_mentions),
+    beside_alerts("admin", people::admin),
+    Attack { probe: Probe::Logins, bounds: &[("logins", AtLeast(LOGINS))], ..plain("links", people::links) },
     at_irc("irc-history", irc::history),
     deaf_at_irc("irc-deaf", irc::deaf),
     deaf_at_irc("irc-deaf-pushes", irc::deaf_pushes),

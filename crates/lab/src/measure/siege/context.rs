@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
+use std::path::PathBuf;
+use std::process::Command;
 use std::sync::mpsc::{Receiver, Sender};
 use std::time::{Duration, Instant};
 
@@ -35,9 +37,16 @@ pub struct Ports {
     pub push_service: SocketAddr,
 }
 
+/// What an operator needs to run commands against the cluster.
+pub struct OperatorAccess {
+    pub program: PathBuf,
+    pub config: PathBuf,
+}
+
 /// The context of a running attack: the replicas' addresses, its time and processor budget, and its counters.
 pub struct AttackContext {
     pub at: Ports,
+    operator: OperatorAccess,
     source: Ipv4Addr,
     /// Counts of what happened, by name.
     pub counts: BTreeMap<&'static str, u64>,
@@ -54,11 +63,30 @@ pub struct AttackContext {
 }
 
 impl AttackContext {
-    pub fn new(at: Ports, source: Ipv4Addr, time: Duration, ready: Sender<()>, begins: Receiver<()>) -> Self {
+    pub fn new(
+        at: Ports,
+        operator: OperatorAccess,
+        source: Ipv4Addr,
+        time: Duration,
+        ready: Sender<()>,
+        begins: Receiver<()>,
+    ) -> Self {
         let counts = BTreeMap::new();
         let held = Vec::new();
         let now = Instant::now();
-        Self { at, source, counts, held, time, ready, begins, begun: now, last_check: now, used_before: Duration::ZERO }
+        Self {
+            at,
+            operator,
+            source,
+            counts,
+            held,
+            time,
+            ready,
+            begins,
+            begun: now,
+            last_check: now,
+            used_before: Duration::ZERO,
+        }
     }
 
     /// Reports that the attack is prepared, waits for the signal to start, and lowers the thread's priority.
@@ -101,6 +129,14 @@ impl AttackContext {
     /// Sends requests to the leader before the attack begins. Fails unless all are answered with `ok`.
     pub fn prepare(&self, requests: impl IntoIterator<Item = impl Into<String>>) -> anyhow::Result<Vec<Reply>> {
         Ok(LineClient::connect(self.at.clients[0], ANSWER_WAIT)?.request_all(requests.into_iter().map(Into::into))?)
+    }
+
+    /// Lets the operator make an account an admin, before the attack begins.
+    pub fn make_admin(&self, name: &str) -> anyhow::Result<()> {
+        let OperatorAccess { program, config } = &self.operator;
+        let output = Command::new(program).args(["account", "admin", name, "--config"]).arg(config).output()?;
+        anyhow::ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        Ok(())
     }
 
     /// Opens a non-blocking connection from the attacker's address, without waiting for it to be established. `receive_bytes` sets the size

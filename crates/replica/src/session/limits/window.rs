@@ -35,7 +35,7 @@ pub const NAMES_BYTES_MAX: usize = 16 * 1024;
 /// about the connection or the cluster, or of a connection's last line.
 pub const REPLY_BYTES_MAX: usize = 512;
 /// The maximum size of the data lines of `help` or `status`, in bytes.
-const DATA_BYTES_MAX: usize = 5 * 1024;
+const DATA_BYTES_MAX: usize = 6 * 1024;
 
 /// The bytes that are always reserved: for delivery receipts, and for the unused parts of the input and output buffers.
 const RESERVED_BYTES: usize = RECEIPTS_BYTES_MAX + 2 * UNUSED_BYTES_MAX;

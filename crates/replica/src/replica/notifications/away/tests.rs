@@ -48,6 +48,19 @@ fn recent(age: Duration, id: u64, from: AccountId, to: &[AccountId]) -> RecentMe
     RecentMessage { id: MessageId(id), from, to: to.to_vec(), time: ago(age) }
 }
 
+fn unread_summary(account: AccountId, age: Duration) -> UnreadSummary {
+    let name = Name::from_stored("bob");
+    UnreadSummary {
+        account,
+        name,
+        messages: 1,
+        from: Vec::new(),
+        since: ago(age),
+        newest: MessageId(5),
+        pause: chat::Pause::default(),
+    }
+}
+
 /// A leader's scheduler, whose command runs after ten minutes. Its state has applied 1,000 entries.
 struct Leader(Scheduler);
 
@@ -92,16 +105,7 @@ impl Leader {
 
     /// Answers that the account has had unread messages, up to message 5, for so long. Returns whether the command runs.
     fn answer_unread(&mut self, account: AccountId, age: Duration, now: Instant) -> bool {
-        let name = Name::from_stored("bob");
-        let unread = UnreadSummary {
-            account,
-            name,
-            messages: 1,
-            from: Vec::new(),
-            since: ago(age),
-            newest: MessageId(5),
-            pause: chat::Pause::default(),
-        };
+        let unread = unread_summary(account, age);
         self.answer(Check::Unread(account), Answer::UnreadSummary(Some(unread)), now).is_some()
     }
 
@@ -139,6 +143,21 @@ fn the_command_waits_until_the_oldest_unread_message_is_old_enough() {
     assert_eq!(leader.next(now + 8 * MINUTE), None);
     assert_eq!(leader.next(now + 9 * MINUTE), Some(Check::Unread(BOB)));
     assert!(leader.answer_unread(BOB, 10 * MINUTE, now + 9 * MINUTE));
+}
+
+#[test]
+fn the_command_waits_for_the_end_of_a_pause() {
+    let start = Instant::now();
+    let mut leader = Leader::new(start);
+    leader.0.on_applied(&sent(5, ANN, BOB), start);
+    let now = start + 10 * MINUTE;
+    assert_eq!(leader.next(now), Some(Check::Unread(BOB)));
+    let pause = chat::Pause { until: Some(Millis(WALL.0 + 5 * 60_000)), quiet_hours: None };
+    let unread = UnreadSummary { pause, ..unread_summary(BOB, 10 * MINUTE) };
+    assert!(leader.answer(Check::Unread(BOB), Answer::UnreadSummary(Some(unread)), now).is_none());
+    assert_eq!(leader.next(now + 4 * MINUTE), None);
+    assert_eq!(leader.next(now + 5 * MINUTE), Some(Check::Unread(BOB)));
+    assert!(leader.answer_unread(BOB, 15 * MINUTE, now + 5 * MINUTE));
 }
 
 #[test]

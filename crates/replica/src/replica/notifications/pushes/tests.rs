@@ -165,6 +165,27 @@ fn a_message_read_in_time_is_not_pushed_and_later_activity_postpones_nothing() {
 }
 
 #[test]
+fn a_message_is_pushed_when_the_pause_ends() {
+    let mut leader = Leader::new();
+    leader.state.set_format(chat::PEOPLE_FORMAT);
+    leader.apply("bob#3|43|pause|5m");
+    leader.apply("ann#2|5|bob|held");
+    assert_eq!(leader.run(299), NONE);
+    assert_eq!(leader.run(10), ["1 ann held 1"]);
+}
+
+#[test]
+fn a_message_is_pushed_soon_after_quiet_hours_are_removed() {
+    let mut leader = Leader::new();
+    leader.state.set_format(chat::PEOPLE_FORMAT);
+    leader.apply("bob#3|43|quiet|22:00-07:00[UTC]");
+    leader.apply("ann#2|5|bob|held");
+    assert_eq!(leader.run(100), NONE);
+    leader.apply("bob#3|43|quiet|");
+    assert_eq!(leader.run(60).len(), 1);
+}
+
+#[test]
 fn the_level_of_a_room_says_what_is_pushed() {
     let plain = "ann#2|5|#ops|plain";
     let named = "ann#2|&bob|5|#ops|named";
