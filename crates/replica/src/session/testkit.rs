@@ -444,7 +444,14 @@ impl World {
 
     /// Serves requests and delivers updates until nothing is under way.
     pub fn run(&mut self) {
-        while self.serve_one() || self.tell_one() {}
+        const STEPS_MAX: usize = 1_000_000;
+        for _ in 0..STEPS_MAX {
+            if !self.serve_one() && !self.tell_one() {
+                return;
+            }
+        }
+        let waiting = self.conns.iter().map(|conn| (&conn.requests, &conn.updates, conn.core.held()));
+        panic!("the sessions never come to rest: {:?}", waiting.collect::<Vec<_>>());
     }
 
     pub fn serve_one(&mut self) -> bool {

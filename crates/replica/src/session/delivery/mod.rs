@@ -113,7 +113,8 @@ impl SessionCore {
     /// it.
     pub(super) fn continue_feed(&mut self) {
         let wanted = self.principal.is_some() && self.mailbox.is_behind() && self.mailbox.feed.is_none();
-        if !wanted || self.paused || self.is_printing() {
+        // While a reply waits for room, a page would be dropped, and asked for again at once.
+        if !wanted || self.paused || self.is_printing() || self.owes_reply() {
             return;
         }
         let Some(bytes_max) = self.memory.page(&self.held()) else {
