@@ -8,9 +8,8 @@ pub(super) const SET: Op = Op {
     name: "set",
     needs_login: true,
     help: "set|#room|topic|text or set|#room|access|open or set|#room|owner|name or set|#room|notify|all: only for its owner; access is \
-           open or closed, notify is all, mentioned or nothing; also rotation, escalate and ack_timeout. \
-           set|#room|topic_by|members: all members may set the topic. set|#room|inherit|no: you \
-           never inherit it",
+           open or closed, notify is all, mentioned or nothing; also topic_by (owner or members), rotation, escalate and \
+           ack_timeout. set|#room|inherit|no: you never inherit it",
     read: |args| {
         let (room, setting) = split_field(args).ok_or(BAD_ARGUMENTS)?;
         let (what, value) = split_field(setting).ok_or(BAD_ARGUMENTS)?;

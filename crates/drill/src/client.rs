@@ -22,7 +22,7 @@ const READ_BYTES: usize = 64 * 1024;
 const AT_ONCE: usize = 200;
 
 /// The first field of each kind of line that belongs to a reply and precedes its final line.
-const DATA_LINES: [&str; 15] = [
+const DATA_LINES: [&str; 20] = [
     "user",
     "past",
     "replica",
@@ -38,6 +38,11 @@ const DATA_LINES: [&str; 15] = [
     "oncall",
     "incident",
     "heartbeat",
+    "person",
+    "profile",
+    "reset",
+    "link",
+    "unmatched",
 ];
 
 /// A chat message as a test client receives it from the server, in a line `msg|<id>|<from>|<to>|<time>|<text>`.
