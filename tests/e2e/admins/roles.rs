@@ -4,7 +4,7 @@ use drill::{Cluster, wait_until};
 
 use super::{PASSWORD, create_admin, create_link, create_ticket, log_in};
 use crate::accounts::{done, operator};
-use crate::harness::{PATIENCE, UNHURRIED, start, together};
+use crate::harness::{PATIENCE, UNHURRIED, says, start, together};
 use crate::person::Person;
 
 const ROLES: [&str; 6] = ["anonymous", "member", "owner", "admin", "suspended", "ticket"];
@@ -13,6 +13,7 @@ const OK: &str = "ok";
 const ANON: &str = "NOT_LOGGED_IN";
 const DENY: &str = "FORBIDDEN";
 const NO_ROOM: &str = "NO_SUCH_ROOM";
+const OUTSIDE: &str = "NOT_A_MEMBER";
 const NO_MSG: &str = "NO_SUCH_MESSAGE";
 
 /// Each request, with its result for each of the [`ROLES`].
@@ -31,7 +32,7 @@ const TABLE: [(&str, [&str; 6]); 32] = [
     ("unpin|{ops}",                       [ANON, OK,   OK,   OK,      ANON, OK]),
     ("pins|#ops",                         [ANON, OK,   OK,   OK,      ANON, OK]),
     ("pin|{secret}",                      [ANON, OK,   OK,   NO_MSG,  ANON, NO_MSG]),
-    ("pins|#secret",                      [ANON, OK,   OK,   NO_ROOM, ANON, NO_ROOM]),
+    ("pins|#secret",                      [ANON, OK,   OK,   OUTSIDE, ANON, OUTSIDE]),
     ("pin|{direct}",                      [ANON, DENY, DENY, NO_MSG,  ANON, NO_MSG]),
     ("mentions|{ops}",                    [ANON, OK,   OK,   OK,      ANON, OK]),
     ("mentions|{direct}",                 [ANON, OK,   OK,   NO_MSG,  ANON, NO_MSG]),
@@ -110,7 +111,7 @@ fn each_role_may_send_exactly_the_requests_of_the_table() {
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
 
-    let log = || crate::harness::says(&cluster, 0, &["log", "-i", "1", "--kind", "admin"]);
+    let log = || says(&cluster, 0, &["log", "-i", "1", "--kind", "admin"]);
     let is_complete = |log: &String| log.contains("|owner|#ops|member");
     let log =
         wait_until("the log has the last action", PATIENCE, || Some(log()).filter(is_complete)).expect("it is applied");
