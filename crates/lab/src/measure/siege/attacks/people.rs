@@ -3,6 +3,7 @@
 use anyhow::Context as _;
 
 use super::super::context::{AttackContext, id_of};
+use super::super::probes::create_login_accounts;
 use super::super::swarm::{Next, Swarm, attack_all_replicas, flood_logged_in, once, pipelined};
 use super::oncall::create_rooms;
 
@@ -78,6 +79,7 @@ pub fn admin(context: &mut AttackContext) -> anyhow::Result<()> {
 
 /// Without a login, guesses tokens, reads an invitation that has leaked, and creates accounts with it, each of which costs a password hash.
 pub fn links(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_login_accounts(context)?;
     let token = create_invitations(context, 1)?;
     attack_all_replicas(context, 200, |n, round| {
         let guess = format!("link-{:032x}", fastrand::u128(..));
