@@ -149,7 +149,12 @@ pub const ATTACKS: &[Attack] = &[
     Attack { bounds: &[("held_kib_each", AtMost(HELD_KIB_MAX))], ..plain("deaf-pins", people::deaf_pins) },
     beside_alerts("unmatched-mentions", people::unmatched_mentions),
     beside_alerts("admin", people::admin),
-    Attack { probe: Probe::Logins, bounds: &[("logins", AtLeast(LOGINS))], ..plain("links", people::links) },
+    beside_alerts("links", people::links),
+    Attack {
+        probe: Probe::Logins,
+        bounds: &[("logins", AtLeast(LOGINS))],
+        ..plain("invitations", people::invitations)
+    },
     at_irc("irc-history", irc::history),
     deaf_at_irc("irc-deaf", irc::deaf),
     deaf_at_irc("irc-deaf-pushes", irc::deaf_pushes),

@@ -77,18 +77,21 @@ pub fn admin(context: &mut AttackContext) -> anyhow::Result<()> {
     flood_logged_in(context, 2 * chunks.len(), ADMIN_LOGIN, &chunks)
 }
 
-/// Without a login, guesses tokens, reads an invitation that has leaked, and creates accounts with it, each of which costs a password hash.
+/// Without a login, guesses tokens, and reads an invitation that has leaked.
 pub fn links(context: &mut AttackContext) -> anyhow::Result<()> {
+    let token = create_invitations(context, 1)?;
+    attack_all_replicas(context, 200, |n, _| {
+        let token = if n % 2 == 0 { token.clone() } else { format!("link-{:032x}", fastrand::u128(..)) };
+        Next::Send(pipelined(&format!("link|{token}\nredeem|{token}|mallory|secret")))
+    })
+}
+
+/// Creates accounts with an invitation that has leaked. Each costs a password hash.
+pub fn invitations(context: &mut AttackContext) -> anyhow::Result<()> {
     create_login_accounts(context)?;
     let token = create_invitations(context, 1)?;
-    attack_all_replicas(context, 200, |n, round| {
-        let guess = format!("link-{:032x}", fastrand::u128(..));
-        Next::Send(match n % 3 {
-            0 => pipelined(&format!("link|{guess}\nredeem|{guess}|guess|secret")),
-            1 => pipelined(&format!("link|{token}\nredeem|{token}|mallory|secret")),
-            _ => pipelined(&format!("redeem|{token}|new{n}x{round}|secret")),
-        })
-    })
+    Swarm { at: vec![context.at.clients[0]], connections: 200, reads: true }
+        .attack(context, |n, round| Next::Send(once(&format!("redeem|{token}|new{n}-{round}|secret"))))
 }
 
 /// Returns the requests that set the longest display name, which is slow to compare, and quiet hours.
