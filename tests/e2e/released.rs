@@ -40,12 +40,13 @@ const LINE_BYTES_MAX: usize = 400;
 /// A text that takes more than a page of SQLite.
 const LONG_TEXT: (&str, usize) = ("long, ", 1_000);
 /// The events that are a part of the answer to `history` and `find`.
-const ABOUT_MESSAGES: [&str; 11] = [
+const ABOUT_MESSAGES: [&str; 12] = [
     "replied",
     "mentioned",
     "file",
     "edited",
     "reacted",
+    "pinned",
     "triggered",
     "paged",
     "acknowledged",
@@ -305,6 +306,7 @@ impl<'c> Player<'c> {
                     }
                     ["ok", "trigger", id, _, _] | [_, "ok", "trigger", id, _, _] => id,
                     ["ok", "ticket", ticket] => ticket,
+                    ["ok", "admin", "invite" | "reset", _, token] => token,
                     _ => answer,
                 };
                 self.names.insert(name.to_owned(), value.to_owned());
