@@ -108,7 +108,7 @@ impl Names {
         let op = usize::from(fields[0].starts_with('@'));
         let place = match fields.get(op).copied().unwrap_or_default() {
             "ack" | "9" | "erase" | "8" | "edit" | "react" | "reply" => op + 1,
-            "acknowledge" | "escalate" | "resolve" => op + 1,
+            "acknowledge" | "escalate" | "resolve" | "pin" | "mentions" => op + 1,
             "history" | "7" | "read" | "19" => op + 2,
             _ => return line.to_owned(),
         };
@@ -177,7 +177,7 @@ fn shape(line: &str) -> Vec<Field> {
             Some("edited" | "reacted" | "mentioned") if words.nth(2).is_some() => {
                 vec![Exact, Exact, Time, Exact, Exact, Id, Exact]
             }
-            Some("edited" | "mentioned") => vec![Exact, Exact, Time, Exact, Exact, Id],
+            Some("edited" | "mentioned" | "pinned") => vec![Exact, Exact, Time, Exact, Exact, Id],
             Some("triggered" | "paged" | "acknowledged" | "escalated" | "resolved") => {
                 vec![Exact, Exact, Time, Exact, Exact, Id]
             }
@@ -188,7 +188,7 @@ fn shape(line: &str) -> Vec<Field> {
         ("ok", "sent" | "queued") => vec![Exact, Exact, Exact, Id, Time],
         ("ok", "read") => vec![Exact, Exact, Exact, Id],
         ("chat", _) => vec![Exact, Exact, Id, Time, Id, Exact],
-        ("ok", "ack" | "edit" | "react") => vec![Exact, Exact, Id],
+        ("ok", "ack" | "edit" | "react" | "pin") => vec![Exact, Exact, Id],
         ("ok", "trigger") => vec![Exact, Exact, Id, Exact, Time],
         ("incident", _) => vec![Exact, Id, Exact],
         ("heartbeat", _) => vec![Exact, Exact, Exact, Time, Exact],
