@@ -406,6 +406,7 @@ test('everything works by keyboard alone', async () => {
   await page.keyboard.type(PASSWORD);
   await page.keyboard.press('Tab');
   await page.keyboard.press('Tab');
+  await page.keyboard.press('Tab');
   await page.keyboard.press('Enter');
   await box(page, 'Open').waitFor();
   await page.keyboard.type('#keys');
