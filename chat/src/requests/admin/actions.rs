@@ -29,7 +29,7 @@ pub enum AdminAction {
     HandOver {
         /// The room.
         room: Name,
-        /// Its new owner.
+        /// The member who becomes the owner of the room.
         owner: Name,
     },
 }

@@ -30,9 +30,9 @@ pub struct Period {
 /// When an on-call override or a pause of notifications ends, in the form that the request gave.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Until {
-    /// It ends at this time.
+    /// The override or pause ends at this time.
     Time(Millis),
-    /// It ends this long after its start.
+    /// The override or pause ends this long after its start.
     After(PagingDuration),
 }
 

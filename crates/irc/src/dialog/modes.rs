@@ -116,7 +116,8 @@ impl Dialog {
     }
 
     async fn set_topic_lock(&mut self, typed: &str, is_locked: bool) -> ReplyResult<()> {
-        // Bots send `+nt` when they join. That must not fail if the room has these modes, whoever sends it and whatever the release.
+        // Bots send `+nt` when they join. If the topic is already locked, that succeeds without a `set` request, which would be refused
+        // unless the bot owns the room and the replica supports `topic_by`.
         if is_locked && self.fetch_topic_lock(room_name(typed)?.as_str()).await? {
             return Ok(());
         }
