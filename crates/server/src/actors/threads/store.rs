@@ -4,6 +4,7 @@
 //! While it is idle, its caller applies small batches itself ([`inline`]).
 
 mod applier;
+mod commit_schedule;
 mod inline;
 mod log_thread;
 mod queries;

@@ -3,7 +3,7 @@
 //! Many groups of entries share one transaction, which has no fsync. Outcomes are reported before the commit, because they follow from the
 //! log, which is already durable.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use plainsong_consensus::{Boot, Entry, Member};
 use plainsong_replica::machine::{self, MachineStorage};
@@ -11,6 +11,7 @@ use plainsong_replica::replica::applying;
 use plainsong_replica::replica::events::{Event, StateEvent, StateJob};
 use plainsong_storage::{StateStore, StorageError};
 
+use super::commit_schedule::CommitSchedule;
 use super::{DISK_FULL_PAUSE, fatal};
 use crate::actors::envelope::ActorSender;
 use crate::actors::stopwatch::Stopwatch;
@@ -18,14 +19,6 @@ use crate::actors::threads::checkpoint::CheckpointThread;
 use crate::actors::threads::disk_space::DiskSpace;
 use crate::actors::threads::matcher::Matcher;
 use crate::memory;
-
-/// The longest time between the first entry of a state transaction and its commit. After a crash, what was not committed is derived again.
-const STATE_COMMIT_INTERVAL: Duration = Duration::from_millis(200);
-/// The bytes of entries after which the state's transaction is committed. Entries are kept until then, to be applied again after a
-/// rollback.
-const STATE_COMMIT_BYTES: usize = 2 << 20;
-/// How many bytes of uncommitted entries may accumulate while a full disk prevents the commit.
-const POSTPONED_BYTES_MAX: usize = 4 * STATE_COMMIT_BYTES;
 
 /// The outcome of an attempt at an action on the state.
 enum Attempt<T> {
@@ -49,15 +42,12 @@ pub(super) struct Applier {
     pub(super) to: ActorSender<Event>,
     /// Log entries that were applied and reported, but whose database transaction is not committed yet.
     pub(super) uncommitted: Vec<Vec<Entry>>,
-    uncommitted_bytes: usize,
     /// Whether the uncommitted entries are applied in an open transaction. After a rollback they are not.
     open: bool,
-    /// The deadline for committing the database transaction that holds the uncommitted entries.
-    pub(super) commit_at: Option<Instant>,
+    /// When to commit the database transaction that holds the uncommitted entries.
+    pub(super) schedule: CommitSchedule,
     /// Whether a [`StateJob::Sync`] waits for the next commit.
     is_sync_awaited: bool,
-    /// Whether the last commit was postponed because the disk is full.
-    pub(super) is_commit_postponed: bool,
     /// An error from applying entries inline (on the caller's thread), which the state's own thread handles next.
     pub(super) failed: Option<StorageError>,
     /// The earliest time at which entries may again be applied inline (on the caller's thread).
@@ -85,11 +75,9 @@ impl Applier {
             space,
             to,
             uncommitted: Vec::new(),
-            uncommitted_bytes: 0,
             open: false,
-            commit_at: None,
+            schedule: CommitSchedule::new(),
             is_sync_awaited: false,
-            is_commit_postponed: false,
             failed: None,
             inline_allowed_at: Instant::now(),
             has_given_up: false,
@@ -110,15 +98,14 @@ impl Applier {
         if syncs && !self.commit() {
             return false;
         }
-        self.uncommitted.is_empty() || self.is_commit_postponed || self.work_ahead()
+        self.uncommitted.is_empty() || self.schedule.is_postponed() || self.work_ahead()
     }
 
     /// Records log entries that were applied and reported, so that their transaction is committed in time and their
     /// messages reach the search index.
     pub(super) fn record_applied(&mut self, entries: Vec<Entry>) {
-        self.uncommitted_bytes += entries.iter().map(Entry::size).sum::<usize>();
+        self.schedule.record_applied(entries.iter().map(Entry::size).sum(), Instant::now());
         self.uncommitted.push(entries);
-        self.commit_at.get_or_insert_with(|| Instant::now() + STATE_COMMIT_INTERVAL);
         if self.store.feed_index() {
             self.wake_matcher();
         }
@@ -139,9 +126,9 @@ impl Applier {
         done.is_some()
     }
 
-    pub(super) fn is_commit_due(&self) -> bool {
-        let is_much = self.uncommitted_bytes >= STATE_COMMIT_BYTES && !self.is_commit_postponed;
-        is_much || self.commit_at.is_some_and(|at| Instant::now() >= at)
+    /// Commits the database transaction if that is due. Returns whether the thread should continue.
+    pub(super) fn commit_if_due(&mut self) -> bool {
+        !self.schedule.is_due(Instant::now()) || self.commit()
     }
 
     /// Frees cached memory after an idle period. Returns whether the thread should continue.
@@ -170,19 +157,13 @@ impl Applier {
         };
         let committed = match self.attempt(commit) {
             Attempt::Done(()) => true,
-            Attempt::NoRoom if self.uncommitted_bytes < POSTPONED_BYTES_MAX => {
-                self.is_commit_postponed = true;
-                self.commit_at = Some(Instant::now() + DISK_FULL_PAUSE);
-                return true;
-            }
+            Attempt::NoRoom if self.schedule.try_postpone(Instant::now() + DISK_FULL_PAUSE) => return true,
             Attempt::NoRoom => self.retry_while_disk_full(commit).is_some(),
             Attempt::Stopped => false,
         };
         self.wake_matcher();
         self.uncommitted.clear();
-        self.uncommitted_bytes = 0;
-        self.is_commit_postponed = false;
-        self.commit_at = None;
+        self.schedule = CommitSchedule::new();
         if committed {
             self.notify_checkpoint_thread();
         }

@@ -39,7 +39,7 @@ impl Applier {
         let begun = Instant::now();
         if begun < self.inline_allowed_at
             || self.has_given_up
-            || self.is_commit_postponed
+            || self.schedule.is_postponed()
             || self.failed.is_some()
             || !self.affects_few_messages(entries)
         {

@@ -53,7 +53,7 @@ impl StateAccess {
             return None;
         }
         let mut applier = self.applier.try_lock().ok()?;
-        let was_clean = applier.commit_at.is_none();
+        let was_clean = applier.schedule.due_at().is_none();
         let updates = applier.apply_inline(entries)?;
         if was_clean {
             // The thread cannot have ended, because it holds the queue until this handle is dropped.
@@ -86,7 +86,7 @@ fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
     let mut disk_reads = DiskReads::default();
     let mut is_resting = false;
     loop {
-        let commit_at = lock().commit_at;
+        let commit_at = lock().schedule.due_at();
         let first = match (queries.due_in(), commit_at) {
             (Some(wait), _) => Ok(queue.recv_timeout(wait).ok().flatten()),
             (None, None) if !is_resting => queue.recv_timeout(REST_AFTER),
@@ -105,10 +105,10 @@ fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
                 }
                 (jobs.is_empty() || applier.group(jobs))
                     && (!queries.are_due() || applier.answer(&mut queries))
-                    && (!applier.is_commit_due() || applier.commit())
+                    && applier.commit_if_due()
             }
             Err(RecvTimeoutError::Timeout) if is_resting => applier.release_memory(),
-            Err(RecvTimeoutError::Timeout) => applier.commit(),
+            Err(RecvTimeoutError::Timeout) => applier.commit_if_due(),
             Err(RecvTimeoutError::Disconnected) => {
                 applier.commit();
                 return;
