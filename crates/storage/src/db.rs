@@ -136,14 +136,20 @@ pub(super) fn open_without_wal_rewrite(path: &Path, sync: Sync, cache_kib: u32) 
          PRAGMA cache_size = -{cache_kib};
          PRAGMA temp_store = MEMORY;"
     ))?;
-    conn.wal_hook(Some(move |wal: &mut Wal, pages| if pages < checkpoint_pages { Ok(()) } else { checkpoint(wal) }))?;
+    let after_commit =
+        move |wal: &mut Wal, pages| if pages < checkpoint_pages { Ok(()) } else { ignore_postponed(wal.checkpoint()) };
+    conn.wal_hook(Some(after_commit))?;
     Ok(conn)
 }
 
-/// Copies the write-ahead log into the database. What a reader, a query of this connection or a full disk prevents it from copying is left
-/// to a later commit.
-fn checkpoint(wal: &mut Wal) -> rusqlite::Result<()> {
-    match wal.checkpoint() {
+/// Copies the write-ahead log into the database, as far as that is possible without waiting for a reader.
+pub(super) fn checkpoint(conn: &Connection) -> Result<(), StorageError> {
+    Ok(ignore_postponed(conn.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |_| Ok(())))?)
+}
+
+/// Ignores the error of a checkpoint that a reader, a query of this connection or a full disk has prevented. A later one copies its pages.
+fn ignore_postponed(checkpoint: rusqlite::Result<()>) -> rusqlite::Result<()> {
+    match checkpoint {
         Err(error)
             if matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked)) =>
         {

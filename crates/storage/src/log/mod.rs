@@ -14,8 +14,9 @@
 //!
 //! The core decides when to compact or truncate.
 //!
-//! SQLite (WAL, `synchronous=FULL`) needs exactly one fsync a commit. About one commit in a thousand also copies the
-//! write-ahead log into the file, which takes three more. [`LogStore::reserve`] makes each of them cheaper.
+//! SQLite (WAL, `synchronous=FULL`) needs exactly one fsync a commit. [`LogStore::reserve`] makes each of them cheaper. A
+//! checkpoint, which copies the write-ahead log into the file, takes three more. Under load, [`LogStore::checkpoint_if_due`] runs it between
+//! two commits. Otherwise a commit runs it when the write-ahead log is full.
 
 mod base;
 mod check;
@@ -29,6 +30,7 @@ mod rows;
 mod tests;
 mod views;
 
+use std::ops::Range;
 use std::path::Path;
 
 use plainsong_consensus::{Base, Batch, Body, Entry, Format, Index, Member, Run, Term};
@@ -51,6 +53,10 @@ pub(super) use rewrite::cut_and_rewrite;
 #[doc(hidden)]
 pub use rows::LogRow;
 
+/// The bytes of entries between two checkpoints. Each distance is drawn at random, because all replicas append the same entries, and with
+/// equal distances they would all wait for their disks at the same moment.
+const CHECKPOINT_BYTES: Range<usize> = 1_000_000..2_500_000;
+
 /// The only writer of the replicated log's file, `log.db`.
 #[derive(Debug)]
 pub struct LogStore {
@@ -58,6 +64,8 @@ pub struct LogStore {
     /// The log's metadata and bounds as of the last commit.
     head: Head,
     read_lock: ReadLock,
+    /// How many more bytes of entries can be written before a checkpoint is due.
+    bytes_until_checkpoint: usize,
 }
 
 /// The log's metadata and bounds, cached so that they need no read.
@@ -85,6 +93,10 @@ impl Tail {
 }
 
 impl LogStore {
+    fn new(conn: Connection, head: Head) -> Self {
+        Self { conn, head, read_lock: ReadLock::default(), bytes_until_checkpoint: fastrand::usize(CHECKPOINT_BYTES) }
+    }
+
     /// Preallocates 5 MiB for the write-ahead log, which makes later fsyncs cheaper. A failure is harmless.
     pub fn reserve(&mut self) -> std::io::Result<()> {
         self.conn.path().map_or(Ok(()), |file| db::reserve(Path::new(file)))
@@ -97,8 +109,8 @@ impl LogStore {
             return Ok(());
         }
         db::execute(&self.conn, "BEGIN IMMEDIATE", [])?;
+        let bytes = batches.iter().flat_map(|batch| &batch.append).map(Entry::size).sum();
         let written = self.fill(batches).and_then(|head| {
-            let bytes = batches.iter().flat_map(|batch| &batch.append).map(Entry::size).sum();
             // Rows that are swept change pages, too.
             self.read_lock.before_commit(&self.conn, if self.needs_sweep() { usize::MAX } else { bytes })?;
             db::execute(&self.conn, "COMMIT", [])?;
@@ -107,6 +119,7 @@ impl LogStore {
         match written {
             Ok(head) => {
                 self.head = head;
+                self.bytes_until_checkpoint = self.bytes_until_checkpoint.saturating_sub(bytes);
                 Ok(())
             }
             Err(error) => {
@@ -118,6 +131,17 @@ impl LogStore {
                 Err(error)
             }
         }
+    }
+
+    /// Copies the write-ahead log into the file if enough entries have been written since the last time. Call it after a write has been
+    /// reported, so that its entries are applied and answered meanwhile. An error must end the process.
+    pub fn checkpoint_if_due(&mut self) -> Result<(), StorageError> {
+        if self.bytes_until_checkpoint > 0 {
+            return Ok(());
+        }
+        self.bytes_until_checkpoint = fastrand::usize(CHECKPOINT_BYTES);
+        self.read_lock.release(&self.conn)?;
+        db::checkpoint(&self.conn)
     }
 
     /// Writes the batches in the open transaction. Returns the `Head` that is valid once the transaction commits.

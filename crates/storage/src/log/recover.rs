@@ -77,7 +77,7 @@ fn open_file(dir: &Path, replica: ReplicaId, cluster: &str) -> Result<(LogStore,
         views: views::load(&conn)?,
     };
     let swept = base::swept(&conn, &base)?;
-    Ok((LogStore { conn, head: Head { meta, tail, base, swept }, read_lock: super::ReadLock::default() }, recovered))
+    Ok((LogStore::new(conn, Head { meta, tail, base, swept }), recovered))
 }
 
 /// Creates what is missing and counts this start, in one synced transaction.

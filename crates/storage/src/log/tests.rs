@@ -12,7 +12,7 @@ use plainsong_consensus::{
 };
 use tempfile::TempDir;
 
-use super::{LogReader, LogStore};
+use super::{CHECKPOINT_BYTES, LogReader, LogStore};
 use crate::StorageError;
 use crate::tier::takes_its_time;
 
@@ -336,6 +336,30 @@ fn a_reserved_write_ahead_log_reads_as_one_that_was_not_and_does_not_grow() {
     assert_eq!(length(), reserved, "the file was long enough");
     log.reserve().expect("nothing to do");
     assert_eq!((length(), everything(&log)), (reserved, history(2_499)));
+}
+
+#[test]
+fn a_checkpoint_between_two_writes_moves_the_entries_into_the_file() {
+    let live = dir();
+    let copy = dir();
+    let mut log = filled(live.path(), 2);
+    let file_bytes = || fs::metadata(live.path().join("log.db")).expect("it is there").len();
+    let empty = file_bytes();
+    log.checkpoint_if_due().expect("none is due");
+    let long = |index| Entry { body: Body::Command(vec![b'x'; CHECKPOINT_BYTES.end / 10].into()), ..command(index, 1) };
+    // The last, small commit keeps the read lock, which must not prevent the checkpoint.
+    let entries: Vec<_> = history(2).into_iter().chain((3..13).map(long)).chain([command(13, 1)]).collect();
+    for entry in &entries[2..] {
+        log.write(&[appending([entry.clone()])]).expect("the log takes it");
+    }
+    assert_eq!(file_bytes(), empty, "no commit has waited for a checkpoint");
+    log.checkpoint_if_due().expect("the disk works");
+    fs::copy(live.path().join("log.db"), copy.path().join("log.db")).expect("it is copied");
+    assert!(everything(&open(copy.path()).0) == entries, "the file alone has all entries");
+    let checkpointed = file_bytes();
+    log.write(&[appending([long(14)])]).expect("the log takes it");
+    log.checkpoint_if_due().expect("none is due");
+    assert_eq!(file_bytes(), checkpointed);
 }
 
 #[test]

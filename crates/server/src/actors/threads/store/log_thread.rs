@@ -1,5 +1,5 @@
 //! The thread that writes `log.db`, with group commit: it takes one job, drains the queue, writes one transaction with one fsync, and
-//! answers all of the jobs.
+//! answers all of the jobs. Only then does it run a checkpoint, if one is due.
 
 use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
@@ -54,6 +54,7 @@ impl LogThread {
                 let entries = fatal(self.store.read(from, to.min(self.store.last()), LOAD_BYTES_MAX), "read the log");
                 self.to.do_send(Event::Loaded(reader, entries));
             }
+            fatal(self.store.checkpoint_if_due(), "write the log");
         }
     }
 
