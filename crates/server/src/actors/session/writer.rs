@@ -19,7 +19,8 @@ const CLOSE_PAUSE_MIN: Duration = Duration::from_millis(1);
 /// The pause between polls while only the delivery marks of pushes wait. The protocol allows 100 ms, and the actors need the rest.
 const LAZY_PAUSE: Duration = Duration::from_millis(75);
 /// How much earlier than planned a connection polls the kernel if it is running anyway. That costs less than a wake-up for the poll alone.
-const EARLY: Duration = Duration::from_millis(50);
+/// A larger value would give a busy connection more delivery receipts, each for fewer messages.
+const EARLY: Duration = Duration::from_millis(20);
 /// The pause between polls whose only purpose is to detect a peer that has vanished.
 const ALIVE_PAUSE: Duration = Duration::from_secs(5);
 
