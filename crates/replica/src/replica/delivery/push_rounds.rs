@@ -12,7 +12,7 @@ use crate::session::messages::SessionId;
 /// The number of room members that are sent their new messages in one step, which is about 0.4 ms of work.
 pub const MEMBERS_PER_STEP: usize = 32;
 /// The pause between the starts of two rounds, for each line that one member got in the first.
-const PAUSE_PER_LINE: Duration = Duration::from_micros(400);
+const PAUSE_PER_LINE: Duration = Duration::from_micros(200);
 const PAUSE_MAX: Duration = Duration::from_millis(10);
 
 #[derive(Debug, Default)]

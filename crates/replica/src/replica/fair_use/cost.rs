@@ -3,6 +3,8 @@
 
 use chat::{AccountChange, Command};
 
+use crate::replica::delivery::fanout::FANOUT_CONNECTIONS_MIN;
+
 /// The cost of changing a few rows, in microseconds.
 const FEW_ROWS: usize = 4;
 /// The cost of storing an idempotency key and deleting the oldest one, in microseconds.
@@ -10,9 +12,11 @@ const KEY: usize = 12;
 /// The cost of a write that can touch thousands of rows, in microseconds. Most touch few, but hundreds of such writes must not be in flight
 /// at once.
 const MANY_ROWS: usize = 200;
-/// For sharing a replica's time fairly among clients, the estimated work of sending a new message to one more
-/// connection on any replica, in microseconds.
-pub const PUSH: usize = 4;
+/// The cost of pushing a message to a connection with a socket write of its own, in microseconds.
+const PUSH: usize = 4;
+/// The cost of pushing a message to one of many readers, in microseconds. They are served in rounds, so the messages of a busy room share
+/// their socket writes.
+const PUSH_IN_ROUNDS: usize = 1;
 /// The number of bytes that are checked, sent and stored in a microsecond.
 const BYTES: usize = 64;
 
@@ -21,7 +25,7 @@ const BYTES: usize = 64;
 pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
     let more = match command {
         Command::Send { context, .. } => {
-            PUSH * readers.saturating_sub(1) as usize + FEW_ROWS * context.mentions.names()
+            pushes(readers.saturating_sub(1) as usize) + FEW_ROWS * context.mentions.names()
         }
         Command::Change { .. } | Command::Delete { .. } | Command::Ticket { .. } | Command::Redeem(_) => MANY_ROWS,
         Command::Operator { change: AccountChange::Close | AccountChange::CloseById(_), .. } => MANY_ROWS,
@@ -35,6 +39,11 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
     u32::try_from(FEW_ROWS + bytes / BYTES + command.key().map_or(0, |_| KEY) + more).unwrap_or(u32::MAX)
 }
 
+/// Estimates the work of pushing a message to this many connections, in microseconds. More connections never cost less.
+pub fn pushes(readers: usize) -> usize {
+    (PUSH * readers.min(FANOUT_CONNECTIONS_MIN)).max(PUSH_IN_ROUNDS * readers)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -45,7 +54,13 @@ mod tests {
         let send = "ann#2|5|#ops|hi";
         assert_eq!(cost(send, 0, 1), FEW_ROWS);
         assert_eq!(cost(send, 10 * BYTES, 1), FEW_ROWS + 10);
-        assert_eq!(cost(send, 0, 101), FEW_ROWS + 100 * PUSH);
+        assert_eq!(cost(send, 0, 11), FEW_ROWS + 10 * PUSH);
+        assert_eq!(cost(send, 0, 1_001), FEW_ROWS + 1_000 * PUSH_IN_ROUNDS);
         assert_eq!(cost("ann#2|8|70,71,77", 0, 0), FEW_ROWS + 3);
+    }
+
+    #[test]
+    fn a_larger_room_never_costs_less() {
+        assert!((0..2_000).map(pushes).is_sorted());
     }
 }

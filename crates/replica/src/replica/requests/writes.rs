@@ -133,8 +133,8 @@ impl Requests {
                 return None;
             }
         };
-        let pushes = if readers > 1 { readers.min(online.count() as u64) } else { 0 };
-        let cost = micros(took + Duration::from_micros(pushes * cost::PUSH as u64));
+        let online_readers = if readers > 1 { readers.min(online.count() as u64) as usize } else { 0 };
+        let cost = micros(took + Duration::from_micros(cost::pushes(online_readers) as u64));
         let (waiter, arrived) = self.writes.resolve(n, cost, cx.now.at)?;
         Some((waiter, arrived, outcome))
     }
