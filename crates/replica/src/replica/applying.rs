@@ -36,7 +36,8 @@ pub fn apply<S: MachineStorage>(
         };
         if (origin.member, origin.boot) == me {
             let readers = effects[before..].iter().map(|effect| readers(state.chat(), effect)).sum::<Result<_, _>>()?;
-            own.push(ProposalResult { n: origin.n, index, outcome, took, readers });
+            let is_room_message = effects[before..].iter().any(|effect| matches!(effect, Effect::MessagePosted { .. }));
+            own.push(ProposalResult { n: origin.n, index, outcome, took, readers, is_room_message });
         }
     }
     let until = entries.last().map_or(Index(0), |entry| entry.index);
@@ -86,6 +87,7 @@ mod tests {
         let result = apply(&mut state, (member(1), Boot(1)), &entries, |_, entry, _| Duration::from_micros(entry.time));
         let Ok(StateEvent::Applied { own, .. }) = result else { panic!("{result:?}") };
         assert_eq!(own.iter().map(|own| own.readers).collect::<Vec<_>>(), [0, 0, 1, 2, 2, 2, 2, 0]);
+        assert_eq!(own.iter().filter(|own| own.is_room_message).map(|own| own.n).collect::<Vec<_>>(), [5]);
         assert!(own.iter().all(|own| own.took == Duration::from_micros(own.n)));
     }
 }

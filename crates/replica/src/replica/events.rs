@@ -275,6 +275,8 @@ pub struct ProposalResult {
     pub took: Duration,
     /// The number of room members that are notified of the proposal's effects.
     pub readers: u64,
+    /// Whether those members get a new message, rather than only an event such as a reaction.
+    pub is_room_message: bool,
 }
 
 /// A job for the thread that creates, sends and fetches snapshots.

@@ -190,8 +190,14 @@ mod tests {
             let (entries, others) = run_until_idle(&mut replica, now);
             assert_eq!((entries.len(), reply(others)), (1, None), "step {n}");
             let until = entries[0].index;
-            let own =
-                vec![ProposalResult { n, index: until, outcome: Ok(outcome), took: Default::default(), readers: 0 }];
+            let own = vec![ProposalResult {
+                n,
+                index: until,
+                outcome: Ok(outcome),
+                took: Default::default(),
+                readers: 0,
+                is_room_message: false,
+            }];
             let applied = StateEvent::Applied { until, own, effects: Vec::new(), checkpoints: Vec::new() };
             replica.handle(now, Event::State(vec![applied]));
         }

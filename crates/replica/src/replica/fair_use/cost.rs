@@ -25,7 +25,7 @@ const BYTES: usize = 64;
 pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
     let more = match command {
         Command::Send { context, .. } => {
-            pushes(readers.saturating_sub(1) as usize) + FEW_ROWS * context.mentions.names()
+            message_pushes(readers.saturating_sub(1) as usize) + FEW_ROWS * context.mentions.names()
         }
         Command::Change { .. } | Command::Delete { .. } | Command::Ticket { .. } | Command::Redeem(_) => MANY_ROWS,
         Command::Operator { change: AccountChange::Close | AccountChange::CloseById(_), .. } => MANY_ROWS,
@@ -40,8 +40,14 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
 }
 
 /// Estimates the work of pushing a message to this many connections, in microseconds. More connections never cost less.
-pub fn pushes(readers: usize) -> usize {
+pub fn message_pushes(readers: usize) -> usize {
     (PUSH * readers.min(FANOUT_CONNECTIONS_MIN)).max(PUSH_IN_ROUNDS * readers)
+}
+
+/// Estimates the work of pushing an event to this many connections, in microseconds. There is no discount for many readers: with one, a
+/// flood of reactions in a large room makes other users wait twice as long.
+pub fn event_pushes(readers: usize) -> usize {
+    PUSH * readers
 }
 
 #[cfg(test)]
@@ -61,6 +67,6 @@ mod tests {
 
     #[test]
     fn a_larger_room_never_costs_less() {
-        assert!((0..2_000).map(pushes).is_sorted());
+        assert!((0..2_000).map(message_pushes).is_sorted());
     }
 }

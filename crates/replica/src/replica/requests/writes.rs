@@ -123,7 +123,7 @@ impl Requests {
     pub fn on_applied(
         &mut self,
         cx: &Context,
-        ProposalResult { n, outcome, took, readers, .. }: ProposalResult,
+        ProposalResult { n, outcome, took, readers, is_room_message, .. }: ProposalResult,
         online: &Online,
     ) -> Option<(WriteWaiter, Instant, Outcome)> {
         let outcome = match outcome {
@@ -134,7 +134,9 @@ impl Requests {
             }
         };
         let online_readers = if readers > 1 { readers.min(online.count() as u64) as usize } else { 0 };
-        let cost = micros(took + Duration::from_micros(cost::pushes(online_readers) as u64));
+        let pushes =
+            if is_room_message { cost::message_pushes(online_readers) } else { cost::event_pushes(online_readers) };
+        let cost = micros(took + Duration::from_micros(pushes as u64));
         let (waiter, arrived) = self.writes.resolve(n, cost, cx.now.at)?;
         Some((waiter, arrived, outcome))
     }
