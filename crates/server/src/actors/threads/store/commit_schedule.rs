@@ -2,6 +2,7 @@
 //!
 //! No reply waits for a commit, and after a crash, whatever was not committed is derived from the log again. A busy replica therefore keeps
 //! its transaction open for longer: more messages are already delivered when their rows are written, and fewer pages are written twice.
+//! When the load ends, the commit follows as soon as on a quiet replica, because commands such as `replay` see only what is committed.
 //!
 //! Each busy transaction has a random length. All replicas apply the same entries, so with equal limits they would all wait for their disks
 //! at the same moment.
@@ -10,10 +11,10 @@ use std::time::{Duration, Instant};
 
 /// The time between the first entry of a transaction and its commit, unless the transaction is busy.
 const QUIET_INTERVAL: Duration = Duration::from_millis(200);
-/// The bytes of entries that make a transaction busy. These are about 1,000 short messages.
+/// With every multiple of this many bytes of entries, about 1,000 short messages, [`QUIET_INTERVAL`] begins again.
 const BUSY_BYTES: usize = 256 << 10;
-/// The longest additional time for which a busy transaction stays open.
-const BUSY_EXTENSION_MAX: Duration = Duration::from_secs(1);
+/// The longest time for which a busy transaction stays open.
+const BUSY_INTERVAL_MAX: Duration = Duration::from_millis(1_200);
 /// The most bytes of entries before a commit is due. The entries stay in memory until then, to be applied again after a rollback.
 const BYTES_MAX: usize = 8 << 20;
 /// How many bytes of uncommitted entries may accumulate while a full disk prevents the commit.
@@ -24,9 +25,11 @@ const POSTPONED_BYTES_MAX: usize = BYTES_MAX + (4 << 20);
 pub(super) struct CommitSchedule {
     /// The bytes of the transaction's entries.
     bytes: usize,
+    /// When the first entry was applied.
+    began_at: Option<Instant>,
     due_at: Option<Instant>,
     is_postponed: bool,
-    /// The percentage of [`BUSY_EXTENSION_MAX`] and [`BYTES_MAX`] that this transaction may use.
+    /// The percentage of [`BUSY_INTERVAL_MAX`] and [`BYTES_MAX`] that this transaction may use.
     percent: u8,
 }
 
@@ -37,16 +40,17 @@ impl CommitSchedule {
     }
 
     fn with_percent(percent: u8) -> Self {
-        Self { bytes: 0, due_at: None, is_postponed: false, percent }
+        Self { bytes: 0, began_at: None, due_at: None, is_postponed: false, percent }
     }
 
     /// Records that entries of this size were applied.
     pub(super) fn record_applied(&mut self, bytes: usize, now: Instant) {
-        let was_busy = self.bytes >= BUSY_BYTES;
+        let is_busy = (self.bytes + bytes) / BUSY_BYTES > self.bytes / BUSY_BYTES;
         self.bytes += bytes;
-        let due_at = self.due_at.get_or_insert(now + QUIET_INTERVAL);
-        if !was_busy && self.bytes >= BUSY_BYTES && !self.is_postponed {
-            *due_at += BUSY_EXTENSION_MAX / 100 * u32::from(self.percent);
+        let began_at = *self.began_at.get_or_insert(now);
+        if self.due_at.is_none() || is_busy && !self.is_postponed {
+            let latest = began_at + BUSY_INTERVAL_MAX / 100 * u32::from(self.percent);
+            self.due_at = Some(latest.min(now + QUIET_INTERVAL));
         }
     }
 
@@ -93,16 +97,18 @@ mod tests {
     }
 
     #[test]
-    fn a_busy_transaction_is_extended_once_and_ends_early_when_it_is_full() {
+    fn a_transaction_stays_open_while_it_is_busy_but_not_beyond_its_limits() {
         let start = Instant::now();
         let mut schedule = CommitSchedule::with_percent(50);
-        for _ in 0..3 {
-            schedule.record_applied(BUSY_BYTES, start);
-            assert_eq!(schedule.due_at(), Some(start + QUIET_INTERVAL + BUSY_EXTENSION_MAX / 2));
-            assert!(!schedule.is_due(start + QUIET_INTERVAL));
+        for (at, bytes, due) in
+            [(0, 1, 200), (150, BUSY_BYTES, 350), (300, 100, 350), (340, BUSY_BYTES, 540), (500, BUSY_BYTES, 600)]
+        {
+            schedule.record_applied(bytes, start + at * MS);
+            assert_eq!(schedule.due_at(), Some(start + due * MS), "at {at} ms");
+            assert!(!schedule.is_due(start + at * MS));
         }
-        schedule.record_applied(BYTES_MAX / 2 - 3 * BUSY_BYTES, start);
-        assert!(schedule.is_due(start));
+        schedule.record_applied(BYTES_MAX / 2 - 3 * BUSY_BYTES, start + 500 * MS);
+        assert!(schedule.is_due(start + 500 * MS), "it is full");
     }
 
     #[test]
