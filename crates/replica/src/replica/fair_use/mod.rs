@@ -10,4 +10,5 @@ pub mod hash_queue;
 pub(super) mod hash_queue_tests;
 pub(super) mod login_throttle;
 pub mod pass_scheduler;
+pub mod query_queue;
 pub mod user;

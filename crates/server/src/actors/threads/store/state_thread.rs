@@ -5,13 +5,14 @@ use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
 
 use plainsong_consensus::{Boot, Entry, Member};
 use plainsong_replica::replica::events::{Event, StateEvent, StateJob};
+use plainsong_replica::replica::fair_use::query_queue::QueryQueue;
 use plainsong_storage::StateStore;
 
 use super::applier::Applier;
-use super::queries::Queries;
 use super::{GROUP_MAX, REST_AFTER, inline};
 use crate::actors::envelope::ActorSender;
 use crate::actors::threads::checkpoint::CheckpointThread;
@@ -82,12 +83,12 @@ pub fn start_state(
 
 fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
     let lock = || applier.lock().expect("no thread panics while it holds this: a panic aborts");
-    let mut queries = Queries::default();
+    let mut queries = QueryQueue::default();
     let mut disk_reads = DiskReads::default();
     let mut is_resting = false;
     loop {
         let commit_at = lock().schedule.due_at();
-        let first = match (queries.due_in(), commit_at) {
+        let first = match (queries.due_in(Instant::now()), commit_at) {
             (Some(wait), _) => Ok(queue.recv_timeout(wait).ok().flatten()),
             (None, None) if !is_resting => queue.recv_timeout(REST_AFTER),
             (None, _) => next_job(queue, commit_at),
@@ -96,16 +97,8 @@ fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
         is_resting = matches!(first, Err(RecvTimeoutError::Timeout)) && commit_at.is_none();
         let should_continue = match first {
             Ok(first) => {
-                let mut jobs = Vec::new();
-                for job in std::iter::once(first).chain(queue.try_iter().take(GROUP_MAX)).flatten() {
-                    match job {
-                        StateJob::Query(asked) => queries.waiting.push(asked.user, 1, asked),
-                        job => jobs.push(job),
-                    }
-                }
-                (jobs.is_empty() || applier.group(jobs))
-                    && (!queries.are_due() || applier.answer(&mut queries))
-                    && applier.commit_if_due()
+                let arrived = std::iter::once(first).chain(queue.try_iter().take(GROUP_MAX)).flatten();
+                run_turn(&mut applier, &mut queries, arrived)
             }
             Err(RecvTimeoutError::Timeout) if is_resting => applier.release_memory(),
             Err(RecvTimeoutError::Timeout) => applier.commit_if_due(),
@@ -123,4 +116,27 @@ fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
     }
     // The Replicator may not know yet that this thread has given up, so its jobs are discarded.
     while queue.recv().is_ok() {}
+}
+
+/// Applies the entries that have arrived, answers some queries, and commits if that is due. Returns whether the thread should continue.
+fn run_turn(applier: &mut Applier, queries: &mut QueryQueue, arrived: impl Iterator<Item = StateJob>) -> bool {
+    let mut jobs = Vec::new();
+    for job in arrived {
+        match job {
+            StateJob::Query(query) => queries.push(query),
+            job => jobs.push(job),
+        }
+    }
+    if !jobs.is_empty() {
+        let began_at = Instant::now();
+        if !applier.group(jobs) {
+            return false;
+        }
+        queries.record_applying(began_at, Instant::now());
+    }
+    let is_query_due = queries.due_in(Instant::now()) == Some(Duration::ZERO);
+    if is_query_due && !applier.answer(queries) {
+        return false;
+    }
+    applier.commit_if_due()
 }

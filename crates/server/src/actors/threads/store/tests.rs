@@ -9,14 +9,12 @@ use actix::Arbiter;
 use plainsong_consensus::{Batch, Body, Boot, Entry, Index, Member, ReplicaId, Term};
 use plainsong_replica::machine::{self, MachineStorage};
 use plainsong_replica::replica::events::{Event, StateEvent, StateJob, StateQuery};
-use plainsong_replica::replica::fair_use::fair_queue::micros;
 use plainsong_replica::replica::fair_use::user::User;
 use plainsong_storage::{Opened, StateStore};
 use tempfile::TempDir;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::inline::{INLINE_ENTRIES_MAX, INLINE_MESSAGES_MAX, INLINE_PAUSE_MAX, INLINE_TIME_MAX};
-use super::queries::{QUERY_LONG, Queries};
 use super::*;
 use crate::actors::envelope::ActorSender;
 use crate::actors::testkit;
@@ -164,22 +162,6 @@ async fn neither_entries_nor_other_users_wait_behind_all_queries() {
     }
     let before_her_last = order.iter().position(|number| *number == MANY + 9).expect("she is answered");
     assert!(before_her_last < 18, "she waits for less than one of his for each of hers: {:?}", &order[..30]);
-}
-
-#[actix_rt::test]
-async fn the_query_of_another_user_does_not_end_a_pause() {
-    let (dir, opened) = logged(1);
-    let me = opened.recovered.me;
-    let (to, _heard) = listener();
-    let (access, _thread) = start(dir.path(), opened.state, me, to).expect("a thread");
-    let [eve, ann] = [1, 2].map(|host| User::from(core::net::IpAddr::from([10, 0, 0, host])));
-    let mut queries = Queries { pause: Some((eve, Instant::now() + Duration::from_secs(3600))), ..Queries::default() };
-    queries.waiting.charge(eve, micros(QUERY_LONG));
-    for (number, user) in (1..).zip([eve, ann]) {
-        queries.waiting.push(user, 1, StateQuery { number, user, query: chat::Query::Barrier });
-    }
-    assert!(queries.are_due() && access.applier.lock().expect("no panic").answer(&mut queries));
-    assert_eq!(Vec::from_iter(queries.waiting.users()), [eve]);
 }
 
 /// The serving thread would wait for the disk, and all clients with it.
