@@ -40,6 +40,9 @@ pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
 }
 
 /// Estimates the work of pushing a message to this many connections, in microseconds. More connections never cost less.
+///
+/// The connections can be at several replicas, each of which uses rounds only if it has many of them. However they are spread, the
+/// estimate covers the work of the busiest replica.
 pub fn message_pushes(readers: usize) -> usize {
     (PUSH * readers.min(FANOUT_CONNECTIONS_MIN)).max(PUSH_IN_ROUNDS * readers)
 }
@@ -63,6 +66,13 @@ mod tests {
         assert_eq!(cost(send, 0, 11), FEW_ROWS + 10 * PUSH);
         assert_eq!(cost(send, 0, 1_001), FEW_ROWS + 1_000 * PUSH_IN_ROUNDS);
         assert_eq!(cost("ann#2|8|70,71,77", 0, 0), FEW_ROWS + 3);
+    }
+
+    #[test]
+    fn a_thinly_spread_room_is_charged_for_a_replica_that_uses_no_rounds() {
+        for local_readers in 0..FANOUT_CONNECTIONS_MIN {
+            assert!(message_pushes(5 * local_readers) >= PUSH * local_readers);
+        }
     }
 
     #[test]
