@@ -88,6 +88,9 @@ fn a_generated_password_is_in_a_file_of_its_own_before_the_account_has_it_or_now
 
 #[test]
 fn where_signup_is_closed_an_operator_creates_accounts_through_any_replica() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = start(3, "accounts: { signup: closed }");
     let mut guest = Person::at(&cluster, 1);
@@ -228,6 +231,9 @@ fn a_deletion_prints_its_count_and_a_command_that_shows_the_messages_again() {
 /// One replica is started again with other rules for accounts. Two accounts have no password.
 #[test]
 fn stricter_rules_for_accounts_also_apply_to_existing_accounts() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = with_web_ports("");
     let mut bob = Person::at(&cluster, 1);

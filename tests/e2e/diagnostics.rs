@@ -12,6 +12,7 @@ use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
 use crate::harness::{PATIENCE, binary, together};
 use crate::person::Person;
+use crate::tier::takes_its_time;
 use crate::web::{Page, basic, get, post, web};
 
 /// Every text, search word, file name and file has this word in it.
@@ -119,6 +120,9 @@ fn send_over_http(at: SocketAddr) {
 
 #[test]
 fn no_text_search_word_or_file_reaches_the_log() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let folder = tempfile::tempdir().expect("a temporary folder");
     let program = folder.path().join("fail.sh");

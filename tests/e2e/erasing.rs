@@ -7,6 +7,7 @@ use drill::{Cluster, wait_until};
 
 use crate::harness::{EXIT_UNAVAILABLE, PATIENCE, UNHURRIED, run, said, says, start, three, together};
 use crate::person::{Person, matches, sent};
+use crate::tier::takes_its_time;
 
 /// The exit code for "not finished; repeat the command".
 const EXIT_TEMPORARY: i32 = 75;
@@ -61,6 +62,9 @@ fn verify_all(cluster: &Cluster) {
 
 #[test]
 fn messages_of_several_chats_are_erased_by_id_all_or_none() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let (cluster, [mut anna, mut bob, mut carol]) = cluster_with_people();
     let (_, in_room) = anna.sends("#ops", "secret one");
@@ -106,6 +110,9 @@ fn messages_of_several_chats_are_erased_by_id_all_or_none() {
 
 #[test]
 fn the_messages_of_a_room_are_erased_up_to_a_time() {
+    if !takes_its_time() {
+        return;
+    }
     // This is more than one page of the search, and several batches.
     const OLD: usize = 1204;
     let _turn = together();
@@ -220,6 +227,9 @@ fn the_room_of_a_suspended_owner_is_given_to_another_member() {
 
 #[test]
 fn the_commands_exit_with_75_without_a_majority_and_with_69_without_any_replica() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = three();
     let mut anna = Person::new(&cluster, 1, "anna");

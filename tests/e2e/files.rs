@@ -148,6 +148,9 @@ fn files_survive(mode: &str) {
 
 #[test]
 fn files_are_whole_and_once_on_every_replica_while_each_dies_in_turn() {
+    if !takes_its_time() {
+        return;
+    }
     files_survive("");
 }
 
@@ -178,6 +181,9 @@ fn file_of(cluster: &Cluster, id: u16, hash: &str) -> PathBuf {
 
 #[test]
 fn a_flipped_bit_is_never_shown_and_the_file_comes_from_another_replica() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = team();
     let bytes = [b"\x89PNG\r\n\x1a\n".as_slice(), &[7; 400_000]].concat();
@@ -227,6 +233,9 @@ fn a_flipped_bit_is_never_shown_and_the_file_comes_from_another_replica() {
 
 #[test]
 fn a_file_is_shown_only_to_those_who_can_read_its_message_and_never_runs() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = team();
     let at = web(&cluster, 2);
@@ -312,6 +321,9 @@ fn a_wiped_replica_counts_as_spare_only_with_all_files() {
 
 #[test]
 fn a_file_is_sent_from_a_shell() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = team();
     let file = cluster.dir().join("graph one.png");
@@ -426,6 +438,9 @@ fn a_file_that_disappears_is_fetched_and_one_that_no_replica_has_ends_no_backup(
 /// `status --check` once exited with 0, and `verify` called a backup sound if the message was too new to be in its state.
 #[test]
 fn a_lost_file_is_reported_until_it_is_put_back_or_its_message_is_erased() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = team();
     let backup = |name: &str| {

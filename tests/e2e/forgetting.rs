@@ -97,6 +97,9 @@ fn upload(cluster: &Cluster, room: &str, name: &str, content: &str) -> u64 {
 
 #[test]
 fn content_that_was_removed_in_any_way_leaves_all_disks_and_the_rest_stays() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = with_web_ports("log: { keep_entries: 1000, archive: archive }");
     let mut ann = Person::at(&cluster, 1);
@@ -170,6 +173,9 @@ fn content_that_was_removed_in_any_way_leaves_all_disks_and_the_rest_stays() {
 
 #[test]
 fn a_replica_that_was_down_forgets_when_it_is_back() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = three();
     let leader = cluster.await_leader().expect("a leader");

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use crate::harness::{Killed, PATIENCE, binary, run, said, says, start, three, together, with_web_ports};
 use crate::person::Person;
+use crate::tier::takes_its_time;
 use crate::web::{basic, get, web};
 
 /// 2016-01-15T05:55:52Z, in Unix seconds.
@@ -243,6 +244,9 @@ fn a_killed_replica_exports_what_only_its_log_has() {
 #[test]
 fn killing_the_command_and_the_leader_duplicates_nothing() {
     const MESSAGES: u64 = 12_000;
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = three();
     let message = |n: u64| {

@@ -8,6 +8,7 @@ use tempfile::TempDir;
 
 use crate::harness::{PATIENCE, await_log, binary, says, start, together};
 use crate::person::Person;
+use crate::tier::takes_its_time;
 use crate::web::{get, web};
 
 /// A program for `oncall.command` that records each of its runs.
@@ -114,6 +115,9 @@ fn the_command_runs_only_for_listed_rooms_and_gets_no_link_without_a_web_port() 
 
 #[test]
 fn a_failure_is_logged_and_counted_and_does_not_stop_escalation() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let recorder = Recorder::new(r#"[ "$1" = bob ] || { echo "$1 has no phone" >&2; exit 3; }"#);
     let cluster = with_web_port(recorder.config("['#ops']"));

@@ -9,9 +9,13 @@ use drill::wait_until;
 use crate::accounts::{done, operator};
 use crate::harness::{PATIENCE, said, start, three, together};
 use crate::person::Person;
+use crate::tier::takes_its_time;
 
 #[test]
 fn a_suspended_account_is_locked_out_and_keeps_its_data() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = three();
     let mut ann = Person::new(&cluster, 1, "ann");
@@ -111,6 +115,9 @@ fn a_missing_away_command_is_logged_once_and_blocks_nothing() {
 
 #[test]
 fn a_room_that_a_program_creates_alerts_its_members_and_belongs_to_the_first_person() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = three();
     for program in ["alerts", "cron"] {

@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 use std::process::Command;
 
+use crate::tier::takes_its_time;
 use serde_json::Value;
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/monitoring");
@@ -36,6 +37,9 @@ fn the_configs_are_valid() {
 
 #[test]
 fn each_alert_fires_in_its_situation_alone() {
+    if !takes_its_time() {
+        return;
+    }
     checks("promtool", &["test", "rules", "outages.test.yml", "links.test.yml", "alerts.test.yml"]);
 }
 

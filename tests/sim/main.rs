@@ -23,10 +23,10 @@ use tier::{runs, takes_its_time};
 
 /// Number of seeds.
 const SEEDS: u64 = 300;
-const SEEDS_QUICK: u64 = 8;
+const SEEDS_QUICK: u64 = 4;
 /// Number of seeds in the mode `primary-backup`.
 const SEEDS_WITH_VIEWS: u64 = 150;
-const SEEDS_WITH_VIEWS_QUICK: u64 = 8;
+const SEEDS_WITH_VIEWS_QUICK: u64 = 4;
 /// Number of seeds in which all hosts get new addresses.
 const SEEDS_WITH_MOVES: u64 = 50;
 /// Number of additional seeds with Web Push.
@@ -37,10 +37,8 @@ const SEEDS_WITH_SITES: u64 = 40;
 const SEEDS_WITH_LEADER_MOVES: u64 = 12;
 /// Number of seeds with on-call paging. A quarter of them are in the mode `primary-backup`.
 const SEEDS_WITH_ON_CALL: u64 = 48;
-const SEEDS_WITH_ON_CALL_QUICK: u64 = 4;
 /// Number of seeds with `plainsong forget`.
 const SEEDS_WITH_FORGETTING: u64 = 48;
-const SEEDS_WITH_FORGETTING_QUICK: u64 = 3;
 
 fn run_all(seeds: impl Iterator<Item = u64>) -> Summary {
     capture_panics();
@@ -108,8 +106,11 @@ fn invariants_hold_in_primary_backup_mode() {
 
 #[test]
 fn invariants_hold_while_replicas_forget() {
+    if !takes_its_time() {
+        return;
+    }
     let first = FORGET_FROM + first_seed() % FORGET_FROM;
-    let count = runs(SEEDS_WITH_FORGETTING_QUICK, SEEDS_WITH_FORGETTING);
+    let count = SEEDS_WITH_FORGETTING;
     let all = run_all(first..first + count);
     println!("{all:?}");
     assert!(all["turns"] >= 3 * count, "too few turns: {all:?}");
@@ -147,12 +148,14 @@ fn on_call_seeds(first: u64, count: u64) -> impl Iterator<Item = u64> {
 
 #[test]
 fn on_call_promises_hold_under_all_faults() {
-    let count = runs(SEEDS_WITH_ON_CALL_QUICK, SEEDS_WITH_ON_CALL);
+    if !takes_its_time() {
+        return;
+    }
+    let count = SEEDS_WITH_ON_CALL;
     let all = run_all(on_call_seeds(first_seed(), count));
     println!("{all:?}");
     let seen = |name: &str| all.get(&format!("oncall_{name}")).copied().unwrap_or(0) as f64;
-    // The quick tier runs too few worlds to require the rare cases.
-    let is_too_low = |(name, least): &&(&str, f64)| seen(name) < least * count as f64 && runs(*least > 1.0, true);
+    let is_too_low = |(name, least): &&(&str, f64)| seen(name) < least * count as f64;
     let too_low: Vec<_> = MINIMUM_ON_CALL_ACTIVITY.iter().filter(is_too_low).collect();
     for (name, least) in &too_low {
         println!("too little activity: fewer than {least} {name} per world");

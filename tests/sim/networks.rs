@@ -12,7 +12,7 @@ use super::scenario::Scenario;
 use super::sites::Sites;
 use super::trace::Trace;
 use super::world::{MS, SECOND, Time, World, id};
-use crate::tier::runs;
+use crate::tier::takes_its_time;
 
 /// Three providers: the round trips between hosts 0 and 1, 1 and 2, and 0 and 2.
 const PROVIDERS: [Time; 3] = [20, 90, 160];
@@ -82,6 +82,9 @@ impl World {
 
 #[test]
 fn a_replica_that_catches_up_over_a_thin_link_gets_each_entry_once_and_is_no_spare_meanwhile() {
+    if !takes_its_time() {
+        return;
+    }
     // After a restart of the others, the entries come from the leader's disk.
     for others_restart in [false, true] {
         let mut world = cluster(1, Sites::three(PROVIDERS), Scenario { think_max: 20 * MS, ..Scenario::plain(SECOND) });
@@ -117,6 +120,9 @@ fn a_replica_that_catches_up_over_a_thin_link_gets_each_entry_once_and_is_no_spa
 
 #[test]
 fn with_any_single_link_cut_every_replica_serves_and_the_leader_returns_after_the_repair() {
+    if !takes_its_time() {
+        return;
+    }
     for (one, other, leader) in [(0, 1, 2), (0, 2, 1), (1, 2, 0)] {
         for both_ways in [true, false] {
             let mut world = three_providers(2);
@@ -157,6 +163,9 @@ fn an_avoided_replica_does_not_stand_in_and_clients_are_told_to_move_within_two_
 
 #[test]
 fn a_follower_that_crashes_or_goes_dark_and_comes_back_moves_no_leader() {
+    if !takes_its_time() {
+        return;
+    }
     for (host, is_dark) in [(1, false), (2, false), (1, true), (2, true)] {
         let mut world = three_providers(4);
         let term = world.term();
@@ -175,8 +184,11 @@ fn a_follower_that_crashes_or_goes_dark_and_comes_back_moves_no_leader() {
 
 #[test]
 fn a_client_with_all_addresses_writes_whenever_some_majority_is_connected() {
+    if !takes_its_time() {
+        return;
+    }
     let mut checked_count = 0;
-    for seed in 0..runs(6, 120) {
+    for seed in 0..120 {
         let mut rng = Rng::with_seed(seed);
         let hosts = [3, 5][rng.usize(..2)];
         let mut world = cluster(seed, Sites::draw(hosts, &mut rng), Scenario::plain(SECOND));
@@ -201,13 +213,16 @@ fn a_client_with_all_addresses_writes_whenever_some_majority_is_connected() {
             world.run_for(10 * SECOND);
         }
     }
-    assert!(checked_count >= runs(3, 60), "{checked_count}");
+    assert!(checked_count >= 60, "{checked_count}");
 }
 
 #[test]
 fn a_failover_between_distant_sites_takes_one_term_and_a_few_round_trips() {
+    if !takes_its_time() {
+        return;
+    }
     for round_trips in [PROVIDERS, [160, 90, 20], [400, 400, 400]] {
-        for (seed, crashes) in (0..runs(1, 10)).flat_map(|seed| [(seed, true), (seed, false)]) {
+        for (seed, crashes) in (0..10).flat_map(|seed| [(seed, true), (seed, false)]) {
             let mut world = cluster(seed, Sites::three(round_trips), Scenario::plain(SECOND));
             world.run_for(seed * 37 * MS);
             let term = world.term();
@@ -231,10 +246,13 @@ fn a_failover_between_distant_sites_takes_one_term_and_a_few_round_trips() {
 
 #[test]
 fn lost_packets_change_neither_the_leader_nor_the_number_of_spares() {
+    if !takes_its_time() {
+        return;
+    }
     let mut world = cluster(5, Sites { lost_per_mille: 10, ..Sites::three(PROVIDERS) }, Scenario::plain(SECOND));
     let term = world.term();
     let mut alarms = 0;
-    for _ in 0..runs(200, 2_000) {
+    for _ in 0..2_000 {
         world.run_for(100 * MS);
         alarms += u32::from(world.health(0) != (1, true, 0));
     }
@@ -243,6 +261,9 @@ fn lost_packets_change_neither_the_leader_nor_the_number_of_spares() {
 
 #[test]
 fn a_move_of_the_leader_to_a_replica_that_hangs_is_refused_or_given_up() {
+    if !takes_its_time() {
+        return;
+    }
     // Writes wait during a hand-over. If the target has only just stopped, the leader cannot know that it will fail.
     for (hung_for, writes_within) in [(5 * SECOND, 100 * MS), (0, 3 * SECOND)] {
         let mut world = cluster(1, Sites::three([1, 1, 1]), Scenario::plain(SECOND));

@@ -9,6 +9,7 @@ use super::{PASSWORD, create_admin, create_link, create_ticket, log_in};
 use crate::accounts::{done, operator};
 use crate::harness::{PATIENCE, UNHURRIED, says, start, together};
 use crate::person::{Person, matches};
+use crate::tier::takes_its_time;
 
 const USED: &str = "err|FORBIDDEN|this link has already been used; ask an admin for a new one";
 
@@ -31,6 +32,9 @@ fn assert_not_stored(directory: &Path, token: &str) {
 
 #[test]
 fn of_three_people_who_use_one_link_at_three_replicas_exactly_one_gets_in() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = closed_cluster(3);
     let mut ann = create_admin(&cluster, "ann");
@@ -58,6 +62,9 @@ fn of_three_people_who_use_one_link_at_three_replicas_exactly_one_gets_in() {
 
 #[test]
 fn a_link_that_cannot_be_used_says_why_and_a_refused_name_does_not_use_it_up() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = closed_cluster(1);
     let mut ann = create_admin(&cluster, "ann");
@@ -91,6 +98,9 @@ fn a_link_that_cannot_be_used_says_why_and_a_refused_name_does_not_use_it_up() {
 
 #[test]
 fn a_reset_ends_all_logins_and_is_shown_to_the_owner_of_the_account() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = closed_cluster(3);
     let mut ann = create_admin(&cluster, "ann");

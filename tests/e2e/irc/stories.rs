@@ -102,6 +102,9 @@ fn play_both(name: &str) {
 
 #[test]
 fn names_and_logins() {
+    if !takes_its_time() {
+        return;
+    }
     play_both("login");
 }
 

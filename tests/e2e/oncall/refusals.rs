@@ -152,6 +152,9 @@ fn requests_need_membership_and_must_name_members_and_incidents() {
 
 #[test]
 fn a_room_has_at_most_a_hundred_names_overrides_and_heartbeats() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = start_cluster(1);
     let (mut team, _) = team_with_incident(&cluster);

@@ -16,10 +16,14 @@ use super::Session;
 use super::testkit::{Bench, Client, Pipe, run};
 use crate::actors::clients::client_listener::{ClientPorts, ConnectionSettings, PortProtocol, SessionFactory};
 use crate::actors::clients::connection_limits::ConnectionLimit;
+use crate::tier::takes_its_time;
 
 #[test]
 fn after_five_wrong_passwords_checks_take_turns() {
     const GUESSERS: usize = 20;
+    if !takes_its_time() {
+        return;
+    }
     run(async {
         let bench = Bench::new();
         let mut owner = bench.pipe(10_000);
@@ -123,6 +127,9 @@ fn what_is_pushed_into_a_reset_connection_stays_undelivered() {
 
 #[test]
 fn a_reader_that_stops_falls_behind_and_is_neither_cut_nor_forgotten() {
+    if !takes_its_time() {
+        return;
+    }
     run(async {
         let bench = Bench::new();
         let mut eve = bench.client("eve").await;

@@ -1,6 +1,7 @@
 //! Damage to the file of the search index never hides a message, and `verify` reports it.
 
 use super::*;
+use crate::tier::takes_its_time;
 use crate::verify_index;
 
 const SEARCHES: [&str; 7] = ["disk", "queue", "edited", "w0x0paddedword", "w57x3paddedword", "w9*", "from:ann absent"];
@@ -108,6 +109,9 @@ fn a_flipped_bit_in_the_list_of_segments_hides_no_message() {
 
 #[test]
 fn missing_doubled_and_moved_rows_are_noticed() {
+    if !takes_its_time() {
+        return;
+    }
     let fixture = Fixture::new();
     let second_block = "rowid = (SELECT min(rowid) + 1 FROM blocks WHERE part = 2)";
     for sql in [
