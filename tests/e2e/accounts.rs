@@ -40,6 +40,9 @@ pub fn done(output: &Output) -> String {
 
 #[test]
 fn a_ticket_logs_in_at_another_replica_after_the_leader_died() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = three();
     let leader = cluster.await_leader().expect("a leader");
@@ -151,6 +154,9 @@ fn a_new_password_ends_a_stolen_session_at_every_replica() {
 
 #[test]
 fn a_closed_name_stays_reserved_and_a_reused_one_is_announced_to_its_contacts() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = three();
     let mut ann = Person::new(&cluster, 1, "ann");
@@ -209,6 +215,9 @@ fn an_operator_lists_junk_rooms_and_deletes_them() {
 /// Without a terminal, nothing is asked.
 #[test]
 fn a_deletion_prints_its_count_and_a_command_that_shows_the_messages_again() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = three();
     let mut ann = Person::new(&cluster, 1, "ann");

@@ -160,6 +160,9 @@ fn no_text_search_word_or_file_reaches_the_log() {
 
 #[test]
 fn no_text_that_is_sent_over_tls_reaches_the_log() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let certificate = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
     let extra = "tls: { cert: cert.pem, key: key.pem }".to_owned();

@@ -162,6 +162,9 @@ fn the_messages_of_a_room_are_erased_up_to_a_time() {
 
 #[test]
 fn closing_an_account_erases_what_it_sent_and_nothing_of_an_earlier_account_of_its_name() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let (cluster, [mut anna, mut earlier, mut carol]) = cluster_with_people();
     let (_, earlier_in_room) = earlier.sends("#ops", "spam");

@@ -249,6 +249,9 @@ fn a_primary_backup_cluster_refuses_to_forget() {
 
 #[test]
 fn a_followed_log_continues_in_the_new_file() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = start(1, "");
     send_and_remove(&cluster, 1);

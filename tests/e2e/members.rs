@@ -72,6 +72,9 @@ fn the_leader_leaves_cleanly_and_cannot_return_with_its_old_data() {
 
 #[test]
 fn a_dead_replica_is_removed_unless_the_quorum_would_be_lost_and_learns_of_it_on_return() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = three();
     cluster.kill(1).expect("it ran");

@@ -15,6 +15,7 @@ mod rooms;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use crate::tier::takes_its_time;
 use drill::{Cluster, ClusterOptions, Host, LineClient};
 use pty::Terminal;
 
@@ -156,6 +157,9 @@ fn control_c_clears_half_a_sentence_and_does_not_leave() {
 
 #[test]
 fn the_client_ends_when_its_terminal_is_closed() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
@@ -171,6 +175,9 @@ fn the_client_ends_when_its_terminal_is_closed() {
 
 #[test]
 fn removing_a_replica_at_a_terminal_needs_confirmation() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = alone();
     let mut cluster = cluster();
     let config = cluster.config();

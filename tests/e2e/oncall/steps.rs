@@ -8,6 +8,9 @@ use crate::tier::takes_its_time;
 
 #[test]
 fn steps_go_round_the_order_one_escalation_time_apart_even_if_the_command_fails() {
+    if !takes_its_time() {
+        return;
+    }
     let mut team = Team::new(&["rotation|anna,bob,carol", "escalate|1s"]);
     let id = team.trigger("||the command fails");
     team.expect_event("triggered|alerts", &id);

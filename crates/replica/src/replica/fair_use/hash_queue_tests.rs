@@ -328,6 +328,9 @@ fn a_full_queue_gives_up_a_job_of_the_flood() {
 
 #[test]
 fn accounts_can_be_created_during_a_flood_of_logins_from_elsewhere() {
+    if !takes_its_time() {
+        return;
+    }
     let mut names = 1000;
     let mut guess = |world: &mut World, client: usize| {
         names += 1;

@@ -304,6 +304,9 @@ fn coming_back_after_many_other_accounts_repeats_nothing() {
 /// Eve sends more than a page for each page that bob is shown. All pushes are late.
 #[test]
 fn a_deliver_ends_however_fast_mail_comes() {
+    if !takes_its_time() {
+        return;
+    }
     for manual in [false, true] {
         let mut world = eve_and_bob();
         world.say(0, &"5|bob|backlog\n".repeat(3 * PAGE_MESSAGES));

@@ -88,6 +88,9 @@ impl Watched {
 
 #[test]
 fn a_connection_that_lingers_sleeps_and_is_given_up() {
+    if !takes_its_time() {
+        return;
+    }
     run(async {
         let bench = Bench::new();
         // All but the last line is acknowledged: the kernel is watched closely when the session is over.
@@ -145,6 +148,9 @@ fn a_drained_connection_that_takes_nothing_is_given_up() {
 
 #[test]
 fn deadlines_fire_on_an_idle_connection() {
+    if !takes_its_time() {
+        return;
+    }
     run(async {
         let bench = Bench::new();
         let rate = NonZeroU32::new(20);

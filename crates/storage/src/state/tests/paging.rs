@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use chat::{Answer, LeaderEntry, LeaderRecord, PagingQuery, Request, requests};
 
 use super::*;
+use crate::tier::takes_its_time;
 
 /// The accounts, which the first entries create, so that the id of each is its position plus 2.
 const ACCOUNTS: [&str; 3] = ["ann", "bob", "zoë"];
@@ -114,8 +115,11 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
 
 #[test]
 fn random_on_call_requests_give_the_same_state_as_in_memory() {
+    if !takes_its_time() {
+        return;
+    }
     let mut events = BTreeSet::new();
-    for seed in 0..runs(3, 12) {
+    for seed in 0..12 {
         let mut rng = Rng::with_seed(seed);
         let dir = dir();
         let mut model = MapMachine::new();

@@ -9,6 +9,7 @@ use rusqlite::Connection;
 use super::*;
 use crate::DataDir;
 use crate::state::search_index::{FILE, SEARCH_CANDIDATES_MAX, SearchIndex};
+use crate::tier::takes_its_time;
 
 mod damage;
 
@@ -367,6 +368,9 @@ fn edits_of_one_message_leave_no_segments_behind() {
 /// Messages, edits, erasures and starts in any order, over many parts, and with more results than one search proposes.
 #[test]
 fn the_index_proposes_all_that_the_state_confirms() {
+    if !takes_its_time() {
+        return;
+    }
     const WORDS: [&str; 8] = ["disk", "disks", "full", "d", "障", "害", "internationalisation", "internationalisiert"];
     const SEARCHES: [&str; 10] = [
         "disk",
@@ -380,7 +384,7 @@ fn the_index_proposes_all_that_the_state_confirms() {
         "d* in:bob",
         "disk after:100 before:600",
     ];
-    for seed in 0..runs(1, 12) as u64 {
+    for seed in 0..12 {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "|1|cyd", "ann#2|14|#ops", "bob#3|14|#ops"]);
         world.segment_size = Some(random.u64(500..8_000));

@@ -186,11 +186,14 @@ fn an_index_of_an_earlier_release_is_no_damage_and_is_rebuilt() {
 
 #[test]
 fn no_flipped_bit_anywhere_in_the_file_changes_a_result() {
+    if !takes_its_time() {
+        return;
+    }
     let fixture = Fixture::new();
     let mut random = fastrand::Rng::with_seed(61);
     // Most zeros are unused space, so half of the flips are in bytes that are not zero.
     let used: Vec<usize> = (0..fixture.file.len()).filter(|at| fixture.file[*at] != 0).collect();
-    let flips = runs(60, 3_000);
+    let flips = 3_000;
     let mut reported = 0;
     for flip in 0..flips {
         let at = match flip % 4 {
