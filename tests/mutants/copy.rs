@@ -42,7 +42,7 @@ const SWITCH_MANIFEST: &str = r#"[package]
 name = "mutant"
 edition.workspace = true
 "#;
-/// Replaces the root package. With optimisation, a simulation tries five times as many seeds in the same time.
+/// Replaces the root package.
 const ROOT_PACKAGE: &str = r#"
 [package]
 name = "hunters"
@@ -57,16 +57,10 @@ plainsong-replica = { workspace = true, features = ["testing"] }
 bytes.workspace = true
 fastrand.workspace = true
 sha2.workspace = true
-
-[profile.dev.package.hunters]
-opt-level = 1
-[profile.dev.package.plainsong-chat]
-opt-level = 1
-[profile.dev.package.plainsong-consensus]
-opt-level = 1
-[profile.dev.package.plainsong-replica]
-opt-level = 1
 "#;
+/// The packages that are optimised, so that a simulation tries five times as many seeds in the same time. They are named on Cargo's command
+/// line, because the copied profiles may already have a table for them.
+const OPTIMISED_PACKAGES: [&str; 4] = ["hunters", "plainsong-chat", "plainsong-consensus", "plainsong-replica"];
 
 /// The copy of the workspace that contains all deliberate bugs.
 pub struct Copy {
@@ -126,6 +120,7 @@ impl Copy {
         let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
         let mut command = Command::new(cargo);
         command.args(["test", "--no-run", "--offline", "--message-format=json-render-diagnostics"]);
+        command.args(OPTIMISED_PACKAGES.map(|name| format!("--config=profile.dev.package.{name}.opt-level=1")));
         let programs: Vec<&str> = HUNTERS[..count].iter().map(|(_, program)| *program).collect();
         command.args(["--workspace", "--test=cores"]);
         if count > 1 {
