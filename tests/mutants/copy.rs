@@ -120,7 +120,9 @@ impl Copy {
         let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
         let mut command = Command::new(cargo);
         command.args(["test", "--no-run", "--offline", "--message-format=json-render-diagnostics"]);
-        command.args(OPTIMISED_PACKAGES.map(|name| format!("--config=profile.dev.package.{name}.opt-level=1")));
+        // The golden scripts alone run too briefly to repay an optimised build.
+        let level = if count > 1 { 1 } else { 0 };
+        command.args(OPTIMISED_PACKAGES.map(|name| format!("--config=profile.dev.package.{name}.opt-level={level}")));
         let programs: Vec<&str> = HUNTERS[..count].iter().map(|(_, program)| *program).collect();
         command.args(["--workspace", "--test=cores"]);
         if count > 1 {
