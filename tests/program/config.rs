@@ -4,6 +4,7 @@
 //!
 //! Holds: No command and no log line prints a password hash or the cluster's secret.
 
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
@@ -519,7 +520,9 @@ fn no_cluster_begins_with_a_command_for_a_secret_and_one_that_has_it_goes_on() {
 
 /// Runs the program as a user who may not read what only the user of this test may. Root plays `nobody`.
 fn stranger(folder: &Path, args: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_plainsong"));
+    // The other user may not be allowed into the folders above the program, so it is started through an open file.
+    let program = std::fs::File::open(env!("CARGO_BIN_EXE_plainsong")).expect("the program is built");
+    let mut command = Command::new(format!("/proc/self/fd/{}", program.as_raw_fd()));
     if rustix::process::geteuid().is_root() {
         command.uid(65_534).gid(65_534);
     }
