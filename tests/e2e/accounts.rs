@@ -17,7 +17,7 @@ use crate::tier::takes_its_time;
 use crate::web::{basic, post, web};
 
 /// The ticket that a connection is given.
-fn ticket(person: &mut Person) -> String {
+pub fn ticket(person: &mut Person) -> String {
     let answer = person.asks("22");
     answer.strip_prefix("ok|ticket|").unwrap_or_else(|| panic!("{answer:?}")).to_owned()
 }
@@ -68,6 +68,9 @@ fn a_ticket_logs_in_at_another_replica_after_the_leader_died() {
 /// `--generate > FILE` made a file that every user could read, and that was empty if the account was refused.
 #[test]
 fn a_generated_password_is_in_a_file_of_its_own_before_the_account_has_it_or_nowhere() {
+    if !takes_its_time() {
+        return;
+    }
     let cluster = shared();
     let folder = tempfile::tempdir().expect("a temporary folder");
     let file = folder.path().join("cron");

@@ -94,6 +94,9 @@ fn diverge(cluster: &Cluster, id: u16) {
 /// 3. It goes on showing what the others do not have.
 #[test]
 fn a_state_that_differs_from_the_majority_is_rebuilt() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = three();
     let leader = cluster.await_leader().expect("a leader");

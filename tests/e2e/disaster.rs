@@ -149,6 +149,9 @@ fn a_recovered_replica_serves_alone_refuses_old_members_and_fills_empty_ones() {
 /// old one. Then all three disks are lost, and the backup becomes the cluster.
 #[test]
 fn one_backup_restores_a_replica_and_then_a_cluster_with_all_acknowledged_messages() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = three();
     let mut ann = Person::new(&cluster, 1, "ann");

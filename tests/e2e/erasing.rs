@@ -209,6 +209,9 @@ fn closing_an_account_erases_what_it_sent_and_nothing_of_an_earlier_account_of_i
 
 #[test]
 fn the_room_of_a_suspended_owner_is_given_to_another_member() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let (cluster, [_, mut bob, _]) = cluster_with_people();
     printed(&cluster, &["account", "suspend", "anna"]);

@@ -52,6 +52,9 @@ fn two_people_on_two_followers_chat_on_all_their_devices() {
 
 #[test]
 fn a_list_anywhere_shows_each_create_and_delete_at_once() {
+    if !takes_its_time() {
+        return;
+    }
     let cluster = shared();
     let mut ann = Person::at(&cluster, 1);
     let mut others: Vec<Person> = cluster.ids().into_iter().map(|id| Person::at(&cluster, id)).collect();
@@ -271,6 +274,9 @@ pub fn use_keys(person: &mut Person, to: &str, keys: impl Iterator<Item = usize>
 
 #[test]
 fn the_newest_1024_keys_of_an_account_are_remembered_and_no_more() {
+    if !takes_its_time() {
+        return;
+    }
     let cluster = shared();
     drop(Person::new(&cluster, 1, "bound-bob"));
     let mut ann = Person::new(&cluster, 2, "bound-ann");

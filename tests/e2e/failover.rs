@@ -29,6 +29,9 @@ const STEADY: usize = 20;
 /// There is no release to go back to, so nothing waits for the third one.
 #[test]
 fn a_new_cluster_without_one_of_its_replicas_knows_all_requests() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = start(3, "");
     cluster.kill(3).expect("it ran");

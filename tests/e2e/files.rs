@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use drill::{Cluster, ClusterOptions, Host, wait_until};
 use sha2::{Digest as _, Sha256};
 
+use crate::accounts::ticket;
 use crate::harness::{PATIENCE, binary, run, said, says, together, with_web_ports};
 use crate::person::Person;
 use crate::tier::{runs, takes_its_time};
@@ -29,12 +30,17 @@ const SENT_WITHIN: Duration = Duration::from_secs(60);
 
 /// The status and the body of an answer. `None`: the replica is gone.
 fn ask(at: SocketAddr, request: &str, headers: &str, body: &[u8]) -> Option<(u16, String, Vec<u8>)> {
+    ask_as("ann:secret-of-ann", at, request, headers, body)
+}
+
+/// Like [`ask`], with the given `name:password`.
+fn ask_as(login: &str, at: SocketAddr, request: &str, headers: &str, body: &[u8]) -> Option<(u16, String, Vec<u8>)> {
     let mut stream = TcpStream::connect_timeout(&at, Duration::from_secs(1)).ok()?;
     stream.set_read_timeout(Some(Duration::from_secs(20))).expect("a socket option");
     let head =
         format!("{request} HTTP/1.1\r\nHost: {at}\r\nConnection: close\r\n{headers}Content-Length: {}\r\n", body.len());
     // A refusal may come before all is sent.
-    let _ = stream.write_all(format!("{head}{}\r\n", basic("ann:secret-of-ann")).as_bytes());
+    let _ = stream.write_all(format!("{head}{}\r\n", basic(login)).as_bytes());
     let _ = stream.write_all(body);
     let mut answer = Vec::new();
     stream.read_to_end(&mut answer).ok()?;
@@ -85,6 +91,8 @@ fn files_survive(mode: &str) {
     let mut ann = Person::at(&cluster, 1);
     ann.expect("1|ann|secret-of-ann", "ok|create|ann");
     ann.expect("14|#ops", "ok|join|#ops|1");
+    // With the password, each of a thousand downloads would compute an Argon2 hash.
+    let login = format!("ann:{}", ticket(&mut ann));
     let web_ports: Vec<SocketAddr> = cluster.ids().into_iter().map(|id| web(&cluster, id)).collect();
     let count = runs(FILES_QUICK, FILES);
     let bytes = |n: usize| -> Vec<u8> {
@@ -130,7 +138,7 @@ fn files_survive(mode: &str) {
         whole.unwrap_or_else(|late| panic!("replica {id}: {late}"));
         for (message, hashed) in &sent {
             let (status, _, bytes) =
-                ask(web(&cluster, id), &format!("GET /files/{message}"), "", b"").expect("it serves");
+                ask_as(&login, web(&cluster, id), &format!("GET /files/{message}"), "", b"").expect("it serves");
             assert_eq!((status, &hash(&bytes)), (200, hashed), "message {message} at replica {id}");
         }
     }

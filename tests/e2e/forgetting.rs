@@ -227,6 +227,9 @@ fn a_replica_that_is_killed_at_any_step_of_its_turn_begins_it_again() {
 
 #[test]
 fn a_disk_without_room_is_refused_before_anything_is_changed() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = start(1, "");
     send_and_remove(&cluster, 1);

@@ -114,6 +114,9 @@ fn markdown(cluster: &Cluster, id: u16, room: &str) -> String {
 
 #[test]
 fn a_team_moves_in_silently_and_out_again() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = with_web_ports("");
     let export = small_export(&cluster);
@@ -211,6 +214,9 @@ fn taken_names_refuse_the_import_until_they_are_renamed_or_merged() {
 
 #[test]
 fn bad_input_and_limits_refuse_the_import_with_their_exit_codes() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = start(1, "limits: { file_bytes: 200000, files_total: 200000 }");
     let export = small_export(&cluster);

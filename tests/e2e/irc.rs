@@ -17,6 +17,7 @@ use socket2::{Domain, Socket, Type};
 
 use crate::harness::{Killed, PATIENCE, binary, together};
 use crate::person::Person;
+use crate::tier::takes_its_time;
 
 /// A cluster in which each replica has an IRC port.
 fn cluster(replicas: u16, extra: &str) -> Cluster {
@@ -102,6 +103,9 @@ fn connections_count_for_the_address_of_the_irc_client() {
 
 #[test]
 fn a_replica_that_stops_says_so_and_a_separate_gateway_goes_on_with_each_line_once() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = cluster(3, "");
     let (separate, _gateway) = alone(&cluster);
@@ -129,6 +133,9 @@ fn a_replica_that_stops_says_so_and_a_separate_gateway_goes_on_with_each_line_on
 
 #[test]
 fn with_a_certificate_the_port_speaks_only_tls() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let pair = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
     let options = ClusterOptions { replicas: 1, extra: "tls: { cert: cert.pem, key: key.pem }".to_owned() };

@@ -109,6 +109,9 @@ fn answers_as(cluster: &Cluster, id: u16, first: &str) {
 
 #[test]
 fn a_repeated_choice_does_not_undo_a_later_one() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let cluster = three();
     let mut ann = Person::new(&cluster, 1, "ann");

@@ -31,6 +31,9 @@ fn ends(cluster: &mut Cluster, id: u16) {
 
 #[test]
 fn a_replica_joins_and_is_counted_and_knows_its_peers_from_its_own_log() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let mut cluster = three();
     let mut story = Story::begin(&cluster);

@@ -119,6 +119,9 @@ fn assert_event_refused((status, _, body): (u16, String, String), expected_statu
 
 #[test]
 fn a_post_triggers_an_incident_in_every_form_of_body() {
+    if !takes_its_time() {
+        return;
+    }
     let cluster = shared();
     let mut team = Team::new(&cluster, "http-post");
     let (at, login) = (web(&cluster, 1), team.login());
@@ -232,6 +235,9 @@ fn a_retry_resolves_the_incident_after_a_replica_died_between_the_text_and_the_r
 
 #[test]
 fn pagerduty_events_trigger_acknowledge_and_resolve() {
+    if !takes_its_time() {
+        return;
+    }
     let cluster = shared();
     let mut team = Team::new(&cluster, "http-köln");
     let at = web(&cluster, 1);
@@ -292,6 +298,9 @@ fn an_event_that_is_still_arriving_counts_against_its_address() {
 
 #[test]
 fn pings_report_a_job_and_its_failures() {
+    if !takes_its_time() {
+        return;
+    }
     let cluster = shared();
     let mut team = Team::new(&cluster, "http-pïng");
     let key = team.routing_key().replacen('ï', "%C3%AF", 1);
@@ -327,6 +336,9 @@ fn pings_report_a_job_and_its_failures() {
 
 #[test]
 fn the_calendar_has_an_event_for_each_period() {
+    if !takes_its_time() {
+        return;
+    }
     let cluster = shared();
     let mut team = Team::new(&cluster, "http-ics");
     let url = format!("/rooms/http-ics/oncall.ics?as=http-ics&ticket={}", team.ticket);
@@ -354,6 +366,9 @@ fn the_calendar_has_an_event_for_each_period() {
 
 #[test]
 fn bad_requests_are_refused_and_change_nothing() {
+    if !takes_its_time() {
+        return;
+    }
     let cluster = shared();
     let mut team = Team::new(&cluster, "http-bad");
     let stranger = Team::new(&cluster, "http-stranger");

@@ -152,6 +152,9 @@ fn a_missing_command_is_reported_and_its_steps_are_logged() {
 
 #[test]
 fn eight_commands_run_at_a_time() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     // Each run waits until the test releases its account. It gives up when the folder is gone.
     let recorder = Recorder::new(r#"while [ -e "$0" ] && [ ! -e "$0.release.$1" ]; do sleep 0.2; done"#);

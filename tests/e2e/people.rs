@@ -72,6 +72,9 @@ fn await_calls(folder: &Path, expected: &[&str]) {
 
 #[test]
 fn a_program_is_run_once_for_each_absence_also_when_the_leader_has_died() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let folder = tempfile::tempdir().expect("a temporary folder");
     let away = format!("away: {{ command: {}, after_minutes: 0 }}\n", program(folder.path()));

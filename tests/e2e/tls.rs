@@ -189,6 +189,9 @@ fn a_command_trusts_every_replica_of_the_authority_in_the_config() {
 
 #[test]
 fn files_go_to_web_ports_with_the_authorities_of_the_config_also_without_a_tls_port() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let pair = pair();
     let tls = "tls: { cert: cert.pem, key: key.pem }";
@@ -265,6 +268,9 @@ fn a_renewed_certificate_counts_without_a_restart_and_one_without_its_key_does_n
 /// Without the header, a browser that was here before follows a link to `http://`, and whoever is in between can answer.
 #[test]
 fn browsers_are_told_to_stay_with_tls_and_a_full_replica_answers_load_balancers_there_too() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let pair = pair();
     let cluster = start(&pair);

@@ -76,6 +76,9 @@ fn client_at(cluster: &Cluster, id: u16, name: &str) -> Terminal {
 
 #[test]
 fn what_is_half_typed_survives_what_arrives() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
@@ -132,6 +135,9 @@ fn a_user_chats_and_runs_slash_commands() {
 
 #[test]
 fn control_c_clears_half_a_sentence_and_does_not_leave() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);

@@ -167,6 +167,8 @@ fn irssi_shows_a_page_and_acknowledges_it() {
     let _turn = together();
     let cluster = cluster(1, "");
     let mut bob = bob(&cluster, 1);
+    // The second page waits for a fifth of this time, which by default is as long as the test's time limit.
+    bob.insists("set|#ops|escalate|1m");
     let mut irssi = Irssi::start(&cluster.dir().join("irssi"), within(&cluster));
     let triggered = bob.insists("trigger|#ops|alice||disk 3 is full");
     let id = triggered.split('|').find(|field| field.parse::<u64>().is_ok()).expect("it has an id");

@@ -118,6 +118,9 @@ fn rooms_and_people() {
 
 #[test]
 fn display_names_pauses_and_who_sets_the_topic() {
+    if !takes_its_time() {
+        return;
+    }
     play_both("people");
 }
 
@@ -128,10 +131,16 @@ fn messages_in_both_directions() {
 
 #[test]
 fn incidents_are_triggered_acknowledged_and_resolved() {
+    if !takes_its_time() {
+        return;
+    }
     play_both("incidents");
 }
 
 #[test]
 fn what_was_missed() {
+    if !takes_its_time() {
+        return;
+    }
     play_both("missed");
 }

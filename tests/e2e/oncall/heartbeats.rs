@@ -66,6 +66,9 @@ fn a_silent_job_has_one_incident_at_a_time() {
 
 #[test]
 fn a_failure_is_an_incident_that_the_next_report_resolves() {
+    if !takes_its_time() {
+        return;
+    }
     let mut team = Team::new(&SETTINGS);
     team.by("alerts").expect("heartbeat|#ops|backup|fail|no space | exit 2", "ok|heartbeat|#ops|1");
     let (id, _) = await_incident(&mut team, "alerts");

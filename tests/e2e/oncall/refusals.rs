@@ -110,6 +110,9 @@ fn malformed_requests_are_refused() {
 
 #[test]
 fn requests_need_membership_and_must_name_members_and_incidents() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = together();
     let (mut team, id) = team_with_incident(shared_cluster());
     team.add_account(shared_cluster(), "erin");

@@ -15,6 +15,9 @@ fn open_conversation(alice: &mut Terminal) {
 
 #[test]
 fn pasted_log_lines_do_not_change_the_password() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
@@ -38,6 +41,9 @@ fn pasted_log_lines_do_not_change_the_password() {
 
 #[test]
 fn pasted_spreadsheet_cells_neither_delete_nor_create_an_account() {
+    if !takes_its_time() {
+        return;
+    }
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
@@ -101,6 +107,9 @@ fn two_hundred_pasted_lines_go_out_once_and_in_order_while_others_talk() {
 
 #[test]
 fn what_arrives_in_a_paste_that_ends_with_quit_is_shown_or_stays_undelivered() {
+    if !takes_its_time() {
+        return;
+    }
     const TALK: usize = 60;
     let _turn = alone();
     let cluster = cluster();

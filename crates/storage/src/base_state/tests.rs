@@ -64,6 +64,9 @@ fn first(dir: &Path) -> Option<(u64, u64)> {
 
 #[test]
 fn a_log_that_is_cut_between_restarts_can_be_replayed_from_where_it_begins() {
+    if !takes_its_time() {
+        return;
+    }
     let dir = dir();
     for round in 1..=4 {
         let mut opened = filled(dir.path(), round * 500);

@@ -260,6 +260,9 @@ fn a_write_is_one_commit_and_nothing_is_none() {
 /// Small commits share a read lock, which keeps SQLite from copying the write-ahead log.
 #[test]
 fn small_commits_are_seen_by_others_and_the_write_ahead_log_stays_small() {
+    if !takes_its_time() {
+        return;
+    }
     let dir = dir();
     let mut log = filled(dir.path(), 1);
     let other = rusqlite::Connection::open(dir.path().join(super::FILE)).expect("it opens");

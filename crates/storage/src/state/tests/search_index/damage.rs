@@ -93,6 +93,9 @@ fn search_all(world: &World, index: &mut SearchIndex) -> Vec<Option<Vec<u64>>> {
 /// One flipped bit in the table `parts` once hid 44 of 100 messages, and nothing noticed.
 #[test]
 fn a_flipped_bit_in_the_list_of_segments_hides_no_message() {
+    if !takes_its_time() {
+        return;
+    }
     let fixture = Fixture::new();
     assert!(!fixture.is_reported());
     for column in ["number", "after", "upto", "oldest", "messages", "size", "stale", "crc"] {
