@@ -6,7 +6,7 @@
 //! cargo bench --bench instructions -- --renew   takes what is counted as the new baseline of that build
 //! ```
 //!
-//! `.ci/run` counts in its own build, with `cargo test --bench instructions`. To repeat that, set the `CARGO_` variables that it exports.
+//! `.ci/run` counts in its own build, with `cargo test --bench instructions`. To repeat that, run `source .ci/env.sh` first.
 //!
 //! A count of more than 5 % above `baseline.txt` is an error. Counts depend on the compiler and the profile, and the file names
 //! both. With another compiler, or without valgrind, the comparison is skipped with a message. The counts do not show system calls,

@@ -45,8 +45,8 @@ pub fn hunt(copy: &Path, program: &Path, mutant: &Mutant, seeds: u64) -> Result<
         _ => command.args([mutant.module.as_str(), "--test-threads=1"]),
     };
     command.env("PLAINSONG_MUTANT", &mutant.name).env("HUNT_SEEDS", seeds.to_string());
-    // Some of the unit tests that find a bug take their time.
-    command.env("PLAINSONG_TIER", "ci");
+    // Some of the unit tests that find a bug are slow, or need as many random cases as CI draws.
+    command.env("PLAINSONG_TIER", "ci").env("PROPTEST_CASES", "256");
     command.current_dir(copy).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.spawn().map_err(|why| format!("{hunter} does not start: {why}"))?;
     let mut out = child.stdout.take().expect("it is piped");

@@ -8,16 +8,14 @@
 //! candidate also misses the leader, and an outage is the same as a delay in delivery.
 //!
 //! ```text
-//! cargo test --test model -- --nocapture                                   states, depth and time of each
-//! cargo test --release --test model -- --ignored --nocapture --test-threads 1    the larger bounds
+//! cargo test -p model -- --nocapture                                   states, depth and time of each
+//! cargo test --release -p model -- --ignored --nocapture --test-threads 1    the larger bounds
 //! ```
 
-#[path = "../sim/disk.rs"]
+#[path = "../../../tests/sim/disk.rs"]
 #[allow(dead_code)] // no log is cut here
 mod disk;
 mod replica;
-#[path = "../tier/mod.rs"]
-mod tier;
 mod world;
 
 use std::time::Instant;
@@ -41,17 +39,11 @@ fn explore(budget: Budget) {
 
 #[test]
 fn two_elections_are_safe_in_every_order() {
-    if !tier::takes_its_time() {
-        return;
-    }
     explore(TWO_ELECTIONS);
 }
 
 #[test]
 fn a_crash_at_any_moment_of_an_election_or_its_first_commit_is_safe() {
-    if !tier::takes_its_time() {
-        return;
-    }
     explore(Budget { crashes: 1, ..ONE_ELECTION });
 }
 

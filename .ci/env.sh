@@ -1,0 +1,12 @@
+# shellcheck shell=bash
+# The build profile and test tier of `.ci/run`. To repeat one of its steps, source this file in the repository's root.
+
+export CARGO_TERM_COLOR=never
+export CARGO_INCREMENTAL=0 # Nothing is built twice here.
+export PLAINSONG_TIER=ci CARGO_PROFILE_DEV_OPT_LEVEL=1 # What takes long, too: optimised, it is sooner done.
+export CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=true
+# One unit per crate takes less CPU time to compile, and instruction counts do not depend on how the compiler splits a crate.
+export CARGO_PROFILE_DEV_CODEGEN_UNITS=1
+export RUSTC_WRAPPER=$PWD/.ci/rustc
+export PROPTEST_CASES=256
+export PLAINSONG_EXPORTS=${PLAINSONG_EXPORTS:-$PWD/../shared/exports} # Sample exports; the tests say so if they are absent.
