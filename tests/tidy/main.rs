@@ -220,7 +220,7 @@ fn pure_code_touches_nothing_outside() {
 fn shape(source: &Source) -> Vec<String> {
     let mut failures = Vec::new();
     let lines = source.text.lines().count();
-    let is_script = source.path.ends_with(".sh") || source.path == ".ci/run";
+    let is_script = source.path.ends_with(".sh") || source.path.starts_with(".ci/");
     let (max, why) = if is_script {
         (SCRIPT_LINES_MAX, "what a script decides cannot be tested: move it into the program")
     } else {

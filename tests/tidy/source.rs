@@ -181,7 +181,7 @@ fn collect(root: &Path, folder: &Path, sources: &mut Vec<Source>) {
             if relative == ".ci" || !(name.starts_with('.') || MADE.contains(&relative.as_str())) {
                 collect(root, &path, sources);
             }
-        } else if relative == ".ci/run" || TEXTS.iter().any(|end| name.ends_with(end)) {
+        } else if relative.starts_with(".ci/") || TEXTS.iter().any(|end| name.ends_with(end)) {
             let text = fs::read_to_string(&path).expect("our texts are UTF-8");
             sources.push(Source::new(&relative, &text));
         }

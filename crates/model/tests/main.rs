@@ -8,7 +8,7 @@
 //! candidate also misses the leader, and an outage is the same as a delay in delivery.
 //!
 //! ```text
-//! cargo test -p model -- --nocapture                                   states, depth and time of each
+//! cargo test -p model -- --nocapture                                         states, depth and time of each
 //! cargo test --release -p model -- --ignored --nocapture --test-threads 1    the larger bounds
 //! ```
 
