@@ -6,7 +6,6 @@ use chat::{BadName, Name};
 use serde::{Deserialize, Serialize};
 
 use super::check::Violation;
-use super::{Config, ReplicaConfig};
 
 /// The largest `oncall.min_seconds`. It is 366 days, the longest duration that a request may use.
 const MIN_SECONDS_MAX: u64 = 366 * 24 * 60 * 60;
@@ -19,7 +18,7 @@ pub(super) const QUOTE_ROOMS: &str =
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct OnCallConfig {
-    /// The program that the leader runs for each page, or an empty path for none. [`Config::load`] resolves it against the config file's
+    /// The program that the leader runs for each page, or an empty path for none. [`super::Config::load`] resolves it against the config file's
     /// folder.
     pub command: PathBuf,
     /// The rooms whose on-call pages run `command`, spelled as in the config file.
@@ -88,18 +87,10 @@ impl OnCallConfig {
     }
 }
 
-impl Config {
-    /// Returns the URL of the web client for the links in the on-call pages that `leader` sends, or `None` if no
-    /// replica has a `web_port`. The leader's own URL is preferred, because the leader is known to be up.
-    #[must_use]
-    pub fn paging_web_url(&self, leader: &ReplicaConfig) -> Option<String> {
-        std::iter::once(leader).chain(&self.replicas).find_map(|replica| self.web_url(replica))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::Config;
 
     fn section(text: &str) -> OnCallConfig {
         let text = format!("replicas: [{{id: 1, host: localhost, port: 1, internal_port: 2}}]\noncall: {text}");
@@ -124,18 +115,5 @@ mod tests {
         for seconds in [1, MIN_SECONDS_MAX] {
             assert_eq!(section(&format!("{{ min_seconds: {seconds} }}")).min_seconds, seconds);
         }
-    }
-
-    #[test]
-    fn links_lead_to_the_leader_or_else_to_any_web_port() {
-        let text = "replicas:\n\
-                    - {id: 1, host: localhost, port: 1, internal_port: 2}\n\
-                    - {id: 2, host: localhost, port: 3, internal_port: 4, web_port: 5, web_url: 'https://chat.example/'}\n\
-                    - {id: 3, host: localhost, port: 6, internal_port: 7, web_port: 8}\n";
-        let mut config = Config::parse(text.as_bytes()).expect("the config is valid");
-        let urls: Vec<_> = config.replicas.iter().filter_map(|leader| config.paging_web_url(leader)).collect();
-        assert_eq!(urls, ["https://chat.example", "https://chat.example", "http://localhost:8"]);
-        config.replicas.truncate(1);
-        assert_eq!(config.paging_web_url(&config.replicas[0]), None);
     }
 }

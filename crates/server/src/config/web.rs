@@ -6,6 +6,7 @@ use serde::de::value::SeqAccessDeserializer;
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::{Config, ReplicaConfig};
 use crate::http::metrics_access::MetricsAccess;
 use crate::http::proxies::Network;
 
@@ -95,4 +96,31 @@ impl WebConfig {
 /// Parses addresses and networks. In a checked config, all are valid.
 fn read(networks: &[String]) -> Vec<Network> {
     networks.iter().filter_map(|network| network.parse().ok()).collect()
+}
+
+impl Config {
+    /// Returns the URL of the web client for the links in the on-call pages that `leader` sends, or `None` if no
+    /// replica has a `web_port`. The leader's own URL is preferred, because the leader is known to be up.
+    #[must_use]
+    pub fn paging_web_url(&self, leader: &ReplicaConfig) -> Option<String> {
+        std::iter::once(leader).chain(&self.replicas).find_map(|replica| self.web_url(replica))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn links_lead_to_the_leader_or_else_to_any_web_port() {
+        let text = "replicas:\n\
+                    - {id: 1, host: localhost, port: 1, internal_port: 2}\n\
+                    - {id: 2, host: localhost, port: 3, internal_port: 4, web_port: 5, web_url: 'https://chat.example/'}\n\
+                    - {id: 3, host: localhost, port: 6, internal_port: 7, web_port: 8}\n";
+        let mut config = Config::parse(text.as_bytes()).expect("the config is valid");
+        let urls: Vec<_> = config.replicas.iter().filter_map(|leader| config.paging_web_url(leader)).collect();
+        assert_eq!(urls, ["https://chat.example", "https://chat.example", "http://localhost:8"]);
+        config.replicas.truncate(1);
+        assert_eq!(config.paging_web_url(&config.replicas[0]), None);
+    }
 }
