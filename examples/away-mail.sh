@@ -9,8 +9,11 @@
 
 name=$1 number=$2
 shift 2
-# As texts: awk would take the names 1e1 and, behind -v, bo\142 for 10 and bob.
-address=$(NAME=$name awk '$1 "" == ENVIRON["NAME"] "" { print $2; exit }' "${MAILS:-/etc/plainsong/mails}")
+# Names are compared as strings, because awk would otherwise take 1e1 for 10. An exact match wins over one with capitals (A to Z).
+address=$(LC_ALL=C NAME=$name awk '{ sub(/^\357\273\277/, ""); sub(/\r$/, "") }
+    $1 "" == ENVIRON["NAME"] "" { entry = $0; exit }
+    tolower($1) == ENVIRON["NAME"] "" && entry == "" { entry = $0 }
+    END { $0 = entry; print $2 }' "${MAILS:-/etc/plainsong/mails}")
 [ -n "$address" ] || exit 0
 from=${FROM:-plainsong@$(hostname -f 2>/dev/null || uname -n)}
 netrc=/etc/plainsong/netrc

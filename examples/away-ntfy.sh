@@ -8,8 +8,11 @@
 
 name=$1 number=$2
 shift 2
-# As texts: awk would take the names 1e1 and, behind -v, bo\142 for 10 and bob.
-topic=$(NAME=$name awk '$1 "" == ENVIRON["NAME"] "" { print $2; exit }' "${TOPICS:-/etc/plainsong/topics}")
+# Names are compared as strings, because awk would otherwise take 1e1 for 10. An exact match wins over one with capitals (A to Z).
+topic=$(LC_ALL=C NAME=$name awk '{ sub(/^\357\273\277/, ""); sub(/\r$/, "") }
+    $1 "" == ENVIRON["NAME"] "" { entry = $0; exit }
+    tolower($1) == ENVIRON["NAME"] "" && entry == "" { entry = $0 }
+    END { $0 = entry; print $2 }' "${TOPICS:-/etc/plainsong/topics}")
 [ -n "$topic" ] || exit 0
 printf '%s unread, from %s' "$number" "$*" |
     curl --fail --silent --show-error --retry 3 --max-time 25 --output /dev/null \

@@ -20,7 +20,7 @@ fn a_phone_gets_number_and_senders() {
     }
     let folder = tempfile::tempdir().expect("a temporary folder");
     let topics = folder.path().join("topics");
-    fs::write(&topics, "ann topic-1\nbob topic-2\n").expect("written");
+    fs::write(&topics, "ann topic-1\r\nBob topic-2\r\n").expect("written");
     let server = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let at = server.local_addr().expect("it has one");
     let heard = thread::spawn(move || {
@@ -47,7 +47,7 @@ fn a_phone_gets_number_and_senders() {
 fn a_name_is_not_taken_for_another_one_that_awk_finds_equal() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let list = folder.path().join("list");
-    fs::write(&list, "bob to-bob\n10 to-10\n").expect("written");
+    fs::write(&list, "\u{feff}Bob to-bob\n10 to-10\n").expect("written");
     for example in ["away-mail.sh", "away-ntfy.sh"] {
         for (name, is_called) in [("10", true), ("bob", true), ("1e1", false), ("010", false), (r"bo\142", false)] {
             let mut command = Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("examples").join(example));

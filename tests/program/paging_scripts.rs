@@ -175,18 +175,32 @@ struct Run<'a> {
     text: &'a str,
     /// Lines that are appended to the valid settings.
     settings: &'a str,
+    /// The list of accounts, in which `VALUE` stands for the service's recipient.
+    directory: &'a str,
+    /// Whether both files have a byte order mark and CRLF line ends.
+    is_from_windows: bool,
     /// The status with which the mock answers a valid request.
     status: u16,
 }
 
-const USUAL: Run<'_> =
-    Run { account: "anna", room: "#ops", count: "1", link: LINK, text: "disk 3 is full", settings: "", status: 200 };
+const USUAL: Run<'_> = Run {
+    account: "anna",
+    room: "#ops",
+    count: "1",
+    link: LINK,
+    text: "disk 3 is full",
+    settings: "",
+    directory: "# The team\nother wrong\n10 VALUE\nanna VALUE\n-v VALUE\n../a/b VALUE\njürgen VALUE\nblank\n",
+    is_from_windows: false,
+    status: 200,
+};
 
 /// The results of one run of a script.
 #[derive(Debug)]
 struct Outcome {
     /// What the service has accepted, or the script's standard error if it has failed.
     result: Result<Delivery, String>,
+    exit_code: Option<i32>,
     /// The command line of curl, which is empty if it was not run.
     curl_arguments: String,
 }
@@ -213,9 +227,10 @@ fn page(service: &Service, run: Run<'_>) -> Outcome {
          {RECORD_CURL}\n{}\n",
         run.settings
     );
-    fs::write(folder.join("oncall.env"), settings).expect("written");
-    let entries = ["10", "anna", "-v", "../a/b", "jürgen"].map(|name| format!("{name} {}\r\n", service.recipient));
-    fs::write(folder.join("directory"), format!("# The team\nother wrong\n{}", entries.concat())).expect("written");
+    for (name, text) in [("oncall.env", settings), ("directory", run.directory.replace("VALUE", service.recipient))] {
+        let text = if run.is_from_windows { format!("\u{feff}{}", text.replace('\n', "\r\n")) } else { text };
+        fs::write(folder.join(name), text).expect("written");
+    }
     fs::write(folder.join("text"), run.text).expect("written");
 
     let mut command = Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("examples").join(service.script));
@@ -236,7 +251,11 @@ fn page(service: &Service, run: Run<'_>) -> Outcome {
     } else {
         Err(String::from_utf8_lossy(&output.stderr).into_owned())
     };
-    Outcome { result, curl_arguments: fs::read_to_string(folder.join("arguments")).unwrap_or_default() }
+    Outcome {
+        result,
+        exit_code: output.status.code(),
+        curl_arguments: fs::read_to_string(folder.join("arguments")).unwrap_or_default(),
+    }
 }
 
 #[track_caller]
@@ -307,12 +326,40 @@ fn only_an_account_with_an_entry_of_its_own_is_paged() {
         for account in ["10", "-v", "../a/b", "jürgen"] {
             assert_eq!(delivered(service, Run { account, ..USUAL }).recipient, service.recipient, "{account}");
         }
-        for account in ["bob", "ann", "1e1", "a.na", r"ann\141"] {
-            let Outcome { result, curl_arguments } = page(service, Run { account, ..USUAL });
+        for account in ["bob", "blank", "ann", "1e1", "a.na", r"ann\141"] {
+            let Outcome { result, exit_code, curl_arguments } = page(service, Run { account, ..USUAL });
             let why = result.expect_err(account);
             assert!(why.starts_with(&format!("{account} has no ")) && why.ends_with(" in directory\n"), "{why}");
-            assert_eq!(curl_arguments, "");
+            assert_eq!((exit_code, curl_arguments.as_str()), (Some(67), ""));
         }
+    }
+}
+
+#[test]
+fn files_from_windows_and_names_with_capitals_work() {
+    if !has_curl() {
+        return;
+    }
+    let directory = "anna VALUE\nBob VALUE\nCarol wrong\ncarol VALUE\n";
+    for service in &SERVICES {
+        for account in ["anna", "bob", "carol"] {
+            let run = Run { account, directory, is_from_windows: true, ..USUAL };
+            assert_eq!(delivered(service, run).recipient, service.recipient, "{account}");
+        }
+    }
+}
+
+#[test]
+fn a_phone_number_may_have_separators() {
+    if !has_curl() {
+        return;
+    }
+    for directory in ["anna +1 555-555-0100", "anna\t+1 (555) 555.0100 # since 2020"] {
+        assert_eq!(delivered(&TWILIO, Run { directory, ..USUAL }).recipient, "+15555550100");
+    }
+    for directory in ["anna 555-555-0100", "anna +44 (0)20 7946 0000", "anna +1 555-555-0100 x12"] {
+        let Outcome { exit_code, curl_arguments, .. } = page(&TWILIO, Run { directory, ..USUAL });
+        assert_eq!((exit_code, curl_arguments.as_str()), (Some(1), ""), "{directory}");
     }
 }
 
@@ -323,7 +370,7 @@ fn the_command_line_of_curl_has_a_time_limit_and_neither_secrets_nor_the_text() 
     }
     for service in &SERVICES {
         let Outcome { curl_arguments, .. } = page(service, USUAL);
-        assert!(curl_arguments.contains(" --max-time 25 "), "{curl_arguments}");
+        assert!(curl_arguments.contains(" --connect-timeout 7 --max-time 25 "), "{curl_arguments}");
         for secret in [NTFY_TOKEN, PUSHOVER_TOKEN, TWILIO_TOKEN, service.recipient, USUAL.text] {
             assert!(!curl_arguments.contains(secret), "{curl_arguments}");
         }
@@ -335,7 +382,11 @@ fn a_page_that_is_not_accepted_fails_with_the_cause() {
     if !has_curl() {
         return;
     }
-    let failure = |service, run| page(service, run).result.expect_err("it fails");
+    let failure = |service, run| {
+        let Outcome { result, exit_code, .. } = page(service, run);
+        assert!(matches!(exit_code, Some(1 | 2)), "{exit_code:?}: {result:?}");
+        result.expect_err("it fails")
+    };
     for service in &SERVICES {
         for status in [301, 429, 500] {
             let why = failure(service, Run { status, ..USUAL });
