@@ -200,6 +200,17 @@ mod tests {
     }
 
     #[test]
+    fn pages_link_to_the_common_name() {
+        for name in ["chat.example".to_owned(), format!("chat.{}.example", "a".repeat(60))] {
+            for source in [CertificateSource::Files, CertificateSource::Acme(LETS_ENCRYPT.to_owned())] {
+                let plan = Plan { common_name: name.clone(), ..plan(source) };
+                let config = Config::parse(plan.config().as_bytes()).expect("it is valid");
+                assert_eq!(config.paging_web_url(&config.replicas[1]), Some(format!("https://{name}")));
+            }
+        }
+    }
+
+    #[test]
     fn the_steps_have_every_record_and_rule() {
         let steps = plan(CertificateSource::Files).next_steps();
         let lines: Vec<String> =

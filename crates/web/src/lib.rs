@@ -60,6 +60,14 @@ pub fn file(path: &str) -> Option<&'static Asset> {
     }
 }
 
+/// Adds the header that tells the web client the URL which leads to all hosts, for the links that it hands out.
+pub fn with_common_url(mut response: Response<Bytes>, url: Option<&str>) -> Response<Bytes> {
+    if let Some(url) = url.and_then(|url| HeaderValue::try_from(url).ok()) {
+        response.headers_mut().insert("plainsong-common-url", url);
+    }
+    response
+}
+
 impl Asset {
     /// Answers an HTTP request for this asset that has the given query and headers. The answer is compressed if the
     /// client accepts that, and is `304 Not Modified` if the client's copy is current. `urls` (the replicas' `web_url`

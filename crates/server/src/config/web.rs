@@ -2,11 +2,12 @@
 
 use std::fmt;
 
+use plainsong_web::origins::host_of;
 use serde::de::value::SeqAccessDeserializer;
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Config, ReplicaConfig};
+use super::{CLUSTER_NAME_BYTES_MAX, Config, ReplicaConfig};
 use crate::http::metrics_access::MetricsAccess;
 use crate::http::proxies::Network;
 
@@ -99,17 +100,58 @@ fn read(networks: &[String]) -> Vec<Network> {
 }
 
 impl Config {
-    /// Returns the URL of the web client for the links in the on-call pages that `leader` sends, or `None` if no
-    /// replica has a `web_port`. The leader's own URL is preferred, because the leader is known to be up.
+    /// Returns the URL of the common name, which leads to all hosts and is where people sign in.
+    ///
+    /// It is one of `web.origins`. That list can also have foreign sites, which must never get the token in an invitation. So the
+    /// replicas must serve HTTPS themselves, and the host must be in `acme.names`, or be the cluster's name as `plainsong init` writes it.
     #[must_use]
-    pub fn paging_web_url(&self, leader: &ReplicaConfig) -> Option<String> {
-        std::iter::once(leader).chain(&self.replicas).find_map(|replica| self.web_url(replica))
+    pub fn common_web_url(&self) -> Option<String> {
+        if !self.has_tls() || self.replicas.iter().all(|replica| replica.web_port.is_none()) {
+            return None;
+        }
+        let is_common = |host: String| {
+            let mut names = self.acme.iter().flat_map(|acme| &acme.names);
+            let as_cluster_name = host.get(..CLUSTER_NAME_BYTES_MAX).unwrap_or(&host);
+            as_cluster_name.eq_ignore_ascii_case(&self.cluster)
+                || names.any(|name| name.trim_end_matches('.').eq_ignore_ascii_case(&host))
+        };
+        let mut origins = self.web.origins.iter().filter(|origin| origin.starts_with("https://"));
+        let origin = origins.find(|origin| host_of(origin).is_some_and(is_common))?;
+        Some(origin.trim_end_matches('/').to_owned())
+    }
+
+    /// Returns the URL for the links in the pages that `sender` sends, or `None` if no replica has a `web_port`. Without a common
+    /// name, the sender's own URL is preferred, because the sender is known to be up.
+    #[must_use]
+    pub fn paging_web_url(&self, sender: &ReplicaConfig) -> Option<String> {
+        let mut replicas = std::iter::once(sender).chain(&self.replicas);
+        self.common_web_url().or_else(|| replicas.find_map(|replica| self.web_url(replica)))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_an_origin_that_is_known_to_be_the_cluster_is_the_common_name() {
+        let common = |settings: &str| {
+            let text = format!(
+                "replicas: [{{id: 1, host: one.example, port: 1, internal_port: 2, web_port: 3, http_port: 4}}]\n\
+                 secret_file: secret\n\
+                 web: {{origins: ['https://wiki.example', 'http://chat.example', 'https://chat.example:3/']}}\n{settings}"
+            );
+            Config::parse(text.as_bytes()).expect("the config is valid").common_web_url()
+        };
+        for settings in
+            ["acme: {accept_terms: true, names: [Chat.Example]}", "tls: {cert: c, key: k}\ncluster: chat.example"]
+        {
+            assert_eq!(common(settings).as_deref(), Some("https://chat.example:3"), "{settings}");
+        }
+        for settings in ["acme: {accept_terms: true}", "tls: {cert: c, key: k}\ncluster: wiki"] {
+            assert_eq!(common(settings), None, "{settings}");
+        }
+    }
 
     #[test]
     fn links_lead_to_the_leader_or_else_to_any_web_port() {

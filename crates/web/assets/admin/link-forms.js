@@ -1,6 +1,7 @@
 // @ts-check
 // The dialogs that create an invitation or a reset link, and the one that shows the new link.
 
+import { fetchCommonAddress } from '../connection/addresses.js';
 import { inside } from '../connection/wire.js';
 import { addressOfLink } from '../login/redemption.js';
 import { drawChatLabel } from '../views/chat-label.js';
@@ -13,9 +14,9 @@ const LIFETIMES = [['1h', '1 hour'], ['1d', '1 day'], ['7d', '7 days'], ['30d', 
 const USES_MAX = 1000;
 const ROOMS_MAX = 20;
 
-/** Shows a new link. Closing the dialog removes it from the page. @param {string} title @param {string} note @param {string} token */
-function showLink(title, note, token) {
-  const { row, input } = textField('Link', { value: addressOfLink(location.origin + location.pathname, token), readOnly: true, onfocus: () => input.select() });
+/** Shows a new link. Closing the dialog removes it from the page. @param {string} title @param {string} note @param {string} link */
+function showLink(title, note, link) {
+  const { row, input } = textField('Link', { value: link, readOnly: true, onfocus: () => input.select() });
   const status = el('p', { className: 'hint', role: 'status' });
   const copy = button('Copy link', { className: 'main' });
   copy.onclick = async () => {
@@ -57,13 +58,13 @@ export function askForInvitation(talk, created) {
     const chosen = rooms.read();
     const count = uses.input.valueAsNumber;
     if (chosen.length > ROOMS_MAX) return `Choose at most ${ROOMS_MAX} rooms.`;
-    const { token, problem } = await createLink(talk, password.input.value, 'invite', [lifetime.value, count, ...chosen]);
+    const [{ token, problem }, address] = await Promise.all([createLink(talk, password.input.value, 'invite', [lifetime.value, count, ...chosen]), fetchCommonAddress()]);
     password.input.value = '';
     if (!token) return problem;
     created();
     if (!dialog.open) return '';
     dialog.close();
-    showLink('Invitation link', `Anyone who has this link can create an account, until ${count === 1 ? 'one person has' : `${count} people have`} done so.`, token);
+    showLink('Invitation link', `Anyone who has this link can create an account, until ${count === 1 ? 'one person has' : `${count} people have`} done so.`, addressOfLink(address, token));
     return '';
   });
 }
@@ -75,13 +76,13 @@ export function askForReset(talk, name, created) {
   const note = el('p', { className: 'hint' }, `Using the link signs ${who} out on all devices, and ${who} sees that you made it.`);
   const password = passwordField();
   showRequestForm(`Reset the password of ${name}`, 'Create link', [warning, note, password.row], async (dialog) => {
-    const { token, problem } = await createLink(talk, password.input.value, 'reset', [name]);
+    const [{ token, problem }, address] = await Promise.all([createLink(talk, password.input.value, 'reset', [name]), fetchCommonAddress()]);
     password.input.value = '';
     if (!token) return problem;
     created();
     if (!dialog.open) return '';
     dialog.close();
-    showLink(`Reset link for ${name}`, `This link works once, within a day, and gives the account ${who} to whoever opens it.`, token);
+    showLink(`Reset link for ${name}`, `This link works once, within a day, and gives the account ${who} to whoever opens it.`, addressOfLink(address, token));
     return '';
   });
 }

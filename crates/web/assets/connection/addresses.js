@@ -6,6 +6,12 @@ const PATIENCE = 5000;
 /** The headers with which this address serves the page now. None if it does not answer. */
 export const fetchHeaders = () => fetch('./', { method: 'HEAD', cache: 'no-store', signal: AbortSignal.timeout(PATIENCE) }).then(({ headers }) => headers, () => new Headers());
 
+/** Resolves with the address to hand out to others, with a final slash: the one that leads to all hosts, or else this one. */
+export async function fetchCommonAddress() {
+  const url = (await fetchHeaders()).get('plainsong-common-url');
+  return `${url ?? location.origin}/`;
+}
+
 /**
  * Resolves with whether a replica answers at this address. It asks for `/files`, because a page of another replica may read that
  * answer, and so can tell it from a proxy's error page. Unlike `/health`, it also succeeds without a majority.

@@ -2,7 +2,7 @@
 //! module does the I/O.
 //!
 //! A WebSocket is served by the same [`Session`] as a line connection, through a [`transport`]. A `POST` has a session of its own
-//! for as long as it takes ([`context`]).
+//! for as long as it takes ([`session_pipe`]). One for paging can also be served by another replica ([`relay`]).
 //!
 //! Before it is a session, a connection costs at most one connection permit, [`BUFFER_BYTES`] of input, one output buffer ([`bounded`]),
 //! [`HEAD_MAX`] for the head of a request, and [`UNREAD_MAX`] for an answer that the client does not read.
@@ -17,6 +17,8 @@ mod memory;
 mod paging;
 pub mod plain_http;
 mod post;
+pub mod relay;
+mod session_pipe;
 pub mod transport;
 
 use std::cell::{Cell, RefCell};
@@ -50,6 +52,7 @@ use self::bounded::{BoundedStream, HttpBudget};
 use self::certificates::{Certificates, TlsAccept};
 use self::channel::{Channel, socket};
 pub use self::post::random_key;
+use self::relay::Relay;
 use super::messages::ConditionRequest;
 use super::session::{Peer, Session, turns};
 use crate::actors::clients::client_listener::{REFUSED_LINGER, SessionFactory};
@@ -62,7 +65,7 @@ use crate::http::paging::pagerduty;
 use crate::http::posts::query::PostParameters;
 use crate::http::posts::submission::PostKind;
 use crate::http::proxies::{FORWARDED_FOR, Network, client, is_listed};
-use crate::http::route::{ENQUEUE_PATH, NoRoute, Route, route};
+use crate::http::route::{NoRoute, Route, is_enqueue, route};
 use crate::http::{complete, metrics, raw_response, text, upgrade};
 use plainsong_consensus::ReplicaId;
 use plainsong_replica::replica::cluster::health::ReplicaHealth;
@@ -94,6 +97,8 @@ pub struct WebSettings {
     pub ports: Vec<u16>,
     /// The additional origins whose pages may connect, from `web.origins`.
     pub origins: Vec<String>,
+    /// The URL that leads to all hosts, if the config has one.
+    pub common_url: Option<String>,
     /// The trusted proxies, from `web.proxies`.
     pub proxies: Vec<Network>,
     /// Who may read `/metrics`, from `web.metrics`.
@@ -117,6 +122,7 @@ pub struct HttpListener {
     directory: watch::Receiver<MemberDirectory>,
     certificates: Option<Certificates>,
     files: FileThreads,
+    relay: Rc<Relay>,
     posts: context::PostState,
     /// The proxies that the log has named.
     logged_proxies: RefCell<BTreeSet<IpAddr>>,
@@ -146,6 +152,7 @@ impl HttpListener {
         directory: watch::Receiver<MemberDirectory>,
         certificates: Option<Certificates>,
         files: FileThreads,
+        relay: Rc<Relay>,
     ) -> Self {
         Self {
             settings,
@@ -154,6 +161,7 @@ impl HttpListener {
             directory,
             certificates,
             files,
+            relay,
             posts: context::PostState::default(),
             logged_proxies: RefCell::default(),
         }
@@ -401,13 +409,15 @@ impl HttpConnection {
             let line = format!("add {scheme}://{host} to `web.origins` in config.yaml");
             return text(StatusCode::FORBIDDEN, format!("Plainsong is at {own}; to use this address, too, {line}."));
         }
-        file.respond(query, headers, self.listener.directory.borrow().web_urls(), &self.listener.settings.origins)
+        let settings = &self.listener.settings;
+        let response = file.respond(query, headers, self.listener.directory.borrow().web_urls(), &settings.origins);
+        plainsong_web::with_common_url(response, settings.common_url.as_deref())
     }
 }
 
 /// Builds the response that refuses a request before its handler runs: a line of text, or JSON for a PagerDuty event.
 fn refusal(request: &Request<Incoming>, status: StatusCode, why: &str) -> Response<Bytes> {
-    if request.uri().path() == ENQUEUE_PATH { pagerduty::early_refusal(status, why) } else { text(status, why) }
+    if is_enqueue(request.uri().path()) { pagerduty::early_refusal(status, why) } else { text(status, why) }
 }
 
 /// Wraps bytes as a response body that is sent in one piece.
