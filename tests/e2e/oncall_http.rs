@@ -34,7 +34,7 @@ impl Team {
         format!("{0}:{0}:{1}", self.name, self.ticket)
     }
 
-    fn login(&self) -> String {
+    pub fn login(&self) -> String {
         basic(&format!("{}:{}", self.name, self.ticket))
     }
 
@@ -52,7 +52,7 @@ impl Team {
     }
 
     /// Returns the heartbeats, each as its name, its timeout and its state, such as `backup 25h up`.
-    fn heartbeats(&mut self) -> Vec<String> {
+    pub fn heartbeats(&mut self) -> Vec<String> {
         self.list("heartbeat").iter().map(|fields| format!("{} {} {}", fields[1], fields[2], fields[4])).collect()
     }
 
@@ -81,14 +81,14 @@ fn request(at: SocketAddr, method: &str, path: &str, headers: &str, body: &[u8])
     wait_until("the request is answered", PATIENCE, answered).expect("the replica serves")
 }
 
-fn post(at: SocketAddr, path: &str, headers: &str, body: impl AsRef<[u8]>) -> (u16, String) {
+pub fn post(at: SocketAddr, path: &str, headers: &str, body: impl AsRef<[u8]>) -> (u16, String) {
     let (status, _, body) = request(at, "POST", path, headers, body.as_ref());
     (status, body)
 }
 
 /// Checks that a response is the final line of a trigger with this result, and returns the incident's id.
 #[track_caller]
-fn triggered((status, line): &(u16, String), result: &str) -> u64 {
+pub fn triggered((status, line): &(u16, String), result: &str) -> u64 {
     assert!(*status == 200 && matches(&format!("ok|trigger|*|{result}|*"), line), "{status} {line}");
     line.split('|').nth(2).and_then(|id| id.parse().ok()).expect("it has an id")
 }
@@ -317,8 +317,9 @@ fn pings_report_a_job_and_its_failures() {
 
     for (suffix, output, text) in [
         ("fail", &b""[..], ""),
-        ("1", b"\x1b[31mFAILED\x1b[0m a|b\r\nK\xf6ln\n", ": FAILED a|b\u{2028}K\u{fffd}ln"),
-        ("255", b"0", ": 0"),
+        ("1", b"\x1b[31mFAILED\x1b[0m a|b\r\nK\xf6ln\n", ": exit status 1\u{2028}FAILED a|b\u{2028}K\u{fffd}ln"),
+        ("137/", b"", ": exit status 137"),
+        ("?timeout=2h/fail?create=1", b"0", ": 0"),
     ] {
         ping("POST", &format!("backup/{suffix}"), output);
         assert_eq!(team.owner.hears().text, format!("heartbeat backup failed{text}"));
@@ -329,9 +330,29 @@ fn pings_report_a_job_and_its_failures() {
     }
     ping("POST", "backup/2", format!("begin\n{}no space left\n", "copying a file\n".repeat(200_000)).as_bytes());
     let text = team.owner.hears().text;
-    assert!(text.starts_with("heartbeat backup failed: begin") && text.ends_with("no space left"), "{text}");
+    assert!(
+        text.starts_with("heartbeat backup failed: exit status 2\u{2028}begin") && text.ends_with("no space left"),
+        "{text}"
+    );
     team.assert_no_new_message(&cluster);
     assert!(!cluster.log_tails().contains(&team.ticket));
+}
+
+#[test]
+fn previews_and_prefetches_of_a_ping_change_nothing() {
+    let cluster = shared();
+    let mut team = Team::new(&cluster, "http-preview");
+    let key = team.routing_key();
+    let ping = |rest: &str, header: &str| {
+        request(web(&cluster, 1), "GET", &format!("/ping/{key}/{rest}"), &format!("{header}\r\n"), b"").0
+    };
+    assert_eq!(ping("backup/fail", "User-Agent: Wget/1.21.3"), 200);
+    for header in ["User-Agent: Slackbot-LinkExpanding 1.0", "Sec-Purpose: prefetch"] {
+        assert_eq!([ping("backup", header), ping("other/fail", header)], [403, 403]);
+    }
+    assert_eq!(team.heartbeats(), ["backup 25h down"]);
+    assert_eq!(ping("backup/", "User-Agent: curl/8.5.0"), 200);
+    assert_eq!(team.heartbeats(), ["backup 25h up"]);
 }
 
 #[test]

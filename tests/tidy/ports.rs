@@ -44,7 +44,7 @@ const MAY_WRITE: [(&str, &str, &str); 8] = [
     ("crates/server/src/actors/web/bounded.rs", "self.poll_write_vectored(", "it fills an output buffer"),
     ("crates/server/src/actors/web/mod.rs", "BoundedStream::new(", "hyper writes to an output buffer"),
     ("crates/server/src/actors/web/plain_http.rs", "BoundedStream::new(", "hyper writes to an output buffer"),
-    ("crates/server/src/actors/web/context.rs", "self.writer.write_all(", "it is a pipe to a session"),
+    ("crates/server/src/actors/web/session_pipe.rs", "self.writer.write_all(", "it is a pipe to a session"),
     ("crates/server/src/actors/clients/refusal.rs", "stream.into_std()", "one line is offered once, and nothing waits"),
 ];
 

@@ -17,7 +17,7 @@ const HANGING_PUSHES: u64 = 50;
 /// The descriptors that are reserved for a burst of pages: a connection for each push, and two pipes and a process handle for each command.
 const PAGING: u64 = (PAGE_PUSHES_MAX + 3 * COMMANDS_MAX) as u64;
 /// The descriptors that are reserved for the links to one other replica, including those that are being replaced.
-const PER_REPLICA: u64 = 4;
+const PER_REPLICA: u64 = 6;
 
 /// The limit to request, and its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,6 +12,7 @@ mod signals;
 
 use std::net::TcpListener;
 use std::path::Path;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -60,6 +61,7 @@ use crate::actors::threads::matcher::Matcher;
 use crate::actors::threads::paging_command::PagingCommand;
 use crate::actors::threads::prefetching::PrefetchPool;
 use crate::actors::threads::{compaction, store, transfer};
+use crate::actors::web::relay::Relay;
 use crate::config::{self, Config, ConfigError, ReplicaConfig, Replication};
 use crate::{acme, memory, panics};
 use data_dir::{open, set_aside, set_aside_state};
@@ -252,6 +254,7 @@ struct Running {
     replicator: Addr<Replicator>,
     heartbeat_arbiter: Arbiter,
     client_ports: ClientPorts,
+    relay: Rc<Relay>,
     connection_settings: watch::Sender<ConnectionSettings>,
     ending: oneshot::Receiver<StopReason>,
     shared: Arc<Shared>,
@@ -272,6 +275,9 @@ impl OpenReplica<'_> {
             let ending = FuturesUnordered::from_iter([signals::wait(&mut signals, &mut running, file)]).next().await;
             let ending = ending.expect("one future, one result")?;
             running.client_ports.close();
+            if matches!(ending, StopReason::Stopped | StopReason::Forget | StopReason::Install(_)) {
+                running.relay.finish().await;
+            }
             running.heartbeat_arbiter.stop();
             System::current().stop();
             Ok((ending, signals, running.heartbeat_arbiter, running.threads))
@@ -428,6 +434,8 @@ impl OpenReplica<'_> {
         actix_rt::spawn(joining::warn_of_outdated_config(identity.clone()));
         let internal =
             self.peers.try_clone().and_then(tokio::net::TcpListener::from_std).map_err(system("cannot listen"))?;
+        let (client_ports, connection_settings, relay) =
+            self.open_listeners(&replicator, matcher, files.clone(), &identity)?;
         actix_rt::spawn(peer_listener::listen(
             internal,
             identity,
@@ -436,18 +444,18 @@ impl OpenReplica<'_> {
                 heartbeat: heartbeat.recipient(),
                 questions: replicator.clone().recipient(),
                 events: ActorSender::to(&replicator),
-                files: files.clone(),
+                files,
+                relay: relay.handler(),
             },
         ));
 
         actix_rt::spawn(ready::report(replicator.clone().recipient()));
-        let (client_ports, connection_settings) = self.open_listeners(&replicator, matcher, files, &shared)?;
         let mut threads = vec![log.thread, state_thread, matcher_thread, transfer.thread, space_thread];
         threads.extend(file_threads);
         if let Some(compaction) = compaction {
             threads.push(compaction.thread);
         }
-        Ok(Running { replicator, heartbeat_arbiter, client_ports, connection_settings, ending, shared, threads })
+        Ok(Running { replicator, heartbeat_arbiter, client_ports, relay, connection_settings, ending, shared, threads })
     }
 }
 

@@ -51,12 +51,15 @@ pub enum LinkKind {
     Heartbeat,
     /// A short connection that only checks whether the same process of a replica still answers.
     Probe,
+    /// A link over which the dialer passes on the requests of monitors that it cannot serve itself.
+    Relay,
 }
 
 variants!(LinkKind {
     "data" Data {},
     "heartbeat" Heartbeat {},
     "probe" Probe {},
+    "relay" Relay {},
 });
 
 /// The prefix of the handshake refusal that makes the refused process exit, because another process runs under its

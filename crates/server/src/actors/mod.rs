@@ -30,6 +30,7 @@
 //! | Session → Replicator | requests, as [`Event`](plainsong_replica::replica::events::Event)s | the session's window of unanswered requests | the session stops reading its socket |
 //! | Replicator → Session | [`messages::SessionUpdates`] | one per turn; answers: the window; pushes: one batch applied | the session falls behind and reads its mailbox |
 //! | web port → Replicator | [`messages::ConditionRequest`] | one per connection | the client waits |
+//! | web port → another replica | a monitor's request | [`links::relay::CALLS_MAX`] for each replica | it waits, and the next replica is asked |
 //! | web port → bodies | a long body | [`BYTES_MAX`](crate::http::bodies::BYTES_MAX) | a body of the user that holds the most is cut off |
 //! | Session → Hasher | [`threads::hasher::HashJob`] | one per connection, [`JOBS_MAX`](plainsong_replica::replica::fair_use::hash_queue::JOBS_MAX) in all | a job of the share with the most jobs is refused |
 //! | Session → Matcher, and back | a search; [`messages::JobEnded`] | 256 jobs | `retry\|BUSY` for the newest job of the user with the most jobs |

@@ -5,8 +5,10 @@ use hyper::Method;
 use percent_encoding::percent_decode_str;
 use plainsong_web::Asset;
 
-/// The path of PagerDuty's Events API v2.
-pub const ENQUEUE_PATH: &str = "/v2/enqueue";
+/// Returns whether this is the path of PagerDuty's Events API v2.
+pub fn is_enqueue(path: &str) -> bool {
+    matches!(path, "/v2/enqueue" | "/v2/enqueue/")
+}
 
 /// The action that an HTTP request asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,10 +83,14 @@ pub fn route(method: &Method, path: &str) -> Result<Route, NoRoute> {
         ["", "files", id] => (Route::FileOf(id_in(id).ok_or(NoRoute::NotFound)?), "GET, HEAD"),
         // `ops` is the room `#ops`, and so is `%23ops`.
         ["", "rooms", room] => (Route::Send(Name::fold_known_room(&decoded(room))), "POST"),
-        ["", "rooms", room, "incidents"] => (Route::Incidents(Name::fold_known_room(&decoded(room))), "POST"),
-        ["", "rooms", room, "oncall.ics"] => (Route::Calendar(Name::fold_known_room(&decoded(room))), "GET, HEAD"),
+        ["", "rooms", room, "incidents" | "incidents/"] => {
+            (Route::Incidents(Name::fold_known_room(&decoded(room))), "POST")
+        }
+        ["", "rooms", room, "oncall.ics" | "oncall.ics/"] => {
+            (Route::Calendar(Name::fold_known_room(&decoded(room))), "GET, HEAD")
+        }
         ["", "ping", _, ..] => (Route::Ping, "GET, HEAD, POST"),
-        _ if path == ENQUEUE_PATH => (Route::Enqueue, "POST"),
+        _ if is_enqueue(path) => (Route::Enqueue, "POST"),
         ["", "users", user] => (Route::Send(Name::fold(&decoded(user))), "POST"),
         _ => (Route::File(plainsong_web::file(path).ok_or(NoRoute::NotFound)?), "GET, HEAD"),
     };
@@ -145,6 +151,7 @@ mod tests {
         ] {
             for method in methods.split(", ") {
                 assert_eq!(route(&method.parse().expect("a method"), path).as_ref(), Ok(&action), "{path}");
+                assert_eq!(route(&method.parse().expect("a method"), &format!("{path}/")).as_ref(), Ok(&action));
             }
             assert_eq!(route(&Method::PUT, path), Err(NoRoute::Method(methods)), "{path}");
             assert_eq!(route(&Method::OPTIONS, path), Ok(Route::Preflight), "{path}");

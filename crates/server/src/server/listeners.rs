@@ -14,8 +14,8 @@ use tokio::sync::watch;
 use super::{OpenReplica, ServerError, from_config};
 use crate::actors::clients::client_listener::{ClientPorts, ConnectionSettings, PortProtocol, SessionFactory};
 use crate::actors::clients::irc::IrcListener;
-use crate::actors::directory::Shared;
 use crate::actors::envelope::ActorSender;
+use crate::actors::links::Identity;
 use crate::actors::replicator::Replicator;
 use crate::actors::session::SessionRecipients;
 use crate::actors::threads::files::FileThreads;
@@ -23,6 +23,7 @@ use crate::actors::threads::hasher::Hasher;
 use crate::actors::threads::matcher::Matcher;
 use crate::actors::web::HttpListener;
 use crate::actors::web::certificates::Certificates;
+use crate::actors::web::relay::Relay;
 use crate::config::{Audience, ReplicaConfig, TlsConfig};
 
 /// Connections that wait in the kernel to be accepted.
@@ -81,8 +82,9 @@ impl OpenReplica<'_> {
         replicator: &Addr<Replicator>,
         matcher: Matcher,
         files: FileThreads,
-        shared: &Shared,
-    ) -> Result<(ClientPorts, watch::Sender<ConnectionSettings>), ServerError> {
+        identity: &Identity,
+    ) -> Result<(ClientPorts, watch::Sender<ConnectionSettings>, Rc<Relay>), ServerError> {
+        let shared = &identity.shared;
         let config = self.config;
         let me = self.replica;
         let system = |what| move |source| ServerError::System { what, source };
@@ -108,6 +110,7 @@ impl OpenReplica<'_> {
         };
         let (connection_settings, limits) = watch::channel(self.file.connection_settings(session));
         let session_factory = Rc::new(SessionFactory::new(limits, links, config.web.networks()));
+        let relay = Rc::new(Relay::new(identity.clone(), Rc::clone(&session_factory)));
         let watch = |files: &TlsConfig| Certificates::watch(files.clone(), config.secure_hosts(me));
         let certificates = config.certificate().map(watch).transpose();
         let certificates = certificates.map_err(|error| ServerError::Config(error.to_string()))?;
@@ -143,6 +146,7 @@ impl OpenReplica<'_> {
                 shared.directory.subscribe(),
                 certificates,
                 files,
+                Rc::clone(&relay),
             );
             open(listener, PortProtocol::Web(Rc::new(web)), &config.web_url(me).unwrap_or_default())?;
         }
@@ -158,6 +162,6 @@ impl OpenReplica<'_> {
                 me.client_address()
             );
         }
-        Ok((client_ports, connection_settings))
+        Ok((client_ports, connection_settings, relay))
     }
 }

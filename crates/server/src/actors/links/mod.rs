@@ -1,6 +1,6 @@
 //! Dials other replicas, and shakes hands. Then the link is an [`OpenLink`](open_link::OpenLink).
 //!
-//! Each pair of replicas has one connection of each kind. The higher id dials it, and both use it. So both agree on when the
+//! Each pair of replicas has a data link and a heartbeat link. The higher id dials each, and both use it. So both agree on when the
 //! link is up, and nothing that is sent over it is lost while it is.
 
 pub mod admin;
@@ -14,6 +14,8 @@ pub mod open_link;
 pub mod peer_listener;
 pub mod peer_stream;
 mod probing;
+pub mod relay;
+pub mod relay_lines;
 
 use std::io;
 use std::sync::Arc;

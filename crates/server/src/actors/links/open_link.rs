@@ -68,7 +68,9 @@ impl OpenLink {
         let member = hello.who.member;
         let (line_bytes_max, out_bytes_max, level) = match kind {
             LinkKind::Data => (wire::limits::LINE_BYTES_MAX, LINK_OUT_BYTES_MAX, Level::Warn),
-            LinkKind::Heartbeat | LinkKind::Probe => (HEARTBEAT_LINE_BYTES_MAX, HEARTBEAT_OUT_BYTES_MAX, Level::Debug),
+            LinkKind::Heartbeat | LinkKind::Probe | LinkKind::Relay => {
+                (HEARTBEAT_LINE_BYTES_MAX, HEARTBEAT_OUT_BYTES_MAX, Level::Debug)
+            }
         };
         let (read, write) = stream.into_split();
         let outbox = Arc::new(Outbox::new(write, out_bytes_max));

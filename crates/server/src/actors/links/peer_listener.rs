@@ -4,6 +4,7 @@
 //! [`plainsong_replica::replica::cluster::handshakes`] decides which handshakes go on.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -11,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use actix::Recipient;
 use chat::RetryCode;
-use plainsong_consensus::{Address, ChangeRefusal, ChangeVerdict, Member, MemberChange};
+use plainsong_consensus::{Address, ChangeRefusal, ChangeVerdict, Member, MemberChange, ReplicaId};
 use plainsong_replica::replica::cluster::handshakes::{HANDSHAKES_PER_GROUP_MAX, HandshakeId, Handshakes};
 use plainsong_replica::replica::events::Event;
 use plainsong_replica::wire::admin::{Addresses, AdminOpening, AdminRequest};
@@ -19,10 +20,12 @@ use plainsong_replica::wire::admin_reply::AdminReply;
 use plainsong_replica::wire::handshake::{Hello, LinkKind, LinkRefusal};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, oneshot};
+use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::admin::{AdminAnswer, AdminCall};
 use super::peer_stream::PeerStream;
+use super::relay::{RelayHandler, answer_calls};
 use super::{Caller, Identity, LinkError};
 use super::{admin, admin_bodies, member_names};
 use crate::actors::clients::accept::accept;
@@ -47,6 +50,7 @@ pub struct PeerRecipients {
     pub events: ActorSender<Event>,
     /// The threads that store the files which `plainsong import` uploads.
     pub files: FileThreads,
+    pub relay: RelayHandler,
 }
 
 /// What the tasks of the internal port share.
@@ -56,6 +60,8 @@ struct PeerListener {
     /// The handshakes in progress. Dropping a sender aborts its handshake.
     handshakes: RefCell<Handshakes<oneshot::Sender<Infallible>>>,
     admins: Semaphore,
+    /// The task of the newest relay link from each replica.
+    relays: RefCell<BTreeMap<ReplicaId, JoinHandle<()>>>,
     warned_of_refusal: WarnLimiter,
     warned_of_flood: WarnLimiter,
 }
@@ -65,6 +71,7 @@ pub async fn listen(listener: TcpListener, identity: Identity, recipients: PeerR
     let peer_listener = Rc::new(PeerListener {
         handshakes: RefCell::default(),
         admins: Semaphore::new(ADMINS_MAX),
+        relays: RefCell::default(),
         warned_of_refusal: WarnLimiter::default(),
         warned_of_flood: WarnLimiter::default(),
         identity,
@@ -135,6 +142,12 @@ impl PeerListener {
         match hello.kind {
             LinkKind::Data => self.recipients.data.do_send(AttachLink { hello, stream, alive }),
             LinkKind::Heartbeat => self.recipients.heartbeat.do_send(AttachLink { hello, stream, alive }),
+            LinkKind::Relay => {
+                let task = actix_rt::spawn(answer_calls(stream, Rc::clone(&self.recipients.relay)));
+                if let Some(older) = self.relays.borrow_mut().insert(hello.who.member.id, task) {
+                    older.abort();
+                }
+            }
             // The handshake itself has answered the probe.
             LinkKind::Probe => {}
         }

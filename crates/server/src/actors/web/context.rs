@@ -1,23 +1,18 @@
-//! Makes requests of the line protocol on behalf of an HTTP request, through a session of its own over an in-memory pipe.
-//!
-//! The session is like any other, so an HTTP request is checked, counted and stored like a line. But it does not show the
-//! account as online, and gets no pushes ([`SessionConfig::send_only`]).
+//! Makes requests of the line protocol on behalf of an HTTP request.
 
 use std::cell::{OnceCell, RefCell};
-use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use bytes::Bytes;
 use chat::limits::KEYS_PER_ACCOUNT_MAX;
-use chat::{AccountId, Code, Key, Millis, Refusal, Reply, RetryCode, ServerLine};
+use chat::{AccountId, Code, Key, Millis, Refusal, Reply, RetryCode};
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
 use plainsong_replica::replica::fair_use::user::User;
 use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::limits::pace::RateDecision;
-use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, DuplexStream, ReadHalf, WriteHalf};
 use tokio::sync::Mutex;
 use tokio::time::{sleep_until, timeout};
 use xxhash_rust::xxh3::xxh3_64;
@@ -25,14 +20,16 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::HttpListener;
 use super::body::arrive;
 use super::memory::{BodyMemory, SharedBodies};
-use crate::actors::clients::kernel::Kernel;
-use crate::actors::session::{Peer, Session};
+use super::relay::MonitorSession;
+use super::session_pipe::SessionPipe;
+use crate::actors::links::relay_lines::LogProgress;
 use crate::actors::threads::bodies::BodyThread;
+use crate::http::posts::failover::{busy, unknown};
 use crate::http::posts::rate_limit::PostRateLimiter;
 use crate::http::posts::reminders::AlertDeduplicator;
 use crate::http::posts::sender::PostCredentials;
-use crate::http::posts::submission::{Stored, TRIGGER_EXTRA_BYTES};
-use crate::http::posts::{Attempts, status};
+use crate::http::posts::submission::Stored;
+use crate::http::posts::{Attempts, is_ok, status};
 use crate::http::text;
 
 /// The maximum size of a `POST` body, which is enough for about 600 alerts.
@@ -45,10 +42,6 @@ const OUTCOME_MAX: Duration = Duration::from_secs(10);
 const ENABLING_MAX: Duration = Duration::from_secs(2);
 /// The pause between two tries.
 const AGAIN_PAUSE: Duration = Duration::from_millis(200);
-/// The capacity of the pipe to the session in bytes, in each direction.
-const PIPE_BYTES: usize = 8 * 1024;
-/// The lowest line limit of a `POST`'s session, so that a message with a file fits however low `limits.line_bytes` is.
-const LINE_BYTES_MIN: usize = 4 * 1024;
 
 /// The state that all `POST` requests at a web port share.
 #[derive(Default)]
@@ -79,11 +72,6 @@ impl PostState {
         };
         Ok(timeout(OUTCOME_MAX, thread.read(user, body, read)).await.map_err(|_| busy())??)
     }
-}
-
-/// Returns the reply line for a request that timed out before it could change anything.
-fn busy() -> String {
-    Reply::retry(RetryCode::Busy, "this took too long; nothing was done").to_string()
 }
 
 /// The outcome of a `POST`, successful or not: the chat protocol's final reply line, and an HTTP status if the line
@@ -120,6 +108,14 @@ impl From<String> for RefusedPost {
     }
 }
 
+/// Where the changes of an HTTP request are submitted.
+pub(super) enum PostSession {
+    /// At this replica, for an ordinary message.
+    Local(SessionPipe),
+    /// At any replica that serves, for paging.
+    Monitor(MonitorSession),
+}
+
 /// The state of one HTTP request that acts for an account.
 pub(super) struct PostContext<'a> {
     pub(super) listener: &'a HttpListener,
@@ -134,11 +130,26 @@ impl PostContext<'_> {
     /// Opens a session and logs in as the sender. The error is the final reply line for the client.
     pub(super) async fn log_in(&self) -> Result<SessionPipe, String> {
         let entering = async {
-            let mut session = self.open();
+            let mut session = SessionPipe::open(&self.listener.session_factory, self.client, self.config);
             let entered = session.ask(&self.sender.login()).await.unwrap_or_else(|| self.late());
-            if matches!(Reply::parse(&entered), Some(Reply::Ok(_))) { Ok(session) } else { Err(entered) }
+            if is_ok(&entered) { Ok(session) } else { Err(entered) }
         };
         timeout(OUTCOME_MAX, entering).await.unwrap_or_else(|_| Err(self.late()))
+    }
+
+    /// Logs in like [`Self::log_in`], but at another replica if this one cannot serve.
+    pub(super) async fn log_in_monitor(&self) -> Result<PostSession, String> {
+        let mut session = MonitorSession::new(&self.listener.relay, self.client, self.sender.login());
+        let entered = session.ask(self.listener, self.config, None).await;
+        if is_ok(&entered) { Ok(PostSession::Monitor(session)) } else { Err(entered) }
+    }
+
+    /// Returns the progress of the log at the replica that serves `session`.
+    pub(super) fn progress(&self, session: &PostSession) -> LogProgress {
+        match session {
+            PostSession::Local(_) => self.listener.relay.progress(),
+            PostSession::Monitor(session) => session.progress,
+        }
     }
 
     /// Returns the user that is charged for the body's memory and time. The web port knows an account only by its name.
@@ -165,13 +176,14 @@ impl PostContext<'_> {
     /// new request.
     pub(super) async fn submit_notification(
         &mut self,
-        session: &mut SessionPipe,
+        session: &mut PostSession,
         first: &Key,
         line: impl Fn(&Key) -> String,
     ) -> Result<(Key, String), String> {
         let health = self.listener.condition().await.ok_or_else(|| self.late())?;
         // To a clock that is ahead of the others, even a request that was just stored would look old.
         let clock_ahead = health.clock_off.and_then(|off| u64::try_from(off).ok()).unwrap_or(0);
+        let committed = health.committed.max(self.progress(session).committed);
         let reminders = &self.listener.posts.reminders;
         let mut key = reminders.borrow().newest(first);
         // No chain is longer than the number of keys that an account keeps.
@@ -179,7 +191,7 @@ impl PostContext<'_> {
             let answer = self.submit(session, &line(&key), true).await;
             let now = Millis(Millis::from_system_time(SystemTime::now()).0.saturating_sub(clock_ahead));
             let stored = Stored::parse(&answer);
-            match stored.and_then(|stored| reminders.borrow_mut().next(first, &key, &stored, health.committed, now)) {
+            match stored.and_then(|stored| reminders.borrow_mut().next(first, &key, &stored, committed, now)) {
                 Some(next) => key = next,
                 None => return Ok((key, answer)),
             }
@@ -188,14 +200,19 @@ impl PostContext<'_> {
     }
 
     /// Submits a change within the account's rate limit and a time limit, and returns the final reply line. With `retries`, it retries
-    /// while the outcome is unknown.
-    pub(super) async fn submit(&mut self, session: &mut SessionPipe, line: &str, retries: bool) -> String {
+    /// while the outcome is unknown. For a monitor it always does.
+    pub(super) async fn submit(&mut self, session: &mut PostSession, line: &str, retries: bool) -> String {
         if let Err(refused) = self.pace().await {
             return refused;
         }
         let deadline = Instant::now() + ENABLING_MAX;
         loop {
-            let Ok(last) = timeout(OUTCOME_MAX, self.store(session, line, retries)).await else { return self.late() };
+            let last = match session {
+                PostSession::Local(pipe) => {
+                    timeout(OUTCOME_MAX, self.store(pipe, line, retries)).await.unwrap_or_else(|_| unknown())
+                }
+                PostSession::Monitor(session) => session.ask(self.listener, self.config, Some(line)).await,
+            };
             // The first request that needs a new log format is refused while the cluster enables it, and not every sender retries.
             let is_enabling =
                 matches!(Reply::parse(&last), Some(Reply::Retry { code: Code::Known(RetryCode::Upgrading), .. }));
@@ -225,27 +242,6 @@ impl PostContext<'_> {
         timeout(OUTCOME_MAX, session.ask(line)).await.ok().flatten().unwrap_or_else(|| self.late())
     }
 
-    fn open(&self) -> SessionPipe {
-        let (near, far) = tokio::io::duplex(PIPE_BYTES);
-        let (reader, writer) = tokio::io::split(far);
-        let peer = Peer {
-            session: self.listener.session_factory.next_session(),
-            address: self.client,
-            permit: None,
-            proxy: None,
-        };
-        let config = SessionConfig {
-            requests_per_second: None,
-            idle: None,
-            send_only: true,
-            line_bytes: self.config.line_bytes.max(LINE_BYTES_MIN) + TRIGGER_EXTRA_BYTES,
-            ..SessionConfig::clone(self.config)
-        };
-        Session::start(peer, reader, writer, Arc::new(config), self.listener.session_factory.links());
-        let (reader, writer) = tokio::io::split(near);
-        SessionPipe { reader: BufReader::new(reader), writer, cluster_id: String::new(), data_lines: Vec::new() }
-    }
-
     /// Waits until the account's rate limit allows another request. The error is a `SLOW_DOWN` reply line.
     pub(super) async fn pace(&self) -> Result<(), String> {
         let Some(rate) = self.config.requests_per_second else { return Ok(()) };
@@ -265,51 +261,6 @@ impl PostContext<'_> {
 
     /// Returns the reply line for a request that timed out: `UNKNOWN` if the message may have been stored, and `BUSY` otherwise.
     pub(super) fn late(&self) -> String {
-        if !self.is_begun {
-            return busy();
-        }
-        let text = "this may have been stored; with an Idempotency-Key it is safe to send it again";
-        Reply::retry(RetryCode::Unknown, text).to_string()
-    }
-}
-
-/// The web port's end of an in-memory pipe to a session, through which an HTTP request speaks the chat protocol.
-pub(super) struct SessionPipe {
-    reader: BufReader<ReadHalf<DuplexStream>>,
-    writer: WriteHalf<DuplexStream>,
-    /// The id of the cluster, from the session's greeting.
-    pub(super) cluster_id: String,
-    /// The data lines of the last reply that [`ServerLine`] does not parse. The request limits their number.
-    pub(super) data_lines: Vec<String>,
-}
-
-impl SessionPipe {
-    /// Sends a request, and returns its final reply line without the key. Returns `None` if the session ends without one.
-    async fn ask(&mut self, line: &str) -> Option<String> {
-        // If the session has ended, the read below notices it.
-        let _ = self.writer.write_all(format!("{line}\n").as_bytes()).await;
-        self.data_lines.clear();
-        let mut input = String::new();
-        loop {
-            input.clear();
-            if self.reader.read_line(&mut input).await.unwrap_or(0) == 0 {
-                return None;
-            }
-            match ServerLine::parse(input.trim_end_matches('\n')) {
-                ServerLine::Final { reply, .. } => return Some(reply.to_string()),
-                // A request that is unanswered at a `bye` was not begun.
-                ServerLine::Bye { text, .. } => return Some(Reply::retry(RetryCode::Draining, text).to_string()),
-                ServerLine::Hello { cluster_id, .. } => self.cluster_id = cluster_id.to_owned(),
-                ServerLine::Other(line) => self.data_lines.push(line.to_owned()),
-                _ => {}
-            }
-        }
-    }
-}
-
-/// Bytes that a session has written into the in-memory pipe count as acknowledged.
-impl Kernel for WriteHalf<DuplexStream> {
-    fn unacknowledged(&self) -> io::Result<u64> {
-        Ok(0)
+        if self.is_begun { unknown() } else { busy() }
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use bytes::Bytes;
-use chat::{BadName, Millis, Name, Refusal, Reply};
+use chat::{BadName, Millis, Name, Refusal};
 use hyper::body::Incoming;
 use hyper::http::request::Parts;
 use hyper::{Request, Response};
@@ -22,6 +22,8 @@ use super::post::{addressed, random_key};
 use crate::http::paging::calendar;
 use crate::http::paging::pagerduty::{self, Event};
 use crate::http::paging::ping::{self, JobOutput, Ping, Signal};
+use crate::http::paging::previews::refuse_preview;
+use crate::http::posts::is_ok;
 use crate::http::posts::query::PostParameters;
 use crate::http::posts::submission::text_bytes_max;
 
@@ -48,7 +50,7 @@ async fn process_event(listener: &HttpListener, client: IpAddr, body: &mut Incom
         let body = Arc::new(arrive(body, memory, pagerduty::BODY_BYTES_MAX).await?);
         let key = state.parse(address, Arc::clone(&body), pagerduty::routing_key).await?;
         let posting = PostContext { listener, client, config: &config, sender: key.sender, is_begun: false };
-        let session = posting.log_in().await?;
+        let session = posting.log_in_monitor().await?;
         let random = random_key();
         let event = state.parse(posting.user(), body, move |body| Event::parse(body, text_bytes, &random)).await?;
         Ok((posting, session, key.room, event))
@@ -72,12 +74,13 @@ async fn process_ping(
     head: &Parts,
     body: &mut Incoming,
 ) -> Result<(), RefusedPost> {
+    refuse_preview(&head.method, &head.headers)?;
     let (ping, key) = Ping::parse(head.uri.path(), head.uri.query())?;
     let config = listener.session_factory.limits().session;
     let mut posting = PostContext { listener, client, config: &config, sender: key.sender, is_begun: false };
-    let mut session = posting.log_in().await?;
+    let mut session = posting.log_in_monitor().await?;
     let output = match ping.signal {
-        Signal::Failure => read_job_output(&posting, body).await?,
+        Signal::Failure(_) => read_job_output(&posting, body).await?,
         Signal::Success | Signal::Progress => String::new(),
     };
     require_ok(posting.submit(&mut session, &ping.request(&random_key(), &output), true).await)
@@ -126,5 +129,5 @@ pub(super) async fn show_calendar(
 }
 
 fn require_ok(final_line: String) -> Result<(), RefusedPost> {
-    if matches!(Reply::parse(&final_line), Some(Reply::Ok(_))) { Ok(()) } else { Err(final_line.into()) }
+    if is_ok(&final_line) { Ok(()) } else { Err(final_line.into()) }
 }

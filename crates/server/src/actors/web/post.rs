@@ -4,14 +4,14 @@ use std::cell::Cell;
 use std::net::IpAddr;
 
 use bytes::Bytes;
-use chat::{BadName, ErrCode, Key, Name, Refusal, Reply};
+use chat::{BadName, ErrCode, Key, Name, Refusal};
 use hyper::body::Incoming;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Request, Response};
 
 use super::HttpListener;
 use super::body::discard_body;
-use super::context::{PostContext, RefusedPost, SessionPipe};
+use super::context::{PostContext, PostSession, RefusedPost};
 use crate::http::posts;
 use crate::http::posts::query::{BodyFormat, PostParameters};
 use crate::http::posts::sender::PostCredentials;
@@ -51,7 +51,10 @@ pub(super) async fn send(
         }
         let mut posting = PostContext { listener, client, config: &config, sender, is_begun: false };
         // Only an account may fill memory with a body.
-        let mut session = posting.log_in().await?;
+        let mut session = match kind {
+            PostKind::Message => PostSession::Local(posting.log_in().await?),
+            PostKind::Incident => posting.log_in_monitor().await?,
+        };
         let form = query.form;
         let line_bytes = config.line_bytes;
         let from = posting.sender.name.clone();
@@ -77,7 +80,7 @@ pub(super) async fn send(
 /// Makes the requests of a submission, each after the one before it has succeeded. Returns the line for the response, or the first refusal.
 async fn submit_all(
     posting: &mut PostContext<'_>,
-    session: &mut SessionPipe,
+    session: &mut PostSession,
     submission: &Submission,
     own_key: Option<Key>,
     notification_key: Option<Key>,
@@ -95,7 +98,7 @@ async fn submit_all(
     let Some(first) = Stored::parse(&answer) else { return Err(answer) };
     for line in submission.later_requests(&key, is_own_key, &first) {
         let later = posting.submit(session, &line, !is_own_key).await;
-        if !matches!(Reply::parse(&later), Some(Reply::Ok(_))) {
+        if !posts::is_ok(&later) {
             return Err(later);
         }
         if !submission.answers_with_first_reply() {

@@ -18,10 +18,37 @@ const GAP: &str = "\u{2028}[…]\u{2028}";
 pub enum Signal {
     /// The job has run successfully.
     Success,
-    /// The job has failed, and the body is its output.
-    Failure,
+    /// The job has failed, with this exit status if it gave one. The body is its output.
+    Failure(Option<u8>),
     /// The job has started or logs something, which changes nothing.
     Progress,
+}
+
+impl Signal {
+    fn parse(suffix: &str) -> Option<Self> {
+        match suffix {
+            "" | "0" => Some(Self::Success),
+            "fail" => Some(Self::Failure(None)),
+            "start" | "log" => Some(Self::Progress),
+            _ => {
+                let status = suffix.parse::<u8>().ok().filter(|status| status.to_string() == suffix)?;
+                Some(Self::Failure(Some(status)))
+            }
+        }
+    }
+}
+
+/// Splits off a suffix that a program has appended to a whole URL, as in `?timeout=8d/fail`.
+fn split_suffix(query: &str) -> (&str, Option<Signal>) {
+    let query = query.trim_end_matches('/');
+    let Some((before, suffix)) = query.rsplit_once('/') else { return (query, None) };
+    let before = before.trim_end_matches('/');
+    // A value such as `/var/log` or `2027/1/5` only looks as if it had a suffix.
+    let is_path = before.rsplit('&').next().is_some_and(|parameter| parameter.contains('/'));
+    match Signal::parse(suffix) {
+        Some(signal) if !is_path || matches!(suffix, "fail" | "start") => (before, Some(signal)),
+        _ => (query, None),
+    }
 }
 
 /// A parsed request to `/ping/…`, with which a monitored job reports that it has started, succeeded or failed.
@@ -50,41 +77,40 @@ impl Ping {
         };
         let key = RoutingKey::parse(key)?;
         let job = JobName::new(&percent_decode_str(job).decode_utf8_lossy())?;
-        let signal = match suffix {
-            "0" => Signal::Success,
-            "fail" => Signal::Failure,
-            "start" | "log" => Signal::Progress,
-            _ if suffix.parse::<u8>().is_ok_and(|status| status.to_string() == suffix) => Signal::Failure,
-            _ => {
-                let why =
-                    "the name of a job can be followed only by /fail, /start, /log or an exit status from /0 to /255";
-                return Err(Refusal::new(ErrCode::BadRequest, why));
-            }
+        let Some(mut signal) = Signal::parse(suffix.trim_matches('/')) else {
+            let why = "the name of a job can be followed only by /fail, /start, /log or an exit status from /0 to /255";
+            return Err(Refusal::new(ErrCode::BadRequest, why));
         };
-        // Only a checked duration may reach the request, where `0` and `fail` in its place are other forms.
         let mut timeout = None;
-        for (name, value) in form_urlencoded::parse(query.unwrap_or_default().as_bytes()) {
-            if name == "timeout" {
-                timeout = Some(PagingDuration::new(&value)?);
+        // After its suffix, borgmatic may append a second query: `?timeout=8d/fail?create=1`.
+        for (query, appended) in query.unwrap_or_default().split('?').map(split_suffix) {
+            if signal == Signal::Success {
+                signal = appended.unwrap_or(signal);
+            }
+            for (name, value) in form_urlencoded::parse(query.as_bytes()) {
+                // Only a checked duration may reach the request, where `0` and `fail` in its place are other forms.
+                if name == "timeout" {
+                    timeout = Some(PagingDuration::new(&value)?);
+                }
             }
         }
         Ok((Self { signal, room: key.room.clone(), job, timeout }, key))
     }
 
-    /// Returns the chat protocol's `heartbeat` request that records this ping, a monitored job's report of its status.
-    /// Only a report of failure uses the idempotency key `key` and the job's `output`, which must be empty or a valid
-    /// message text.
+    /// Returns the `heartbeat` request for this ping. Only a failure uses the job's `output`, which must be empty or a valid text.
     pub fn request(&self, key: &Key, output: &str) -> String {
         let Self { signal, room, job, timeout } = self;
-        match (signal, timeout) {
-            // A report is safe to repeat. Keys of frequent reports would displace the account's other keys.
-            (Signal::Success, None) => format!("heartbeat|{room}|{job}"),
-            (Signal::Success, Some(timeout)) => format!("heartbeat|{room}|{job}|{timeout}"),
-            (Signal::Failure, _) if output.is_empty() => format!("@{key}|heartbeat|{room}|{job}|fail"),
-            (Signal::Failure, _) => format!("@{key}|heartbeat|{room}|{job}|fail|{output}"),
+        let arguments = match (signal, output) {
+            (Signal::Success, _) => timeout.as_ref().map(|timeout| format!("|{timeout}")).unwrap_or_default(),
+            (Signal::Failure(None), "") => "|fail".to_owned(),
+            (Signal::Failure(None), _) => format!("|fail|{output}"),
+            (Signal::Failure(Some(status)), "") => format!("|fail|exit status {status}"),
+            (Signal::Failure(Some(status)), _) => format!("|fail|exit status {status}{LINE_SEPARATOR}{output}"),
             // Listing the heartbeats changes nothing, but checks that the account is a member.
-            (Signal::Progress, _) => format!("heartbeat|{room}"),
-        }
+            (Signal::Progress, _) => return format!("heartbeat|{room}"),
+        };
+        // A report needs the key too: a late attempt at another replica must not resolve a failure that came after it.
+        format!("@{key}|heartbeat|{room}|{job}{arguments}")
     }
 }
 
@@ -162,12 +188,12 @@ mod tests {
     #[test]
     fn the_suffix_selects_the_request() {
         for (rest, output, line) in [
-            ("/backup", "ignored", "heartbeat|#ops|backup"),
-            ("/backup/0", "", "heartbeat|#ops|backup"),
-            ("/backup/0?rid=7&timeout=2h", "", "heartbeat|#ops|backup|2h"),
+            ("/backup", "ignored", "@k|heartbeat|#ops|backup"),
+            ("/backup/0", "", "@k|heartbeat|#ops|backup"),
+            ("/backup/0?rid=7&timeout=2h", "", "@k|heartbeat|#ops|backup|2h"),
             ("/backup/fail", "", "@k|heartbeat|#ops|backup|fail"),
-            ("/backup/1?timeout=2h", "a|b", "@k|heartbeat|#ops|backup|fail|a|b"),
-            ("/backup/255", "x", "@k|heartbeat|#ops|backup|fail|x"),
+            ("/backup/1?timeout=2h", "a|b", "@k|heartbeat|#ops|backup|fail|exit status 1\u{2028}a|b"),
+            ("/backup/255", "", "@k|heartbeat|#ops|backup|fail|exit status 255"),
             ("/backup/start?timeout=2h", "", "heartbeat|#ops"),
             ("/backup/log", "x", "heartbeat|#ops"),
         ] {
@@ -176,11 +202,35 @@ mod tests {
     }
 
     #[test]
+    fn a_suffix_may_follow_the_query_or_a_slash() {
+        for (rest, usual) in [
+            ("/", ""),
+            ("/fail/", "/fail"),
+            ("//fail", "/fail"),
+            ("?timeout=8d/", "?timeout=8d"),
+            ("?timeout=8d/0", "?timeout=8d"),
+            ("?timeout=8d?create=1", "?timeout=8d"),
+            ("?timeout=8d/fail", "/fail?timeout=8d"),
+            ("/?timeout=8d//fail?create=1", "/fail?timeout=8d"),
+            ("?timeout=8d&create=1/fail", "/fail?timeout=8d"),
+            ("?timeout=8d/137", "/137?timeout=8d"),
+            ("?timeout=8d/start", "/start"),
+            ("?timeout=8d/log", "/log"),
+            ("/fail?run=7/0", "/fail"),
+            ("?dir=/var/log", ""),
+            ("?day=2027/1/5", ""),
+            ("?dir=/var/log/fail", "/fail"),
+        ] {
+            let expected = request(&format!("/backup{usual}"), "").expect("it is valid");
+            assert_eq!(request(&format!("/backup{rest}"), ""), Ok(expected), "{rest}");
+        }
+    }
+
+    #[test]
     fn no_part_of_the_url_becomes_another_form_of_the_request() {
-        let suffixes =
-            ["", "256", "00", "01", "+1", "-1", "FAIL", "2h", "0/0"].map(|suffix| format!("/backup/{suffix}"));
-        let timeouts =
-            ["", "0", "fail", "25", "2h%7Cx", "2h%0Adelete"].map(|timeout| format!("/backup?timeout={timeout}"));
+        let suffixes = ["256", "00", "01", "+1", "-1", "FAIL", "2h", "0/0"].map(|suffix| format!("/backup/{suffix}"));
+        let timeouts = ["", "0", "fail", "25", "2h/256", "2h/x", "/fail", "2h%7Cx", "2h%0Adelete"]
+            .map(|timeout| format!("/backup?timeout={timeout}"));
         let names = ["", "/", "/Backup", "/backup%7C0", "/a%0Ab", "/%FF"].map(str::to_owned);
         for rest in suffixes.iter().chain(&timeouts).chain(&names) {
             assert_eq!(request(rest, ""), Err(ErrCode::BadRequest), "{rest}");

@@ -5,6 +5,7 @@
 
 pub mod alerts;
 pub mod dedup;
+pub mod failover;
 mod grafana;
 mod mrkdwn;
 pub mod query;
@@ -102,6 +103,11 @@ impl Attempts {
         }
         self.is_unknown
     }
+}
+
+/// Returns whether a final line reports a success.
+pub fn is_ok(line: &str) -> bool {
+    matches!(Reply::parse(line), Some(Reply::Ok(_)))
 }
 
 /// Returns the HTTP status for the `ok`, `err` or `retry` line that ends a reply of the chat protocol. If the request

@@ -1,0 +1,169 @@
+//! Carries out the requests of monitors at whichever replica can serve them. [`Failover`] decides which replicas are asked.
+
+use std::cell::Cell;
+use std::net::IpAddr;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use plainsong_consensus::ReplicaId;
+use plainsong_replica::session::SessionConfig;
+use tokio::sync::watch;
+use tokio::time::{sleep_until, timeout};
+
+use super::HttpListener;
+use super::session_pipe::SessionPipe;
+use crate::actors::clients::client_listener::SessionFactory;
+use crate::actors::directory::Shared;
+use crate::actors::links::Identity;
+use crate::actors::links::relay::{RelayHandler, RelayLinks};
+use crate::actors::links::relay_lines::{LogProgress, RelayCall, RelayReply};
+use crate::http::posts::failover::{Effect, FAILOVER_MAX, Failover, NoReply, Step, Target, order_targets, unknown};
+use crate::http::posts::is_ok;
+
+/// How long a replica that stops waits for the requests that it is passing on.
+const FINISH_MAX: Duration = Duration::from_secs(3);
+
+/// What a replica needs to pass requests on, and to serve those of its peers. It also exists without a web port.
+pub struct Relay {
+    links: RelayLinks,
+    session_factory: Rc<SessionFactory>,
+    shared: Arc<Shared>,
+    /// The peer that last settled a request.
+    proven: Cell<Option<ReplicaId>>,
+    /// Has a receiver for each [`MonitorSession`].
+    in_progress: watch::Sender<()>,
+}
+
+impl Relay {
+    pub fn new(identity: Identity, session_factory: Rc<SessionFactory>) -> Self {
+        Self {
+            shared: Arc::clone(&identity.shared),
+            links: RelayLinks::new(identity),
+            session_factory,
+            proven: Cell::new(None),
+            in_progress: watch::Sender::default(),
+        }
+    }
+
+    /// Returns the function that serves the calls of peers.
+    pub fn handler(self: &Rc<Self>) -> RelayHandler {
+        let relay = Rc::clone(self);
+        Rc::new(move |call| Box::pin(Rc::clone(&relay).answer_peer(call)))
+    }
+
+    /// Waits for the requests in progress. A shutdown would not, because they may have no session at this replica.
+    pub async fn finish(&self) {
+        let _ = timeout(FINISH_MAX, self.in_progress.closed()).await;
+    }
+
+    pub(super) fn progress(&self) -> LogProgress {
+        LogProgress { format: self.shared.introduction().uses, committed: self.shared.commit.load(Ordering::Relaxed) }
+    }
+
+    async fn answer_peer(self: Rc<Self>, call: RelayCall) -> RelayReply {
+        // The peer has fitted the text to its own limit, which may be higher.
+        let mut config = SessionConfig::clone(&self.session_factory.limits().session);
+        config.line_bytes = config.line_bytes.max(call.request.as_ref().map_or(0, String::len));
+        match timeout(FAILOVER_MAX, self.ask_locally(&Cell::new(None), &config, &call)).await {
+            Ok(Ok(reply)) => reply,
+            Ok(Err(_)) | Err(_) => RelayReply { progress: self.progress(), line: unknown() },
+        }
+    }
+
+    /// Carries out a call at this replica. `idle` keeps a session that is logged in and has no unanswered request.
+    async fn ask_locally(
+        &self,
+        idle: &Cell<Option<SessionPipe>>,
+        config: &SessionConfig,
+        call: &RelayCall,
+    ) -> Result<RelayReply, NoReply> {
+        let (pipe, line) = if let (Some(mut pipe), Some(request)) = (idle.take(), &call.request) {
+            let line = pipe.ask(request).await.ok_or(NoReply::Lost)?;
+            (pipe, line)
+        } else {
+            let mut pipe = SessionPipe::open(&self.session_factory, call.client, config);
+            let mut line = pipe.ask(&call.login).await.ok_or(NoReply::NotSent)?;
+            if let Some(request) = call.request.as_ref().filter(|_| is_ok(&line)) {
+                line = pipe.ask(request).await.ok_or(NoReply::Lost)?;
+            }
+            (pipe, line)
+        };
+        idle.set(is_ok(&line).then_some(pipe));
+        Ok(RelayReply { progress: self.progress(), line })
+    }
+}
+
+/// The login of a monitor for one HTTP request, which is not tied to one replica.
+pub(super) struct MonitorSession {
+    call: RelayCall,
+    local: Cell<Option<SessionPipe>>,
+    /// The replica that settled the previous request, and so gets the next one first.
+    served_by: Option<Target>,
+    /// The progress of that replica's log. The local log may be hours behind.
+    pub(super) progress: LogProgress,
+    _in_progress: watch::Receiver<()>,
+}
+
+impl MonitorSession {
+    pub(super) fn new(relay: &Relay, client: IpAddr, login: String) -> Self {
+        Self {
+            call: RelayCall { client, login, request: None },
+            local: Cell::new(None),
+            served_by: None,
+            progress: relay.progress(),
+            _in_progress: relay.in_progress.subscribe(),
+        }
+    }
+
+    /// Makes a request, which must have an idempotency key if it changes anything, and returns its final line. Without a request, it
+    /// checks the login.
+    pub(super) async fn ask(
+        &mut self,
+        listener: &HttpListener,
+        config: &SessionConfig,
+        request: Option<&str>,
+    ) -> String {
+        let relay = &listener.relay;
+        let mut targets = match listener.condition().await {
+            Some(health) => order_targets(health.unhealthy_reason.is_none(), &health.links, relay.proven.get()),
+            None => vec![Target::Local],
+        };
+        targets.sort_by_key(|target| Some(*target) != self.served_by);
+        let effect = if request.is_some_and(|line| line.starts_with('@')) { Effect::Write } else { Effect::Read };
+        let mut failover = Failover::new(targets, effect, Instant::now());
+        self.call.request = request.map(str::to_owned);
+        let attempt = async |target| match target {
+            Target::Local => (target, relay.ask_locally(&self.local, config, &self.call).await),
+            Target::Peer(id) => (target, relay.links.call(id, &self.call).await),
+        };
+        let mut attempts = FuturesUnordered::new();
+        let (target, reply) = loop {
+            match failover.next_step(Instant::now()) {
+                Step::Ask(target) => attempts.push(attempt(target)),
+                Step::GiveUp(line) => return line,
+                Step::Wait(until) => tokio::select! {
+                    biased;
+                    Some((target, result)) = attempts.next() => match result {
+                        Ok(reply) => {
+                            if failover.record_reply(target, &reply.line, Instant::now()) {
+                                break (target, reply);
+                            }
+                        }
+                        Err(why) => failover.record_failure(target, why, Instant::now()),
+                    },
+                    () = sleep_until(until.into()) => {}
+                },
+            }
+        };
+        if let Target::Peer(id) = target {
+            relay.proven.set(Some(id));
+        }
+        self.served_by = Some(target);
+        self.progress = reply.progress;
+        reply.line
+    }
+}
