@@ -34,13 +34,22 @@ type Known = { reactions: Reaction[]; file?: Attached; original?: number; isCall
 type Item = Line & Partial<Known> & {
   key?: string; note?: string; day?: string; isNew?: boolean; begun?: number; state?: string; error?: string; isNext?: boolean;
   isMine?: boolean; quoted?: Line | null; replies?: Line[]; isUnfolded?: boolean; by?: string; names?: string[]; mentioned?: string[];
-  incident?: { state: string; label: string }; displayName?: string; isPinned?: boolean; everyone?: string[];
+  incident?: { state: string; label: string; pages: StepLabel[] }; displayName?: string; isPinned?: boolean; everyone?: string[];
 };
 
 /** An event of an incident. One's own has no time from the server: it has that of the step before it, and `doneAt` by this device's clock. */
-type Step = { time: number; what: string; name: string; doneAt?: number };
+type Step = { time: number; what: string; name: string; doneAt?: number; result?: PageResult };
+/** How a page to `name` ended. Every `outcome` but `accepted` is a failure. */
+type PageResult = { name: string; outcome: string; reason: string };
+type StepLabel = { label: string; isFailure: boolean };
 /** `name` is the account that is being paged, or that has acknowledged or resolved it. `pending` is one's own request without a reply. */
-type Incident = { id: number; room: string; state: string; name: string; text: string; steps: Step[]; hasAllSteps: boolean; pending: string };
+type Incident = {
+  id: number; room: string; state: string; name: string; text: string; steps: Step[]; hasAllSteps: boolean; pending: string;
+  /** That of the last page. */
+  result?: PageResult;
+  /** When the acknowledgement expires, which may be `Infinity`. It is missing until it is asked for, and then 0 until it is known. */
+  expiresAt?: number;
+};
 /** A period in which an account is on call. `until` is `Infinity` if it has no end. */
 type Shift = { name: string; from: number; until: number };
 /** A room's on-call settings as they were set, and the order and shifts that follow from them. */

@@ -46,7 +46,7 @@ export class FakeOnCall {
   /** Carries out a request, and gives its last line. @param {string} op @param {Parameters<Act>} all */
   serve(op, ...all) {
     const [, args, { name }] = all;
-    if (this.release === 'old' || this.fake.isOld) return 'err|BAD_REQUEST|no such op';
+    if (this.release === 'old' || this.fake.isOld || (op === 'incidents' && args.length > 1)) return 'err|BAD_REQUEST|no such op';
     const isRead = op === 'oncall' || op === 'incidents' || (op === 'heartbeat' && args.length === 1);
     if (this.release === 'upgrading' && !isRead) return 'retry|UPGRADING|not all replicas are upgraded';
     const room = args[0]?.startsWith('#') ? args[0] : this.incidents.get(Number(args[0]))?.room;

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { setImmediate as promisesRun } from 'node:timers/promises';
 
 import '../../crates/web/assets/notifications/chat-notification.js';
-import { describeOnCall, formatTime } from '../../crates/web/assets/oncall/wording.js';
+import { describeOnCall, describePages, describeState, formatTime } from '../../crates/web/assets/oncall/wording.js';
 import { Fake } from './fake.mjs';
 import { joined, numbers } from './pages.mjs';
 
@@ -78,14 +78,14 @@ test('an incident follows events and the replies to own requests, without furthe
   assert.deepEqual(steps(ann, id), all, 'the history does not double own steps');
 });
 
-test('a login asks once for the incidents of all rooms, and steps are fetched for those that are shown', () => {
+test('a login lists the incidents of all rooms, without details if those are refused, and steps are fetched for those that are shown', () => {
   const { oncall, ann, by, trigger } = team();
   const ids = ['#a', '#b', '#c'].map((room) => (by(`join|${room}`, `join|${room}|ann`), trigger(room, room)));
   oncall.page(ids[1], 'ann');
   ann.reload();
   const sent = record(ann);
   ann.settle();
-  assert.deepEqual([sent.filter((line) => /^(incidents|oncall)/.test(line)), shown(ann)], [['incidents'], ['#a: triggered', '#b: triggered ann', '#c: triggered']]);
+  assert.deepEqual([sent.filter((line) => /^(incidents|oncall)/.test(line)), shown(ann)], [['incidents||details', 'incidents'], ['#a: triggered', '#b: triggered ann', '#c: triggered']]);
   ann.talk.incidents.fetchSteps(ann.talk.incidents.open.slice(1));
   ann.settle();
   assert.deepEqual([steps(ann, ids[1]), ann.talk.incidents.pages.size], [['triggered bob', 'paged ann'], 0]);
@@ -113,6 +113,42 @@ test('only a new page of this account or of @all rings, also in a muted room and
     return count;
   });
   assert.deepEqual(rings, [0, 1, 1, 0, 1, 0, 1, 0, 0]);
+});
+
+test('the result of a page changes the label but not the state, and an unknown one is a failure', () => {
+  const { ann, trigger } = team();
+  const id = trigger();
+  ann.settle();
+  const incident = ann.talk.incidents.get(id) ?? assert.fail();
+  let time = incident.steps[0].time;
+  for (const [event, label] of [
+    [`page_result|@all|${id}|unreachable|nobody is left`, 'Triggered, could not page anyone'],
+    [`paged|bob|${id}`, 'Triggered, paging bob'],
+    [`page_result|bob|${id}|bounced|a | b`, 'Triggered, could not page bob'],
+    [`paged|@all|${id}`, 'Triggered, paging everyone'],
+    [`page_result|@all|${id}|accepted|1 of 2 members`, 'Triggered, paging everyone'],
+    [`acknowledged|bob|${id}`, 'Acknowledged by bob'],
+    [`page_result|ann|${id}|failed|no route`, 'Acknowledged by bob'],
+    [`resolved|bob|${id}`, 'Resolved by bob'],
+    [`page_result|ann|${id}|failed|no route`, 'Resolved by bob'],
+  ]) {
+    ann.talk.heard(`event|#ops|${new Date(++time).toISOString()}|${event}`, ann.now);
+    assert.equal(describeState(incident, 'ann', time).label, label, event);
+  }
+  assert.deepEqual(describePages(incident, time).map(({ label, isFailure }) => [label.replace(/^.*?\d\d:\d\d /, ''), isFailure]), [
+    ['no way to reach anyone: nobody is left', true],
+    ['page to bob failed: a | b', true],
+    ['page sent to everyone: 1 of 2 members', false],
+    ['page to ann failed: no route (repeatedly)', true],
+  ]);
+});
+
+test('an overflow incident at the end of a list that was cut off resolves none of those before it', () => {
+  const { incidents } = team().ann.talk;
+  const unlisted = incidents.meet(2000, '#db');
+  const ids = [...Array.from({ length: 1000 }, (_, at) => at + 1), 3000];
+  incidents.takeList('', ids.map((id) => ['incident', `${id}`, '#ops', 'triggered', '', 'disk full']), new Set());
+  assert.deepEqual([unlisted.state, incidents.get(3000)?.state], ['triggered', 'triggered']);
 });
 
 test('a resolved incident does not show up while its history arrives', () => {

@@ -4,6 +4,9 @@
 /** The line break inside a text: one line on the wire, no escapes. */
 export const BREAK = '\u2028';
 
+/** The sender of the cluster's own notices about paging. It is not an account. */
+export const PAGER = '@pager';
+
 /** A longer text is sent in parts. With key and name, one fits the server's usual limit for a line. */
 const PART_BYTES = 8000;
 /** A text in more parts is hardly meant. */
@@ -14,7 +17,7 @@ const ESCAPES = /\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)?|[ -/]
 const CONTROL = /[\0-\x08\n-\x1f\x7f-\x9f]/;
 
 /** How many fields these have. The last one takes the rest of the line. @type {Record<string, number>} */
-const FIELDS = { msg: 6, past: 6, event: 6, chat: 7, room: 5, incident: 6, person: 6, profile: 3, err: 3, retry: 3, note: 3, bye: 3 };
+const FIELDS = { msg: 6, past: 6, event: 6, chat: 7, room: 5, incident: 6, incident_details: 6, person: 6, profile: 3, err: 3, retry: 3, note: 3, bye: 3 };
 
 /** A line of the server, without its key: its first word, and all its fields. @param {string} line */
 export function read(line) {

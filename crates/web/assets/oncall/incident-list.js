@@ -2,9 +2,10 @@
 // The unresolved incidents above the chats, and the sound for the account that is paged.
 
 import { addressOf, inside } from '../connection/wire.js';
-import { $, all, around, button, counting, el, put, said, sync } from '../views/dom.js';
+import { $, all, around, button, counting, el, put, said, stepRow, sync } from '../views/dom.js';
 import { Alarm } from './alarm.js';
-import { describeState, describeStep, formatPastTime, summarise } from './wording.js';
+import { isFailure, isPagingFailed, mergeResults } from './page-results.js';
+import { describeState, describeStep, formatShortTime, summarise } from './wording.js';
 
 /** At first this many incidents are drawn, and each *Show more* adds that many. */
 const SHOWN_FIRST = 10;
@@ -21,9 +22,9 @@ function listSteps(steps, wantsAll) {
   const hidden = wantsAll || steps.length <= STEPS_SHOWN + 2 ? 0 : steps.length - 1 - STEPS_SHOWN;
   const kept = steps.toSpliced(1, hidden);
   const times = kept.map(({ time, doneAt }) => doneAt ?? time);
-  const labels = kept.map((step, at) => `${formatPastTime(times[at], now, times[at - 1])} ${describeStep(step)}`);
-  if (hidden) labels.splice(1, 0, `${hidden} more steps`);
-  return labels.map((label, at) => ({ key: `${at} ${label}`, label, isGap: hidden > 0 && at === 1 }));
+  const rows = kept.map((step, at) => ({ label: `${formatShortTime(times[at], now, times[at - 1])} ${describeStep(step)}`, isFailure: isFailure(step.result) }));
+  if (hidden) rows.splice(1, 0, { label: `${hidden} more steps`, isFailure: false });
+  return rows.map((row, at) => ({ ...row, key: `${at} ${row.label}`, isGap: hidden > 0 && at === 1 }));
 }
 
 /** `notify` shows a system notification for a page. @param {Talk} talk @param {Acts} acts @param {(pages: Incident[]) => void} notify */
@@ -67,16 +68,18 @@ export function setUpIncidents(talk, { changed, fail, go }, notify) {
   function updateCard(card, { incident }) {
     const { id, state, text, steps, pending } = incident;
     const [head, cause, stepList, buttons] = card.children;
-    card.dataset.state = head.firstChild.dataset.state = state;
+    const badge = describeState(incident, talk.me, Date.now());
+    card.dataset.state = state;
+    head.firstChild.dataset.state = badge.state;
     card.classList.toggle('linked', id === linked);
-    put(head.firstChild, pending ? 'Sending…' : describeState(incident, talk.me));
+    put(head.firstChild, pending ? 'Sending…' : badge.label);
     if (card.sign !== text) put(cause, summarise(text));
     card.sign = text;
     buttons.firstChild.classList.toggle('main', state === 'triggered');
     for (const one of buttons.children) one.ariaDisabled = /** @type {HTMLButtonElement & Row} */ (one).name === pending ? 'true' : null;
 
-    const rows = listSteps(steps, detailed.has(id));
-    sync(stepList, rows, ({ label, isGap }) => el('li', {}, isGap ? button(label, { name: 'steps' }) : label));
+    const rows = listSteps(mergeResults(steps), detailed.has(id));
+    sync(stepList, rows, (row) => (row.isGap ? el('li', {}, button(row.label, { name: 'steps' })) : stepRow(row)));
   }
 
   function draw() {
@@ -94,6 +97,7 @@ export function setUpIncidents(talk, { changed, fail, go }, notify) {
     if (sign !== drawn) drawList();
     drawn = sign;
     incidents.fetchSteps(shown);
+    incidents.fetchExpiries(shown);
   }
 
   function drawList() {
@@ -113,7 +117,11 @@ export function setUpIncidents(talk, { changed, fail, go }, notify) {
     $('incidents').hidden = !open.length;
     $('incidents').classList.toggle('urgent', triggered > 0);
     $('foldincidents').ariaExpanded = `${!isFolded}`;
-    put($('foldincidents').lastChild, open.length ? counting(open.length, 'incident') + (triggered && triggered < open.length ? `, ${triggered} triggered` : '') : '');
+    const failed = open.filter(isPagingFailed).length;
+    const counts = [counting(open.length, 'incident')];
+    if (triggered && triggered < open.length) counts.push(`${triggered} triggered`);
+    if (failed) counts.push(counting(failed, 'failed page'));
+    put($('foldincidents').lastChild, open.length ? counts.join(', ') : '');
     $('ackall').hidden = triggered < 2;
     $('incidentframe').hidden = isFolded;
     sync(list, shown.map((incident) => ({ key: `${incident.id}`, incident })), makeCard, updateCard);

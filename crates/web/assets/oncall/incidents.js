@@ -7,13 +7,13 @@
 import { asText, message, pieces, sentence } from '../connection/wire.js';
 import { change } from './requests.js';
 
-const EVENTS = ['triggered', 'paged', 'acknowledged', 'escalated', 'resolved', 'expired'];
+const EVENTS = ['triggered', 'paged', 'page_result', 'acknowledged', 'escalated', 'resolved', 'expired'];
 /** The replies to these requests contain past events, in the same form as live ones. */
 const REPLAYING = ['history', 'find'];
-/** The reply to `incidents` has at most this many. */
+/** The reply to `incidents` has at most this many, and the overflow incidents of full rooms. */
 const LISTED_MAX = 1000;
-/** Like the server, the client keeps the first step of an incident and this many of its newest. */
-const STEPS_MAX = 20;
+/** The client keeps the first step of an incident and this many of its newest. A page and its result are two. */
+const STEPS_MAX = 40;
 /** This many resolved incidents are remembered, so that their messages can show it. */
 const RESOLVED_MAX = 2000;
 /** Stands for all rooms where a room's name is expected. */
@@ -28,6 +28,8 @@ export class Incidents {
   resolved = new Map();
   /** Whether the replica knows the on-call requests. It is assumed until one is refused. */
   isSupported = true;
+  /** Whether the replica knows `incidents` with `details`, which release 0.5.0 refuses. It is assumed for each new connection. */
+  hasDetails = true;
   isListed = false;
   /** Grows with every change, so that views can skip their work. */
   version = 0;
@@ -76,8 +78,13 @@ export class Incidents {
     if (room) this.stale.delete(room);
     else this.stale.clear();
     const overtaken = (this.overtaken = new Set());
-    this.talk.ask(room ? ['incidents', room] : ['incidents'], ({ code, data }) => {
+    const plain = room ? ['incidents', room] : ['incidents'];
+    this.talk.ask(this.hasDetails ? ['incidents', room, 'details'] : plain, ({ code, data }) => {
       this.overtaken = null;
+      if (this.hasDetails && (code === 'BAD_REQUEST' || code === 'BAD_NAME')) {
+        this.hasDetails = false;
+        return this.list(room);
+      }
       this.isSupported = code !== 'BAD_REQUEST';
       if (!code) this.takeList(room, data, overtaken);
       this.tick();
@@ -86,13 +93,15 @@ export class Incidents {
 
   /** The connection is gone, and no reply will come. */
   down() {
-    Object.assign(this, { overtaken: null, held: [], isFetchingSteps: false });
+    Object.assign(this, { overtaken: null, held: [], isFetchingSteps: false, hasDetails: true });
   }
 
-  /** @param {string} scope @param {string[][]} lines @param {Set<number>} overtaken */
-  takeList(scope, lines, overtaken) {
+  /** @param {string} scope @param {string[][]} data @param {Set<number>} overtaken */
+  takeList(scope, data, overtaken) {
+    const lines = data.filter(([word]) => word === 'incident');
+    const details = readDetails(data);
     const listed = new Set(lines.map(([, id]) => Number(id)));
-    const last = !scope && lines.length >= LISTED_MAX ? Math.max(...listed) : Infinity;
+    const last = !scope && lines.length >= LISTED_MAX ? [...listed].sort((a, b) => a - b)[LISTED_MAX - 1] : Infinity;
     for (const incident of this.unresolved.values()) {
       const { id, room } = incident;
       const isCovered = scope ? room === scope : id <= last;
@@ -102,7 +111,10 @@ export class Incidents {
       const incident = this.meet(Number(id), room);
       if (incident.state === 'resolved' && overtaken.has(incident.id)) continue;
       incident.text = text;
-      if (!overtaken.has(incident.id)) this.setState(incident, state, name);
+      if (overtaken.has(incident.id)) continue;
+      this.setState(incident, state, name);
+      const { result, expiresAt } = details.get(incident.id) ?? {};
+      Object.assign(incident, { result, expiresAt });
     }
     // The list was cut off, so rooms with newer messages may have more incidents.
     for (const { name, newest } of this.talk.chats.all.values()) if (name.startsWith('#') && newest > last) this.stale.add(name);
@@ -143,7 +155,7 @@ export class Incidents {
 
   /** A message was pushed. If it is that of an incident, the event `triggered` came before it. @param {Line} line */
   onMessage({ id, text }) {
-    const own = this.held.filter((event) => Number(event[5]) === id);
+    const own = this.held.filter((event) => parseInt(event[5]) === id);
     this.held = this.held.filter((event) => !own.includes(event));
     own.forEach((event) => this.takeLiveEvent(event));
     const incident = this.get(id);
@@ -159,7 +171,7 @@ export class Incidents {
     /** @type {Map<Incident, Step[]>} */
     const histories = new Map();
     for (const event of this.held.splice(0)) {
-      const id = Number(event[5]);
+      const id = parseInt(event[5]);
       if (!texts.has(id)) {
         this.takeLiveEvent(event);
       } else if (this.talk.chats.get(event[1]) && !this.talk.logs.erased.includes(id)) {
@@ -178,14 +190,16 @@ export class Incidents {
 
   /** @param {string[]} event */
   takeLiveEvent(event) {
-    const incident = this.meet(Number(event[5]), event[1]);
+    const incident = this.meet(parseInt(event[5]), event[1]);
     const step = stepOf(event);
     const isPage = step.what === 'paged';
     // The server pages for no incident that is acknowledged, so this state was wrong or the event is late.
     if (isPage && incident.state === 'acknowledged') this.stale.add(incident.room);
     if (step.what === 'triggered') incident.hasAllSteps = true;
     else if (!incident.text && !incident.hasAllSteps && step.what !== 'resolved') this.stale.add(incident.room);
-    this.overtaken?.add(incident.id);
+    // A result tells nothing about the state, so a list that is on its way still counts. But that list may have an older result.
+    if (!step.result) this.overtaken?.add(incident.id);
+    else if (this.overtaken && !this.overtaken.has(incident.id)) this.stale.add(incident.room);
     const isNewest = this.addSteps(incident, [step]);
     if (isNewest && isPage && this.isPagingMe(incident)) this.pages.add(incident.id);
   }
@@ -198,8 +212,13 @@ export class Incidents {
     const [first, ...later] = [...before, ...steps.filter((step) => !isKnown(step))].sort((a, b) => a.time - b.time);
     incident.steps = [first, ...later.slice(-STEPS_MAX)];
     this.version++;
-    const newest = later.at(-1) ?? first;
-    if (newest === before.at(-1) || (incident.state === 'resolved' && newest.what !== 'resolved')) return false;
+    const lastPage = incident.steps.findLast(({ what, result }) => result || what === 'paged');
+    if (lastPage && !before.includes(lastPage)) incident.result = lastPage.result;
+    const newest = [first, ...later].findLast(({ result }) => !result);
+    if (!newest || before.includes(newest) || (incident.state === 'resolved' && newest.what !== 'resolved')) return false;
+    // The first history of an incident only explains the acknowledgement that was listed.
+    const isFirstHistory = !before.length && steps.length > 1;
+    if (!isFirstHistory || newest.what !== incident.state) incident.expiresAt = undefined;
     if (newest.what === 'acknowledged' || newest.what === 'resolved') this.setState(incident, newest.what, newest.name);
     // After an escalation or an expiry, nobody is being paged until the next step.
     else this.setState(incident, 'triggered', newest.what === 'paged' ? newest.name : '');
@@ -215,6 +234,19 @@ export class Incidents {
       this.isFetchingSteps = false;
       incident.hasAllSteps = true;
     });
+  }
+
+  /** Asks when the acknowledgements of these incidents expire, which no event tells. @param {Incident[]} shown */
+  fetchExpiries(shown) {
+    if (!this.talk.isIn || !this.hasDetails || this.overtaken) return;
+    for (const incident of shown.filter(({ state, expiresAt }) => state === 'acknowledged' && expiresAt === undefined)) {
+      incident.expiresAt = 0;
+      this.talk.ask(['incidents', incident.id, 'details'], ({ data }) => {
+        // After a newer acknowledgement, it has to be asked for again.
+        if (incident.expiresAt !== undefined) incident.expiresAt = readDetails(data).get(incident.id)?.expiresAt ?? 0;
+        this.version++;
+      });
+    }
   }
 
   /** These messages have a new text, or were removed, which resolves their incidents. @param {number[]} ids @param {string} [text] */
@@ -292,4 +324,17 @@ export class Incidents {
 }
 
 /** @param {string[]} event @returns {Step} */
-const stepOf = ([, , time, what, name]) => ({ time: Date.parse(time), what, name });
+function stepOf([, , time, what, name, value]) {
+  const [, outcome = '', ...reason] = value.split('|');
+  const result = what === 'page_result' ? { name, outcome, reason: reason.join('|') } : undefined;
+  return { time: Date.parse(time), what, name, result };
+}
+
+/** Parses the `incident_details` lines of a reply, by the ids of their incidents. @param {string[][]} data */
+function readDetails(data) {
+  const lines = data.filter(([word]) => word === 'incident_details');
+  return new Map(lines.map(([, id, until, name, outcome, reason]) => {
+    const expiresAt = until === '-' ? Infinity : Date.parse(until) || 0;
+    return [Number(id), { expiresAt, result: outcome ? { name, outcome, reason } : undefined }];
+  }));
+}

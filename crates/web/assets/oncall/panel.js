@@ -7,7 +7,7 @@ import { confirmLoss, showDialog } from '../views/dialogs.js';
 import { $, button, el, incidentState, put, said, sync } from '../views/dom.js';
 import { addOverride, editRotation } from './forms.js';
 import { UNSUPPORTED } from './requests.js';
-import { describeOnCall, describePeriod, formatDuration, formatPastTime, splitStart } from './wording.js';
+import { describeOnCall, describePeriod, formatDuration, formatShortTime, splitStart } from './wording.js';
 
 /** @param {...(string | Node)} content */
 const hint = (...content) => el('p', { className: 'hint' }, ...content);
@@ -114,7 +114,7 @@ export function setUpOnCall(talk, { changed, fail, go }) {
   function makeHeartbeats(heartbeats) {
     const rows = heartbeats.map(({ name, timeout, reportedAt, isDown }) => {
       const state = incidentState(isDown ? { state: 'triggered', label: 'down' } : { state: 'resolved', label: 'up' });
-      const report = reportedAt ? `last report ${formatPastTime(reportedAt, Date.now())}` : 'no report yet';
+      const report = reportedAt ? `last report ${formatShortTime(reportedAt, Date.now())}` : 'no report yet';
       const subject = el('span', { className: 'label' }, state, said('span', 'name', name));
       return row(subject, `${report}, timeout ${formatDuration(timeout)}`, removeButton(`Remove the heartbeat ${name}`, () => removeHeartbeat(name)));
     });

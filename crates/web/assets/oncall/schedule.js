@@ -50,6 +50,11 @@ export class Schedule {
     if (what === 'oncall' || (EVENTS.includes(what) && (this.current?.names.length || this.current?.overrides.length))) this.isStale = true;
   }
 
+  /** Whether an account is in the open room's rotation, or has an override there. @param {string} name */
+  includes(name) {
+    return Boolean(this.current?.names.includes(name) || this.current?.overrides.some((override) => override.name === name));
+  }
+
   /** @param {boolean} isOpen */
   showPanel(isOpen) {
     this.isPanelOpen = isOpen;

@@ -4,6 +4,7 @@
 import { inside } from '../connection/wire.js';
 import { clock } from '../store/log.js';
 import { toPlainText } from '../text/text.js';
+import { groupResults, isFailure, isPagingFailed } from './page-results.js';
 
 /** Lists and pages show this many characters of an incident's text. */
 const LETTERS_MAX = 300;
@@ -23,8 +24,8 @@ export function formatTime(time, now) {
   return [part({ weekday: 'short' }), ...(isNear ? [] : [part({ day: 'numeric', month: 'short', year })]), clock(time)].join(' ');
 }
 
-/** Formats a past time, without the day if that is the day of `other`. @param {number} time @param {number} now */
-export function formatPastTime(time, now, other = now) {
+/** Formats a time, without the day if that is the day of `other`. @param {number} time @param {number} now */
+export function formatShortTime(time, now, other = now) {
   return new Date(time).toDateString() === new Date(other).toDateString() ? clock(time) : formatTime(time, now);
 }
 
@@ -55,18 +56,42 @@ export function describePeriod({ from, until }, now) {
   return until === Infinity ? `From ${from <= now ? 'now' : start} on` : `${start} – ${formatTime(until, now)}`;
 }
 
-/** @param {Incident} incident @param {string} me */
-export function describeState({ state, name }, me) {
-  const who = name === me ? 'you' : named(name);
-  if (state === 'triggered') return name ? `Triggered, paging ${who}` : 'Triggered';
-  return `${state === 'resolved' ? 'Resolved' : 'Acknowledged'}${name && ` by ${who}`}`;
+/** Returns the label of an incident, and the `state` that gives it its colour. @param {Incident} incident @param {string} me @param {number} now */
+export function describeState(incident, me, now) {
+  const { state, name, result, expiresAt } = incident;
+  const who = (/** @type {string} */ account) => (account === me ? 'you' : named(account));
+  if (result && isPagingFailed(incident)) {
+    return { state: 'failed', label: `Triggered, could not page ${result.name === '@all' ? 'anyone' : who(result.name)}` };
+  }
+  if (state === 'triggered') return { state, label: name ? `Triggered, paging ${who(name)}` : 'Triggered' };
+  const by = name && ` by ${who(name)}`;
+  if (state === 'resolved') return { state, label: `Resolved${by}` };
+  if (!expiresAt) return { state, label: `Acknowledged${by}` };
+  return { state, label: `Acknowledged${by} until ${expiresAt === Infinity ? 'resolved' : formatShortTime(expiresAt, now)}` };
 }
 
 /** The start of an incident's text, without markup. @param {string} text */
 export const summarise = (text) => [...toPlainText(/** @type {Line} */ ({ from: '', text }))].slice(0, LETTERS_MAX).join('');
 
 /** @param {Step} step */
-export function describeStep({ what, name }) {
+export function describeStep({ what, name, result }) {
+  if (result) return describeResult(result);
   if (what === 'paged') return `paged ${named(name)}`;
   return what === 'expired' ? `${named(name)}’s acknowledgement expired` : `${named(name)} ${what}`;
+}
+
+/** Says "sent", because "accepted" would sound like the person's answer. @param {PageResult} result */
+function describeResult({ name, outcome, reason }) {
+  const detail = reason && `: ${reason}`;
+  if (outcome === 'accepted') return `page sent to ${named(name)}${detail}`;
+  if (outcome === 'unreachable') return `no way to reach ${name === '@all' ? 'anyone' : named(name)}${detail}`;
+  return `page to ${named(name)} failed${detail}`;
+}
+
+/** The lines below an incident's message. @param {Incident} incident @param {number} now @returns {StepLabel[]} */
+export function describePages({ steps }, now) {
+  return groupResults(steps).map(({ last, count }) => ({
+    label: `${formatShortTime(last.time, now, steps[0].time)} ${describeStep(last)}${count > 1 ? ' (repeatedly)' : ''}`,
+    isFailure: isFailure(last.result),
+  }));
 }

@@ -1,7 +1,8 @@
 // @ts-check
 // Avatars: the initials of a name on a colour. Both follow from the name alone, so a person looks the same on every device.
 
-import { hashOf } from '../connection/wire.js';
+import { PAGER, hashOf } from '../connection/wire.js';
+import { icon } from './icons.js';
 
 /** Multiplying by this angle puts similar names far apart on the colour wheel. */
 const GOLDEN_ANGLE = 137.508;
@@ -17,6 +18,11 @@ export function avatar(name) {
   const element = document.createElement('span');
   element.className = 'avatar';
   element.setAttribute('aria-hidden', 'true');
+  if (name === PAGER) {
+    element.classList.add('pager');
+    element.append(icon('alarm'));
+    return element;
+  }
   element.dataset.initials = initialsOf(name);
   element.style.setProperty('--hue', `${Math.round(hashOf(name, 9973) * GOLDEN_ANGLE) % 360}`);
   return element;

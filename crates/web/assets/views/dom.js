@@ -9,7 +9,7 @@ import { highlightMentions } from '../text/mention-highlights.js';
 import { withEmoji } from '../text/emoji.js';
 import { clock } from '../store/log.js';
 import { flat, isAction, isNotice, shape } from '../text/text.js';
-import { inside } from '../connection/wire.js';
+import { PAGER, inside } from '../connection/wire.js';
 
 /** @template {string} K @param {K} id */
 export const $ = (id) => /** @type {Page[K]} */ (document.getElementById(id));
@@ -145,7 +145,8 @@ export function makeItem(item, chat) {
     return el('div', { className: 'line note' }, text, el('time', {}, clock(item.time)));
   }
   // Not *you* for one's own: an account can have that name.
-  const badge = isFromBot(item) ? [el('span', { className: 'badge' }, 'BOT'), ' '] : [];
+  const kind = item.from === PAGER ? 'SYSTEM' : isFromBot(item) && 'BOT';
+  const badge = kind ? [el('span', { className: 'badge' }, kind), ' '] : [];
   const head = el('div', { className: 'head' }, said('b', 'who', item.from), ' ', ...badge, el('time'));
   const content = el('div', { className: 'body' });
   return el('div', {}, avatar(item.from), head, ' ', content, ' ', el('span', { className: 'tail' }));
@@ -183,6 +184,9 @@ export function incidentState({ state, label }) {
   return element;
 }
 
+/** A step of an incident as an item of a list. @param {StepLabel} step */
+export const stepRow = ({ label, isFailure }) => (isFailure ? el('li', { className: 'failure' }, icon('warning'), label) : el('li', {}, label));
+
 /**
  * What can change of a line: its state, its time, and whether it goes on from the one before.
  * @param {Row} node @param {Item} item @param {string} me @param {(item: Item) => Node} showFile
@@ -193,6 +197,7 @@ export function updateItem(node, item, me, showFile) {
   const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, isUnfolded, item.mentioned, incident, item.everyone, item.displayName, item.isPinned]);
   if (node.sign === sign) return;
   const look = ['line', state, isNext && 'next', isMine && 'mine', isCall && 'call', isAction(text) && 'action', isNotice(text) && 'notice', isEdited && 'edited'];
+  if (item.from === PAGER) look.push('system');
   const [content] = node.getElementsByClassName('body');
   // What was unfolded or selected stays so, unless the text changed.
   const isSame = node.item?.text === text && !node.item.file === !file && `${node.item.mentioned}` === `${item.mentioned}` && `${node.item.everyone}` === `${item.everyone}`;
@@ -203,6 +208,7 @@ export function updateItem(node, item, me, showFile) {
     ...same,
     file ? content.querySelector('.file') ?? showFile(item) : '',
     incident ? incidentState(incident) : '',
+    incident?.pages.length ? el('ol', { className: 'incident-pages', ariaLabel: 'Pages' }, ...incident.pages.map(stepRow)) : '',
     item.isPinned ? el('div', { className: 'pinmark' }, icon('pin'), 'Pinned') : '',
     reactions.length ? kinds(reactions, me) : '',
     replies ? answers(replies, isUnfolded) : '',

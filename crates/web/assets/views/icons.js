@@ -31,6 +31,7 @@ const PATHS = {
   trash: 'M3.5 5.5h13M7.5 5.5V3h5v2.5M5 5.5l.8 11.5h8.4L15 5.5M8.5 9v5M11.5 9v5',
   unread: 'M11.5 5h-9v11h14V10M2.5 5l7 6 3-2.5M16 2.5a2.2 2.2 0 1 0 .01 0',
   up: 'M6 12l4-4 4 4',
+  warning: 'M10 3l8 14H2zM10 8.5v3.5M10 14.4v.1',
 };
 
 /** Creates an icon. Screen readers skip it, unless it has a `label`. @param {string} name @param {string} [label] */

@@ -43,7 +43,7 @@ export function setUpTools(deeds) {
     const isOpen = tools.className && row.contains(tools);
     tools.className = '';
     if (button) return deeds[button.name]?.(row.item, button.value);
-    if (around(event, '.who, .avatar') && !row.item.isMine) return deeds.who(row.item, '');
+    if (around(event, '.who, .avatar') && !row.matches('.mine, .system')) return deeds.who(row.item, '');
     // On a touch screen there is no pointer that rests on a line.
     if (!isTouch() || around(event, 'a')) return;
     const wasAtEnd = $('down').hidden;

@@ -4,7 +4,7 @@
 import { describeAccess, makeChatIntro } from './chat-header.js';
 import { $, makeItem, sync, updateItem } from './dom.js';
 import { Log, view } from '../store/log.js';
-import { describeState } from '../oncall/wording.js';
+import { describePages, describeState } from '../oncall/wording.js';
 import { findMentions, mayMention } from '../text/mentions.js';
 
 /** Nearer than this to its end, a log shows its newest line. */
@@ -62,7 +62,9 @@ export function setUpRows(talk, changed, showFile) {
       item.everyone = item.mentioned?.filter((name) => everyone.includes(name));
       item.isPinned = talk.pins.has(open, item.id);
       const incident = talk.incidents.get(item.id);
-      if (incident) item.incident = { state: incident.state, label: `Incident ${item.id} · ${describeState(incident, me)}` };
+      if (!incident) continue;
+      const { state, label } = describeState(incident, me, Date.now());
+      item.incident = { state, label: `Incident ${item.id} · ${label}`, pages: describePages(incident, Date.now()) };
     }
     sync(box, shown, (item) => (item.key === intro ? makeChatIntro(talk) : makeItem(item, open)), (node, item) => updateItem(node, item, me, showFile));
     const row = goalAt < 0 ? null : box.children[goalAt - from];

@@ -82,7 +82,10 @@ export function setUpPanels(talk, acts) {
   $('level').onchange = () => talk.alerts.setLevel(talk.open, $('level').value);
   $('leave').onclick = async () => {
     const name = talk.open;
-    const isSure = !talk.directory.isPrivate(name) || (await confirmLoss(`Leave ${name}?`, 'Leave', 'It is private, so you can return only if a member adds you again.'));
+    const warnings = [];
+    if (talk.schedule.includes(talk.me)) warnings.push('You are in its on-call schedule. If you leave, its incidents no longer page you.');
+    if (talk.directory.isPrivate(name)) warnings.push('It is private, so you can return only if a member adds you again.');
+    const isSure = !warnings.length || (await confirmLoss(`Leave ${name}?`, 'Leave', warnings.join(' ')));
     if (isSure) act(['leave', name], () => talk.chats.gone(name), { FORBIDDEN: 'You are the last member of this private room. Delete it instead.' });
   };
   $('end').onclick = async () => {
@@ -95,7 +98,8 @@ export function setUpPanels(talk, acts) {
     const member = around(event, '#members button')?.value;
     if (around(event, '[href^="#"]')) room.close();
     const note = talk.directory.isPrivate(name) ? 'Only you can add them again.' : 'The room is public, so they can join it again.';
-    if (member && (await confirmLoss(`Remove ${member} from ${name}?`, 'Remove', note))) act(['leave', name, member]);
+    const warning = member && talk.schedule.includes(member) ? 'They are in its on-call schedule, and will no longer be paged. ' : '';
+    if (member && (await confirmLoss(`Remove ${member} from ${name}?`, 'Remove', warning + note))) act(['leave', name, member]);
   };
 
   $('me').onclick = () => {
@@ -110,7 +114,8 @@ export function setUpPanels(talk, acts) {
       { label: 'Old password', type: 'password', autocomplete: 'current-password' },
       { label: 'New password', type: 'password', autocomplete: 'new-password' },
     ];
-    const [old, fresh] = (await question('Change password', 'Change', passwords)) ?? [];
+    const note = 'This signs out your other devices. They get no notifications, not even on-call pages, until you sign in on them again.';
+    const [old, fresh] = (await question('Change password', 'Change', passwords, note)) ?? [];
     if (!fresh || !isPassword(old + fresh)) return;
     talk.login.setPassword(old, fresh, (problem) => fail(problem || 'Your password was changed. Other devices have to sign in again.'));
   };
