@@ -12,7 +12,7 @@ export PLAINSONG
 
 # shellcheck disable=SC2034 # distant_sites.sh and drill_all.sh use it.
 DISTANT_DRILLS=(distant_sites distant_catch_up distant_loss distant_cuts distant_avoided distant_upload distant_commands
-  distant_dns distant_400_ms distant_paging)
+  distant_dns distant_400_ms distant_paging distant_retries distant_senders)
 
 drill() {
   "$PLAINSONG" drill "$@" || exit 1

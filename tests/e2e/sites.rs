@@ -19,7 +19,8 @@ fn assert_passes(name: &str) {
     let verdict = String::from_utf8_lossy(&output.stdout);
     // These lines bypass the test harness, which hides the output of a test that passes.
     if verdict.starts_with(&format!("drill|{name}|skip|")) {
-        assert!(!can_create_sites(), "the drill was skipped on a machine that can run it: {verdict}");
+        let lacks_program = verdict.contains("cannot find a program");
+        assert!(lacks_program || !can_create_sites(), "the drill was skipped on a machine that can run it: {verdict}");
         let _ = write!(io::stderr(), "\nNOT TESTED: {verdict}");
     } else {
         assert!(verdict.starts_with(&format!("drill|{name}|pass|")), "{}", said(&output));
@@ -84,4 +85,24 @@ fn sites_that_are_400_ms_apart_link_elect_and_serve() {
 #[test]
 fn no_page_is_missed_while_leaders_are_killed_at_distant_sites() {
     assert_passes("distant_paging");
+}
+
+#[test]
+fn another_site_sends_a_page_that_fails_on_the_leader() {
+    assert_passes("distant_retries");
+}
+
+#[test]
+fn the_recipes_deliver_once_and_promptly_while_any_site_is_dark() {
+    assert_passes("distant_senders");
+}
+
+#[test]
+fn the_manual_has_the_recipes_that_the_drill_runs() {
+    let read =
+        |page| std::fs::read_to_string(format!("{}/docs/{page}", env!("CARGO_MANIFEST_DIR"))).expect("it exists");
+    let manual = ["ONCALL.md", "ALERTS.md"].map(read).concat();
+    for recipe in drill::recipes::ALL {
+        assert!(manual.contains(recipe), "crates/drill/src/recipes.rs differs from the manual:\n{recipe}");
+    }
 }

@@ -22,7 +22,7 @@ const READ_BYTES: usize = 64 * 1024;
 const AT_ONCE: usize = 200;
 
 /// The first field of each kind of line that belongs to a reply and precedes its final line.
-const DATA_LINES: [&str; 20] = [
+const DATA_LINES: [&str; 21] = [
     "user",
     "past",
     "replica",
@@ -37,6 +37,7 @@ const DATA_LINES: [&str; 20] = [
     "override",
     "oncall",
     "incident",
+    "incident_details",
     "heartbeat",
     "person",
     "profile",

@@ -43,14 +43,17 @@ impl Network {
 
     /// Returns the replicas' hosts, in the order of their ids.
     pub fn hosts(&self) -> Vec<Host> {
-        let host =
-            |id| Host { address: address(id), enter: ["ip", "netns", "exec", &name(id)].map(str::to_owned).into() };
         (1..=self.replicas).map(host).collect()
     }
 
     /// Returns the id of the guest host: an extra host for a client that can be cut off.
     pub fn guest(&self) -> u16 {
         self.replicas + 1
+    }
+
+    /// Returns the [guest](Network::guest)'s host.
+    pub fn guest_host(&self) -> Host {
+        host(self.guest())
     }
 
     /// Connects from the [guest](Network::guest)'s host.
@@ -79,7 +82,7 @@ impl Network {
         Ok(())
     }
 
-    /// Sends all packets from a replica's host to another host into a device of the router. The router forwards the packets
+    /// Sends all packets from a replica's host to another one into a device of the router. The router forwards the packets
     /// that come out of that device.
     ///
     /// # Errors
@@ -136,6 +139,8 @@ fn divert(replicas: u16, device: &str) -> Result<(), String> {
     }
     ip(&format!("link set {device} up txqueuelen 5000"))?;
     ip(&format!("route add default dev {device} table 100"))?;
+    // The guest is at no site, so its packets pass the device by.
+    ip(&format!("route add throw {} table 100", address(replicas + 1)))?;
     for id in 1..=replicas {
         let name = name(id);
         let address = address(id);
@@ -148,6 +153,10 @@ fn divert(replicas: u16, device: &str) -> Result<(), String> {
 
 fn ip(arguments: &str) -> Result<(), String> {
     succeed(Command::new("ip").args(arguments.split(' '))).map_err(|why| format!("{why}, at ip {arguments}"))
+}
+
+fn host(id: u16) -> Host {
+    Host { address: address(id), enter: ["ip", "netns", "exec", &name(id)].map(str::to_owned).into() }
 }
 
 fn name(id: u16) -> String {

@@ -11,8 +11,8 @@ mod wan;
 use std::fs;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-pub use self::dns::Dns;
-use self::dns::{Nameserver, host_name};
+use self::dns::Nameserver;
+pub use self::dns::{COMMON_NAME, Dns, host_name};
 use self::wan::Wan;
 pub use self::wan::{RoundTrips, SITES};
 use super::network::{Network, address};
@@ -87,6 +87,11 @@ impl Sites {
     /// Changes how DNS behaves for all simulated hosts.
     pub fn set_dns(&self, dns: Dns) -> Result<(), DrillError> {
         self.nameserver.set(dns)
+    }
+
+    /// Makes the address of this site the first of [`COMMON_NAME`].
+    pub fn list_first(&self, site: u16) {
+        self.nameserver.list_first(site);
     }
 
     fn wan(&self) -> MutexGuard<'_, Wan> {

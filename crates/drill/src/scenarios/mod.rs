@@ -20,6 +20,7 @@ mod wipe;
 use std::time::Duration;
 
 use super::load::Pace;
+use super::page_command::install_command;
 use super::{Drill, Needs};
 
 /// The defaults of a drill: five replicas, and no special needs.
@@ -251,7 +252,7 @@ pub static DRILLS: &[Drill] = &[
         name: "paging_failover",
         claim: "Kill the leader 50 times while incidents escalate: no page is missed, or more than 2 s late",
         config: paging::CONFIG,
-        prepare: paging::install_command,
+        prepare: install_command,
         pace: Pace { between: Duration::from_millis(100), text_bytes: 0 },
         messages: 10,
         play: paging::kill_leaders_while_paging,
@@ -312,8 +313,23 @@ pub static DRILLS: &[Drill] = &[
         name: "distant_paging",
         claim: "Kill the leader 50 times while incidents escalate, at three sites that are 20, 90 and 160 ms apart",
         config: paging::CONFIG,
-        prepare: paging::install_command,
+        prepare: install_command,
         play: paging::kill_leaders_while_paging,
+        ..DISTANT
+    },
+    Drill {
+        name: "distant_retries",
+        claim: "Let the leader's paging command fail, also with a cut link or a dark site: another site sends the page",
+        config: distant::PAGE_RETRIES_CONFIG,
+        prepare: install_command,
+        play: distant::page_from_other_sites,
+        ..DISTANT
+    },
+    Drill {
+        name: "distant_senders",
+        claim: "Send alerts with the recipes for curl, Alertmanager and nginx while each site is dark in turn",
+        prepare: distant::configure_https,
+        play: distant::send_past_dark_sites,
         ..DISTANT
     },
     Drill {

@@ -10,7 +10,9 @@ mod files;
 mod host;
 mod latency;
 mod names;
+mod page_retries;
 mod scenario;
+mod senders;
 
 pub use catch_up::{catch_up, catch_up_with_loss};
 pub use commands::operator_commands;
@@ -18,6 +20,8 @@ pub use cuts::{cut_each_link, cut_without_hand_over};
 pub use files::upload;
 pub use latency::{latency_and_failover, longest_round_trips};
 pub use names::dns_outages;
+pub use page_retries::{CONFIG as PAGE_RETRIES_CONFIG, page_from_other_sites};
+pub use senders::{configure_https, send_past_dark_sites};
 
 use crate::sites::RoundTrips;
 

@@ -3,7 +3,6 @@
 //! Nobody acknowledges the incidents, so each of them pages one account after another for the whole drill. Each has a room of its own, so
 //! that no page is delayed by bundling.
 
-mod command;
 mod verdict;
 
 use std::collections::BTreeSet;
@@ -13,15 +12,14 @@ use std::time::{Duration, Instant};
 use fastrand::Rng;
 use jiff::Timestamp;
 
-pub use self::command::install_command;
-use self::command::read_calls;
 use self::verdict::{Incident, Step, Verdict, judge};
 use crate::load::ACK_WAIT;
+use crate::page_command::{self, read_calls};
 use crate::stage::{DrillRun, create_accounts};
 use crate::{DrillError, LineClient, pass, wait_until};
 
 /// The config lines for the test of on-call paging. They enable paging in six rooms, and set `oncall.command`, the
-/// program that a replica runs to page a person, to the script that [`install_command`] creates.
+/// program that a replica runs to page a person, to the script that [`page_command::install_command`] creates.
 pub const CONFIG: &str =
     "oncall: { command: ./page.sh, rooms: ['#ops0', '#ops1', '#ops2', '#ops3', '#ops4', '#ops5'], min_seconds: 1 }";
 /// The number of rooms in [`CONFIG`].
@@ -42,7 +40,7 @@ const LATENESS_MAX_SHORT: Duration = Duration::from_secs(30);
 /// The range of the pause before a kill that does not wait for a command.
 const PAUSE_MS: Range<u64> = 0..1_000;
 /// The range of the time from the start of a command to the kill that interrupts it.
-const INTERRUPT_MS: Range<u64> = 0..command::RUN_MS / 2;
+const INTERRUPT_MS: Range<u64> = 0..page_command::RUN_MS / 2;
 /// How often the `paged` events are fetched. `history` shows only the newest 20 of an incident, which cover at least 40 seconds.
 const FETCH_INTERVAL: Duration = Duration::from_secs(10);
 

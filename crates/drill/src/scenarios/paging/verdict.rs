@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::command::Call;
+use crate::page_command::Call;
 
 /// How many milliseconds before its due time a page may go out. The cluster's time is not exactly that of the machine's clock.
 const EARLY_MS_MAX: i64 = 500;
