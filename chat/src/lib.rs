@@ -55,6 +55,7 @@ pub use reads::away::{RecentMessage, UnreadSummary};
 pub use reads::erasable::{ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget};
 pub use reads::imports::{ImportInquiry, ImportStatus};
 pub use reads::paging::{ConfirmedPage, DueWork, PagingAnswer, PagingQuery, Schedule};
+pub use reads::paging_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};
 pub use reads::people::{AccountProfile, NamedLink, PeopleAnswer, PeopleQuery, UnmatchedMention};
 pub use reads::query::{Credential, Query};
 pub use reads::shown::ShownRanges;

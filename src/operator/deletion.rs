@@ -1,13 +1,14 @@
 //! `plainsong room end` and `plainsong account close`. Without a terminal they do not ask for confirmation, because scripts rely on that.
-//! They therefore report how much they deleted, and which command shows the deleted messages again.
+//! They therefore report how much they deleted, what that does to paging, and which command shows the deleted messages again.
 
-use chat::{AccountChange, MessageId, Name};
+use chat::{AccountChange, MessageId, Name, PlannedRemoval};
 use plainsong_consensus::{ChangeVerdict, Index};
 use plainsong_replica::wire::admin::AdminRequest;
 use plainsong_replica::wire::admin_reply::AdminReply;
 
 use super::admin_client::ask_any;
 use super::members::{OperatorArgs, access};
+use super::paging_impact::{self, ImpactReport};
 use super::{operate, quoted};
 use crate::terminal::output;
 use crate::{Failure, block_on};
@@ -40,7 +41,15 @@ pub(super) fn run(operator: &OperatorArgs, config: &Config, name: &Name) -> Resu
     let mut counted = count(operator, config, name, MailboxCount::default())?;
     if !operator.yes {
         output::print_stderr(&format!("this deletes {name} with {}{kept}", amount(&counted)));
+    }
+    if counted.is_some() {
+        paging_impact::confirm(operator, config, &PlannedRemoval::Deletion(name.clone()), "continue?")?;
+    } else {
+        // Another read would only wait for the same timeout.
+        ImpactReport::default().print();
         operator.confirm()?;
+    }
+    if !operator.yes {
         // More messages may have arrived while the operator was deciding.
         counted = counted.map(|so_far| count(operator, config, name, so_far)).transpose()?.flatten();
     }

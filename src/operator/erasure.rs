@@ -10,13 +10,14 @@
 use chat::limits::ERASE_IDS_MAX;
 use chat::{
     AccountChange, Command, Done, Erasure, ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget, MessageId,
-    MessageIds, Millis, Name, Reply,
+    MessageIds, Millis, Name, PlannedRemoval, Reply,
 };
 use plainsong_replica::wire::admin::AdminRequest;
 use plainsong_replica::wire::admin_reply::AdminReply;
 
 use super::admin_client::ask_any;
 use super::members::{OperatorArgs, access};
+use super::paging_impact::{self, ImpactReport};
 use super::{Submitted, describe, explain_if_outdated, operate, submit};
 use crate::terminal::output;
 use crate::terminal::progress::ProgressLine;
@@ -40,9 +41,14 @@ pub(super) fn erase_listed(operator: &OperatorArgs, config: &Config, ids: Messag
         let why = format!("one command takes at most {ERASE_IDS_MAX} ids, and this has {count}");
         return Err(Failure::new(Exit::Failed, format!("nothing was erased: {why}")));
     }
+    let removal = Search::new(operator, config, ErasureTarget::Ids(ids.clone())).removal();
+    let impacts = ImpactReport::fetch(operator, config, &removal)?;
     let erasure = Erasure::Listed { key: random_key(), ids: ids.clone() };
     match submit(operator, config, Command::OperatorErase(erasure)) {
-        Ok(_) => Ok(output::print(&format!("erased {}\n", messages(count)))?),
+        Ok(_) => {
+            impacts.print();
+            Ok(output::print(&format!("erased {}\n", messages(count)))?)
+        }
         Err(failure) if failure.exit() == Exit::Failed => Err(name_missing(operator, config, &ids).unwrap_or(failure)),
         Err(failure) => Err(explain_if_outdated(failure, operator, config)),
     }
@@ -71,7 +77,7 @@ pub(super) fn erase_room(operator: &OperatorArgs, config: &Config, room: &Name, 
     // This erases only what the operator has confirmed, even if `before` is in the future and more messages arrive.
     if !search.found.is_empty() {
         let amount = messages(search.found.len());
-        operator.confirm_with(&format!("this erases {amount} of {room} for all members\ngo on?"))?;
+        search.confirm(&format!("this erases {amount} of {room} for all members\ngo on?"))?;
     }
     erase_in_batches(operator, config, room, &search.found)
 }
@@ -87,7 +93,7 @@ pub(super) fn close_account(operator: &OperatorArgs, config: &Config, name: &Nam
         format!("this deletes {name} with its mailbox, and")
     };
     let amount = messages(search.found.len());
-    operator.confirm_with(&format!("{closing} erases {amount} that it sent, for everyone\ngo on?"))?;
+    search.confirm(&format!("{closing} erases {amount} that it sent, for everyone\ngo on?"))?;
     if !was_deleted {
         operate(operator, config, name, AccountChange::CloseById(search.cursor.subject))?;
         output::print_stderr(&format!("deleted account {name}"));
@@ -146,6 +152,14 @@ impl<'a> Search<'a> {
     fn new(operator: &'a OperatorArgs, config: &'a Config, target: ErasureTarget) -> Self {
         let cursor = ErasureCursor::default();
         Self { operator, config, target, cursor, found: Vec::new(), is_sender_deleted: false, member: None }
+    }
+
+    fn removal(&self) -> PlannedRemoval {
+        PlannedRemoval::Erasure(ErasureSearch { target: self.target.clone(), cursor: self.cursor })
+    }
+
+    fn confirm(&self, question: &str) -> Result<(), Failure> {
+        paging_impact::confirm(self.operator, self.config, &self.removal(), question)
     }
 
     /// Continues the search up to the newest message.

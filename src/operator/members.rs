@@ -53,9 +53,14 @@ impl OperatorArgs {
         self.confirm_with("continue?")
     }
 
+    /// Returns whether the command asks for confirmation.
+    pub(super) fn is_asked(&self) -> bool {
+        !self.yes && io::stdin().is_terminal()
+    }
+
     /// Fails unless the operator answers this question with yes. A script is not asked.
     pub(crate) fn confirm_with(&self, question: &str) -> Result<(), Failure> {
-        if self.yes || !io::stdin().is_terminal() {
+        if !self.is_asked() {
             return Ok(());
         }
         match output::ask(&format!("{question} [y/N] "))?.trim() {

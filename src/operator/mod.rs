@@ -12,6 +12,7 @@ pub(super) mod import;
 pub(super) mod leader;
 pub(super) mod members;
 pub(super) mod message;
+mod paging_impact;
 pub(super) mod report;
 pub(super) mod room;
 pub(super) mod upgrade;

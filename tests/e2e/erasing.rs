@@ -1,5 +1,7 @@
 //! An operator erases messages for everyone, and gives a room to another owner.
 
+mod paging;
+
 use std::time::SystemTime;
 
 use chat::Millis;

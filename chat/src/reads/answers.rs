@@ -6,6 +6,7 @@ use super::away::{RecentMessage, UnreadSummary};
 use super::erasable::ErasurePage;
 use super::imports::ImportStatus;
 use super::paging::PagingAnswer;
+use super::paging_impact::PagingImpacts;
 use super::people::PeopleAnswer;
 use super::unpushed::Unpushed;
 use crate::{
@@ -88,6 +89,8 @@ pub enum Answer {
     Count { messages: usize, last: MessageId },
     /// One page of the messages that an operator wants to erase, in answer to [`Query::Erasable`].
     Erasable(ErasurePage),
+    /// The answer to a [`Query::PagingImpact`].
+    PagingImpact(PagingImpacts),
     /// The answer to a [`Query::ImportStatus`].
     ImportStatus(ImportStatus),
     /// The summary for [`Query::UnreadSummary`], or `None` if there is nothing to notify the account of.

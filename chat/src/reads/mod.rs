@@ -18,6 +18,7 @@ pub(super) mod imports;
 mod login;
 mod metadata;
 pub(super) mod paging;
+pub(super) mod paging_impact;
 pub(super) mod people;
 pub(super) mod query;
 mod rooms;
@@ -112,6 +113,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
             Answer::Count { messages: ids.len(), last: ids.last().copied().unwrap_or(*after) }
         }
         Query::Erasable(search) => Answer::Erasable(erasable::search(storage, search)?),
+        Query::PagingImpact(search) => Answer::PagingImpact(paging_impact::search(storage, search)?),
         Query::ImportStatus(inquiry) => Answer::ImportStatus(inquiry.answer(storage)?),
         Query::UnreadSummary(account) => Answer::UnreadSummary(away::summarize_unread(storage, *account)?),
         Query::Recent(ids) => Answer::Recent(away::recent(storage, ids)?),

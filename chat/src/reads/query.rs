@@ -5,6 +5,7 @@ use regex_lite::Regex;
 use super::erasable::ErasureSearch;
 use super::imports::ImportInquiry;
 use super::paging::PagingQuery;
+use super::paging_impact::ImpactSearch;
 use super::people::PeopleQuery;
 use super::unpushed::PushProgress;
 use crate::{
@@ -76,6 +77,8 @@ pub enum Query {
     Count { name: Name, after: MessageId, limit: usize },
     /// For an operator: finds a page of the messages to erase.
     Erasable(ErasureSearch),
+    /// For an operator: predicts what a deletion or an erasure does to paging.
+    PagingImpact(ImpactSearch),
     /// For an operator: reads the progress of an import, and looks up names.
     ImportStatus(ImportInquiry),
     /// Summarizes the unread direct messages and mentions of an account that is away.
@@ -143,7 +146,7 @@ impl Query {
             Query::History { .. } | Query::HistoryRest { .. } => "history",
             Query::Rooms { .. } | Query::AllRooms { .. } => "rooms",
             Query::AllAccounts { .. } | Query::Admins { .. } | Query::Count { .. } => "accounts",
-            Query::Erasable(_) => "erase",
+            Query::Erasable(_) | Query::PagingImpact(_) => "erase",
             Query::ImportStatus(_) => "import",
             Query::UnreadSummary(_) | Query::Recent(_) | Query::AccountActivity(_) => "away",
             Query::Subscription(_) | Query::Subscriptions { .. } | Query::Listeners { .. } | Query::Unpushed(..) => {

@@ -21,6 +21,10 @@
 //! caller:  erasable|<cursor>|sender|bob|<proof>             a page of the messages to erase; or  room|#ops|<before>, or  ids|52,57
 //! member:  ok|<cursor>|<is last>|<is deleted>|52,57
 //!
+//! caller:  impact|<after>|delete|bob|<proof>               what this does to paging in the next rooms; or  erase|<cursor>|sender|bob
+//! member:  impact|heartbeat|#ops|backup                   one line for each consequence
+//! member:  ok|<the room after which to continue>          0 at the end
+//!
 //! caller:  leaders|<proof>
 //! member:  leader|<term>|<id>|<time>|<witness>|<why>      one line for each change of the leader, and `ok`
 //!
@@ -47,7 +51,9 @@
 
 use std::fmt::{self, Write as _};
 
-use chat::{AccountChange, Command, Erasure, ErasureSearch, FileHash, ImportInquiry, ImportRecord, Millis};
+use chat::{
+    AccountChange, Command, Erasure, ErasureSearch, FileHash, ImpactSearch, ImportInquiry, ImportRecord, Millis,
+};
 use plainsong_consensus::{Address, ClusterId, Index, MemberChange, ReplicaId, Term};
 
 use bytes::BytesMut;
@@ -95,6 +101,8 @@ pub enum AdminRequest {
     Count(String, u64),
     /// Asks for a page of the messages that an operator wants to erase.
     Erasable(ErasureSearch),
+    /// Asks what a deletion or an erasure would do to paging. Releases before 0.6.0 close the connection instead of answering.
+    PagingImpact(ImpactSearch),
     /// Asks for the leader changes that the replica has seen.
     Leaders,
     /// Asks the leader to hand leadership to this replica.
@@ -195,6 +203,7 @@ variants!(AdminRequest {
     "admins" Admins(after),
     "count" Count(name, after),
     "erasable" Erasable(search),
+    "impact" PagingImpact(search),
     "leaders" Leaders {},
     "lead" Lead(id),
     "forgetting" ForgetStatus {},
@@ -218,6 +227,16 @@ impl PeerField for Command {
 }
 
 impl PeerField for ErasureSearch {
+    fn write(&self, out: &mut BytesMut) {
+        put(out, &self.to_string());
+    }
+
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
+        Self::parse(from.rest()?)
+    }
+}
+
+impl PeerField for ImpactSearch {
     fn write(&self, out: &mut BytesMut) {
         put(out, &self.to_string());
     }
@@ -264,6 +283,7 @@ impl AdminRequest {
             Self::Import(ImportBatch(records)) => records.first().is_none_or(|record| record.number > 1),
             Self::Count(..)
             | Self::Erasable(_)
+            | Self::PagingImpact(_)
             | Self::Leaders
             | Self::ForgetStatus
             | Self::ImportStatus(_)
@@ -379,6 +399,8 @@ mod tests {
             AdminRequest::Erasable(ErasureSearch::parse("7:41|room|#ops|1767225600000").expect("a search")),
             AdminRequest::Erasable(ErasureSearch::parse("12:41|sender|bob").expect("a search")),
             AdminRequest::Account(Command::parse("operator|erase|#ops|52,57").expect("a command")),
+            AdminRequest::PagingImpact(ImpactSearch::parse("0|delete|#ops").expect("a search")),
+            AdminRequest::PagingImpact(ImpactSearch::parse("7|erase|12:41|sender|bob").expect("a search")),
             AdminRequest::Leaders,
             AdminRequest::Lead(ReplicaId(2)),
         ] {

@@ -2,7 +2,10 @@
 
 use std::fmt;
 
-use chat::{AccountOverview, Code, ErasurePage, ImportStatus, MessageId, Reply, RetryCode, RoomOverview};
+use chat::{
+    AccountId, AccountOverview, Code, ErasurePage, ImportStatus, MessageId, PagingImpact, PagingImpacts, Reply,
+    RetryCode, RoomOverview,
+};
 
 use super::admin::{AdminRequest, LeaderChange};
 use super::fields;
@@ -41,6 +44,8 @@ pub enum AdminReply {
     },
     /// A page of the messages that an operator wants to erase.
     Erasable(ErasurePage),
+    /// What a deletion or an erasure would do to paging in some rooms.
+    PagingImpact(PagingImpacts),
     /// The changes of leader that the replica has seen, oldest first.
     Leaders(Vec<LeaderChange>),
     /// The requested replica leads, or the leader has begun to hand over to it.
@@ -82,7 +87,7 @@ impl AdminReply {
 
     /// Returns whether `line` is a row of a list, after which the reply has more lines.
     pub fn is_row(line: &str) -> bool {
-        ["room|", "account|", "leader|"].iter().any(|start| line.starts_with(start))
+        ["room|", "account|", "leader|", "impact|"].iter().any(|start| line.starts_with(start))
     }
 
     /// Parses a replica's reply to the administrative `request`. `rows` are the lines that each hold one item of a
@@ -101,6 +106,10 @@ impl AdminReply {
             (AdminRequest::Leaders, "ok") => Some(Self::Leaders(parse_all(rows, LeaderChange::parse))),
             (AdminRequest::Count(..), "ok") => Self::parse_count(rest),
             (AdminRequest::Erasable(_), "ok") => ErasurePage::parse(rest).map(Self::Erasable),
+            (AdminRequest::PagingImpact(_), "ok") => rest.parse().ok().map(|next| {
+                let impacts = parse_all(rows, PagingImpact::parse);
+                Self::PagingImpact(PagingImpacts { impacts, next: (next > 0).then_some(AccountId(next)) })
+            }),
             (AdminRequest::Lead(_), "ok") => Some(Self::LeaderMoves),
             (AdminRequest::Lead(_), "retry") => Some(Self::NotLeader),
             (AdminRequest::ForgetStatus, "ok") => fields::parse(rest).map(Self::Forgetting),
@@ -156,6 +165,10 @@ impl fmt::Display for AdminReply {
             }
             Self::Count { messages, last } => write!(f, "ok|{messages}|{last}"),
             Self::Erasable(page) => write!(f, "ok|{page}"),
+            Self::PagingImpact(PagingImpacts { impacts, next }) => {
+                write_rows(f, impacts)?;
+                write!(f, "ok|{}", next.unwrap_or_default())
+            }
             Self::Forgetting(status) => f.write_str(&fields::print("ok", status)),
             Self::ImportStatus(status) => write!(f, "ok|{status}"),
             Self::Imported(number) | Self::FileUsage(number) => write!(f, "ok|{number}"),

@@ -75,6 +75,7 @@ pub(crate) fn on_request(
             Err(bad) => answer(cx, number, ChangeVerdict::Later, Some(AdminReply::Impossible(bad.to_string()))),
         },
         AdminRequest::Erasable(search) => read(cx, requests, number, Query::Erasable(search)),
+        AdminRequest::PagingImpact(search) => read(cx, requests, number, Query::PagingImpact(search)),
         AdminRequest::Leaders => {
             let changes = leadership.history.changes().cloned().collect();
             answer(cx, number, ChangeVerdict::Done(cx.node.commit()), Some(AdminReply::Leaders(changes)));
@@ -155,6 +156,7 @@ pub(crate) fn on_listed(cx: &mut Context, number: u64, found: Answer, applied: I
         Answer::AllAccounts(accounts) => AdminReply::Accounts(accounts),
         Answer::Count { messages, last } => AdminReply::Count { messages: messages as u64, last },
         Answer::Erasable(page) => AdminReply::Erasable(page),
+        Answer::PagingImpact(found) => AdminReply::PagingImpact(found),
         Answer::ImportStatus(status) => AdminReply::ImportStatus(status),
         Answer::Refused(code) => Reply::from(Refusal::of(code)).into(),
         _ => unreachable!("operators ask for nothing else"),
