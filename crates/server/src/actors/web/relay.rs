@@ -1,6 +1,6 @@
 //! Carries out the requests of monitors at whichever replica can serve them. [`Failover`] decides which replicas are asked.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -21,7 +21,9 @@ use crate::actors::directory::Shared;
 use crate::actors::links::Identity;
 use crate::actors::links::relay::{RelayHandler, RelayLinks};
 use crate::actors::links::relay_lines::{LogProgress, RelayCall, RelayReply};
-use crate::http::posts::failover::{Effect, FAILOVER_MAX, Failover, NoReply, Step, Target, order_targets, unknown};
+use crate::http::posts::failover::{
+    Effect, FAILOVER_MAX, Failover, LastSettled, NoReply, Step, Target, order_targets, unknown,
+};
 use crate::http::posts::is_ok;
 
 /// How long a replica that stops waits for the requests that it is passing on.
@@ -34,6 +36,7 @@ pub struct Relay {
     shared: Arc<Shared>,
     /// The peer that last settled a request.
     proven: Cell<Option<ReplicaId>>,
+    settled: RefCell<LastSettled>,
     /// Has a receiver for each [`MonitorSession`].
     in_progress: watch::Sender<()>,
 }
@@ -45,6 +48,7 @@ impl Relay {
             links: RelayLinks::new(identity),
             session_factory,
             proven: Cell::new(None),
+            settled: RefCell::default(),
             in_progress: watch::Sender::default(),
         }
     }
@@ -142,7 +146,8 @@ impl MonitorSession {
         };
         let mut attempts = FuturesUnordered::new();
         let (target, reply) = loop {
-            match failover.next_step(Instant::now()) {
+            let step = failover.next_step(&relay.settled.borrow(), Instant::now());
+            match step {
                 Step::Ask(target) => attempts.push(attempt(target)),
                 Step::GiveUp(line) => return line,
                 Step::Wait(until) => tokio::select! {
@@ -152,6 +157,7 @@ impl MonitorSession {
                             if failover.record_reply(target, &reply.line, Instant::now()) {
                                 break (target, reply);
                             }
+                            log::debug!("{target:?} does not serve a monitor: {}", reply.line);
                         }
                         Err(why) => failover.record_failure(target, why, Instant::now()),
                     },
@@ -162,6 +168,7 @@ impl MonitorSession {
         if let Target::Peer(id) = target {
             relay.proven.set(Some(id));
         }
+        relay.settled.borrow_mut().insert((target, effect), Instant::now());
         self.served_by = Some(target);
         self.progress = reply.progress;
         reply.line

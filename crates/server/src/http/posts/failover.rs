@@ -3,7 +3,7 @@
 //! Many monitors send an alert only once, so a replica that cannot serve passes it on. The next replica is asked as soon as one refuses,
 //! or has been silent for [`NEXT_AFTER`]. Attempts can therefore overlap, which is safe because they have the same idempotency key.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use chat::{Code, Reply, RetryCode};
@@ -12,7 +12,7 @@ use plainsong_replica::replica::cluster::health::LinkHealth;
 
 /// How long an attempt may stay unanswered before another one starts beside it.
 const NEXT_AFTER: Duration = Duration::from_secs(1);
-/// The pause before replicas are asked again about an unknown outcome.
+/// The pause before replicas are asked again.
 const AGAIN_PAUSE: Duration = Duration::from_millis(200);
 /// The time limit for all attempts together. Monitors commonly give up after ten seconds.
 pub const FAILOVER_MAX: Duration = Duration::from_secs(8);
@@ -20,7 +20,7 @@ pub const FAILOVER_MAX: Duration = Duration::from_secs(8);
 const WITHOUT_QUORUM_MAX: Duration = Duration::from_secs(3);
 
 /// A replica that can be asked.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Target {
     /// The replica that has received the HTTP request.
     Local,
@@ -44,13 +44,16 @@ pub fn order_targets(is_healthy: bool, links: &[(ReplicaId, LinkHealth)], proven
 }
 
 /// Whether a request changes the state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Effect {
     /// A login or another read.
     Read,
     /// A change under an idempotency key.
     Write,
 }
+
+/// When each replica last settled a read and a write, for any monitor.
+pub type LastSettled = BTreeMap<(Target, Effect), Instant>;
 
 /// Why an attempt ended without a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,10 +80,12 @@ pub enum Step {
 pub struct Failover {
     effect: Effect,
     waiting: VecDeque<Target>,
-    running: usize,
+    running: Vec<Target>,
     failed: Vec<Target>,
     /// Whether an attempt that has ended may have taken effect.
     is_unknown: bool,
+    /// Whether a replica had no time for the write, as happens in a storm of alerts.
+    was_busy: bool,
     refusal: Option<String>,
     next_at: Instant,
     deadline: Instant,
@@ -92,9 +97,10 @@ impl Failover {
         Self {
             effect,
             waiting: targets.into(),
-            running: 0,
+            running: Vec::new(),
             failed: Vec::new(),
             is_unknown: false,
+            was_busy: false,
             refusal: None,
             next_at: now,
             deadline: now + FAILOVER_MAX,
@@ -102,19 +108,23 @@ impl Failover {
     }
 
     /// Returns what to do now. An attempt counts as running from then on.
-    pub fn next_step(&mut self, now: Instant) -> Step {
-        if self.is_unknown && self.waiting.is_empty() && !self.failed.is_empty() {
+    pub fn next_step(&mut self, settled: &LastSettled, now: Instant) -> Step {
+        if (self.is_unknown || self.was_busy) && self.waiting.is_empty() && !self.failed.is_empty() {
             self.waiting.extend(self.failed.drain(..));
             self.next_at = self.next_at.max(now + AGAIN_PAUSE);
         }
-        if now >= self.deadline || self.waiting.is_empty() && self.running == 0 {
-            let may_be_stored = self.is_unknown || self.effect == Effect::Write && self.running > 0;
+        if now >= self.deadline || self.waiting.is_empty() && self.running.is_empty() {
+            let may_be_stored = self.is_unknown || self.effect == Effect::Write && !self.running.is_empty();
             return Step::GiveUp(if may_be_stored { unknown() } else { self.refusal.take().unwrap_or_else(busy) });
+        }
+        // A replica that settles other requests is only busy, and a second attempt would add to the cluster's load.
+        if let Some(last) = self.running.iter().filter_map(|target| settled.get(&(*target, self.effect))).max() {
+            self.next_at = self.next_at.max(*last + NEXT_AFTER);
         }
         if now >= self.next_at
             && let Some(target) = self.waiting.pop_front()
         {
-            self.running += 1;
+            self.running.push(target);
             self.next_at = now + NEXT_AFTER;
             return Step::Ask(target);
         }
@@ -132,6 +142,7 @@ impl Failover {
             Some(Reply::Retry { code, .. }) => code,
         };
         self.record_failure(target, NoReply::NotSent, now);
+        self.was_busy |= matches!(code, Code::Known(RetryCode::Busy)) && self.effect == Effect::Write;
         // Another replica must not lift a throttle, and would wait for the same upgrade.
         let applies_everywhere = matches!(code, Code::Known(RetryCode::SlowDown | RetryCode::Upgrading));
         if applies_everywhere {
@@ -149,7 +160,7 @@ impl Failover {
 
     /// Records that an attempt has ended without a reply.
     pub fn record_failure(&mut self, target: Target, why: NoReply, now: Instant) {
-        self.running -= 1;
+        self.running.retain(|other| *other != target);
         self.failed.push(target);
         self.is_unknown |= why == NoReply::Lost && self.effect == Effect::Write;
         self.next_at = now;
@@ -184,7 +195,7 @@ mod tests {
         let mut failover = Failover::new(TARGETS.to_vec(), effect, now);
         let mut attempts = 0;
         for _ in 0..1_000 {
-            match failover.next_step(now) {
+            match failover.next_step(&LastSettled::new(), now) {
                 Step::Wait(until) => now = until,
                 Step::GiveUp(line) => return (line, (now - start).as_millis(), attempts),
                 Step::Ask(target) => {
@@ -215,6 +226,20 @@ mod tests {
     }
 
     #[test]
+    fn a_busy_replica_is_waited_for_and_asked_again() {
+        let start = Instant::now();
+        let mut failover = Failover::new(TARGETS.to_vec(), Effect::Write, start);
+        assert_eq!(failover.next_step(&LastSettled::new(), start), Step::Ask(Target::Local));
+        let settled = LastSettled::from([((Target::Local, Effect::Write), start + NEXT_AFTER)]);
+        assert_eq!(failover.next_step(&settled, start + NEXT_AFTER), Step::Wait(start + 2 * NEXT_AFTER));
+        assert_eq!(failover.next_step(&settled, start + 2 * NEXT_AFTER), Step::Ask(TARGETS[1]));
+
+        let line = "retry|BUSY|x";
+        assert_eq!(play(Effect::Write, [line; 3]), (line.to_owned(), 8_000, 120));
+        assert_eq!(play(Effect::Read, [line; 3]), (line.to_owned(), 0, 3));
+    }
+
+    #[test]
     fn errors_and_throttles_are_not_passed_on() {
         for line in ["err|WRONG_PASSWORD|x", "retry|SLOW_DOWN|x", "retry|UPGRADING|x"] {
             assert_eq!(play(Effect::Read, [line, OK, OK]), (line.to_owned(), 0, 1));
@@ -223,7 +248,7 @@ mod tests {
 
     #[test]
     fn a_refusal_denies_an_effect_only_if_no_attempt_can_have_one() {
-        assert_eq!(play(Effect::Write, [NO_QUORUM, "retry|BUSY|x", UNREACHABLE]), (NO_QUORUM.to_owned(), 0, 3));
+        assert_eq!(play(Effect::Write, [NO_QUORUM, "retry|NO_LEADER|x", UNREACHABLE]), (NO_QUORUM.to_owned(), 0, 3));
         assert_eq!(play(Effect::Read, [NO_QUORUM, SILENT, SILENT]), (NO_QUORUM.to_owned(), 3_000, 3));
         assert_eq!(play(Effect::Read, [SILENT; 3]), (busy(), 8_000, 3));
         assert_eq!(play(Effect::Write, [NO_QUORUM, SILENT, NO_QUORUM]), (unknown(), 8_000, 3));
