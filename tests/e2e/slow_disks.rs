@@ -39,7 +39,8 @@ int fsync(int fd) { return late(SYS_fsync, fd); }
 int fdatasync(int fd) { return late(SYS_fdatasync, fd); }
 "#;
 
-fn cluster(dir: &Path) -> Cluster {
+/// Starts three replicas, each of which has a slow disk while `dir` has a file named after its id.
+pub fn cluster(dir: &Path) -> Cluster {
     fs::write(dir.join("slow.c"), LIBRARY).expect("written");
     let built = Command::new("cc").args(["-shared", "-fPIC", "-o", "slow.so", "slow.c"]).current_dir(dir).output();
     assert!(built.as_ref().is_ok_and(|output| output.status.success()), "{built:?}");
