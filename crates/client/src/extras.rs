@@ -54,8 +54,8 @@ impl ClientExtras {
     /// Keeps an old on-call page from being reported like a new one. The past events (such as paged or resolved) of the
     /// incidents that a `history` or `find` (search) request returns are then part of the reply, in
     /// [`Reply::known`](super::Reply::known). For an incident that was triggered while the client was disconnected, it
-    /// reports only the first event and the newest. With the memory limits of [`ClientExtras::bounded_in_bytes`],
-    /// replies also have only those two.
+    /// reports only the first event, the newest `page_result`, and the newest other event. With the memory limits of
+    /// [`ClientExtras::bounded_in_bytes`], replies also have only those.
     #[must_use]
     pub fn incident_events_with_replies(mut self) -> Self {
         self.keeps_incident_events = true;

@@ -26,6 +26,7 @@
 //!   that arrived meanwhile cannot be distinguished from older ones.
 //! - After a login with a password, the client asks for a ticket, uses it for later logins ([`Remember`]), and revokes it at its end. After
 //!   a login with a ticket, `passwd` and `delete` are refused as `FORBIDDEN`: log in with the password first.
+//! - The client does not revoke a ticket that the program has logged in with, or has requested with `ticket`.
 //! - After a note `LOGGED_OUT`, no account is logged in, and the client does not log in by itself: the password was changed elsewhere, or the
 //!   account is gone. What is sent then is refused as `NOT_LOGGED_IN`.
 //! - Requests take effect in their order. Up to `in_flight_max` sends are unanswered at a time. If one of them gets a `retry`, later ones
@@ -41,7 +42,8 @@
 //!
 //! **On call.** [`Client::trigger`] opens an incident, and [`Client::report_heartbeat`] reports that a scheduled job has run. Each step of an
 //! incident is an [`Event::Happened`], for which [`ChatEvent::incident`] returns the id. A `history` repeats old steps in the same form, so
-//! a program that acts on pages needs [`ClientExtras::incident_events_with_replies`].
+//! a program that acts on pages needs [`ClientExtras::incident_events_with_replies`]. [`ChatEvent::page_result`] says whether a page went
+//! out. The cluster reports broken paging in messages from `@pager`, which is not an account.
 //!
 //! **People and pins.** [`Reply::people`], [`Reply::profile`] and [`Reply::unmatched_mentions`] parse the replies to `people` and `whois`,
 //! `profile` and `mentions`. The reply to `pins` has the form of a history. [`Client::redeem`] uses an invitation or a reset link.
@@ -67,6 +69,7 @@ mod link;
 mod mailbox;
 mod oncall;
 mod options;
+mod page_results;
 mod people;
 mod queued;
 mod request;
@@ -77,7 +80,7 @@ mod wire;
 
 use std::sync::{Arc, OnceLock};
 
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 use chat::MessageId;
 use chat::requests::numbers::SEND;
@@ -86,6 +89,7 @@ pub use line::{Chat, ChatEvent, FinalLine, Message, Remark, Verdict};
 use link::{ClientCall, Link};
 pub use oncall::{Incident, Triggered};
 pub use options::{ClientOptions, ConnectError, Fetch, Remember, RequestError};
+pub use page_results::{AckExpiry, IncidentDetails, PageOutcome, PageResult};
 pub use people::{PasswordReset, Profile, UnmatchedMention};
 use queued::QueueReader;
 pub use resolver::Resolver;
@@ -163,6 +167,8 @@ pub enum End {
 pub struct Client {
     calls: mpsc::Sender<ClientCall>,
     cluster: Arc<OnceLock<String>>,
+    /// Separate from `calls`, so that an abort does not wait behind requests.
+    abort: Arc<Notify>,
 }
 
 /// The stream from which a program reads what its chat client reports: incoming messages, replies, and changes of the
@@ -212,9 +218,10 @@ impl Client {
         let (done, link_done) = watch::channel(0);
         let link = Link::new(options, extras, link_calls, link_events, link_done, up);
         let cluster = Arc::clone(&link.cluster);
+        let abort = Arc::clone(&link.abort);
         let queued = link.queued.clone().map(QueueReader);
         tokio::spawn(link.run());
-        Ok((Client { calls, cluster }, Events { events, done, given: 0, queued }))
+        Ok((Client { calls, cluster, abort }, Events { events, done, given: 0, queued }))
     }
 
     /// Returns the name of the cluster, or `None` before the first [`Event::Connected`].
@@ -337,6 +344,19 @@ impl Client {
     pub async fn close(&self) {
         // The client may have ended already.
         let _ = self.calls.send(ClientCall::Close).await;
+    }
+
+    /// Shuts the client down without sending the requests that still wait, and returns when it has ended. If it is connected, it first
+    /// revokes its own tickets. Drop the [`Events`] or keep reading them, and use a timeout, because the replica may be slow to answer.
+    pub async fn abort(&self) {
+        self.abort.notify_one();
+        self.calls.closed().await;
+    }
+
+    /// Has the client revoke a ticket of the present account together with its own: at a logout, at another login, or at its end. This
+    /// has no effect on a ticket that the program has logged in with, which is what the request `ticket` returns after such a login.
+    pub async fn revoke_at_end(&self, ticket: &str) -> Result<(), RequestError> {
+        self.calls.send(ClientCall::RevokeAtEnd(ticket.to_owned())).await.map_err(|_| RequestError::Ended)
     }
 }
 

@@ -18,7 +18,7 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until};
 
 use super::dialer::{DialRounds, DialTarget, Dialer, LinkState, WireEvent};
@@ -54,6 +54,7 @@ pub(crate) enum ClientCall {
     },
     Fetch,
     LeaveUndelivered,
+    RevokeAtEnd(String),
     Close,
 }
 
@@ -74,6 +75,7 @@ pub(crate) struct Link {
     /// Whether the program has supplied the connection, in which case the link opens no other one.
     is_given: bool,
     pub(crate) cluster: Arc<OnceLock<String>>,
+    pub(crate) abort: Arc<Notify>,
     session: ClientSession,
     calls: mpsc::Receiver<ClientCall>,
     events: mpsc::Sender<Event>,
@@ -110,6 +112,8 @@ pub(crate) struct Link {
     is_refused: bool,
     progress: u64,
     is_closing: bool,
+    /// Whether the client closes without waiting for replies.
+    is_aborted: bool,
     over: Option<End>,
     last_failure: Option<String>,
 }
@@ -145,6 +149,7 @@ impl Link {
             proxy_line: extras.proxy_line,
             is_given,
             cluster: Arc::default(),
+            abort: Arc::default(),
             wire,
             scout: None,
             rounds: DialRounds::default(),
@@ -171,6 +176,7 @@ impl Link {
             is_refused: false,
             progress: 0,
             is_closing: false,
+            is_aborted: false,
             over: None,
             last_failure: None,
         }
@@ -202,6 +208,7 @@ impl Link {
         tokio::select! {
             happened = self.wire.next(may_read) => self.happened(happened),
             call = self.calls.recv(), if accepts_calls => self.on_call(call.unwrap_or(ClientCall::Close)),
+            () = self.abort.notified() => self.on_abort(),
             permit = events.reserve(), if has_event => {
                 if let (Ok(permit), Some(event)) = (permit, self.outbox.pop_front()) {
                     permit.send(event);
@@ -267,7 +274,7 @@ impl Link {
         self.report_connected();
         self.update_scout();
         if self.is_closing && self.is_settled() {
-            self.session.end_ticket();
+            self.session.end_tickets();
             self.carry_out();
         }
         may_read
@@ -292,7 +299,7 @@ impl Link {
     }
 
     fn is_settled(&self) -> bool {
-        self.session.is_settled() || (self.events.is_closed() && !self.session.has_requests())
+        self.is_aborted || self.session.is_settled() || (self.events.is_closed() && !self.session.has_requests())
     }
 
     /// Reports a new replica once it serves. Without a majority, each replica greets and then refuses: that would be an event each time.
@@ -316,6 +323,12 @@ impl Link {
         None
     }
 
+    fn on_abort(&mut self) {
+        self.is_closing = true;
+        self.is_aborted = true;
+        self.session.give_up();
+    }
+
     fn on_call(&mut self, call: ClientCall) {
         // What the program has acknowledged before it asked is sent before the request.
         self.session.done(*self.done.borrow());
@@ -328,6 +341,7 @@ impl Link {
             }
             ClientCall::Fetch => self.session.fetch_undelivered(),
             ClientCall::LeaveUndelivered => self.session.leave_undelivered(),
+            ClientCall::RevokeAtEnd(ticket) => self.session.adopt_ticket(ticket),
             ClientCall::Close => self.is_closing = true,
         }
     }

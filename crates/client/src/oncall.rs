@@ -6,7 +6,7 @@
 
 use chat::{Done, ErrCode, MessageId, Millis, Refusal};
 
-use crate::{ChatEvent, Client, FinalLine, Reply, RequestError};
+use crate::{ChatEvent, Client, FinalLine, Reply, RequestError, Verdict};
 
 /// An unresolved incident, as the reply to `incidents` lists it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -222,6 +222,14 @@ impl Client {
     /// Lists the unresolved incidents of a room, or else of all the account's rooms. [`Reply::incidents`] returns them.
     pub async fn incidents(&self, room: Option<&str>) -> Result<Reply, RequestError> {
         self.request_checked(room.map_or_else(|| Ok("incidents".to_owned()), |room| room_line("incidents", room))).await
+    }
+
+    /// Lists incidents like [`Client::incidents`], with the result of each one's last page and the expiry of its acknowledgement.
+    /// [`Reply::incidents_with_details`] returns them. A replica before release 0.6.0 lists them without these details.
+    pub async fn incidents_with_details(&self, room: Option<&str>) -> Result<Reply, RequestError> {
+        let line = room.map_or(Ok(""), room_field).map(|room| format!("incidents|{room}|details"));
+        let reply = self.request_checked(line).await?;
+        if matches!(reply.final_line.verdict(), Verdict::Err(_)) { self.incidents(room).await } else { Ok(reply) }
     }
 
     /// Asks who is on call in a room. The lines of [`Reply::data`] give its rotation (the accounts that take turns),

@@ -3,6 +3,7 @@
 use chat::{Done, ErrCode, RetryCode};
 
 use super::slot::{RequestId, RequestSlot, SlotState};
+use super::tickets::Tickets;
 use super::{ClientSession, InFlightLine, LinkAction, LinkPhase};
 use crate::Event;
 use crate::line::{FinalLine, Remark, Verdict};
@@ -79,7 +80,7 @@ impl ClientSession {
         let has_password = self.credentials.as_ref().is_some_and(|who| who.password.is_some());
         match last.verdict() {
             // The ticket was revoked.
-            Verdict::Err(Some(ErrCode::WrongPassword)) if has_password && self.ticket.take().is_some() => {
+            Verdict::Err(Some(ErrCode::WrongPassword)) if has_password && self.tickets.forget_login() => {
                 self.restore();
                 return;
             }
@@ -251,6 +252,7 @@ impl ClientSession {
                 RequestKind::Create(who) | RequestKind::Login(who) | RequestKind::Redeem(who),
                 Done::Create { name } | Done::Login { name, .. },
             ) => {
+                self.end_tickets_of_previous_login();
                 self.switch_account(Some(AccountLogin { name: name.to_owned(), password: who.password.clone() }));
                 self.ask_for_ticket();
                 let has_mail = matches!(done, Done::Login { undelivered: 1.., .. });
@@ -267,9 +269,10 @@ impl ClientSession {
                 if let Some(who) = &mut self.credentials {
                     who.password = Some(new.clone());
                 }
-                self.ticket = None;
+                self.tickets = Tickets::default();
                 self.ask_for_ticket();
             }
+            (_, Done::Ticket { ticket }) => self.tickets.on_given_to_program(ticket.0),
             (RequestKind::Quit, _) => self.phase = LinkPhase::Down,
             _ => {}
         }

@@ -25,7 +25,21 @@ impl HeldIncidentEvents {
     /// Removes and returns the events of the incident `id`.
     pub(super) fn take(&mut self, id: MessageId) -> Vec<ChatEvent> {
         self.current = None;
-        self.events.extract_if(.., |event| event.incident() == Some(id)).collect()
+        self.events.extract_if(.., |event| event.related_incident() == Some(id)).collect()
+    }
+
+    /// Drops the current incident's previous result if `newer` is a result, and otherwise its previous step.
+    fn drop_superseded(&mut self, newer: &ChatEvent) {
+        let is_step = |event: &ChatEvent| event.incident().is_some();
+        let mut current = self
+            .events
+            .iter()
+            .enumerate()
+            .rev()
+            .take_while(|(_, held)| held.what != "triggered" && held.related_incident() == self.current);
+        if let Some((at, _)) = current.find(|(_, held)| is_step(held) == is_step(newer)) {
+            self.events.remove(at);
+        }
     }
 }
 
@@ -33,7 +47,7 @@ impl ClientSession {
     /// Holds back an incident's event that may be part of a history rather than live, and returns `None`. Any other
     /// event is returned to the caller.
     pub(super) fn hold_incident_event(&mut self, event: ChatEvent) -> Option<ChatEvent> {
-        let Some(id) = event.incident().filter(|_| self.keeps_incident_events) else { return Some(event) };
+        let Some(id) = event.related_incident().filter(|_| self.keeps_incident_events) else { return Some(event) };
         let Some(kept) = self.kept_by_pending_read() else { return Some(event) };
         // A program that has missed an incident needs to know where it stands, and must not be alarmed by a page that was answered since.
         let keeps_only_newest = self.is_bounded || self.flights.front() == Some(&InFlightLine::Chats);
@@ -43,7 +57,7 @@ impl ClientSession {
         } else if held.current != Some(id) {
             return Some(event);
         } else if keeps_only_newest {
-            held.events.pop_if(|last| last.incident() == Some(id) && last.what != "triggered");
+            held.drop_superseded(&event);
         }
         if kept != KeptData::WithoutTexts || held.events.len() < HELD_WITHOUT_TEXTS_MAX {
             held.events.push(event);

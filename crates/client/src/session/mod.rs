@@ -36,6 +36,7 @@ use super::{ClientExtras, Event};
 use incidents::HeldIncidentEvents;
 pub(crate) use slot::{KeptData, RequestId};
 use slot::{RequestSlot, SlotState};
+use tickets::Tickets;
 
 /// The maximum number of requests without a reply, sent or not. Further callers wait.
 pub(crate) const REQUESTS_MAX: usize = 1024;
@@ -66,7 +67,7 @@ enum InFlightLine {
     Restore,
     /// A `ticket`, which requests a login ticket for this client.
     Ticket,
-    /// A `ticket|end`, which revokes the client's ticket.
+    /// A `ticket|end`, which revokes one of the client's own tickets.
     TicketEnd,
     /// A `deliver` for a page of undelivered messages.
     Page,
@@ -148,8 +149,7 @@ pub(crate) struct ClientSession {
     phase: LinkPhase,
     /// The name and password with which the client logs in again.
     credentials: Option<AccountLogin>,
-    /// The login ticket, which is used in place of the password.
-    ticket: Option<String>,
+    tickets: Tickets,
     remember: Remember,
     /// Whether the account is logged out on this connection, because a `create` or a `login` was refused.
     is_login_ended: bool,
@@ -202,7 +202,7 @@ impl ClientSession {
         ClientSession {
             phase: LinkPhase::Down,
             credentials: None,
-            ticket: None,
+            tickets: Tickets::default(),
             remember: options.remember,
             is_login_ended: false,
             hello: None,
@@ -459,7 +459,7 @@ impl ClientSession {
             self.chats = Chats::default();
         }
         self.credentials = who;
-        self.ticket = None;
+        self.tickets = Tickets::default();
         self.is_login_ended = false;
     }
 
@@ -575,7 +575,10 @@ impl ClientSession {
             self.kinds_in_flight().any(|other| other.class() == Class::Alone || other.class() != kind.class());
         let catching_up = *kind == RequestKind::Deliver && self.mailbox.catch_up != CatchUp::Done;
         let in_flight_max = if self.sends_singly { 1 } else { self.in_flight_max };
-        let fits = !is_apart && !catching_up && self.kinds_in_flight().count() < in_flight_max;
+        // A ticket can be revoked only once it has arrived.
+        let awaits_ticket =
+            matches!(kind, RequestKind::Logout | RequestKind::Quit) && self.flights.contains(&InFlightLine::Ticket);
+        let fits = !is_apart && !awaits_ticket && !catching_up && self.kinds_in_flight().count() < in_flight_max;
         fits.then_some(RequestId(self.first + position as u64))
     }
 
@@ -584,7 +587,7 @@ impl ClientSession {
         let received = self.mailbox.received();
         let credentials = self.credentials.clone();
         if self.slot(id).is_some_and(|slot| matches!(slot.kind, RequestKind::Logout | RequestKind::Quit)) {
-            self.end_ticket();
+            self.end_tickets();
         }
         let Some(slot) = self.slot(id) else { return };
         slot.state = SlotState::InFlight;

@@ -10,6 +10,7 @@ mod accounts;
 mod extras;
 mod incidents;
 mod people;
+mod tickets;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 

@@ -120,3 +120,23 @@ fn a_request_that_waits_for_an_upgrade_is_reported_and_then_given_up_only_with_t
         assert_eq!((notes, replies), expected);
     }
 }
+
+#[test]
+fn old_results_come_with_the_history_and_displace_neither_a_step_nor_other_metadata() {
+    let mut session = alice(&ClientExtras::default().fetching_on_demand().known_with_replies().bounded_in_bytes());
+    session.request(b"history|#ops");
+    let lines = [
+        "event|#ops|NOW|page_result|live|5|accepted|",
+        "event|#ops|OLD|reacted|reactor|4|x|1",
+        "event|#ops|OLD|triggered|alerts|5",
+        "event|#ops|OLD|paged|first|5",
+        "event|#ops|OLD|page_result|first|5|failed|why",
+        "event|#ops|OLD|acknowledged|bob|5",
+        "event|#ops|OLD|page_result|second|5|failed|why",
+        "past|4|bob|#ops|OLD|text",
+        "past|5|alerts|#ops|OLD|text",
+        "ok|history|2",
+    ];
+    let known = r#"known: ["reactor", "alerts", "bob", "second"]"#;
+    assert_eq!(hears(&mut session, &lines), ["history|#ops", "page_result by live", known]);
+}
