@@ -7,6 +7,7 @@
 //! - No password is shown, even if it is typed in a wrong place.
 //! - No login becomes a message, and nothing that was typed while a password is being checked: see [`password_check`].
 
+mod acknowledgements;
 mod files;
 mod message_actions;
 mod oncall;
@@ -41,6 +42,7 @@ use jiff::Timestamp;
 use plainsong_client::Message;
 use plainsong_server::text::{LINE_SEPARATOR, one_line, split_message};
 
+use acknowledgements::WantedExpiries;
 pub(super) use files::FileTransfer;
 use files::PendingTransfer;
 use message_actions::ShownMessages;
@@ -93,6 +95,8 @@ enum PendingRequest {
     Topic(String),
     /// A request of on-call paging.
     OnCall(OnCallRequest),
+    /// A lookup of how long acknowledgements last.
+    Expiries(WantedExpiries),
     /// A request about other accounts.
     People(PeopleRequest),
     /// A request that reads or changes the account's own settings.
@@ -141,6 +145,7 @@ pub(super) struct Console {
     chats: ChatStates,
     recent: ShownMessages,
     incident_texts: IncidentTexts,
+    wanted_expiries: WantedExpiries,
     /// Whether the user has been told that the oldest pending request waits for an upgrade of the cluster.
     is_upgrade_reported: bool,
     /// Set after a login until the unread messages have been reported. `true` includes direct chats, whose messages are not about to be

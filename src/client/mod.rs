@@ -15,6 +15,7 @@
 //! - While the account's notifications are paused, only a page rings the bell.
 //! - A display name is shown only after its account name.
 //! - In a terminal, it keeps looking for a replica until the user quits.
+//! - However it ends, short of being killed outright or having no replica, it revokes the tickets that it created for itself.
 //! - Text from other users cannot control the terminal.
 
 mod chats;
@@ -35,6 +36,7 @@ mod render;
 mod rooms;
 mod screen;
 mod search;
+mod signals;
 mod terminal;
 
 use std::io::{self, IsTerminal};
@@ -43,15 +45,21 @@ use std::time::Duration;
 
 use clap::Args;
 use plainsong_client::{Client, ClientExtras, Fetch, Remember};
+use tokio::signal::unix::SignalKind;
+use tokio::time::timeout;
 
 use self::commands::login_line;
 use super::Failure;
 use super::access::{PasswordArg, Servers, variable};
 pub(super) use escape::{escape_for_terminal, needs_escaping};
+use signals::EndSignals;
 use terminal::Login;
 
 /// How long a replica may be silent before an interactive client probes it. It is short, because a person is waiting.
 const PROBE_AFTER: Duration = Duration::from_millis(500);
+
+/// How long a client that ends waits for the revocation of its tickets.
+const REVOKE_WITHIN: Duration = Duration::from_secs(2);
 
 pub(super) const HELP: &str = "\
 In a terminal, /create NAME creates an account, /join #ROOM joins a room, /to NAME opens a conversation, and /help lists the other \
@@ -131,10 +139,33 @@ async fn run_session(servers: Servers, login: Option<Login>, is_raw: bool) -> Re
             extras = extras.incident_events_with_replies().giving_up_on_upgrades();
         }
         let (client, events) = Client::open_with(options, extras)?;
-        return Ok(terminal::run(client, events, login, is_raw, &servers).await?);
+        let session = async { Ok(terminal::run(&client, events, login, is_raw, &servers).await?) };
+        return run_and_revoke(&client, session, &[SignalKind::hangup(), SignalKind::terminate()]).await;
     }
     let (client, events) = Client::connect(options).await?;
     let login = login.map(|Login { name, password }| login_line(&name, password.as_deref()));
     let input = tokio::io::BufReader::new(tokio::io::stdin());
-    pipe::run(client, events, login, input, tokio::io::stdout(), is_seen).await
+    let session = pipe::run(client.clone(), events, login, input, tokio::io::stdout(), is_seen);
+    run_and_revoke(&client, session, &[]).await
+}
+
+/// Runs `session` until it ends or a signal arrives, and then revokes the client's tickets. The signals in `normal_ends` count as a success,
+/// and the others end the process.
+async fn run_and_revoke(
+    client: &Client,
+    session: impl Future<Output = Result<(), Failure>>,
+    normal_ends: &[SignalKind],
+) -> Result<(), Failure> {
+    let mut signals = EndSignals::catch()?;
+    let (ended, signal) = tokio::select! {
+        biased;
+        signal = signals.next() => (Ok(()), Some(signal)),
+        ended = session => (ended, None),
+    };
+    // The session has dropped its events, so no message is acknowledged that was not shown.
+    let _ = timeout(REVOKE_WITHIN, client.abort()).await;
+    if let Some(signal) = signal.filter(|signal| !normal_ends.contains(signal)) {
+        signals::die_from(signal);
+    }
+    ended
 }

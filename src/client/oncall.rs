@@ -1,10 +1,10 @@
 //! Describes the events and replies of on-call paging in words. This module is pure. Callers escape its lines for the terminal.
 
 use chat::{Done, Millis};
-use plainsong_client::{ChatEvent, Incident, Reply};
+use plainsong_client::{AckExpiry, ChatEvent, Incident, IncidentDetails, Reply};
 use plainsong_server::text::LINE_SEPARATOR;
 
-use super::render::{MessageFormatter, counted};
+use super::render::{INDENT, MessageFormatter, counted};
 
 /// The name under which a page for all members of a room is logged.
 const EVERYONE: &str = "@all";
@@ -15,13 +15,25 @@ pub(super) fn is_page_for(name: &str, me: &str) -> bool {
 }
 
 /// Describes an event of an incident, or a change of a room's schedule, for the account `me`.
-pub(super) fn describe_event(ChatEvent { what, by, value: id, .. }: &ChatEvent, me: &str) -> String {
+pub(super) fn describe_event(event: &ChatEvent, me: &str) -> String {
+    if let Some(result) = event.page_result() {
+        return format!("incident {}: {}", result.incident, result.describe(me));
+    }
+    let ChatEvent { what, by, value: id, .. } = event;
     let who = if by == me { "you" } else { by };
     match what.as_str() {
         "oncall" => format!("{who} changed the on-call schedule"),
         "paged" => format!("incident {id} paged {who}"),
         "expired" => format!("the acknowledgement of incident {id} by {who} expired"),
         _ => format!("{who} {what} incident {id}"),
+    }
+}
+
+/// Says how long an acknowledgement lasts.
+pub(super) fn describe_expiry(expiry: AckExpiry, formatter: &MessageFormatter) -> String {
+    match expiry {
+        AckExpiry::At(time) => format!("until {}", formatter.day_and_time(time)),
+        AckExpiry::Never => "until resolved".to_owned(),
     }
 }
 
@@ -43,7 +55,14 @@ pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Opt
         ["oncall", room, next_change] => return Some(describe_schedule(room, next_change, &reply.data, local)),
         ["incidents", "0"] => "no unresolved incidents".to_owned(),
         ["incidents", listed] => {
-            lines.extend(reply.incidents().map(|incident| describe_incident(&incident)));
+            for (incident, IncidentDetails { ack_expiry, last_page, .. }) in reply.incidents_with_details() {
+                lines.push(describe_incident(&incident));
+                lines.extend(last_page.map(|result| format!("{INDENT}{}", result.describe(""))));
+                lines.extend(
+                    ack_expiry
+                        .map(|expiry| format!("{INDENT}stays acknowledged {}", describe_expiry(expiry, formatter))),
+                );
+            }
             format!("{}; /ack ID stops the pages, /resolve ID ends one", count(listed, "unresolved incident"))
         }
         ["heartbeat", room, watched] => {

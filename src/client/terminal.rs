@@ -72,7 +72,7 @@ pub(super) struct Login {
 }
 
 pub(super) async fn run(
-    client: Client,
+    client: &Client,
     events: Events,
     login: Option<Login>,
     is_raw: bool,
@@ -87,14 +87,7 @@ pub(super) async fn run(
     if let Some(Login { name, password }) = login {
         console.log_in(&name, password.as_deref(), now);
     }
-    let mut terminated = signal(SignalKind::terminate())?;
-    let mut hung_up = signal(SignalKind::hangup())?;
-    let raw = RawModeGuard::enter()?;
-    tokio::select! {
-        ended = run_session(&client, events, console, raw, history.as_deref(), servers) => ended,
-        _ = terminated.recv() => Ok(()),
-        _ = hung_up.recv() => Ok(()),
-    }
+    run_session(client, events, console, RawModeGuard::enter()?, history.as_deref(), servers).await
 }
 
 async fn run_session(
@@ -115,6 +108,8 @@ async fn run_session(
     let mut transfers = FuturesUnordered::new();
     loop {
         while let Some(one) = console.take_transfer() {
+            // If the client has ended, its events say so.
+            let _ = client.revoke_at_end(one.ticket()).await;
             transfers.push(transfer(one, servers));
         }
         output.write_all(console.text().as_bytes()).await?;

@@ -11,6 +11,7 @@ mod pastes;
 mod people;
 mod pty;
 mod rooms;
+mod tickets;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

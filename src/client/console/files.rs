@@ -27,6 +27,15 @@ pub(in crate::client) enum FileTransfer {
     Download(Download),
 }
 
+impl FileTransfer {
+    pub(in crate::client) fn ticket(&self) -> &str {
+        match self {
+            Self::Upload(upload) => &upload.secret,
+            Self::Download(download) => &download.secret,
+        }
+    }
+}
+
 impl Console {
     pub(super) fn send_file(&mut self, typed: &str, now: Instant) {
         if self.to.is_none() || self.account.is_none() {

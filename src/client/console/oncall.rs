@@ -32,7 +32,9 @@ pub(super) enum OnCallRequest {
     AcknowledgeRoom(String),
     /// `/override`. Without a duration, it removes the account's overrides.
     Override { room: String, account: Name, duration: Option<String> },
-    /// `/oncall` or `/incidents`. The reply is printed.
+    /// `/incidents`. A replica before release 0.6.0 refuses to add details, and is then sent the request `plain`.
+    DetailedList { plain: String },
+    /// `/oncall`, or `/incidents` without details. The reply is printed.
     List,
     /// A request for the list of incidents, sent after events may have been lost. Only the incidents that have paged
     /// the user are reported.
@@ -126,7 +128,9 @@ fn translate(command: &str, rest: &str, open: Option<&str>) -> Translation {
         ("/escalate", Some(id), "") => change(format!("escalate|{id}"), "escalated", id),
         ("/resolve", Some(id), "") => change(format!("resolve|{id}"), "resolved", id),
         ("/escalate" | "/resolve", ..) | ("/ack", Some(_), _) => Err(usage(command)),
-        ("/incidents", ..) if rest.is_empty() => Ok(("incidents".to_owned(), OnCallRequest::List)),
+        ("/incidents", ..) if rest.is_empty() => {
+            Ok(("incidents||details".to_owned(), OnCallRequest::DetailedList { plain: "incidents".to_owned() }))
+        }
         _ => {
             let (room, rest) = room_and_rest(command, rest, open)?;
             translate_in_room(command, room, rest)
@@ -138,7 +142,11 @@ fn translate_in_room(command: &str, room: String, rest: &str) -> Translation {
     let (first, others) = split_word(rest);
     match (command, rest) {
         ("/ack", "") => Ok((format!("acknowledge|{room}"), OnCallRequest::AcknowledgeRoom(room))),
-        ("/oncall" | "/incidents", "") => Ok((format!("{}|{room}", &command[1..]), OnCallRequest::List)),
+        ("/oncall", "") => Ok((format!("oncall|{room}"), OnCallRequest::List)),
+        ("/incidents", "") => Ok((
+            format!("incidents|{room}|details"),
+            OnCallRequest::DetailedList { plain: format!("incidents|{room}") },
+        )),
         ("/page", _) if first.starts_with('@') && !others.is_empty() => {
             let account = account_name(first.trim_end_matches([':', ',']))?;
             let text = one_line(others);
@@ -213,16 +221,19 @@ impl Console {
         }
     }
 
-    pub(super) fn on_oncall_reply(&mut self, request: OnCallRequest, reply: &Reply) {
+    pub(super) fn on_oncall_reply(&mut self, request: OnCallRequest, reply: &Reply, now: Instant) {
         let last = &reply.final_line;
         let is_unmatched = last.incidents_matched() == Some(0);
         let notice = match request {
             OnCallRequest::MissedPages => return self.report_missed_pages(reply),
+            OnCallRequest::DetailedList { plain } if matches!(last.verdict(), Verdict::Err(_)) => {
+                return self.submit_as(plain, PendingRequest::OnCall(OnCallRequest::List), now);
+            }
             OnCallRequest::Page { .. } if matches!(last.verdict(), Verdict::Err(_)) => {
                 format!("nobody was paged: {}", explain_refusal(&request, last))
             }
             _ if last.verdict() != Verdict::Ok => format!("error: {}", explain_refusal(&request, last)),
-            OnCallRequest::List => return self.print_reply(reply),
+            OnCallRequest::List | OnCallRequest::DetailedList { .. } => return self.print_reply(reply),
             OnCallRequest::Page { room, text, .. } => {
                 let Some(triggered) = last.triggered() else { return self.print_reply(reply) };
                 let from = self.account.clone().unwrap_or_default();
@@ -232,11 +243,17 @@ impl Console {
                 format!("you triggered incident {} in {}", message.id, message.to)
             }
             OnCallRequest::Change { id, .. } if is_unmatched => format!("incident {id} is already resolved"),
-            OnCallRequest::Change { what, id } => format!("you {what} incident {id}"),
+            OnCallRequest::Change { what, id } => {
+                if what == "acknowledged" {
+                    self.wanted_expiries.add_incident(id);
+                }
+                format!("you {what} incident {id}")
+            }
             OnCallRequest::AcknowledgeRoom(room) if is_unmatched => {
                 format!("no incident in {room} is triggered; /incidents lists those of all your rooms")
             }
             OnCallRequest::AcknowledgeRoom(room) => {
+                self.wanted_expiries.add_room(&room);
                 format!("you acknowledged {} in {room}", counted(last.incidents_matched().unwrap_or(0), "incident"))
             }
             OnCallRequest::Override { room, account, duration: Some(duration) } => {
@@ -277,6 +294,11 @@ impl Console {
                 self.print_alert(&format!("{line}{text}; /ack {id} acknowledges it"));
                 return;
             }
+            _ if event.page_result().is_some_and(|result| result.is_failure()) => {
+                self.print_alert(&line);
+                return;
+            }
+            ("acknowledged", Some(id)) => self.wanted_expiries.add_incident(id),
             ("triggered", Some(id)) => self.incident_texts.on_triggered(id),
             ("resolved", Some(id)) => drop(self.incident_texts.0.remove(&id)),
             _ => {}
@@ -294,9 +316,14 @@ impl Console {
             let format = if time.date() == day { "%H:%M" } else { "%Y-%m-%d %H:%M" };
             format!("{INDENT}{} {}", time.strftime(format), describe_event(event, me))
         };
-        let lines: Vec<_> = events.iter().filter(|event| event.incident() == Some(message.id)).map(describe).collect();
+        let lines: Vec<_> =
+            events.iter().filter(|event| event.related_incident() == Some(message.id)).map(describe).collect();
         if !lines.is_empty() {
             self.incident_texts.add(message);
+        }
+        let last_step = events.iter().rfind(|event| event.incident() == Some(message.id));
+        if last_step.is_some_and(|event| event.what == "acknowledged") {
+            self.wanted_expiries.add_incident(message.id);
         }
         lines
     }

@@ -26,7 +26,7 @@ impl Console {
                 self.incident_texts.on_message(message);
                 self.message(message, now);
             }
-            Event::Happened(event) if event.what == "oncall" || event.incident().is_some() => {
+            Event::Happened(event) if event.what == "oncall" || event.related_incident().is_some() => {
                 self.on_paging_event(event)
             }
             Event::Happened(event) if event.what == "profile" => self.refresh_profile(now),
@@ -77,6 +77,7 @@ impl Console {
             Event::Other(line) => self.screen.print(&escape_for_terminal(line)),
             Event::Ended(_) => self.quit_deadline = Some(now),
         }
+        self.look_up_wanted_expiries(now);
         self.look_up_wanted_names(now);
     }
 
@@ -106,13 +107,14 @@ impl Console {
 
     /// Switches to another account, or to none. Resets the open chat, the unread counts and the ticket, which belong to the previous one.
     fn switch_account(&mut self, name: Option<&str>) {
+        // Every login revokes the ticket, even one to the same account.
+        self.ticket = None;
         if self.account.as_deref().is_some_and(|account| name != Some(account)) {
             self.to = None;
             self.opening = None;
             self.chats = ChatStates::default();
             self.recent = ShownMessages::default();
             self.incident_texts = IncidentTexts::default();
-            self.ticket = None;
             self.next_results = None;
         }
         if self.account.as_deref() != name {
@@ -149,6 +151,7 @@ impl Console {
             Some(Done::Create { name }) => self.switch_account(Some(name)),
             Some(Done::Logout { .. } | Done::Delete { .. }) => self.switch_account(None),
             Some(Done::Chats { .. }) if !self.is_raw => self.chats.listed(&reply.chats().collect::<Vec<_>>()),
+            Some(Done::Passwd { .. }) => self.ticket = None,
             Some(Done::End { room }) => self.drop_chat(room),
             Some(Done::Later(answer)) => self.chats.notified(answer, &reply.data),
             _ => {}
@@ -221,7 +224,8 @@ impl Console {
             }
             (PendingRequest::Search(search), Some(_)) => self.on_search_results(search, reply),
             (PendingRequest::Topic(room), Some(_)) => self.print_topic(&room),
-            (PendingRequest::OnCall(request), _) => self.on_oncall_reply(request, reply),
+            (PendingRequest::OnCall(request), _) => self.on_oncall_reply(request, reply, now),
+            (PendingRequest::Expiries(wanted), _) => self.print_expiries(&wanted, reply),
             (PendingRequest::People(request), _) => self.on_people_reply(request, reply, now),
             (PendingRequest::Profile(request), _) => self.on_profile_reply(&request, reply, now),
             (PendingRequest::Pin(request), _) => self.on_pin_reply(&request, reply),

@@ -22,14 +22,18 @@ fn commands_become_requests_and_are_confirmed_in_words() {
         ("/escalate 52", "escalate|52", "escalate|1", "you escalated incident 52"),
         ("/resolve 52", "resolve|52", "resolve|0", "incident 52 is already resolved"),
         ("/oncall", "oncall|#ops", "oncall|#ops|-", "nobody is on call in #ops"),
-        ("/incidents", "incidents", "incidents|0", "no unresolved incidents"),
-        ("/incidents #lunch", "incidents|#lunch", "incidents|0", "no unresolved incidents"),
+        ("/incidents", "incidents||details", "incidents|0", "no unresolved incidents"),
+        ("/incidents #lunch", "incidents|#lunch|details", "incidents|0", "no unresolved incidents"),
         ("/override @bob 8h", "override|#ops|bob||8h", "override|#ops", "bob is on call in #ops for the next 8h"),
         ("/override bob off", "override|#ops|bob", "override|#ops", "removed the overrides of bob in #ops"),
     ] {
         assert_eq!(alice.types(&format!("{line}\r")), [request]);
         let text = alice.is_answered(Done::Later(result));
         assert!(text.contains(shown), "{line}: {text:?}");
+        if shown.starts_with("you acknowledged") {
+            assert_eq!(alice.types("").len(), 1, "the expiry is looked up");
+            alice.is_answered(Done::Later("incidents|0"));
+        }
     }
 }
 
@@ -64,6 +68,11 @@ fn only_a_page_for_this_account_rings_even_in_a_muted_room_that_is_not_open() {
         ("paged|bob|52", "incident 52 paged bob\n", false),
         ("paged|alice|52", "incident 52 paged you: disk 3 / is full; /ack 52 acknowledges it\n", true),
         ("paged|@all|53", "incident 53 paged @all; /ack 53 acknowledges it\n", true),
+        (
+            "page_result|alice|52|failed|it timed out",
+            "#ops: incident 52: the page to you failed: it timed out\n",
+            false,
+        ),
         ("acknowledged|alice|52", "you acknowledged incident 52\n", false),
         ("expired|alice|52", "the acknowledgement of incident 52 by you expired\n", false),
         ("escalated|bob|52", "bob escalated incident 52\n", false),
@@ -80,9 +89,11 @@ fn a_history_shows_old_events_below_their_message_without_the_bell() {
     let history = [
         "event|#ops|2026-12-17T12:00:00.000Z|triggered|bob|52",
         "event|#ops|2026-12-18T01:00:00.000Z|paged|alice|52",
+        "event|#ops|2026-12-18T01:00:00.000Z|page_result|alice|52|unreachable|no device",
         "past|52|bob|#ops|2026-12-17T12:00:00.000Z|full",
     ];
-    let events = "      12:00 bob triggered incident 52\n      2026-12-18 01:00 incident 52 paged you\n";
+    let events = "      12:00 bob triggered incident 52\n      2026-12-18 01:00 incident 52 paged you\n      \
+                  2026-12-18 01:00 incident 52: there is no way to reach you: no device\n";
     for (line, message) in [("/to #ops\r", "bob: full\n"), ("/history #ops\r", "bob to #ops: full (52)\n")] {
         let mut alice = TestUser::logged_in();
         alice.types(line);
@@ -135,5 +146,48 @@ fn the_commands_have_help_and_completion() {
     assert!(alice.console.text().contains("  /resolve ID           end an incident\n"));
     alice.types("/inc");
     alice.types("\t");
-    assert_eq!(alice.types("\r"), ["incidents"]);
+    assert_eq!(alice.types("\r"), ["incidents||details"]);
+}
+
+const ACKNOWLEDGED: [&str; 6] = [
+    "incident|52|#ops|acknowledged|alice|full",
+    "incident_details|52|2026-12-17T13:00:00.000Z|bob|failed|it timed out",
+    "incident|53|#ops|acknowledged|bob|slow",
+    "incident_details|53|-|||",
+    "incident|54|#ops|acknowledged|bob|down",
+    "incident_details|54|-|||",
+];
+
+#[test]
+fn the_expiries_of_acknowledgements_are_looked_up_together() {
+    let mut alice = TestUser::logged_in();
+    alice.types("/ack #ops\r");
+    alice.is_answered(Done::Later("acknowledge|1"));
+    alice.sees_event("#ops", "acknowledged|bob|53");
+    alice.sees_event("#ops", "acknowledged|bob|54");
+    for (request, shown) in [
+        ("incidents|#ops|details", "incident 52 stays acknowledged until Thu 2026-12-17 13:00\n"),
+        ("incidents||details", "incidents 53, 54 stay acknowledged until resolved\n"),
+    ] {
+        assert_eq!(alice.types(""), [request]);
+        let text = alice.receives_reply(&ACKNOWLEDGED, Done::Later("incidents|3"));
+        assert!(text.contains(shown) && text.matches("until").count() == 1, "{text:?}");
+    }
+}
+
+#[test]
+fn the_list_has_details_if_the_replica_does() {
+    let mut alice = TestUser::logged_in();
+    alice.types("/incidents\r");
+    let text = alice.receives_reply(&ACKNOWLEDGED, Done::Later("incidents|3"));
+    let details =
+        "full\n      the page to bob failed: it timed out\n      stays acknowledged until Thu 2026-12-17 13:00\n";
+    assert!(text.contains(details), "{text:?}");
+
+    alice.types("/incidents #ops\r");
+    assert!(!alice.is_answered(chat::Refusal::new(chat::ErrCode::BadRequest, "an earlier release")).contains("error"));
+    assert_eq!(alice.types(""), ["incidents|#ops"]);
+    assert!(
+        alice.receives_reply(&ACKNOWLEDGED[..1], Done::Later("incidents|1")).contains("acknowledged by alice: full")
+    );
 }
