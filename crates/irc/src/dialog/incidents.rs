@@ -1,17 +1,20 @@
-//! On-call paging: the commands `PAGE`, `ACK` and `RESOLVE`, and a `NOTICE` from the server for each event.
+//! On-call paging: the commands `PAGE`, `ACK`, `RESOLVE` and `INCIDENTS`, and a `NOTICE` from the server for each event.
 //!
 //! A replica sends no event to the connection that caused it, so the gateway writes the same notice itself as the confirmation. Replayed
-//! history has no notices: there, an incident is a plain message.
+//! history has only one kind of notice: the result of the last page of an incident that is still triggered.
 
-use chat::{ErrCode, MessageId, Millis, Refusal};
-use plainsong_client::{ChatEvent, FinalLine, Incident, Message};
+use chat::{Done, ErrCode, MessageId, Millis, Refusal};
+use plainsong_client::{AckExpiry, ChatEvent, FinalLine, Incident, IncidentDetails, Message, PageResult};
 
 use super::messages::message_id;
 use super::render::MessageMetadata;
 use super::{Dialog, ReplyResult, code, refusal_text, room_name};
 use crate::numerics::*;
-use crate::text::without_colours;
+use crate::text::{LINE_BREAK, without_colours};
 use crate::writer::Author;
+
+/// With more waiting pushes than this, the expiry of an acknowledgement is not looked up.
+const LOOKUP_BACKLOG_MAX: usize = 16;
 
 /// Returns the text of the notice for an event. A page for the reader `me` begins with that name, which makes IRC clients highlight it.
 fn describe(what: &str, by: &str, id: &str, me: &str) -> String {
@@ -25,14 +28,119 @@ fn describe(what: &str, by: &str, id: &str, me: &str) -> String {
     }
 }
 
+/// Says how long an acknowledgement lasts. The gateway does not know the user's time zone.
+fn describe_expiry(expiry: AckExpiry) -> String {
+    match expiry {
+        AckExpiry::At(time) => {
+            let time = time.to_string();
+            let minute = time.rsplit_once(':').map_or(time.as_str(), |(minute, _)| minute);
+            format!("until {} UTC", minute.replace('T', " "))
+        }
+        AckExpiry::Never => "until it is resolved".to_owned(),
+    }
+}
+
+/// Returns an incident's line in a list. Its text comes last, because a long line is cut.
+fn describe_listed(incident: &Incident, details: &IncidentDetails, me: &str) -> String {
+    let Incident { id, room, is_acknowledged, account, text, .. } = incident;
+    let state = match (is_acknowledged, details.ack_expiry) {
+        (true, Some(expiry)) => format!("acknowledged by {account} {}", describe_expiry(expiry)),
+        (true, None) => format!("acknowledged by {account}"),
+        (false, _) if account.is_empty() => "triggered".to_owned(),
+        (false, _) => format!("triggered, paged {account}"),
+    };
+    let result = details.last_page.as_ref().map(|result| format!(" ({})", result.describe(me))).unwrap_or_default();
+    format!("incident {id} in {room}, {state}{result}: {}", text.replace(LINE_BREAK, " / "))
+}
+
 impl Dialog {
     /// Sends the IRC client a `NOTICE` about an on-call event: a change to an incident, or to a room's on-call
     /// schedule.
-    pub(super) async fn on_paging_event(&mut self, ChatEvent { chat, time, what, by, value }: &ChatEvent) {
+    pub(super) async fn on_paging_event(&mut self, event: &ChatEvent) {
+        let ChatEvent { chat, time, what, by, value } = event;
         if self.is_unknown_room(chat) {
             let _ = Box::pin(self.find_room(chat, false)).await;
         }
+        if let Some(result) = event.page_result() {
+            self.send_page_result(chat, *time, &result);
+            return;
+        }
         self.send_paging_notice(chat, *time, &describe(what, by, value, &self.me));
+        if let Some(id) = event.incident().filter(|_| what == "acknowledged") {
+            let is_first = self.last_acknowledged.replace(*time) != Some(*time);
+            // While a reply is awaited, a backlog of events can overflow the queue, and one of them may be a page.
+            let has_backlog = self.exchange.borrow().pushes.len() > LOOKUP_BACKLOG_MAX;
+            if is_first && !has_backlog {
+                Box::pin(self.show_ack_expiry(id, *time)).await;
+            }
+        }
+    }
+
+    pub(super) fn send_page_result(&mut self, room: &str, time: Millis, result: &PageResult) {
+        self.send_paging_notice(room, time, &format!("incident {}: {}", result.incident, result.describe(&self.me)));
+    }
+
+    /// Says how long an incident stays acknowledged, if it still is and the replica can tell.
+    async fn show_ack_expiry(&mut self, id: MessageId, time: Millis) {
+        let Ok(reply) = self.ask(format!("incidents|{id}|details")).await else { return };
+        if let Some((incident, IncidentDetails { ack_expiry: Some(expiry), .. })) =
+            reply.incidents_with_details().next()
+        {
+            let text = format!("incident {id} stays acknowledged {}", describe_expiry(expiry));
+            self.send_paging_notice(&incident.room, time, &text);
+        }
+    }
+
+    /// Handles `INCIDENTS`, which lists the unresolved incidents of the room `typed`, or of all rooms if that is empty.
+    pub(super) async fn list_incidents(&mut self, typed: &str) {
+        if let Err(last) = self.try_list_incidents(typed).await {
+            self.refuse_paging("INCIDENTS", typed, &last);
+        }
+    }
+
+    async fn try_list_incidents(&mut self, typed: &str) -> ReplyResult<()> {
+        let room = if typed.is_empty() { String::new() } else { room_name(typed)?.to_string() };
+        let reply = match self.ask(format!("incidents|{room}|details")).await {
+            // A replica before release 0.6.0 has no details.
+            Err(last) if code(&last).is_some() => self.ask(format!("incidents|{room}")).await?,
+            answered => answered?,
+        };
+        let mut shown = 0_u64;
+        for (incident, details) in reply.incidents_with_details() {
+            self.wait_for_room().await;
+            self.send_paging_notice(&room, self.date(), &describe_listed(&incident, &details, &self.me));
+            shown += 1;
+        }
+        let all = match reply.final_line.done() {
+            Some(Done::Later(result)) => result.strip_prefix("incidents|").and_then(|all| all.parse().ok()),
+            _ => None,
+        };
+        let summary = match all.unwrap_or(shown) {
+            1 => "1 unresolved incident".to_owned(),
+            all if all > shown => format!("{all} unresolved incidents; the list ends after the oldest {shown}"),
+            all => format!("{all} unresolved incidents"),
+        };
+        self.wait_for_room().await;
+        self.send_paging_notice(&room, self.date(), &summary);
+        Ok(())
+    }
+
+    /// Returns whether the user is known to be in the on-call order of the room `typed`, or to have an override there.
+    pub(super) async fn is_in_schedule(&mut self, typed: &str) -> bool {
+        let Ok(room) = room_name(typed) else { return false };
+        let Ok(reply) = self.ask(format!("oncall|{room}")).await else { return false };
+        let starts = ["oncall", "override"].map(|kind| format!("{kind}|{}|", self.me));
+        reply.data.iter().any(|line| starts.iter().any(|start| line.starts_with(start)))
+    }
+
+    /// Warns a user who has left a room in whose schedule they are, perhaps just by closing its window.
+    pub(super) fn warn_about_leaving(&mut self, room: &str) {
+        let text = format!(
+            "{}: you are in the on-call schedule of {room}, but have left the room on all your devices; it will not page you until you \
+             join it again",
+            self.me
+        );
+        self.send_paging_notice(room, self.date(), &text);
     }
 
     /// Writes a notice to a room, or to the user if the client does not know the room.
@@ -90,7 +198,7 @@ impl Dialog {
         if count == 0 {
             self.send_paging_notice(room.as_str(), self.date(), &format!("no incident in {room} is triggered"));
         } else if count == ids.len() as u64 {
-            for id in ids {
+            for &id in &ids {
                 self.wait_for_room().await;
                 self.confirm(room.as_str(), self.date(), "acknowledged", id);
             }
@@ -98,6 +206,9 @@ impl Dialog {
             // The list was truncated, or has changed since.
             let text = format!("{} acknowledged {count} incident{}", self.me, if count == 1 { "" } else { "s" });
             self.send_paging_notice(room.as_str(), self.date(), &text);
+        }
+        if let Some(&id) = ids.last().filter(|_| count > 0) {
+            self.show_ack_expiry(id, self.date()).await;
         }
         Ok(())
     }
@@ -121,12 +232,17 @@ impl Dialog {
         let last = self.change(format!("{request}|{id}")).await?.final_line;
         match last.incidents_matched().ok_or(last)? {
             0 => self.send_paging_notice(&room, self.date(), &format!("incident {id} is already resolved")),
-            _ => self.confirm(&room, self.date(), what, id),
+            _ => {
+                self.confirm(&room, self.date(), what, id);
+                if command == "ACK" {
+                    self.show_ack_expiry(id, self.date()).await;
+                }
+            }
         }
         Ok(())
     }
 
-    /// Refuses one of the three commands. `typed` is its room or its id, as the client wrote it.
+    /// Refuses one of these commands. `typed` is its room or its id, as the client wrote it.
     fn refuse_paging(&mut self, command: &str, typed: &str, last: &FinalLine) {
         let text = match code(last) {
             Some(ErrCode::NoSuchMessage) => format!("there is no incident {typed}"),

@@ -59,7 +59,7 @@ type ReplyResult<T = Reply> = Result<T, FinalLine>;
 
 /// The commands that need a login.
 const ACCOUNT_COMMANDS: &str = "PRIVMSG NOTICE TAGMSG REDACT MARKREAD CHATHISTORY JOIN PART KICK INVITE TOPIC MODE NAMES LIST \
-                                    WHO WHOIS ISON USERHOST MONITOR LUSERS AWAY MOTD VERSION TIME PAGE ACK RESOLVE";
+                                    WHO WHOIS ISON USERHOST MONITOR LUSERS AWAY MOTD VERSION TIME PAGE ACK RESOLVE INCIDENTS";
 
 /// Advice in a replica's refusals that names requests of the line protocol, and the same advice for IRC.
 const ADVICE: [(&str, &str); 8] = [
@@ -133,6 +133,8 @@ pub(crate) struct Dialog {
     rooms: BTreeMap<String, JoinedRoom>,
     /// Whether events were lost, so that the client's rooms have to be compared with the replica's.
     is_stale: bool,
+    /// The time of the last `acknowledged` event. The events of one request share it, and need only one lookup of their expiry.
+    last_acknowledged: Option<Millis>,
     compared_at: Option<Instant>,
     /// When the lists of members that were taken on trust are compared with exact ones.
     verifies_at: Option<Instant>,
@@ -164,6 +166,7 @@ impl Dialog {
             has_asked: false,
             rooms: BTreeMap::new(),
             is_stale: false,
+            last_acknowledged: None,
             compared_at: None,
             verifies_at: None,
             presence: ReportedPresence::default(),
@@ -304,6 +307,7 @@ impl Dialog {
             "PAGE" => self.page(line.param(0), &line.params[1..].join(" ")).await,
             "ACK" if line.param(0).starts_with('#') => self.acknowledge_room(line.param(0)).await,
             "ACK" | "RESOLVE" => self.change_incident(&line.command, line.param(0)).await,
+            "INCIDENTS" => self.list_incidents(line.param(0)).await,
             "MARKREAD" => self.markread(line).await,
             "CHATHISTORY" => self.chathistory(line).await,
             "JOIN" => {

@@ -170,6 +170,11 @@ impl Dialog {
                 self.send_new_account_notice(chat, message.time);
             }
             self.show(&message, &metadata).await;
+            if let Some(result) = &metadata.unanswered_page {
+                self.wait_for_room().await;
+                // A later time would make a client that pages by time skip messages.
+                self.send_page_result(chat, message.time, result);
+            }
             if chat == DIRECT {
                 self.mark_seen(if message.to == self.me { &message.from } else { &message.to }, message.id);
             }

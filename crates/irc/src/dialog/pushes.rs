@@ -205,7 +205,7 @@ impl Dialog {
             "read" => self.read_moved(chat, MessageId(value.parse().unwrap_or(0))).await,
             "created" => self.send_new_account_notice(by, *time),
             "edited" | "reacted" | "unreacted" | "erased" => self.message_changed(event).await,
-            _ if what == "oncall" || event.incident().is_some() => self.on_paging_event(event).await,
+            _ if what == "oncall" || event.related_incident().is_some() => self.on_paging_event(event).await,
             _ => {
                 record_metadata(&mut self.metadata, event);
                 if self.metadata.len() > METADATA_MAX {

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use chat::{MessageId, Millis};
-use plainsong_client::{ChatEvent, Message};
+use plainsong_client::{ChatEvent, Message, PageResult};
 
 use super::Dialog;
 use crate::caps::Caps;
@@ -26,9 +26,13 @@ pub(super) struct MessageMetadata {
     mentions_me: bool,
     /// The size in bytes and the name of the attached file, if any.
     file: Option<(u64, String)>,
+    /// For an incident in a history that nobody has answered, the result of its last page.
+    pub(super) unanswered_page: Option<Box<PageResult>>,
+    /// Whether the message is an incident that is acknowledged or resolved.
+    is_answered: bool,
 }
 
-/// Records the metadata of a `replied`, `mentioned` or `file` event for its message. Other events are ignored.
+/// Records what an event says about its message. Events without metadata are ignored.
 pub(super) fn record_metadata(metadata: &mut BTreeMap<MessageId, MessageMetadata>, event: &ChatEvent) {
     let fields: Vec<&str> = event.value.splitn(4, '|').collect();
     let Ok(id) = fields[0].parse().map(MessageId) else { return };
@@ -37,6 +41,15 @@ pub(super) fn record_metadata(metadata: &mut BTreeMap<MessageId, MessageMetadata
         ("mentioned", []) => metadata.entry(id).or_default().mentions_me = true,
         ("file", [bytes, _, name]) => {
             metadata.entry(id).or_default().file = Some((bytes.parse().unwrap_or(0), (*name).to_owned()));
+        }
+        ("acknowledged" | "resolved", []) => {
+            let incident = metadata.entry(id).or_default();
+            incident.is_answered = true;
+            incident.unanswered_page = None;
+        }
+        ("page_result", _) => {
+            let incident = metadata.entry(id).or_default();
+            incident.unanswered_page = event.page_result().filter(|_| !incident.is_answered).map(Box::new);
         }
         _ => {}
     }

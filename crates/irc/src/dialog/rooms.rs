@@ -357,8 +357,15 @@ impl Dialog {
     }
 
     pub(super) async fn part(&mut self, typed: &str) {
+        // Only members can read the schedule.
+        let was_scheduled = self.is_in_schedule(typed).await;
         match self.change_room(typed, "leave", "").await {
-            Ok(room) => self.on_member_left(room.as_str(), &self.me.clone(), self.date(), None).await,
+            Ok(room) => {
+                self.on_member_left(room.as_str(), &self.me.clone(), self.date(), None).await;
+                if was_scheduled {
+                    self.warn_about_leaving(room.as_str());
+                }
+            }
             Err(last) => self.refuse("PART", typed, "", &last),
         }
     }

@@ -10,7 +10,8 @@ fn each_event_is_a_notice_and_only_a_page_for_the_reader_begins_with_the_name() 
         ("paged|bob|52", "incident 52 paged bob"),
         ("paged|alice|52", "alice: incident 52 paged you; /quote ACK 52 acknowledges it"),
         ("paged|@all|52", "alice: incident 52 paged @all; /quote ACK 52 acknowledges it"),
-        ("acknowledged|bob|52", "bob acknowledged incident 52"),
+        ("page_result|bob|52|accepted|", "incident 52: the page to bob was accepted for delivery"),
+        ("page_result|alice|52|failed|it timed out", "incident 52: the page to you failed: it timed out"),
         ("expired|bob|52", "the acknowledgement of incident 52 by bob expired"),
         ("escalated|bob|52", "bob escalated incident 52"),
         ("resolved|bob|52", "bob resolved incident 52"),
@@ -27,6 +28,7 @@ fn a_confirmation_names_no_id_or_room_that_the_list_did_not_have() {
     rig.send("ACK #ops");
     rig.answers("incidents|#ops", "incident|52|#ops|triggered|bob|full\nok|incidents|900");
     rig.answers("acknowledge|#ops", "ok|acknowledge|900");
+    rig.answers("incidents|52|details", "err|BAD_REQUEST|an earlier release");
     rig.send("RESOLVE 999");
     rig.answers("incidents", "incident|52|#ops|acknowledged|alice|full\nok|incidents|900");
     rig.answers("resolve|999", "ok|resolve|1");
@@ -49,5 +51,60 @@ fn a_page_that_was_not_confirmed_says_why() {
         rig.answers("trigger|#ops|||disk | full", refusal);
         let lines = rig.lines();
         assert!(lines.len() == 1 && lines[0].starts_with(line), "{lines:?}");
+    }
+}
+
+const ACKNOWLEDGED: &str =
+    "incident|52|#ops|acknowledged|bob|a\u{2028}b\nincident_details|52|TIME|bob|unreachable|no device";
+
+#[test]
+fn the_acknowledgements_of_one_request_need_one_lookup() {
+    let mut rig = Rig::alice("batch");
+    rig.pushes("event|#ops|TIME|acknowledged|bob|52");
+    rig.answers("incidents|52|details", &format!("{ACKNOWLEDGED}\nok|incidents|1"));
+    rig.pushes("event|#ops|TIME|acknowledged|bob|53");
+    let expected = [
+        "bob acknowledged incident 52",
+        "incident 52 stays acknowledged until 2026-11-21 14:40 UTC",
+        "bob acknowledged incident 53",
+    ];
+    assert_eq!(rig.lines(), expected.map(|text| format!(":chat.irc NOTICE #ops :{text}")));
+    assert!(rig.actions.is_empty());
+}
+
+#[test]
+fn the_list_has_details_if_the_replica_does_and_says_if_it_is_cut() {
+    let mut rig = Rig::alice("batch");
+    rig.send("INCIDENTS #Ops");
+    rig.answers("incidents|#ops|details", &format!("{ACKNOWLEDGED}\nok|incidents|900"));
+    rig.send("INCIDENTS");
+    rig.answers("incidents||details", "err|BAD_REQUEST|an earlier release");
+    rig.answers("incidents|", "incident|52|#ops|triggered|bob|full\nok|incidents|1");
+    let expected = [
+        "#ops :incident 52 in #ops, acknowledged by bob until 2026-11-21 14:40 UTC (there is no way to reach bob: no device): a / b",
+        "#ops :900 unresolved incidents; the list ends after the oldest 1",
+        "alice :incident 52 in #ops, triggered, paged bob: full",
+        "alice :1 unresolved incident",
+    ];
+    assert_eq!(rig.lines(), expected.map(|text| format!(":chat.irc NOTICE {text}")));
+}
+
+#[test]
+fn a_message_of_the_pager_comes_from_the_server() {
+    let mut rig = Rig::alice("account-tag");
+    rig.pushes("msg|80|@pager|#ops|TIME|one\u{2028}two");
+    assert_eq!(rig.lines(), [":chat.irc PRIVMSG #ops :one", ":chat.irc PRIVMSG #ops :two"]);
+}
+
+#[test]
+fn only_a_user_in_the_schedule_is_warned_after_parting() {
+    for (line, is_warned) in [("oncall|alice|0", true), ("override|alice|TIME|TIME", true), ("oncall|alice2|0", false)]
+    {
+        let mut rig = Rig::alice("batch");
+        rig.send("PART #ops");
+        rig.answers("oncall|#ops", &format!("{line}\nok|oncall|#ops|-"));
+        rig.answers("leave|#ops", "ok|leave|#ops");
+        let warning = ":chat.irc NOTICE alice :alice: you are in the on-call schedule of #ops";
+        assert_eq!(rig.lines().iter().any(|line| line.starts_with(warning)), is_warned, "{line}");
     }
 }

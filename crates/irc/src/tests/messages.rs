@@ -80,6 +80,9 @@ fn a_change_with_an_unknown_outcome_is_not_reported_as_refused() {
         if request.contains('9') {
             rig.answers("history|#ops|10|1", "past|9|bob|#ops|TIME|\nok|history|1");
         }
+        if command.starts_with("PART") {
+            rig.answers("oncall|#ops", "retry|NO_LEADER|wait");
+        }
         rig.answers(request, "retry|UNKNOWN|no replica answered in time; the request may have taken effect");
         let lines = rig.lines();
         assert!(lines.len() == 1 && lines[0].starts_with(&format!(":chat.irc FAIL {about} :")), "{lines:?}");
