@@ -195,15 +195,19 @@ push:
   # taken. Apple refuses all notifications if the address is missing or names a local host.
   contact: ""
 
-# On-call paging; see docs/ONCALL.md. Everything except the command works in every room without this section. The leader's values apply, so
-# give all replicas the same. Release 0.4 and earlier refuse a config with this section: add it only when all hosts are upgraded.
+# On-call paging; see docs/ONCALL.md. Everything except the command works in every room without this section. Give all replicas the same values;
+# `plainsong status` says if they differ. Release 0.4 and earlier refuse a config with this section: add it only when all hosts are upgraded.
 # - `command` is a program that wakes a silenced phone, such as examples/page-ntfy.sh. The leader runs it for each page. Its arguments are
 #   the account, the room, the id of the oldest incident, the number of incidents, and a link. The incident's text is on standard input. Up
 #   to eight programs run at a time, each for at most 30 seconds. A relative path starts at this config's directory.
 # - `rooms` lists the rooms for which the command runs, each in quotes, as in `["#ops"]`. A command requires at least one. Create these
 #   rooms and make them closed, because every member can trigger pages, which may cost you money.
 # - `min_seconds` is the shortest duration that a request may use, for example as `escalate`. It must be between 1 and 31622400 (366 days).
+# - `watchdog_url` is a dead man's switch, such as a check at Healthchecks. The leader requests it every `watchdog_seconds` (1 to 86400), but
+#   only while paging works. The URL is a secret. Release 0.5.0 refuses both keys.
 # oncall:
 #   command: ""
 #   rooms: []
 #   min_seconds: 60
+#   watchdog_url: ""
+#   watchdog_seconds: 60

@@ -166,7 +166,8 @@ impl Host {
             avoided: Vec::new(),
             away: None,
             push: Some(Duration::from_secs(30)),
-            paging_command_rooms: Vec::new(),
+            paging: Default::default(),
+            watchdog: None,
             formats,
             allowed: disk.state.format(),
         };

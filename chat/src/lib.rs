@@ -35,8 +35,8 @@ pub mod limits;
 pub mod prelude {
     pub use crate::{
         AccountStorage, ActivityStorage, ChoiceStorage, FactStorage, ImportStorage, InboxStorage, KeyStorage,
-        LinkStorage, MailboxStorage, MemberStorage, MessageStorage, PagingStorage, ProfileStorage, RetentionStorage,
-        RoomStorage, StorageBase, SubscriptionStorage, TicketStorage,
+        LinkStorage, MailboxStorage, MemberStorage, MessageStorage, PagingRecordStorage, PagingStorage, ProfileStorage,
+        RetentionStorage, RoomStorage, StorageBase, SubscriptionStorage, TicketStorage,
     };
 }
 
@@ -56,6 +56,7 @@ pub use reads::erasable::{ErasureCursor, ErasurePage, ErasureSearch, ErasureTarg
 pub use reads::imports::{ImportInquiry, ImportStatus};
 pub use reads::paging::{ConfirmedPage, DueWork, PagingAnswer, PagingQuery, Schedule};
 pub use reads::paging_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};
+pub use reads::paging_problems::PagingProblem;
 pub use reads::people::{AccountProfile, NamedLink, PeopleAnswer, PeopleQuery, UnmatchedMention};
 pub use reads::query::{Credential, Query};
 pub use reads::shown::ShownRanges;
@@ -72,9 +73,11 @@ pub use requests::choices::{ChoiceAction, ChoiceRequest, LevelSummary};
 pub use requests::find::{Phrase, SEARCH_RESULTS_MAX, SearchQuery, SearchScope};
 pub use requests::message_changes::{MessageChange, MessageRequest};
 pub use requests::names::NameCollector;
-pub use requests::paging::actions::{Alert, IncidentSelector, JobAction, PagingSetting, Period, Until};
+pub use requests::paging::actions::{Alert, IncidentScope, IncidentSelector, JobAction, PagingSetting, Period, Until};
 pub use requests::paging::leader_entries::{LeaderEntry, LeaderRecord};
+pub use requests::paging::monitors::MonitorRequest;
 pub use requests::paging::request::PagingRequest;
+pub use requests::paging::steps::PageReport;
 pub use requests::pins::PinRequest;
 pub use requests::profiles::ProfileChange;
 pub use requests::pruning::PruneBlocks;
@@ -111,6 +114,7 @@ pub use storage::members::MemberStorage;
 pub use storage::messages::{Envelope, MessageStorage};
 pub use storage::names::{AccountNames, NameChanges, NamesSnapshot, NetNameChanges};
 pub use storage::paging::{PagingStorage, TimerSummary};
+pub use storage::paging_records::PagingRecordStorage;
 pub use storage::profiles::ProfileStorage;
 pub use storage::retention::{AgreedTime, Delivery, RetentionStorage};
 pub use storage::rooms::RoomStorage;
@@ -126,10 +130,12 @@ pub use types::link::{Link, LinkId, LinkPurpose, LinkState, LinkToken};
 pub use types::mention::Mentions;
 pub use types::message::{AccountId, IdRange, Message, MessageId, MessageIds};
 pub use types::name::{BadName, Name};
+pub use types::page_result::{PAGE_RESULTS_FORMAT, PageResult};
 pub use types::paging::{
     Incident, IncidentEvent, JobHeartbeat, Override, PAGING_FORMAT, RoomPaging, Shifts, Step, Timer, TriggerResult,
 };
 pub use types::paging_fields::{Dedup, JobName, LocalStart, PagingDuration};
+pub use types::paging_records::{AlertId, Flapping, IncidentRecord, PagingCondition, PendingNotice, SeenNotifications};
 pub use types::password::{Password, PasswordFingerprint, PasswordHash, TicketText};
 pub use types::pattern::Pattern;
 pub use types::profile::{DisplayName, PEOPLE_FORMAT, PasswordReset, Pause, Person, Profile, QuietHours, role_word};

@@ -225,6 +225,18 @@ pub const RECENT_PAGES_MAX: usize = 1_024;
 /// entry records. Each sends an event to every member of the room, and a connection's output buffer is limited.
 pub const STEPS_PER_ENTRY_MAX: usize = 100;
 
+/// The number of resolved incidents whose records a room keeps.
+pub const RESOLVED_RECORDS_MAX: usize = 1_000;
+
+/// The number of triggers, and of resolves, whose copies are recognised for each alert.
+pub const SEEN_NOTIFICATIONS_MAX: usize = 8;
+
+/// The number of accounts that a room remembers as its monitors.
+pub const MONITORS_MAX: usize = 100;
+
+/// The maximum number of lines in a message from `@pager`. Further ones are only counted.
+pub const NOTICE_LINES_MAX: usize = 20;
+
 /// The maximum number of characters of an incident's text that an on-call notification or a list of incidents shows.
 pub const PAGE_TEXT_CHARS_MAX: usize = 300;
 

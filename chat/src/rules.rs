@@ -219,10 +219,10 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
         Command::Passwd { principal, password, .. } => {
             entry.effects.push(Effect::PasswordChanged { at: MessageId(index), account: principal.id });
             entry.revoke_resets_of(storage, principal.id)?;
-            accounts::set_password(storage, principal.id, password)?
+            accounts::set_password(storage, entry, principal.id, password)?
         }
         Command::Ticket { principal, ticket, ends, .. } => {
-            tickets::change(storage, principal.id, ticket, *ends, index)?
+            tickets::change(storage, entry, principal.id, ticket, *ends)?
         }
         Command::Operator { name, change, .. } => accounts::apply_operator_change(storage, entry, name, change)?,
         Command::OperatorErase(erasure) => erasure.apply(storage, entry)?,
@@ -245,7 +245,7 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
         }
         Command::Forget => forget::apply(storage, entry)?,
         Command::Import(record) => import::apply(storage, record, entry)?,
-        Command::Pushed(pushed) => pushed.apply(storage)?,
+        Command::Pushed(pushed) => pushed.apply(storage, entry)?,
         Command::Paging(record) => record.apply(storage, entry)?,
         Command::Expire(now) => retention::expire(storage, now.clamped_to(newest_before(index)), entry)?,
     })

@@ -19,6 +19,7 @@ pub(super) mod members;
 pub(super) mod messages;
 pub(super) mod names;
 pub(super) mod paging;
+pub(super) mod paging_records;
 pub(super) mod profiles;
 pub(super) mod retention;
 pub(super) mod rooms;
@@ -37,6 +38,7 @@ use mailboxes::MailboxStorage;
 use members::MemberStorage;
 use messages::MessageStorage;
 use paging::PagingStorage;
+use paging_records::PagingRecordStorage;
 use profiles::ProfileStorage;
 use retention::RetentionStorage;
 use rooms::RoomStorage;
@@ -63,6 +65,7 @@ pub trait Storage:
     + MailboxStorage
     + MemberStorage
     + MessageStorage
+    + PagingRecordStorage
     + PagingStorage
     + ProfileStorage
     + RetentionStorage

@@ -5,8 +5,6 @@ mod online;
 mod replica;
 
 use std::fs::{self, File};
-use std::io::{ErrorKind, Read as _};
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::thread;
 
@@ -17,7 +15,7 @@ use super::files::owner;
 use super::{DataArg, Failure, load};
 use crate::terminal::output;
 use plainsong_server::acme::AccountKey;
-use plainsong_server::config::{Config, Replication, default_config_path, is_built_in};
+use plainsong_server::config::{Config, Replication, default_config_path, is_built_in, program_problem};
 
 /// The arguments of `plainsong check-config`.
 #[derive(Debug, Args)]
@@ -91,23 +89,7 @@ pub(crate) fn warnings(file: &Path, config: &Config) -> Result<Vec<String>, Fail
 /// Returns a warning if the program in the setting `key` cannot be started. Without this check, the problem would show up only in the
 /// diagnostic log, once somebody is away or is paged.
 fn program_warning(key: &str, program: &Path) -> Option<String> {
-    let mut begin = Vec::new();
-    let why = match fs::metadata(program) {
-        _ if program.as_os_str().is_empty() => return None,
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            "does not exist on this host: install it, or correct the path"
-        }
-        Ok(found) if !found.is_file() || found.permissions().mode() & 0o111 == 0 => {
-            "is not executable: run `chmod +x` on it"
-        }
-        Ok(_) if File::open(program).and_then(|file| file.take(256).read_to_end(&mut begin)).is_ok() => {
-            // The kernel would treat the carriage return as part of the interpreter's name.
-            let line = begin.split(|byte| *byte == b'\n').next().filter(|line| line.starts_with(b"#!"));
-            line.filter(|line| line.ends_with(b"\r"))?;
-            "has Windows line endings: remove them with `sed -i 's/\\r$//'`"
-        }
-        _ => return None,
-    };
+    let why = program_problem(program).filter(|_| !program.as_os_str().is_empty())?;
     Some(format!("`{key}`: {} {why}", program.display()))
 }
 
@@ -143,14 +125,19 @@ fn summary(file: &Path, config: &Config) -> String {
         text += &format!("certificates from {}, kept in {}\n", acme.directory, config.certificates_dir().display());
     }
     if let Some(program) = config.oncall.program() {
-        let rooms = chat::comma_separated(config.oncall.command_rooms());
+        let rooms = chat::comma_separated(config.oncall.room_names());
         text += &format!("pages in {rooms} run {}\n", program.display());
+    }
+    if let Some((_, interval)) = config.oncall.watchdog() {
+        text += &format!("the leader requests the watchdog's URL every {} s\n", interval.as_secs());
     }
     text
 }
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt as _;
+
     use super::*;
 
     #[test]
@@ -163,6 +150,10 @@ mod tests {
         assert!(response().contains("`chmod +x` on it"), "{}", response());
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("it is ours");
         assert!(response().contains("Windows line endings"), "{}", response());
+        fs::write(&program, "#! /no/such/shell -e\n").expect("written");
+        assert!(response().contains("names an interpreter"), "{}", response());
+        fs::write(&program, "\u{feff}#!/bin/sh\n").expect("written");
+        assert!(response().contains("byte order mark"), "{}", response());
         fs::write(&program, "#!/bin/sh\ntrue\r\n").expect("written");
         assert_eq!(response(), "");
         assert_eq!(program_warning("away.command", Path::new("")), None);

@@ -151,7 +151,9 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
                 EntryKind::Admin
             }
             Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => EntryKind::Push,
-            Command::Change { change: Change::Paging(_), .. } | Command::Paging(_) => EntryKind::Oncall,
+            Command::Change { change: Change::Paging(_) | Change::Monitor(_), .. } | Command::Paging(_) => {
+                EntryKind::Oncall
+            }
             Command::Mark { .. } => EntryKind::Mark,
             Command::ActivityRecord { .. } => EntryKind::Notice,
             Command::Expire(_) => EntryKind::Expire,

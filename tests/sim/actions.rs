@@ -70,6 +70,7 @@ impl World {
                     Event::Post { host, life, mail: Box::new(ReplicaEvent::AwayCommandEnded(waiting.account, end)) },
                 );
             }
+            Action::RequestWatchdog => unreachable!("no watchdog is set"),
             Action::RunPageCommand(page) => self.run_page_command(host, life, &page),
             Action::PushPage(push) => self.push_page(host, life, &push),
             Action::Push(push) => self.push(host, life, *push),

@@ -85,7 +85,12 @@ impl Process {
             avoided: avoided.clone(),
             away,
             push,
-            paging_command_rooms: COMMAND_ROOMS.map(|room| Name::fold_room(room).expect("a room's name")).into(),
+            paging: plainsong_replica::wire::paging::PagingSetup {
+                has_command: true,
+                rooms: COMMAND_ROOMS.map(|room| Name::fold_room(room).expect("a room's name")).into(),
+                ..Default::default()
+            },
+            watchdog: None,
             formats,
             allowed,
         };

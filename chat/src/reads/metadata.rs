@@ -128,6 +128,9 @@ impl Message {
 /// Appends the `event` line of a fact to `out`, in the name of `by`. Writes nothing for a reaction, whose line lists other accounts.
 fn write_fact(message: &Message, chat: &Name, fact: &Fact, by: &Name, out: &mut BytesMut) {
     let id = message.id;
+    let mut write = |what: EventKind, time, value: &str| {
+        ServerLine::Event { chat: chat.as_str(), time, what: what.as_str(), by: by.as_str(), value }.write(out);
+    };
     let (what, time, value) = match fact {
         Fact::Replied(to) => (EventKind::Replied, message.time, format!("{id}|{to}")),
         Fact::Mentioned(_) => (EventKind::Mentioned, message.time, id.to_string()),
@@ -138,13 +141,16 @@ fn write_fact(message: &Message, chat: &Name, fact: &Fact, by: &Name, out: &mut 
             (EventKind::File, message.time, format!("{id}|{bytes}|{media_type}|{name}"))
         }
         Fact::Edited(time) => (EventKind::Edited, *time, id.to_string()),
-        Fact::Incident { what, time, .. } => ((*what).into(), *time, id.to_string()),
+        Fact::Incident { what, time, result, .. } => {
+            for (kind, value) in what.lines(id, *result) {
+                write(kind, *time, &value);
+            }
+            return;
+        }
         Fact::Pinned { time, .. } => (EventKind::Pinned, *time, id.to_string()),
         Fact::Reacted { .. } => return,
     };
-    let chat = chat.as_str();
-    let by = by.as_str();
-    ServerLine::Event { chat, time, what: what.as_str(), by, value: &value }.write(out);
+    write(what, time, &value);
 }
 
 /// Returns the name of the chat to which a reply to the message `id` goes. If a reply was already sent under `key`, returns the chat of

@@ -1,15 +1,17 @@
 //! The queries of on-call paging: those behind `oncall`, `incidents` and `heartbeat`, and those of the leader's pager.
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
-use std::fmt::Write as _;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::limits::{INCIDENTS_MAX, PAGE_TEXT_CHARS_MAX, PAGED_ALL_MAX};
+use super::incidents::{self, beginning};
+use super::paging_problems::{self, PagingProblem};
+use crate::limits::PAGED_ALL_MAX;
+use crate::requests::paging::notices::is_program;
+use crate::requests::paging::records::records_results;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, Incident, JobHeartbeat, JobName, MessageId, Millis, Name, PushKey, RoomPaging, Step, Storage,
-    Subscribed, Subscription, Text, Timer,
+    AccountId, Incident, IncidentScope, JobHeartbeat, JobName, MessageId, Millis, Name, PushKey, RoomPaging, Step,
+    Storage, Subscribed, Subscription, Timer,
 };
 
 /// A query about on-call paging. `account` is the account that asks.
@@ -18,11 +20,11 @@ use crate::{
 pub enum PagingQuery {
     /// For the `oncall` request: reads a room's on-call settings, and the accounts that they name.
     Schedule { account: AccountId, room: Name },
-    /// The first step of `incidents`: lists the oldest unresolved incidents of one room, or of all the account's rooms.
-    IncidentIds { account: AccountId, room: Option<Name> },
+    /// The first step of `incidents`: lists the oldest unresolved incidents.
+    IncidentIds { account: AccountId, scope: IncidentScope },
     /// The second step of the `incidents` request: formats the incidents in `ids` as protocol lines, in order, until
     /// the lines reach `bytes_max` bytes.
-    IncidentLines { account: AccountId, ids: Vec<MessageId>, bytes_max: usize },
+    IncidentLines { account: AccountId, ids: Vec<MessageId>, with_details: bool, bytes_max: usize },
     /// For `heartbeat` with only a room: lists its job heartbeats.
     JobHeartbeats { account: AccountId, room: Name },
     /// For a new leader: lists up to `limit` rooms with an id after `after` that may have on-call timers, and looks up
@@ -33,6 +35,8 @@ pub enum PagingQuery {
     /// For the leader, immediately before it pages `account`: checks which of these escalation steps are still pending,
     /// because an incident may have been acknowledged or resolved meanwhile.
     ConfirmPage { room: AccountId, account: AccountId, steps: Vec<Step> },
+    /// For `status` and the watchdog: finds what is wrong with paging in `rooms` at the time `now`.
+    Problems { rooms: Vec<Name>, now: Millis },
 }
 
 impl PagingQuery {
@@ -42,7 +46,7 @@ impl PagingQuery {
             Self::Schedule { .. } => "oncall",
             Self::IncidentIds { .. } | Self::IncidentLines { .. } => "incidents",
             Self::JobHeartbeats { .. } => "heartbeat",
-            Self::Rooms { .. } | Self::DueWork { .. } | Self::ConfirmPage { .. } => "paging",
+            Self::Rooms { .. } | Self::DueWork { .. } | Self::ConfirmPage { .. } | Self::Problems { .. } => "paging",
         }
     }
 }
@@ -66,6 +70,8 @@ pub enum PagingAnswer {
     /// The on-call notification to send, or `None` if none of its escalation steps is still pending, or its account
     /// cannot be paged any more.
     ConfirmPage(Option<Box<ConfirmedPage>>),
+    /// The problems, in the order of the rooms.
+    Problems(Vec<PagingProblem>),
 }
 
 /// The data needed to compute who is on call in a room, and in which order, at any given time.
@@ -88,10 +94,16 @@ pub struct DueWork {
     /// The room's on-call schedule, which is read only if an escalation step is due. Its `available` set also covers
     /// the accounts that the due incidents page by name.
     pub schedule: Schedule,
-    /// The members to page if nobody is on call (`@all`). They are read only if an escalation step is due.
+    /// The members to page if nobody is on call (`@all`). They are read only if a step can need them.
     pub everyone: Vec<AccountId>,
     /// The incidents whose next escalation step is due, or whose acknowledgement has expired, oldest first.
     pub incidents: Vec<Incident>,
+    /// The incidents whose step follows a failed page, and must not wait long for bundling.
+    pub urgent: BTreeSet<MessageId>,
+    /// Whether the room has a notice to be posted.
+    pub has_notice: bool,
+    /// Whether the state has log format 16.
+    pub records_results: bool,
     /// The name and the `JobHeartbeat::version` of each job heartbeat whose job has not reported in time.
     pub missed: Vec<(JobName, u64)>,
     /// The earliest deadline among the room's timers that are not due yet, or `None` if there are none.
@@ -131,14 +143,14 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
             }
             PagingAnswer::Schedule(Box::new(schedule), subscriptions)
         }
-        PagingQuery::IncidentIds { account, room } => {
-            let rooms = match room {
-                Some(room) => vec![room_id(account, room)?],
-                None => storage.rooms_of(*account, usize::MAX)?.into_iter().map(|(room, _)| room).collect(),
-            };
-            PagingAnswer::IncidentIds(oldest_incidents(storage, &rooms)?)
+        PagingQuery::IncidentIds { account, scope } => {
+            PagingAnswer::IncidentIds(incidents::ids(storage, *account, scope)?)
         }
-        PagingQuery::IncidentLines { account, ids, bytes_max } => incident_lines(storage, *account, ids, *bytes_max)?,
+        PagingQuery::IncidentLines { account, ids, with_details, bytes_max } => {
+            let (lines, rest) = incidents::lines(storage, *account, ids, *with_details, *bytes_max)?;
+            PagingAnswer::IncidentLines(lines, rest)
+        }
+        PagingQuery::Problems { rooms, now } => PagingAnswer::Problems(paging_problems::find(storage, rooms, *now)?),
         PagingQuery::JobHeartbeats { account, room } => {
             PagingAnswer::JobHeartbeats(storage.job_heartbeats(room_id(account, room)?)?)
         }
@@ -174,60 +186,22 @@ fn is_available<S: Storage>(storage: &S, room: AccountId, account: AccountId) ->
     Ok(storage.member(room, account)?.is_some() && !storage.is_suspended(account)?)
 }
 
-/// Merges the incidents of the rooms by id. Each room's ids are read in shares, so the work does not depend on how many the rooms have.
-fn oldest_incidents<S: Storage>(storage: &S, rooms: &[AccountId]) -> Result<Vec<MessageId>, S::Error> {
-    let share = INCIDENTS_MAX.div_ceil(rooms.len().max(1));
-    // The last id of a full share carries its room, whose next share is read when that id is reached.
-    let read_share = |room, after| -> Result<_, S::Error> {
-        let ids = storage.incident_ids(room, after, share)?.into_iter().zip(1..);
-        Ok(ids.map(move |(id, count)| Reverse((id, (count == share).then_some(room)))))
-    };
-    let mut candidates = BinaryHeap::new();
-    for room in rooms {
-        candidates.extend(read_share(*room, MessageId(0))?);
-    }
-    let mut ids = Vec::new();
-    while ids.len() < INCIDENTS_MAX
-        && let Some(Reverse((id, unfinished_room))) = candidates.pop()
-    {
-        ids.push(id);
-        if let Some(room) = unfinished_room {
-            candidates.extend(read_share(room, id)?);
+/// Returns the members that `@all` pages.
+fn everyone<S: Storage>(storage: &S, room: AccountId) -> Result<Vec<AccountId>, S::Error> {
+    let mut people = Vec::new();
+    let mut after = None;
+    while people.len() < PAGED_ALL_MAX {
+        let members = storage.members(room, after.as_ref(), PAGED_ALL_MAX)?;
+        let Some(last) = members.last() else { break };
+        after = Some(last.name.clone());
+        for member in members {
+            if !storage.is_suspended(member.account)? && !is_program(storage, room, member.account)? {
+                people.push(member.account);
+            }
         }
     }
-    Ok(ids)
-}
-
-fn incident_lines<S: Storage>(
-    storage: &S,
-    account: AccountId,
-    ids: &[MessageId],
-    bytes_max: usize,
-) -> Result<PagingAnswer, S::Error> {
-    let mut lines = String::new();
-    let mut rest = ids.iter().copied();
-    while (lines.is_empty() || lines.len() < bytes_max)
-        && let Some(id) = rest.next()
-    {
-        if let Some(incident) = storage.incident(id)?
-            && storage.member(incident.room, account)?.is_some()
-            && let Some(message) = storage.message_in_mailbox(incident.room, id)?
-        {
-            let state = if incident.acknowledged_by.is_some() { "acknowledged" } else { "triggered" };
-            let name =
-                incident.acknowledged_by.or(incident.last_paged).map_or(Ok(None), |id| storage.paged_name(id))?;
-            let name = name.as_ref().map_or("", Name::as_str);
-            writeln!(lines, "incident|{id}|{}|{state}|{name}|{}", message.to, beginning(&message.text))
-                .expect("a String takes any text");
-        }
-    }
-    Ok(PagingAnswer::IncidentLines(lines, rest.collect()))
-}
-
-/// Returns as much of a text as lists and pages include.
-fn beginning(text: &Text) -> &str {
-    let text = text.as_str();
-    text.char_indices().nth(PAGE_TEXT_CHARS_MAX).map_or(text, |(end, _)| &text[..end])
+    people.truncate(PAGED_ALL_MAX);
+    Ok(people)
 }
 
 fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Option<DueWork>, S::Error> {
@@ -242,10 +216,18 @@ fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Opt
                 schedule.available.insert(account);
             }
         }
-        for member in storage.members(room.id, None, PAGED_ALL_MAX)? {
-            if !storage.is_suspended(member.account)? {
-                everyone.push(member.account);
-            }
+        if !schedule.paging.rotation.iter().any(|account| schedule.available.contains(account)) {
+            everyone = self::everyone(storage, room.id)?;
+        }
+    }
+    let condition = storage.paging_condition(room.id)?;
+    let mut urgent = BTreeSet::new();
+    for incident in incidents.iter().filter(|incident| incident.timer.is_some_and(|timer| timer.millis == 0)) {
+        let may_clear_failure = incident.only.is_some() && condition.failure.is_some();
+        if may_clear_failure
+            || incident.steps > 0 && storage.incident_record(incident.id)?.is_some_and(|record| record.failures > 0)
+        {
+            urgent.insert(incident.id);
         }
     }
     let pending = storage.pending_incident_timers(room.id, now)?;
@@ -254,6 +236,9 @@ fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Opt
         schedule,
         everyone,
         incidents,
+        urgent,
+        has_notice: !condition.notice.lines.is_empty(),
+        records_results: records_results(storage),
         missed: Vec::new(),
         next_due: pending.next_due,
         latest_start: pending.latest_start,
@@ -288,7 +273,14 @@ fn confirm_page<S: Storage>(
         }
     }
     let Some(oldest) = open.iter().copied().min() else { return Ok(None) };
-    let Some(message) = storage.message_in_mailbox(room, oldest)? else { return Ok(None) };
+    let Some(mut message) = storage.message_in_mailbox(room, oldest)? else { return Ok(None) };
+    // The overflow incident pages for its newest alert.
+    if storage.paging_condition(room)?.overflow == Some(oldest)
+        && let Some(incident) = storage.incident(oldest)?
+        && let Some(newest) = storage.message_in_mailbox(room, incident.last_message)?
+    {
+        message = newest;
+    }
     let Some(member) = storage.member(room, account)? else { return Ok(None) };
     if storage.is_suspended(account)? {
         return Ok(None);

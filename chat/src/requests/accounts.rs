@@ -2,6 +2,7 @@
 
 use super::arguments::{BAD_ARGUMENTS, no_args};
 use super::{Op, Request};
+use crate::requests::paging::notices::Loss;
 use crate::requests::rooms::room;
 use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused};
 use crate::{
@@ -103,12 +104,14 @@ pub(crate) fn delete<S: Storage>(
 /// Sets the password of an account. This also revokes its tickets, because they belong to the previous password.
 pub(crate) fn set_password<S: Storage>(
     storage: &mut S,
+    entry: &mut ApplyContext<'_>,
     account: AccountId,
     password: &PasswordHash,
 ) -> Result<Outcome, S::Error> {
     storage.set_password(account, Some(password))?;
     storage.remove_tickets(account, None)?;
-    super::tickets::push::remove_orphaned_subscriptions(storage, account)?;
+    entry.report_loss(storage, account, Loss::Password)?;
+    super::tickets::push::remove_orphaned_subscriptions(storage, entry, account)?;
     Ok(Outcome::PasswordSet)
 }
 
@@ -127,6 +130,7 @@ pub(super) fn set_suspended<S: Storage>(
     }
     storage.set_password(account, Some(&PasswordHash::suspended(password.as_ref())))?;
     entry.effects.push(Effect::Suspended { at: MessageId(entry.index), account });
+    entry.report_loss(storage, account, Loss::Access)?;
     entry.revoke_links_of(storage, account)
 }
 
@@ -156,7 +160,7 @@ pub(crate) fn apply_operator_change<S: Storage>(
             entry.effects.push(Effect::Gone { at, account });
             entry.revoke_links_of(storage, account)?;
             entry.record_reset(storage, account, OPERATOR)?;
-            Ok(set_password(storage, account, marked.as_ref().unwrap_or(password))?)
+            Ok(set_password(storage, entry, account, marked.as_ref().unwrap_or(password))?)
         }
         (AccountChange::Suspend | AccountChange::Resume, Some(account)) => {
             set_suspended(storage, entry, account, *change == AccountChange::Suspend)?;
@@ -173,7 +177,7 @@ pub(crate) fn apply_operator_change<S: Storage>(
             if outcome == Outcome::DeletionPending {
                 // Logged in, the account could join rooms faster than it leaves them, and never be closed.
                 entry.effects.push(Effect::Gone { at, account });
-                set_password(storage, account, &PasswordHash::unmatchable())?;
+                set_password(storage, entry, account, &PasswordHash::unmatchable())?;
             }
             Ok(outcome)
         }

@@ -7,6 +7,7 @@ use super::admin::actions::AdminAction;
 use super::admin::links::NewLink;
 use super::choices::ChoiceRequest;
 use super::message_changes::MessageRequest;
+use super::paging::monitors::MonitorRequest;
 use super::paging::request::PagingRequest;
 use super::pins::PinRequest;
 use super::profiles::ProfileChange;
@@ -122,6 +123,8 @@ changes! {
     Push(PushChange),
     /// A change to a room's on-call settings, incidents or job heartbeats.
     Paging(Box<PagingRequest>),
+    /// An alert, a resolve or a report that a monitor has sent to the web port.
+    Monitor(Box<MonitorRequest>),
     /// A change to an account's display name, or to the times at which its notifications are paused.
     Profile(ProfileChange),
     /// The pinning of a message, or the removal of its pin.

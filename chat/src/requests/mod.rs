@@ -20,8 +20,8 @@ use std::num::NonZeroU32;
 
 use crate::grammar::control::Quoted;
 use crate::{
-    ErrCode, HistoryPage, HistoryPosition, Key, LinkToken, MessageId, MessageIds, Millis, Name, Password, Pattern,
-    Refusal, Text, TicketHash, split_field,
+    ErrCode, HistoryPage, HistoryPosition, IncidentScope, Key, LinkToken, MessageId, MessageIds, Millis,
+    MonitorRequest, Name, Password, Pattern, Refusal, Text, TicketHash, split_field,
 };
 use admin::links::LinkRequest;
 use arguments::BAD_ARGUMENTS;
@@ -160,9 +160,8 @@ pub enum Request {
     /// `oncall` (op 33): asks who is on call in a room at the time `at`, or now if that is `None`. It becomes
     /// [`crate::PagingQuery::Schedule`].
     OnCall { room: Name, at: Option<Millis> },
-    /// `incidents` (op 39): lists the unresolved incidents of a room, or with `None` of all the account's rooms. It
-    /// becomes [`crate::PagingQuery::IncidentIds`].
-    Incidents(Option<Name>),
+    /// `incidents` (op 39): lists unresolved incidents. It becomes [`crate::PagingQuery::IncidentIds`].
+    Incidents { scope: IncidentScope, with_details: bool },
     /// `heartbeat` (op 40) with only a room: lists the scheduled jobs that the room monitors. It becomes
     /// [`crate::PagingQuery::JobHeartbeats`].
     JobHeartbeats(Name),
@@ -302,6 +301,21 @@ pub fn parse(line: &str, is_logged_in: bool) -> Parsed {
         }
         Err(refusal) => Parsed { key: None, op: Ops::default(), request: Err(refusal) },
     }
+}
+
+/// Parses a line with the prefix of a [`MonitorRequest`], which only the web port may send. Returns `None` for any other line.
+pub fn parse_from_monitor(line: &str, is_logged_in: bool) -> Option<Parsed> {
+    let (key, line) = split_key(line).ok()?;
+    let (_, args) = split_field(line).filter(|(op, _)| *op == paging::monitors::MONITOR)?;
+    let (details, line) = paging::monitors::MonitorDetails::split(args)?;
+    let Parsed { op, request, .. } = parse(line, is_logged_in);
+    let wrap = |request| match request {
+        Request::Change(Change::Paging(request)) => {
+            Request::Change(Change::Monitor(Box::new(MonitorRequest { details, request })))
+        }
+        other => other,
+    };
+    Some(Parsed { key, op, request: request.map(wrap) })
 }
 
 /// Returns the idempotency key of a line, if it has a valid one.

@@ -3,9 +3,12 @@
 pub(crate) mod push;
 
 use super::arguments::BAD_ARGUMENTS;
+use super::paging::notices::Loss;
+use super::paging::records::records_results;
 use super::{Op, Request};
 use crate::limits::TICKETS_PER_ACCOUNT_MAX;
-use crate::{AccountId, Name, Outcome, Storage, TicketHash, split_field};
+use crate::rules::ApplyContext;
+use crate::{AccountId, Name, Outcome, Storage, Subscribed, TicketHash, split_field};
 
 pub(super) const TICKET: Op = Op {
     name: "ticket",
@@ -26,16 +29,28 @@ fn revocation(args: &str) -> Option<Request> {
 
 pub(crate) fn change<S: Storage>(
     storage: &mut S,
+    entry: &mut ApplyContext<'_>,
     account: AccountId,
     ticket: &TicketHash,
     ends: bool,
-    index: u64,
 ) -> Result<Outcome, S::Error> {
+    let known = storage.tickets(account)?;
     if ends {
         storage.remove_tickets(account, Some(ticket))?;
+        if known == [*ticket] {
+            entry.report_loss(storage, account, Loss::Ticket)?;
+        }
     } else {
-        storage.insert_ticket(account, ticket, index, TICKETS_PER_ACCOUNT_MAX)?;
+        if known.len() >= TICKETS_PER_ACCOUNT_MAX && records_results(storage) {
+            // The oldest ticket is often that of the phone that gets the account's pages.
+            let subscriptions = storage.subscriptions(Subscribed::Account(account))?;
+            let unsubscribed =
+                known.iter().find(|one| subscriptions.iter().all(|subscription| subscription.ticket != **one));
+            storage.remove_tickets(account, Some(unsubscribed.unwrap_or(&known[0])))?;
+            entry.report_loss(storage, account, Loss::Ticket)?;
+        }
+        storage.insert_ticket(account, ticket, entry.index, TICKETS_PER_ACCOUNT_MAX)?;
     }
-    push::remove_orphaned_subscriptions(storage, account)?;
+    push::remove_orphaned_subscriptions(storage, entry, account)?;
     Ok(Outcome::Ticket)
 }

@@ -294,7 +294,7 @@ impl Command {
         if matches!(self, Command::Import(_)) {
             return IMPORT;
         }
-        let line = self.to_string();
+        let line = self.clone().downgraded().to_string();
         op_of(&line).and_then(|(_, op, _)| crate::requests::name_of(op)).unwrap_or("upkeep")
     }
 
@@ -348,10 +348,15 @@ impl Command {
     }
 
     /// For use during a rolling upgrade, returns this log command without the optional parts that an earlier release
-    /// cannot read: the `@` mentions of a new message, and the fingerprint that checks that the account's password is
-    /// unchanged.
+    /// cannot read: the `@` mentions of a new message, the fingerprint that checks that the account's password is
+    /// unchanged, and the details of a monitor's request.
     #[must_use]
     pub fn downgraded(mut self) -> Self {
+        if let Command::Change { change, .. } = &mut self
+            && let Change::Monitor(monitor) = change
+        {
+            *change = Change::Paging(monitor.request.clone());
+        }
         if let Command::Send { context, .. } = &mut self {
             context.mentions = Mentions::default();
         }
@@ -375,6 +380,9 @@ impl Command {
         let written = match self {
             Command::Change { change: Change::Paging(request), .. } => {
                 Change::Paging(request.clone().without_mentions()).write(&mut digest)
+            }
+            Command::Change { change: Change::Monitor(monitor), .. } => {
+                Change::Paging(monitor.request.clone().without_mentions()).write(&mut digest)
             }
             _ => self.write_request(&mut digest),
         };

@@ -13,7 +13,7 @@ use std::fmt::{self, Write as _};
 use super::command;
 use crate::grammar::number;
 use crate::requests::numbers::{ACK, ACKNOWLEDGE, CREATE, EDIT, HEARTBEAT, JOIN, OVERRIDE, REPLY, SEND, SET, TRIGGER};
-use crate::requests::paging::{self, leader_entries::LeaderEntry};
+use crate::requests::paging::{self, leader_entries::LeaderEntry, monitors::MONITOR};
 use crate::types::import::IMPORT;
 
 /// The configured limits, such as the maximum number of accounts or of members in a room, that the leader writes into a
@@ -83,8 +83,12 @@ impl Quota {
                 Self { retention, ..Self::NONE }
             }
             Some((true, JOIN, _)) => Self { account_rooms, room_members, rooms, ..Self::NONE },
-            Some((true, TRIGGER, _) | (false, LeaderEntry::MISSED, _)) => Self { retention, ..Self::NONE },
-            Some((true, OVERRIDE | ACKNOWLEDGE | HEARTBEAT, _)) => Self { retention, paging_min_seconds, ..Self::NONE },
+            Some((true, TRIGGER, _) | (false, LeaderEntry::MISSED | LeaderEntry::NOTICE, _)) => {
+                Self { retention, ..Self::NONE }
+            }
+            Some((true, OVERRIDE | ACKNOWLEDGE | HEARTBEAT | MONITOR, _)) => {
+                Self { retention, paging_min_seconds, ..Self::NONE }
+            }
             // Earlier releases cannot read this limit, so the settings that they know must not carry it.
             Some((true, SET, args)) if args.split('|').nth(1).is_some_and(|what| paging::SETTINGS.contains(&what)) => {
                 Self { paging_min_seconds, ..Self::NONE }

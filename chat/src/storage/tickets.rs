@@ -8,6 +8,9 @@ pub trait TicketStorage: StorageBase {
     /// Whether the account has the login token with this hash.
     fn has_ticket(&self, account: AccountId, ticket: &TicketHash) -> Result<bool, Self::Error>;
 
+    /// Returns the tickets of an existing account, oldest first.
+    fn tickets(&self, account: AccountId) -> Result<Vec<TicketHash>, Self::Error>;
+
     /// Adds a login token to an account, and removes its oldest tokens so that at most `keep` remain. `at` is the index of the log entry,
     /// which orders the tokens.
     fn insert_ticket(

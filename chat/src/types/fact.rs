@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::grammar::code::tokens;
 use crate::grammar::control::has_control;
 use crate::limits::REACTION_BYTES_MAX;
-use crate::{AccountId, ErrCode, File, IncidentEvent, MessageId, Millis, Refusal};
+use crate::{AccountId, ErrCode, File, IncidentEvent, MessageId, Millis, PageResult, Refusal};
 
 /// A piece of metadata about a message. Facts are shown in the order of these variants.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,6 +29,8 @@ pub enum Fact {
         by: AccountId,
         /// The time of that log entry.
         time: Millis,
+        /// How the page ended, if the event is one and has format 16.
+        result: Option<PageResult>,
     },
     /// The message is pinned.
     Pinned {

@@ -259,6 +259,11 @@ impl Name {
         Self("@operator".into())
     }
 
+    /// Returns the sender of the messages that tell a room about its paging. No account can have this name.
+    pub fn pager() -> Self {
+        Self("@pager".into())
+    }
+
     /// Returns the name that stands for all members of a room in the events of incidents. No account can have it.
     pub(crate) fn everyone() -> Self {
         Self("@all".into())

@@ -160,6 +160,8 @@ tokens! {
         Triggered = "triggered",
         /// An account was paged.
         Paged = "paged",
+        /// A page has a result but is not shown as a step, because there was nobody to page or the step was already over.
+        PageResult = "page_result",
         /// A member acknowledged the incident.
         Acknowledged = "acknowledged",
         /// A member asked for the next account to be paged immediately.

@@ -172,6 +172,8 @@ tokens! {
         Triggered = "triggered",
         /// `by`, which may be `@all`, was paged for the incident `value`.
         Paged = "paged",
+        /// A page to `by` has ended. `value` is the id of the incident, the result, and its reason.
+        PageResult = "page_result",
         /// `by` acknowledged the incident `value`.
         Acknowledged = "acknowledged",
         /// `by` escalated the incident `value`.

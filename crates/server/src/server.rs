@@ -60,6 +60,7 @@ use crate::actors::threads::files::FileThreads;
 use crate::actors::threads::matcher::Matcher;
 use crate::actors::threads::paging_command::PagingCommand;
 use crate::actors::threads::prefetching::PrefetchPool;
+use crate::actors::threads::watchdog::Watchdog;
 use crate::actors::threads::{compaction, store, transfer};
 use crate::actors::web::relay::Relay;
 use crate::config::{self, Config, ConfigError, ReplicaConfig, Replication};
@@ -354,7 +355,8 @@ impl OpenReplica<'_> {
                 avoided: from_config::avoided(config),
                 away: from_config::away(config),
                 push: from_config::push(config),
-                paging_command_rooms: config.oncall.command_rooms(),
+                paging: config.oncall.setup(),
+                watchdog: config.oncall.watchdog().map(|(_, interval)| interval),
                 formats,
                 allowed,
             },
@@ -415,6 +417,7 @@ impl OpenReplica<'_> {
             files: files.clone(),
             away_command: away_command.transpose().map_err(no_thread)?,
             paging_command: paging_command.transpose().map_err(no_thread)?,
+            watchdog: config.oncall.watchdog().map(|(url, _)| Watchdog::start(url)).transpose().map_err(no_thread)?,
             pusher: pusher.transpose().map_err(no_thread)?,
             compaction: compaction.as_ref().map(|compaction| compaction.jobs.clone()),
             heartbeat: ActorSender::to(&heartbeat),

@@ -5,7 +5,7 @@ use chat::{Subscribed, SubscriptionId};
 use plainsong_replica::machine::MachineStorage as _;
 use plainsong_replica::replica::events::Event as ReplicaEvent;
 use plainsong_replica::replica::notifications::pushes::PushEnd;
-use plainsong_replica::replica::paging::{Page, PageCommandResult, PageId, PagePush};
+use plainsong_replica::replica::paging::{Page, PageId, PagePush};
 
 use crate::sim::checkers::{Channel, Pager};
 use crate::sim::world::{Event, MS, SECOND, Time, World};
@@ -20,7 +20,7 @@ const HEALED_TIME_MAX: Time = 50 * MS;
 /// The result of a page's command, or of one of its pushes.
 #[derive(Debug)]
 pub enum PageResult {
-    Command(PageCommandResult),
+    Command(chat::PageResult),
     Push(SubscriptionId, PushEnd),
 }
 
@@ -29,7 +29,8 @@ impl World {
     pub fn run_page_command(&mut self, host: usize, life: u64, page: &Page) {
         self.on_page_sent(host, page, Channel::Command);
         let (took, has_failed) = self.draw_delivery(COMMAND_TIMEOUT);
-        let result = PageResult::Command(if has_failed { PageCommandResult::Failed } else { PageCommandResult::Done });
+        let result =
+            PageResult::Command(if has_failed { chat::PageResult::Exited(1) } else { chat::PageResult::Accepted });
         self.after(took, Event::PageEnded { host, life, page: page.id, result });
     }
 

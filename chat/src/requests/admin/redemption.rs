@@ -70,7 +70,7 @@ impl Redemption {
             LinkPurpose::Reset(account) => {
                 entry.effects.push(Effect::Gone { at: MessageId(entry.index), account });
                 entry.record_reset(storage, account, link.creator)?;
-                Ok(set_password(storage, account, &self.password)?)
+                Ok(set_password(storage, entry, account, &self.password)?)
             }
         }
     }

@@ -1,4 +1,4 @@
-//! The arguments of the on-call requests that change the state.
+//! The arguments of the on-call requests.
 
 use crate::{Dedup, Mentions, MessageId, Millis, Name, PagingDuration, Shifts, Text};
 
@@ -63,6 +63,17 @@ pub enum IncidentSelector {
     Dedup(Name, Dedup),
     /// All incidents of this room that are neither acknowledged nor resolved.
     Triggered(Name),
+}
+
+/// Which of the unresolved incidents `incidents` lists.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum IncidentScope {
+    /// Those of all the account's rooms.
+    All,
+    /// Those of this room.
+    Room(Name),
+    /// The one with this id.
+    One(MessageId),
 }
 
 /// What a `heartbeat` request reports about a scheduled job that a room monitors.

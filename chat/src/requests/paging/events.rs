@@ -3,7 +3,8 @@
 use crate::limits::INCIDENT_EVENTS_MAX;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, Fact, IncidentEvent, MessageId, Name, Room, RoomPaging, Storage, Timer,
+    AccountId, Effect, ErrCode, EventKind, Fact, Incident, IncidentEvent, MessageId, Name, PageResult, PagingDuration,
+    Room, RoomPaging, Storage, Timer,
 };
 
 impl From<IncidentEvent> for EventKind {
@@ -11,11 +12,20 @@ impl From<IncidentEvent> for EventKind {
         match event {
             IncidentEvent::Triggered => Self::Triggered,
             IncidentEvent::Paged => Self::Paged,
+            IncidentEvent::PageResult => Self::PageResult,
             IncidentEvent::Acknowledged => Self::Acknowledged,
             IncidentEvent::Escalated => Self::Escalated,
             IncidentEvent::Resolved => Self::Resolved,
             IncidentEvent::Expired => Self::Expired,
         }
+    }
+}
+
+impl IncidentEvent {
+    /// Returns the kind and the value of each `event` line that shows this event. A result has its own line, which older clients ignore.
+    pub(crate) fn lines(self, id: MessageId, result: Option<PageResult>) -> impl Iterator<Item = (EventKind, String)> {
+        let event = (self != Self::PageResult).then(|| (self.into(), id.to_string()));
+        event.into_iter().chain(result.map(|result| (EventKind::PageResult, format!("{id}|{}", result.fields()))))
     }
 }
 
@@ -30,6 +40,21 @@ impl ApplyContext<'_> {
         self.effects.push(Effect::PagingTimer { at: MessageId(self.index), room, timer: self.timer(millis) });
     }
 
+    /// Returns whether a duration is at least `oncall.min_seconds`.
+    pub(super) fn allows_duration(&self, duration: &PagingDuration) -> bool {
+        duration.millis() >= self.quota.paging_min_seconds.unwrap_or_default().saturating_mul(1_000)
+    }
+
+    /// Makes an incident page the first account of the order at once. The caller announces the timer.
+    pub(super) fn restart_paging<S: Storage>(&self, storage: &mut S, incident: &mut Incident) -> Result<(), S::Error> {
+        incident.acknowledged_by = None;
+        incident.round.clear();
+        incident.steps = 0;
+        incident.timer = Some(self.timer(0));
+        incident.version = self.index;
+        storage.set_incident(incident)
+    }
+
     /// Stores an event with an incident's message, and notifies the room. The first event is kept, and the newest others.
     pub(super) fn record_incident_event<S: Storage>(
         &mut self,
@@ -39,6 +64,18 @@ impl ApplyContext<'_> {
         what: IncidentEvent,
         by: AccountId,
     ) -> Result<(), S::Error> {
+        self.record_event_with_result(storage, room, id, what, by, None)
+    }
+
+    pub(super) fn record_event_with_result<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        room: &Room,
+        id: MessageId,
+        what: IncidentEvent,
+        by: AccountId,
+        result: Option<PageResult>,
+    ) -> Result<(), S::Error> {
         let oldest = {
             let facts = storage.facts(id)?;
             facts.incident_events().nth(1).filter(|_| facts.incident_events().count() > INCIDENT_EVENTS_MAX).cloned()
@@ -46,9 +83,11 @@ impl ApplyContext<'_> {
         if let Some(oldest) = oldest {
             storage.set_fact(id, &oldest, false)?;
         }
-        storage.set_fact(id, &Fact::Incident { at: MessageId(self.index), what, by, time: self.time }, true)?;
+        storage.set_fact(id, &Fact::Incident { at: MessageId(self.index), what, by, time: self.time, result }, true)?;
         if let Some(name) = storage.paged_name(by)? {
-            self.effects.push(Effect::Event(self.event(&room.name, what.into(), &name, id.to_string())));
+            for (kind, value) in what.lines(id, result) {
+                self.effects.push(Effect::Event(self.event(&room.name, kind, &name, value)));
+            }
         }
         Ok(())
     }

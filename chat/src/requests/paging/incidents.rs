@@ -2,13 +2,15 @@
 
 use super::actions::{Alert, IncidentSelector};
 use super::events::{named_member, register_room};
+use super::notices::register_monitor;
+use super::records::{self, records_results};
 use crate::limits::INCIDENTS_MAX;
 use crate::requests::choices::has_blocked;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     AccountId, Dedup, Effect, ErrCode, EventKind, Fact, Incident, IncidentEvent, JobName, MessageExtras, MessageId,
-    Name, Outcome, PAGING_FORMAT, PagingDuration, Principal, Room, Storage, TriggerResult,
+    Name, Outcome, PAGING_FORMAT, PagingDuration, Principal, Room, Storage, Text, TriggerResult,
 };
 
 /// What a trigger is going to do.
@@ -17,6 +19,8 @@ pub(super) enum TriggerPlan {
     Open(Room, Origin),
     /// The trigger repeats this unresolved incident.
     Repeat(Room, Box<Incident>),
+    /// The room is full, so the alert joins its overflow incident.
+    Overflow(Room),
 }
 
 /// The fields of a new [`Incident`] that depend on how it was triggered.
@@ -42,13 +46,16 @@ pub(super) fn check_trigger<S: Storage>(
     {
         return Ok(TriggerPlan::Repeat(room, Box::new(incident)));
     }
-    check_incidents_limit(storage, &room)?;
+    if overflows(storage, &room)? {
+        return Ok(TriggerPlan::Overflow(room));
+    }
     Ok(TriggerPlan::Open(room, Origin { dedup: dedup.cloned(), job: None, only }))
 }
 
-/// Refuses if the room cannot have another unresolved incident.
-pub(super) fn check_incidents_limit<S: Storage>(storage: &S, room: &Room) -> OrRefused<(), S> {
-    if storage.incidents_count(room.id)? >= INCIDENTS_MAX as u64 { Err(Refused(ErrCode::TooMany)) } else { Ok(()) }
+/// Returns whether a new alert must join the overflow incident. Before format 16, it is refused instead.
+pub(super) fn overflows<S: Storage>(storage: &S, room: &Room) -> OrRefused<bool, S> {
+    let is_full = storage.incidents_count(room.id)? >= INCIDENTS_MAX as u64;
+    if is_full && !records_results(storage) { Err(Refused(ErrCode::TooMany)) } else { Ok(is_full) }
 }
 
 /// Opens an incident, or stores the new text of an unresolved one.
@@ -62,8 +69,33 @@ pub(super) fn trigger<S: Storage>(
     let (id, result) = match plan {
         TriggerPlan::Open(room, origin) => (open(storage, entry, me, room, origin, alert)?, TriggerResult::New),
         TriggerPlan::Repeat(room, incident) => (incident.id, repeat(storage, entry, me, room, *incident, alert)?),
+        TriggerPlan::Overflow(room) => overflow(storage, entry, me, room, alert)?,
     };
     Ok(Outcome::Triggered { id, result, time: entry.time })
+}
+
+/// Adds an alert to the room's overflow incident, or opens that. It has no deduplication key, so no monitor can resolve it.
+pub(super) fn overflow<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    me: &Principal,
+    room: Room,
+    alert: &Alert,
+) -> OrRefused<(MessageId, TriggerResult), S> {
+    let mut condition = storage.paging_condition(room.id)?;
+    let text = Text::from_stored(&format!("Overflow (too many unresolved incidents): {}", alert.text));
+    let alert = Alert { text, mentions: alert.mentions.clone() };
+    let Some(mut incident) = condition.overflow.map_or(Ok(None), |id| storage.incident(id))? else {
+        condition.overflow = Some(MessageId(entry.index));
+        storage.set_paging_condition(room.id, &condition)?;
+        return Ok((open(storage, entry, me, room, Origin::default(), &alert)?, TriggerResult::New));
+    };
+    if incident.acknowledged_by.is_some() || incident.timer.is_none() {
+        entry.restart_paging(storage, &mut incident)?;
+        entry.record_incident_event(storage, &room, incident.id, IncidentEvent::Escalated, me.id)?;
+        entry.announce_timer(room.id, 0);
+    }
+    Ok((incident.id, repeat(storage, entry, me, room, incident, &alert)?))
 }
 
 /// Stores the message of a new incident, whose first step is due at once.
@@ -78,8 +110,8 @@ pub(super) fn open<S: Storage>(
     let id = MessageId(entry.index);
     let extras = MessageExtras { mentions: alert.mentions.clone(), ..MessageExtras::default() };
     let mut facts = extras.facts(storage, me, room.id)?;
-    facts.push(Fact::Incident { at: id, what: IncidentEvent::Triggered, by: me.id, time: entry.time });
-    let incident = Incident {
+    facts.push(Fact::Incident { at: id, what: IncidentEvent::Triggered, by: me.id, time: entry.time, result: None });
+    let mut incident = Incident {
         id,
         room: room.id,
         sender: me.id,
@@ -96,6 +128,10 @@ pub(super) fn open<S: Storage>(
         version: entry.index,
     };
     register_room(storage, room.id)?;
+    if incident.dedup.is_some() && only.is_none() {
+        register_monitor(storage, room.id, me.id)?;
+    }
+    records::open(storage, &mut incident, entry.time)?;
     storage.set_incident(&incident)?;
     entry.store_room_message(storage, me, room, &alert.text, facts)?;
     entry.announce_timer(incident.room, 0);
@@ -175,6 +211,7 @@ pub(super) fn acknowledge<S: Storage>(
         incident.timer = timer;
         incident.version = entry.index;
         storage.set_incident(&incident)?;
+        records::answer(storage, &incident)?;
         entry.record_incident_event(storage, &room, incident.id, IncidentEvent::Acknowledged, me.id)?;
     }
     if let Some(timer) = timer.filter(|_| count > 0) {
@@ -216,7 +253,18 @@ pub(super) fn resolve<S: Storage>(
 ) -> OrRefused<Outcome, S> {
     let (room, incidents) = select(storage, me, which)?;
     for incident in &incidents {
+        if let IncidentSelector::Id(_) = which {
+            records::answer(storage, incident)?;
+        }
         entry.resolve_incident(storage, &room, incident, me.id)?;
+    }
+    // The sender says that the alert has ended, so its next notification is not a copy, even if it is identical.
+    if let IncidentSelector::Dedup(_, dedup) = which
+        && let Some(mut record) = storage.latest_incident_record(room.id, records::alert_id(me.id, dedup.as_str()))?
+        && !record.seen.triggers.is_empty()
+    {
+        record.seen.triggers.clear();
+        storage.set_incident_record(&record)?;
     }
     Ok(Outcome::Counted(incidents.len() as u64))
 }
@@ -267,6 +315,7 @@ impl ApplyContext<'_> {
             storage.set_job_heartbeat(&heartbeat)?;
             self.announce_timer(incident.room, heartbeat.timeout.millis());
         }
+        records::close(storage, incident, self.time)?;
         storage.remove_incident(incident.id)
     }
 }

@@ -3,6 +3,8 @@
 use super::actions::{Alert, JobAction};
 use super::events::register_room;
 use super::incidents::{self, Origin};
+use super::notices::register_monitor;
+use super::records::records_results;
 use crate::limits::JOB_HEARTBEATS_MAX;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
@@ -29,7 +31,7 @@ pub(super) fn check<S: Storage>(
     }
     let is_down = heartbeat.as_ref().is_some_and(|heartbeat| heartbeat.incident.is_some());
     if matches!(action, JobAction::Fail(_)) && !is_down {
-        incidents::check_incidents_limit(storage, &room)?;
+        incidents::overflows(storage, &room)?;
     }
     Ok((room, heartbeat))
 }
@@ -56,6 +58,9 @@ pub(super) fn apply<S: Storage>(
         version: entry.index,
         incident: None,
     };
+    if *action != JobAction::Remove {
+        register_monitor(storage, room_id, me.id)?;
+    }
     match (action, incident) {
         (JobAction::Report(timeout), incident) => {
             let heartbeat = reported_now(timeout.as_ref().or(known.as_ref().map(|known| &known.timeout)));
@@ -73,13 +78,24 @@ pub(super) fn apply<S: Storage>(
         }
         (JobAction::Fail(alert), None) => {
             let heartbeat = known.unwrap_or_else(|| reported_now(None));
-            open_incident(storage, entry, me, room, heartbeat, alert)?;
+            if incidents::overflows(storage, &room)? {
+                storage.set_job_heartbeat(&heartbeat)?;
+                entry.announce_timer(room_id, 0);
+                incidents::overflow(storage, entry, me, room, alert)?;
+            } else {
+                open_incident(storage, entry, me, room, heartbeat, alert)?;
+            }
         }
         (JobAction::Remove, incident) => {
             if let Some(incident) = incident {
                 entry.resolve_incident(storage, &room, &incident, me.id)?;
             }
             storage.remove_job_heartbeat(room_id, name)?;
+            if known.is_some() {
+                let line =
+                    format!("{} has removed the heartbeat {name}, so nobody is paged if that job stops.", me.name);
+                entry.tell_room(storage, room_id, line, [])?;
+            }
         }
     }
     Ok(Outcome::Counted(storage.job_heartbeats_count(room_id)?))
@@ -103,14 +119,17 @@ pub(super) fn miss<S: Storage>(
         (None, Some(owner)) => storage.member(room.id, owner)?,
         (reporter, _) => reporter,
     };
-    let Some(sender) = sender else {
-        // The room has no members. Someone may have joined when the timeout has passed again.
-        heartbeat.since = entry.time;
-        heartbeat.version = entry.index;
-        entry.announce_timer(room.id, heartbeat.timeout.millis());
-        return Ok(storage.set_job_heartbeat(&heartbeat)?);
+    let sender = match sender {
+        Some(member) => Principal { name: member.name, id: member.account },
+        None if records_results(storage) => entry.pager(storage)?,
+        None => {
+            // The room has no members. Someone may have joined when the timeout has passed again.
+            heartbeat.since = entry.time;
+            heartbeat.version = entry.index;
+            entry.announce_timer(room.id, heartbeat.timeout.millis());
+            return Ok(storage.set_job_heartbeat(&heartbeat)?);
+        }
     };
-    let sender = Principal { name: sender.name, id: sender.account };
     let alert = Alert { text: Text::from_stored(&format!("heartbeat {name} missed")), mentions: Mentions::default() };
     open_incident(storage, entry, &sender, room, heartbeat, &alert)
 }

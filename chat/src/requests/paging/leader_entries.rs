@@ -8,20 +8,31 @@
 //! |restart-timers|7            the clocks were set back
 //! ```
 //!
+//! From format 16 on, `page-result` replaces `paged` and `skipped`:
+//!
+//! ```text
+//! |page-result|7|12|exited:1|listed|online|12,14|52:52     the fields of a `PageReport`, and its steps
+//! |reroute|7|52:52             the person whom the incident names cannot be paged
+//! |notice|7                    posts what the room has yet to be told
+//! ```
+//!
 //! Each names the version of what it ends. So an entry has no effect if it is logged twice, by a leader that was replaced, or after a
 //! member has acknowledged or a job has reported.
 
 use std::fmt::{self, Write};
 
 use super::job_heartbeats;
+use super::records::records_results;
+use super::steps::{self, PageReport, incident_at};
 use crate::grammar::number;
-use crate::limits::{
-    INCIDENT_STEPS_MAX, INCIDENTS_MAX, MESSAGE_ID_MAX, RECENT_PAGES_MAX, ROUND_ACCOUNTS_MAX, STEPS_PER_ENTRY_MAX,
-};
+use crate::limits::{INCIDENTS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX, STEPS_PER_ENTRY_MAX};
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
-    AccountId, Incident, IncidentEvent, JobName, MessageId, Outcome, Room, RoomPaging, Step, Storage, split_field,
+    AccountId, IncidentEvent, JobName, MessageId, Outcome, PageResult, Room, RoomPaging, Step, Storage, split_field,
 };
+
+const LISTED: &str = "listed";
+const ONLINE: &str = "online";
 
 /// For on-call paging, a log entry in which the leader records what it did when a deadline in a room passed: for
 /// example, that it paged someone about an incident, or that a monitored job did not report in time.
@@ -47,11 +58,23 @@ pub enum LeaderRecord {
     Missed(JobName, u64),
     /// The clocks were set back, so the timers that seem to start in the future start now.
     RestartTimers,
+    /// The page for these steps has ended.
+    PageResult(PageReport, Vec<Step>),
+    /// These steps are for a named person who is suspended or has left.
+    Reroute(Vec<Step>),
+    /// The room's pending notice is posted.
+    Notice,
 }
 
 impl LeaderEntry {
-    /// The op of the entry that stores a message.
+    /// The ops of the entries that store a message.
     pub(crate) const MISSED: &'static str = "missed";
+    pub(crate) const NOTICE: &'static str = "notice";
+
+    /// Returns whether the entry needs log format 16.
+    pub fn needs_page_results(&self) -> bool {
+        matches!(self.record, LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) | LeaderRecord::Notice)
+    }
 
     /// Parses exactly the form that [`LeaderEntry::write`] writes.
     pub(crate) fn read(op: &str, args: &str) -> Option<Self> {
@@ -59,10 +82,7 @@ impl LeaderEntry {
         let record = match op {
             "paged" => {
                 let (account, steps) = split_field(rest)?;
-                LeaderRecord::Paged(
-                    AccountId(number::parse(account).filter(|id| (1..=MESSAGE_ID_MAX).contains(id))?),
-                    read_steps(steps)?,
-                )
+                LeaderRecord::Paged(read_account(account)?, read_steps(steps)?)
             }
             "skipped" => LeaderRecord::Skipped(read_steps(rest)?),
             "ack-expired" => LeaderRecord::AckExpired(read_steps(rest)?),
@@ -71,6 +91,9 @@ impl LeaderEntry {
                 LeaderRecord::Missed(JobName::new(name).ok()?, number::parse(version)?)
             }
             "restart-timers" if room == args => LeaderRecord::RestartTimers,
+            "page-result" => read_result(rest)?,
+            "reroute" => LeaderRecord::Reroute(read_steps(rest)?),
+            Self::NOTICE if room == args => LeaderRecord::Notice,
             _ => return None,
         };
         Some(Self { room: AccountId(number::parse(room)?), record })
@@ -84,6 +107,14 @@ impl LeaderEntry {
             LeaderRecord::AckExpired(steps) => (format!("ack-expired|{room}"), steps),
             LeaderRecord::Missed(name, version) => return write!(out, "{}|{room}|{name}|{version}", Self::MISSED),
             LeaderRecord::RestartTimers => return write!(out, "restart-timers|{room}"),
+            LeaderRecord::PageResult(PageReport { account, result, is_listed, is_online, order }, steps) => {
+                let listed = if *is_listed { LISTED } else { "" };
+                let online = if *is_online { ONLINE } else { "" };
+                let order: Vec<String> = order.iter().map(ToString::to_string).collect();
+                (format!("page-result|{room}|{account}|{result}|{listed}|{online}|{}", order.join(",")), steps)
+            }
+            LeaderRecord::Reroute(steps) => (format!("reroute|{room}"), steps),
+            LeaderRecord::Notice => return write!(out, "{}|{room}", Self::NOTICE),
         };
         let steps: Vec<String> = steps.iter().map(|step| format!("{}:{}", step.incident, step.version)).collect();
         write!(out, "{start}|{}", steps.join(","))
@@ -96,6 +127,8 @@ impl LeaderEntry {
             LeaderRecord::Paged(_, steps) | LeaderRecord::Skipped(steps) | LeaderRecord::AckExpired(steps) => {
                 steps.len()
             }
+            LeaderRecord::PageResult(_, steps) | LeaderRecord::Reroute(steps) => 2 * steps.len(),
+            LeaderRecord::Notice => MENTIONS_MAX,
             LeaderRecord::Missed(..) => 1,
             LeaderRecord::RestartTimers => INCIDENTS_MAX,
         }
@@ -105,8 +138,14 @@ impl LeaderEntry {
         let Some(room) = storage.room(self.room)? else { return Ok(Outcome::Noted) };
         let Some(paging) = storage.room_paging(room.id)? else { return Ok(Outcome::Noted) };
         match &self.record {
-            LeaderRecord::Paged(account, steps) => end_steps(storage, entry, &room, paging, Some(*account), steps)?,
-            LeaderRecord::Skipped(steps) => end_steps(storage, entry, &room, paging, None, steps)?,
+            _ if self.needs_page_results() && !records_results(storage) => {}
+            LeaderRecord::PageResult(report, steps) => steps::end(storage, entry, &room, paging, report, steps)?,
+            LeaderRecord::Reroute(steps) => steps::reroute(storage, entry, &room, steps)?,
+            LeaderRecord::Notice => entry.post_notice(storage, room)?,
+            LeaderRecord::Paged(account, steps) => {
+                steps::end_without_result(storage, entry, &room, paging, Some(*account), steps)?
+            }
+            LeaderRecord::Skipped(steps) => steps::end_without_result(storage, entry, &room, paging, None, steps)?,
             LeaderRecord::AckExpired(steps) => expire_acknowledgements(storage, entry, &room, steps)?,
             LeaderRecord::Missed(name, version) => job_heartbeats::miss(storage, entry, room, name, *version)?,
             LeaderRecord::RestartTimers => restart_timers(storage, entry, room.id, paging)?,
@@ -123,52 +162,24 @@ fn read_steps(steps: &str) -> Option<Vec<Step>> {
     steps.split(',').map(read).collect::<Option<Vec<_>>>().filter(|steps| steps.len() <= STEPS_PER_ENTRY_MAX)
 }
 
-/// Returns the room's incident whose timer still stands for `step`.
-fn incident_at<S: Storage>(storage: &S, room: &Room, step: Step) -> Result<Option<Incident>, S::Error> {
-    let incident = storage.incident(step.incident)?;
-    Ok(incident.filter(|incident| incident.room == room.id && incident.version == step.version))
+/// Reads `account|result|listed|online|order|steps`.
+fn read_result(fields: &str) -> Option<LeaderRecord> {
+    let [account, result, listed, online, order, steps] = fields.split('|').collect::<Vec<_>>()[..] else {
+        return None;
+    };
+    let flag = |field: &str, word| (field.is_empty() || field == word).then_some(field == word);
+    let report = PageReport {
+        account: read_account(account)?,
+        result: PageResult::parse(result)?,
+        is_listed: flag(listed, LISTED)?,
+        is_online: flag(online, ONLINE)?,
+        order: order.split_terminator(',').map(read_account).collect::<Option<_>>()?,
+    };
+    Some(LeaderRecord::PageResult(report, read_steps(steps)?))
 }
 
-/// Records that steps have paged an account, or nobody, and starts the timers of the following ones.
-fn end_steps<S: Storage>(
-    storage: &mut S,
-    entry: &mut ApplyContext<'_>,
-    room: &Room,
-    mut paging: RoomPaging,
-    paged: Option<AccountId>,
-    steps: &[Step],
-) -> Result<(), S::Error> {
-    let mut next_in = paging.escalate.millis();
-    for step in steps {
-        let Some(mut incident) = incident_at(storage, room, *step)?.filter(|one| one.acknowledged_by.is_none()) else {
-            continue;
-        };
-        if let Some(account) = paged {
-            // The leader pages an account of this round again only when all have had their turn.
-            if incident.round.contains(&account) || incident.round.len() >= ROUND_ACCOUNTS_MAX {
-                incident.round.clear();
-            }
-            incident.round.push(account);
-            incident.last_paged = Some(account);
-            entry.record_incident_event(storage, room, incident.id, IncidentEvent::Paged, account)?;
-        }
-        let millis = if incident.is_escalation_pending { 0 } else { paging.escalate.millis() };
-        next_in = next_in.min(millis);
-        incident.steps += 1;
-        incident.timer = (incident.steps < INCIDENT_STEPS_MAX).then(|| entry.timer(millis));
-        incident.is_escalation_pending = false;
-        incident.version = entry.index;
-        storage.set_incident(&incident)?;
-    }
-    entry.announce_timer(room.id, next_in);
-    let Some(paged) = paged else { return Ok(()) };
-    let bundling = paging.bundling_millis();
-    paging.recent_pages.retain(|(account, time)| *account != paged && time.0.abs_diff(entry.time.0) < bundling);
-    if paging.recent_pages.len() >= RECENT_PAGES_MAX {
-        paging.recent_pages.remove(0);
-    }
-    paging.recent_pages.push((paged, entry.time));
-    storage.set_room_paging(room.id, &paging)
+fn read_account(digits: &str) -> Option<AccountId> {
+    number::parse(digits).filter(|id| (1..=MESSAGE_ID_MAX).contains(id)).map(AccountId)
 }
 
 /// Triggers acknowledged incidents again, each with a new round.
@@ -180,12 +191,8 @@ fn expire_acknowledgements<S: Storage>(
 ) -> Result<(), S::Error> {
     for step in steps {
         let Some(mut incident) = incident_at(storage, room, *step)? else { continue };
-        let Some(account) = incident.acknowledged_by.take() else { continue };
-        incident.round.clear();
-        incident.steps = 0;
-        incident.timer = Some(entry.timer(0));
-        incident.version = entry.index;
-        storage.set_incident(&incident)?;
+        let Some(account) = incident.acknowledged_by else { continue };
+        entry.restart_paging(storage, &mut incident)?;
         entry.record_incident_event(storage, room, incident.id, IncidentEvent::Expired, account)?;
     }
     entry.announce_timer(room.id, 0);

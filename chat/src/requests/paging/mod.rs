@@ -17,10 +17,14 @@ mod events;
 mod incidents;
 mod job_heartbeats;
 pub(crate) mod leader_entries;
+pub(crate) mod monitors;
+pub(crate) mod notices;
+pub(crate) mod records;
 pub(crate) mod request;
 mod schedules;
+pub(crate) mod steps;
 
-use actions::{Alert, IncidentSelector, JobAction, PagingSetting, Period, Until};
+use actions::{Alert, IncidentScope, IncidentSelector, JobAction, PagingSetting, Period, Until};
 use request::PagingRequest;
 
 use super::arguments::{BAD_ARGUMENTS, given, id};
@@ -121,10 +125,16 @@ pub(super) const RESOLVE: Op = Op {
 pub(super) const INCIDENTS: Op = Op {
     name: "incidents",
     needs_login: true,
-    help: "incidents[|#room]: the unresolved incidents",
+    help: "incidents[|#room]: the unresolved incidents; incidents|[#room or id]|details: with their last page and acknowledgement",
     read: |args| {
-        let [room] = fields(args)?;
-        Ok(Request::Incidents(given(room).map(Name::fold_room).transpose()?))
+        let (first, with_details) = args.strip_suffix("|details").map_or((args, false), |first| (first, true));
+        let [first] = fields(first)?;
+        let scope = match id(first) {
+            Ok(id) if with_details => IncidentScope::One(id),
+            _ if first.is_empty() => IncidentScope::All,
+            _ => IncidentScope::Room(Name::fold_room(first)?),
+        };
+        Ok(Request::Incidents { scope, with_details })
     },
 };
 

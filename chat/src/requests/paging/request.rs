@@ -177,7 +177,9 @@ impl Rule for Box<PagingRequest> {
     fn check<S: Storage>(&self, storage: &S, _: &Quota, me: &Principal) -> OrRefused<(), S> {
         match &**self {
             PagingRequest::Set { room, .. } => schedules::check_set(storage, me, room, self.names()).map(drop),
-            PagingRequest::Override { room, name, .. } => schedules::check_override(storage, me, room, name).map(drop),
+            PagingRequest::Override { room, name, period } => {
+                schedules::check_override(storage, me, room, name, period.as_ref()).map(drop)
+            }
             PagingRequest::Trigger { room, only, dedup, .. } => {
                 incidents::check_trigger(storage, me, room, only.as_ref(), dedup.as_ref()).map(drop)
             }
@@ -197,8 +199,7 @@ impl Rule for Box<PagingRequest> {
         me: &Principal,
         entry: &mut ApplyContext<'_>,
     ) -> OrRefused<Outcome, S> {
-        let millis_min = entry.quota.paging_min_seconds.unwrap_or_default().saturating_mul(1_000);
-        if self.duration().is_some_and(|duration| duration.millis() < millis_min) {
+        if self.duration().is_some_and(|duration| !entry.allows_duration(duration)) {
             return Err(Refused(ErrCode::BadRequest));
         }
         match &**self {
@@ -230,6 +231,9 @@ impl Rule for Box<PagingRequest> {
             }
             (ErrCode::BadRequest, PagingRequest::Override { .. }) => "the override would end in the past".to_owned(),
             (ErrCode::BadRequest, _) => too_short.to_owned(),
+            (ErrCode::Forbidden, PagingRequest::Override { name, .. }) => {
+                format!("{name} is suspended, and cannot be paged; put another member on call")
+            }
             (ErrCode::Forbidden, _) => "only the owner of the room may do that".to_owned(),
             (ErrCode::NoSuchMessage, _) => "no incident has this id; 'incidents' lists the unresolved ones".to_owned(),
             (ErrCode::NotAMember, _) if !self.names().is_empty() => {
@@ -279,7 +283,7 @@ impl Rule for Box<PagingRequest> {
 }
 
 /// Prints a value, or nothing if there is none.
-struct OrEmpty<'a, T>(&'a Option<T>);
+pub(super) struct OrEmpty<'a, T>(pub &'a Option<T>);
 
 impl<T: Display> Display for OrEmpty<'_, T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -308,7 +312,7 @@ fn write_selector(op: &str, which: &IncidentSelector, out: &mut impl Write) -> f
 }
 
 /// Reads a field that may be empty. Returns `None` if it is malformed.
-fn optional<T>(field: &str, read: impl FnOnce(&str) -> Option<T>) -> Option<Option<T>> {
+pub(super) fn optional<T>(field: &str, read: impl FnOnce(&str) -> Option<T>) -> Option<Option<T>> {
     given(field).map_or(Some(None), |field| read(field).map(Some))
 }
 

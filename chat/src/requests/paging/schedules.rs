@@ -2,6 +2,7 @@
 
 use super::actions::{PagingSetting, Period, Until};
 use super::events::named_member;
+use super::records::records_results;
 use crate::limits::OVERRIDES_MAX;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
@@ -69,9 +70,13 @@ pub(super) fn check_override<S: Storage>(
     me: &Principal,
     room: &Name,
     name: &Name,
+    period: Option<&Period>,
 ) -> OrRefused<(Room, AccountId), S> {
     let (room, _) = room_and_membership(storage, me.id, room)?;
     let account = named_member(storage, &room, name)?;
+    if period.is_some() && records_results(storage) && storage.is_suspended(account)? {
+        return Err(Refused(ErrCode::Forbidden));
+    }
     Ok((room, account))
 }
 
@@ -84,7 +89,7 @@ pub(super) fn change_overrides<S: Storage>(
     name: &Name,
     period: Option<&Period>,
 ) -> OrRefused<Outcome, S> {
-    let (room, account) = check_override(storage, me, room, name)?;
+    let (room, account) = check_override(storage, me, room, name, period)?;
     let mut paging = storage.room_paging(room.id)?.unwrap_or_default();
     match period {
         None => paging.overrides.retain(|other| other.account != account),

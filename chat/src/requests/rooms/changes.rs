@@ -10,6 +10,7 @@ use crate::limits::{LEAVE_BATCH_ROOMS_MAX, READD_INTERVAL_MILLIS, TOPIC_BYTES_MA
 use crate::requests::change::Rule;
 use crate::requests::choices;
 use crate::requests::numbers::{END, JOIN, LEAVE, SET};
+use crate::requests::paging::notices::Loss;
 use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused};
 use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or_no, topic_by_word, yes_or_no};
 use crate::{
@@ -288,6 +289,7 @@ impl ApplyContext<'_> {
             self.event(&room.name, EventKind::Removed, by, member.name.as_str())
         };
         self.effects.push(Effect::Left { account: member.account, event });
+        self.report_loss_in(storage, room.id, member, Loss::Membership)?;
         storage.remove_member(room.id, member)?;
         choices::forget_level(storage, member.account, room.id)?;
         ownership::set_declines(storage, room.id, member.account, false)?;

@@ -12,6 +12,7 @@ use std::fmt::{self, Write};
 use crate::requests::arguments::BAD_ARGUMENTS;
 use crate::requests::change::Rule;
 use crate::requests::numbers::PUSH as PUSHES;
+use crate::requests::paging::notices::Loss;
 use crate::requests::{Op, Request};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
@@ -131,12 +132,18 @@ fn subscribe<S: Storage>(
     if before.as_ref().map(|before| &before.device) == device {
         return Ok(());
     }
+    let Some(device) = device.cloned() else {
+        return before.map_or(Ok(()), |before| unsubscribe(storage, entry, &before));
+    };
     if let Some(before) = &before {
         storage.set_subscription(before, false)?;
     }
-    let Some(device) = device.cloned() else { return Ok(()) };
     for other in storage.subscriptions(Subscribed::Endpoint(device.url()))? {
-        storage.set_subscription(&other, false)?;
+        if other.account == account {
+            storage.set_subscription(&other, false)?;
+        } else {
+            unsubscribe(storage, entry, &other)?;
+        }
     }
     let id = SubscriptionId(entry.index);
     let at = MessageId(entry.index);
@@ -147,8 +154,25 @@ fn subscribe<S: Storage>(
 }
 
 /// Removes the account's subscriptions whose tickets do not exist any more.
-pub(crate) fn remove_orphaned_subscriptions<S: Storage>(storage: &mut S, account: AccountId) -> Result<(), S::Error> {
-    storage.subscriptions(Subscribed::Orphans(account))?.iter().try_for_each(|one| storage.set_subscription(one, false))
+pub(crate) fn remove_orphaned_subscriptions<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    account: AccountId,
+) -> Result<(), S::Error> {
+    storage.subscriptions(Subscribed::Orphans(account))?.iter().try_for_each(|one| unsubscribe(storage, entry, one))
+}
+
+/// Removes a subscription that no other one replaces.
+fn unsubscribe<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    subscription: &Subscription,
+) -> Result<(), S::Error> {
+    storage.set_subscription(subscription, false)?;
+    if storage.subscriptions(Subscribed::Account(subscription.account))?.is_empty() {
+        entry.report_loss(storage, subscription.account, Loss::Device)?;
+    }
+    Ok(())
 }
 
 /// The content of a log entry in which the leader records how far it has got with sending Web Push notifications. It
@@ -162,11 +186,14 @@ impl Pushed {
     /// gone.
     pub const GONE: MessageId = MessageId(0);
 
-    pub(crate) fn apply<S: Storage>(&self, storage: &mut S) -> Result<Outcome, S::Error> {
+    pub(crate) fn apply<S: Storage>(&self, storage: &mut S, entry: &mut ApplyContext<'_>) -> Result<Outcome, S::Error> {
         for (id, pushed) in &self.0 {
             for one in storage.subscriptions(Subscribed::Id(*id))? {
-                let exists = *pushed != Self::GONE;
-                storage.set_subscription(&Subscription { pushed: one.pushed.max(*pushed), ..one }, exists)?;
+                if *pushed == Self::GONE {
+                    unsubscribe(storage, entry, &one)?;
+                } else {
+                    storage.set_subscription(&Subscription { pushed: one.pushed.max(*pushed), ..one }, true)?;
+                }
             }
         }
         Ok(Outcome::Noted)

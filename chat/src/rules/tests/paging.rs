@@ -1,5 +1,9 @@
 //! The rules of incidents, overrides and job heartbeats, and of the entries with which the leader ends their timers.
 
+mod copies;
+mod notices;
+mod results;
+
 use super::*;
 use crate::limits::{INCIDENT_STEPS_MAX, INCIDENTS_MAX, OVERRIDES_MAX};
 use crate::{
@@ -17,13 +21,58 @@ fn team() -> World {
     world
 }
 
+/// Returns a [`team`] with format 16, in which ann, bob and cy#5 take turns.
+fn rotation() -> World {
+    let mut world = team();
+    world.state.set_format(crate::PAGE_RESULTS_FORMAT);
+    world.say("|1|cy");
+    world.say("cy#5|14|#ops");
+    world.request("ann", "set|#ops|rotation|ann,bob,cy");
+    world
+}
+
 impl World {
+    /// Lets time pass. Each index stands for a millisecond.
+    fn wait(&mut self, seconds: u64) {
+        self.index += seconds * 1_000;
+    }
+
+    /// Applies a request of bob that must open an incident, and returns its id.
+    #[track_caller]
+    fn open(&mut self, line: &str) -> u64 {
+        assert_eq!(self.request("bob", line), format!("ok|triggered|{}|new", self.index));
+        self.index
+    }
+
+    /// Logs the result of the incident's current step in the [`rotation`]. `report` is `account|result|listed|online`.
+    fn log_result(&mut self, id: u64, report: &str) {
+        self.say(&format!("|page-result|3|{report}|1,2,5|{id}:{}", self.incident(id).version));
+    }
+
+    /// Posts the pending notice, and returns its text. It is empty if there is none.
+    fn notice(&mut self) -> String {
+        self.say("|notice|3");
+        match &self.effects[..] {
+            [Effect::MessagePosted { message, .. }] if message.from.as_str() == "@pager" => message.text.to_string(),
+            [] => String::new(),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn read_paging(&self, query: PagingQuery) -> PagingAnswer {
+        let Ok(Answer::Paging(found)) = answer(&self.state, &Query::Paging(query)) else {
+            panic!("the query is refused")
+        };
+        found
+    }
+
     /// Applies a request as ann or bob would type it, and returns the outcome.
     fn request(&mut self, name: &str, line: &str) -> String {
-        let change = match requests::parse(line, true).request {
-            Ok(Request::Change(change)) => change,
-            other => panic!("{line}: {other:?}"),
-        };
+        let change =
+            match requests::parse_from_monitor(line, true).unwrap_or_else(|| requests::parse(line, true)).request {
+                Ok(Request::Change(change)) => change,
+                other => panic!("{line}: {other:?}"),
+            };
         let principal = Principal { name: Name::from_stored(name), id: AccountId(if name == "ann" { 1 } else { 2 }) };
         self.say(&Command::Change { principal, key: None, change }.to_string())
     }
@@ -194,7 +243,7 @@ fn the_oldest_thousand_incidents_of_all_rooms_are_listed() {
         world.request("ann", if n % 4 == 0 { "trigger|#dev|||cpu" } else { "trigger|#ops|||disk" });
         ids.push(MessageId(world.index));
     }
-    let query = Query::Paging(PagingQuery::IncidentIds { account: AccountId(1), room: None });
+    let query = Query::Paging(PagingQuery::IncidentIds { account: AccountId(1), scope: crate::IncidentScope::All });
     assert_eq!(
         answer(&world.state, &query),
         Ok(Answer::Paging(PagingAnswer::IncidentIds(ids[..INCIDENTS_MAX].to_vec())))

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use super::{MapResult, MapStorage};
 use crate::{
-    AccountId, Dedup, Incident, JobHeartbeat, JobName, MessageId, Millis, PagingStorage, RoomPaging, TimerSummary,
+    AccountId, AlertId, Dedup, Incident, IncidentRecord, JobHeartbeat, JobName, MessageId, Millis, PagingCondition,
+    PagingRecordStorage, PagingStorage, RoomPaging, TimerSummary,
 };
 
 /// Everything that all rooms store for paging.
@@ -13,17 +14,25 @@ pub(super) struct Paging {
     rooms: BTreeMap<AccountId, RoomPaging>,
     incidents: BTreeMap<MessageId, Incident>,
     heartbeats: BTreeMap<(AccountId, JobName), JobHeartbeat>,
+    records: BTreeMap<MessageId, IncidentRecord>,
+    conditions: BTreeMap<AccountId, PagingCondition>,
 }
 
 impl Paging {
     pub(super) fn forget_room(&mut self, room: AccountId) {
         self.rooms.remove(&room);
+        self.conditions.remove(&room);
+        self.records.retain(|_, record| record.room != room);
         self.incidents.retain(|_, incident| incident.room != room);
         self.heartbeats.retain(|_, heartbeat| heartbeat.room != room);
     }
 
     fn incidents_of(&self, room: AccountId) -> impl Iterator<Item = &Incident> {
         self.incidents.values().filter(move |incident| incident.room == room)
+    }
+
+    fn records_of(&self, room: AccountId) -> impl DoubleEndedIterator<Item = &IncidentRecord> {
+        self.records.values().filter(move |record| record.room == room)
     }
 
     fn heartbeats_of(&self, room: AccountId) -> impl Iterator<Item = &JobHeartbeat> {
@@ -109,6 +118,44 @@ impl PagingStorage for MapStorage {
 
     fn remove_job_heartbeat(&mut self, room: AccountId, name: &JobName) -> MapResult<()> {
         self.paging.heartbeats.remove(&(room, name.clone()));
+        Ok(())
+    }
+}
+
+impl PagingRecordStorage for MapStorage {
+    fn incident_record(&self, id: MessageId) -> MapResult<Option<IncidentRecord>> {
+        Ok(self.paging.records.get(&id).cloned())
+    }
+
+    fn latest_incident_record(&self, room: AccountId, alert: AlertId) -> MapResult<Option<IncidentRecord>> {
+        Ok(self.paging.records_of(room).rfind(|record| record.alert == Some(alert)).cloned())
+    }
+
+    fn incident_with_failed_round(&self, room: AccountId) -> MapResult<Option<MessageId>> {
+        Ok(self.paging.records_of(room).find(|record| record.has_failed_round).map(|record| record.id))
+    }
+
+    fn set_incident_record(&mut self, record: &IncidentRecord) -> MapResult<()> {
+        self.paging.records.insert(record.id, record.clone());
+        Ok(())
+    }
+
+    fn trim_incident_records(&mut self, room: AccountId, keep: usize) -> MapResult<()> {
+        let mut resolved: Vec<_> =
+            self.paging.records_of(room).filter_map(|record| Some((record.resolved?, record.id))).collect();
+        resolved.sort_unstable();
+        for (_, id) in resolved.iter().rev().skip(keep) {
+            self.paging.records.remove(id);
+        }
+        Ok(())
+    }
+
+    fn paging_condition(&self, room: AccountId) -> MapResult<PagingCondition> {
+        Ok(self.paging.conditions.get(&room).cloned().unwrap_or_default())
+    }
+
+    fn set_paging_condition(&mut self, room: AccountId, condition: &PagingCondition) -> MapResult<()> {
+        self.paging.conditions.insert(room, condition.clone());
         Ok(())
     }
 }

@@ -9,6 +9,10 @@ impl TicketStorage for MapStorage {
         Ok(mailbox.is_some_and(|mailbox| mailbox.tickets.values().any(|one| one == ticket)))
     }
 
+    fn tickets(&self, account: AccountId) -> MapResult<Vec<TicketHash>> {
+        Ok(self.mailboxes.get(&account).into_iter().flat_map(|mailbox| mailbox.tickets.values().copied()).collect())
+    }
+
     fn insert_ticket(&mut self, account: AccountId, ticket: &TicketHash, at: u64, keep: usize) -> MapResult<()> {
         let tickets = &mut self.mailbox_mut(account).tickets;
         tickets.insert(at, *ticket);

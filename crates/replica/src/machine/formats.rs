@@ -33,6 +33,7 @@
 //! | 13 | the `forget` entry |
 //! | 14 | the records of an import |
 //! | 15 | profiles, admins, links and pins; members set a topic; `@here` passes over an account of that name outside the room |
+//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of it. A released
 //! format never changes either.
@@ -80,8 +81,10 @@ pub const FORGET: Format = Format(chat::FORGET_FORMAT);
 pub const IMPORT: Format = Format(chat::IMPORT_FORMAT);
 /// The log format version that adds profiles, admins, links and pins.
 pub const PEOPLE: Format = Format(chat::PEOPLE_FORMAT);
+/// The log format version that records the results of pages. Builds that read it also send pages for each other.
+pub const PAGE_RESULTS: Format = Format(chat::PAGE_RESULTS_FORMAT);
 
-const STEPS: [&str; 15] = [
+const STEPS: [&str; 16] = [
     "
         CREATE TABLE departures (
             room INTEGER NOT NULL, account INTEGER NOT NULL, brought INTEGER NOT NULL, crc INTEGER NOT NULL,
@@ -167,6 +170,19 @@ const STEPS: [&str; 15] = [
         CREATE INDEX link_hashes ON links (hash);
         CREATE INDEX pins ON notes (account, message) WHERE kind = 7;
     ",
+    "
+        CREATE TABLE incident_records (
+            id INTEGER PRIMARY KEY, room INTEGER NOT NULL, owner INTEGER NOT NULL, hash INTEGER NOT NULL, is_resolved INTEGER NOT NULL,
+            resolved INTEGER NOT NULL, named INTEGER NOT NULL, last_step INTEGER NOT NULL, failures INTEGER NOT NULL,
+            failed_round INTEGER NOT NULL, unanswered INTEGER NOT NULL, newest INTEGER NOT NULL, turn TEXT NOT NULL, round TEXT NOT NULL,
+            triggers TEXT NOT NULL, resolves TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE INDEX alert_records ON incident_records (room, owner, hash);
+        CREATE INDEX resolved_records ON incident_records (room, resolved) WHERE is_resolved = 1;
+        CREATE INDEX failed_rounds ON incident_records (room) WHERE failed_round = 1;
+        CREATE TABLE paging_conditions (
+            room INTEGER PRIMARY KEY, failed_at INTEGER NOT NULL, overflow INTEGER NOT NULL, omitted INTEGER NOT NULL,
+            failure TEXT NOT NULL, monitors TEXT NOT NULL, lines TEXT NOT NULL, mentions TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+    ",
 ];
 
 fn needs(command: &Command) -> Format {
@@ -179,6 +195,7 @@ fn needs(command: &Command) -> Format {
         Command::Import(record) if matches!(record.step, ImportStep::Account { display_name: Some(_), .. }) => PEOPLE,
         Command::Redeem(_) | Command::Operator { change: AccountChange::Admin(_), .. } => PEOPLE,
         Command::Import(_) => IMPORT,
+        Command::Paging(entry) if entry.needs_page_results() => PAGE_RESULTS,
         Command::Paging(_) => PAGING,
         Command::Operator { change: AccountChange::CloseById(_) | AccountChange::Owner(_), .. }
         | Command::OperatorErase(_) => MODERATION,
@@ -208,6 +225,7 @@ fn change_needs(change: &Change) -> Format {
         Change::PruneBlocks(_) => PRUNE_BLOCKS,
         Change::Push(_) => PUSHES,
         Change::Paging(_) => PAGING,
+        Change::Monitor(_) => PAGE_RESULTS,
         Change::Profile(_) | Change::Pin(_) | Change::Admin(_) | Change::NewLink(_) => PEOPLE,
     }
 }
@@ -221,6 +239,7 @@ fn wants(command: &Command) -> Format {
             RoomChange::Offer => Format(chat::MEMBER_RECORDS_FORMAT),
             _ => Format(0),
         },
+        Command::Change { change: Change::Paging(_), .. } => PAGE_RESULTS,
         Command::Send { context, .. } if context.mentions.has_alias_of_all() => PEOPLE,
         Command::Operator { change: AccountChange::Close, .. } => Format(1),
         _ => Format(0),

@@ -9,6 +9,7 @@ use plainsong_consensus::{Address, Format, Index, Input, Mode, NodeRole, Replica
 
 use super::cluster::condition::{Cluster, Readiness};
 use super::cluster::formats::ClusterFormats;
+use super::cluster::paging_setups::PagingSetups;
 use super::events::Action;
 use super::maintenance::clocks::Clocks;
 use super::settings::{Now, ReplicaSettings};
@@ -30,6 +31,7 @@ pub(crate) struct Context {
     pub cluster: Cluster,
     pub clocks: Clocks,
     pub formats: ClusterFormats,
+    pub paging_setups: PagingSetups,
     /// Whether an orderly shutdown has begun.
     pub is_stopping: bool,
     /// The I/O actions that the next call of `Replica::turn` returns, in order.
@@ -51,6 +53,7 @@ impl Context {
             cluster: Cluster::new(settings.me, node.mode(), addresses, silence_timeout, now.at),
             clocks: Clocks::new(now.at),
             formats: ClusterFormats::new(settings.me.id, settings.formats, settings.allowed),
+            paging_setups: PagingSetups::new(settings.me.id, settings.paging.clone()),
             is_stopping: false,
             actions: Vec::new(),
             to_peers: BTreeMap::new(),
@@ -148,8 +151,11 @@ impl Context {
     /// version, and others only have a corrected effect in it. Returns a temporary refusal for the client only if the
     /// command cannot enter the log until a newer version is enabled.
     pub fn request_format_for(&mut self, command: &Command) -> Option<RetryLater> {
-        let why = self.formats.wanted_format(command).and_then(|format| self.request_format(format));
-        why.filter(|_| self.formats.required_format(command).is_some())
+        let wanted = self.formats.wanted_format(command)?;
+        let required = self.formats.required_format(command);
+        // During an upgrade, a format that is only wanted must not hold up an older one that is required.
+        let format = if self.voters_without(wanted).is_empty() { wanted } else { required? };
+        self.request_format(format).filter(|_| required.is_some())
     }
 
     /// Asks the leader to allow this log format version, if all voters read it. Returns `None` if it is already

@@ -19,7 +19,7 @@ use crate::replica::maintenance::log_retention::CompactionRange;
 use crate::replica::network::map::LinkMap;
 use crate::replica::notifications::away::AwayCommandResult;
 use crate::replica::notifications::pushes::{OutgoingPush, PushEnd, Subscriber};
-use crate::replica::paging::page::{Page, PageCommandResult, PageId, PagePush};
+use crate::replica::paging::page::{Page, PageId, PagePush};
 use crate::session::delivery::backlog::Backlog;
 use crate::session::messages::{SessionId, SessionRequest, SessionUpdate};
 use crate::wire::admin::{Addresses, AdminRequest};
@@ -86,7 +86,9 @@ pub enum Event {
     /// The request that sends a Web Push notification to this subscription has ended.
     PushEnded(Subscriber, PushEnd),
     /// The program in `oncall.command`, which was run to alert an account with this on-call page, has ended.
-    PageCommandEnded(PageId, PageCommandResult),
+    PageCommandEnded(PageId, chat::PageResult),
+    /// `oncall.command` cannot be started for this reason or, with `None`, can be started again.
+    PageCommandChecked(Option<&'static str>),
     /// The Web Push request that sends this on-call page to this subscription has ended.
     PagePushEnded(PageId, SubscriptionId, PushEnd),
     /// The request that sends a Web Push test notification to this subscription has ended.
@@ -144,6 +146,8 @@ pub enum Action {
     /// Send this on-call page to a browser by Web Push at once, and report the result with exactly one
     /// [`Event::PagePushEnded`].
     PushPage(Box<PagePush>),
+    /// Request `oncall.watchdog_url`.
+    RequestWatchdog,
     /// Archive these entries, because compaction is about to remove them from the log. Also apply them to the base state, which is the copy
     /// of the state as of the log's start.
     PrepareCut(CompactionRange),

@@ -149,7 +149,14 @@ impl Replica {
     }
 
     fn health_check(&self, now: Instant) -> HealthCheck<'_> {
-        HealthCheck { cx: &self.cx, peers: &self.peers, forgetting: &self.forgetting, files: self.files.stats(), now }
+        HealthCheck {
+            cx: &self.cx,
+            peers: &self.peers,
+            forgetting: &self.forgetting,
+            files: self.files.stats(),
+            paging_problems: &self.tasks.paging_watch.task().problems,
+            now,
+        }
     }
 
     /// Returns whether the replica has work left, so that the caller must at once call `turn` again, the method that

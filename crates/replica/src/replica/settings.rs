@@ -8,6 +8,7 @@ use plainsong_consensus::{Boot, Format, Index, Member, ReplicaId};
 use super::maintenance::log_retention::LogRetentionLimits;
 use crate::machine;
 use crate::wire::admin::Addresses;
+use crate::wire::paging::PagingSetup;
 
 /// The current time, by both clocks of this machine.
 #[derive(Clone, Copy, Debug)]
@@ -48,8 +49,10 @@ pub struct ReplicaSettings {
     pub away: Option<Duration>,
     /// The delay for Web Push notifications (`push.after_seconds`), or `None` if no push service is configured.
     pub push: Option<Duration>,
-    /// The rooms whose pages run `oncall.command` (`oncall.rooms`). It is empty if there is no such command.
-    pub paging_command_rooms: Vec<chat::Name>,
+    /// How this replica is set up for paging when it starts.
+    pub paging: PagingSetup,
+    /// How often the leader requests `oncall.watchdog_url`, or `None` if that is not set.
+    pub watchdog: Option<Duration>,
     /// The log formats that this build can read.
     pub formats: machine::Formats,
     /// The newest log format that is allowed by the entries which the state has applied.

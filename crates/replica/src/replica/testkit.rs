@@ -76,7 +76,8 @@ pub fn voter(of: u16, formats: Formats) -> (Replica, Now) {
         avoided: Vec::new(),
         away: None,
         push: None,
-        paging_command_rooms: Vec::new(),
+        paging: Default::default(),
+        watchdog: None,
         formats,
         allowed: Format(0),
     };

@@ -80,8 +80,8 @@ impl SessionCore {
             (Request::OnCall { room, at }, Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| oncall(ctx, id, room, at))
             }
-            (Request::Incidents(room), Some(Principal { id, .. })) => {
-                self.start_handler(|ctx| incidents(ctx, id, room))
+            (Request::Incidents { scope, with_details }, Some(Principal { id, .. })) => {
+                self.start_handler(|ctx| incidents(ctx, id, scope, with_details))
             }
             (Request::JobHeartbeats(room), Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| job_heartbeats(ctx, id, room))
@@ -206,7 +206,7 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::RoomLevels(_)
             | Request::Blocked
             | Request::OnCall { .. }
-            | Request::Incidents(_)
+            | Request::Incidents { .. }
             | Request::JobHeartbeats(_)
             | Request::People { .. }
             | Request::Whois(_)

@@ -109,6 +109,16 @@ impl PeerField for u64 {
     }
 }
 
+impl<T: PeerField> PeerField for Box<T> {
+    fn write(&self, out: &mut BytesMut) {
+        T::write(self, out);
+    }
+
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
+        from.read().map(Self::new)
+    }
+}
+
 /// Implements `PeerField` for types that are written as another type.
 macro_rules! alike {
     ($($type:ty: $value:ident => $to:expr, $read:ident: $other:ty => $from:expr;)*) => {$(

@@ -10,6 +10,7 @@ use plainsong_consensus::{
 use super::fields::{PeerField, PeerFields, put};
 use super::forget::ForgetLine;
 use super::limits::PRESENCE_NAMES_PER_LINE;
+use super::paging::PagingLine;
 
 /// What one replica sends to another over a link.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,6 +52,7 @@ pub enum PeerLine {
     StandIn(ReplicaId),
     /// A message with which replicas take turns to rewrite their files without removed content.
     Forget(ForgetLine),
+    Paging(Box<PagingLine>),
 }
 
 /// One replica's report on its connections to the other replicas.
@@ -163,6 +165,7 @@ variants!(PeerLine {
     "links" Links(report),
     "standin" StandIn(original),
     "forget" Forget(line),
+    "paging" Paging(line),
     else Frame
 });
 

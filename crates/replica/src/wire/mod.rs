@@ -36,6 +36,7 @@ pub mod forget;
 pub mod handshake;
 pub mod limits;
 mod lines;
+pub mod paging;
 #[cfg(any(test, feature = "testing"))]
 pub mod testkit;
 #[cfg(test)]

@@ -22,6 +22,7 @@ use crate::actors::threads::files::FileThreads;
 use crate::actors::threads::paging_command::PagingCommand;
 use crate::actors::threads::prefetching::PrefetchPool;
 use crate::actors::threads::store::StateAccess;
+use crate::actors::threads::watchdog::Watchdog;
 
 /// Declares these types as actor messages that get no answer.
 macro_rules! one_way {
@@ -47,6 +48,7 @@ pub struct ActionTargets {
     pub away_command: Option<AwayCommand>,
     /// The thread that runs `oncall.command`, if that is set.
     pub paging_command: Option<PagingCommand>,
+    pub watchdog: Option<Watchdog>,
     /// The thread that sends Web Push requests, unless `push.hosts` is empty.
     pub pusher: Option<Pusher>,
     /// The queue of the thread that prepares log compaction, if the log's size or age is limited.

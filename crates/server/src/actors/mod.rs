@@ -15,6 +15,7 @@
 //! | [`files`](threads::files) | the files that are attached to messages | two threads |
 //! | [`away_command`](threads::away_command) | the programs for accounts that are away | its own thread |
 //! | [`paging_command`](threads::paging_command) | the programs that page people | its own thread |
+//! | [`watchdog`](threads::watchdog) | the requests to `oncall.watchdog_url` | its own thread |
 //! | [`push`] | connections to push services | its own thread |
 //! | [`transfer`](threads::transfer) | snapshots that are created or fetched | its own thread |
 //! | [`compaction`](threads::compaction) | the archive, and the base state | its own thread |

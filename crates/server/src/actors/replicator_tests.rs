@@ -70,7 +70,8 @@ fn prepare(dir: &Path) -> Prepared {
         avoided: Vec::new(),
         away: None,
         push: None,
-        paging_command_rooms: Vec::new(),
+        paging: Default::default(),
+        watchdog: None,
         formats: Formats::RELEASED,
         allowed: Format(0),
     };
@@ -85,6 +86,7 @@ fn prepare(dir: &Path) -> Prepared {
         files: FileThreads::start(dir, ActorSender::to(&replicator)).expect("threads").0,
         away_command: None,
         paging_command: None,
+        watchdog: None,
         pusher: None,
         compaction: None,
         heartbeat,

@@ -19,6 +19,7 @@ mod oncall;
 mod pasted_secrets;
 mod paths;
 mod print;
+mod programs;
 mod push;
 mod secret;
 mod text;
@@ -41,6 +42,7 @@ pub use host_names::{is_host, without_brackets, without_password};
 pub use hosts::is_local;
 pub use oncall::OnCallConfig;
 pub use paths::resolve;
+pub use programs::program_problem;
 pub use push::PushConfig;
 pub use secret::{SECRET_BYTES_MIN, Secret, generate_secret, is_readable_by_all, without_padding};
 pub use text::utf8;
@@ -349,6 +351,7 @@ impl Config {
             config.data_dir = built_in::data_dir()?;
         }
         let folder = path.parent().unwrap_or(Path::new(""));
+        config.oncall.command_as_written.clone_from(&config.oncall.command);
         let mut violations = Vec::new();
         for (key, named) in config.paths_mut() {
             if pasted_secrets::SETTINGS.contains(&key) && pasted_secrets::may_be_secret(folder, named) {

@@ -1,14 +1,21 @@
-//! The `oncall` section of the config: the command that pages people, and the shortest duration that on-call requests may use.
+//! The `oncall` section of the config: the command that pages people, the watchdog, and the shortest duration that on-call requests may use.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use chat::{BadName, Name};
+use hyper::Uri;
+use plainsong_replica::wire::paging::PagingSetup;
 use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
 
+use super::Secret;
 use super::check::Violation;
 
 /// The largest `oncall.min_seconds`. It is 366 days, the longest duration that a request may use.
 const MIN_SECONDS_MAX: u64 = 366 * 24 * 60 * 60;
+const WATCHDOG_SECONDS_DEFAULT: u64 = 60;
+const WATCHDOG_SECONDS_MAX: u64 = 24 * 60 * 60;
 /// The advice for a room that is missing from `oncall.rooms`. The likely cause is a name without quotes, whose `#`
 /// begins a YAML comment.
 pub(super) const QUOTE_ROOMS: &str =
@@ -21,15 +28,35 @@ pub struct OnCallConfig {
     /// The program that the leader runs for each page, or an empty path for none. [`super::Config::load`] resolves it against the config file's
     /// folder.
     pub command: PathBuf,
+    /// `command` before it was resolved, because the config is not in the same folder on all hosts.
+    #[serde(skip)]
+    pub(super) command_as_written: PathBuf,
     /// The rooms whose on-call pages run `command`, spelled as in the config file.
     pub rooms: Vec<String>,
     /// The shortest duration that an on-call request may specify, in seconds.
     pub min_seconds: u64,
+    /// The URL that the leader requests while paging works, or an empty text for none.
+    #[serde(skip_serializing)]
+    pub watchdog_url: Secret,
+    /// The time between two of those requests. The default is not printed, because release 0.5.0 refuses this key.
+    #[serde(skip_serializing_if = "is_default_interval")]
+    pub watchdog_seconds: u64,
+}
+
+fn is_default_interval(seconds: &u64) -> bool {
+    *seconds == WATCHDOG_SECONDS_DEFAULT
 }
 
 impl Default for OnCallConfig {
     fn default() -> Self {
-        Self { command: PathBuf::new(), rooms: Vec::new(), min_seconds: 60 }
+        Self {
+            command: PathBuf::new(),
+            rooms: Vec::new(),
+            command_as_written: PathBuf::new(),
+            min_seconds: 60,
+            watchdog_url: Secret::default(),
+            watchdog_seconds: WATCHDOG_SECONDS_DEFAULT,
+        }
     }
 }
 
@@ -41,14 +68,42 @@ impl OnCallConfig {
         (!self.command.as_os_str().is_empty()).then_some(&self.command)
     }
 
-    /// For on-call paging, returns the normalized names of the rooms whose pages are sent by running the external
-    /// program in the setting `oncall.command`. There are none if no program is set.
+    /// Returns the normalized names of `rooms`.
     #[must_use]
-    pub fn command_rooms(&self) -> Vec<Name> {
-        if self.program().is_none() {
-            return Vec::new();
-        }
+    pub fn room_names(&self) -> Vec<Name> {
         self.rooms.iter().filter_map(|room| Name::fold_room(room).ok()).collect()
+    }
+
+    /// Returns the watchdog's URL and interval, if a valid URL is set.
+    #[must_use]
+    pub fn watchdog(&self) -> Option<(Uri, Duration)> {
+        let url: Uri = self.watchdog_url.trim().parse().ok()?;
+        let authority = url.authority()?;
+        let port = authority.port_u16().map(|port| format!(":{port}")).unwrap_or_default();
+        let is_host_and_port =
+            !authority.host().is_empty() && authority.as_str() == format!("{}{port}", authority.host());
+        (matches!(url.scheme_str()?, "http" | "https") && is_host_and_port)
+            .then(|| (url, Duration::from_secs(self.watchdog_seconds)))
+    }
+
+    /// Returns what this replica tells its peers about these settings.
+    pub(crate) fn setup(&self) -> PagingSetup {
+        let Self { command_as_written, min_seconds, watchdog_url, watchdog_seconds, command: _, rooms: _ } = self;
+        let mut rooms = self.room_names();
+        rooms.sort_unstable();
+        rooms.dedup();
+        let command = command_as_written.display();
+        let all = format!(
+            "{command}\n{}\n{min_seconds}\n{}\n{watchdog_seconds}",
+            chat::comma_separated(&rooms),
+            watchdog_url.trim()
+        );
+        PagingSetup {
+            digest: xxh3_64(all.as_bytes()),
+            has_command: self.program().is_some(),
+            command_problem: String::new(),
+            rooms,
+        }
     }
 
     /// Returns a warning for the operator if `oncall.rooms` lists rooms whose on-call pages should be sent by an
@@ -56,7 +111,7 @@ impl OnCallConfig {
     #[must_use]
     pub fn warning(&self) -> Option<String> {
         (self.program().is_none() && !self.rooms.is_empty()).then(|| {
-            "`oncall.rooms`: it has no effect without `oncall.command`, so pages go out only through Web Push"
+            "`oncall.rooms`: without `oncall.command`, their pages go out only through Web Push, and count as failed"
                 .to_owned()
         })
     }
@@ -83,6 +138,15 @@ impl OnCallConfig {
             let advice = format!("write 1 to {MIN_SECONDS_MAX} (366 days), or leave it out for the default");
             found.push(Violation::new(&["oncall.min_seconds"], what, advice));
         }
+        if !self.watchdog_url.is_empty() && self.watchdog().is_none() {
+            let advice = "write the whole URL, with https:// or http://, and without a user name";
+            found.push(Violation::new(&["oncall.watchdog_url"], "`oncall.watchdog_url` cannot be requested", advice));
+        }
+        if !(1..=WATCHDOG_SECONDS_MAX).contains(&self.watchdog_seconds) {
+            let what = format!("`oncall.watchdog_seconds` is {}", self.watchdog_seconds);
+            let advice = format!("write 1 to {WATCHDOG_SECONDS_MAX}, or leave it out for the default");
+            found.push(Violation::new(&["oncall.watchdog_seconds"], what, advice));
+        }
         found
     }
 }
@@ -98,13 +162,13 @@ mod tests {
     }
 
     #[test]
-    fn rooms_are_normalized_and_count_only_with_a_command() {
+    fn rooms_are_normalized_and_need_a_command() {
         let with_command = section("{ command: page.sh, rooms: ['#Ops', '#Größe'] }");
-        assert_eq!(with_command.command_rooms(), ["#ops", "#größe"].map(Name::from_stored));
+        assert_eq!(with_command.room_names(), ["#ops", "#größe"].map(Name::from_stored));
         assert_eq!(with_command.warning(), None);
         let without_command = section("{ rooms: ['#ops'] }");
-        assert_eq!(without_command.command_rooms(), []);
-        assert!(without_command.warning().is_some_and(|warning| warning.contains("no effect")));
+        assert!(!without_command.setup().has_command);
+        assert!(without_command.warning().is_some_and(|warning| warning.contains("count as failed")));
     }
 
     #[test]
@@ -114,6 +178,38 @@ mod tests {
         }
         for seconds in [1, MIN_SECONDS_MAX] {
             assert_eq!(section(&format!("{{ min_seconds: {seconds} }}")).min_seconds, seconds);
+        }
+    }
+
+    #[test]
+    fn the_digest_follows_the_meaning_of_the_settings() {
+        let digest = |text| section(text).setup().digest;
+        assert_eq!(digest("{ rooms: ['#Ops', '#dev'] }"), digest("{ rooms: ['#dev', '#ops'], min_seconds: 60 }"));
+        for other in [
+            "{ rooms: ['#ops'] }",
+            "{ min_seconds: 1 }",
+            "{ watchdog_url: 'http://localhost/a' }",
+            "{ watchdog_seconds: 5 }",
+        ] {
+            assert_ne!(digest(other), digest("{}"), "{other}");
+        }
+    }
+
+    #[test]
+    fn a_watchdog_url_that_cannot_be_requested_is_refused() {
+        let violations =
+            |url: &str| OnCallConfig { watchdog_url: url.into(), ..OnCallConfig::default() }.violations().len();
+        for url in ["", "https://ping.example/5f0c?create=1", "http://[::1]:8000", "https://ping.example/5f0c\n"] {
+            assert_eq!(violations(url), 0, "{url}");
+        }
+        for url in [
+            "ping.example/5f0c",
+            "ftp://ping.example/",
+            "https://me:pw@ping.example/",
+            "http://ping.example:99999/",
+            "https:///a",
+        ] {
+            assert_eq!(violations(url), 1, "{url}");
         }
     }
 }

@@ -17,9 +17,9 @@ use xxhash_rust::xxh3::Xxh3;
 use super::tables::pages;
 use super::tables::rows::{
     self, ACCOUNTS, BACKDATED, CHOICES, DATES, DELIVERIES, DEPARTURES, FALLS, FROM_RECIPIENT, FROM_SENDER,
-    IMPORTED_IDS, IMPORTS, INCIDENTS, JOB_HEARTBEATS, KEYS, LINKS, MEMBER_RECORDS, MEMBERS, MESSAGE, MessageRow, NOTES,
-    NOTICES, PAGING_ROOMS, PROFILES, PROTECTED_RANGES, PUSH_KEY, QUIET_RANGES, READS, ROOMS, SUBSCRIPTIONS, TICKETS,
-    Table,
+    IMPORTED_IDS, IMPORTS, INCIDENT_RECORDS, INCIDENTS, JOB_HEARTBEATS, KEYS, LINKS, MEMBER_RECORDS, MEMBERS, MESSAGE,
+    MessageRow, NOTES, NOTICES, PAGING_CONDITIONS, PAGING_ROOMS, PROFILES, PROTECTED_RANGES, PUSH_KEY, QUIET_RANGES,
+    READS, ROOMS, SUBSCRIPTIONS, TICKETS, Table,
 };
 use super::{StateProgress, StateStore};
 use crate::error::StorageError;
@@ -157,6 +157,10 @@ impl<'a> ComparedState<'a> {
         }
         if format >= chat::PEOPLE_FORMAT {
             all.extend([self.table(&PROFILES, Some)?, self.table(&LINKS, Some)?]);
+        }
+        if format >= chat::PAGE_RESULTS_FORMAT {
+            all.push(self.table(&INCIDENT_RECORDS, |row| self.account_exists(row[1]).then_some(row))?);
+            all.push(self.table(&PAGING_CONDITIONS, |row| self.account_exists(row[0]).then_some(row))?);
         }
         Ok(all)
     }

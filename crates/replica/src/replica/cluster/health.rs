@@ -19,6 +19,11 @@ use crate::session::messages::{ClusterStatus, DetailStatus, ReplicaStatus};
 /// election takes one or two.
 const ELECTIONS_MAX: u32 = 10;
 
+/// The name of the `detail` lines that say what is wrong with paging in a room.
+pub const PAGING_DETAIL: &str = "paging";
+/// The name of the `detail` lines that say what is wrong with the replicas' `oncall` settings or their commands.
+pub const PAGING_SETUP_DETAIL: &str = "paging_setup";
+
 /// The condition of this replica and of the cluster.
 #[derive(Clone, Debug)]
 pub struct ReplicaHealth {
@@ -40,6 +45,16 @@ pub struct ReplicaHealth {
     pub clock_off: Option<i64>,
     /// The link to each other member.
     pub links: Vec<(ReplicaId, LinkHealth)>,
+}
+
+impl ReplicaHealth {
+    /// Returns what is wrong with paging. None of it makes the replica unhealthy.
+    pub fn paging_problems(&self) -> impl Iterator<Item = &str> {
+        let details = self.status.details.iter();
+        details
+            .filter(|detail| [PAGING_DETAIL, PAGING_SETUP_DETAIL].contains(&detail.what))
+            .map(|detail| &*detail.value)
+    }
 }
 
 /// The state of this replica's link to a peer.
@@ -68,6 +83,7 @@ pub(crate) struct HealthCheck<'a> {
     pub peers: &'a Peers,
     pub forgetting: &'a Forgetting,
     pub files: FileStats,
+    pub paging_problems: &'a [chat::PagingProblem],
     pub now: Instant,
 }
 
@@ -145,7 +161,15 @@ impl HealthCheck<'_> {
                 value: lost.to_string().into(),
             });
         }
+        status.details.extend(self.paging_details());
         status
+    }
+
+    fn paging_details(&self) -> impl Iterator<Item = DetailStatus> {
+        let detail = |what, text: String| DetailStatus { id: self.cx.id().0, what, value: text.into() };
+        let of_setups = self.cx.paging_setups.problems(|id| self.cx.cluster.links.contains(id), self.now);
+        let of_rooms = self.paging_problems.iter().map(move |problem| detail(PAGING_DETAIL, problem.to_string()));
+        of_rooms.chain(of_setups.into_iter().map(move |problem| detail(PAGING_SETUP_DETAIL, problem)))
     }
 
     /// Returns why clients should use another replica, or `None` if this one is healthy. An election does not count, because requests wait

@@ -14,5 +14,6 @@ pub mod liveness;
 pub mod members;
 pub(super) mod membership;
 pub(super) mod operators;
+pub(crate) mod paging_setups;
 pub(super) mod peers;
 pub mod releases;

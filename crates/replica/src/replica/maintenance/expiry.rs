@@ -189,7 +189,7 @@ mod tests {
             TaskRunner::new(Expiry::new(ExpiryPace { steady_alone: Duration::ZERO, ..ExpiryPace::USUAL }));
         let mut bodies = Vec::new();
         for _ in 0..2 {
-            replica.tasks.tick(&mut replica.cx, &mut replica.requests);
+            replica.tasks.tick(&mut replica.cx, &mut replica.requests, &replica.clients.online);
             replica.submit_to_leader();
             bodies.extend(run_until_idle(&mut replica, now).0.into_iter().map(|entry| entry.body));
         }
@@ -210,10 +210,15 @@ mod tests {
             replica.cx.settings.quota.retention = Some(60);
             replica.cx.formats.allowed = EXACT_RETENTION_FORMAT;
             let expiry = Expiry::new(ExpiryPace { steady_alone: Duration::ZERO, ..ExpiryPace::USUAL });
-            TaskRunner::new(expiry).run(&mut replica.cx, &mut replica.requests, |expiry, cx| {
-                expiry.tick(cx);
-                expiry.on_reply(cx, (), TaskReply::Outcome(Outcome::Expired { messages: 9, more }));
-            });
+            TaskRunner::new(expiry).run(
+                &mut replica.cx,
+                &mut replica.requests,
+                &replica.clients.online,
+                |expiry, cx| {
+                    expiry.tick(cx);
+                    expiry.on_reply(cx, (), TaskReply::Outcome(Outcome::Expired { messages: 9, more }));
+                },
+            );
             assert_eq!(run_until_idle(&mut replica, now).0.len(), steps, "more: {more}");
         }
     }

@@ -144,7 +144,7 @@ mod tests {
             pause: chat::Pause::default(),
         };
         let reply = TaskReply::Answer(Answer::UnreadSummary(Some(unread)), Index(2));
-        replica.tasks.notifier.run(&mut replica.cx, &mut replica.requests, |notifier, cx| {
+        replica.tasks.notifier.run(&mut replica.cx, &mut replica.requests, &replica.clients.online, |notifier, cx| {
             notifier.on_reply(cx, Check::Unread(BOB), reply);
         });
         replica.cx.actions.iter().any(|action| matches!(action, Action::RunAwayCommand(_)))

@@ -1,16 +1,18 @@
 //! Turns due steps into pages, and follows each page until it has ended. This is where bundling and the limits on pages in flight are.
 //!
 //! ```text
-//!  begin: a slot is taken  ->  a majority confirms the steps  ->  the command and the pushes run  ->  all have ended: `paged` is logged
+//!  begin: a slot is taken  ->  a majority confirms the steps  ->  the command and the pushes run  ->  all have ended: it is logged
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use chat::{AccountId, DueWork, LeaderEntry, LeaderRecord, Millis, Name, Step, SubscriptionId};
+use chat::{AccountId, DueWork, LeaderEntry, Millis, PageReport, PageResult, Step, SubscriptionId};
 
 use super::page::{PageCounts, PageId};
-use super::plan::{Plan, in_entries, is_in_future};
+use super::plan::{Plan, is_in_future, step_records};
+use super::standby::Standby;
+use crate::wire::paging::PageRequest;
 
 /// The maximum number of `oncall.command` processes, which alert on-call accounts, that run at the same time.
 pub const COMMANDS_MAX: usize = 8;
@@ -20,6 +22,8 @@ pub const COMMANDS_MAX: usize = 8;
 pub const PAGES_MAX: usize = 128;
 /// The maximum number of pages in flight for one room.
 const ROOM_PAGES_MAX: usize = 16;
+/// The longest pause for bundling, in milliseconds, before a step that follows a failed page.
+const URGENT_PAUSE_MILLIS: u64 = 10_000;
 
 /// Tracks the on-call pages (alerts to one account) that are in progress, limits their number, and bundles incidents
 /// into them.
@@ -28,6 +32,8 @@ pub(super) struct Dispatcher {
     pages: BTreeMap<PageId, OpenPage>,
     /// For each room, the steps that are paging `@all`.
     broadcasts: BTreeMap<AccountId, Broadcast>,
+    /// The pages of other replicas, which share the limit on commands.
+    pub standby: Standby,
     last_id: PageId,
     pub counts: PageCounts,
 }
@@ -36,23 +42,28 @@ pub(super) struct Dispatcher {
 /// Web Push requests for the page have ended.
 #[derive(Debug)]
 pub(super) struct OpenPage {
-    pub room: AccountId,
-    pub room_name: Name,
-    pub account: AccountId,
+    pub request: PageRequest,
     pub escalate: Duration,
-    pub uses_command: bool,
+    /// What will be logged, with the result so far.
+    pub report: PageReport,
+    /// How the page will end when nothing is awaited any more.
+    pub end: PageEnd,
+    records_results: bool,
     /// Whether the page counts towards the limit on concurrent runs of `oncall.command`. In a room that uses that
     /// command, it does from the page's beginning until the command has ended.
     pub awaits_command: bool,
     /// The subscriptions whose Web Push requests for this page have not ended.
     pub awaited_pushes: BTreeSet<SubscriptionId>,
-    /// Whether `oncall.command` has succeeded or, in a room without it, any Web Push request has. It is `None` until
-    /// one of them has ended.
-    pub has_succeeded: Option<bool>,
     /// The steps that page only this account.
     steps: Vec<Step>,
     /// Whether the page is also this account's share of the room's [`Broadcast`].
     is_in_broadcast: bool,
+}
+
+impl OpenPage {
+    pub fn uses_command(&self) -> bool {
+        self.report.is_listed
+    }
 }
 
 /// Steps that page `@all`. They are logged once, when each account has had its page.
@@ -63,16 +74,30 @@ struct Broadcast {
     waiting: BTreeSet<AccountId>,
     /// The number of pages in flight.
     open: usize,
-    /// When the page of each account ended. The state learns of these pages only at the end.
-    ended: BTreeMap<AccountId, Millis>,
+    /// When and how the page of each account ended. The state learns of these pages only at the end.
+    ended: BTreeMap<AccountId, (Millis, PageResult)>,
+}
+
+impl Broadcast {
+    /// Sums up the results of the members. Returns `None` if none of them was paged.
+    fn result(&self) -> Option<PageResult> {
+        let results = || self.ended.values().map(|(_, result)| *result);
+        let [reached, of] = [results().filter(|result| result.is_accepted()).count(), self.ended.len()]
+            .map(|count| u8::try_from(count).expect("`@all` pages at most 100 members"));
+        match reached {
+            0 => results().min_by_key(|result| result.is_unreachable()),
+            _ if reached == of => Some(PageResult::Accepted),
+            _ => Some(PageResult::Partly { reached, of }),
+        }
+    }
 }
 
 /// The on-call pages that [`Dispatcher::begin_pages`] has begun for a room, and what the room's remaining pages wait
 /// for.
 #[derive(Debug, Default)]
 pub(super) struct Dispatch {
-    /// The new pages, each with the escalation steps of incidents that a majority must confirm before it is sent.
-    pub pages: Vec<(PageId, Vec<Step>)>,
+    /// The new pages, which a majority must confirm.
+    pub pages: Vec<(PageId, PageRequest)>,
     /// The earliest time at which a postponed page may go out, or `None` if none was postponed. Pages to a recently
     /// paged account are postponed, so that its incidents are bundled.
     pub paused_until: Option<Millis>,
@@ -87,11 +112,16 @@ pub(super) enum PageEnd {
     Sent,
     /// The page was not needed any more.
     Obsolete,
-    /// A majority of the replicas did not confirm that the page is due, so its escalation steps are still to be taken.
-    Unconfirmed,
+    /// No majority confirmed the page, or it failed while this replica stopped leading. Its steps are still to be taken.
+    Abandoned,
 }
 
 impl Dispatcher {
+    pub fn next_id(&mut self) -> PageId {
+        self.last_id.0 += 1;
+        self.last_id
+    }
+
     pub fn page(&mut self, id: PageId) -> Option<&mut OpenPage> {
         self.pages.get_mut(&id)
     }
@@ -111,9 +141,10 @@ impl Dispatcher {
     /// and `uses_command` selects one: the rooms whose pages are also delivered by the external program in the setting
     /// `oncall.command`, or the others.
     pub fn free_slots(&self, uses_command: bool) -> usize {
-        let pages = || self.pages.values().filter(|page| page.uses_command == uses_command);
+        let pages = || self.pages.values().filter(|page| page.uses_command() == uses_command);
         let free = PAGES_MAX / 2 - pages().count();
-        if uses_command { free.min(COMMANDS_MAX - pages().filter(|page| page.awaits_command).count()) } else { free }
+        let commands = pages().filter(|page| page.awaits_command).count() + self.standby.count();
+        if uses_command { free.min(COMMANDS_MAX - commands) } else { free }
     }
 
     /// Begins an on-call page (an alert about the incidents of `room`) for each account that `plan` says must be
@@ -141,10 +172,12 @@ impl Dispatcher {
             if self.pages_of(room).count() >= ROOM_PAGES_MAX {
                 break;
             }
-            if self.pages_of(room).any(|page| page.account == account) {
+            if self.pages_of(room).any(|page| page.request.account == account) {
                 continue;
             }
-            if let Some(until) = self.paused_until(room, work, account, now) {
+            let is_urgent =
+                plan.steps.get(&account).into_iter().flatten().any(|step| work.urgent.contains(&step.incident));
+            if let Some(until) = self.paused_until(room, work, account, is_urgent, now) {
                 dispatch.paused_until = Some(dispatch.paused_until.map_or(until, |other| other.min(until)));
                 continue;
             }
@@ -153,30 +186,35 @@ impl Dispatcher {
                 break;
             }
             let steps = plan.steps.remove(&account).unwrap_or_default();
-            let mut to_confirm = steps.clone();
+            let mut request = PageRequest { room, room_name: work.room.clone(), account, steps: steps.clone() };
             let mut is_in_broadcast = false;
             if let Some(broadcast) = self.broadcasts.get_mut(&room)
                 && broadcast.waiting.remove(&account)
             {
                 is_in_broadcast = true;
                 broadcast.open += 1;
-                to_confirm.extend(&broadcast.steps);
+                request.steps.extend(&broadcast.steps);
             }
             let page = OpenPage {
-                room,
-                room_name: work.room.clone(),
-                account,
+                request: request.clone(),
                 escalate: Duration::from_millis(work.schedule.paging.escalate.millis()),
-                uses_command,
+                report: PageReport {
+                    account,
+                    result: PageResult::NoDevice,
+                    is_listed: uses_command,
+                    is_online: false,
+                    order: plan.order.clone(),
+                },
+                end: PageEnd::Sent,
+                records_results: work.records_results,
                 awaits_command: uses_command,
                 awaited_pushes: BTreeSet::new(),
-                has_succeeded: None,
                 steps,
                 is_in_broadcast,
             };
-            self.last_id.0 += 1;
-            self.pages.insert(self.last_id, page);
-            dispatch.pages.push((self.last_id, to_confirm));
+            let id = self.next_id();
+            self.pages.insert(id, page);
+            dispatch.pages.push((id, request));
         }
         dispatch
     }
@@ -185,39 +223,40 @@ impl Dispatcher {
     /// entries to propose, which record who was alerted so that the incidents can escalate further, or `None` if `id`
     /// is unknown.
     pub fn end_page(&mut self, id: PageId, end: PageEnd, now: Millis) -> Option<(OpenPage, Vec<LeaderEntry>)> {
-        let page = self.pages.remove(&id)?;
-        let room = page.room;
-        let paged = |account, steps: &[Step]| -> Vec<LeaderEntry> {
-            in_entries(steps).map(|steps| LeaderEntry { room, record: LeaderRecord::Paged(account, steps) }).collect()
-        };
-        let mut entries = Vec::new();
+        let mut page = self.pages.remove(&id)?;
+        let PageRequest { room, account, .. } = page.request;
+        let mut records = Vec::new();
         if end == PageEnd::Sent {
-            match page.has_succeeded {
-                Some(false) => self.counts.failed += 1,
-                Some(true) | None => self.counts.done += 1,
+            if page.report.result.is_accepted() {
+                self.counts.done += 1;
+                page.report.order.clear();
+            } else {
+                self.counts.failed += 1;
             }
-            entries = paged(page.account, &page.steps);
+            records = step_records(&page.report, &page.steps, page.records_results);
         }
         if page.is_in_broadcast {
             let broadcast = self.broadcasts.get_mut(&room).expect("a broadcast is kept while it has pages in flight");
             broadcast.open -= 1;
             match end {
                 PageEnd::Sent => {
-                    broadcast.ended.insert(page.account, now);
+                    broadcast.ended.insert(account, (now, page.report.result));
                 }
-                PageEnd::Unconfirmed => {
-                    broadcast.waiting.insert(page.account);
+                PageEnd::Abandoned => {
+                    broadcast.waiting.insert(account);
                 }
                 PageEnd::Obsolete => {}
             }
             if broadcast.open == 0 && broadcast.waiting.is_empty() {
-                if !broadcast.ended.is_empty() {
-                    entries.extend(paged(room, &broadcast.steps));
+                if let Some(result) = broadcast.result() {
+                    let report =
+                        PageReport { account: room, result, is_online: false, order: Vec::new(), ..page.report };
+                    records.extend(step_records(&report, &broadcast.steps, page.records_results));
                 }
                 self.broadcasts.remove(&room);
             }
         }
-        Some((page, entries))
+        Some((page, records.into_iter().map(|record| LeaderEntry { room, record }).collect()))
     }
 
     /// For on-call paging, abandons the alerts to all members of a room (the escalation step `@all`) for which no
@@ -228,16 +267,26 @@ impl Dispatcher {
     }
 
     fn pages_of(&self, room: AccountId) -> impl Iterator<Item = &OpenPage> {
-        self.pages.values().filter(move |page| page.room == room)
+        self.pages.values().filter(move |page| page.request.room == room)
     }
 
     /// Returns when the room may page the account again, or `None` if it may now.
-    fn paused_until(&self, room: AccountId, work: &DueWork, account: AccountId, now: Millis) -> Option<Millis> {
+    fn paused_until(
+        &self,
+        room: AccountId,
+        work: &DueWork,
+        account: AccountId,
+        is_urgent: bool,
+        now: Millis,
+    ) -> Option<Millis> {
         let paging = &work.schedule.paging;
         let logged =
             paging.recent_pages.iter().filter(|(paged, _)| [account, room].contains(paged)).map(|(_, time)| time);
-        let not_yet_logged = self.broadcasts.get(&room).and_then(|broadcast| broadcast.ended.get(&account));
+        let not_yet_logged =
+            self.broadcasts.get(&room).and_then(|broadcast| broadcast.ended.get(&account)).map(|(time, _)| time);
         let last = logged.chain(not_yet_logged).filter(|time| !is_in_future(**time, now)).max()?;
-        Some(Millis(last.0.saturating_add(paging.bundling_millis()))).filter(|until| *until > now)
+        let pause =
+            if is_urgent { paging.bundling_millis().min(URGENT_PAUSE_MILLIS) } else { paging.bundling_millis() };
+        Some(Millis(last.0.saturating_add(pause))).filter(|until| *until > now)
     }
 }

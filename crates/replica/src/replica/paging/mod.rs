@@ -1,9 +1,9 @@
 //! The pager: the leader's task that pages for incidents, ends acknowledgements, and notices job heartbeats that are missed.
 //!
 //! ```text
-//!  a room is due  ->  read its due timers  ->  plan  ->  a majority confirms  ->  command and pushes  ->  log `paged`
-//!  (wakeups)          (a local read)             |       (dispatcher)                                     (journal)
-//!                                                +-->  log an expired acknowledgement or a missed heartbeat
+//!  a room is due  ->  read its due timers  ->  plan  ->  a majority confirms  ->  command and pushes  ->  log the result
+//!  (wakeups)          (a local read)             |       (dispatcher)             (sending, retries)      (journal)
+//!                                                +-->  log an expired acknowledgement, a missed heartbeat or a notice
 //! ```
 //!
 //! Every timer is in the replicated state, and stays due until an entry ends it. So whatever is lost here, by a crash or a change of leader,
@@ -15,31 +15,30 @@ mod journal;
 mod lane;
 pub(super) mod page;
 mod plan;
+mod retries;
+mod sending;
+mod standby;
 #[cfg(test)]
 mod tests;
 mod wakeups;
+pub(super) mod watch;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Instant;
 
-use chat::{
-    AccountId, Answer, Command, ConfirmedPage, DueWork, Effect, LeaderEntry, Millis, PagingAnswer, PagingQuery, Pushed,
-    Query, SubscriptionId, Timer,
-};
+use chat::{AccountId, Answer, Command, DueWork, Effect, LeaderEntry, Millis, PagingAnswer, PagingQuery, Query, Timer};
 use plainsong_consensus::Term;
 
-use crate::machine::formats::PAGING;
-use crate::replica::events::Action;
+use crate::machine::formats::{PAGE_RESULTS, PAGING};
 use crate::replica::fair_use::user::User;
-use crate::replica::notifications::pushes::PushEnd;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
 pub use dispatcher::{COMMANDS_MAX, PAGES_MAX};
 use dispatcher::{Dispatcher, PageEnd};
 use journal::Journal;
 use lane::Lane;
-pub use page::{Page, PageCommandResult, PageCounts, PageId, PagePush};
+pub use page::{Page, PageCounts, PageId, PagePush};
 use plan::{CLOCK_TOLERANCE_MILLIS, Plan, is_in_future};
+use retries::Retries;
 
 /// The number of rooms that a new leader lists with one query.
 const SCAN_ROOMS: usize = 1_000;
@@ -61,6 +60,7 @@ pub(crate) struct Pager {
     /// Pages in flight, and their entries, outlast the leadership. So a planned handover repeats as few pages as possible.
     dispatcher: Dispatcher,
     journal: Journal,
+    retries: Retries,
     is_busy: bool,
 }
 
@@ -80,6 +80,8 @@ struct Leading {
     reading: BTreeMap<AccountId, bool>,
     /// The monotonic and the agreed time of the last tick.
     last_tick: (Instant, Millis),
+    /// Whether any room uses paging.
+    has_rooms: bool,
 }
 
 impl Leading {
@@ -102,6 +104,7 @@ pub(crate) enum Tag {
     Scan(Term, AccountId),
     DueWork(Term, AccountId),
     Confirm(Term, PageId),
+    ConfirmAttempt(PageId),
     Write(LeaderEntry),
 }
 
@@ -116,32 +119,6 @@ impl Pager {
     /// Returns how many on-call pages this process has sent, and how many have failed.
     pub fn counts(&self) -> PageCounts {
         self.dispatcher.counts
-    }
-
-    /// Records that the run of `oncall.command` for the on-call page `id` has ended.
-    pub fn on_command_ended(&mut self, cx: &mut Cx<'_>, id: PageId, result: PageCommandResult) {
-        if let Some(page) = self.dispatcher.page(id) {
-            page.awaits_command = false;
-            page.has_succeeded = Some(result == PageCommandResult::Done);
-        }
-        self.end_page_if_sent(cx, id);
-        self.advance(cx);
-    }
-
-    /// Records that one Web Push request for the on-call page `id` has ended. A failed one is not repeated, because the
-    /// incident's next escalation step follows anyway.
-    pub fn on_push_ended(&mut self, cx: &mut Cx<'_>, id: PageId, subscription: SubscriptionId, end: PushEnd) {
-        if end == PushEnd::Gone {
-            cx.write_unawaited(&Command::Pushed(Pushed(vec![(subscription, Pushed::GONE)])));
-        }
-        if let Some(page) = self.dispatcher.page(id) {
-            page.awaited_pushes.remove(&subscription);
-            if !page.uses_command {
-                page.has_succeeded = page.has_succeeded.max(Some(end == PushEnd::Done));
-            }
-        }
-        self.end_page_if_sent(cx, id);
-        self.advance(cx);
     }
 
     /// Starts afresh in each term that this replica leads.
@@ -159,6 +136,7 @@ impl Pager {
             command_rooms: BTreeSet::new(),
             reading: BTreeMap::new(),
             last_tick: (cx.now.at, now(cx)),
+            has_rooms: false,
         });
     }
 
@@ -182,6 +160,9 @@ impl Pager {
 
     /// Writes the entries and starts the reads that are due.
     fn advance(&mut self, cx: &mut Cx<'_>) {
+        for (id, result) in self.retries.advance(cx) {
+            self.end_command(cx, id, result);
+        }
         for entry in self.journal.take() {
             cx.write(Tag::Write(entry.clone()), &Command::Paging(entry));
         }
@@ -246,11 +227,14 @@ impl Pager {
     fn act_on(&mut self, cx: &mut Cx<'_>, term: Term, room: AccountId, work: &DueWork) {
         let now = now(cx);
         let Some(leading) = &mut self.leading else { return };
-        let uses_command = cx.settings.paging_command_rooms.contains(&work.room);
+        leading.has_rooms = true;
+        let setups = &cx.paging_setups;
+        let uses_command =
+            setups.has_command_for(cx.id(), &work.room) || work.records_results && setups.is_listed(&work.room);
         if uses_command {
             leading.command_rooms.insert(room);
         }
-        let mut plan = Plan::new(work, &self.dispatcher.begun_steps(room), now);
+        let mut plan = Plan::new(room, work, &self.dispatcher.begun_steps(room), uses_command, now);
         for record in plan.records.drain(..) {
             self.journal.push(LeaderEntry { room, record }, uses_command);
         }
@@ -260,52 +244,11 @@ impl Pager {
         if dispatch.needs_slot {
             lane.wait_for_slot(room);
         }
-        for (id, steps) in dispatch.pages {
-            let account = self.dispatcher.page(id).expect("the page has just begun").account;
-            let query = Query::Paging(PagingQuery::ConfirmPage { room, account, steps });
-            let user = fair_share_of(uses_command);
-            // A leader that was replaced must not page for an incident that has since been acknowledged.
-            cx.read(Tag::Confirm(term, id), query, Consistency::Linearizable, user);
+        for (id, request) in dispatch.pages {
+            sending::confirm(cx, Tag::Confirm(term, id), request, uses_command);
         }
         for time in work.next_due.into_iter().chain(dispatch.paused_until) {
             self.wake_room(room, time);
-        }
-    }
-
-    /// Starts the command and the pushes of a page that a majority has confirmed.
-    fn send_page(&mut self, cx: &mut Cx<'_>, id: PageId, confirmed: ConfirmedPage) {
-        let Some(open) = self.dispatcher.page(id) else { return };
-        let ConfirmedPage { account, incident, from, text, count, subscriptions, key } = confirmed;
-        let room = open.room_name.clone();
-        let page = Arc::new(Page { id, account, room, incident, from, text, count, escalate: open.escalate });
-        if open.uses_command {
-            cx.act(Action::RunPageCommand(page.clone()));
-        }
-        if let Some(key) = key.filter(|_| cx.settings.push.is_some()) {
-            for subscription in subscriptions {
-                open.awaited_pushes.insert(subscription.id);
-                cx.act(Action::PushPage(Box::new(PagePush { page: page.clone(), subscription, key: key.clone() })));
-            }
-        }
-        self.end_page_if_sent(cx, id);
-    }
-
-    /// Logs the steps of a page once its command and all of its pushes have ended. A crash before then repeats the page.
-    fn end_page_if_sent(&mut self, cx: &Cx<'_>, id: PageId) {
-        if self.dispatcher.page(id).is_some_and(|page| !page.awaits_command && page.awaited_pushes.is_empty()) {
-            self.end_page(cx, id, PageEnd::Sent);
-        }
-    }
-
-    fn end_page(&mut self, cx: &Cx<'_>, id: PageId, end: PageEnd) {
-        let Some((page, entries)) = self.dispatcher.end_page(id, end, now(cx)) else { return };
-        for entry in entries {
-            self.journal.push(entry, page.uses_command);
-        }
-        match end {
-            _ if self.leading.is_none() => self.dispatcher.abandon_broadcasts(Some(page.room)),
-            PageEnd::Sent => self.wake_room(page.room, now(cx)),
-            PageEnd::Obsolete | PageEnd::Unconfirmed => self.retry_room(page.room),
         }
     }
 }
@@ -329,6 +272,10 @@ impl LeaderTask for Pager {
         self.journal.resume();
         if let Some(leading) = &mut self.leading {
             let now = now(cx);
+            if leading.has_rooms {
+                // A new format needs all replicas, and the next alert may well be about one of them.
+                cx.require_format(PAGE_RESULTS);
+            }
             let (then_at, then) = std::mem::replace(&mut leading.last_tick, (cx.now.at, now));
             let elapsed = u64::try_from(cx.now.at.duration_since(then_at).as_millis()).unwrap_or(u64::MAX);
             if then.0.saturating_add(elapsed) > now.0.saturating_add(CLOCK_TOLERANCE_MILLIS) {
@@ -336,11 +283,8 @@ impl LeaderTask for Pager {
                 leading.scan_after = Some(AccountId(0));
             }
             if let Some(after) = leading.scan_after.take() {
-                let query = Query::Paging(PagingQuery::Rooms {
-                    after,
-                    limit: SCAN_ROOMS,
-                    names: cx.settings.paging_command_rooms.clone(),
-                });
+                let query =
+                    Query::Paging(PagingQuery::Rooms { after, limit: SCAN_ROOMS, names: cx.paging_setups.rooms() });
                 cx.read(Tag::Scan(leading.term, after), query, Consistency::Local, User::Replica);
             }
             for (room, timer) in std::mem::take(&mut leading.announced) {
@@ -369,7 +313,8 @@ impl LeaderTask for Pager {
                     None => self.end_page(cx, id, PageEnd::Obsolete),
                 }
             }
-            (Tag::Confirm(_, id), _) => self.end_page(cx, id, PageEnd::Unconfirmed),
+            (Tag::Confirm(_, id), _) => self.end_page(cx, id, PageEnd::Abandoned),
+            (Tag::ConfirmAttempt(id), answer) => self.dispatcher.standby.on_confirmation(cx, id, answer),
             (Tag::Write(entry), _) => {
                 let room = entry.room;
                 self.journal.on_reply(entry, was_refused && self.leading.is_some());

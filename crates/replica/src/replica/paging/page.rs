@@ -1,4 +1,4 @@
-//! A page as the pager hands it to the threads that send it, and the ways in which it can end.
+//! A page as the pager hands it to the threads that send it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,20 +41,11 @@ pub struct PagePush {
     pub key: PushKey,
 }
 
-/// How a run of `oncall.command`, the configured program that alerts an on-call account, has ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PageCommandResult {
-    /// The command exited with the status 0.
-    Done,
-    /// The command could not be started, exited with another status, or took too long.
-    Failed,
-}
-
 /// The numbers of on-call pages (alerts about incidents) that this replica has sent, for the metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PageCounts {
-    /// The pages that did not fail, including those for an account that has no way to be reached.
+    /// The pages that were accepted.
     pub done: u64,
-    /// The pages for which `oncall.command` failed and, in a room without it, those whose Web Push requests all failed.
+    /// The pages that failed, or had no way to reach their person.
     pub failed: u64,
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat::{AccountId, DueWork, Incident, LeaderRecord, Millis, Step};
+use chat::{AccountId, DueWork, Incident, LeaderRecord, Millis, PageReport, PageResult, Step};
 
 use crate::rotation::Rotation;
 
@@ -18,21 +18,25 @@ pub(super) struct Plan {
     pub steps_for_all: Vec<Step>,
     /// The log entries that need no page, such as those for expired acknowledgements and missed job heartbeats.
     pub records: Vec<LeaderRecord>,
+    /// The on-call order of this moment.
+    pub order: Vec<AccountId>,
 }
 
 impl Plan {
     /// For on-call paging, decides whom to alert and which log entries to write, given a room's expired timers in
     /// `work`, such as those of incidents that must escalate. It leaves out the escalation steps in `begun`, whose
     /// alerts are already in progress.
-    pub fn new(work: &DueWork, begun: &BTreeSet<Step>, now: Millis) -> Self {
+    pub fn new(room: AccountId, work: &DueWork, begun: &BTreeSet<Step>, is_listed: bool, now: Millis) -> Self {
         let order = Rotation::new(&work.schedule).order(now);
         let mut plan = Self::default();
         let mut expired = Vec::new();
+        let mut rerouted = Vec::new();
         let mut skipped = Vec::new();
         for incident in work.incidents.iter().filter(|incident| !begun.contains(&incident.step())) {
             let steps = match next_account(incident, &order) {
                 _ if incident.acknowledged_by.is_some() => &mut expired,
                 Some(account) if work.schedule.available.contains(&account) => plan.steps.entry(account).or_default(),
+                Some(_) if work.records_results => &mut rerouted,
                 None if !work.everyone.is_empty() => &mut plan.steps_for_all,
                 _ => &mut skipped,
             };
@@ -42,9 +46,13 @@ impl Plan {
             plan.records.push(LeaderRecord::RestartTimers);
         }
         plan.records.extend(in_entries(&expired).map(LeaderRecord::AckExpired));
-        plan.records.extend(in_entries(&skipped).map(LeaderRecord::Skipped));
+        plan.records.extend(in_entries(&rerouted).map(LeaderRecord::Reroute));
+        let nobody =
+            PageReport { account: room, result: PageResult::Nobody, is_listed, is_online: false, order: Vec::new() };
+        plan.records.extend(step_records(&nobody, &skipped, work.records_results));
         plan.records.extend(work.missed.iter().map(|(name, version)| LeaderRecord::Missed(name.clone(), *version)));
-        plan
+        plan.records.extend(work.has_notice.then_some(LeaderRecord::Notice));
+        Self { order, ..plan }
     }
 }
 
@@ -60,7 +68,20 @@ pub(super) fn is_in_future(time: Millis, now: Millis) -> bool {
     time.0 > now.0.saturating_add(CLOCK_TOLERANCE_MILLIS)
 }
 
+/// Returns the entries that end these steps. Before format 16, they do not include the result.
+pub(super) fn step_records(report: &PageReport, steps: &[Step], records_results: bool) -> Vec<LeaderRecord> {
+    if records_results {
+        // Each step causes two events.
+        let groups = steps.chunks(chat::limits::STEPS_PER_ENTRY_MAX / 2);
+        groups.map(|steps| LeaderRecord::PageResult(report.clone(), steps.to_vec())).collect()
+    } else if report.result == PageResult::Nobody {
+        in_entries(steps).map(LeaderRecord::Skipped).collect()
+    } else {
+        in_entries(steps).map(|steps| LeaderRecord::Paged(report.account, steps)).collect()
+    }
+}
+
 /// Splits escalation steps of incidents into groups that each fit into one log entry.
-pub(super) fn in_entries(steps: &[Step]) -> impl Iterator<Item = Vec<Step>> {
+fn in_entries(steps: &[Step]) -> impl Iterator<Item = Vec<Step>> {
     steps.chunks(chat::limits::STEPS_PER_ENTRY_MAX).map(<[Step]>::to_vec)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{Incident, LeaderRecord, MessageId, Name, RoomPaging, Schedule, Step};
+use chat::{Incident, LeaderRecord, MessageId, Name, PageResult, RoomPaging, Schedule, Step};
 
 use super::dispatcher::Dispatch;
 use super::*;
@@ -47,6 +47,9 @@ fn work(members: u64, rotation: &[u64], incidents: Vec<Incident>) -> DueWork {
         schedule: Schedule { paging, available: BTreeSet::from_iter(accounts(1..=members)), ..Schedule::default() },
         everyone: accounts(1..=members),
         incidents,
+        urgent: BTreeSet::new(),
+        has_notice: false,
+        records_results: false,
         missed: Vec::new(),
         next_due: None,
         latest_start: None,
@@ -54,8 +57,12 @@ fn work(members: u64, rotation: &[u64], incidents: Vec<Incident>) -> DueWork {
 }
 
 fn begin(dispatcher: &mut Dispatcher, room: AccountId, work: &DueWork, uses_command: bool, now: Millis) -> Dispatch {
-    let plan = Plan::new(work, &dispatcher.begun_steps(room), now);
+    let plan = Plan::new(room, work, &dispatcher.begun_steps(room), uses_command, now);
     dispatcher.begin_pages(room, work, plan, uses_command, dispatcher.free_slots(uses_command), now)
+}
+
+fn begun(dispatch: Dispatch) -> Vec<(PageId, Vec<Step>)> {
+    dispatch.pages.into_iter().map(|(id, request)| (id, request.steps)).collect()
 }
 
 fn end(dispatcher: &mut Dispatcher, id: PageId, end: PageEnd) -> Vec<LeaderRecord> {
@@ -74,7 +81,7 @@ fn a_step_pages_the_first_account_that_its_round_has_not_paged() {
         incident(14, Some(9), &[]),
         acknowledged,
     ];
-    let plan = Plan::new(&work(4, &[2, 1, 3], incidents), &BTreeSet::new(), NOW);
+    let plan = Plan::new(ROOM, &work(4, &[2, 1, 3], incidents), &BTreeSet::new(), false, NOW);
     let expected = [(2, steps(&[10, 12])), (3, steps(&[11])), (4, steps(&[13]))];
     assert_eq!(plan.steps, BTreeMap::from(expected.map(|(account, steps)| (AccountId(account), steps))));
     assert_eq!(plan.records, [LeaderRecord::AckExpired(steps(&[15])), LeaderRecord::Skipped(steps(&[14]))]);
@@ -87,7 +94,7 @@ fn an_account_is_paged_again_only_after_the_bundling_pause_unless_the_clocks_wer
     let at = |now: u64| begin(&mut Dispatcher::default(), ROOM, &work, false, Millis(now));
     let early = at(NOW.0 + BUNDLING - 1);
     assert_eq!((early.pages, early.paused_until), (Vec::new(), Some(Millis(NOW.0 + BUNDLING))));
-    assert_eq!(at(NOW.0 + BUNDLING).pages, [(PageId(1), steps(&[10, 11]))]);
+    assert_eq!(begun(at(NOW.0 + BUNDLING)), [(PageId(1), steps(&[10, 11]))]);
     assert_eq!(at(NOW.0 - 3_600_000).pages.len(), 1);
 }
 
@@ -95,13 +102,41 @@ fn an_account_is_paged_again_only_after_the_bundling_pause_unless_the_clocks_wer
 fn a_step_for_all_is_logged_once_when_every_account_has_had_its_page() {
     let mut dispatcher = Dispatcher::default();
     let work = work(2, &[], vec![incident(10, None, &[]), incident(11, Some(2), &[])]);
-    let pages = begin(&mut dispatcher, ROOM, &work, false, NOW).pages;
+    let pages = begun(begin(&mut dispatcher, ROOM, &work, false, NOW));
     assert_eq!(pages, [(PageId(1), steps(&[10])), (PageId(2), steps(&[11, 10]))], "one page has both steps");
-    assert_eq!(end(&mut dispatcher, PageId(1), PageEnd::Unconfirmed), []);
+    assert_eq!(end(&mut dispatcher, PageId(1), PageEnd::Abandoned), []);
     assert_eq!(end(&mut dispatcher, PageId(2), PageEnd::Sent), [LeaderRecord::Paged(AccountId(2), steps(&[11]))]);
-    let again = begin(&mut dispatcher, ROOM, &work, false, NOW).pages;
+    let again = begun(begin(&mut dispatcher, ROOM, &work, false, NOW));
     assert_eq!(again, [(PageId(3), steps(&[10]))], "only the page that was not confirmed is begun again");
     assert_eq!(end(&mut dispatcher, PageId(3), PageEnd::Sent), [LeaderRecord::Paged(ROOM, steps(&[10]))]);
+}
+
+#[test]
+fn a_step_for_all_fails_only_if_it_reaches_nobody() {
+    use PageResult::{Accepted, Exited, NoContact, Partly};
+    for (results, expected) in [
+        ([Accepted, Accepted], Accepted),
+        ([NoContact, Accepted], Partly { reached: 1, of: 2 }),
+        ([NoContact, Exited(1)], Exited(1)),
+    ] {
+        let mut dispatcher = Dispatcher::default();
+        let work = DueWork { records_results: true, ..work(2, &[], vec![incident(10, None, &[])]) };
+        let mut records = Vec::new();
+        for ((id, _), result) in begin(&mut dispatcher, ROOM, &work, true, NOW).pages.into_iter().zip(results) {
+            dispatcher.page(id).expect("it has begun").report.result = result;
+            records.extend(end(&mut dispatcher, id, PageEnd::Sent));
+        }
+        let [LeaderRecord::PageResult(report, _)] = &records[..] else { panic!("{records:?}") };
+        assert_eq!((report.account, report.result), (ROOM, expected));
+    }
+}
+
+#[test]
+fn a_step_after_a_failed_page_waits_at_most_ten_seconds_for_bundling() {
+    let mut work = work(2, &[1, 2], vec![incident(10, None, &[1])]);
+    work.schedule.paging.recent_pages = vec![(AccountId(2), NOW)];
+    work.urgent.insert(MessageId(10));
+    assert_eq!(begin(&mut Dispatcher::default(), ROOM, &work, true, NOW).paused_until, Some(Millis(NOW.0 + 10_000)));
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Routes each input of a [`Replica`] to the parts that it concerns. The parts make the decisions; these files only fix the order.
 
 mod node;
+mod paging;
 mod peers;
 mod replies;
 mod sessions;
@@ -70,24 +71,27 @@ impl Replica {
             Event::RoomMeasured(room) => self.forgetting.on_room_measured(cx, room),
             Event::File(event) => self.files.on_event(cx, event),
             Event::AwayCommandEnded(account, result) => {
-                self.tasks.notifier.run(cx, &mut self.requests, |notifier, cx| {
+                self.tasks.notifier.run(cx, &mut self.requests, &self.clients.online, |notifier, cx| {
                     notifier.on_command_ended(cx, account, result);
                 });
             }
             Event::PushEnded(subscriber, end) => {
                 self.clients.metrics.count_push(end);
-                self.tasks.notifier.run(cx, &mut self.requests, |notifier, cx| {
+                self.tasks.notifier.run(cx, &mut self.requests, &self.clients.online, |notifier, cx| {
                     notifier.on_push_ended(cx, subscriber, end);
                 });
             }
             Event::PageCommandEnded(page, result) => {
-                self.tasks.pager.run(cx, &mut self.requests, |pager, cx| pager.on_command_ended(cx, page, result));
+                self.tasks.pager.run(cx, &mut self.requests, &self.clients.online, |pager, cx| {
+                    pager.on_command_ended(cx, page, result)
+                });
             }
+            Event::PageCommandChecked(problem) => self.on_page_command_checked(problem),
             Event::PagePushEnded(page, subscription, end) => {
                 self.clients.metrics.count_push(end);
-                self.tasks
-                    .pager
-                    .run(cx, &mut self.requests, |pager, cx| pager.on_push_ended(cx, page, subscription, end));
+                self.tasks.pager.run(cx, &mut self.requests, &self.clients.online, |pager, cx| {
+                    pager.on_push_ended(cx, page, subscription, end)
+                });
             }
             Event::PushTestEnded(subscriber, end) => self.clients.on_push_test_ended(subscriber, end),
             Event::Opened { session, address, backlog } => {

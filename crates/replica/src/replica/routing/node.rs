@@ -80,7 +80,9 @@ impl Replica {
             self.requests.retry_postponed(cx);
         }
         if entries.first().is_some_and(|entry| entry.index <= FOUNDING_ENTRIES) {
-            self.tasks.forget_schedule.run(cx, &mut self.requests, |schedule, _| schedule.on_first_entries(&entries));
+            self.tasks
+                .forget_schedule
+                .run(cx, &mut self.requests, &self.clients.online, |schedule, _| schedule.on_first_entries(&entries));
         }
         self.state.apply(cx, entries);
     }

@@ -28,6 +28,7 @@ impl Replica {
         self.forgetting.on_link_up(cx, id);
         cx.act(Action::Heartbeat(ToHeartbeat::DataLink(id, (peer.reads >= PINGS).then_some(peer.run))));
         cx.step(Input::LinkUp(peer));
+        self.share_paging_setup(id);
     }
 
     pub(super) fn on_link_down(&mut self, id: ReplicaId) {
@@ -75,6 +76,7 @@ impl Replica {
                     self.stop_to_forget();
                 }
             }
+            PeerLine::Paging(line) => self.on_paging_line(from.id, *line),
             PeerLine::Presence(presence) => self.clients.online.on_peer_update(from.id, presence),
             PeerLine::Report(reports) => peers::on_reports(cx, reports),
             PeerLine::StandIn(original) => self.leadership.placement.on_request(original, now),

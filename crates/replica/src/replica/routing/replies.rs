@@ -26,7 +26,9 @@ impl Replica {
                     clients.registry.answer_receipt(request, outcome.clone(), AsOf(index.0));
                 }
             }
-            WriteWaiter::Task(request) => self.tasks.on_reply(cx, requests, request, TaskReply::Outcome(outcome)),
+            WriteWaiter::Task(request) => {
+                self.tasks.on_reply(cx, requests, &clients.online, request, TaskReply::Outcome(outcome))
+            }
             WriteWaiter::Operator(number, command) => {
                 operators::on_account_changed(cx, requests, number, *command, index, &outcome);
             }
@@ -42,7 +44,9 @@ impl Replica {
             }
             ReadWaiter::Operator(number) => operators::on_listed(cx, number, answer, applied),
             ReadWaiter::Files => self.files.on_listed(cx, &answer),
-            ReadWaiter::Task(request) => self.tasks.on_reply(cx, requests, request, TaskReply::Answer(answer, applied)),
+            ReadWaiter::Task(request) => {
+                self.tasks.on_reply(cx, requests, &clients.online, request, TaskReply::Answer(answer, applied))
+            }
         }
     }
 
@@ -67,7 +71,9 @@ impl Replica {
                     clients.answer(request.session, request.slot, Err(why.clone()));
                 }
             }
-            WriteWaiter::Task(request) => self.tasks.on_reply(cx, requests, request, TaskReply::Refused),
+            WriteWaiter::Task(request) => {
+                self.tasks.on_reply(cx, requests, &clients.online, request, TaskReply::Refused)
+            }
             WriteWaiter::Operator(number, _) => operators::refuse(cx, number, &why),
         }
     }
@@ -84,7 +90,9 @@ impl Replica {
             }
             ReadWaiter::Operator(number) => operators::refuse(cx, number, &why),
             ReadWaiter::Files => self.files.on_list_failed(cx.now.at),
-            ReadWaiter::Task(request) => self.tasks.on_reply(cx, requests, request, TaskReply::Refused),
+            ReadWaiter::Task(request) => {
+                self.tasks.on_reply(cx, requests, &clients.online, request, TaskReply::Refused)
+            }
         }
     }
 }

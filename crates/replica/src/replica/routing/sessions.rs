@@ -35,7 +35,7 @@ impl Replica {
                 // A `POST` logs in for one request, without a login that the replica would see.
                 if let User::Address(_) = user
                     && let Command::Send { principal, .. }
-                    | Command::Change { principal, change: Change::Paging(_), .. } = &command
+                    | Command::Change { principal, change: Change::Paging(_) | Change::Monitor(_), .. } = &command
                 {
                     clients.record_login(cx, principal.id);
                 }

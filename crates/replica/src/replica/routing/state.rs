@@ -38,6 +38,9 @@ impl Replica {
         self.files.track_references(&effects, self.cx.now.at);
         self.forgetting.on_applied(&effects);
         self.tasks.on_applied(&effects, self.cx.now.at);
+        self.tasks
+            .paging_watch
+            .run(&mut self.cx, &mut self.requests, &self.clients.online, |watch, cx| watch.read_news(cx));
         let mut own = own.into_iter().peekable();
         for effect in effects {
             while let Some(result) = own.next_if(|result| self.cx.message_id_at(result.index) <= effect.at()) {

@@ -65,7 +65,8 @@ impl Replica {
         self.shutdown.tick(cx, &mut clients.registry);
         self.snapshots.tick(cx, &mut self.state);
         self.files.tick(cx, requests, &mut clients.registry);
-        self.tasks.tick(cx, requests);
+        cx.paging_setups.retain(|id| cx.cluster.addresses().contains_key(&id) || cx.cluster.links.contains(id));
+        self.tasks.tick(cx, requests, &clients.online);
         if self.forgetting.tick(cx) {
             self.stop_to_forget();
         }

@@ -6,10 +6,12 @@ use chat::Effect;
 
 use super::{AnyTask, TaskReply, TaskRunner};
 use crate::replica::context::Context;
+use crate::replica::delivery::presence::Online;
 use crate::replica::forgetting::schedule::ForgetSchedule;
 use crate::replica::maintenance::expiry::Expiry;
 use crate::replica::notifications::Notifier;
 use crate::replica::paging::Pager;
+use crate::replica::paging::watch::PagingWatch;
 use crate::replica::requests::{Requests, TaskRequest};
 use crate::replica::settings::ReplicaSettings;
 
@@ -19,6 +21,7 @@ pub(crate) struct LeaderTasks {
     pub expiry: TaskRunner<Expiry>,
     pub notifier: TaskRunner<Notifier>,
     pub pager: TaskRunner<Pager>,
+    pub paging_watch: TaskRunner<PagingWatch>,
     pub forget_schedule: TaskRunner<ForgetSchedule>,
 }
 
@@ -28,12 +31,13 @@ impl LeaderTasks {
             expiry: TaskRunner::new(Expiry::new(settings.expiry_pace)),
             notifier: TaskRunner::new(Notifier::new(settings.away, settings.push, now)),
             pager: TaskRunner::new(Pager::default()),
+            paging_watch: TaskRunner::new(PagingWatch::new(now)),
             forget_schedule: TaskRunner::new(ForgetSchedule::new(&settings.forgetting)),
         }
     }
 
-    fn all(&mut self) -> [&mut dyn AnyTask; 4] {
-        [&mut self.expiry, &mut self.notifier, &mut self.pager, &mut self.forget_schedule]
+    fn all(&mut self) -> [&mut dyn AnyTask; 5] {
+        [&mut self.expiry, &mut self.notifier, &mut self.pager, &mut self.paging_watch, &mut self.forget_schedule]
     }
 
     /// Passes the effects of applied log entries to all background tasks of the leader, such as sending notifications.
@@ -45,16 +49,23 @@ impl LeaderTasks {
     }
 
     /// Lets each of the leader's background tasks do its work that is due.
-    pub fn tick(&mut self, cx: &mut Context, requests: &mut Requests) {
+    pub fn tick(&mut self, cx: &mut Context, requests: &mut Requests, online: &Online) {
         for task in self.all() {
-            task.tick(cx, requests);
+            task.tick(cx, requests, online);
         }
     }
 
     /// Passes the reply to a read or a write to the leader's background task (such as sending notifications) that made
     /// the request.
-    pub fn on_reply(&mut self, cx: &mut Context, requests: &mut Requests, request: TaskRequest, reply: TaskReply) {
+    pub fn on_reply(
+        &mut self,
+        cx: &mut Context,
+        requests: &mut Requests,
+        online: &Online,
+        request: TaskRequest,
+        reply: TaskReply,
+    ) {
         let task = self.all().into_iter().find(|task| task.is_waiting_for(request));
-        task.expect("each request of a task gets one reply").on_reply(cx, requests, request, reply);
+        task.expect("each request of a task gets one reply").on_reply(cx, requests, online, request, reply);
     }
 }

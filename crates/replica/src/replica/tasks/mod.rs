@@ -13,15 +13,17 @@ use std::fmt::Debug;
 use std::ops::Deref;
 use std::time::Instant;
 
-use chat::{Answer, Command, Effect, Outcome, Query};
-use plainsong_consensus::{Format, Index};
+use chat::{Answer, Command, Effect, Name, Outcome, Query};
+use plainsong_consensus::{Format, Index, ReplicaId};
 
 use super::context::Context;
+use super::delivery::presence::Online;
 use super::events::Action;
 use super::fair_use::user::User;
 use super::requests::read_queue::{QueuedRead, ReadWaiter};
 use super::requests::write_queue::{WriteRequest, WriteWaiter};
 use super::requests::{Requests, TaskRequest};
+use crate::wire::PeerLine;
 
 /// A background task that the leader runs on a timer, such as deleting expired messages or sending notifications.
 pub(crate) trait LeaderTask {
@@ -63,6 +65,7 @@ pub(crate) enum Consistency {
 pub(crate) struct TaskContext<'a, Tag> {
     cx: &'a mut Context,
     requests: &'a mut Requests,
+    online: &'a Online,
     pending: &'a mut BTreeMap<TaskRequest, Tag>,
 }
 
@@ -103,6 +106,16 @@ impl<Tag> TaskContext<'_, Tag> {
         self.cx.act(action);
     }
 
+    /// Queues a line for a peer. It is lost if their link is down.
+    pub fn send_to_peer(&mut self, to: ReplicaId, line: PeerLine) {
+        self.cx.send_to_peer(to, line);
+    }
+
+    /// Returns whether an account is logged in at any replica.
+    pub fn is_online(&self, name: &Name) -> bool {
+        self.online.is_online(name.as_str(), |id| self.cx.cluster.is_silent(id))
+    }
+
     /// Returns whether the cluster has enabled the version `format` of the log format, so that a background task may
     /// propose entries that need it. If not, the leader enables it as soon as all voters can read it.
     pub fn require_format(&mut self, format: Format) -> bool {
@@ -141,18 +154,26 @@ impl<T: LeaderTask> TaskRunner<T> {
         &mut self,
         cx: &mut Context,
         requests: &mut Requests,
+        online: &Online,
         work: impl FnOnce(&mut T, &mut TaskContext<'_, T::Tag>),
     ) {
-        work(&mut self.task, &mut TaskContext { cx, requests, pending: &mut self.pending });
+        work(&mut self.task, &mut TaskContext { cx, requests, online, pending: &mut self.pending });
     }
 }
 
 /// A [`TaskRunner`] without the type of its task, so that all tasks fit into one list.
 pub(crate) trait AnyTask {
     fn on_applied(&mut self, effects: &[Effect], now: Instant);
-    fn tick(&mut self, cx: &mut Context, requests: &mut Requests);
+    fn tick(&mut self, cx: &mut Context, requests: &mut Requests, online: &Online);
     fn is_waiting_for(&self, request: TaskRequest) -> bool;
-    fn on_reply(&mut self, cx: &mut Context, requests: &mut Requests, request: TaskRequest, reply: TaskReply);
+    fn on_reply(
+        &mut self,
+        cx: &mut Context,
+        requests: &mut Requests,
+        online: &Online,
+        request: TaskRequest,
+        reply: TaskReply,
+    );
 }
 
 impl<T: LeaderTask> AnyTask for TaskRunner<T> {
@@ -162,16 +183,23 @@ impl<T: LeaderTask> AnyTask for TaskRunner<T> {
         }
     }
 
-    fn tick(&mut self, cx: &mut Context, requests: &mut Requests) {
-        self.run(cx, requests, T::tick);
+    fn tick(&mut self, cx: &mut Context, requests: &mut Requests, online: &Online) {
+        self.run(cx, requests, online, T::tick);
     }
 
     fn is_waiting_for(&self, request: TaskRequest) -> bool {
         self.pending.contains_key(&request)
     }
 
-    fn on_reply(&mut self, cx: &mut Context, requests: &mut Requests, request: TaskRequest, reply: TaskReply) {
+    fn on_reply(
+        &mut self,
+        cx: &mut Context,
+        requests: &mut Requests,
+        online: &Online,
+        request: TaskRequest,
+        reply: TaskReply,
+    ) {
         let tag = self.pending.remove(&request).expect("the task is waiting for this request");
-        self.run(cx, requests, |task, cx| task.on_reply(cx, tag, reply));
+        self.run(cx, requests, online, |task, cx| task.on_reply(cx, tag, reply));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use chat::{AccountId, Answer, Done, Millis, Name, PagingAnswer, PagingQuery, Query, Reply, Schedule};
+use chat::{AccountId, Answer, Done, IncidentScope, Millis, Name, PagingAnswer, PagingQuery, Query, Reply, Schedule};
 
 use super::context::{HandlerContext, HandlerResult};
 use super::operations::refused;
@@ -76,9 +76,14 @@ fn calendar_lines(schedule: &Schedule, now: Millis) -> String {
 }
 
 /// Handles `incidents`. One linearizable read selects the incidents, and they are then printed as fast as the client takes them.
-pub async fn incidents(ctx: HandlerContext, account: AccountId, room: Option<Name>) -> HandlerResult {
+pub async fn incidents(
+    ctx: HandlerContext,
+    account: AccountId,
+    scope: IncidentScope,
+    with_details: bool,
+) -> HandlerResult {
     ctx.needs_login();
-    let mut ids = match ctx.read(Query::Paging(PagingQuery::IncidentIds { account, room })).await? {
+    let mut ids = match ctx.read(Query::Paging(PagingQuery::IncidentIds { account, scope })).await? {
         Answer::Paging(PagingAnswer::IncidentIds(ids)) => ids,
         other => return Err(refused(&other)),
     };
@@ -86,10 +91,10 @@ pub async fn incidents(ctx: HandlerContext, account: AccountId, room: Option<Nam
     while !ids.is_empty() {
         ctx.holds(size_of_val(&*ids));
         let bytes_max = ctx.room().await?;
-        let query = Query::Paging(PagingQuery::IncidentLines { account, ids, bytes_max });
+        let query = Query::Paging(PagingQuery::IncidentLines { account, ids, with_details, bytes_max });
         match ctx.answer(SessionOp::ReadLocal(query)).await? {
             Answer::Paging(PagingAnswer::IncidentLines(lines, rest)) => {
-                count += lines.matches('\n').count();
+                count += lines.lines().filter(|line| line.starts_with("incident|")).count();
                 ctx.print_lines(lines.as_bytes());
                 ids = rest;
             }

@@ -15,4 +15,5 @@ pub mod prefetching;
 mod programs;
 pub mod store;
 pub mod transfer;
+pub mod watchdog;
 pub(super) mod worker;

@@ -6,16 +6,23 @@
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
-use chat::{MessageId, Name};
+use chat::{MessageId, Name, PageResult};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use plainsong_replica::replica::events::Event;
-use plainsong_replica::replica::paging::{Page, PageCommandResult};
+use plainsong_replica::replica::paging::Page;
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::programs::{self, PROGRAM_MAX};
+use super::programs::{self, PROGRAM_MAX, ProgramError};
 use super::worker::start_tasks;
 use crate::actors::envelope::ActorSender;
+use crate::config::program_problem;
+
+/// The exit status with which the command says that it has no contact for the account. It is `EX_NOUSER` of `sysexits.h`.
+const NO_CONTACT: u8 = 67;
+/// How often the program's file is checked.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The characters of a room's name that are percent-encoded in a link: all but the unreserved ones of RFC 3986.
 const ENCODED_IN_LINK: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -38,7 +45,10 @@ impl PagingCommand {
     pub fn start(program: &Path, web_url: Option<String>, replicator: ActorSender<Event>) -> io::Result<Self> {
         // A path without a folder would be looked up in `PATH`.
         let program = std::path::absolute(program)?;
-        let runner = || CommandRunner { program, web_url, replicator };
+        let runner = || {
+            tokio::task::spawn_local(watch_program(program.clone(), replicator.clone()));
+            CommandRunner { program, web_url, replicator }
+        };
         start_tasks("paging", runner, async |runner, page: Arc<Page>| runner.run(&page).await).map(Self)
     }
 
@@ -57,15 +67,45 @@ impl CommandRunner {
         let link = self.web_url.as_ref().map(|web_url| link(web_url, room, page.incident)).unwrap_or_default();
         let arguments = [account.as_str(), room.as_str(), &incident, &count, &link];
         let result = match programs::run(&self.program, &arguments, Some(&page.text), PROGRAM_MAX).await {
-            Ok(()) => PageCommandResult::Done,
+            Ok(()) => PageResult::Accepted,
             Err(why) => {
                 // Each failure is logged, even a repeated one, because each is a person who was not woken.
                 let program = self.program.display();
                 log::warn!("`oncall.command`: {program} {why} (paging {account} for incident {incident} in {room})");
-                PageCommandResult::Failed
+                page_result(&why)
             }
         };
         self.replicator.do_send(Event::PageCommandEnded(page.id, result));
+    }
+}
+
+fn page_result(error: &ProgramError) -> PageResult {
+    match error {
+        ProgramError::NotStarted(_) => PageResult::NotStarted,
+        ProgramError::TimedOut(_) => PageResult::TimedOut,
+        ProgramError::NotAwaited(_) => PageResult::Killed,
+        ProgramError::Failed { status, .. } => match status.code().and_then(|code| u8::try_from(code).ok()) {
+            Some(NO_CONTACT) => PageResult::NoContact,
+            Some(code) => PageResult::Exited(code),
+            None => PageResult::Killed,
+        },
+    }
+}
+
+/// Tells the replica whenever the program becomes unusable, or usable again. It runs until the thread ends.
+async fn watch_program(program: PathBuf, replicator: ActorSender<Event>) {
+    let mut known = None;
+    let mut checks = tokio::time::interval(CHECK_INTERVAL);
+    loop {
+        checks.tick().await;
+        let problem = program_problem(&program);
+        if problem != known {
+            if let Some(problem) = problem {
+                log::warn!("this replica cannot send pages: {} {problem}", program.display());
+            }
+            known = problem;
+            replicator.do_send(Event::PageCommandChecked(problem));
+        }
     }
 }
 

@@ -4,8 +4,8 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use chat::{
-    AccountId, Fact, FactStorage, Facts, File, FileHash, FileName, IncidentEvent, Message, MessageId, Millis, Reaction,
-    StorageBase as _,
+    AccountId, Fact, FactStorage, Facts, File, FileHash, FileName, IncidentEvent, Message, MessageId, Millis,
+    PageResult, Reaction, StorageBase as _,
 };
 use rusqlite::params;
 
@@ -48,7 +48,12 @@ fn row(fact: &Fact) -> ([u64; 3], Cow<'_, str>) {
         // The word begins with the file's hash.
         Fact::File(file) => ([FILE, 0, file.bytes], file.to_string().into()),
         Fact::Edited(time) => ([EDITED, 0, time.0], "".into()),
-        Fact::Incident { at, what, by, time } => ([INCIDENT, by.0, time.0], format!("{at} {what}").into()),
+        Fact::Incident { at, what, by, time, result: Some(result) } => {
+            ([INCIDENT, by.0, time.0], format!("{at} {what} {result}").into())
+        }
+        Fact::Incident { at, what, by, time, result: None } => {
+            ([INCIDENT, by.0, time.0], format!("{at} {what}").into())
+        }
         Fact::Pinned { room, by, time } => ([PINNED, room.0, time.0], by.to_string().into()),
         Fact::Reacted { at, by, reaction } => ([REACTED, by.0, at.0], reaction.as_str().into()),
     }
@@ -62,12 +67,17 @@ fn fact([_, kind, account, number]: [u64; 4], [word]: [&str; 1]) -> Option<Fact>
         EDITED => Some(Fact::Edited(Millis(number))),
         INCIDENT => {
             let (at, what) = word.split_once(' ')?;
+            let (what, result) = match what.split_once(' ') {
+                Some((what, result)) => (what, Some(PageResult::parse(result)?)),
+                None => (what, None),
+            };
             let at = MessageId(at.parse().ok()?);
             Some(Fact::Incident {
                 at,
                 what: IncidentEvent::from_token(what)?,
                 by: AccountId(account),
                 time: Millis(number),
+                result,
             })
         }
         PINNED => {

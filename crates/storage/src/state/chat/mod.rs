@@ -23,6 +23,7 @@ mod mailboxes;
 mod members;
 mod messages;
 mod paging;
+mod paging_records;
 mod profiles;
 mod retention;
 mod rooms;

@@ -18,15 +18,15 @@ use crate::state::tables::rows::{INCIDENTS, JOB_HEARTBEATS, PAGING_ROOMS, Table,
 const NEVER: u64 = i64::MAX as u64;
 
 /// The condition that a row's room is not deleted.
-const ROOM_EXISTS: &str = "EXISTS (SELECT 1 FROM rooms WHERE rooms.id = room)";
+pub(super) const ROOM_EXISTS: &str = "EXISTS (SELECT 1 FROM rooms WHERE rooms.id = room)";
 
 /// Encodes groups of numbers as one text, such as `7:20,9:31`.
-fn join<const N: usize>(groups: impl Iterator<Item = [u64; N]>) -> String {
+pub(super) fn join<const N: usize>(groups: impl Iterator<Item = [u64; N]>) -> String {
     groups.map(|group| group.map(|number| number.to_string()).join(":")).collect::<Vec<_>>().join(",")
 }
 
 /// Decodes the text of [`join`], and converts each group with `make`.
-fn split<const N: usize, T>(text: &str, make: impl Fn([u64; N]) -> T) -> Option<Vec<T>> {
+pub(super) fn split<const N: usize, T>(text: &str, make: impl Fn([u64; N]) -> T) -> Option<Vec<T>> {
     let group = |text: &str| {
         let mut parts = text.split(':');
         let mut numbers = [0; N];
@@ -39,12 +39,12 @@ fn split<const N: usize, T>(text: &str, make: impl Fn([u64; N]) -> T) -> Option<
 }
 
 /// Decodes a text that is empty for `None`. Returns `None` if it is malformed.
-fn optional<T>(text: &str, parse: impl FnOnce(&str) -> Option<T>) -> Option<Option<T>> {
+pub(super) fn optional<T>(text: &str, parse: impl FnOnce(&str) -> Option<T>) -> Option<Option<T>> {
     if text.is_empty() { Some(None) } else { parse(text).map(Some) }
 }
 
 /// Decodes the id of an account, which is 0 for `None`.
-fn account(id: u64) -> Option<AccountId> {
+pub(super) fn account(id: u64) -> Option<AccountId> {
     (id != 0).then_some(AccountId(id))
 }
 
@@ -126,7 +126,7 @@ impl StateStore {
     }
 
     /// Reads and decodes rows of one of the tables for paging.
-    fn paging_rows<const N: usize, const T: usize, Row>(
+    pub(super) fn paging_rows<const N: usize, const T: usize, Row>(
         &self,
         table: &Table<N, T>,
         which: &str,

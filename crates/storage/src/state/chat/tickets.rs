@@ -7,7 +7,7 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::TICKETS;
+use crate::state::tables::rows::{TICKETS, damaged};
 
 impl TicketStorage for StateStore {
     fn has_ticket(&self, account: AccountId, ticket: &TicketHash) -> Result<bool, StorageError> {
@@ -17,6 +17,12 @@ impl TicketStorage for StateStore {
         // An account has few.
         let found = TICKETS.all(&self.conn, "WHERE account = ?1", [Num::bound(account.0)], |_, [one]| one == hash)?;
         Ok(account_exists && found.contains(&true))
+    }
+
+    fn tickets(&self, account: AccountId) -> Result<Vec<TicketHash>, StorageError> {
+        let which = "WHERE account = ?1 ORDER BY at";
+        let found = TICKETS.all(&self.conn, which, [Num::bound(account.0)], |_, [hash]| TicketHash::parse(hash))?;
+        found.into_iter().collect::<Option<_>>().ok_or_else(|| damaged("a ticket cannot be decoded"))
     }
 
     fn insert_ticket(

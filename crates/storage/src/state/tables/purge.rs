@@ -41,12 +41,18 @@ impl StateStore {
              (SELECT name FROM job_heartbeats WHERE room = ?1 LIMIT ?2)";
         let paging_rooms =
             "DELETE FROM paging_rooms WHERE room IN (SELECT room FROM paging_rooms WHERE room = ?1 LIMIT ?2)";
+        let incident_records =
+            "DELETE FROM incident_records WHERE id IN (SELECT id FROM incident_records WHERE room = ?1 LIMIT ?2)";
+        let paging_conditions =
+            "DELETE FROM paging_conditions WHERE room IN (SELECT room FROM paging_conditions WHERE room = ?1 LIMIT ?2)";
         let since_format = [
             (1, departures),
             (chat::MEMBER_RECORDS_FORMAT, member_records),
             (chat::PAGING_FORMAT, incidents),
             (chat::PAGING_FORMAT, job_heartbeats),
             (chat::PAGING_FORMAT, paging_rooms),
+            (chat::PAGE_RESULTS_FORMAT, incident_records),
+            (chat::PAGE_RESULTS_FORMAT, paging_conditions),
         ];
         let newer_tables =
             since_format.into_iter().filter(|(format, _)| self.format_version() >= *format).map(|(_, sql)| sql);

@@ -86,6 +86,16 @@ pub(crate) const INCIDENTS: Table<13, 3> = Table {
 };
 pub(crate) const JOB_HEARTBEATS: Table<6, 2> =
     Table { name: "job_heartbeats", columns: "room, version, reporter, reported, since, incident, name, timeout" };
+/// Requires log format 16, like [`PAGING_CONDITIONS`].
+pub(crate) const INCIDENT_RECORDS: Table<12, 4> = Table {
+    name: "incident_records",
+    columns: "id, room, owner, hash, is_resolved, resolved, named, last_step, failures, failed_round, unanswered, newest, turn, round,
+              triggers, resolves",
+};
+pub(crate) const PAGING_CONDITIONS: Table<4, 4> = Table {
+    name: "paging_conditions",
+    columns: "room, failed_at, overflow, omitted, failure, monitors, lines, mentions",
+};
 /// The table of the progress of each import of chat history. Requires log format 14, like the other import tables.
 pub(crate) const IMPORTS: Table<7, 0> =
     Table { name: "imports", columns: "id, applied, records, oldest, text_bytes, file_bytes, last_message" };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chat::{Answer, LeaderEntry, LeaderRecord, PagingQuery, Request, requests};
+use chat::{Answer, IncidentScope, LeaderEntry, LeaderRecord, PageReport, PageResult, PagingQuery, Request, requests};
 
 use super::*;
 use crate::tier::takes_its_time;
@@ -60,12 +60,27 @@ fn random_leader_entry(rng: &mut Rng, model: &MapMachine) -> Option<LeaderEntry>
     let Ok(heartbeats) = model.chat().job_heartbeats(room);
     let steps = Some(incidents.iter().filter(|_| rng.bool()).map(|one| one.step()).collect::<Vec<_>>());
     let steps = steps.filter(|steps| !steps.is_empty());
-    let record = match rng.u8(..8) {
+    let record = match rng.u8(..16) {
         0 => LeaderRecord::RestartTimers,
         1 => LeaderRecord::Skipped(steps?),
         2 => LeaderRecord::AckExpired(steps?),
         3 => LeaderRecord::Paged(room, steps?),
         4 | 5 => rng.choice(&heartbeats).map(|one| LeaderRecord::Missed(one.name.clone(), one.version))?,
+        6 => LeaderRecord::Reroute(steps?),
+        7 | 8 => LeaderRecord::Notice,
+        9..14 => {
+            let result =
+                [PageResult::Accepted, PageResult::Exited(3), PageResult::NoDevice, PageResult::Nobody][rng.usize(..4)];
+            let order = (2..rng.u64(2..6)).map(AccountId).collect();
+            let report = PageReport {
+                account: AccountId(rng.u64(2..5)),
+                result,
+                is_listed: rng.bool(),
+                is_online: rng.bool(),
+                order,
+            };
+            LeaderRecord::PageResult(report, steps?)
+        }
         _ => LeaderRecord::Paged(AccountId(rng.u64(2..5)), steps?),
     };
     Some(LeaderEntry { room, record })
@@ -83,7 +98,11 @@ fn random_command(rng: &mut Rng, model: &MapMachine) -> Command {
         return Command::Paging(entry);
     }
     let line = random_request(rng, model);
-    let Ok(Request::Change(change)) = requests::parse(&line, true).request else { panic!("{line} is a change") };
+    let from_monitor = format!("monitor|{}|{}|1h|{line}", rng.u8(..3), rng.u8(..3));
+    let parsed = requests::parse_from_monitor(&from_monitor, true).filter(|_| rng.bool());
+    let Ok(Request::Change(change)) = parsed.unwrap_or_else(|| requests::parse(&line, true)).request else {
+        panic!("{line} is a change")
+    };
     let at = rng.usize(..3);
     let principal = Principal { name: name(ACCOUNTS[at]), id: AccountId(at as u64 + 2) };
     Command::Change { principal, key: None, change }
@@ -97,9 +116,13 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
     };
     let account = AccountId(2);
     same(Query::Paging(PagingQuery::Rooms { after: AccountId(0), limit: 9, names: ROOMS.map(name).into() }));
-    same(Query::Paging(PagingQuery::IncidentIds { account, room: None }));
+    same(Query::Paging(PagingQuery::IncidentIds { account, scope: IncidentScope::All }));
+    same(Query::Paging(PagingQuery::Problems { rooms: ROOMS.map(name).into(), now: now(model) }));
     let ids = (0..=model.applied().0).chain([u64::MAX]).map(MessageId).collect();
-    same(Query::Paging(PagingQuery::IncidentLines { account, ids, bytes_max: 400 }));
+    same(Query::Paging(PagingQuery::IncidentLines { account, ids, with_details: true, bytes_max: 400 }));
+    for id in (0..=model.applied().0).map(MessageId) {
+        assert_eq!(state.incident_record(id).ok(), model.chat().incident_record(id).ok());
+    }
     for room in &ROOMS[..2] {
         same(Query::Paging(PagingQuery::Schedule { account, room: name(room) }));
         same(Query::Paging(PagingQuery::JobHeartbeats { account, room: name(room) }));
@@ -107,6 +130,7 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
         same(Query::History { account, with: Some(name(room)), page, limit: 99, bytes_max: usize::MAX });
         let Some(room) = room_id(model, room) else { continue };
         assert_eq!(state.incidents(room).ok(), model.chat().incidents(room).ok());
+        assert_eq!(state.paging_condition(room).ok(), model.chat().paging_condition(room).ok());
         for now in [Millis(0), now(model), Millis(u64::MAX)] {
             same(Query::Paging(PagingQuery::DueWork { room, now }));
         }
@@ -146,6 +170,10 @@ fn random_on_call_requests_give_the_same_state_as_in_memory() {
             }
             state.begin().expect("it begins");
             apply_both(&mut model, &mut state, &entry);
+            if let Some(room) = room_id(&model, ROOMS[0]).filter(|_| index % 150 == 0) {
+                let Ok(()) = model.chat_mut().trim_incident_records(room, 3);
+                state.trim_incident_records(room, 3).expect("it trims");
+            }
             state.commit().expect("it commits");
             if index % 100 == 0 {
                 drop(state);
@@ -156,12 +184,12 @@ fn random_on_call_requests_give_the_same_state_as_in_memory() {
             }
         }
         settle(&mut state);
-        for table in ["paging_rooms", "incidents", "job_heartbeats"] {
+        for table in ["paging_rooms", "incidents", "job_heartbeats", "incident_records", "paging_conditions"] {
             let sql = format!("SELECT count(*) FROM {table} WHERE room NOT IN (SELECT id FROM rooms)");
             assert_eq!(state.conn.query_row(&sql, [], |row| row.get(0)), Ok(0), "{table} is purged with its room");
         }
     }
-    for event in ["oncall", "paged", "acknowledged", "escalated", "resolved", "expired"] {
+    for event in ["oncall", "paged", "page_result", "acknowledged", "escalated", "resolved", "expired"] {
         assert!(events.contains(event), "no entry caused the event {event}");
     }
 }

@@ -1,0 +1,104 @@
+//! The queries behind `incidents`.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::fmt::Write as _;
+
+use crate::limits::{INCIDENTS_MAX, PAGE_TEXT_CHARS_MAX};
+use crate::requests::rooms::room_and_membership;
+use crate::rules::OrRefused;
+use crate::{AccountId, Fact, Incident, IncidentScope, MessageId, Name, Storage, Text};
+
+/// Returns the oldest unresolved incidents in a scope, and all overflow incidents.
+pub(super) fn ids<S: Storage>(storage: &S, account: AccountId, scope: &IncidentScope) -> OrRefused<Vec<MessageId>, S> {
+    let rooms = match scope {
+        IncidentScope::One(id) => return Ok(vec![*id]),
+        IncidentScope::Room(room) => vec![room_and_membership(storage, account, room)?.0.id],
+        IncidentScope::All => storage.rooms_of(account, usize::MAX)?.into_iter().map(|(room, _)| room).collect(),
+    };
+    let mut ids = oldest_incidents(storage, &rooms)?;
+    if let Some(&last) = ids.get(INCIDENTS_MAX - 1) {
+        for room in rooms {
+            ids.extend(storage.paging_condition(room)?.overflow.filter(|id| *id > last));
+        }
+        ids.sort_unstable();
+    }
+    Ok(ids)
+}
+
+/// Merges the incidents of the rooms by id. Each room's ids are read in shares, so the work does not depend on how many the rooms have.
+fn oldest_incidents<S: Storage>(storage: &S, rooms: &[AccountId]) -> Result<Vec<MessageId>, S::Error> {
+    let share = INCIDENTS_MAX.div_ceil(rooms.len().max(1));
+    // The last id of a full share carries its room, whose next share is read when that id is reached.
+    let read_share = |room, after| -> Result<_, S::Error> {
+        let ids = storage.incident_ids(room, after, share)?.into_iter().zip(1..);
+        Ok(ids.map(move |(id, count)| Reverse((id, (count == share).then_some(room)))))
+    };
+    let mut candidates = BinaryHeap::new();
+    for room in rooms {
+        candidates.extend(read_share(*room, MessageId(0))?);
+    }
+    let mut ids = Vec::new();
+    while ids.len() < INCIDENTS_MAX
+        && let Some(Reverse((id, unfinished_room))) = candidates.pop()
+    {
+        ids.push(id);
+        if let Some(room) = unfinished_room {
+            candidates.extend(read_share(room, id)?);
+        }
+    }
+    Ok(ids)
+}
+
+/// Prints incidents until the lines reach `bytes_max`. Returns the lines, and the ids that did not fit.
+pub(super) fn lines<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    ids: &[MessageId],
+    with_details: bool,
+    bytes_max: usize,
+) -> Result<(String, Vec<MessageId>), S::Error> {
+    let mut lines = String::new();
+    let mut rest = ids.iter().copied();
+    while (lines.is_empty() || lines.len() < bytes_max)
+        && let Some(id) = rest.next()
+    {
+        if let Some(incident) = storage.incident(id)?
+            && storage.member(incident.room, account)?.is_some()
+            && let Some(message) = storage.message_in_mailbox(incident.room, id)?
+        {
+            let state = if incident.acknowledged_by.is_some() { "acknowledged" } else { "triggered" };
+            let name =
+                incident.acknowledged_by.or(incident.last_paged).map_or(Ok(None), |id| storage.paged_name(id))?;
+            let name = name.as_ref().map_or("", Name::as_str);
+            writeln!(lines, "incident|{id}|{}|{state}|{name}|{}", message.to, beginning(&message.text))
+                .expect("a String takes any text");
+            if with_details {
+                lines += &details_line(storage, &incident)?;
+            }
+        }
+    }
+    Ok((lines, rest.collect()))
+}
+
+/// Returns as much of a text as lists and pages include.
+pub(super) fn beginning(text: &Text) -> &str {
+    let text = text.as_str();
+    text.char_indices().nth(PAGE_TEXT_CHARS_MAX).map_or(text, |(end, _)| &text[..end])
+}
+
+fn details_line<S: Storage>(storage: &S, incident: &Incident) -> Result<String, S::Error> {
+    let until = match (incident.acknowledged_by, incident.timer) {
+        (None, _) => String::new(),
+        (Some(_), None) => "-".to_owned(),
+        (Some(_), Some(timer)) => timer.due().to_string(),
+    };
+    let page = |fact: &Fact| if let Fact::Incident { by, result, .. } = fact { Some((*by, (*result)?)) } else { None };
+    let mut last_page = "||".to_owned();
+    if let Some((account, result)) = storage.facts(incident.id)?.incident_events().filter_map(page).last()
+        && let Some(name) = storage.paged_name(account)?
+    {
+        last_page = format!("{name}|{}", result.fields());
+    }
+    Ok(format!("incident_details|{}|{until}|{last_page}\n", incident.id))
+}

@@ -1,0 +1,60 @@
+//! Finds what is wrong with paging in the rooms of `oncall.rooms`, for `status` and the watchdog.
+
+use std::fmt;
+
+use crate::{AccountId, MessageId, Millis, Name, PageResult, Storage, Timer};
+
+/// A timer is overdue this long after its deadline and any pause for bundling. That allows for a command that hangs on one replica.
+const OVERDUE_MILLIS: u64 = 60_000;
+
+/// A reason to think that a room's alerts wake nobody.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PagingProblem {
+    /// The room's last page failed, at this time.
+    LastPageFailed(Name, PageResult, Millis),
+    /// This triggered incident has had a whole round of failed pages.
+    RoundFailed(Name, MessageId),
+    /// A step, the end of an acknowledgement or a missed heartbeat should long have been logged.
+    Overdue(Name),
+}
+
+/// Names no person, because `status` needs no login.
+impl fmt::Display for PagingProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::LastPageFailed(room, result, time) => {
+                write!(f, "the last page in {room} failed at {time}: {}", result.reason())
+            }
+            Self::RoundFailed(room, id) => write!(f, "incident {id} in {room} has had a whole round of failed pages"),
+            Self::Overdue(room) => write!(f, "a page in {room} is overdue"),
+        }
+    }
+}
+
+pub(super) fn find<S: Storage>(storage: &S, rooms: &[Name], now: Millis) -> Result<Vec<PagingProblem>, S::Error> {
+    let mut problems = Vec::new();
+    for name in rooms {
+        let Some(room) = storage.account_id(name)? else { continue };
+        if let Some((result, time)) = storage.paging_condition(room)?.failure {
+            problems.push(PagingProblem::LastPageFailed(name.clone(), result, time));
+        }
+        if let Some(incident) = storage.incident_with_failed_round(room)? {
+            problems.push(PagingProblem::RoundFailed(name.clone(), incident));
+        }
+        if has_overdue_timer(storage, room, now)? {
+            problems.push(PagingProblem::Overdue(name.clone()));
+        }
+    }
+    Ok(problems)
+}
+
+fn has_overdue_timer<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<bool, S::Error> {
+    let Some(paging) = storage.room_paging(room)? else { return Ok(false) };
+    // A step for `@all` can wait for two pauses.
+    let limit = now.0.saturating_sub(OVERDUE_MILLIS + 2 * paging.bundling_millis());
+    let is_overdue =
+        |timer: Option<Timer>| timer.is_some_and(|timer| timer.since.0.saturating_add(timer.millis) < limit);
+    let incidents = storage.due_incidents(room, Millis(limit))?;
+    Ok(incidents.iter().any(|incident| incident.only.is_none() && is_overdue(incident.timer))
+        || storage.job_heartbeats(room)?.iter().any(|heartbeat| is_overdue(heartbeat.timer())))
+}

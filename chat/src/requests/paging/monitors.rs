@@ -1,0 +1,205 @@
+//! The requests that the web port makes for monitors. They wrap a `trigger`, `resolve` or `heartbeat` with what the line protocol cannot say.
+//!
+//! ```text
+//! monitor|7301|1798513200000||35|#ops||db1||FIRING HostDown     fingerprint, time, timeout, and the request
+//! ```
+//!
+//! A monitor sends each notification to several replicas, and repeats it. The state recognises the copies, because only the state knows
+//! whether the alert was resolved in between. In doubt, a trigger pages again, and a resolve closes nothing.
+
+use std::fmt::{self, Write};
+
+use super::actions::{IncidentSelector, JobAction};
+use super::request::{OrEmpty, PagingRequest, optional};
+use super::{notices, records};
+use crate::grammar::number;
+use crate::limits::{MESSAGE_ID_MAX, SEEN_NOTIFICATIONS_MAX};
+use crate::requests::change::Rule;
+use crate::requests::rooms::room_and_membership;
+use crate::rules::{ApplyContext, OrRefused};
+use crate::{
+    AccountId, Dedup, ErrCode, IncidentRecord, Millis, Name, Outcome, PagingDuration, Principal, Quota, Refusal,
+    Storage, split_field,
+};
+
+/// The op of a [`MonitorRequest`].
+pub(crate) const MONITOR: &str = "monitor";
+/// For how long a repeated notification counts as a copy, and not as a reminder.
+const COPY_MILLIS: u64 = 60 * 60 * 1_000;
+/// For how long copies are still ignored after a person has resolved the incident.
+const RESOLVED_COPY_MILLIS: u64 = 2 * 60 * 1_000;
+
+/// A request of a monitor. Before format 16, only the inner request is logged.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MonitorRequest {
+    pub(crate) details: MonitorDetails,
+    pub(crate) request: Box<PagingRequest>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct MonitorDetails {
+    /// A number that is equal for all copies of a notification.
+    fingerprint: Option<u64>,
+    /// When the newest alert began or, in a resolve, ended, by the monitor's clock.
+    time: Option<Millis>,
+    /// The timeout that a job's failure gives to its heartbeat.
+    timeout: Option<PagingDuration>,
+}
+
+impl MonitorDetails {
+    /// Parses the fields after the op. Returns them with the request that follows.
+    pub(crate) fn split(args: &str) -> Option<(Self, &str)> {
+        let storable = |digits: &str| number::parse(digits).filter(|number| *number <= MESSAGE_ID_MAX);
+        let (fingerprint, args) = split_field(args)?;
+        let (time, args) = split_field(args)?;
+        let (timeout, request) = split_field(args)?;
+        let details = Self {
+            fingerprint: optional(fingerprint, storable)?,
+            time: optional(time, storable)?.map(Millis),
+            timeout: optional(timeout, PagingDuration::parse)?,
+        };
+        Some((details, request))
+    }
+}
+
+impl MonitorRequest {
+    /// Applies a firing notification, unless it is a copy. That gets the reply of the original.
+    fn trigger<S: Storage>(
+        &self,
+        storage: &mut S,
+        me: &Principal,
+        entry: &mut ApplyContext<'_>,
+        (room, dedup): (AccountId, &Dedup),
+        fingerprint: u64,
+    ) -> OrRefused<Outcome, S> {
+        let age = |time: Millis| entry.time.0.abs_diff(time.0);
+        if let Some(record) = latest_record(storage, room, me, dedup)?
+            && record.resolved.is_none_or(|time| age(time) < RESOLVED_COPY_MILLIS)
+            && let Some(&(_, time, result)) =
+                record.seen.triggers.iter().find(|(seen, time, _)| *seen == fingerprint && age(*time) < COPY_MILLIS)
+        {
+            return Ok(Outcome::Triggered { id: record.id, result, time });
+        }
+        let outcome = self.request.apply(storage, me, entry)?;
+        if let Outcome::Triggered { result, time, .. } = outcome
+            && let Some(incident) = storage.incident_with_dedup(room, me.id, dedup)?
+        {
+            records::update(storage, &incident, |record| {
+                remember(&mut record.seen.triggers, (fingerprint, time, result));
+                record.seen.newest = record.seen.newest.max(self.details.time.unwrap_or_default());
+            })?;
+        }
+        Ok(outcome)
+    }
+
+    /// Applies a resolve, unless it is a repeat or belongs to an earlier outage.
+    fn resolve<S: Storage>(
+        &self,
+        storage: &mut S,
+        me: &Principal,
+        entry: &mut ApplyContext<'_>,
+        (room, dedup): (AccountId, &Dedup),
+        fingerprint: u64,
+    ) -> OrRefused<Outcome, S> {
+        if let Some(mut record) = latest_record(storage, room, me, dedup)? {
+            let ended = self.details.time;
+            // A monitor that sends no times resolves every outage with the same notification.
+            let is_repeat = record.seen.resolves.iter().any(|(seen, time)| {
+                *seen == fingerprint && (ended.is_some() || entry.time.0.abs_diff(time.0) < COPY_MILLIS)
+            });
+            let is_outdated = is_repeat || ended.is_some_and(|ended| ended < record.seen.newest);
+            if !is_outdated {
+                remember(&mut record.seen.resolves, (fingerprint, entry.time));
+                record.seen.newest = record.seen.newest.max(ended.unwrap_or_default());
+                storage.set_incident_record(&record)?;
+            } else if record.resolved.is_none() {
+                return Ok(Outcome::Counted(0));
+            }
+        }
+        self.request.apply(storage, me, entry)
+    }
+}
+
+fn latest_record<S: Storage>(
+    storage: &S,
+    room: AccountId,
+    me: &Principal,
+    dedup: &Dedup,
+) -> Result<Option<IncidentRecord>, S::Error> {
+    match storage.incident_with_dedup(room, me.id, dedup)? {
+        Some(incident) => records::of(storage, &incident).map(Some),
+        None => storage.latest_incident_record(room, records::alert_id(me.id, dedup.as_str())),
+    }
+}
+
+fn remember<T>(seen: &mut Vec<T>, notification: T) {
+    if seen.len() >= SEEN_NOTIFICATIONS_MAX {
+        seen.remove(0);
+    }
+    seen.push(notification);
+}
+
+impl Rule for Box<MonitorRequest> {
+    fn read(op: &str, args: &str) -> Option<Self> {
+        let (details, request) = MonitorDetails::split((op == MONITOR).then_some(args)?)?;
+        let (op, args) = split_field(request)?;
+        Some(Box::new(MonitorRequest { details, request: Rule::read(op, args)? }))
+    }
+
+    fn write(&self, out: &mut impl Write) -> fmt::Result {
+        let MonitorDetails { fingerprint, time, timeout } = &self.details;
+        write!(out, "{MONITOR}|{}|{}|{}|", OrEmpty(fingerprint), OrEmpty(&time.map(|time| time.0)), OrEmpty(timeout))?;
+        self.request.write(out)
+    }
+
+    fn check<S: Storage>(&self, storage: &S, quota: &Quota, me: &Principal) -> OrRefused<(), S> {
+        self.request.check(storage, quota, me)
+    }
+
+    fn apply<S: Storage>(
+        &self,
+        storage: &mut S,
+        me: &Principal,
+        entry: &mut ApplyContext<'_>,
+    ) -> OrRefused<Outcome, S> {
+        let Some(room) = self.request.room().filter(|_| records::records_results(storage)) else {
+            return self.request.apply(storage, me, entry);
+        };
+        let room = room_and_membership(storage, me.id, room)?.0.id;
+        let outcome = match (&*self.request, self.details.fingerprint) {
+            (PagingRequest::Trigger { dedup: Some(dedup), .. }, Some(fingerprint)) => {
+                self.trigger(storage, me, entry, (room, dedup), fingerprint)?
+            }
+            (PagingRequest::Resolve(IncidentSelector::Dedup(_, dedup)), Some(fingerprint)) => {
+                self.resolve(storage, me, entry, (room, dedup), fingerprint)?
+            }
+            _ => self.request.apply(storage, me, entry)?,
+        };
+        // A failure must page even if its timeout is too short, so that is not a reason to refuse it.
+        if let PagingRequest::Heartbeat { name, action: JobAction::Fail(_), .. } = &*self.request
+            && let Some(timeout) = self.details.timeout.as_ref().filter(|timeout| entry.allows_duration(timeout))
+            && let Some(mut heartbeat) = storage.job_heartbeat(room, name)?
+        {
+            heartbeat.timeout = timeout.clone();
+            storage.set_job_heartbeat(&heartbeat)?;
+        }
+        notices::register_monitor(storage, room, me.id)?;
+        Ok(outcome)
+    }
+
+    fn refusal(&self, code: ErrCode) -> Refusal {
+        self.request.refusal(code)
+    }
+
+    fn answer(&self, outcome: &Outcome) -> Option<String> {
+        self.request.answer(outcome)
+    }
+
+    fn concerns(&self, name: &Name) -> bool {
+        self.request.concerns(name)
+    }
+
+    fn rows(&self) -> u32 {
+        self.request.rows()
+    }
+}

@@ -1,0 +1,219 @@
+//! Tells a room when its paging breaks.
+//!
+//! One entry can concern many rooms, but stores at most one message. So a rule only queues a line in each room, and the leader then writes
+//! the entry that posts the room's lines as a message from `@pager`. Every client shows that, also to members who come back later.
+
+use super::records::records_results;
+use crate::limits::{MENTIONS_MAX, MONITORS_MAX, NOTICE_LINES_MAX};
+use crate::rules::ApplyContext;
+use crate::{
+    Account, AccountId, Fact, Millis, Name, PendingNotice, Principal, Room, RoomMember, Storage, Subscribed, Text,
+};
+
+/// A program that logs in by password may take a ticket and drop it on every run, so [`Loss::Ticket`] is reported only this often.
+const TICKET_NOTICE_MILLIS: u64 = 24 * 60 * 60 * 1_000;
+
+/// What an account has lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Loss {
+    /// Its membership of the room.
+    Membership,
+    /// Its access, by a suspension.
+    Access,
+    /// Its last Web Push subscription.
+    Device,
+    /// Its old password, and with it all tickets.
+    Password,
+    /// Its last ticket, or one that it did not revoke itself.
+    Ticket,
+}
+
+impl Loss {
+    /// Describes what the loss means for a person in the schedule.
+    fn for_person(self) -> Option<&'static str> {
+        match self {
+            Self::Membership => Some("has left the room, and is skipped in the on-call order"),
+            Self::Access => Some("is suspended, and is skipped in the on-call order"),
+            Self::Device => Some(
+                "is in the on-call order, but has no device with notifications any more, so Web Push cannot page them",
+            ),
+            Self::Password | Self::Ticket => None,
+        }
+    }
+
+    /// Describes what the loss means for an account that sends alerts.
+    fn for_monitor(self) -> Option<&'static str> {
+        match self {
+            Self::Membership => Some("has left the room, so its alerts are refused and page nobody"),
+            Self::Access => Some("is suspended, so its alerts are refused and page nobody"),
+            Self::Password => {
+                Some("has a new password, so alerts with its old password or tickets are refused and page nobody")
+            }
+            Self::Ticket => Some("has lost a ticket, so alerts with that ticket are refused and page nobody"),
+            Self::Device => None,
+        }
+    }
+}
+
+/// Returns whether a member is taken for a program. `account create` makes a program decline to inherit its rooms. A person can do that
+/// too, but a program has no Web Push subscription.
+pub(crate) fn is_program<S: Storage>(storage: &S, room: AccountId, account: AccountId) -> Result<bool, S::Error> {
+    Ok(records_results(storage)
+        && storage.member_record(room, account)?.declines
+        && storage.subscriptions(Subscribed::Account(account))?.is_empty())
+}
+
+/// Remembers that an account sends alerts to a room.
+pub(super) fn register_monitor<S: Storage>(
+    storage: &mut S,
+    room: AccountId,
+    account: AccountId,
+) -> Result<(), S::Error> {
+    let mut condition = storage.paging_condition(room)?;
+    if !records_results(storage) || condition.monitors.iter().any(|(known, _)| *known == account) {
+        return Ok(());
+    }
+    if condition.monitors.len() >= MONITORS_MAX {
+        condition.monitors.remove(0);
+    }
+    condition.monitors.push((account, Millis(0)));
+    storage.set_paging_condition(room, &condition)
+}
+
+impl ApplyContext<'_> {
+    /// Queues a line for the room's next notice.
+    pub(super) fn tell_room<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        room: AccountId,
+        line: String,
+        mentions: impl IntoIterator<Item = AccountId>,
+    ) -> Result<(), S::Error> {
+        if !records_results(storage) {
+            return Ok(());
+        }
+        let mut condition = storage.paging_condition(room)?;
+        let notice = &mut condition.notice;
+        if notice.lines.contains(&line) {
+            return Ok(());
+        }
+        if notice.lines.len() < NOTICE_LINES_MAX {
+            notice.lines.push(line);
+        } else {
+            notice.omitted += 1;
+        }
+        for account in mentions {
+            if !notice.mentions.contains(&account) && notice.mentions.len() < MENTIONS_MAX {
+                notice.mentions.push(account);
+            }
+        }
+        self.announce_timer(room, 0);
+        storage.set_paging_condition(room, &condition)
+    }
+
+    /// Reports a loss in all rooms whose paging depends on the account.
+    pub(crate) fn report_loss<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        account: AccountId,
+        loss: Loss,
+    ) -> Result<(), S::Error> {
+        if records_results(storage) {
+            for (room, member) in storage.rooms_of(account, usize::MAX)? {
+                self.report_loss_in(storage, room, &member, loss)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reports a loss in one room, if the member is in its schedule or sends it alerts.
+    pub(crate) fn report_loss_in<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        room: AccountId,
+        member: &RoomMember,
+        loss: Loss,
+    ) -> Result<(), S::Error> {
+        if !records_results(storage) {
+            return Ok(());
+        }
+        let Some(paging) = storage.room_paging(room)? else { return Ok(()) };
+        let account = member.account;
+        let is_scheduled = paging.rotation.contains(&account)
+            || paging.overrides.iter().any(|one| one.account == account && one.until > self.time);
+        let mut consequences = Vec::from_iter(loss.for_person().filter(|_| is_scheduled));
+        if let Some(consequence) = loss.for_monitor() {
+            if !is_scheduled && is_program(storage, room, account)? {
+                register_monitor(storage, room, account)?;
+            }
+            if self.claim_monitor_notice(storage, room, account, loss)? {
+                consequences.push(consequence);
+            }
+        }
+        for consequence in consequences {
+            let owner = storage.room(room)?.and_then(|room| room.owner);
+            self.tell_room(
+                storage,
+                room,
+                format!("{} {consequence}.", member.name),
+                owner.into_iter().chain([account]),
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether the account is one of the room's monitors and a notice of its loss is due, and records that notice.
+    fn claim_monitor_notice<S: Storage>(
+        &self,
+        storage: &mut S,
+        room: AccountId,
+        account: AccountId,
+        loss: Loss,
+    ) -> Result<bool, S::Error> {
+        let mut condition = storage.paging_condition(room)?;
+        let Some((_, told)) = condition.monitors.iter_mut().find(|(known, _)| *known == account) else {
+            return Ok(false);
+        };
+        if loss == Loss::Ticket {
+            if *told != Millis(0) && self.time.0.abs_diff(told.0) < TICKET_NOTICE_MILLIS {
+                return Ok(false);
+            }
+            *told = self.time;
+            storage.set_paging_condition(room, &condition)?;
+        }
+        Ok(true)
+    }
+
+    /// Posts the lines that are queued for a room, if there are any.
+    pub(super) fn post_notice<S: Storage>(&mut self, storage: &mut S, room: Room) -> Result<(), S::Error> {
+        let mut condition = storage.paging_condition(room.id)?;
+        let PendingNotice { mut lines, omitted, mentions } = std::mem::take(&mut condition.notice);
+        if lines.is_empty() {
+            return Ok(());
+        }
+        storage.set_paging_condition(room.id, &condition)?;
+        if omitted > 0 {
+            lines.push(format!("And {omitted} more."));
+        }
+        let mut facts = Vec::new();
+        for account in mentions {
+            if storage.member(room.id, account)?.is_some() {
+                facts.push(Fact::Mentioned(account));
+            }
+        }
+        let pager = self.pager(storage)?;
+        self.store_room_message(storage, &pager, room, &Text::from_stored(&lines.join("\u{2028}")), facts)
+    }
+
+    /// Returns the sender of the cluster's own messages. It is stored as a deleted account, which can be neither listed nor used.
+    pub(super) fn pager<S: Storage>(&self, storage: &mut S) -> Result<Principal, S::Error> {
+        let name = Name::pager();
+        if let Some(id) = storage.first_account_named(&name)? {
+            return Ok(Principal { name, id });
+        }
+        let account = Account { id: AccountId(self.index), name, password: None };
+        storage.insert_account(&account)?;
+        storage.remove_account(&account)?;
+        Ok(Principal { name: account.name, id: account.id })
+    }
+}

@@ -1,0 +1,29 @@
+//! The storage of the records of incidents, and of the condition of each room's paging.
+
+use super::base::StorageBase;
+use crate::{AccountId, AlertId, IncidentRecord, MessageId, PagingCondition};
+
+/// Stores what log format 16 adds to paging. Before that format, reads find nothing, and nothing may be written. All of it is deleted with
+/// its room, and a room id that is passed must be that of an existing room.
+pub trait PagingRecordStorage: StorageBase {
+    /// Returns the record of an incident.
+    fn incident_record(&self, id: MessageId) -> Result<Option<IncidentRecord>, Self::Error>;
+
+    /// Returns the record of an alert's newest incident.
+    fn latest_incident_record(&self, room: AccountId, alert: AlertId) -> Result<Option<IncidentRecord>, Self::Error>;
+
+    /// Returns the room's oldest incident with [`IncidentRecord::has_failed_round`].
+    fn incident_with_failed_round(&self, room: AccountId) -> Result<Option<MessageId>, Self::Error>;
+
+    /// Stores a new record, or the changes of an existing one.
+    fn set_incident_record(&mut self, record: &IncidentRecord) -> Result<(), Self::Error>;
+
+    /// Removes the records of the room's resolved incidents, except for the last `keep` by time of resolution, and then by id.
+    fn trim_incident_records(&mut self, room: AccountId, keep: usize) -> Result<(), Self::Error>;
+
+    /// Returns the condition of a room, or the default if none is stored.
+    fn paging_condition(&self, room: AccountId) -> Result<PagingCondition, Self::Error>;
+
+    /// Stores the condition of a room.
+    fn set_paging_condition(&mut self, room: AccountId, condition: &PagingCondition) -> Result<(), Self::Error>;
+}

@@ -1,0 +1,136 @@
+//! How a page ended.
+
+use std::fmt;
+
+use crate::grammar::number;
+
+/// The first log format that records the results of pages, and tells a room when its paging breaks.
+pub const PAGE_RESULTS_FORMAT: u64 = 16;
+
+/// How a page ended. It holds none of the command's output, which can contain secrets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PageResult {
+    /// A service that can wake the person has accepted the page.
+    Accepted,
+    /// A page to `@all` was accepted for some of the members.
+    Partly {
+        /// The number of members whose page was accepted.
+        reached: u8,
+        /// The number of members that were paged.
+        of: u8,
+    },
+    /// The command exited with this status.
+    Exited(u8),
+    /// A signal ended the command.
+    Killed,
+    /// The command took too long.
+    TimedOut,
+    /// The command could not be started.
+    NotStarted,
+    /// The room is in `oncall.rooms`, but there is no command.
+    NoCommand,
+    /// All Web Push requests failed.
+    PushFailed,
+    /// The command does not know how to reach the person.
+    NoContact,
+    /// The person has no Web Push subscription.
+    NoDevice,
+    /// The room has no member that can be paged.
+    Nobody,
+}
+
+impl PageResult {
+    /// Returns whether somebody can have been woken. Any other result counts as a failure.
+    pub fn is_accepted(self) -> bool {
+        matches!(self, Self::Accepted | Self::Partly { .. })
+    }
+
+    /// Returns whether nothing is broken, but no way to reach a person has been set up.
+    pub fn is_unreachable(self) -> bool {
+        matches!(self, Self::NoContact | Self::NoDevice | Self::Nobody)
+    }
+
+    /// Explains the result to people. It is empty if there is nothing to explain.
+    pub fn reason(self) -> String {
+        match self {
+            Self::Accepted => String::new(),
+            Self::Partly { reached, of } => format!("{reached} of {of} members"),
+            Self::Exited(status) => format!("the command exited with status {status}"),
+            Self::Killed => "the command was killed".to_owned(),
+            Self::TimedOut => "the command timed out".to_owned(),
+            Self::NotStarted => "the command could not be started".to_owned(),
+            Self::NoCommand => "oncall.command is not set".to_owned(),
+            Self::PushFailed => "no push service accepted the page".to_owned(),
+            Self::NoContact => "the command has no contact for this person".to_owned(),
+            Self::NoDevice => "no device has notifications turned on".to_owned(),
+            Self::Nobody => "the room has nobody to page".to_owned(),
+        }
+    }
+
+    /// Returns the two fields with which the protocol shows the result.
+    pub(crate) fn fields(self) -> String {
+        let word = match self {
+            _ if self.is_accepted() => "accepted",
+            _ if self.is_unreachable() => "unreachable",
+            _ => "failed",
+        };
+        format!("{word}|{}", self.reason())
+    }
+
+    /// Parses the form that `Display` prints.
+    pub fn parse(word: &str) -> Option<Self> {
+        let byte = |digits| u8::try_from(number::parse(digits)?).ok();
+        Some(match word.split(':').collect::<Vec<_>>()[..] {
+            ["accepted"] => Self::Accepted,
+            ["partly", reached, of] => Self::Partly { reached: byte(reached)?, of: byte(of)? },
+            ["exited", status] => Self::Exited(byte(status)?),
+            ["killed"] => Self::Killed,
+            ["timed-out"] => Self::TimedOut,
+            ["not-started"] => Self::NotStarted,
+            ["no-command"] => Self::NoCommand,
+            ["push-failed"] => Self::PushFailed,
+            ["no-contact"] => Self::NoContact,
+            ["no-device"] => Self::NoDevice,
+            ["nobody"] => Self::Nobody,
+            _ => return None,
+        })
+    }
+}
+
+/// Prints the word for the log, the state and the links between replicas.
+impl fmt::Display for PageResult {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Accepted => "accepted",
+            Self::Partly { reached, of } => return write!(f, "partly:{reached}:{of}"),
+            Self::Exited(status) => return write!(f, "exited:{status}"),
+            Self::Killed => "killed",
+            Self::TimedOut => "timed-out",
+            Self::NotStarted => "not-started",
+            Self::NoCommand => "no-command",
+            Self::PushFailed => "push-failed",
+            Self::NoContact => "no-contact",
+            Self::NoDevice => "no-device",
+            Self::Nobody => "nobody",
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::PageResult::{self, *};
+
+    #[test]
+    fn each_result_is_read_back_and_has_its_word_in_the_protocol() {
+        let accepted = [Accepted, Partly { reached: 1, of: 100 }];
+        let failed = [Exited(255), Killed, TimedOut, NotStarted, NoCommand, PushFailed];
+        let unreachable = [NoContact, NoDevice, Nobody];
+        for (word, results) in [("accepted|", &accepted[..]), ("failed|", &failed), ("unreachable|", &unreachable)] {
+            for result in results {
+                assert_eq!(PageResult::parse(&result.to_string()), Some(*result));
+                assert!(result.fields().starts_with(word), "{result}");
+            }
+        }
+        assert_eq!(["", "exited", "exited:256", "accepted:1"].map(PageResult::parse), [None; 4]);
+    }
+}

@@ -1,0 +1,119 @@
+//! Makes the failures of paging visible outside the room: in `status`, and by withholding the request to `oncall.watchdog_url`.
+//!
+//! It looks only at the replicated state, and shares nothing with the pager. So it also notices a pager that is stuck.
+
+use std::time::{Duration, Instant};
+
+use chat::{Answer, Effect, Millis, Name, PagingAnswer, PagingProblem, PagingQuery, Query};
+
+use crate::replica::events::Action;
+use crate::replica::fair_use::user::User;
+use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
+
+/// How often the listed rooms are looked at while nothing happens in them, and while the watchdog's request is withheld.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The task that watches the rooms in `oncall.rooms`. Every replica does so for its own `status`.
+#[derive(Debug)]
+pub(crate) struct PagingWatch {
+    rooms: Vec<Name>,
+    pub problems: Vec<PagingProblem>,
+    /// Whether one of the rooms has had an event since the last read began.
+    has_news: bool,
+    /// When the next read for `status` is due, or `None` while one is in flight.
+    status_due: Option<Instant>,
+    /// When the next read for the watchdog is due, or `None` while one is in flight.
+    watchdog_due: Option<Instant>,
+    is_withholding: bool,
+}
+
+#[derive(Debug)]
+pub(crate) enum Purpose {
+    Status,
+    /// The read began at this time.
+    Watchdog(Instant),
+}
+
+impl PagingWatch {
+    pub fn new(now: Instant) -> Self {
+        Self {
+            rooms: Vec::new(),
+            problems: Vec::new(),
+            has_news: false,
+            status_due: Some(now),
+            watchdog_due: Some(now),
+            is_withholding: false,
+        }
+    }
+
+    /// Reads the rooms at once after an event, so that `status` agrees with what their members have seen.
+    #[inline]
+    pub fn read_news(&mut self, cx: &mut TaskContext<'_, Purpose>) {
+        if self.has_news && self.status_due.take().is_some() {
+            self.has_news = false;
+            self.read(cx, Purpose::Status, Consistency::Local);
+        }
+    }
+
+    fn read(&self, cx: &mut TaskContext<'_, Purpose>, purpose: Purpose, consistency: Consistency) {
+        let query = PagingQuery::Problems { rooms: self.rooms.clone(), now: Millis(cx.agreed_time()) };
+        cx.read(purpose, Query::Paging(query), consistency, User::Replica);
+    }
+
+    fn request_watchdog(&mut self, cx: &mut TaskContext<'_, Purpose>, began: Instant, problems: &[PagingProblem]) {
+        // After one failed page, the next person can still be woken.
+        let problem = problems.iter().find(|problem| !matches!(problem, PagingProblem::LastPageFailed(..)));
+        let obstacle = problem.map(ToString::to_string).or_else(|| cx.cluster.disk_full_refusal().map(str::to_owned));
+        match &obstacle {
+            Some(obstacle) if !self.is_withholding => log::warn!("`oncall.watchdog_url` is not requested: {obstacle}"),
+            Some(_) => {}
+            None => {
+                self.watchdog_due = cx.settings.watchdog.map(|interval| began + interval);
+                cx.act(Action::RequestWatchdog);
+            }
+        }
+        self.is_withholding = obstacle.is_some();
+    }
+}
+
+impl LeaderTask for PagingWatch {
+    type Tag = Purpose;
+
+    #[inline]
+    fn on_applied(&mut self, effect: &Effect, _: Instant) {
+        if let Effect::Event(event) | Effect::Ended(event) = effect {
+            self.has_news |= self.rooms.contains(&event.chat);
+        }
+    }
+
+    fn tick(&mut self, cx: &mut TaskContext<'_, Purpose>) {
+        let now = cx.now.at;
+        self.rooms = cx.paging_setups.rooms();
+        if self.rooms.is_empty() {
+            self.problems.clear();
+        } else if self.status_due.take_if(|due| *due <= now).is_some() {
+            self.read(cx, Purpose::Status, Consistency::Local);
+        }
+        if cx.settings.watchdog.is_some()
+            && cx.is_active_leader()
+            && self.watchdog_due.take_if(|due| *due <= now).is_some()
+        {
+            self.read(cx, Purpose::Watchdog(now), Consistency::Linearizable);
+        }
+    }
+
+    fn on_reply(&mut self, cx: &mut TaskContext<'_, Purpose>, purpose: Purpose, reply: TaskReply) {
+        let again = Some(cx.now.at + INTERVAL);
+        match purpose {
+            Purpose::Status => self.status_due = again,
+            Purpose::Watchdog(_) => self.watchdog_due = again,
+        }
+        let TaskReply::Answer(Answer::Paging(PagingAnswer::Problems(problems)), _) = reply else { return };
+        match purpose {
+            Purpose::Status => self.problems = problems,
+            Purpose::Watchdog(began) if cx.is_active_leader() => self.request_watchdog(cx, began, &problems),
+            Purpose::Watchdog(_) => {}
+        }
+        self.read_news(cx);
+    }
+}

@@ -1,0 +1,145 @@
+//! The lines with which replicas send pages for each other. They go only to replicas that read log format 16.
+
+use bytes::BytesMut;
+use chat::{AccountId, MessageId, Name, PageResult, Step};
+use plainsong_consensus::Term;
+
+use super::fields::{PeerField, PeerFields, put};
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PagingLine {
+    /// How the sender is set up. Every link begins with it.
+    Setup(PagingSetup),
+    /// Asks the receiver to run its command for a page.
+    Try(AttemptId, PageRequest),
+    /// The answer to [`PagingLine::Try`].
+    Tried(AttemptId, AttemptEnd),
+}
+
+/// How a replica is set up for paging.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PagingSetup {
+    /// A digest of the `oncall` section.
+    pub digest: u64,
+    pub has_command: bool,
+    /// Why the command cannot be started, or an empty text. It contains no `|`.
+    pub command_problem: String,
+    /// The value of `oncall.rooms`.
+    pub rooms: Vec<Name>,
+}
+
+/// Identifies a page between replicas. The term keeps a late answer from counting for a page of the leader's next process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AttemptId {
+    pub term: Term,
+    pub page: u64,
+}
+
+/// What a replica needs to confirm a page, and to read its text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PageRequest {
+    pub room: AccountId,
+    pub room_name: Name,
+    pub account: AccountId,
+    pub steps: Vec<Step>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AttemptEnd {
+    /// The command has run.
+    Ran(PageResult),
+    /// The page is not needed any more.
+    Obsolete,
+    /// The replica is busy, or could not have the page confirmed.
+    Declined,
+}
+
+variants!(PagingLine {
+    "setup" Setup(setup),
+    "try" Try(id, request),
+    "tried" Tried(id, end),
+});
+
+variants!(AttemptEnd {
+    "ran" Ran(result),
+    "obsolete" Obsolete {},
+    "declined" Declined {},
+});
+
+records! {
+    AttemptId { term, page }
+}
+
+impl PeerField for PageResult {
+    fn write(&self, out: &mut BytesMut) {
+        put(out, &self.to_string());
+    }
+
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
+        Self::parse(from.word()?)
+    }
+}
+
+impl PeerField for PagingSetup {
+    fn write(&self, out: &mut BytesMut) {
+        put(out, &format!("{:x}", self.digest));
+        self.has_command.write(out);
+        self.command_problem.write(out);
+        for room in &self.rooms {
+            put(out, room.as_str());
+        }
+    }
+
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
+        let mut setup =
+            Self { digest: from.hex()?, has_command: from.read()?, command_problem: from.read()?, rooms: Vec::new() };
+        while let Some(room) = from.word() {
+            setup.rooms.push(Name::fold_room(room).ok()?);
+        }
+        Some(setup)
+    }
+}
+
+impl PeerField for PageRequest {
+    fn write(&self, out: &mut BytesMut) {
+        self.room.0.write(out);
+        put(out, self.room_name.as_str());
+        self.account.0.write(out);
+        for step in &self.steps {
+            step.incident.0.write(out);
+            step.version.write(out);
+        }
+    }
+
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
+        let room = AccountId(from.read()?);
+        let room_name = Name::fold_room(from.word()?).ok()?;
+        let account = AccountId(from.read()?);
+        let mut steps = Vec::new();
+        while !from.is_empty() {
+            steps.push(Step { incident: MessageId(from.read()?), version: from.read()? });
+        }
+        Some(Self { room, room_name, account, steps })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::{parse, print};
+
+    #[test]
+    fn lines_are_read_back() {
+        for text in [
+            "setup|ffffffffffffffff|1|is not executable|#ops|#größe",
+            "setup|0|0|",
+            "try|3|9|7|#ops|12|52|52|60|61",
+            "tried|3|9|ran|exited:1",
+            "tried|3|9|obsolete",
+            "tried|3|9|declined",
+        ] {
+            assert_eq!(print("", &parse::<PagingLine>(text).expect(text)), text);
+        }
+        assert_eq!(parse::<PagingLine>("try|3|9|7|#ops|12|52"), None);
+    }
+}

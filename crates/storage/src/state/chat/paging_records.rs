@@ -1,0 +1,141 @@
+//! Stores in SQLite the records of incidents, and the condition of each room's paging.
+
+use chat::{
+    AccountId, AlertId, Flapping, IncidentRecord, MessageId, Millis, PAGE_RESULTS_FORMAT, PageResult, PagingCondition,
+    PagingRecordStorage, PendingNotice, SeenNotifications, StorageBase as _, TriggerResult,
+};
+use rusqlite::Params;
+
+use super::paging::{ROOM_EXISTS, account, join, optional, split};
+use crate::db;
+use crate::error::StorageError;
+use crate::number::Num;
+use crate::state::StateStore;
+use crate::state::tables::rows::{INCIDENT_RECORDS, PAGING_CONDITIONS};
+
+/// A result is stored as its position in this list.
+const TRIGGER_RESULTS: [TriggerResult; 3] = [TriggerResult::New, TriggerResult::Changed, TriggerResult::Same];
+
+fn incident_record(numbers: [u64; 12], [turn, round, triggers, resolves]: [&str; 4]) -> Option<IncidentRecord> {
+    let [id, room, owner, hash, is_resolved, resolved, named, last_step, failures, failed_round, unanswered, newest] =
+        numbers;
+    let trigger = |[fingerprint, time, result]: [u64; 3]| {
+        Some((fingerprint, Millis(time), *TRIGGER_RESULTS.get(result as usize)?))
+    };
+    Some(IncidentRecord {
+        id: MessageId(id),
+        room: AccountId(room),
+        alert: account(owner).map(|owner| AlertId { owner, hash }),
+        resolved: (is_resolved == 1).then_some(Millis(resolved)),
+        is_named: named == 1,
+        last_step,
+        failures,
+        has_failed_round: failed_round == 1,
+        flapping: Flapping {
+            unanswered,
+            turn: split(turn, |[account, since]| (AccountId(account), Millis(since)))?.pop(),
+            round: split(round, |[id]| AccountId(id))?,
+        },
+        seen: SeenNotifications {
+            triggers: split(triggers, trigger)?.into_iter().collect::<Option<_>>()?,
+            resolves: split(resolves, |[fingerprint, time]| (fingerprint, Millis(time)))?,
+            newest: Millis(newest),
+        },
+    })
+}
+
+fn paging_condition(
+    [_, failed_at, overflow, omitted]: [u64; 4],
+    [failure, monitors, lines, mentions]: [&str; 4],
+) -> Option<PagingCondition> {
+    Some(PagingCondition {
+        failure: optional(failure, PageResult::parse)?.map(|result| (result, Millis(failed_at))),
+        overflow: (overflow != 0).then_some(MessageId(overflow)),
+        monitors: split(monitors, |[account, told]| (AccountId(account), Millis(told)))?,
+        notice: PendingNotice {
+            lines: lines.lines().map(str::to_owned).collect(),
+            omitted,
+            mentions: split(mentions, |[id]| AccountId(id))?,
+        },
+    })
+}
+
+impl StateStore {
+    fn find_incident_record(&self, which: &str, params: impl Params) -> Result<Option<IncidentRecord>, StorageError> {
+        if self.format_version() < PAGE_RESULTS_FORMAT {
+            return Ok(None);
+        }
+        Ok(self.paging_rows(&INCIDENT_RECORDS, which, params, incident_record)?.pop())
+    }
+}
+
+impl PagingRecordStorage for StateStore {
+    fn incident_record(&self, id: MessageId) -> Result<Option<IncidentRecord>, StorageError> {
+        self.find_incident_record(&format!("WHERE id = ?1 AND {ROOM_EXISTS}"), [Num::bound(id.0)])
+    }
+
+    fn latest_incident_record(&self, room: AccountId, alert: AlertId) -> Result<Option<IncidentRecord>, StorageError> {
+        let which = "INDEXED BY alert_records WHERE room = ?1 AND owner = ?2 AND hash = ?3 ORDER BY id DESC LIMIT 1";
+        self.find_incident_record(which, [room.0, alert.owner.0, alert.hash].map(Num::bound))
+    }
+
+    fn incident_with_failed_round(&self, room: AccountId) -> Result<Option<MessageId>, StorageError> {
+        let which = "INDEXED BY failed_rounds WHERE room = ?1 AND failed_round = 1 ORDER BY id LIMIT 1";
+        Ok(self.find_incident_record(which, [Num::bound(room.0)])?.map(|record| record.id))
+    }
+
+    fn set_incident_record(&mut self, record: &IncidentRecord) -> Result<(), StorageError> {
+        let IncidentRecord { flapping, seen, .. } = record;
+        let numbers = [
+            record.id.0,
+            record.room.0,
+            record.alert.map_or(0, |alert| alert.owner.0),
+            record.alert.map_or(0, |alert| alert.hash),
+            u64::from(record.resolved.is_some()),
+            record.resolved.unwrap_or_default().0,
+            u64::from(record.is_named),
+            record.last_step,
+            record.failures,
+            u64::from(record.has_failed_round),
+            flapping.unanswered,
+            seen.newest.0,
+        ];
+        let position =
+            |result| TRIGGER_RESULTS.iter().position(|one| one == result).expect("all results are listed") as u64;
+        let texts: [&str; _] = [
+            &join(flapping.turn.iter().map(|(account, since)| [account.0, since.0])),
+            &join(flapping.round.iter().map(|account| [account.0])),
+            &join(seen.triggers.iter().map(|(fingerprint, time, result)| [*fingerprint, time.0, position(result)])),
+            &join(seen.resolves.iter().map(|(fingerprint, time)| [*fingerprint, time.0])),
+        ];
+        INCIDENT_RECORDS.put(self.writer(), numbers, texts)
+    }
+
+    fn trim_incident_records(&mut self, room: AccountId, keep: usize) -> Result<(), StorageError> {
+        let sql =
+            "DELETE FROM incident_records WHERE id IN (SELECT id FROM incident_records INDEXED BY resolved_records
+                   WHERE room = ?1 AND is_resolved = 1 ORDER BY resolved DESC, id DESC LIMIT -1 OFFSET ?2)";
+        db::execute(self.writer(), sql, [room.0, keep as u64].map(Num::bound))
+    }
+
+    fn paging_condition(&self, room: AccountId) -> Result<PagingCondition, StorageError> {
+        if self.format_version() < PAGE_RESULTS_FORMAT {
+            return Ok(PagingCondition::default());
+        }
+        let mut rows =
+            self.paging_rows(&PAGING_CONDITIONS, "WHERE room = ?1", [Num::bound(room.0)], paging_condition)?;
+        Ok(rows.pop().unwrap_or_default())
+    }
+
+    fn set_paging_condition(&mut self, room: AccountId, condition: &PagingCondition) -> Result<(), StorageError> {
+        let PagingCondition { failure, overflow, monitors, notice } = condition;
+        let numbers = [room.0, failure.map_or(0, |(_, time)| time.0), overflow.unwrap_or_default().0, notice.omitted];
+        let texts: [&str; _] = [
+            &failure.map(|(result, _)| result.to_string()).unwrap_or_default(),
+            &join(monitors.iter().map(|(account, told)| [account.0, told.0])),
+            &notice.lines.join("\n"),
+            &join(notice.mentions.iter().map(|account| [account.0])),
+        ];
+        PAGING_CONDITIONS.put(self.writer(), numbers, texts)
+    }
+}
