@@ -32,7 +32,7 @@ await() { # WHAT COMMAND…: polls, because neither a process nor a status table
 ps_ check-config >/dev/null || exit 78
 leads() { ps_ status >/dev/null 2>&1; }
 gone() { ! grep -q . "/proc/$1/cmdline" 2>/dev/null; }
-can_spare_one() { ps_ status --check >/dev/null 2>&1; }
+can_spare_one() { ps_ status --check --ignore-paging &>/dev/null || ps_ status --check &>/dev/null; } # 0.5.0 lacks the option.
 but() { ps_ check-config | sed -n "/^replica $1:/d; s/^replica [0-9]*: clients \([^,]*\),.*/--server=\1/p"; }
 caught_up() { # ID, as the others see it
   # shellcheck disable=SC2046 # `but` prints several words.

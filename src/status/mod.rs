@@ -5,6 +5,7 @@
 
 mod certificates;
 mod links;
+mod paging;
 mod report;
 mod table;
 
@@ -41,9 +42,13 @@ pub struct StatusArgs {
     #[arg(long = "server", value_name = "HOST:PORT")]
     pub servers: Vec<String>,
     /// Use exit codes for monitoring: 0 if the cluster can survive a failure; 1 if the next failure would stop it, a link is broken, a
-    /// second cluster is running, an attached file is lost or an automatic certificate is not renewed; 2 if it cannot serve clients
+    /// second cluster is running, an attached file is lost, an automatic certificate is not renewed or paging has a problem; 2
+    /// if it cannot serve clients
     #[arg(long)]
     pub check: bool,
+    /// Let problems with paging not affect the exit code, for scripts that ask whether a replica may be restarted
+    #[arg(long, requires = "check")]
+    pub ignore_paging: bool,
 }
 
 /// Runs `plainsong status`: asks all replicas for the cluster's status, and prints the best-informed answer.
@@ -81,6 +86,12 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
         let why = "the next failure stops the cluster; start the replicas that are down, fix full or slow disks, or wait \
                    until all have caught up";
         return Err(Failure::new(Exit::WARNING, why));
+    }
+    if args.check
+        && !args.ignore_paging
+        && let Some(problem) = paging::problems(&all).first()
+    {
+        return Err(Failure::new(Exit::WARNING, format!("pages may wake nobody: {problem}; {}", paging::ADVICE)));
     }
     Ok(())
 }
@@ -127,13 +138,21 @@ pub(super) async fn reports(servers: &Servers, file: &Path) -> Result<Vec<(Strin
     Ok(reports)
 }
 
-/// Returns the warnings that need the reports of all replicas: about a `tls_port` that is not open yet, certificates, a second cluster, and lost files.
+/// Returns the warnings that need the reports of all replicas: about a `tls_port` that is not open yet, certificates, a second cluster, lost
+/// files and paging.
 fn warnings(reports: &[Report]) -> String {
     let closed = comma_separated(reports.iter().filter(|report| report.lacks_tls).map(|report| report.answered_by));
     let next = "clients with this config reach it only after its restart (`plainsong upgrade --help`)";
     let closed = (!closed.is_empty()).then(|| format!("`tls_port` is not open yet on replica {closed}: {next}\n"));
     let certificates = certificate_warnings(reports).into_iter().map(|warning| warning.text + "\n");
-    closed.into_iter().chain(certificates).chain(second_cluster(reports)).chain(lost_files(reports)).collect()
+    let paging = paging::problems(reports).into_iter().map(|problem| format!("paging: {problem}\n"));
+    closed
+        .into_iter()
+        .chain(certificates)
+        .chain(second_cluster(reports))
+        .chain(lost_files(reports))
+        .chain(paging)
+        .collect()
 }
 
 fn certificate_warnings(reports: &[Report]) -> Vec<certificates::CertificateWarning> {

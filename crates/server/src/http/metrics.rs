@@ -93,6 +93,11 @@ fn text(condition: &ReplicaHealth, host: &HostStats) -> String {
             details(FOREIGN_REPLICA_DETAIL).count() as u64,
         ),
         ("broken_links", "Pairs of living replicas that cannot reach each other", details("cut").count() as u64),
+        (
+            "paging_problems",
+            "Reasons why pages may wake nobody; `plainsong status` names them",
+            condition.paging_problems().count() as u64,
+        ),
         ("connections", "Client connections, at all ports", host.connections as u64),
         ("data_bytes", "What this replica's data takes on its disk", host.data),
         ("disk_free_bytes", "Free bytes on the disk that holds the data", host.free),
@@ -271,6 +276,7 @@ mod tests {
             "plainsong_link_up{peer=\"3\"} 0",
             "plainsong_link_round_trip_seconds{peer=\"2\"} 0.09",
             "plainsong_broken_links 0",
+            "plainsong_paging_problems 0",
             "# TYPE plainsong_term gauge",
             "# EOF",
         ] {

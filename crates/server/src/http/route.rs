@@ -36,6 +36,8 @@ pub enum Route {
     Preflight,
     /// Report whether this replica serves.
     Health,
+    /// Report whether this replica serves, and paging works.
+    PagingHealth,
     /// Report the metrics for Prometheus.
     Metrics,
 }
@@ -52,7 +54,9 @@ impl Route {
             | Self::Ping
             | Self::Calendar(_)
             | Self::FileOf(_) => true,
-            Self::File(_) | Self::FileLimit | Self::Preflight | Self::Health | Self::Metrics => false,
+            Self::File(_) | Self::FileLimit | Self::Preflight | Self::Health | Self::PagingHealth | Self::Metrics => {
+                false
+            }
         }
     }
 
@@ -78,6 +82,7 @@ pub fn route(method: &Method, path: &str) -> Result<Route, NoRoute> {
     let (route, methods) = match path.splitn(4, '/').collect::<Vec<_>>()[..] {
         ["", "lines"] => (Route::Lines, "GET"),
         ["", "health"] => (Route::Health, "GET, HEAD"),
+        ["", "health", "paging"] => (Route::PagingHealth, "GET, HEAD"),
         ["", "metrics"] => (Route::Metrics, "GET, HEAD"),
         ["", "files"] => (Route::FileLimit, "GET, HEAD"),
         ["", "files", id] => (Route::FileOf(id_in(id).ok_or(NoRoute::NotFound)?), "GET, HEAD"),

@@ -298,11 +298,17 @@ impl HttpConnection {
             {
                 text(StatusCode::FORBIDDEN, why)
             }
-            Route::Health | Route::Metrics => match self.listener.condition().await {
+            Route::Health | Route::PagingHealth | Route::Metrics => match self.listener.condition().await {
                 None => text(StatusCode::SERVICE_UNAVAILABLE, "this replica is too busy to report its health"),
                 Some(condition) if route == Route::Metrics => metrics::response(&condition, &self.host().await),
                 Some(ReplicaHealth { unhealthy_reason: Some(unhealthy_reason), .. }) => {
                     text(StatusCode::SERVICE_UNAVAILABLE, unhealthy_reason)
+                }
+                Some(ref condition)
+                    if route == Route::PagingHealth
+                        && let Some(problem) = condition.paging_problems().next() =>
+                {
+                    text(StatusCode::SERVICE_UNAVAILABLE, problem)
                 }
                 Some(_) => text(StatusCode::OK, "ok"),
             },
