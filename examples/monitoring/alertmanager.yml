@@ -8,10 +8,12 @@ route:
   # If several replicas have the same trouble, such as an old certificate, that is one message.
   group_by: [job, alertname]
   group_wait: 10s
-  group_interval: 1m
+  # Alertmanager tries an unreachable host for this long, and holds back the group's next notification meanwhile.
+  group_interval: 10s
   routes:
-    # A cluster that does not serve cannot say so itself, and Alertmanager does not post to a replica whose certificate has expired.
-    - matchers: ['alertname =~ "Plainsong(DoesNotServe|CertificateExpired)"']
+    # A cluster that does not serve or cannot page cannot wake anyone about that, and Alertmanager does not post to a replica whose
+    # certificate has expired. If you rely on paging, use a receiver that can wake you.
+    - matchers: ['alertname =~ "Plainsong(DoesNotServe|PagingBroken|CertificateExpired)"']
       receiver: mail
     # Each crash is a message of its own, at once. `group_interval` is the longest delay of the news that the replica is up again.
     - matchers: [alertname = PlainsongReplicaDown]
@@ -23,11 +25,11 @@ receivers:
   - name: ops
     # Alertmanager posts to all replicas, because one may be down. The room gets each notification once.
     webhook_configs:
-      - url: http://10.0.0.1:8001/rooms/ops?alertmanager
+      - url: https://host1.chat.example/rooms/ops?alertmanager
         http_config: &account { basic_auth: { username: alerts, password: secret } }
-      - url: http://10.0.0.2:8001/rooms/ops?alertmanager
+      - url: https://host2.chat.example/rooms/ops?alertmanager
         http_config: *account
-      - url: http://10.0.0.3:8001/rooms/ops?alertmanager
+      - url: https://host3.chat.example/rooms/ops?alertmanager
         http_config: *account
   - name: mail
     email_configs:

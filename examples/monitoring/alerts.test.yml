@@ -138,3 +138,17 @@ tests:
       - { eval_time: 65m, expr: *names, exp_samples: [{ labels: '{alertname="PlainsongPagesFail"}', value: 1 }] }
       - { eval_time: 80m, expr: *names }
       - { eval_time: 125m, expr: *names }
+
+  # A page in one of `oncall.rooms` fails after an hour, and only one replica reports it. A test page succeeds an hour later.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="plainsong", instance="host1"}', values: 1x179 }
+      - { series: 'plainsong_serves{job="plainsong", instance="host1"}', values: 1x179 }
+      - { series: 'plainsong_pages_total{job="plainsong", instance="host1", outcome="failed"}', values: 0x59 1x119 }
+      - { series: 'plainsong_paging_problems{job="plainsong", instance="host1"}', values: 0x59 1x59 0x59 }
+      - { series: 'plainsong_paging_problems{job="plainsong", instance="host2"}', values: 0x179 }
+    promql_expr_test:
+      - { eval_time: 55m, expr: *names }
+      - { eval_time: 65m, expr: *names, exp_samples: [{ labels: '{alertname="PlainsongPagingBroken"}', value: 1 }] }
+      - { eval_time: 115m, expr: *names, exp_samples: [{ labels: '{alertname="PlainsongPagingBroken"}', value: 1 }] }
+      - { eval_time: 125m, expr: *names }

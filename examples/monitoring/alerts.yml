@@ -209,13 +209,25 @@ groups:
           summary: '{{ printf "%.1f" $value }} messages a second are refused'
           description: clients get the reason with each refusal. Look at the output of your scripts, and at `limits` in the config.
 
-      # One failed page is enough, because somebody was not woken. Send this alert by another route than the pages that fail.
-      - alert: PlainsongPagesFail
-        expr: sum by (job) (increase(plainsong_pages_total{outcome="failed"}[15m])) > 0
+      # The last page in one of `oncall.rooms` has failed, a replica cannot run `oncall.command`, or the replicas' `oncall` settings
+      # differ. Send this alert to a receiver outside Plainsong.
+      - alert: PlainsongPagingBroken
+        expr: max by (job) (plainsong_paging_problems) > 0
         labels: { severity: critical }
         annotations:
-          summary: pages have failed, so people on call may not be woken
-          description: the log of the leader has the cause. Look for `oncall.command` and `Web Push` in it, then send a test page.
+          summary: paging is broken in {{ $labels.job }}, so people on call may not be woken
+          description: "`plainsong status` names the problem. Repair it, then send a test page."
+
+      # This counts pages in any room, also those to a person who cannot be reached, for example because no device has notifications
+      # turned on. It reports a failure even if the next person was then paged successfully.
+      - alert: PlainsongPagesFail
+        expr: |
+          sum by (job) (increase(plainsong_pages_total{outcome="failed"}[15m])) > 0
+            unless on (job) ALERTS{alertname="PlainsongPagingBroken", alertstate="firing"}
+        labels: { severity: critical }
+        annotations:
+          summary: pages have failed, or were for people who cannot be reached
+          description: the incident's room shows the person and the reason. Repair it, then send a test page.
 
       # An upgrade is done within a day. New requests work only when all replicas run the new release.
       - alert: PlainsongReleasesDiffer

@@ -1,7 +1,7 @@
 # Prometheus for a cluster of three replicas: `prometheus --config.file=prometheus.yml`. Replace the addresses.
 #
-# Replicas answer `/metrics` only to programs on their own hosts. For a Prometheus at 10.0.0.9, add this to the config of Plainsong:
-#   web: { metrics: [10.0.0.9] }
+# Replicas answer `/metrics` only to programs on their own hosts. For a Prometheus at 192.0.2.9, add this to the config of Plainsong:
+#   web: { metrics: [192.0.2.9] }
 
 rule_files: [alerts.yml]
 
@@ -16,6 +16,7 @@ scrape_configs:
   - job_name: plainsong
     # A crash is in the room within ten seconds. See PlainsongReplicaDown in `alerts.yml` before you change this.
     scrape_interval: 1s
-    # If the replicas have a certificate, add `scheme: https`, and use the names in it: `host1.chat.example:443`.
+    # If the replicas have no certificate, remove this line, and add the `web_port` to each target.
+    scheme: https
     static_configs:
-      - targets: [10.0.0.1:8001, 10.0.0.2:8001, 10.0.0.3:8001]
+      - targets: [host1.chat.example, host2.chat.example, host3.chat.example]

@@ -48,10 +48,12 @@ fn a_killed_replica_is_soon_named_in_the_room() {
     let ports = free_ports(2).expect("free ports");
     let [prometheus, alertmanager] = [ports[0], ports[1]].map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
     let mut changes = vec![
+        ("https".to_owned(), "http".to_owned()),
         ("127.0.0.1:9093".to_owned(), alertmanager.to_string()),
         ("password: secret".to_owned(), format!("password: {}", String::from_utf8_lossy(&account.stdout).trim())),
     ];
-    changes.extend(cluster.ids().into_iter().map(|id| (format!("10.0.0.{id}:8001"), web(&cluster, id).to_string())));
+    changes
+        .extend(cluster.ids().into_iter().map(|id| (format!("host{id}.chat.example"), web(&cluster, id).to_string())));
     for file in ["prometheus.yml", "alertmanager.yml", "alerts.yml"] {
         let text = fs::read_to_string(Path::new(EXAMPLES).join(file)).expect("it is there");
         let text = changes.iter().fold(text, |text, (from, to)| text.replace(from, to));

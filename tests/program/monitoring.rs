@@ -36,6 +36,16 @@ fn the_configs_are_valid() {
 }
 
 #[test]
+fn alerts_that_the_cluster_cannot_page_about_go_to_another_receiver() {
+    for label in ["alertname=PlainsongDoesNotServe", "alertname=PlainsongPagingBroken"] {
+        checks(
+            "amtool",
+            &["config", "routes", "test", "--config.file=alertmanager.yml", "--verify.receivers=mail", label],
+        );
+    }
+}
+
+#[test]
 fn each_alert_fires_in_its_situation_alone() {
     if !takes_its_time() {
         return;
