@@ -235,7 +235,10 @@ impl Name {
 
     /// Wraps a name from storage or from the log, which hold only normalized names. Only debug builds check it.
     pub fn from_stored(stored: &str) -> Self {
-        debug_assert_eq!(check_either(stored), Ok(()), "{stored:?} was stored as a name");
+        debug_assert!(
+            check_either(stored).is_ok() || stored == Self::pager().as_str(),
+            "{stored:?} was stored as a name"
+        );
         Self(stored.into())
     }
 
