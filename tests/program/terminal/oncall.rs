@@ -41,12 +41,17 @@ fn an_incident_rings_at_one_terminal_after_the_other_and_not_in_the_history() {
     for terminal in [&mut bob, &mut alice] {
         terminal.expect(BELL);
         terminal.expect(&format!("incident {id} paged you: disk 3 is full"));
+        terminal.expect(&format!("incident {id}: there is no way to reach you: "));
     }
     alice.type_in("/ack\r");
     alice.expect("you acknowledged 1 incident in #ops");
     bob.expect(&format!("alice acknowledged incident {id}"));
+    for terminal in [&mut bob, &mut alice] {
+        terminal.expect(&format!("incident {id} stays acknowledged until "));
+    }
     bob.type_in("/incidents\r");
     bob.expect(&format!("{id}  #ops  acknowledged by alice: disk 3 is full"));
+    bob.expect("stays acknowledged until ");
     bob.type_in(&format!("/escalate {id}\r"));
     alice.expect(&format!("bob escalated incident {id}"));
     bob.type_in(&format!("/resolve {id}\r"));
@@ -56,10 +61,15 @@ fn an_incident_rings_at_one_terminal_after_the_other_and_not_in_the_history() {
     for command in ["/to #ops\r", "/history\r"] {
         later.type_in(command);
         later.expect(&format!("you triggered incident {id}"));
+        later.expect(&format!("incident {id}: there is no way to reach "));
         later.expect(&format!("bob resolved incident {id}"));
     }
     let shown = later.everything();
     assert!(shown.contains("paged you") && !shown.contains(BELL), "{shown:?}");
+
+    ask(&mut owner, "leave|#ops");
+    later.expect("@pager: ");
+    later.expect("bob has left the room");
 }
 
 /// Starts a mock replica of a cluster in which another replica runs an earlier release, and returns its address. A real cluster that is
