@@ -15,6 +15,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::harness::{PATIENCE, binary, last_follower, said, says, together};
 use crate::load::Crew;
+use crate::person::Person;
 use crate::scripted::start_behind;
 use crate::tier::takes_its_time;
 
@@ -235,4 +236,32 @@ fn status_and_upgrade_see_replicas_that_have_not_opened_a_new_tls_port() {
     assert!(output.status.success() && !said(&output).contains("warning"), "{}", said(&output));
     let after = says(cluster, 0, &["status"]);
     assert!(!after.contains("tls_port"), "{after}");
+}
+
+#[test]
+fn paging_faults_stop_neither_an_upgrade_nor_the_start_of_a_replica() {
+    if !takes_its_time() {
+        return;
+    }
+    let _turn = together();
+    let supervised = Supervised::start("oncall: { command: missing.sh, rooms: ['#ops'] }");
+    let cluster = &supervised.cluster;
+    assert!(says(cluster, 0, &["check-config"]).contains("does not exist"));
+    let mut anna = Person::new(cluster, 1, "anna");
+    for request in ["join|#ops", "set|#ops|rotation|anna", "trigger|#ops|||disk 3 is full"] {
+        assert!(anna.insists(request).starts_with("ok|"), "{request}");
+    }
+    let has_failed = || anna.reply_to("incidents||details").data.concat().contains("|anna|failed|").then_some(());
+    wait_until("the page fails", PATIENCE, has_failed).expect("no replica has the command");
+
+    // The restarted replicas have other settings than the rest, and a command that is not executable.
+    fs::write(cluster.config().with_file_name("plain.sh"), "#!/bin/sh\n").expect("written");
+    let config = fs::read_to_string(cluster.config()).expect("it is there");
+    fs::write(cluster.config(), config.replace("missing.sh, rooms: [", "plain.sh, rooms: ['#db', ")).expect("written");
+    assert!(says(cluster, 0, &["check-config"]).contains("is not executable"));
+    let before = [1, 2, 3].map(|id| supervised.pid(id));
+    let output = ended(supervised.upgrade(&supervised.restart("{id}"), &["--pause", "0.2"]));
+    assert!(output.status.success(), "{}", said(&output));
+    assert!([1, 2, 3].into_iter().zip(before).all(|(id, before)| supervised.pid(id) != before));
+    assert!(says(cluster, 1, &["status", "--check"]).contains("oncall.command"));
 }
