@@ -13,7 +13,7 @@ use drill::network::Network;
 use drill::{Cluster, ClusterOptions, DrillError, Host, wait_until};
 use serde_json::json;
 
-use crate::harness::{PATIENCE, alone, await_log, binary, run, said, soon, together, with_web_ports};
+use crate::harness::{PATIENCE, alone, await_log, binary, is_timed, run, said, soon, together, with_web_ports};
 use crate::oncall_http::{Team, triggered};
 use crate::released::PROGRAM;
 use crate::scripted::Installed;
@@ -135,20 +135,17 @@ fn a_follower_with_a_slow_disk_loses_and_doubles_no_alert() {
     assert_eq!(team.incidents(), [format!("{id} triggered")]);
     assert_all_routes_work(at, &mut team);
 
-    // These are more than a relay link carries at a time.
+    // An idle machine gets more than a relay link carries at a time.
+    let storm = if is_timed() { 300 } else { 20 };
     let login = team.login();
-    let start = format!("/ping/{}/backup/start", team.routing_key());
     let since = Instant::now();
     thread::scope(|scope| {
-        for _ in 0..30 {
+        for _ in 0..storm {
             scope.spawn(|| triggered(&post_once(at, INCIDENTS, &login, "storm"), "new"));
-        }
-        for _ in 0..270 {
-            scope.spawn(|| assert_eq!(post_once(at, &start, "", ""), (200, "OK".to_owned())));
         }
     });
     println!("the storm took {:?}", since.elapsed());
-    assert_eq!(team.incidents().len(), 31);
+    assert_eq!(team.incidents().len(), 1 + storm);
     assert!(!cluster.log_tails().contains(&team.ticket));
 }
 

@@ -84,7 +84,7 @@ pub struct Failover {
     failed: Vec<Target>,
     /// Whether an attempt that has ended may have taken effect.
     is_unknown: bool,
-    /// Whether a replica had no time for the write, as happens in a storm of alerts.
+    /// Whether a replica had no time for the request, as happens in a storm of alerts.
     was_busy: bool,
     refusal: Option<String>,
     next_at: Instant,
@@ -142,7 +142,7 @@ impl Failover {
             Some(Reply::Retry { code, .. }) => code,
         };
         self.record_failure(target, NoReply::NotSent, now);
-        self.was_busy |= matches!(code, Code::Known(RetryCode::Busy)) && self.effect == Effect::Write;
+        self.was_busy |= matches!(code, Code::Known(RetryCode::Busy));
         // Another replica must not lift a throttle, and would wait for the same upgrade.
         let applies_everywhere = matches!(code, Code::Known(RetryCode::SlowDown | RetryCode::Upgrading));
         if applies_everywhere {
@@ -236,7 +236,7 @@ mod tests {
 
         let line = "retry|BUSY|x";
         assert_eq!(play(Effect::Write, [line; 3]), (line.to_owned(), 8_000, 120));
-        assert_eq!(play(Effect::Read, [line; 3]), (line.to_owned(), 0, 3));
+        assert_eq!(play(Effect::Read, [line; 3]), (line.to_owned(), 8_000, 120));
     }
 
     #[test]
