@@ -95,7 +95,8 @@ pub fn triggered((status, line): &(u16, String), result: &str) -> u64 {
 
 /// Returns a notification with one alert. Alerts that began on different days are different occurrences of the same problem.
 fn notification(status: &str, day: u8) -> String {
-    let alert = json!({ "status": status, "labels": { "alertname": "DiskFull" }, "startsAt": format!("2026-12-{day}T09:30:00Z") });
+    let [start, end] = ["09:30", "10:00"].map(|time| format!("2026-12-{day}T{time}:00Z"));
+    let alert = json!({ "status": status, "labels": { "alertname": "DiskFull" }, "startsAt": start, "endsAt": end });
     json!({ "receiver": "ops", "groupKey": r#"{}/{team=~"db|web"}:{}"#, "alerts": [alert] }).to_string()
 }
 
@@ -162,7 +163,7 @@ fn a_post_triggers_an_incident_in_every_form_of_body() {
 }
 
 #[test]
-fn a_late_repeat_of_a_notification_neither_reopens_nor_resolves_an_incident() {
+fn a_late_repeat_of_a_notification_resolves_no_newer_incident() {
     let cluster = shared();
     let mut team = Team::new(&cluster, "http-repeat");
     let login = team.login();
@@ -172,10 +173,10 @@ fn a_late_repeat_of_a_notification_neither_reopens_nor_resolves_an_incident() {
     assert_eq!(notify(1, "resolved", 10), (200, "ok|resolve|0\n".to_owned()));
     let first = notify(1, "firing", 11);
     let id = triggered(&first, "new");
+    assert_eq!(notify(3, "firing", 11), first);
     assert_eq!(notify(2, "resolved", 10).0, 200);
     assert_eq!(team.incidents(), [format!("{id} triggered")]);
     assert_eq!(notify(2, "resolved", 11), (200, "ok|resolve|1\n".to_owned()));
-    assert_eq!(notify(3, "firing", 11), first);
     assert_eq!(team.incidents(), [""; 0]);
     let id = triggered(&notify(3, "firing", 12), "new");
     assert_eq!(notify(1, "resolved", 11).0, 200);
@@ -334,6 +335,11 @@ fn pings_report_a_job_and_its_failures() {
         text.starts_with("heartbeat backup failed: exit status 2\u{2028}begin") && text.ends_with("no space left"),
         "{text}"
     );
+    ping("GET", "first/1?timeout=10m", b"");
+    assert_eq!(team.owner.hears().text, "heartbeat first failed: exit status 1");
+    ping("POST", "weekly?timeout=8d/fail", b"");
+    assert_eq!(team.owner.hears().text, "heartbeat weekly failed");
+    assert_eq!(team.heartbeats(), ["backup 2h down", "first 10m down", "weekly 8d down"]);
     team.assert_no_new_message(&cluster);
     assert!(!cluster.log_tails().contains(&team.ticket));
 }

@@ -59,12 +59,14 @@ pub(super) async fn send(
         let line_bytes = config.line_bytes;
         let from = posting.sender.name.clone();
         let dedup = query.dedup.as_deref().map(str::to_owned);
+        let format = posting.progress(&session).format;
         let has_key = own_key.is_some();
         let read = move |body: &[u8]| {
             let content = posts::post_content(body, form, text_bytes_max(line_bytes))?;
-            let submission = Submission::new(kind, to, content, dedup.as_deref(), line_bytes);
+            let submission = Submission::new(kind, to, content, dedup.as_deref(), line_bytes, format);
             // Accounts have keys of their own, and so chains of their own.
-            let first = (submission.is_notification() && !has_key).then(|| submission.notification_key(&from, body));
+            let first =
+                (submission.needs_notification_key() && !has_key).then(|| submission.notification_key(&from, body));
             Ok((submission, first))
         };
         let (submission, notification_key) = posting.read(&mut body, read).await?;
@@ -96,9 +98,9 @@ async fn submit_all(
         }
     };
     let Some(first) = Stored::parse(&answer) else { return Err(answer) };
-    for line in submission.later_requests(&key, is_own_key, &first) {
+    for line in submission.later_requests(&key, is_own_key, &random_key(), &first) {
         let later = posting.submit(session, &line, !is_own_key).await;
-        if !posts::is_ok(&later) {
+        if !submission.is_later_request_done(&later) {
             return Err(later);
         }
         if !submission.answers_with_first_reply() {

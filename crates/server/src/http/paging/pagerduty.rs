@@ -24,6 +24,7 @@ use serde_json::Value;
 use super::routing_key::RoutingKey;
 use crate::http::posts::dedup::fit_dedup;
 use crate::http::posts::json_bytes;
+use crate::http::posts::monitor::MonitorPrefix;
 use crate::http::posts::submission::trigger_line;
 use crate::text::{LINE_SEPARATOR, one_line};
 
@@ -98,10 +99,11 @@ impl Event {
     /// an on-call incident in `room`. `key` is the request's idempotency key.
     pub fn request(&self, key: &Key, room: &Name) -> String {
         let dedup = &self.dedup;
+        let prefix = MonitorPrefix::default();
         match &self.action {
-            Action::Trigger { text } => trigger_line(key, room, Some(dedup), text),
+            Action::Trigger { text } => trigger_line(key, &prefix, room, Some(dedup), text),
             Action::Acknowledge => format!("@{key}|acknowledge|{room}|{dedup}"),
-            Action::Resolve => format!("@{key}|resolve|{room}|{dedup}"),
+            Action::Resolve => format!("@{key}|{prefix}|resolve|{room}|{dedup}"),
         }
     }
 
@@ -239,7 +241,7 @@ mod tests {
         });
         let text = "disk 3 | full\nsource: db1\ndisks: [3,{\"a\":null}]\nfiring: Labels:\n - a = b\nused: 94.5\n\
                     Runbook https://runbooks.example/disk\nhttp://b\nhttps://monitor.example/7";
-        assert_eq!(request(&event), format!("@k|trigger|#ops||db1|{text}"));
+        assert_eq!(request(&event), format!("@k|monitor||||trigger|#ops||db1|{text}"));
     }
 
     #[test]
@@ -247,12 +249,15 @@ mod tests {
         for other in [json!(null), json!("")] {
             let payload = json!({ "summary": "down", "source": other, "custom_details": other, "severity": 5 });
             let event = json!({ "event_action": "trigger", "payload": payload, "dedup_key": other, "links": other });
-            assert_eq!(request(&event), "@k|trigger|#ops||random|down");
+            assert_eq!(request(&event), "@k|monitor||||trigger|#ops||random|down");
         }
         let payload = json!({ "summary": "down", "custom_details": "since noon" });
         let event = json!({ "event_action": "trigger", "payload": payload, "dedup_key": 7, "links": [5, null] });
-        assert_eq!(request(&event), "@k|trigger|#ops||7|down\nsince noon");
-        assert_eq!(request(&json!({ "event_action": "resolve", "dedup_key": "a", "payload": 5 })), "@k|resolve|#ops|a");
+        assert_eq!(request(&event), "@k|monitor||||trigger|#ops||7|down\nsince noon");
+        assert_eq!(
+            request(&json!({ "event_action": "resolve", "dedup_key": "a", "payload": 5 })),
+            "@k|monitor||||resolve|#ops|a"
+        );
     }
 
     #[test]

@@ -8,6 +8,7 @@ use hyper::{Response, StatusCode};
 use percent_encoding::percent_decode_str;
 
 use super::routing_key::RoutingKey;
+use crate::http::posts::monitor::MonitorPrefix;
 use crate::text::{self, LINE_SEPARATOR};
 
 /// The line that stands for the omitted middle of a job's output.
@@ -109,8 +110,10 @@ impl Ping {
             // Listing the heartbeats changes nothing, but checks that the account is a member.
             (Signal::Progress, _) => return format!("heartbeat|{room}"),
         };
+        let timeout = timeout.clone().filter(|_| *signal != Signal::Success);
+        let prefix = MonitorPrefix { timeout, ..MonitorPrefix::default() };
         // A report needs the key too: a late attempt at another replica must not resolve a failure that came after it.
-        format!("@{key}|heartbeat|{room}|{job}{arguments}")
+        format!("@{key}|{prefix}|heartbeat|{room}|{job}{arguments}")
     }
 }
 
@@ -188,12 +191,12 @@ mod tests {
     #[test]
     fn the_suffix_selects_the_request() {
         for (rest, output, line) in [
-            ("/backup", "ignored", "@k|heartbeat|#ops|backup"),
-            ("/backup/0", "", "@k|heartbeat|#ops|backup"),
-            ("/backup/0?rid=7&timeout=2h", "", "@k|heartbeat|#ops|backup|2h"),
-            ("/backup/fail", "", "@k|heartbeat|#ops|backup|fail"),
-            ("/backup/1?timeout=2h", "a|b", "@k|heartbeat|#ops|backup|fail|exit status 1\u{2028}a|b"),
-            ("/backup/255", "", "@k|heartbeat|#ops|backup|fail|exit status 255"),
+            ("/backup", "ignored", "@k|monitor||||heartbeat|#ops|backup"),
+            ("/backup/0", "", "@k|monitor||||heartbeat|#ops|backup"),
+            ("/backup/0?rid=7&timeout=2h", "", "@k|monitor||||heartbeat|#ops|backup|2h"),
+            ("/backup/fail", "", "@k|monitor||||heartbeat|#ops|backup|fail"),
+            ("/backup/1?timeout=2h", "a|b", "@k|monitor|||2h|heartbeat|#ops|backup|fail|exit status 1\u{2028}a|b"),
+            ("/backup/255", "", "@k|monitor||||heartbeat|#ops|backup|fail|exit status 255"),
             ("/backup/start?timeout=2h", "", "heartbeat|#ops"),
             ("/backup/log", "x", "heartbeat|#ops"),
         ] {

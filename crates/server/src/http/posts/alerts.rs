@@ -16,11 +16,12 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use chat::{ErrCode, Refusal};
+use chat::{ErrCode, Millis, Refusal};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
 use super::grafana;
+use super::monitor::Fingerprint;
 use crate::text::REPORT_BYTES_MAX;
 
 const FIRING: &str = "firing";
@@ -58,6 +59,9 @@ struct Notification {
     /// The identifier of the alerts' group. Other senders may use the name for something that is not a string.
     #[serde(default)]
     group_key: Value,
+    /// The status of the whole group, including the alerts that were left out.
+    #[serde(default)]
+    status: Value,
 }
 
 /// What an Alertmanager notification says about its group of alerts as a whole.
@@ -65,8 +69,14 @@ struct Notification {
 pub struct AlertGroup {
     /// The `groupKey`, which all notifications of the group share. It is empty if the sender gives none.
     pub key: String,
-    /// Whether any alert is firing.
+    /// Whether the group or any of its alerts is firing.
     pub is_firing: bool,
+    /// Identifies what the text says. It leaves out the links, in which the copies from two Alertmanagers differ.
+    pub content: Fingerprint,
+    /// Identifies the notification: by its content and the alerts' starts while it fires, and else by their labels, starts and ends.
+    pub fingerprint: Fingerprint,
+    /// When the newest firing alert began, or when the last alert of a resolved group ended.
+    pub time: Option<Millis>,
 }
 
 #[derive(Deserialize)]
@@ -89,6 +99,10 @@ struct Alert {
     /// The URL of a screenshot of Grafana's panel.
     #[serde(default, rename = "imageURL", deserialize_with = "or_null")]
     image: String,
+    #[serde(default, rename = "startsAt")]
+    starts_at: Value,
+    #[serde(default, rename = "endsAt")]
+    ends_at: Value,
 }
 
 /// The fields by which a body is recognized as a notification when the request does not declare its format.
@@ -132,19 +146,62 @@ pub fn read(body: &[u8], message_bytes: usize) -> Result<(String, AlertGroup), R
     })?;
     let full = notification.text(FULL, usize::MAX);
     let text = if in_message(&full) <= message_bytes { full } else { notification.text(SHORT, message_bytes) };
-    let key = notification.group_key.as_str().unwrap_or_default().to_owned();
-    Ok((text, AlertGroup { key, is_firing: notification.alerts.iter().any(|alert| alert.status == FIRING) }))
+    Ok((text, notification.group()))
 }
 
 fn in_message(text: &str) -> usize {
     text.len() + text.matches('\n').count() * (BREAK_BYTES - 1)
 }
 
+/// Parses the time of an alert. Alertmanager writes the year 1 for none.
+fn parse_time(time: &Value) -> Option<Millis> {
+    let time: jiff::Timestamp = time.as_str()?.parse().ok()?;
+    u64::try_from(time.as_millisecond()).ok().filter(|millis| *millis > 0).map(Millis)
+}
+
+/// Returns a text that is equal for equal times, whatever their time zones.
+fn canonical_time(time: &Value) -> String {
+    parse_time(time).map_or_else(|| time.to_string(), |time| time.0.to_string())
+}
+
+fn hash_fields<'a>(fields: impl IntoIterator<Item = (&'a String, impl ToString)>) -> String {
+    Fingerprint::of(fields.into_iter().flat_map(|(name, value)| [name.clone(), value.to_string()])).to_string()
+}
+
 impl Notification {
+    fn firing_alerts(&self) -> impl Iterator<Item = &Alert> {
+        self.alerts.iter().filter(|alert| alert.status == FIRING)
+    }
+
+    fn group(&self) -> AlertGroup {
+        let is_firing = self.status == FIRING || self.firing_alerts().next().is_some();
+        let alerts = Fingerprint::of_set(self.alerts.iter().map(Alert::content));
+        let content = Fingerprint::of([self.heading(), self.truncated_alerts.to_string(), alerts.to_string()]);
+        let outages = self.alerts.iter().map(|alert| {
+            // The end of a firing alert moves with each evaluation of its rule.
+            let end = if is_firing { String::new() } else { canonical_time(&alert.ends_at) };
+            Fingerprint::of([hash_fields(&alert.labels), canonical_time(&alert.starts_at), end])
+        });
+        let fingerprint = Fingerprint::of_set(outages.chain(is_firing.then_some(content)));
+        let start = |alert: &Alert| parse_time(&alert.starts_at);
+        let time = if is_firing {
+            self.firing_alerts().filter_map(start).max()
+        } else {
+            let end = self.alerts.iter().filter_map(|alert| parse_time(&alert.ends_at)).max();
+            end.map(|end| self.alerts.iter().filter_map(start).fold(end, Millis::max))
+        };
+        let key = self.group_key.as_str().unwrap_or_default().to_owned();
+        AlertGroup { key, is_firing, content, fingerprint, time }
+    }
+
     fn text(&self, detail: DetailLevel, message_bytes: usize) -> String {
         let shared = self.shared_labels();
         let shared_runbook = self.shared_runbook();
         let mut text = self.heading();
+        if self.status == FIRING && self.truncated_alerts > 0 && self.firing_alerts().next().is_none() {
+            // Otherwise a page would begin with RESOLVED.
+            text.push_str("FIRING alerts that are not listed here\n");
+        }
         let mut bytes = END_BYTES + in_message(&text);
         let mut left_out = BTreeMap::new();
         let (firing, others): (Vec<_>, Vec<_>) = self.alerts.iter().partition(|alert| alert.status == FIRING);
@@ -221,6 +278,11 @@ impl Notification {
 }
 
 impl Alert {
+    fn content(&self) -> Fingerprint {
+        let annotations = hash_fields(self.annotations.iter().filter(|(name, _)| !name.starts_with("__")));
+        Fingerprint::of([self.status.clone(), hash_fields(&self.labels), annotations, hash_fields(&self.values)])
+    }
+
     /// Returns the alert's runbook link, which is never cut or left out. A value that is not a usable link gives `None`, and is shown like
     /// any other annotation.
     fn runbook(&self) -> Option<&str> {

@@ -7,6 +7,7 @@ pub mod alerts;
 pub mod dedup;
 pub mod failover;
 mod grafana;
+pub mod monitor;
 mod mrkdwn;
 pub mod query;
 pub mod rate_limit;
@@ -140,6 +141,8 @@ fn status_of(code: ErrCode) -> StatusCode {
     }
 }
 
+#[cfg(test)]
+mod group_tests;
 #[cfg(test)]
 mod sender_tests;
 

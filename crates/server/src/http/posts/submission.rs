@@ -2,13 +2,20 @@
 //!
 //! The first request stores the beginning of the text. The keys of the later ones are derived from its key and its reply. So a sender's
 //! retry completes a `POST` that was interrupted, and a repeat of a completed one changes nothing.
+//!
+//! From log format [`PAGE_RESULTS`] on, the state recognizes copies of a notification's trigger and resolve by their fingerprint. Each
+//! copy must reach it, so their keys are not derived from the body.
 
 use chat::limits::{DEDUP_BYTES_MAX, KEY_BYTES_MAX, NAME_BYTES_MAX};
 use chat::requests::numbers::SEND;
-use chat::{Dedup, Done, Key, MessageId, Millis, Name, Reply};
+use chat::{Code, Dedup, Done, ErrCode, Key, MessageId, Millis, Name, Reply};
+use plainsong_consensus::Format;
+use plainsong_replica::machine::formats::PAGE_RESULTS;
 
 use super::PostContent;
+use super::alerts::AlertGroup;
 use super::dedup::fit_dedup;
+use super::monitor::MonitorPrefix;
 use crate::text::{key_of, parts, split_message};
 
 /// The maximum bytes of a `send` line besides the message's text: the key, the recipient and the separators.
@@ -16,7 +23,7 @@ const ENVELOPE_BYTES_MAX: usize = KEY_BYTES_MAX + NAME_BYTES_MAX + 10;
 
 /// The number of bytes by which a `trigger` request, which opens an incident, can be longer than a `send` request with
 /// the same text.
-pub const TRIGGER_EXTRA_BYTES: usize = "trigger||".len() + DEDUP_BYTES_MAX;
+pub const TRIGGER_EXTRA_BYTES: usize = MonitorPrefix::BYTES_MAX + "trigger||".len() + DEDUP_BYTES_MAX;
 
 /// Returns the size in bytes of the longest message text that fits into one chat protocol request, whatever its
 /// idempotency key and its recipient. `line_bytes` is the maximum length of a request line.
@@ -26,9 +33,9 @@ pub fn text_bytes_max(line_bytes: usize) -> usize {
 
 /// Returns the chat protocol's `trigger` request line, which raises an on-call incident in `room`. `key` is the
 /// idempotency key, and `dedup` the incident's deduplication key. `text` must be a valid message text.
-pub fn trigger_line(key: &Key, room: &Name, dedup: Option<&Dedup>, text: &str) -> String {
+pub fn trigger_line(key: &Key, prefix: &MonitorPrefix, room: &Name, dedup: Option<&Dedup>, text: &str) -> String {
     let dedup = dedup.map_or("", Dedup::as_str);
-    format!("@{key}|trigger|{room}||{dedup}|{text}")
+    format!("@{key}|{prefix}|trigger|{room}||{dedup}|{text}")
 }
 
 /// What the URL path of an HTTP `POST` asks to be done with its text: to send it as an ordinary message, or to trigger
@@ -49,6 +56,7 @@ pub struct Submission {
     content: PostContent,
     action: Action,
     line_bytes: usize,
+    format: Format,
 }
 
 #[derive(Debug)]
@@ -60,16 +68,47 @@ enum Action {
 
 impl Submission {
     /// Creates the submission for a `POST`. `dedup` is the incident's deduplication key from the URL's query; the group
-    /// key of an alert notification takes precedence over it.
-    pub fn new(kind: PostKind, to: Name, content: PostContent, dedup: Option<&str>, line_bytes: usize) -> Self {
+    /// key of an alert notification takes precedence over it. `format` is the newest one that the log has enabled.
+    pub fn new(
+        kind: PostKind,
+        to: Name,
+        content: PostContent,
+        dedup: Option<&str>,
+        line_bytes: usize,
+        format: Format,
+    ) -> Self {
         let group = content.alert_group.as_ref();
         let dedup = || group.and_then(|group| fit_dedup(&group.key)).or_else(|| fit_dedup(dedup?));
         let action = match kind {
             PostKind::Message => Action::Send,
-            PostKind::Incident if group.is_none_or(|group| group.is_firing) => Action::Trigger(dedup()),
+            PostKind::Incident if group.is_none_or(|group| group.is_firing) => {
+                // The state looks for copies only among the notifications with one dedup.
+                let derived =
+                    group.filter(|_| format >= PAGE_RESULTS).map(|group| format!("alert:{}", group.fingerprint));
+                Action::Trigger(dedup().or_else(|| fit_dedup(&derived?)))
+            }
             PostKind::Incident => dedup().map_or(Action::Send, Action::SendAndResolve),
         };
-        Self { to, content, action, line_bytes }
+        Self { to, content, action, line_bytes, format }
+    }
+
+    /// Returns the notification's group, if the state recognizes its copies.
+    fn recognized_group(&self) -> Option<&AlertGroup> {
+        self.content.alert_group.as_ref().filter(|_| self.format >= PAGE_RESULTS)
+    }
+
+    fn is_recognized_trigger(&self) -> bool {
+        matches!(self.action, Action::Trigger(_)) && self.recognized_group().is_some()
+    }
+
+    fn prefix(&self) -> MonitorPrefix {
+        let Some(group) = &self.content.alert_group else { return MonitorPrefix::default() };
+        MonitorPrefix { fingerprint: Some(group.fingerprint), time: group.time, timeout: None }
+    }
+
+    /// Returns whether only [`Self::notification_key`] keeps copies from repeating the first request.
+    pub fn needs_notification_key(&self) -> bool {
+        self.is_notification() && !self.is_recognized_trigger()
     }
 
     /// Returns whether the body of this HTTP `POST` was a notification of alerts from Alertmanager or a similar
@@ -97,27 +136,34 @@ impl Submission {
     /// its first part if it is split into several messages. `key` is the idempotency key.
     pub fn first_request(&self, key: &Key) -> String {
         match &self.action {
-            Action::Trigger(dedup) => trigger_line(key, &self.to, dedup.as_ref(), &self.incident_texts()[0]),
+            Action::Trigger(dedup) => {
+                trigger_line(key, &self.prefix(), &self.to, dedup.as_ref(), &self.incident_texts()[0])
+            }
             Action::Send | Action::SendAndResolve(_) => self.send_lines(key).swap_remove(0),
         }
     }
 
     /// Returns the chat protocol request lines that complete this HTTP `POST` after its first request. They send the
     /// remaining parts of a long text, and possibly resolve an on-call incident. The first request had the idempotency
-    /// key `key` and the result `first`. `is_own_key` says whether the sender chose that key.
-    pub fn later_requests(&self, key: &Key, is_own_key: bool, first: &Stored) -> Vec<String> {
+    /// key `key` and the result `first`. `is_own_key` says whether the sender chose that key. `fresh` is a random key.
+    pub fn later_requests(&self, key: &Key, is_own_key: bool, fresh: &Key, first: &Stored) -> Vec<String> {
         let id = first.id.0.to_be_bytes();
         match &self.action {
             Action::Send => self.send_lines(key).split_off(1),
             Action::SendAndResolve(dedup) => {
                 let mut lines = self.send_lines(key).split_off(1);
+                let key = if self.recognized_group().is_some() && !is_own_key { fresh } else { key };
                 let key = key_of(&[&key.as_str(), &"resolve", &id]);
-                lines.push(format!("@{key}|resolve|{}|{dedup}", self.to));
+                lines.push(format!("@{key}|{}|resolve|{}|{dedup}", self.prefix(), self.to));
                 lines
             }
             Action::Trigger(_) => {
                 // A monitor that repeats a long text must not fill the room with copies of its later parts.
-                let key = if is_own_key || first.is_changed {
+                let key = if let Some(group) = self.recognized_group() {
+                    // A copy has the reply of its original, including the time.
+                    let changed_at = if first.is_changed { first.time.0 } else { 0 };
+                    key_of(&[&id, &group.content.to_string(), &changed_at.to_be_bytes()])
+                } else if is_own_key || first.is_changed {
                     key.clone()
                 } else {
                     key_of(&[&id, &self.content.text.as_str()])
@@ -127,6 +173,16 @@ impl Submission {
                 };
                 self.incident_texts().into_iter().enumerate().skip(1).map(line).collect()
             }
+        }
+    }
+
+    /// Returns whether the final line of one of the [`Self::later_requests`] shows that it is done.
+    pub fn is_later_request_done(&self, line: &str) -> bool {
+        match Reply::parse(line) {
+            Some(Reply::Ok(_)) => true,
+            // A copy with other links has stored this part.
+            Some(Reply::Err { code: Code::Known(ErrCode::KeyReused), .. }) => self.is_recognized_trigger(),
+            _ => false,
         }
     }
 
@@ -182,8 +238,12 @@ mod tests {
     const LINE_BYTES: usize = 1_000;
 
     fn submission(kind: PostKind, body: &str, dedup: Option<&str>) -> Submission {
+        in_format(Format(15), kind, body, dedup)
+    }
+
+    fn in_format(format: Format, kind: PostKind, body: &str, dedup: Option<&str>) -> Submission {
         let content = post_content(body.as_bytes(), BodyFormat::Text, text_bytes_max(LINE_BYTES)).expect("a text");
-        Submission::new(kind, Name::fold_room("#ops").expect("a name"), content, dedup, LINE_BYTES)
+        Submission::new(kind, Name::fold_room("#ops").expect("a name"), content, dedup, LINE_BYTES, format)
     }
 
     fn notification(group_key: &str, statuses: &[&str]) -> String {
@@ -199,11 +259,12 @@ mod tests {
         Stored::parse(&format!("ok|trigger|{id}|{change}|2027-01-05T03:10:00.125Z")).expect("a success")
     }
 
-    /// Returns all requests of a submission without their keys.
+    /// Returns all requests of a submission without their keys and prefixes.
     fn requests(submission: &Submission) -> Vec<String> {
         let mut lines = vec![submission.first_request(&key("k"))];
-        lines.extend(submission.later_requests(&key("k"), false, &stored(52, "new")));
-        lines.iter().map(|line| line.split_once('|').expect("it has a key").1.to_owned()).collect()
+        lines.extend(submission.later_requests(&key("k"), false, &key("fresh"), &stored(52, "new")));
+        let prefix = format!("{}|", submission.prefix());
+        lines.iter().map(|line| line.split_once('|').expect("it has a key").1.replace(&prefix, "")).collect()
     }
 
     #[test]
@@ -238,15 +299,30 @@ mod tests {
     #[test]
     fn each_stored_notification_has_one_key_for_its_resolve() {
         let resolved = submission(PostKind::Incident, &notification("g", &["resolved"]), None);
-        let resolve = |id| resolved.later_requests(&key("k"), false, &stored(id, "new"));
+        let resolve = |id| resolved.later_requests(&key("k"), false, &key("fresh"), &stored(id, "new"));
         assert_eq!(resolve(52), resolve(52));
         assert_ne!(resolve(52), resolve(53));
     }
 
     #[test]
+    fn copies_reach_the_state_once_it_can_recognize_them() {
+        for (format, is_recognized) in [(Format(15), false), (PAGE_RESULTS, true)] {
+            let firing = in_format(format, PostKind::Incident, &notification("", &["firing"]), None);
+            assert_eq!(firing.needs_notification_key(), !is_recognized);
+            assert_eq!(requests(&firing)[0].starts_with("trigger|#ops||alert:"), is_recognized);
+            let resolved = in_format(format, PostKind::Incident, &notification("g", &["resolved"]), None);
+            let resolve = |is_own, fresh| resolved.later_requests(&key("k"), is_own, &key(fresh), &stored(52, "new"));
+            assert_eq!(resolve(false, "a") != resolve(false, "b"), is_recognized);
+            assert_eq!(resolve(true, "a"), resolve(true, "b"));
+            let message = in_format(format, PostKind::Message, &notification("g", &["firing"]), None);
+            assert!(resolved.needs_notification_key() && message.needs_notification_key());
+        }
+    }
+
+    #[test]
     fn the_later_parts_of_a_long_trigger_are_stored_again_only_after_a_change() {
         let long = submission(PostKind::Incident, &"disk 3 is full\n".repeat(150), Some("db1"));
-        let later = |typed, id, change| long.later_requests(&key(typed), false, &stored(id, change));
+        let later = |typed, id, change| long.later_requests(&key(typed), false, &key("fresh"), &stored(id, change));
         assert_eq!(later("a", 52, "new").len(), 2);
         assert_eq!(later("a", 52, "new"), later("b", 52, "same"));
         assert_ne!(later("a", 52, "new"), later("b", 52, "changed"));
@@ -260,7 +336,9 @@ mod tests {
         let room = Name::fold_known_room(&"r".repeat(NAME_BYTES_MAX - 1)).expect("a name");
         let dedup = fit_dedup(&"d".repeat(DEDUP_BYTES_MAX));
         let text = "x".repeat(text_bytes_max(LINE_BYTES));
-        let line = trigger_line(&key(&"k".repeat(KEY_BYTES_MAX)), &room, dedup.as_ref(), &text);
+        let mut prefix = submission(PostKind::Incident, &notification("g", &["firing"]), None).prefix();
+        prefix.time = Some(Millis(u64::MAX >> 1));
+        let line = trigger_line(&key(&"k".repeat(KEY_BYTES_MAX)), &prefix, &room, dedup.as_ref(), &text);
         assert!(line.len() < LINE_BYTES + TRIGGER_EXTRA_BYTES);
     }
 }

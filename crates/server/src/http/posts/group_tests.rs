@@ -1,0 +1,69 @@
+//! Tests of what a notification says about its group: its status, its fingerprint and its time.
+
+use serde_json::{Value, json};
+
+use super::alerts::{AlertGroup, read};
+
+const START: u64 = 1_798_513_200_000;
+
+fn alert(status: &str) -> Value {
+    let labels = json!({ "instance": "db1" });
+    json!({ "status": status, "labels": labels, "startsAt": "2026-12-29T03:00:00Z", "endsAt": "2026-12-29T03:04:00Z" })
+}
+
+fn with(mut alert: Value, field: &str, value: impl Into<Value>) -> Value {
+    alert[field] = value.into();
+    alert
+}
+
+fn group(alerts: &[Value]) -> AlertGroup {
+    read(json!({ "alerts": alerts }).to_string().as_bytes(), 8_000).expect("it is a notification").1
+}
+
+#[test]
+fn fingerprints_never_change() {
+    assert_eq!(group(&[alert("firing")]).fingerprint.to_string(), "6665559765845776743");
+    assert_eq!(group(&[alert("resolved")]).fingerprint.to_string(), "5699131887097889398");
+}
+
+#[test]
+fn only_some_fields_make_another_notification() {
+    for (field, value, expected) in [
+        ("labels", json!({ "instance": "db2" }), [true, true]),
+        ("startsAt", json!("2026-12-29T03:01:00Z"), [true, true]),
+        ("startsAt", json!("2026-12-29T04:00:00.000+01:00"), [false, false]),
+        ("endsAt", json!("2026-12-29T03:05:00Z"), [false, true]),
+        ("annotations", json!({ "summary": "worse" }), [true, false]),
+        ("values", json!({ "A": 7 }), [true, false]),
+        ("generatorURL", json!("http://other.example"), [false, false]),
+    ] {
+        let differs = |status| {
+            group(&[alert(status)]).fingerprint != group(&[with(alert(status), field, value.clone())]).fingerprint
+        };
+        assert_eq!(["firing", "resolved"].map(differs), expected, "{field}");
+    }
+    assert_eq!(group(&[alert("firing"), alert("resolved")]), group(&[alert("resolved"), alert("firing")]));
+}
+
+#[test]
+fn the_time_is_the_newest_start_or_the_last_real_end() {
+    let time = |alerts: &[Value]| group(alerts).time.map(|time| time.0);
+    let later = || with(alert("resolved"), "startsAt", "2026-12-29T03:05:00Z");
+    assert_eq!(time(&[alert("firing"), later()]), Some(START));
+    assert_eq!(time(&[alert("resolved")]), Some(START + 240_000));
+    assert_eq!(time(&[alert("resolved"), later()]), Some(START + 300_000));
+    for end in [json!("0001-01-01T00:00:00Z"), json!("1970-01-01T00:00:00Z"), json!("soon"), json!(7), json!(null)] {
+        assert_eq!(time(&[with(alert("resolved"), "endsAt", end)]), None);
+    }
+}
+
+#[test]
+fn a_group_fires_if_it_or_any_alert_says_so() {
+    for (of_group, of_alert, is_firing) in
+        [("firing", "resolved", true), ("resolved", "firing", true), ("resolved", "resolved", false)]
+    {
+        let body = json!({ "status": of_group, "truncatedAlerts": 2, "alerts": [alert(of_alert)] });
+        let (text, group) = read(body.to_string().as_bytes(), 8_000).expect("it is a notification");
+        assert_eq!((group.is_firing, text.starts_with("FIRING")), (is_firing, is_firing), "{body}");
+    }
+}

@@ -1,0 +1,62 @@
+//! The prefix `monitor|FINGERPRINT|TIME|TIMEOUT|`, which marks a request as a monitor's, and adds what the line protocol cannot say.
+
+use std::fmt;
+
+use chat::{Millis, PagingDuration};
+use sha2::{Digest as _, Sha256};
+
+/// A hash below 2^63 by which copies of a notification are recognized. It is stored, so every release must compute the same one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Fingerprint(u64);
+
+impl Fingerprint {
+    /// Hashes a sequence of texts.
+    pub fn of(parts: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
+        let mut hash = Sha256::new();
+        for part in parts {
+            hash.update((part.as_ref().len() as u64).to_be_bytes());
+            hash.update(part.as_ref());
+        }
+        Self(u64::from_be_bytes(*hash.finalize().first_chunk().expect("it has 32 bytes")) >> 1)
+    }
+
+    /// Combines fingerprints, whatever their order.
+    pub fn of_set(members: impl IntoIterator<Item = Self>) -> Self {
+        let mut members = Vec::from_iter(members);
+        members.sort_unstable();
+        Self::of(members.iter().map(Self::to_string))
+    }
+}
+
+impl fmt::Display for Fingerprint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// The fields of the prefix. It is printed without its last separator.
+#[derive(Clone, Debug, Default)]
+pub struct MonitorPrefix {
+    /// Identifies a notification.
+    pub fingerprint: Option<Fingerprint>,
+    /// When its newest alert began or ended, by the sender's clock.
+    pub time: Option<Millis>,
+    /// The timeout that a job's failure gives to its heartbeat.
+    pub timeout: Option<PagingDuration>,
+}
+
+impl MonitorPrefix {
+    /// The maximum length of a trigger's prefix, whose two numbers have up to 19 digits.
+    pub const BYTES_MAX: usize = "monitor||||".len() + 2 * 19;
+}
+
+impl fmt::Display for MonitorPrefix {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let time = self.time.map(|time| time.0);
+        write!(f, "monitor|{}|{}|{}", or_empty(self.fingerprint), or_empty(time), or_empty(self.timeout.as_ref()))
+    }
+}
+
+fn or_empty(field: Option<impl ToString>) -> String {
+    field.map(|field| field.to_string()).unwrap_or_default()
+}
