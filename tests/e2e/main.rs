@@ -34,6 +34,8 @@ mod members;
 mod monitored;
 mod oncall;
 mod oncall_http;
+mod oncall_notifications;
+mod oncall_relay;
 mod oncall_upgrade;
 mod outages;
 mod ownership;
