@@ -173,6 +173,9 @@ fn irssi_shows_a_page_and_acknowledges_it() {
     let triggered = bob.insists("trigger|#ops|alice||disk 3 is full");
     let id = triggered.split('|').find(|field| field.parse::<u64>().is_ok()).expect("it has an id");
     irssi.shows(&format!("alice: incident {id} paged you"));
+    let notice = format!("The page to alice for incident {id} failed");
+    irssi.shows(&notice);
+    assert!(bob.hears().text.starts_with(&notice));
     irssi.types("/quote ACK #ops");
     irssi.shows(&format!("alice acknowledged incident {id}"));
     irssi.types(&format!("/quote RESOLVE {id}"));

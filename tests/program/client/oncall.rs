@@ -1,7 +1,7 @@
 //! The library's shorthands for on-call paging, against a real replica.
 
 use drill::{Cluster, ClusterOptions, Host};
-use plainsong_client::{Client, ClientOptions, Event, FinalLine, RequestError};
+use plainsong_client::{AckExpiry, Client, ClientOptions, Event, FinalLine, PageOutcome, RequestError};
 
 use super::fake::next;
 
@@ -41,6 +41,10 @@ async fn each_shorthand_sends_the_form_of_the_request_that_it_names() {
     let listed = client.incidents(Some("#ops")).await.expect("a reply");
     let states: Vec<_> = listed.incidents().map(|incident| (incident.id, incident.is_acknowledged)).collect();
     assert_eq!(states, [(first.id, true), (second.id, false)]);
+    let listed = client.incidents_with_details(None).await.expect("a reply");
+    let (_, details) = listed.incidents_with_details().next().expect("it is listed");
+    assert!(matches!(details.ack_expiry, Some(AckExpiry::At(until)) if until > first.time), "{details:?}");
+    assert_eq!(details.last_page.map(|result| result.outcome), Some(PageOutcome::Unreachable));
     assert_eq!(line(client.escalate(first.id).await), "ok|escalate|1");
     assert_eq!(line(client.acknowledge_all("#ops").await), "ok|acknowledge|2");
     assert_eq!(line(client.acknowledge(first.id, Some("2h")).await), "ok|acknowledge|1");
