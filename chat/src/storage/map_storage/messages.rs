@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::{MapResult, MapStorage};
 use crate::limits::CLOCK_REGRESSIONS_MAX;
-use crate::{AccountId, Envelope, Message, MessageId, MessageStorage, Millis, Text};
+use crate::{AccountId, AccountStorage, Envelope, Message, MessageId, MessageStorage, Millis, Text};
 
 /// The time of the newest message, and the messages at which time went backwards.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,7 +34,9 @@ impl MessageClock {
 
 impl MapStorage {
     pub(super) fn store_message(&mut self, id: MessageId, from: AccountId, to: AccountId, time: Millis, text: &Text) {
-        let sender = self.mailbox_mut(from).owner.clone();
+        // `@pager` has a name, but no mailbox.
+        let Ok(sender) = self.name_of(from);
+        let sender = sender.expect("the sender has been an account");
         let recipient = self.mailbox_mut(to).owner.clone();
         self.parties.insert(id, (from, to));
         let message = Arc::new(Message { id, from: sender, to: recipient, time, text: text.clone() });
