@@ -16,6 +16,7 @@ use crate::wire::paging::{AttemptEnd, AttemptId, PageRequest, PagingLine};
 /// The number of other replicas that run the command for one page.
 const RUNS_MAX: usize = 2;
 /// The next replica is asked after this long without an answer, so that one command that hangs does not hold the page for its 30 seconds.
+/// A silent replica is not awaited for longer.
 const PATIENCE: Duration = Duration::from_secs(12);
 /// How long an answer is awaited: the time for a confirmation, and for the command.
 const ANSWER_MAX: Duration = Duration::from_secs(45);
@@ -90,7 +91,10 @@ impl Retries {
                 ended.push((*id, Some(retry.result).filter(|result| result.is_accepted())));
                 continue;
             }
-            retry.awaited.retain(|peer, since| cx.cluster.links.contains(*peer) && now < *since + ANSWER_MAX);
+            retry.awaited.retain(|peer, since| {
+                let limit = if cx.cluster.is_silent(*peer) { PATIENCE } else { ANSWER_MAX };
+                cx.cluster.links.contains(*peer) && now < *since + limit
+            });
             if let Some(peer) = retry.next_peer(cx, &self.misses) {
                 log::info!("a page in {} has not gone out: asking replica {peer} to send it", retry.request.room_name);
                 retry.asked.insert(peer);
@@ -120,13 +124,17 @@ impl Retry {
             return None;
         }
         let can_try = |peer: &ReplicaId| {
-            !self.asked.contains(peer)
-                && !cx.cluster.is_silent(*peer)
-                && cx.paging_setups.has_command_for(*peer, &self.request.room_name)
+            !self.asked.contains(peer) && cx.paging_setups.has_command_for(*peer, &self.request.room_name)
         };
         let readiness = cx.readiness();
+        // A silent peer is still worth a try, because it may only be slow for a moment.
         let rank = |peer: &ReplicaId| {
-            (cx.paging_setups.has_command_problem(*peer), !readiness.can_lead(*peer), misses.get(peer).copied())
+            (
+                cx.paging_setups.has_command_problem(*peer),
+                cx.cluster.is_silent(*peer),
+                !readiness.can_lead(*peer),
+                misses.get(peer).copied(),
+            )
         };
         cx.cluster.links.ids().into_iter().filter(can_try).min_by_key(rank)
     }
