@@ -70,7 +70,7 @@ impl World {
                     Event::Post { host, life, mail: Box::new(ReplicaEvent::AwayCommandEnded(waiting.account, end)) },
                 );
             }
-            Action::RequestWatchdog => unreachable!("no watchdog is set"),
+            Action::RequestWatchdog => self.on_watchdog_requested(host),
             Action::RunPageCommand(page) => self.run_page_command(host, life, &page),
             Action::PushPage(push) => self.push_page(host, life, &push),
             Action::Push(push) => self.push(host, life, *push),
@@ -158,6 +158,7 @@ impl World {
     fn send_lines(&mut self, host: usize, peer: usize, kind: Kind, lines: Vec<PeerLine>) {
         self.checkers.check_sent_lines(&self.hosts[host].disk, super::world::id(peer), &lines);
         self.watch_for_turn(host, &lines);
+        self.observe_sent_lines(host, peer, &lines);
         let now = self.now;
         let heartbeat = kind == Kind::Heartbeat;
         if heartbeat && self.lossy_heartbeats_until > now && self.rng.u8(..) < 100 {

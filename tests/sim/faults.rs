@@ -422,6 +422,7 @@ impl World {
 
     /// Ends all faults, and starts the replicas that are down.
     pub fn heal(&mut self) {
+        self.observe_paging();
         self.faults_stopped = true;
         for row in &mut self.blocked {
             row.fill(0);

@@ -15,6 +15,7 @@ use plainsong_replica::wire::admin::Addresses;
 
 use super::disk::Disk;
 use super::files::FilesOnDisk;
+use super::oncall::{CommandState, Observations};
 use super::process::{Process, ProcessConfig, describe_event, now};
 use super::scenario::Scenario;
 use super::stores::Stores;
@@ -76,6 +77,8 @@ pub struct Host {
     pub disturbed_at: Time,
     /// When a process last ended on this host.
     pub ended_at: Time,
+    pub command: CommandState,
+    pub observed: Observations,
 }
 
 impl Host {
@@ -110,6 +113,8 @@ impl Host {
             backoff: [vec![0; 8], vec![0; 8]],
             disturbed_at: 0,
             ended_at: 0,
+            command: CommandState::Works,
+            observed: Observations::default(),
         }
     }
 
@@ -179,6 +184,7 @@ impl World {
             avoided: self.scenario.avoided.clone(),
             away: self.scenario.files.then_some(AWAY),
             push: self.scenario.pushes.then_some(super::push::PUSH_DELAY),
+            paging: self.paging_setup(host),
             formats: self.formats(host),
             allowed: self.hosts[host].saved.format(),
         };
@@ -196,6 +202,7 @@ impl World {
         machine.disturbed_at = self.now;
         let life = machine.life;
         self.checkers.ledger.on_start(host, self.hosts[host].disk.me, run.boot);
+        self.checkers.paging.record_start(self.pager(host));
         // Lets the checkers see the commit index with which the replica starts.
         let base = self.hosts[host].disk.base.index;
         self.checkers.on_turn(&self.hosts, host, base);
@@ -232,6 +239,9 @@ impl World {
         self.hosts[host].disturbed_at = self.now;
         if let Some(process) = &mut self.hosts[host].replica {
             process.stops_since.get_or_insert(self.now);
+            if self.scenario.on_call.is_some() && self.rng.bool() {
+                self.kill_page_commands(host);
+            }
             self.post_to_current(host, ReplicaEvent::Stop(farewell));
         }
     }

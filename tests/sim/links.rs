@@ -66,6 +66,7 @@ impl World {
             return;
         };
         let now = self.instant();
+        self.hosts[host].observed.linked_at.insert(wire.peer_of(host), self.now);
         match wire.kind {
             Kind::Data => {
                 if replaces {
@@ -150,6 +151,7 @@ impl World {
         match item {
             Item::End => self.link_lost(to, wire, generation),
             Item::Lines(lines) => {
+                self.observe_received_lines(wire.peer_of(to), to, &lines);
                 if wire.kind == Kind::Data {
                     self.post(to, life, ReplicaEvent::Lines(from.member, lines));
                 } else if let Some(process) = self.replica(to, life) {

@@ -117,7 +117,7 @@ fn invariants_hold_while_replicas_forget() {
 }
 
 /// The minimum average of each on-call case per world.
-const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 18] = [
+const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 35] = [
     ("pages", 15.0),
     ("pushes", 1.0),
     ("bundles", 1.0),
@@ -137,6 +137,23 @@ const MINIMUM_ON_CALL_ACTIVITY: [(&str, f64); 18] = [
     ("outdated_steps", 1.0),
     ("pages_repeated_by_the_next_leader", 0.5),
     ("timers_after_the_faults", 4.0),
+    ("results", 40.0),
+    ("late_results", 2.0),
+    ("failures", 10.0),
+    ("attempts", 5.0),
+    ("second_attempts", 1.0),
+    ("steps_after_a_failure", 1.0),
+    ("failed_rounds", 0.25),
+    ("killed_commands", 0.1),
+    ("watchdog_requests", 10.0),
+    ("suspensions", 0.5),
+    ("rerouted_incidents", 0.1),
+    ("losses_of_people", 1.0),
+    ("losses_of_monitors", 1.0),
+    ("flapping_incidents", 0.5),
+    ("copies", 1.0),
+    ("outdated_resolves", 0.5),
+    ("steps_before_format_16", 0.25),
 ];
 
 /// Returns `count` seeds with on-call paging, of which every fourth is in the mode `primary-backup`.

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use chat::Name;
 use plainsong_consensus::mode::Core;
 use plainsong_consensus::{Format, Member, ReplicaId, Run};
 use plainsong_replica::machine::Formats;
@@ -18,8 +17,9 @@ use plainsong_replica::replica::{Now, Replica, ReplicaSettings};
 use plainsong_replica::session::delivery::backlog::Backlog;
 use plainsong_replica::session::messages::SessionId;
 use plainsong_replica::wire::admin::Addresses;
+use plainsong_replica::wire::paging::PagingSetup;
 
-use super::oncall::COMMAND_ROOMS;
+use super::oncall::WATCHDOG_INTERVAL;
 use super::world::Time;
 
 pub const ELECTION_MIN: Duration = Duration::from_millis(250);
@@ -47,6 +47,7 @@ pub struct ProcessConfig {
     pub away: Option<Duration>,
     /// The value of `push.after_seconds`.
     pub push: Option<Duration>,
+    pub paging: PagingSetup,
     pub formats: Formats,
     pub allowed: Format,
 }
@@ -68,8 +69,19 @@ pub struct Process {
 
 impl Process {
     pub fn new(node: Core, run: Run, config: ProcessConfig, now: Now) -> Self {
-        let ProcessConfig { quota, keep, forgetting, addresses: given, joins, avoided, away, push, formats, allowed } =
-            config;
+        let ProcessConfig {
+            quota,
+            keep,
+            forgetting,
+            addresses: given,
+            joins,
+            avoided,
+            away,
+            push,
+            paging,
+            formats,
+            allowed,
+        } = config;
         let me = node.me();
         let settings = ReplicaSettings {
             me,
@@ -85,12 +97,8 @@ impl Process {
             avoided: avoided.clone(),
             away,
             push,
-            paging: plainsong_replica::wire::paging::PagingSetup {
-                has_command: true,
-                rooms: COMMAND_ROOMS.map(|room| Name::fold_room(room).expect("a room's name")).into(),
-                ..Default::default()
-            },
-            watchdog: None,
+            watchdog: paging.has_command.then_some(Duration::from_micros(WATCHDOG_INTERVAL)),
+            paging,
             formats,
             allowed,
         };

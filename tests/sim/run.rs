@@ -63,6 +63,7 @@ pub fn run_scenario(seed: u64, scenario: Option<Scenario>, trace: Trace) -> (Sum
         world.await_paging_timers();
         await_all_messages_received(&mut world);
         world.resolve_all_incidents();
+        world.await_paging_recovered();
     }
     await_all_messages_received(&mut world);
     await_settled(&mut world);

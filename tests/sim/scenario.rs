@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use fastrand::Rng;
-use plainsong_consensus::{Mode, ReplicaId};
+use plainsong_consensus::{Format, Mode, ReplicaId};
 use plainsong_replica::replica::maintenance::log_retention::LogRetentionLimits;
 
 use super::faults::{ALL, Fault};
@@ -52,6 +52,8 @@ pub struct Scenario {
     pub moves: bool,
     /// Whether replicas are upgraded and downgraded.
     pub upgrades: bool,
+    /// The newest format that the older release reads.
+    pub older_format: Format,
     /// Whether fsyncs fail, followed by power loss.
     pub bad_disks: bool,
     /// Whether terminals use many rooms, and switch accounts on one connection.
@@ -119,6 +121,7 @@ impl Scenario {
             changes: false,
             moves: false,
             upgrades: false,
+            older_format: Format(0),
             bad_disks: false,
             restless_terminals: false,
             large_state: false,
@@ -145,9 +148,14 @@ impl Scenario {
             is_unreliable: rng.bool(),
             // The closer the clocks are, the more exactly the checker knows what is due.
             clock_spread: if rng.u8(..4) == 0 { 5_000 } else { 20 },
+            has_faults: rng.u8(..4) > 0,
+            unconfigured: if rng.u8(..4) == 0 { vec![rng.usize(..self.hosts)] } else { Vec::new() },
+            without_contact: (rng.u8(..4) == 0).then_some("pim"),
         };
         Self {
             on_call: Some(on_call),
+            // The older release pages, but records no results.
+            older_format: Format(15),
             clients: 2,
             think_max: rng.u64(100 * MS..400 * MS),
             fault_pause_max: 2 * self.fault_pause_max,
@@ -198,6 +206,7 @@ impl Scenario {
             changes: false,
             moves: false,
             upgrades: false,
+            older_format: Format(0),
             bad_disks: false,
             restless_terminals: false,
             large_state: false,

@@ -425,7 +425,9 @@ impl World {
         self.sessions += 1;
         let life = self.hosts[host].life;
         let session = SessionId(SESSIONS_FROM + self.sessions);
-        let core = SessionCore::new(Arc::new(session_config()), self.instant());
+        let is_monitor = self.scenario.on_call.is_some() && terminal == TERMINALS - 1 && self.rng.bool();
+        let core =
+            SessionCore::new(Arc::new(SessionConfig { send_only: is_monitor, ..session_config() }), self.instant());
         let backlog = Backlog::default();
         let send_buffer_bytes = if self.rng.bool() { 1 << 20 } else { self.rng.u64(20..600) };
         self.post(host, life, ReplicaEvent::Opened { session, address: User::Replica, backlog: backlog.clone() });
@@ -435,7 +437,7 @@ impl World {
             session,
             backlog,
             core: Some(Box::new(core)),
-            conversation: Conversation::new(session.0),
+            conversation: Conversation::new(session.0, is_monitor),
             inbox: VecDeque::new(),
             output: Vec::new(),
             written: 0,

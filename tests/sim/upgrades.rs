@@ -11,8 +11,7 @@ use super::world::{MS, World, id};
 
 /// The time within which a host restarts after another build was installed.
 const INSTALLED_WITHIN: u64 = 300 * MS;
-/// The formats of the older release, which lacks `erase` and all format steps.
-const OLDER: Formats = Formats { steps: &[], ..NEWER };
+/// The formats of the newer release. In it, `erase` needs format 1, so that even the simplest clients need the upgrade.
 const NEWER: Formats = Formats { needs, ..Formats::RELEASED };
 
 fn needs(command: &Command) -> Format {
@@ -25,7 +24,7 @@ impl World {
         match self.scenario.upgrades {
             false => Formats::RELEASED,
             true if self.hosts[host].is_newer => NEWER,
-            true => OLDER,
+            true => Formats { steps: &NEWER.steps[..self.scenario.older_format.0 as usize], ..NEWER },
         }
     }
 
@@ -53,10 +52,11 @@ impl World {
         let machine = &mut self.hosts[host];
         let applied = machine.saved.applied();
         let last = machine.disk.last();
-        let allows = |entry: &Entry| entry.body.allows().is_some();
+        let older = self.scenario.older_format;
+        let allows = |entry: &Entry| entry.body.allows().is_some_and(|format| format > older);
         let waits = (applied.0 + 1..=last.0)
             .any(|index| machine.disk.entry(plainsong_consensus::Index(index)).is_some_and(allows));
-        machine.is_newer |= waits || machine.saved.format() > Format(0);
+        machine.is_newer |= waits || machine.saved.format() > older;
     }
 
     /// Upgrades and restarts one of two hosts if it cannot read the other's format. Returns whether it did, in which case their

@@ -21,7 +21,7 @@ use super::forgetting::Turn;
 use super::hosts::Host;
 use super::members::AdminRequest;
 use super::net::{Net, Wire};
-use super::oncall::PageResult;
+use super::oncall::ChannelEnd;
 use super::push::PushService;
 use super::scenario::Scenario;
 use super::sites::{Sites, Traffic};
@@ -52,7 +52,7 @@ pub enum Event {
     CheckDiskSpace { host: usize, life: u64 },
     StateDone { host: usize, life: u64 },
     FileJob { host: usize, life: u64, job: Box<events::FileJob> },
-    PageEnded { host: usize, life: u64, page: PageId, result: PageResult },
+    PageEnded { host: usize, life: u64, page: PageId, result: ChannelEnd },
     SnapshotReady { host: usize, life: u64 },
     Tick { host: usize, life: u64 },
     Alarm { host: usize, life: u64 },
@@ -71,6 +71,7 @@ pub enum Event {
     ClientUpdates { client: usize, session: SessionId, updates: Vec<SessionUpdate> },
     Cut { client: usize, session: SessionId },
     Fault,
+    PagingFault,
     Removal,
     Forget,
     AskToJoin { host: usize, life: u64 },
@@ -172,6 +173,7 @@ impl World {
         let scenario = scenario.unwrap_or(drawn);
         let mut checkers = Checkers::default();
         checkers.mode = scenario.mode;
+        checkers.paging.has_pushes = scenario.pushes;
         checkers.service.fsync_max = scenario.fsync.end;
         checkers.service.round_trip_max = scenario.sites.as_ref().map_or(0, Sites::longest_round_trip);
         let mut world = Self {
@@ -227,6 +229,9 @@ impl World {
         self.after(500 * MS, Event::Fault);
         if scenario.changes {
             self.after(SECOND, Event::Removal);
+        }
+        if scenario.on_call.is_some_and(|on_call| on_call.has_faults) {
+            self.after(2 * SECOND, Event::PagingFault);
         }
         if scenario.forgets {
             self.after(2 * SECOND, Event::Forget);
@@ -310,6 +315,7 @@ impl World {
             | Event::ClientUpdates { .. }
             | Event::Cut { .. }
             | Event::Fault
+            | Event::PagingFault
             | Event::Removal
             | Event::Forget
             | Event::AskToJoin { .. }
@@ -363,11 +369,13 @@ impl World {
             Event::ClientUpdates { client, session, updates } => self.on_client_updates(client, session, updates),
             Event::Cut { client, session } => self.on_client_disconnected(client, session),
             Event::Fault => self.inject_random_fault(),
+            Event::PagingFault => self.inject_paging_fault(),
             Event::Forget => self.request_random_forget(),
             Event::Removal => self.request_random_removal(),
             Event::AskToJoin { host, life } => self.ask_to_join(host, life),
             Event::Watch => {
                 self.check_progress();
+                self.observe_paging();
                 self.after(WATCH_INTERVAL, Event::Watch);
             }
         }

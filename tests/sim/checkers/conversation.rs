@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 
 use plainsong_consensus::Index;
 
-use super::model::Chat;
+use super::model::{Chat, OVERFLOW};
 use super::paging::check_incident_list;
 use super::{Invariant, Model, ensure, fail};
 
@@ -34,6 +34,7 @@ impl TypedRequest {
     fn words(&self) -> Vec<&str> {
         let line =
             self.line.strip_prefix('@').and_then(|keyed| keyed.split_once('|')).map_or(&self.line[..], |it| it.1);
+        let line = line.strip_prefix("monitor|").and_then(|rest| rest.splitn(4, '|').last()).unwrap_or(line);
         line.splitn(3, '|').collect()
     }
 }
@@ -60,6 +61,8 @@ enum Mode {
 #[derive(Debug)]
 pub struct Conversation {
     number: u64,
+    /// Whether this is a session of the web port, which receives no messages.
+    pub is_monitor: bool,
     greeted: bool,
     asked: VecDeque<TypedRequest>,
     pub principal: Principal,
@@ -177,9 +180,10 @@ fn ticket_validity(model: &Model, name: &str, ticket: &str, asked: &TypedRequest
 
 impl Conversation {
     /// Creates the checker for the connection with this number.
-    pub fn new(number: u64) -> Self {
+    pub fn new(number: u64, is_monitor: bool) -> Self {
         Self {
             number,
+            is_monitor,
             greeted: false,
             asked: VecDeque::new(),
             principal: Principal::Nobody,
@@ -246,7 +250,11 @@ impl Conversation {
                     self.marks.clear();
                 }
                 if line.starts_with("note|LOGGED_OUT|") {
-                    let stays = |account| !model.is_deleted(account) && !model.has_new_password(account);
+                    let stays = |account| {
+                        !model.is_deleted(account)
+                            && !model.has_new_password(account)
+                            && !model.rooms.was_suspended(account, 0..u64::MAX)
+                    };
                     let is_right = !matches!(self.principal, Principal::Account(account) if stays(account));
                     ensure!(
                         Delivery,
@@ -354,7 +362,7 @@ impl Conversation {
     /// Returns the first message since the login that this connection should have received and has not.
     pub fn first_missing(&self, model: &Model, committed: Index) -> Option<u64> {
         let Principal::Account(account) = self.principal else { return None };
-        if model.is_deleted(account) {
+        if model.is_deleted(account) || self.is_monitor {
             return None;
         }
         let has =
@@ -366,7 +374,11 @@ impl Conversation {
 
     /// Returns whether a request of this connection may have stored the message, which is then not pushed to it.
     fn is_own(&self, id: u64, model: &Model) -> bool {
-        self.own.contains(&id) || model.rooms.message(id).is_some_and(|message| self.alerts.contains(&message.text))
+        self.own.contains(&id)
+            || model
+                .rooms
+                .message(id)
+                .is_some_and(|message| self.alerts.contains(message.text.trim_start_matches(OVERFLOW)))
     }
 
     fn is_unclassified(&self, id: u64) -> bool {
@@ -507,7 +519,9 @@ impl Conversation {
         let found = model.accounts_between(name, asked.floor, committed);
         ensure!(Linearizable, !found.is_empty(), "{name} is logged in to, and did not live");
         let waiting: usize = rest.last().and_then(|count| count.parse().ok()).expect("a count");
-        if let [account] = found[..] {
+        if let [account] = found[..]
+            && !self.is_monitor
+        {
             let ever = model.undelivered_counts(account, asked.floor, committed).contains(&waiting);
             ensure!(
                 Linearizable,

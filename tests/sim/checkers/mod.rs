@@ -9,7 +9,7 @@
 //! - [`rooms`]: the members of a room, and what they see;
 //! - [`tickets`]: which login tickets are valid;
 //! - [`retention`]: that no message is deleted too early;
-//! - [`paging`]: who is paged for an incident, and when;
+//! - [`paging`]: who is paged for an incident, when, and with which result;
 //! - [`service`]: that a healthy majority makes progress.
 //!
 //! A failed check panics with the violated invariant and the details.
@@ -35,8 +35,8 @@ use plainsong_replica::machine::Applied;
 pub use conversation::{Conversation, DeliveryTracker, Principal, TypedRequest};
 pub use history::{History, Token};
 pub use ledger::Ledger;
-pub use model::{EntryResult, HistoryMessage, Model, Timer};
-pub use paging::{Channel, Pager, Paging, check_incident_events};
+pub use model::{EntryResult, HistoryMessage, Model, Problem, Timer};
+pub use paging::{Channel, Pager, Paging, Untried, check_incident_events};
 pub use requests::Requests;
 pub use retention::Retention;
 pub use service::Service;
@@ -74,6 +74,10 @@ pub enum Invariant {
     Heartbeats,
     Bundling,
     PagedInTime,
+    Results,
+    Attempts,
+    Status,
+    Watchdog,
     Serves,
     Stops,
     NoFalseAlarm,
@@ -110,6 +114,10 @@ impl fmt::Display for Invariant {
             Invariant::Heartbeats => "a missed heartbeat makes one incident, and not before its timeout",
             Invariant::Bundling => "a room pages an account at most once in a fifth of the time between steps",
             Invariant::PagedInTime => "after the faults, each step, expiry and missed heartbeat comes in time",
+            Invariant::Results => "the result of a page is what its commands and pushes did",
+            Invariant::Attempts => "a failed page is tried on up to two other replicas, each confirmed by a majority",
+            Invariant::Status => "status shows exactly the failures of paging in the listed rooms",
+            Invariant::Watchdog => "the watchdog is requested while paging works, and only then",
             Invariant::Serves => "a healthy majority serves",
             Invariant::Stops => "a replica that stops lets its sessions finish, and tells them to leave",
             Invariant::NoFalseAlarm => "no healthy replica is told to start again",

@@ -4,13 +4,16 @@
 //! must return. Each request of a client carries its number (`m17` as a text, `a17` as an ack's key, `e17` as an erase's key,
 //! `$sim$17` as a password's hash), which links each effect to its request.
 
+mod alerts;
 mod chats;
 mod edits;
 mod incidents;
+mod notices;
 mod paging;
 mod reads;
 mod retention;
 mod roster;
+mod steps;
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
@@ -19,9 +22,13 @@ use super::tickets::{Tickets, password_fingerprint};
 
 pub use chats::Chat;
 use edits::Edits;
-pub use incidents::{Incident, Incidents, Step, Target, Timer, Transition};
+pub use incidents::{Incident, Incidents, LoggedStep, Step, Target, Timer, Transition};
+use notices::Loss;
+pub use notices::PAGER;
+pub use paging::OVERFLOW;
 use paging::{Applying, LEADER_ENTRIES};
 use plainsong_consensus::{Body, Entry, Format, Index, Mode};
+pub use steps::{Problem, Report};
 
 /// The expected result of applying an entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -115,7 +122,7 @@ pub struct HistoryMessage {
 }
 
 /// An account, which the model keeps even after its deletion.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct Account {
     name: String,
     deleted: u64,
@@ -213,6 +220,7 @@ impl Model {
             let id = self.id_at(entry.index);
             self.rooms.exact_retention_since.get_or_insert(id);
         }
+        self.paging.has_results |= entry.body.allows().is_some_and(|format| format >= Format(16));
         let result = match &entry.body {
             Body::Noop | Body::Founding(_) | Body::Membership(_) => EntryResult::Nothing,
             Body::Allow(_) => {
@@ -249,7 +257,11 @@ impl Model {
         let entry = Applying { id: self.id_at(index), time, limits, origin: &format!("{member}.{boot}") };
         let expected = self.execute(entry, online, command, effect);
         let principal = command.split('|').next().and_then(|principal| principal.rsplit_once('#')?.1.parse().ok());
+        for account in self.tickets.take_unsubscribed() {
+            self.report_loss(entry, account, Loss::Device);
+        }
         self.end_removed_incidents(entry, principal);
+        self.record_problems(entry.id);
         EntryResult::Done(expected)
     }
 
@@ -272,7 +284,16 @@ impl Model {
             }
             return Expected::Marked;
         }
-        if ["|login|", "|called|", "|back|", "|pushed|", "|forget"].iter().any(|begin| command.starts_with(begin)) {
+        if let Some(pairs) = command.strip_prefix("|pushed|") {
+            for gone in pairs.split([',', ';']).filter_map(|pair| pair.strip_suffix(":0")) {
+                self.tickets.remove_subscription(gone.parse().expect("a number"));
+            }
+            return Expected::Noted;
+        }
+        if let Some(request) = command.strip_prefix("operator|") {
+            return self.change_suspension(entry, request);
+        }
+        if ["|login|", "|called|", "|back|", "|forget"].iter().any(|begin| command.starts_with(begin)) {
             return Expected::Noted;
         }
         if let Some(now) = command.strip_prefix("|expire|") {
@@ -293,8 +314,12 @@ impl Model {
         if exists && mark.is_some_and(|mark| mark != password_fingerprint(self.accounts[&id].passwords.last())) {
             return Expected::Refused("NOT_LOGGED_IN");
         }
+        // A suspension changes the password's fingerprint, too.
+        if self.rooms.is_suspended(id) && (mark.is_some() || !request.starts_with("22|end|")) {
+            return Expected::Refused("NOT_LOGGED_IN");
+        }
         if request == "4" {
-            return if exists { self.delete(name, id, index) } else { Expected::Refused("NO_SUCH_USER") };
+            return if exists { self.delete(entry, name, id) } else { Expected::Refused("NO_SUCH_USER") };
         }
         if !exists {
             return Expected::Refused("NOT_LOGGED_IN");
@@ -320,7 +345,13 @@ impl Model {
             // A `find` starts with this command. The simulation never blocks an account.
             Some(("30", _)) => Expected::Noted,
             Some(("14", room)) => self.rooms.join(index, id, room),
-            Some(("15", room)) => self.rooms.leave(index, id, room),
+            Some(("15", room)) => {
+                if let Some(room) = self.rooms.living(room) {
+                    self.report_loss_in(entry, room, id, Loss::Membership);
+                }
+                self.rooms.leave(index, id, room)
+            }
+            Some(("monitor", args)) => self.monitor_request(entry, id, args),
             Some((op @ ("20" | "34" | "35" | "36" | "37" | "38" | "40"), args)) => {
                 self.paging_request(entry, id, op, args)
             }
@@ -330,13 +361,20 @@ impl Model {
                 *effect = tag.parse().ok();
                 self.accounts.get_mut(&id).expect("it lives").passwords.push((index, tag.to_owned()));
                 self.tickets.revoke_all(index, id);
+                self.report_loss(entry, id, Loss::Password);
                 Expected::PasswordSet
             }
             Some(("22", ticket)) => {
-                self.tickets.change(index, id, ticket);
+                if self.tickets.change(index, id, ticket, self.paging.has_results) {
+                    self.report_loss(entry, id, Loss::Ticket);
+                }
                 Expected::Ticket
             }
-            Some(("31", push)) if push.starts_with("key|") || self.tickets.is_valid(id, &push[..64]) => Expected::Noted,
+            Some(("31", push)) if push.starts_with("key|") => Expected::Noted,
+            Some(("31", push)) if self.tickets.is_valid(id, &push[..64]) => {
+                self.tickets.subscribe(index, &push[..64], &push[65..]);
+                Expected::Noted
+            }
             Some(("31", _)) => Expected::Refused("FORBIDDEN"),
             Some(("9", ack)) => self.ack((index, limits), id, key, ack, effect),
             _ => panic!("no such command: {command}"),
@@ -369,7 +407,9 @@ impl Model {
         Expected::Created(index)
     }
 
-    fn delete(&mut self, name: &str, id: u64, index: u64) -> Expected {
+    fn delete(&mut self, entry: Applying, name: &str, id: u64) -> Expected {
+        let index = entry.id;
+        self.report_loss(entry, id, Loss::Membership);
         self.living.remove(name);
         self.rooms.remove_account(index, id);
         self.tickets.revoke_all(index, id);
@@ -399,6 +439,9 @@ impl Model {
         let Some(recipient) = self.living.get(to).copied() else {
             return Expected::Refused("NO_SUCH_USER");
         };
+        if self.rooms.is_suspended(recipient) {
+            return Expected::Refused("FORBIDDEN");
+        }
         if self.is_full(recipient, text, limits) {
             return Expected::Refused("MAILBOX_FULL");
         }

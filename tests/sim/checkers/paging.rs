@@ -10,29 +10,41 @@
 //!   exactly the model's events. No timer may end before some clock has shown its deadline.
 //!
 //! Bundling, the limit on commands, and that each subscription gets a push are checked too. `oncall/ending.rs` checks that nothing
-//! stays undone.
+//! stays undone. [`attempts`] checks the pages that other replicas send for the leader, and [`results`] how pages end.
 //!
 //! Holds: No account in the on-call order is skipped.
 //! Holds: At most one page follows an acknowledgement.
 //! Holds: A missed heartbeat opens one incident.
 
+mod attempts;
+mod results;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use chat::{Effect, Fact, Subscription, SubscriptionId};
+use chat::{Effect, Fact, PageResult, Subscription, SubscriptionId};
 use plainsong_consensus::{Boot, Index, Member, Term};
 use plainsong_replica::replica::paging::{Page, PageId};
 
-use super::model::{Incident, Model, Step, Target, Transition};
+use super::model::{Incident, LoggedStep, Model, PAGER, Step, Target, Transition};
 use super::{Invariant, ensure, fail};
 use crate::sim::oncall::COMMAND_ROOMS;
 use crate::sim::run::Summary;
-use crate::sim::world::{MS, Time, true_clock_at};
+use crate::sim::world::{MS, SECOND, Time, true_clock_at};
+use attempts::Attempt;
+pub use results::Untried;
 
 /// The number of commands that the specification allows at a time.
 const COMMANDS_MAX: usize = 8;
+/// The longest pause for bundling after a failed page, in milliseconds.
+const URGENT_PAUSE_MAX: u64 = 10_000;
+/// How long a step may be due, in addition to two pauses for bundling, before the watchdog must learn of it.
+const OVERDUE_AFTER: Time = 60 * SECOND;
+/// How long a leader waits for the answer to an attempt.
+const ANSWER_MAX: Time = 45 * SECOND;
 /// The kinds of events that concern an incident.
-const INCIDENT_EVENTS: [&str; 6] = ["triggered", "paged", "acknowledged", "escalated", "resolved", "expired"];
+const INCIDENT_EVENTS: [&str; 7] =
+    ["triggered", "paged", "page_result", "acknowledged", "escalated", "resolved", "expired"];
 
 /// The process that sends a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,6 +52,15 @@ pub struct Pager {
     pub host: usize,
     pub member: Member,
     pub boot: Boot,
+    /// Whether its config has the `oncall` section.
+    pub is_configured: bool,
+}
+
+impl Pager {
+    /// Returns the name of the process in the entries that it proposes.
+    fn origin(&self) -> String {
+        format!("{}.{}", self.member, self.boot)
+    }
 }
 
 /// A way in which a page reaches its account.
@@ -68,11 +89,16 @@ pub struct SentPage {
     /// The channels that the page must use and has not begun to.
     missing: Vec<Channel>,
     running: Vec<Channel>,
+    outcomes: Vec<(Channel, PageResult)>,
     /// The incidents for which this page was logged as `paged`.
     logged: Vec<u64>,
 }
 
 impl SentPage {
+    fn command_outcome(&self) -> Option<PageResult> {
+        self.outcomes.iter().find(|(channel, _)| *channel == Channel::Command).map(|(_, outcome)| *outcome)
+    }
+
     /// Returns whether the page can be the one that was sent for a step of this incident.
     fn can_cover(&self, incident: u64, step: &Step) -> bool {
         let others = self.logged.iter().filter(|logged| **logged != self.incident).count();
@@ -96,7 +122,17 @@ pub struct Paging {
     /// The lowest and the highest error that any clock has had, in milliseconds.
     clock_errors: Option<(i64, i64)>,
     commits: BTreeMap<u64, Commit>,
+    /// Whether the replicas have Web Push.
+    pub has_pushes: bool,
+    /// All processes, by their origin.
+    pagers: BTreeMap<String, Pager>,
+    /// When a peer first told each process of the listed rooms.
+    knows_rooms_since: BTreeMap<String, Time>,
+    /// The pages that leaders have sent themselves.
     pub pages: Vec<SentPage>,
+    pub attempts: Vec<Attempt>,
+    pub untried: Vec<Untried>,
+    rooms_with_failures: BTreeSet<u64>,
     /// How often each notable case has occurred.
     pub counts: Summary,
 }
@@ -110,7 +146,11 @@ impl Paging {
         self.clock_errors = Some((lowest.min(clock_error), highest.max(clock_error)));
     }
 
-    fn count(&mut self, case: &str) {
+    pub fn record_start(&mut self, pager: Pager) {
+        self.pagers.insert(pager.origin(), pager);
+    }
+
+    pub fn count(&mut self, case: &str) {
         *self.counts.entry(format!("oncall_{case}")).or_default() += 1;
     }
 
@@ -128,8 +168,31 @@ impl Paging {
 
     /// Returns whom a step can have paged up to now.
     fn targets(&self, model: &Model, incident: &Incident, step: &Step, now: Time) -> BTreeSet<Target> {
+        model.possible_targets(incident, step, self.times_of(step, now))
+    }
+
+    /// Returns the times that clocks can have shown since a step has been awaited.
+    fn times_of(&self, step: &Step, now: Time) -> RangeInclusive<u64> {
         let (earliest, _) = self.clocks_at(self.commits[&step.since].at);
-        model.possible_targets(incident, step, earliest.min(step.stamp)..=self.clocks_at(now).1)
+        earliest.min(step.stamp)..=self.clocks_at(now).1
+    }
+
+    /// Returns the newest id that was committed before a time.
+    pub fn committed_before(&self, time: Time) -> u64 {
+        self.commits.iter().rfind(|(_, commit)| commit.at < time).map_or(0, |(id, _)| *id)
+    }
+
+    /// Returns an incident in a listed room whose step has been overdue, by any clock, since `time`.
+    pub fn find_overdue(&self, model: &Model, time: Time) -> Option<u64> {
+        let (earliest, latest) = self.clocks_at(time);
+        let rooms = COMMAND_ROOMS.iter().filter_map(|name| model.rooms.living(name));
+        let mut incidents = rooms.flat_map(|room| model.paging.unresolved(room)).filter(|one| !one.is_escalated);
+        incidents.find_map(|incident| {
+            let step = incident.steps.last().filter(|step| !step.is_over() && step.named.is_none())?;
+            let escalate = model.paging.roster(incident.room).escalate;
+            let wait = u64::from(step.waits) * escalate + escalate * 2 / 5 + (latest - earliest);
+            (self.commits[&step.since].at + wait * MS + OVERDUE_AFTER < time).then_some(incident.id)
+        })
     }
 
     /// Checks what the entry with this id, which has just been committed, has done to incidents.
@@ -139,9 +202,13 @@ impl Paging {
         let (_, clock) = self.clocks_at(now);
         for transition in transitions {
             match transition {
-                Transition::Paged { incident, step, target, origin } => {
-                    let incident = model.paging.incident(incident).expect("it was paged");
-                    self.check_logged_step(model, incident, &incident.steps[step], target, &origin);
+                Transition::Logged(logged) => {
+                    if !logged.is_late {
+                        self.check_logged_step(model, &logged);
+                    }
+                    if let Some(report) = &logged.report {
+                        self.check_result(model, &logged, report);
+                    }
                 }
                 Transition::HeartbeatMissed { deadline } => {
                     ensure!(Heartbeats, deadline <= clock, "{id} is stored at {clock}, before its deadline {deadline}");
@@ -157,21 +224,30 @@ impl Paging {
     }
 
     /// Checks that a step that is logged as `paged` has paged the right account, and that the page has ended.
-    fn check_logged_step(&mut self, model: &Model, incident: &Incident, step: &Step, target: Target, origin: &str) {
-        let id = incident.id;
+    fn check_logged_step(&mut self, model: &Model, logged: &LoggedStep) {
+        let LoggedStep { incident: id, target, .. } = *logged;
+        let incident = model.paging.incident(id).expect("it was logged");
+        let step = &incident.steps[logged.step];
+        let pager = self.pagers[&logged.origin];
+        let needs_rerouting = target == Target::Nobody && step.named.is_some() && logged.report.is_some();
+        ensure!(NoSkips, !needs_rerouting, "{id} pages nobody instead of the rotation");
+        if logged.report.is_none() {
+            self.count("steps_before_format_16");
+        }
         let targets = self.targets(model, incident, step, self.now());
         ensure!(NoSkips, targets.contains(&target), "{id} logs {target:?} for {step:?}, and not one of {targets:?}");
         let accounts = match target {
             Target::Account(account) => vec![account],
-            Target::All => model.rooms.members_throughout(incident.room, step.since, step.until),
+            Target::All => model.rooms.available_throughout(incident.room, step.since, step.until),
             Target::Nobody => Vec::new(),
         };
-        let has_command = COMMAND_ROOMS.contains(&model.rooms.name(incident.room));
+        let has_command = pager.is_configured && COMMAND_ROOMS.contains(&model.rooms.name(incident.room));
         for account in accounts {
             let is_meant = |page: &&mut SentPage| {
                 (page.room, page.account) == (incident.room, account)
                     && page.can_cover(id, step)
-                    && format!("{}.{}", page.pager.member, page.pager.boot) == origin
+                    && page.pager == pager
+                    && (logged.report.is_some() || page.command_outcome() != Some(PageResult::Killed))
             };
             let (ended, running): (Vec<_>, Vec<_>) =
                 self.pages.iter_mut().filter(is_meant).partition(|page| page.running.is_empty());
@@ -191,7 +267,7 @@ impl Paging {
         self.count(match target {
             Target::All => "steps_for_all",
             Target::Nobody => "steps_for_nobody",
-            Target::Account(_) if incident.named.is_some() => "steps_for_a_name",
+            Target::Account(_) if step.named.is_some() => "steps_for_a_name",
             Target::Account(_) if step.round.contains(&target) => "new_rounds",
             Target::Account(_) if step.round.is_empty() => "first_steps",
             Target::Account(_) => "later_steps",
@@ -216,12 +292,16 @@ impl Paging {
         ensure!(Incidents, !sent.running.contains(&channel), "{sent:?} uses {channel:?} twice");
         sent.missing.retain(|missing| *missing != channel);
         sent.running.push(channel);
-        if channel != Channel::Command {
-            self.count("pushes");
-            return;
+        match channel {
+            Channel::Command => self.check_command(pager, page),
+            Channel::Push(_) => self.count("pushes"),
         }
-        ensure!(Incidents, COMMAND_ROOMS.contains(&page.room.as_str()), "the command runs for {page:?}");
-        let commands = self.pages.iter().filter(|page| page.pager == pager && page.running.contains(&channel)).count();
+    }
+
+    fn check_command(&mut self, pager: Pager, page: &Page) {
+        let has_command = pager.is_configured && COMMAND_ROOMS.contains(&page.room.as_str());
+        ensure!(Incidents, has_command, "{pager:?} runs the command for {page:?}");
+        let commands = self.running_commands(pager).len();
         ensure!(Incidents, commands <= COMMANDS_MAX, "{pager:?} runs {commands} commands at a time");
         if commands == COMMANDS_MAX {
             self.count("eighth_commands");
@@ -232,6 +312,19 @@ impl Paging {
         self.pages.iter_mut().rfind(|page| (page.pager, page.id) == (pager, id))
     }
 
+    /// Checks the room and the text of a page, and returns its incident.
+    fn check_description<'a>(model: &'a Model, page: &Page) -> &'a Incident {
+        let Some(incident) = model.paging.incident(page.incident.0) else {
+            fail(Invariant::Incidents, format!("{page:?} is for no incident"));
+        };
+        let is_overflow = model.paging.overflows.contains(&incident.id);
+        let messages = if is_overflow { &incident.messages } else { &incident.messages[..1] };
+        let is_right = model.rooms.name(incident.room) == page.room.as_str()
+            && messages.iter().any(|id| model.has_had_text(*id, &page.text));
+        ensure!(Incidents, is_right, "{page:?} does not describe {incident:?}");
+        incident
+    }
+
     fn check_new_page(
         &mut self,
         model: &Model,
@@ -240,15 +333,10 @@ impl Paging {
         page: &Page,
         subscriptions: &[Subscription],
     ) -> SentPage {
-        let Some(incident) = model.paging.incident(page.incident.0) else {
-            fail(Invariant::Incidents, format!("{page:?} is for no incident"));
-        };
-        let is_right =
-            model.rooms.name(incident.room) == page.room.as_str() && model.has_had_text(incident.id, &page.text);
-        ensure!(Incidents, is_right, "{page:?} does not describe {incident:?}");
+        let incident = Self::check_description(model, page);
         let (step, account) = self.find_step(model, now, pager, incident, page);
         let mut missing = Vec::new();
-        if COMMAND_ROOMS.contains(&page.room.as_str()) {
+        if pager.is_configured && COMMAND_ROOMS.contains(&page.room.as_str()) {
             missing.push(Channel::Command);
         }
         let is_due = |subscription: &&Subscription| subscription.account.0 == account && subscription.id.0 < step.since;
@@ -266,6 +354,7 @@ impl Paging {
             late_for: step.is_over().then_some(step.since),
             missing,
             running: Vec::new(),
+            outcomes: Vec::new(),
             logged: Vec::new(),
         };
         self.check_bundling(model, &sent);
@@ -346,6 +435,7 @@ impl Paging {
             // The pause is measured with the cluster's clock, which may have jumped forward.
             let (earliest, latest) = self.clocks_at(sent.began);
             let pause = model.paging.shortest_escalate(sent.room, previous.committed, u64::MAX) / 5;
+            let pause = if self.rooms_with_failures.contains(&sent.room) { pause.min(URGENT_PAUSE_MAX) } else { pause };
             let pause = pause.saturating_sub(latest - earliest) * MS;
             ensure!(Bundling, sent.began >= previous.began + pause, "{sent:?} follows {previous:?} within {pause} us");
         }
@@ -362,18 +452,29 @@ impl Paging {
     }
 
     /// Records that a command or a push has ended.
-    pub fn record_end(&mut self, pager: Pager, id: PageId, channel: Channel) {
+    pub fn record_end(&mut self, pager: Pager, id: PageId, channel: Channel, outcome: PageResult) {
+        if let Some(attempt) = self.attempts.iter_mut().find(|attempt| attempt.running_in(pager) == Some(id)) {
+            attempt.outcome = Some(outcome);
+            return;
+        }
         let page = self.find_page(pager, id).expect("it has begun");
         page.running.retain(|running| *running != channel);
+        page.outcomes.push((channel, outcome));
     }
 
-    /// Returns whether a page that this process began before `time` is still running.
+    /// Returns whether a page that this process began before `time` is still running, or can be waiting for a lost answer.
     pub fn has_page_from_before(&self, pager: Pager, time: Time) -> bool {
+        let is_awaited =
+            |one: &Attempt| one.leader == pager && !one.has_answer_arrived && self.now() < one.asked_at + ANSWER_MAX;
         self.pages.iter().any(|page| page.pager == pager && page.began < time && !page.running.is_empty())
+            || self
+                .attempts
+                .iter()
+                .any(|one| one.asked_at < time && (is_awaited(one) || one.running_in(pager).is_some()))
     }
 }
 
-/// Checks that the entries with the ids from `first` to `last` have caused exactly the model's events of incidents.
+/// Checks that the entries with the ids from `first` to `last` have caused exactly the model's notices and events of incidents.
 pub fn check_incident_events(model: &Model, first: u64, last: u64, effects: &[Effect]) {
     let mut actual: Vec<(u64, String)> = Vec::new();
     for effect in effects {
@@ -385,6 +486,9 @@ pub fn check_incident_events(model: &Model, first: u64, last: u64, effects: &[Ef
                 if facts.iter().any(|it| matches!(it, Fact::Incident { .. })) =>
             {
                 actual.push((message.id.0, format!("triggered|{}|{}", message.from, message.id)));
+            }
+            Effect::MessagePosted { message, .. } if message.from.as_str() == PAGER => {
+                actual.push((message.id.0, format!("notice|{}", message.text)));
             }
             _ => {}
         }

@@ -3,6 +3,7 @@
 //! The simulated users join, leave, send, read and erase. All rooms are open, and are owned by the member who joined first.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use super::model::{Chat, Expected};
 
@@ -59,6 +60,10 @@ pub struct Rooms {
     pub exact_retention_since: Option<u64>,
     /// The deleted accounts.
     gone: BTreeSet<u64>,
+    /// Each suspension of an account, with the ids during which it lasts.
+    suspensions: Vec<(u64, Range<u64>)>,
+    /// The sender of notices, which needs no membership.
+    pub pager: Option<u64>,
 }
 
 impl Rooms {
@@ -82,10 +87,40 @@ impl Rooms {
         self.memberships.iter().filter(is_in).map(|membership| membership.account)
     }
 
-    /// Returns the accounts that were members from one id until another without a break.
-    pub fn members_throughout(&self, room: u64, from: u64, until: u64) -> Vec<u64> {
+    /// Returns all accounts that have ever been members of a room.
+    pub fn members_ever(&self, room: u64) -> BTreeSet<u64> {
+        self.memberships.iter().filter(|one| one.room == room).map(|membership| membership.account).collect()
+    }
+
+    /// Returns the accounts that were members, and not suspended, from one id until another without a break.
+    pub fn available_throughout(&self, room: u64, from: u64, until: u64) -> Vec<u64> {
         let stays = |one: &&Membership| one.room == room && one.from <= from && until <= one.to;
-        self.memberships.iter().filter(stays).map(|membership| membership.account).collect()
+        let members = self.memberships.iter().filter(stays).map(|membership| membership.account);
+        members.filter(|account| !self.was_suspended(*account, from..until)).collect()
+    }
+
+    pub fn suspend(&mut self, index: u64, account: u64) {
+        self.suspensions.push((account, index..NEVER));
+    }
+
+    pub fn resume(&mut self, index: u64, account: u64) {
+        for (_, ids) in self.suspensions.iter_mut().filter(|(of, _)| *of == account) {
+            ids.end = ids.end.min(index);
+        }
+    }
+
+    pub fn is_suspended(&self, account: u64) -> bool {
+        self.was_suspended(account, NEVER - 1..NEVER)
+    }
+
+    /// Returns whether the account was suspended as of any of these ids.
+    pub fn was_suspended(&self, account: u64, during: Range<u64>) -> bool {
+        self.suspensions.iter().any(|(of, ids)| *of == account && ids.start < during.end && during.start < ids.end)
+    }
+
+    /// Returns the ids of the entries that suspended or resumed an account.
+    pub fn suspension_changes(&self) -> impl Iterator<Item = u64> {
+        self.suspensions.iter().flat_map(|(_, ids)| [ids.start, ids.end])
     }
 
     /// Returns whether the account was a member at some time from one id until another.
@@ -197,7 +232,7 @@ impl Rooms {
     /// Posts a message to a room.
     pub fn post_message(&mut self, id: u64, from: u64, name: &str, text: &str) -> Expected {
         let Some(room) = self.living(name) else { return Expected::Refused("NO_SUCH_ROOM") };
-        if self.membership_mut(room, from).is_none() {
+        if self.membership_mut(room, from).is_none() && self.pager != Some(from) {
             return Expected::Refused("NOT_A_MEMBER");
         }
         self.messages.push(RoomMessage { id, room, from, text: text.to_owned(), gone: NEVER });

@@ -1,4 +1,4 @@
-//! The model of login tickets: which account had which ticket, and when.
+//! The model of login tickets: which account had which ticket and when, and which tickets have a Web Push subscription.
 
 use sha2::{Digest, Sha256};
 
@@ -13,24 +13,71 @@ struct Ticket {
     hash: String,
     from: u64,
     to: u64,
+    /// The id and the device of its subscription.
+    subscription: Option<(u64, String)>,
 }
 
 /// All tickets that were ever issued.
 #[derive(Debug, Default)]
-pub struct Tickets(Vec<Ticket>);
+pub struct Tickets {
+    all: Vec<Ticket>,
+    /// The accounts that have lost a subscription since the last [`Tickets::take_unsubscribed`].
+    unsubscribed: Vec<u64>,
+}
 
 impl Tickets {
-    /// Applies a ticket command (`22` in the log), which issues or revokes a ticket.
-    pub fn change(&mut self, index: u64, account: u64, args: &str) {
+    /// Applies a ticket command (`22` in the log), which issues or revokes a ticket. Returns whether it has revoked the account's last
+    /// ticket, or evicted one.
+    pub fn change(&mut self, index: u64, account: u64, args: &str, spares_subscriptions: bool) -> bool {
+        let count = self.valid(account).count();
         if let Some(hash) = args.strip_prefix("end|") {
+            let is_last = count == 1 && self.is_valid(account, hash);
             self.end(index, |ticket| ticket.account == account && ticket.hash == hash);
-            return;
+            return is_last;
         }
-        self.0.push(Ticket { account, hash: args.to_owned(), from: index, to: NEVER });
-        let mut valid = self.0.iter_mut().filter(|ticket| (ticket.account, ticket.to) == (account, NEVER));
-        if let Some(oldest) = valid.next().filter(|_| valid.count() >= TICKETS_MAX) {
-            oldest.to = index;
+        let oldest = self.valid(account).min_by_key(|ticket| spares_subscriptions && ticket.subscription.is_some());
+        let evicted = oldest.filter(|_| count >= TICKETS_MAX).map(|ticket| ticket.from);
+        self.end(index, |ticket| Some(ticket.from) == evicted);
+        self.all.push(Ticket { account, hash: args.to_owned(), from: index, to: NEVER, subscription: None });
+        evicted.is_some()
+    }
+
+    fn valid(&self, account: u64) -> impl Iterator<Item = &Ticket> {
+        self.all.iter().filter(move |ticket| (ticket.account, ticket.to) == (account, NEVER))
+    }
+
+    /// Subscribes a ticket, and takes the device from any other.
+    pub fn subscribe(&mut self, index: u64, hash: &str, device: &str) {
+        for ticket in &mut self.all {
+            let has_device = ticket.subscription.as_ref().is_some_and(|(_, known)| known == device);
+            if ticket.hash == hash && !has_device {
+                ticket.subscription = Some((index, device.to_owned()));
+            } else if ticket.hash != hash && has_device {
+                ticket.subscription = None;
+                self.unsubscribed.push(ticket.account);
+            }
         }
+    }
+
+    pub fn remove_subscription(&mut self, id: u64) {
+        for ticket in &mut self.all {
+            if ticket.subscription.take_if(|(known, _)| *known == id).is_some() {
+                self.unsubscribed.push(ticket.account);
+            }
+        }
+    }
+
+    /// Returns whether the account has a subscription that is older than an id.
+    pub fn is_subscribed_since(&self, account: u64, since: u64) -> bool {
+        self.valid(account).any(|ticket| ticket.subscription.as_ref().is_some_and(|(id, _)| *id < since))
+    }
+
+    /// Takes the accounts that have lost their last subscription since the previous call.
+    pub fn take_unsubscribed(&mut self) -> Vec<u64> {
+        let mut accounts = std::mem::take(&mut self.unsubscribed);
+        accounts.dedup();
+        accounts.retain(|account| !self.is_subscribed_since(*account, NEVER));
+        accounts
     }
 
     /// Revokes all tickets of an account, after a password change or its deletion.
@@ -39,20 +86,23 @@ impl Tickets {
     }
 
     fn end(&mut self, index: u64, is_meant: impl Fn(&Ticket) -> bool) {
-        for ticket in self.0.iter_mut().filter(|ticket| ticket.to == NEVER && is_meant(ticket)) {
+        for ticket in self.all.iter_mut().filter(|ticket| ticket.to == NEVER && is_meant(ticket)) {
             ticket.to = index;
+            if ticket.subscription.take().is_some() {
+                self.unsubscribed.push(ticket.account);
+            }
         }
     }
 
     /// Whether the account has the ticket with this hash now.
     pub fn is_valid(&self, account: u64, hash: &str) -> bool {
-        self.0.iter().any(|ticket| (ticket.account, ticket.to) == (account, NEVER) && ticket.hash == hash)
+        self.valid(account).any(|ticket| ticket.hash == hash)
     }
 
     /// Returns whether one of the accounts had the ticket at some id in the range, and whether it had it at all of them.
     pub fn validity(&self, accounts: &[u64], ticket: &str, (from, to): (u64, u64)) -> (bool, bool) {
         let hash: String = Sha256::digest(ticket).iter().map(|byte| format!("{byte:02x}")).collect();
-        let mut known = self.0.iter().filter(|ticket| ticket.hash == hash && accounts.contains(&ticket.account));
+        let mut known = self.all.iter().filter(|ticket| ticket.hash == hash && accounts.contains(&ticket.account));
         let Some(ticket) = known.next() else { return (false, false) };
         (ticket.from <= to && ticket.to > from, ticket.from <= from && ticket.to > to)
     }

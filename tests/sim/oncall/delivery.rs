@@ -1,12 +1,15 @@
 //! Runs the commands and pushes of pages, and shows their beginnings and ends to the checker.
 
 use chat::prelude::*;
-use chat::{Subscribed, SubscriptionId};
+use chat::{Name, PageResult, Subscribed, SubscriptionId};
 use plainsong_replica::machine::MachineStorage as _;
 use plainsong_replica::replica::events::Event as ReplicaEvent;
 use plainsong_replica::replica::notifications::pushes::PushEnd;
 use plainsong_replica::replica::paging::{Page, PageId, PagePush};
+use plainsong_replica::wire::PeerLine;
+use plainsong_replica::wire::paging::PagingSetup;
 
+use super::{COMMAND_ROOMS, CommandState};
 use crate::sim::checkers::{Channel, Pager};
 use crate::sim::world::{Event, MS, SECOND, Time, World};
 
@@ -19,19 +22,66 @@ const HEALED_TIME_MAX: Time = 50 * MS;
 
 /// The result of a page's command, or of one of its pushes.
 #[derive(Debug)]
-pub enum PageResult {
-    Command(chat::PageResult),
+pub enum ChannelEnd {
+    Command(PageResult),
     Push(SubscriptionId, PushEnd),
 }
 
 impl World {
+    /// Returns whether a host's config has the `oncall` section.
+    pub fn is_configured(&self, host: usize) -> bool {
+        self.scenario.on_call.as_ref().is_some_and(|on_call| !on_call.unconfigured.contains(&host))
+    }
+
+    pub fn paging_setup(&self, host: usize) -> PagingSetup {
+        if !self.is_configured(host) {
+            return PagingSetup::default();
+        }
+        let rooms = COMMAND_ROOMS.map(|room| Name::fold_room(room).expect("a room's name")).into();
+        PagingSetup { digest: 1, has_command: true, rooms, ..PagingSetup::default() }
+    }
+
     /// Starts the command of a page.
     pub fn run_page_command(&mut self, host: usize, life: u64, page: &Page) {
         self.on_page_sent(host, page, Channel::Command);
         let (took, has_failed) = self.draw_delivery(COMMAND_TIMEOUT);
-        let result =
-            PageResult::Command(if has_failed { chat::PageResult::Exited(1) } else { chat::PageResult::Accepted });
-        self.after(took, Event::PageEnded { host, life, page: page.id, result });
+        let without_contact = self.scenario.on_call.as_ref().and_then(|on_call| on_call.without_contact);
+        let (took, result) = match self.hosts[host].command {
+            _ if self.faults_stopped => (took, PageResult::Accepted),
+            CommandState::Missing => (MS, PageResult::NotStarted),
+            CommandState::Hangs => (COMMAND_TIMEOUT, PageResult::TimedOut),
+            CommandState::Fails => (took, PageResult::Exited(7)),
+            CommandState::Works if has_failed => (took, PageResult::Exited(1)),
+            CommandState::Works if without_contact == Some(page.account.as_str()) => (took, PageResult::NoContact),
+            CommandState::Works => (took, PageResult::Accepted),
+        };
+        self.after(took, Event::PageEnded { host, life, page: page.id, result: ChannelEnd::Command(result) });
+    }
+
+    /// Kills the commands of a running process, as a service manager does that signals all processes of a unit.
+    pub fn kill_page_commands(&mut self, host: usize) {
+        for page in self.checkers.paging.running_commands(self.pager(host)) {
+            self.on_page_ended(host, self.hosts[host].life, page, ChannelEnd::Command(PageResult::Killed));
+            self.checkers.paging.count("killed_commands");
+        }
+    }
+
+    /// Shows the checker the lines about paging among those that a host sends.
+    pub fn observe_sent_lines(&mut self, from: usize, to: usize, lines: &[PeerLine]) {
+        for line in lines {
+            if let PeerLine::Paging(line) = line {
+                self.checkers.paging.check_sent_line(self.now, self.pager(from), to, line);
+            }
+        }
+    }
+
+    pub fn observe_received_lines(&mut self, from: usize, to: usize, lines: &[PeerLine]) {
+        self.hosts[to].observed.heard_at.insert(from, self.now);
+        for line in lines {
+            if let PeerLine::Paging(line) = line {
+                self.checkers.paging.record_received_line(self.now, from, self.pager(to), line);
+            }
+        }
     }
 
     /// Sends a page to a push service.
@@ -45,27 +95,37 @@ impl World {
             1 => PushEnd::Refused,
             _ => PushEnd::Failed(None),
         };
-        let result = PageResult::Push(subscription, end);
+        let result = ChannelEnd::Push(subscription, end);
         self.after(took, Event::PageEnded { host, life, page: push.page.id, result });
     }
 
     /// Reports the end of a command or a push to its process. One whose process has died never ends.
-    pub fn on_page_ended(&mut self, host: usize, life: u64, page: PageId, result: PageResult) {
+    pub fn on_page_ended(&mut self, host: usize, life: u64, page: PageId, result: ChannelEnd) {
         if self.replica(host, life).is_none() {
             return;
         }
-        let (channel, event) = match result {
-            PageResult::Command(result) => (Channel::Command, ReplicaEvent::PageCommandEnded(page, result)),
-            PageResult::Push(id, end) => (Channel::Push(id), ReplicaEvent::PagePushEnded(page, id, end)),
-        };
         let pager = self.pager(host);
-        self.checkers.paging.record_end(pager, page, channel);
+        let (channel, outcome, event) = match result {
+            // It was killed before.
+            ChannelEnd::Command(_) if !self.checkers.paging.running_commands(pager).contains(&page) => return,
+            ChannelEnd::Command(result) => (Channel::Command, result, ReplicaEvent::PageCommandEnded(page, result)),
+            ChannelEnd::Push(id, end) => {
+                let outcome = if end == PushEnd::Done { PageResult::Accepted } else { PageResult::PushFailed };
+                (Channel::Push(id), outcome, ReplicaEvent::PagePushEnded(page, id, end))
+            }
+        };
+        self.checkers.paging.record_end(pager, page, channel, outcome);
         self.post(host, life, event);
     }
 
     fn on_page_sent(&mut self, host: usize, page: &Page, channel: Channel) {
         self.note(|| format!("host {host} pages by {channel:?}: {page:?}"));
         let pager = self.pager(host);
+        // Only the leader's own pages carry the time between steps.
+        if page.escalate.is_zero() {
+            self.checkers.paging.check_attempt(&self.checkers.model, pager, page);
+            return;
+        }
         let machine = &self.hosts[host];
         let term = machine.replica.as_ref().expect("it runs").node().status().term;
         let limit = if self.scenario.pushes { usize::MAX } else { 0 };
@@ -79,9 +139,9 @@ impl World {
         (0..self.scenario.hosts).filter(|host| self.hosts[*host].replica.is_some()).map(|host| self.pager(host))
     }
 
-    fn pager(&self, host: usize) -> Pager {
+    pub fn pager(&self, host: usize) -> Pager {
         let process = self.hosts[host].replica.as_ref().expect("it runs");
-        Pager { host, member: process.me, boot: process.run.boot }
+        Pager { host, member: process.me, boot: process.run.boot, is_configured: self.is_configured(host) }
     }
 
     /// Returns how long a command or a push takes, and whether it fails.

@@ -5,8 +5,8 @@ use super::ROOMS;
 use crate::sim::checkers::{Timer, ensure};
 use crate::sim::world::{MS, SECOND, Time, World};
 
-/// The time within which commands from before the end of the faults have ended.
-const COMMANDS_ENDED_MAX: Time = 40 * SECOND;
+/// The time within which commands and attempts from before the end of the faults have ended.
+const COMMANDS_ENDED_MAX: Time = 50 * SECOND;
 /// The longest timer that the end of a world waits for, in milliseconds. Longer ones have their default durations.
 const AWAITED_MS_MAX: u64 = 10_000;
 /// The time that a leader may need in addition to a timer's duration, not counting fsyncs and round trips. It covers a request
@@ -32,7 +32,7 @@ impl World {
             awaited.retain(|timer| timer.duration <= AWAITED_MS_MAX);
             *self.checkers.paging.counts.entry("oncall_timers_after_the_faults".to_owned()).or_default() +=
                 awaited.len() as u64;
-            let lateness = LATENESS_MAX + FSYNCS_MAX * self.scenario.fsync.end + self.round_trips(ROUND_TRIPS_MAX);
+            let lateness = self.lateness_max();
             while !awaited.is_empty() {
                 // A step may also have to wait for the pause of bundling.
                 let is_late = |timer: &&Timer| self.now > since + timer.duration * MS * 6 / 5 + lateness;
@@ -45,9 +45,13 @@ impl World {
         }
     }
 
-    /// Removes all heartbeats and resolves all incidents. It uses the first terminal.
+    /// Resumes all accounts, removes all heartbeats and resolves all incidents. It uses the first terminal.
     pub fn resolve_all_incidents(&mut self) {
         let deadline = self.now + RESOLVED_MAX;
+        while self.resume_accounts(self.leader().unwrap_or(0)) > 0 {
+            ensure!(Serves, self.now < deadline, "suspended accounts are never resumed");
+            self.run_for(SECOND);
+        }
         loop {
             let model = &self.checkers.model;
             let mut lines = Vec::new();
@@ -69,5 +73,27 @@ impl World {
             self.ask_all(0, lines);
         }
         self.reset_connection(0);
+    }
+
+    /// Runs until all notices are posted, nothing is reported as overdue, and a leader that has a watchdog has requested it.
+    pub fn await_paging_recovered(&mut self) {
+        let since = self.now;
+        let deadline = since + self.lateness_max();
+        while let Some(timer) = self.checkers.model.running_timers().first() {
+            ensure!(PagedInTime, self.now < deadline, "{timer:?} does not end");
+            self.run_for(100 * MS);
+        }
+        while (0..self.scenario.hosts).flat_map(|host| self.paging_status(host)).any(|line| line.contains("overdue")) {
+            ensure!(Status, self.now < deadline, "a page is said to be overdue, and there is no incident");
+            self.run_for(100 * MS);
+        }
+        while self.watchdog_requests_since(since) == 0 && self.leader().is_none_or(|host| self.is_configured(host)) {
+            ensure!(Watchdog, self.now < deadline, "all is well, and the watchdog is not requested");
+            self.run_for(100 * MS);
+        }
+    }
+
+    fn lateness_max(&self) -> Time {
+        LATENESS_MAX + FSYNCS_MAX * self.scenario.fsync.end + self.round_trips(ROUND_TRIPS_MAX)
     }
 }

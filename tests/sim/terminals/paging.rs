@@ -1,8 +1,8 @@
 //! Chooses the on-call requests that a terminal types. It looks at the model, so that most requests name something that exists.
 
-use super::ACCOUNTS;
+use super::{ACCOUNTS, PASSWORD};
 use crate::sim::oncall::ROOMS;
-use crate::sim::world::World;
+use crate::sim::world::{SECOND, World};
 
 /// The number of unresolved incidents in a room from which terminals resolve one instead of triggering another.
 const INCIDENTS_MAX: usize = 5;
@@ -53,6 +53,22 @@ impl World {
             return vec![format!("@p{}|{line}", self.sessions); 2];
         }
         vec![line]
+    }
+
+    /// Returns the lines of a monitor whose alert flaps, and whose notifications are repeated and come late.
+    pub(super) fn draw_monitor_request(&mut self, terminal: usize, account: Option<u64>) -> Vec<String> {
+        let name = ACCOUNTS[terminal];
+        let room = ROOMS[0];
+        let model = &self.checkers.model;
+        let time = (self.now / SECOND).saturating_sub(self.rng.u64(..2));
+        vec![match (account, self.rng.u8(..30)) {
+            (_, 0) => "quit".to_owned(),
+            (None, _) if model.living().any(|(living, _)| living == name) => format!("login|{name}|{PASSWORD}"),
+            (None, _) => "quit".to_owned(),
+            (Some(account), _) if !model.rooms.is_member(account, room) => format!("join|{room}"),
+            (_, 1..8) => format!("monitor|{time}|{time}||resolve|{room}|d0"),
+            _ => format!("monitor|{time}|{time}||trigger|{room}||d0|down since {time}"),
+        }]
     }
 
     /// Returns one of the incidents, or sometimes the id of any message in a room.

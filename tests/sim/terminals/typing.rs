@@ -25,6 +25,11 @@ impl World {
             Principal::Account(account) => Some(account),
             _ => None,
         };
+        if connection.conversation.is_monitor {
+            let lines = self.draw_monitor_request(terminal, account);
+            self.type_lines(terminal, lines);
+            return;
+        }
         // After a `login` without an answer, the account of the next lines is not certain.
         let is_sure = connection.conversation.pending_count() == 0;
         if let Some(account) = account.filter(|_| self.scenario.on_call.is_some() && self.rng.u8(..100) < 60) {

@@ -88,7 +88,9 @@ impl Model {
         // An error about the chat takes precedence over one about the message.
         let is_open = match to.starts_with('#') {
             true => self.rooms.is_member(at.1, to),
-            false => self.living.get(to).is_some_and(|recipient| !self.is_full(*recipient, text, stamp.1)),
+            false => self.living.get(to).is_some_and(|recipient| {
+                !self.rooms.is_suspended(*recipient) && !self.is_full(*recipient, text, stamp.1)
+            }),
         };
         if is_open && !self.is_visible_to(at.1, id) {
             return Expected::Refused("NO_SUCH_MESSAGE");

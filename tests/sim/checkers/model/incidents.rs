@@ -4,7 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+use super::alerts::Record;
+use super::notices::Notice;
 use super::roster::{DEFAULT_ROSTER, Roster};
+use super::steps::{Problem, Report};
 use super::{Model, NEVER};
 
 /// Whom a step pages.
@@ -15,6 +18,13 @@ pub enum Target {
     All,
     /// Nobody, because the room is empty or the named member has left.
     Nobody,
+}
+
+/// Adds a target to a round, or begins the next round with it if it has had its turn.
+pub fn advance_round(round: &mut BTreeSet<Target>, target: Target) {
+    if !round.insert(target) {
+        *round = BTreeSet::from([target]);
+    }
 }
 
 /// A period in which a triggered incident waits for one step.
@@ -28,6 +38,8 @@ pub struct Step {
     pub stamp: u64,
     /// Whether the step is due only after `escalate`, and not at once.
     pub waits: bool,
+    /// The only account that it may page.
+    pub named: Option<u64>,
     /// What the round has paged before this step.
     pub round: BTreeSet<Target>,
 }
@@ -51,16 +63,19 @@ pub struct Acknowledgement {
 }
 
 /// An incident, which the model keeps after it is resolved.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Incident {
     pub id: u64,
     pub room: u64,
     pub sender: u64,
-    pub dedup: Option<String>,
+    /// The sender and the deduplication key, or the room and the name of a job.
+    pub alert: Option<(u64, String)>,
+    pub record: Option<Record>,
     /// The only account that it pages, if its trigger named one.
     pub named: Option<u64>,
-    /// The id of the newest message that a trigger stored for it.
-    pub last_message: u64,
+    /// The ids of the messages that triggers have stored for it.
+    pub messages: Vec<u64>,
+    pub has_paged: bool,
     pub acknowledgement: Option<Acknowledgement>,
     pub steps: Vec<Step>,
     pub round: BTreeSet<Target>,
@@ -87,7 +102,15 @@ impl Incident {
     /// Begins to wait for the next step with the entry `id`.
     pub fn begin_step(&mut self, id: u64, stamp: u64, waits: bool) {
         self.end_step(id);
-        self.steps.push(Step { since: id, until: NEVER, stamp, waits, round: self.round.clone() });
+        self.steps.push(Step { since: id, until: NEVER, stamp, waits, named: self.named, round: self.round.clone() });
+    }
+
+    /// Begins a new round at once with the entry `id`.
+    pub fn restart(&mut self, id: u64, stamp: u64) {
+        self.acknowledgement = None;
+        self.round.clear();
+        self.steps_in_a_row = 0;
+        self.begin_step(id, stamp, false);
     }
 }
 
@@ -113,16 +136,24 @@ pub struct Timer {
     pub duration: u64,
 }
 
+/// A step that a process has logged.
+#[derive(Debug)]
+pub struct LoggedStep {
+    pub incident: u64,
+    /// The position among the incident's steps.
+    pub step: usize,
+    pub target: Target,
+    /// The member and the boot of the process.
+    pub origin: String,
+    pub report: Option<Report>,
+    /// Whether the step was over already, so that only its result counts.
+    pub is_late: bool,
+}
+
 /// Something that a committed entry has done, and that the checker has to judge or count.
 #[derive(Debug)]
 pub enum Transition {
-    /// The step at this position of an incident was logged by the process `origin`.
-    Paged {
-        incident: u64,
-        step: usize,
-        target: Target,
-        origin: String,
-    },
+    Logged(LoggedStep),
     HeartbeatMissed {
         deadline: u64,
     },
@@ -144,6 +175,17 @@ pub struct Incidents {
     /// The id of the entry and `what|name|incident` of each event.
     pub(super) events: Vec<(u64, String)>,
     pub(super) transitions: Vec<Transition>,
+    /// Whether the log has allowed format 16.
+    pub has_results: bool,
+    /// The ids of the overflow incidents.
+    pub overflows: BTreeSet<u64>,
+    pub(super) notices: BTreeMap<u64, Notice>,
+    /// The rooms and the accounts that send them alerts, each with whether the room was told of a lost ticket.
+    pub(super) monitors: BTreeMap<(u64, u64), bool>,
+    /// The listed rooms whose last page has failed.
+    pub(super) failed_rooms: BTreeSet<u64>,
+    /// The problems, by the id from which they apply.
+    pub(super) problems: BTreeMap<u64, BTreeSet<Problem>>,
 }
 
 impl Incidents {
@@ -205,18 +247,31 @@ impl Model {
         if step.waits { step.stamp + self.paging.shortest_escalate(incident.room, step.since, step.until) } else { 0 }
     }
 
-    /// Returns whom a step had to page at any of these times, with any of the settings and members that the room had meanwhile.
+    /// Returns the settings and the available members that a room has had while a step was awaited.
+    fn schedules_during(&self, room: u64, step: &Step) -> impl Iterator<Item = (&Roster, Vec<u64>)> {
+        let changes = self
+            .paging
+            .roster_changes(room)
+            .chain(self.rooms.membership_changes(room))
+            .chain(self.rooms.suspension_changes());
+        let ids = changes.filter(|at| (step.since..step.until).contains(at)).chain([step.since]);
+        ids.map(move |at| (self.paging.roster_at(room, at), self.rooms.available_throughout(room, at, at + 1)))
+    }
+
+    /// Returns the on-call orders that a step can have found at these times.
+    pub fn possible_orders(&self, room: u64, step: &Step, times: RangeInclusive<u64>) -> BTreeSet<Vec<u64>> {
+        self.schedules_during(room, step).flat_map(|(roster, members)| roster.orders(&times, &members)).collect()
+    }
+
+    /// Returns whom a step had to page at any of these times.
     pub fn possible_targets(&self, incident: &Incident, step: &Step, times: RangeInclusive<u64>) -> BTreeSet<Target> {
-        let room = incident.room;
-        let changes = self.paging.roster_changes(room).chain(self.rooms.membership_changes(room));
         let mut targets = BTreeSet::new();
-        for at in changes.filter(|at| (step.since..step.until).contains(at)).chain([step.since]) {
-            let members: Vec<u64> = self.rooms.members_at(room, at).collect();
-            if let Some(named) = incident.named {
+        for (roster, members) in self.schedules_during(incident.room, step) {
+            if let Some(named) = step.named {
                 targets.insert(if members.contains(&named) { Target::Account(named) } else { Target::Nobody });
                 continue;
             }
-            for order in self.paging.roster_at(room, at).orders(&times, &members) {
+            for order in roster.orders(&times, &members) {
                 let mut order = order.into_iter().map(Target::Account);
                 let next = order.clone().find(|account| !step.round.contains(account)).or(order.next());
                 targets.insert(next.unwrap_or(if members.is_empty() { Target::Nobody } else { Target::All }));
@@ -225,12 +280,14 @@ impl Model {
         targets
     }
 
-    /// Returns the timers of all steps, acknowledgements and job heartbeats.
+    /// Returns the timers of all steps, acknowledgements, job heartbeats and notices.
     pub fn running_timers(&self) -> Vec<Timer> {
         let mut timers = Vec::new();
         for incident in self.paging.incidents.values().filter(|incident| incident.resolved == NEVER) {
             if let Some(step) = incident.steps.last().filter(|step| !step.is_over()) {
-                let duration = self.paging.roster(incident.room).escalate;
+                let escalate = self.paging.roster(incident.room).escalate;
+                // A step for `@all` that is due at once can still wait for two pauses of bundling.
+                let duration = if step.waits { escalate } else { escalate * 2 / 5 };
                 timers.push(Timer { purpose: format!("a step of {}", incident.id), since: step.since, duration });
             }
             if let Some(Acknowledgement { since, duration: duration @ 1.., .. }) = incident.acknowledgement {
@@ -240,6 +297,9 @@ impl Model {
         for ((room, job), heartbeat) in self.paging.heartbeats.iter().filter(|(_, one)| one.incident.is_none()) {
             let purpose = format!("the heartbeat {job} of room {room}");
             timers.push(Timer { purpose, since: heartbeat.since, duration: heartbeat.timeout });
+        }
+        for (room, notice) in &self.paging.notices {
+            timers.push(Timer { purpose: format!("the notice for room {room}"), since: notice.since, duration: 0 });
         }
         timers
     }

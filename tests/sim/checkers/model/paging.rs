@@ -1,17 +1,18 @@
 //! Interprets the on-call requests in the log, and the entries in which a leader records that a timer has ended.
 
-use std::collections::BTreeSet;
-
 use super::incidents::{Acknowledgement, Incident, JobHeartbeat, Target, Transition};
 use super::roster::{Override, Roster, parse_duration, parse_start};
+use super::steps::Report;
 use super::{Expected, Model, NEVER};
 
 const INCIDENTS_MAX: usize = 1_000;
-const STEPS_IN_A_ROW_MAX: u64 = 300;
+/// What precedes the text of an alert in a full room.
+pub const OVERFLOW: &str = "Overflow (too many unresolved incidents): ";
 /// The timeout of a heartbeat whose first report names none, in milliseconds.
 const TIMEOUT_DEFAULT: u64 = 25 * 60 * 60 * 1_000;
 /// The first words of the entries that the leader's pager writes.
-pub const LEADER_ENTRIES: [&str; 5] = ["paged", "skipped", "ack-expired", "missed", "restart-timers"];
+pub const LEADER_ENTRIES: [&str; 8] =
+    ["page-result", "reroute", "notice", "paged", "skipped", "ack-expired", "missed", "restart-timers"];
 
 /// The entry that is being applied.
 #[derive(Clone, Copy)]
@@ -46,8 +47,15 @@ impl Model {
                     match op {
                         "36" => self.acknowledge(entry, me, *id, &fields),
                         "37" => self.escalate(entry, me, *id),
-                        _ => self.resolve(entry, me, *id),
+                        _ if fields.len() > 1 => self.resolve(entry, me, *id),
+                        _ => {
+                            self.record_answer(*id);
+                            self.resolve(entry, me, *id);
+                        }
                     }
+                }
+                if let ("38", Some(room)) = (op, self.rooms.living(fields[0])) {
+                    self.forget_triggers(room, me, fields[1]);
                 }
                 Expected::Counted(ids.len() as u64)
             }),
@@ -55,7 +63,7 @@ impl Model {
         result.unwrap_or_else(Expected::Refused)
     }
 
-    fn room_of_member(&self, me: u64, name: &str) -> OrRefused<u64> {
+    pub(super) fn room_of_member(&self, me: u64, name: &str) -> OrRefused<u64> {
         let room = self.rooms.living(name).ok_or("NO_SUCH_ROOM")?;
         if self.rooms.is_member(me, name) { Ok(room) } else { Err("NOT_A_MEMBER") }
     }
@@ -71,15 +79,15 @@ impl Model {
     }
 
     fn record_event(&mut self, entry: Applying, what: &str, by: u64, incident: u64) {
-        let name = if self.rooms.is_room(by) { "@all" } else { self.name_of(by) };
+        let name = self.name_of(by);
         self.paging.events.push((entry.id, format!("{what}|{name}|{incident}")));
     }
 
-    fn count(&mut self, case: &'static str) {
+    pub(super) fn count(&mut self, case: &'static str) {
         self.paging.transitions.push(Transition::Other(case));
     }
 
-    fn incident_mut(&mut self, id: u64) -> &mut Incident {
+    pub(super) fn incident_mut(&mut self, id: u64) -> &mut Incident {
         self.paging.incidents.get_mut(&id).expect("it was selected")
     }
 
@@ -107,6 +115,9 @@ impl Model {
         let account = self.named_member(fields[0], fields[1])?;
         let mut roster = self.paging.roster(room).clone();
         if let [from, duration] = fields[2..] {
+            if self.paging.has_results && self.rooms.is_suspended(account) {
+                return Err("FORBIDDEN");
+            }
             let from = if from.is_empty() { entry.time } else { number(from) };
             let until = from + parse_duration(duration);
             if until <= entry.time {
@@ -128,54 +139,68 @@ impl Model {
             return Ok(Expected::Triggered(id, self.repeat_trigger(entry, me, id, text)));
         }
         if self.paging.unresolved(room).count() >= INCIDENTS_MAX {
-            return Err("TOO_MANY");
+            return self.overflow(entry, me, room, text);
         }
-        let incident = self.open_incident(entry, me, room, text);
-        incident.named = named;
-        incident.dedup = (!dedup.is_empty()).then(|| dedup.to_owned());
+        let alert = (!dedup.is_empty()).then(|| (me, dedup.to_owned()));
+        if alert.is_some() && named.is_none() {
+            self.register_monitor(room, me);
+        }
+        self.open_incident(entry, Incident { room, sender: me, alert, named, ..Incident::default() }, text);
         Ok(Expected::Triggered(entry.id, "new"))
     }
 
-    fn find_by_dedup(&self, room: u64, sender: u64, dedup: &str) -> Option<u64> {
-        let mut incidents = self.paging.unresolved(room);
-        incidents.find(|one| one.sender == sender && one.dedup.as_deref() == Some(dedup)).map(|incident| incident.id)
+    /// Adds an alert to the overflow incident of a full room.
+    fn overflow(&mut self, entry: Applying, me: u64, room: u64, text: &str) -> OrRefused<Expected> {
+        if !self.paging.has_results {
+            return Err("TOO_MANY");
+        }
+        let text = format!("{OVERFLOW}{text}");
+        let Some(id) = self.paging.unresolved(room).map(|one| one.id).find(|id| self.paging.overflows.contains(id))
+        else {
+            self.paging.overflows.insert(entry.id);
+            self.open_incident(entry, Incident { room, sender: me, ..Incident::default() }, &text);
+            return Ok(Expected::Triggered(entry.id, "new"));
+        };
+        let incident = self.incident_mut(id);
+        if incident.awaited_step().is_none() {
+            incident.restart(entry.id, entry.time);
+            self.record_event(entry, "escalated", me, id);
+        }
+        Ok(Expected::Triggered(id, self.repeat_trigger(entry, me, id, &text)))
     }
 
-    fn post_alert(&mut self, entry: Applying, from: u64, room: u64, text: &str) {
+    fn find_by_dedup(&self, room: u64, sender: u64, dedup: &str) -> Option<u64> {
+        let alert = Some((sender, dedup.to_owned()));
+        self.paging.unresolved(room).find(|incident| incident.alert == alert).map(|incident| incident.id)
+    }
+
+    pub(super) fn post_alert(&mut self, entry: Applying, from: u64, room: u64, text: &str) {
         let send = format!("{}|{text}", self.rooms.name(room));
         self.send((entry.id, from), (true, entry.limits), &send, &mut None);
     }
 
-    fn open_incident(&mut self, entry: Applying, sender: u64, room: u64, text: &str) -> &mut Incident {
-        self.post_alert(entry, sender, room, text);
-        self.record_event(entry, "triggered", sender, entry.id);
-        let mut incident = Incident {
-            id: entry.id,
-            room,
-            sender,
-            dedup: None,
-            named: None,
-            last_message: entry.id,
-            acknowledgement: None,
-            steps: Vec::new(),
-            round: BTreeSet::new(),
-            steps_in_a_row: 0,
-            is_escalated: false,
-            resolved: NEVER,
-        };
+    /// Opens an incident with the room, the sender, the alert and the named account of `origin`.
+    fn open_incident(&mut self, entry: Applying, origin: Incident, text: &str) {
+        self.post_alert(entry, origin.sender, origin.room, text);
+        self.record_event(entry, "triggered", origin.sender, entry.id);
+        self.paging.rosters.entry(origin.room).or_default();
+        let mut incident = Incident { id: entry.id, messages: vec![entry.id], resolved: NEVER, ..origin };
+        if self.paging.has_results {
+            self.inherit(entry, &mut incident);
+        }
         incident.begin_step(entry.id, entry.time, false);
-        self.paging.incidents.entry(entry.id).or_insert(incident)
+        self.paging.incidents.insert(entry.id, incident);
     }
 
     /// Stores the text of a repeated trigger if it has changed. Returns the word that the reply has for that.
     fn repeat_trigger(&mut self, entry: Applying, me: u64, id: u64, text: &str) -> &'static str {
-        let Incident { room, last_message, .. } = self.paging.incidents[&id];
-        if self.current_room_text(last_message) == Some(text) {
+        let Incident { room, ref messages, .. } = self.paging.incidents[&id];
+        if messages.last().and_then(|last| self.current_room_text(*last)) == Some(text) {
             self.count("repeats_of_the_same_text");
             return "same";
         }
         self.post_alert(entry, me, room, text);
-        self.incident_mut(id).last_message = entry.id;
+        self.incident_mut(id).messages.push(entry.id);
         self.count("changed_texts");
         "changed"
     }
@@ -205,6 +230,7 @@ impl Model {
         incident.is_escalated = false;
         incident.acknowledgement = Some(Acknowledgement { by: me, since: entry.id, stamp: entry.time, duration });
         self.record_event(entry, "acknowledged", me, id);
+        self.record_answer(id);
         self.count("acknowledgements");
     }
 
@@ -234,6 +260,11 @@ impl Model {
         let incident = self.incident_mut(id);
         incident.end_step(entry.id);
         incident.resolved = entry.id;
+        let round = incident.round.clone();
+        if let Some(record) = self.record_of(id) {
+            record.resolved_at = Some(entry.time);
+            record.flapping.round = round;
+        }
         if let Some(heartbeat) = self.paging.heartbeats.values_mut().find(|one| one.incident == Some(id)) {
             *heartbeat = JobHeartbeat { since: entry.id, stamp: entry.time, incident: None, ..*heartbeat };
         }
@@ -253,6 +284,8 @@ impl Model {
             }
         }
         self.paging.heartbeats.retain(|(room, _), _| !self.rooms.has_ended(*room));
+        self.paging.notices.retain(|room, _| !self.rooms.has_ended(*room));
+        self.paging.failed_rooms.retain(|room| !self.rooms.has_ended(*room));
     }
 
     fn heartbeat(&mut self, entry: Applying, me: u64, fields: &[&str]) -> OrRefused<Expected> {
@@ -262,10 +295,23 @@ impl Model {
         let incident = known.as_ref().and_then(|heartbeat| heartbeat.incident);
         let timeout = known.as_ref().map_or(TIMEOUT_DEFAULT, |heartbeat| heartbeat.timeout);
         let reported = JobHeartbeat { timeout, reporter: me, since: entry.id, stamp: entry.time, incident: None };
+        if fields[2..] != ["0"] {
+            self.paging.rosters.entry(room).or_default();
+            self.register_monitor(room, me);
+        } else if known.is_some() {
+            let name = self.name_of(me);
+            let line = format!("{name} has removed the heartbeat {}, so nobody is paged if that job stops.", key.1);
+            self.tell_room(entry, room, line);
+        }
         match (&fields[2..], incident) {
             (["fail", _mentions, text], Some(id)) => _ = self.repeat_trigger(entry, me, id, text),
+            (["fail", _mentions, text], None) if self.paging.unresolved(room).count() >= INCIDENTS_MAX => {
+                self.overflow(entry, me, room, text)?;
+                self.paging.heartbeats.entry(key).or_insert(reported);
+            }
             (["fail", _mentions, text], None) => {
-                self.open_incident(entry, me, room, text);
+                let origin = Incident { room, sender: me, alert: Some(key.clone()), ..Incident::default() };
+                self.open_incident(entry, origin, text);
                 let down = JobHeartbeat { incident: Some(entry.id), ..known.unwrap_or(reported) };
                 self.paging.heartbeats.insert(key, down);
             }
@@ -291,52 +337,31 @@ impl Model {
             pairs.map(|(incident, since)| (number(incident), number(since)))
         };
         match fields[0] {
+            _ if self.rooms.has_ended(room) => {}
+            "notice" => self.post_notice(entry, room),
+            "reroute" => timers().for_each(|(id, since)| self.reroute(entry, id, since)),
             "missed" => self.miss_heartbeat(entry, (room, fields[2].to_owned()), number(fields[3])),
             "restart-timers" => self.restart_timers(entry, room),
             "ack-expired" => timers().for_each(|(id, since)| self.expire_acknowledgement(entry, id, since)),
-            _ => {
-                let paged = (fields[0] == "paged").then(|| number(fields[2]));
-                timers().for_each(|(id, since)| self.log_step(entry, id, since, paged));
+            "skipped" => timers().for_each(|step| self.log_step(entry, step, Target::Nobody, None)),
+            op => {
+                let report = (op == "page-result").then(|| Report::parse(&fields[3..]));
+                let target = match number(fields[2]) {
+                    _ if fields[3] == "nobody" => Target::Nobody,
+                    account if account == room => Target::All,
+                    account => Target::Account(account),
+                };
+                timers().for_each(|step| self.log_step(entry, step, target, report.as_ref()));
             }
         }
         Expected::Noted
-    }
-
-    /// Logs a step. `paged` is the account, or the room for `@all`.
-    fn log_step(&mut self, entry: Applying, id: u64, since: u64, paged: Option<u64>) {
-        let incident = self.incident_mut(id);
-        if incident.awaited_step().is_none_or(|step| step.since != since) {
-            self.count("outdated_steps");
-            return;
-        }
-        let target = match paged {
-            Some(account) if account == incident.room => Target::All,
-            Some(account) => Target::Account(account),
-            None => Target::Nobody,
-        };
-        if paged.is_some() && !incident.round.insert(target) {
-            incident.round = BTreeSet::from([target]);
-        }
-        let step = incident.steps.len() - 1;
-        let waits = !std::mem::take(&mut incident.is_escalated);
-        incident.end_step(entry.id);
-        incident.steps_in_a_row += 1;
-        if incident.steps_in_a_row < STEPS_IN_A_ROW_MAX {
-            incident.begin_step(entry.id, entry.time, waits);
-        }
-        if let Some(account) = paged {
-            self.record_event(entry, "paged", account, id);
-        }
-        self.paging.transitions.push(Transition::Paged { incident: id, step, target, origin: entry.origin.to_owned() });
     }
 
     fn expire_acknowledgement(&mut self, entry: Applying, id: u64, since: u64) {
         let incident = self.incident_mut(id);
         let is_unresolved = incident.resolved == NEVER;
         let Some(ended) = incident.acknowledgement.take_if(|one| is_unresolved && one.since == since) else { return };
-        incident.round.clear();
-        incident.steps_in_a_row = 0;
-        incident.begin_step(entry.id, entry.time, false);
+        incident.restart(entry.id, entry.time);
         self.record_event(entry, "expired", ended.by, id);
         let deadline = if ended.duration == 0 { NEVER } else { ended.stamp + ended.duration };
         self.paging.transitions.push(Transition::AcknowledgementExpired { deadline });
@@ -349,14 +374,18 @@ impl Model {
             return;
         };
         self.paging.transitions.push(Transition::HeartbeatMissed { deadline: heartbeat.stamp + heartbeat.timeout });
-        let (room, job) = key;
+        let room = key.0;
         let reporter = self.rooms.member_ids(room).find(|member| *member == heartbeat.reporter);
-        match reporter.or(self.rooms.owner(room)) {
+        let member = reporter.or(self.rooms.owner(room));
+        let sender = member.or_else(|| self.paging.has_results.then(|| self.pager_account(entry)));
+        let heartbeat = self.paging.heartbeats.get_mut(&key).expect("it is running");
+        match sender {
             Some(sender) => {
                 heartbeat.incident = Some(entry.id);
-                self.open_incident(entry, sender, room, &format!("heartbeat {job} missed"));
+                let text = format!("heartbeat {} missed", key.1);
+                self.open_incident(entry, Incident { room, sender, alert: Some(key), ..Incident::default() }, &text);
             }
-            // In a room without members, the timeout starts again.
+            // Before format 16, the timeout starts again in a room without members.
             None => *heartbeat = JobHeartbeat { since: entry.id, stamp: entry.time, ..*heartbeat },
         }
     }

@@ -1,0 +1,165 @@
+//! What links the incidents of one alert from format 16 on: its escalation while it flaps, and the copies of its notifications.
+//!
+//! The rules that need an hour to pass are left out, because no world lasts that long.
+
+use std::collections::BTreeSet;
+
+use super::incidents::{Incident, Target, advance_round};
+use super::paging::Applying;
+use super::{Expected, Model, NEVER};
+
+const FLAPPING_FROM: u64 = 3;
+const FINGERPRINTS_MAX: usize = 8;
+/// For how long copies are ignored after a person's resolve, in milliseconds.
+const COPIES_AFTER_RESOLVE: u64 = 120_000;
+
+/// What is known about an incident in format 16.
+#[derive(Clone, Debug, Default)]
+pub struct Record {
+    /// The id since which the last step with a result was awaited.
+    pub last_step: u64,
+    /// The number of pages that have failed in a row.
+    pub failures: usize,
+    pub has_failed_round: bool,
+    pub resolved_at: Option<u64>,
+    pub flapping: Flapping,
+    /// The fingerprint of each trigger, and its reply.
+    triggers: Vec<(u64, Expected)>,
+    resolves: Vec<u64>,
+    /// The newest time in any notification.
+    newest: u64,
+}
+
+/// The escalation of an alert across the incidents that nobody has answered.
+#[derive(Clone, Debug, Default)]
+pub struct Flapping {
+    /// The number of these incidents.
+    pub incidents: u64,
+    /// Whose turn it is, and since when.
+    turn: Option<(Target, u64)>,
+    pub round: BTreeSet<Target>,
+}
+
+impl Flapping {
+    /// Records a page, and returns when the wait for the next step begins. An incident's first page can continue a turn.
+    pub fn take_turn(&mut self, target: Target, is_first: bool, time: u64) -> u64 {
+        let since = match self.turn {
+            Some((last, since)) if is_first && last == target => since.min(time),
+            _ => time,
+        };
+        self.turn = Some((target, since));
+        if self.incidents >= FLAPPING_FROM { since } else { time }
+    }
+}
+
+impl Model {
+    /// Returns the record of an incident, or `None` before format 16. An older incident gets one when it is first needed.
+    pub(super) fn record_of(&mut self, id: u64) -> Option<&mut Record> {
+        let incident = self.paging.incidents.get_mut(&id).filter(|_| self.paging.has_results)?;
+        let flapping = Flapping { incidents: u64::from(incident.acknowledgement.is_none()), ..Flapping::default() };
+        Some(incident.record.get_or_insert(Record { flapping, ..Record::default() }))
+    }
+
+    /// Returns the newest incident of an alert, unless it was resolved before format 16.
+    pub(super) fn latest_incident(&self, room: u64, alert: &(u64, String)) -> Option<&Incident> {
+        let latest = self.paging.incidents(room).filter(|incident| incident.alert.as_ref() == Some(alert)).last();
+        latest.filter(|incident| incident.record.is_some() || incident.resolved == NEVER)
+    }
+
+    /// Gives a new incident what it inherits from the previous one of its alert.
+    pub(super) fn inherit(&mut self, entry: Applying, incident: &mut Incident) {
+        let record = incident.record.insert(Record::default());
+        let previous = incident.alert.as_ref().and_then(|alert| self.latest_incident(incident.room, alert));
+        if let Some(Incident { record: Some(previous), named, .. }) = previous {
+            record.resolves.clone_from(&previous.resolves);
+            record.newest = previous.newest;
+            if previous.flapping.incidents > 0 && named.or(incident.named).is_none() {
+                record.flapping = previous.flapping.clone();
+            }
+        }
+        record.flapping.incidents += 1;
+        if record.flapping.incidents < FLAPPING_FROM {
+            return;
+        }
+        incident.round = record.flapping.round.clone();
+        if let Some((target, since)) = record.flapping.turn {
+            incident.round.remove(&target);
+            if entry.time.abs_diff(since) >= self.paging.roster(incident.room).escalate {
+                advance_round(&mut incident.round, target);
+                record.flapping.turn = None;
+            }
+        }
+        self.count("flapping_incidents");
+    }
+
+    /// Records that a person has acknowledged or resolved an incident.
+    pub(super) fn record_answer(&mut self, id: u64) {
+        if let Some(record) = self.record_of(id) {
+            record.flapping = Flapping::default();
+            record.failures = 0;
+            record.has_failed_round = false;
+        }
+    }
+
+    fn latest_record(&mut self, room: u64, sender: u64, dedup: &str) -> Option<&mut Record> {
+        self.record_of(self.latest_incident(room, &(sender, dedup.to_owned()))?.id)
+    }
+
+    /// Lets the next trigger with this key count, even if it is identical to an earlier one.
+    pub(super) fn forget_triggers(&mut self, room: u64, sender: u64, dedup: &str) {
+        if let Some(record) = self.latest_record(room, sender, dedup) {
+            record.triggers.clear();
+        }
+    }
+
+    /// Applies `fingerprint|time||request`, where the request is a `trigger` or a `resolve` with a deduplication key.
+    pub(super) fn monitor_request(&mut self, entry: Applying, me: u64, args: &str) -> Expected {
+        let [fingerprint, time, "", op, args] = args.splitn(5, '|').collect::<Vec<_>>()[..] else {
+            panic!("monitors do not send {args}");
+        };
+        let [fingerprint, time] = [fingerprint, time].map(|number| number.parse::<u64>().expect("a number"));
+        let fields: Vec<&str> = args.split('|').collect();
+        let room = match self.room_of_member(me, fields[0]) {
+            Ok(room) => room,
+            Err(code) => return Expected::Refused(code),
+        };
+        self.register_monitor(room, me);
+        if op == "38" {
+            let record = self.latest_record(room, me, fields[1]);
+            if record.is_some_and(|record| !record.accept_resolve(fingerprint, time)) {
+                self.count("outdated_resolves");
+                return Expected::Counted(0);
+            }
+            return self.paging_request(entry, me, op, args);
+        }
+        let dedup = fields[2];
+        if let Some(reply) = self.latest_record(room, me, dedup).and_then(|one| one.original(fingerprint, entry.time)) {
+            self.count("copies");
+            return reply;
+        }
+        let reply = self.paging_request(entry, me, op, args);
+        if let Some(record) = self.latest_record(room, me, dedup).filter(|record| record.resolved_at.is_none()) {
+            record.triggers.push((fingerprint, reply.clone()));
+            record.newest = record.newest.max(time);
+        }
+        reply
+    }
+}
+
+impl Record {
+    /// Returns the reply to the trigger of which this one is a copy.
+    fn original(&self, fingerprint: u64, now: u64) -> Option<Expected> {
+        let (_, reply) = self.triggers.iter().rev().take(FINGERPRINTS_MAX).find(|(seen, _)| *seen == fingerprint)?;
+        self.resolved_at.is_none_or(|time| now.abs_diff(time) < COPIES_AFTER_RESOLVE).then(|| reply.clone())
+    }
+
+    /// Remembers a resolve. Returns false if it would close a newer incident than the one that it is meant for.
+    fn accept_resolve(&mut self, fingerprint: u64, time: u64) -> bool {
+        if time < self.newest || self.resolves.iter().rev().take(FINGERPRINTS_MAX).any(|seen| *seen == fingerprint) {
+            return self.resolved_at.is_some();
+        }
+        self.resolves.push(fingerprint);
+        self.newest = time;
+        true
+    }
+}

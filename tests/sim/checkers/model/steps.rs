@@ -1,0 +1,225 @@
+//! Interprets the entries that end the steps of incidents, and derives the problems that `status` must show.
+
+use std::collections::BTreeSet;
+
+use super::incidents::{LoggedStep, Target, Transition, advance_round};
+use super::paging::Applying;
+use super::{Model, NEVER};
+
+const STEPS_IN_A_ROW_MAX: u64 = 300;
+
+/// What a `page-result` entry says about a page.
+#[derive(Clone, Debug)]
+pub struct Report {
+    /// The result as the log spells it, such as `exited:1`.
+    pub result: String,
+    pub is_listed: bool,
+    is_online: bool,
+    pub order: Vec<u64>,
+}
+
+impl Report {
+    /// Parses `result|listed|online|order`.
+    pub fn parse(fields: &[&str]) -> Self {
+        Self {
+            result: fields[0].to_owned(),
+            is_listed: fields[1] == "listed",
+            is_online: fields[2] == "online",
+            order: fields[3].split_terminator(',').map(|id| id.parse().expect("a number")).collect(),
+        }
+    }
+
+    pub fn is_accepted(&self) -> bool {
+        self.describe().0 == "accepted"
+    }
+
+    /// Returns the word and the reason that the room is shown.
+    fn describe(&self) -> (&'static str, String) {
+        match self.result.split(':').collect::<Vec<_>>()[..] {
+            ["accepted"] => ("accepted", String::new()),
+            ["partly", reached, of] => ("accepted", format!("{reached} of {of} members")),
+            ["exited", status] => ("failed", format!("the command exited with status {status}")),
+            ["killed"] => ("failed", "the command was killed".into()),
+            ["timed-out"] => ("failed", "the command timed out".into()),
+            ["not-started"] => ("failed", "the command could not be started".into()),
+            ["no-command"] => ("failed", "oncall.command is not set".into()),
+            ["push-failed"] => ("failed", "no push service accepted the page".into()),
+            ["no-contact"] => ("unreachable", "the command has no contact for this person".into()),
+            ["no-device"] => ("unreachable", "no device has notifications turned on".into()),
+            ["nobody"] => ("unreachable", "the room has nobody to page".into()),
+            _ => panic!("{} is no result", self.result),
+        }
+    }
+}
+
+/// Something that `status` must say about the listed room with this name.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Problem {
+    LastPageFailed(String),
+    RoundFailed(String),
+}
+
+impl Model {
+    /// Logs the step of incident `id` that is awaited since the entry `since`. Entries before format 16 have no report.
+    pub(super) fn log_step(
+        &mut self,
+        entry: Applying,
+        (id, since): (u64, u64),
+        target: Target,
+        report: Option<&Report>,
+    ) {
+        let incident = self.incident_mut(id);
+        let step = incident.steps.iter().rposition(|step| step.since == since).expect("only steps are logged");
+        let is_late = incident.steps[step].is_over();
+        let lacks_result = incident.record.as_ref().is_some_and(|record| record.last_step < since);
+        if is_late {
+            self.count("outdated_steps");
+            if report.is_none() || !lacks_result {
+                return;
+            }
+            self.count_late_turn(entry, id, target);
+        } else {
+            self.end_step(entry, id, target, report);
+        }
+        if let Some(report) = report {
+            self.record_of(id).expect("results need format 16").last_step = since;
+            self.show_result(entry, id, target, report);
+        }
+        let origin = entry.origin.to_owned();
+        let logged = LoggedStep { incident: id, step, target, origin, report: report.cloned(), is_late };
+        self.paging.transitions.push(Transition::Logged(logged));
+    }
+
+    fn paged_name(&self, target: Target) -> &str {
+        if let Target::Account(account) = target { self.name_of(account) } else { "@all" }
+    }
+
+    fn end_step(&mut self, entry: Applying, id: u64, target: Target, report: Option<&Report>) {
+        let stamp = report.map_or(entry.time, |report| self.count_result(entry, id, target, report));
+        let passes_on = report.is_some_and(|report| self.passes_on(id, target, report));
+        if passes_on {
+            self.count("steps_after_a_failure");
+        }
+        if target != Target::Nobody {
+            self.paging.events.push((entry.id, format!("paged|{}|{id}", self.paged_name(target))));
+            advance_round(&mut self.incident_mut(id).round, target);
+            self.incident_mut(id).has_paged = true;
+        }
+        let incident = self.incident_mut(id);
+        let waits = !std::mem::take(&mut incident.is_escalated) && !passes_on;
+        incident.end_step(entry.id);
+        incident.steps_in_a_row += 1;
+        if incident.steps_in_a_row < STEPS_IN_A_ROW_MAX {
+            incident.begin_step(entry.id, stamp, waits);
+        } else {
+            let room = incident.room;
+            let line = format!("Incident {id} has stopped paging after 300 steps. Escalate it to page again.");
+            self.tell_room(entry, room, line);
+        }
+    }
+
+    /// Returns whether the next person is paged at once, because this page of the first round has failed.
+    fn passes_on(&self, id: u64, target: Target, report: &Report) -> bool {
+        let incident = &self.paging.incidents[&id];
+        let has_failed = match report.describe().0 {
+            "unreachable" => !report.is_online,
+            word => word == "failed",
+        };
+        let mut round = incident.round.clone();
+        let is_first_round = round.insert(target) && incident.steps_in_a_row < round.len() as u64;
+        let has_next = report.order.iter().any(|account| !round.contains(&Target::Account(*account)));
+        has_failed && is_first_round && has_next && incident.named.is_none()
+    }
+
+    /// Counts a result towards the incident's failures and its alert's escalation. Returns when the wait for the next step begins.
+    fn count_result(&mut self, entry: Applying, id: u64, target: Target, report: &Report) -> u64 {
+        let super::Incident { room, named, has_paged, .. } = self.paging.incidents[&id];
+        let record = self.record_of(id).expect("results need format 16");
+        record.failures = if report.is_accepted() { 0 } else { record.failures + 1 };
+        record.has_failed_round = report.is_listed && named.is_none() && record.failures >= report.order.len().max(1);
+        let stamp = record.flapping.take_turn(turn_of(target), !has_paged, entry.time);
+        if record.has_failed_round {
+            self.count("failed_rounds");
+        } else if named.is_some() && record.failures == 1 {
+            let (_, reason) = report.describe();
+            let line = format!("The page to {} for incident {id} failed: {reason}.", self.paged_name(target));
+            self.tell_room(entry, room, line);
+        }
+        stamp
+    }
+
+    /// Lets a page count for a flapping alert although its incident has ended first.
+    fn count_late_turn(&mut self, entry: Applying, id: u64, target: Target) {
+        let incident = &self.paging.incidents[&id];
+        if incident.record.as_ref().is_some_and(|record| record.flapping.incidents > 0)
+            && let Some(latest) = incident.alert.as_ref().and_then(|alert| self.latest_incident(incident.room, alert))
+            && let Some(record) = self.record_of(latest.id)
+        {
+            record.flapping.take_turn(turn_of(target), true, entry.time);
+            advance_round(&mut record.flapping.round, turn_of(target));
+        }
+    }
+
+    fn show_result(&mut self, entry: Applying, id: u64, target: Target, report: &Report) {
+        if self.rooms.has_message(id) {
+            let (word, reason) = report.describe();
+            let event = format!("page_result|{}|{id}|{word}|{reason}", self.paged_name(target));
+            self.paging.events.push((entry.id, event));
+        }
+        let incident = &self.paging.incidents[&id];
+        if report.is_listed && report.is_accepted() {
+            self.paging.failed_rooms.remove(&incident.room);
+        } else if report.is_listed && incident.named.is_none() {
+            self.paging.failed_rooms.insert(incident.room);
+        }
+    }
+
+    /// Hands an incident to the rotation if its named person cannot be paged.
+    pub(super) fn reroute(&mut self, entry: Applying, id: u64, since: u64) {
+        let incident = self.incident_mut(id);
+        let room = incident.room;
+        let Some(account) = incident.awaited_step().filter(|step| step.since == since).and_then(|step| step.named)
+        else {
+            return;
+        };
+        let is_member = self.rooms.member_ids(room).any(|member| member == account);
+        if is_member && !self.rooms.is_suspended(account) {
+            return;
+        }
+        let incident = self.incident_mut(id);
+        incident.named = None;
+        incident.restart(entry.id, entry.time);
+        self.record_of(id).expect("rerouting needs format 16").failures = 0;
+        let cause = if is_member { "is suspended" } else { "has left the room" };
+        let line = format!("{} {cause}, so incident {id} pages whoever is on call.", self.name_of(account));
+        self.tell_room(entry, room, line);
+        self.count("rerouted_incidents");
+    }
+
+    /// Records the problems as of the entry `id`.
+    pub(super) fn record_problems(&mut self, id: u64) {
+        let name = |room: u64| self.rooms.name(room).to_owned();
+        let mut problems: BTreeSet<Problem> =
+            self.paging.failed_rooms.iter().map(|room| Problem::LastPageFailed(name(*room))).collect();
+        for incident in self.paging.incidents.values().filter(|incident| incident.resolved == NEVER) {
+            if incident.record.as_ref().is_some_and(|record| record.has_failed_round) {
+                problems.insert(Problem::RoundFailed(name(incident.room)));
+            }
+        }
+        if self.paging.problems.last_key_value().is_none_or(|(_, last)| *last != problems) {
+            self.paging.problems.insert(id, problems);
+        }
+    }
+
+    /// Returns each set of problems that there has been from one id to another.
+    pub fn problems_between(&self, first: u64, last: u64) -> impl Iterator<Item = &BTreeSet<Problem>> {
+        static NONE: BTreeSet<Problem> = BTreeSet::new();
+        let before = self.paging.problems.range(..=first).next_back().map_or(&NONE, |(_, problems)| problems);
+        self.paging.problems.range(first..=last).map(|(_, problems)| problems).chain([before])
+    }
+}
+
+/// A step without anybody to page takes the turn of `@all`.
+fn turn_of(target: Target) -> Target {
+    if target == Target::Nobody { Target::All } else { target }
+}

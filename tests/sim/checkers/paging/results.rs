@@ -1,0 +1,139 @@
+//! Compares each logged result with what the simulated commands and pushes really did.
+//!
+//! This is one link in a chain. Every step is logged in time (`oncall/ending.rs`), its result is true (here), the room is shown it
+//! ([`super::check_incident_events`]), and `status` and the watchdog follow it (`oncall/monitoring.rs`).
+//!
+//! Holds: An accepted alert reaches a service that can wake a person, or its failure is visible.
+
+use std::collections::BTreeSet;
+
+use chat::PageResult;
+use plainsong_replica::wire::paging::AttemptEnd;
+
+use super::attempts::{ATTEMPTS_MAX, Attempt};
+use super::{Channel, Pager, Paging, SentPage};
+use crate::sim::checkers::ensure;
+use crate::sim::checkers::model::{Incident, LoggedStep, Model, Report, Step, Target};
+use crate::sim::oncall::COMMAND_ROOMS;
+use crate::sim::world::{SECOND, Time};
+
+/// The time within which a process acts on a line that it has received, even if it is paused.
+const HANDLED_MAX: Time = 5 * SECOND;
+
+/// A failure that was logged without the answer of a host. That is right only if the leader could not reach it.
+#[derive(Debug)]
+pub struct Untried {
+    pub incident: u64,
+    pub leader: usize,
+    pub host: usize,
+    /// Since when the step was awaited.
+    pub since: Time,
+}
+
+/// A result that a process has logged for a step.
+struct Claim<'a> {
+    pager: Pager,
+    incident: &'a Incident,
+    step: &'a Step,
+    report: &'a Report,
+    is_late: bool,
+}
+
+impl Paging {
+    pub(super) fn check_result(&mut self, model: &Model, logged: &LoggedStep, report: &Report) {
+        let incident = model.paging.incident(logged.incident).expect("it was logged");
+        let step = &incident.steps[logged.step];
+        let claim = Claim { pager: self.pagers[&logged.origin], incident, step, report, is_late: logged.is_late };
+        self.check_listing(model, &claim);
+        if !report.is_accepted() {
+            self.rooms_with_failures.insert(incident.room);
+        }
+        let (possible, certain) = match logged.target {
+            Target::Account(account) => (BTreeSet::from([account]), vec![account]),
+            Target::All if logged.is_late => (model.rooms.members_ever(incident.room), Vec::new()),
+            Target::All => (
+                model.rooms.members_ever(incident.room),
+                model.rooms.available_throughout(incident.room, step.since, step.until),
+            ),
+            Target::Nobody => return,
+        };
+        let is_reached = |account: &u64| self.outcomes(&claim, *account).contains(&PageResult::Accepted);
+        let reached = possible.iter().copied().filter(is_reached).count();
+        let outcomes: Vec<PageResult> = possible.iter().flat_map(|account| self.outcomes(&claim, *account)).collect();
+        let has_device = |account: &u64| self.has_pushes && model.tickets.is_subscribed_since(*account, step.since);
+        let is_true = match report.result.split(':').collect::<Vec<_>>()[..] {
+            ["accepted"] => reached > 0 && certain.iter().all(is_reached),
+            ["partly", count, _] => (1..=reached).contains(&count.parse().expect("a number")),
+            ["no-command"] => report.is_listed && !claim.pager.is_configured,
+            ["no-device"] => !report.is_listed && !certain.iter().any(has_device),
+            _ => outcomes.iter().any(|outcome| outcome.to_string() == report.result),
+        };
+        ensure!(Results, is_true, "the pages have ended with {outcomes:?}, and the log has {logged:?}");
+        self.count(if logged.is_late { "late_results" } else { "results" });
+        if report.is_accepted() {
+            return;
+        }
+        self.count("failures");
+        if logged.target != Target::All {
+            let orders = model.possible_orders(incident.room, step, self.times_of(step, self.now()));
+            ensure!(Results, orders.contains(&report.order), "{logged:?} has none of the orders {orders:?}");
+        }
+        if report.is_listed && !logged.is_late {
+            for account in certain {
+                self.record_untried(&claim, account);
+            }
+        }
+    }
+
+    /// Checks that a room counts as listed if the leader's config or any of its peers says so.
+    fn check_listing(&self, model: &Model, Claim { pager, incident, step, report, .. }: &Claim) {
+        let is_listed = COMMAND_ROOMS.contains(&model.rooms.name(incident.room));
+        let told = self.knows_rooms_since.get(&pager.origin());
+        let must_know = pager.is_configured || told.is_some_and(|at| at + HANDLED_MAX < self.commits[&step.since].at);
+        let is_right = report.is_listed == is_listed || is_listed && !must_know;
+        ensure!(Results, is_right, "{pager:?} logs {report:?} in {}", model.rooms.name(incident.room));
+    }
+
+    /// Returns the outcomes on which a claim about an account can rest.
+    fn outcomes(&self, claim: &Claim, account: u64) -> Vec<PageResult> {
+        let Claim { pager, incident, step, report, is_late } = *claim;
+        // A step that ends while its bundle is being confirmed is left out of the page, and still gets the bundle's result.
+        let can_include = |page: &&SentPage| {
+            (page.pager, page.room, page.account) == (pager, incident.room, account)
+                && page.committed >= step.since
+                && (is_late || page.incident == incident.id || page.incident < incident.id && page.count > 1)
+        };
+        let own = self.pages.iter().filter(can_include).flat_map(|page| &page.outcomes);
+        // Only a stop of its replica kills a command here, and the page is then the next leader's.
+        own.filter(|(channel, outcome)| {
+            (*channel == Channel::Command) == report.is_listed && *outcome != PageResult::Killed
+        })
+        .map(|(_, outcome)| *outcome)
+        .chain(self.attempts_for(claim, account).filter_map(|attempt| attempt.outcome))
+        .collect()
+    }
+
+    fn attempts_for(&self, claim: &Claim, account: u64) -> impl Iterator<Item = &Attempt> {
+        self.attempts.iter().filter(move |attempt| {
+            (attempt.leader, attempt.request.account.0) == (claim.pager, account)
+                && attempt.is_for(claim.incident.id, claim.step)
+        })
+    }
+
+    /// Records the hosts that might still have sent a page which is logged as failed.
+    fn record_untried(&mut self, claim: &Claim, account: u64) {
+        let attempts: Vec<Attempt> = self.attempts_for(claim, account).cloned().collect();
+        let may_ask_more = attempts.iter().filter(|one| one.answer != Some(AttemptEnd::Declined)).count()
+            < ATTEMPTS_MAX
+            && attempts.iter().all(|one| one.answer != Some(AttemptEnd::Obsolete));
+        let leader = claim.pager.host;
+        for host in (0..self.turns.len()).filter(|host| *host != leader) {
+            let asked = || attempts.iter().filter(|one| one.host == host);
+            let has_failed = asked().any(|one| one.answer.is_some() && one.outcome != Some(PageResult::Accepted));
+            if !has_failed && (may_ask_more || asked().count() > 0) {
+                let since = self.commits[&claim.step.since].at;
+                self.untried.push(Untried { incident: claim.incident.id, leader, host, since });
+            }
+        }
+    }
+}
