@@ -6,25 +6,18 @@
 #          /etc/plainsong/oncall.env can set the shell variables NTFY (your own server) and NTFY_TOKEN (an access token).
 #          Both files contain secrets, so let only root and the group `plainsong` read them.
 # Test:    printf 'disk 3 is full' | sudo -u plainsong /etc/plainsong/page-ntfy.sh anna '#ops' 52 1 ''
-# Exit:    0 if the service has accepted the page, 67 if the account has no entry, and another status for any other failure.
 set -eu
 export LC_ALL=C
-fail() { printf '%s\n' "$1" >&2; exit "${2:-1}"; }
-
+fail() { printf '%s\n' "$1" >&2; exit "${2:-1}"; } # The status 67 tells Plainsong that there is no way to reach the account.
 account=$1 room=$2 id=$3 count=$4 link=$5 settings=${ONCALL_ENV:-/etc/plainsong/oncall.env}
-# A file from Windows can have a byte order mark and CRLF line ends.
-load_settings() {
-    assignments=$(awk '{ sub(/^\357\273\277/, ""); sub(/\r$/, ""); print }' <"$settings")
-    eval "$assignments"
-}
+strip_bom_and_cr='{ sub(/^\357\273\277/, ""); sub(/\r$/, "") }'
+load_settings() { assignments=$(awk "$strip_bom_and_cr { print }" <"$settings"); eval "$assignments"; }
 [ ! -e "$settings" ] || load_settings
 topics=${TOPICS:-/etc/plainsong/topics} server=${NTFY:-https://ntfy.sh}
 authorization=${NTFY_TOKEN:+"header = \"Authorization: Bearer $NTFY_TOKEN\""}
 # Names are compared as strings, because awk would otherwise take 1e1 for 10. An exact match wins over one with capitals (A to Z).
-topic=$(NAME=$account awk '{ sub(/^\357\273\277/, ""); sub(/\r$/, "") }
-    $1 "" == ENVIRON["NAME"] "" { entry = $0; exit }
-    tolower($1) == ENVIRON["NAME"] "" && entry == "" { entry = $0 }
-    END { $0 = entry; print $2 }' <"$topics")
+topic=$(NAME=$account awk "$strip_bom_and_cr"' $1 "" == ENVIRON["NAME"] "" { entry = $0; exit }
+    tolower($1) == ENVIRON["NAME"] "" && entry == "" { entry = $0 } END { $0 = entry; print $2 }' <"$topics")
 case $topic in
 '') fail "$account has no topic in $topics" 67 ;;
 *[!A-Za-z0-9_-]*) fail "the topic of $account in $topics may contain only letters, digits, - and _" ;;
@@ -37,7 +30,6 @@ text=$(sed "s/$(printf '\342\200\250')/\\n/g")
 
 # Every user of this host can see a command line, so curl reads the secrets and the text from pipes. The title is encoded as in RFC 2047,
 # because the name of a room need not be ASCII.
-# The connect timeout leaves time for other replicas to try, and outlasts the 5 seconds that a dead name server costs.
 answer=$(printf '%s' "$text" | curl --disable --silent --show-error --connect-timeout 7 --max-time 25 --write-out ' (status %{http_code})' \
     --header "Title: =?UTF-8?B?$(printf '%s' "$title" | base64 | tr -d '\n')?=" --header "Click: $link" \
     --header 'Priority: 5' --header 'Tags: rotating_light' --data-binary @- --config /dev/fd/3 3<<END

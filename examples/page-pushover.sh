@@ -8,25 +8,18 @@
 #          PUSHOVER_RETRY (the seconds between rings, 30 or more) and PUSHOVER_EXPIRE (the seconds until they stop, at most 10800).
 #          Both files contain secrets, so let only root and the group `plainsong` read them.
 # Test:    printf 'disk 3 is full' | sudo -u plainsong /etc/plainsong/page-pushover.sh anna '#ops' 52 1 ''
-# Exit:    0 if the service has accepted the page, 67 if the account has no entry, and another status for any other failure.
 set -eu
 export LC_ALL=C
-fail() { printf '%s\n' "$1" >&2; exit "${2:-1}"; }
-
+fail() { printf '%s\n' "$1" >&2; exit "${2:-1}"; } # The status 67 tells Plainsong that there is no way to reach the account.
 account=$1 room=$2 id=$3 count=$4 link=$5 settings=${ONCALL_ENV:-/etc/plainsong/oncall.env}
-# A file from Windows can have a byte order mark and CRLF line ends.
-load_settings() {
-    assignments=$(awk '{ sub(/^\357\273\277/, ""); sub(/\r$/, ""); print }' <"$settings")
-    eval "$assignments"
-}
+strip_bom_and_cr='{ sub(/^\357\273\277/, ""); sub(/\r$/, "") }'
+load_settings() { assignments=$(awk "$strip_bom_and_cr { print }" <"$settings"); eval "$assignments"; }
 [ ! -e "$settings" ] || load_settings
 [ -n "${PUSHOVER_TOKEN:-}" ] || fail "PUSHOVER_TOKEN is not set in $settings"
 users=${PUSHOVER_USERS:-/etc/plainsong/pushover-users}
 # Names are compared as strings, because awk would otherwise take 1e1 for 10. An exact match wins over one with capitals (A to Z).
-user=$(NAME=$account awk '{ sub(/^\357\273\277/, ""); sub(/\r$/, "") }
-    $1 "" == ENVIRON["NAME"] "" { entry = $0; exit }
-    tolower($1) == ENVIRON["NAME"] "" && entry == "" { entry = $0 }
-    END { $0 = entry; print $2 }' <"$users")
+user=$(NAME=$account awk "$strip_bom_and_cr"' $1 "" == ENVIRON["NAME"] "" { entry = $0; exit }
+    tolower($1) == ENVIRON["NAME"] "" && entry == "" { entry = $0 } END { $0 = entry; print $2 }' <"$users")
 [ -n "$user" ] || fail "$account has no user key in $users" 67
 
 title="Incident $id in $room"
@@ -36,7 +29,6 @@ text=$(sed "s/$(printf '\342\200\250')/\\n/g")
 case $text in *[![:space:]]*) ;; *) text=$title ;; esac
 
 # Every user of this host can see a command line, so curl reads the secrets and the text from pipes.
-# The connect timeout leaves time for other replicas to try, and outlasts the 5 seconds that a dead name server costs.
 answer=$(printf '%s' "$text" | curl --disable --silent --show-error --connect-timeout 7 --max-time 25 --write-out ' (status %{http_code})' \
     --data priority=2 --data-urlencode "retry=${PUSHOVER_RETRY:-30}" --data-urlencode "expire=${PUSHOVER_EXPIRE:-300}" \
     --data-urlencode "title=$title" ${link:+--data-urlencode "url=$link"} --data-urlencode message@- \
