@@ -347,7 +347,8 @@ test('an on-call page rings until it is acknowledged, by a tap and a click or by
 
   const first = await lee.trigger('disk 3 is full');
   const tag = `page #lees/${first.id}`;
-  await page.locator('.incident').getByText('paged lee').waitFor();
+  // The stand-in for the push service closes every connection, and the test delivers the push itself.
+  await page.locator('.incident').getByText('page to lee failed').waitFor();
   await lee.deliver(first);
   await lee.deliver(first);
   const direct = await lee.alert('lee', 'hello');

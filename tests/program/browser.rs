@@ -94,9 +94,10 @@ fn the_logic_of_the_page_holds_by_itself() {
     assert!(status.success(), "see above");
 }
 
-/// Runs the tests of a file in a browser, against the cluster in memory.
+/// Runs the tests of a file in a browser, against the cluster in memory or replicas that the file starts.
 fn browse(file: &str) {
     let Some(mut node) = driver() else { return };
+    node.env("PLAINSONG", BINARY);
     // This reporter ends with the failures. They go into the panic, so that they stand at the end of a long log.
     let output =
         node.args(["--test", "--test-reporter=spec", file]).stderr(Stdio::inherit()).output().expect("node runs");
@@ -260,6 +261,19 @@ fn a_team_of_six_is_set_up_with_one_shell_command_and_a_browser() {
     let stage = Stage::start(Path::new(BINARY), false, "accounts: { signup: closed }\n");
     node.env("PLAINSONG_CLUSTER_CONFIG", stage.cluster.config());
     play(node, "onboarding.mjs", stage);
+}
+
+#[test]
+fn a_browser_shows_the_result_of_each_page() {
+    let Some(node) = driver() else { return };
+    let rooms = "['#desk', '#desk-test', '#phone', '#phone-test']";
+    let config = format!("oncall: {{ command: '{FOLDER}/page-by-initial.sh', rooms: {rooms} }}\n");
+    play(node, "page-results.mjs", Stage::start(Path::new(BINARY), false, &config));
+}
+
+#[test]
+fn a_browser_hands_out_links_to_the_common_name() {
+    browse("common-name.mjs");
 }
 
 #[test]

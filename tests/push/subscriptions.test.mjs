@@ -87,8 +87,8 @@ describe('subscriptions', { concurrency: true }, () => {
     'ticket|end by its hash': async ({ name, ticket }) => {
       await (await stage.connect()).ok(`ticket|end|${name}|${createHash('sha256').update(ticket).digest('hex')}`);
     },
-    'a 21st ticket': async (bob) => {
-      for (let tickets = 2; tickets < 21; tickets++) await (await stage.login(bob)).ok('ticket');
+    'a 21st ticket, when all others have a subscription,': async (bob) => {
+      for (let tickets = 2; tickets < 21; tickets++) await stage.subscribe(await stage.login(bob));
     },
   };
   for (const [what, end] of Object.entries(endings)) {
@@ -101,6 +101,12 @@ describe('subscriptions', { concurrency: true }, () => {
       phone.got();
     });
   }
+
+  it('newer tickets without a subscription do not displace the oldest one, which has one', async () => {
+    const { alice, bob, phone } = await stage.pair();
+    for (let tickets = 0; tickets < 21; tickets++) await (await stage.login(bob)).ok('ticket');
+    await phone.about(await alice.send(bob.name, 'hello'));
+  });
 
   /** @type {Record<string, (bob: Client) => Promise<unknown>>} */
   const endingsOfAll = {

@@ -1,0 +1,97 @@
+// @ts-check
+// The results of pages and the notices of `@pager`, in a real browser against real replicas (real.mjs). tests/program/browser.rs runs it,
+// with a paging command that goes by the first letter of an account: it fails for `a`, has no contact for `b`, and reaches the others.
+// With PLAINSONG_SHOTS=FOLDER, it also leaves a screenshot of each state there.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { faults } from './faults.mjs';
+import { PASSWORD, box, button, lines, open, sign, visit } from './real.mjs';
+
+/** @typedef {import('./real.mjs').Page} Page */
+
+/** @type {Record<string, import('./real.mjs').Options>} */
+const DEVICES = { desk: {}, phone: { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch: true, colorScheme: 'dark' } };
+
+/** Sends requests as an account. None may be refused. @param {string} name @param {string[]} requests */
+async function send(name, ...requests) {
+  const answers = await lines(1, `login|${name}|${PASSWORD}`, ...requests);
+  assert.deepEqual(answers.filter((answer) => /^(@\d+\|)?err\|/.test(answer)), []);
+}
+
+/** Waits until both the incident list and the room's history show a text. @param {Page} page @param {string | RegExp} text */
+async function expectInBoth(page, text, selector = '*') {
+  for (const place of ['#incidentlist', '#log']) await page.locator(`${place} ${selector}`).filter({ hasText: text }).first().waitFor();
+}
+
+/** Checks that the present state is accessible and fits its screen. @param {Page} page @param {string} state */
+async function look(page, state) {
+  if (process.env.PLAINSONG_SHOTS) await page.screenshot({ path: `${process.env.PLAINSONG_SHOTS}/results-${page.viewportSize()?.width}-${state}.png` });
+  assert.deepEqual(await faults(page), [], state);
+}
+
+for (const [device, options] of Object.entries(DEVICES)) {
+  test(`${device}: results of pages, the end of an acknowledgement and notices are shown, also after a reload`, async () => {
+    const room = `#${device}`;
+    const [anna, bob, carol] = ['anna', 'bob', 'carol'].map((name) => `${name}.${device[0]}`);
+    for (const name of [carol, anna, bob]) await lines(1, `create|${name}|${PASSWORD}`, `join|${room}`);
+    await send(carol, `set|${room}|rotation|${anna},${bob},${carol}`);
+    const page = await visit(2, { timezoneId: 'UTC', ...options });
+    /** @type {string[]} */
+    const refusals = [];
+    page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => `${payload}`.startsWith('err|') && refusals.push(`${payload}`)));
+    await sign(page, 'Sign in', anna);
+    await open(page, room);
+    /** @param {() => Promise<unknown>} check */
+    async function checkAcrossReload(check) {
+      await check();
+      await page.reload();
+      await check();
+    }
+
+    await send(carol, `trigger|${room}|||disk 3 is full`);
+    await checkAcrossReload(async () => {
+      await expectInBoth(page, new RegExp(`page to ${anna} failed: .*status 1`), '.failure');
+      await expectInBoth(page, `no way to reach ${bob}: `, '.failure');
+      await expectInBoth(page, `page sent to ${carol}`, 'ol > li:not(.failure)');
+      await expectInBoth(page, `Triggered, paging ${carol}`);
+    });
+    await look(page, 'rotation');
+
+    await button(page, 'Acknowledge').click();
+    await expectInBoth(page, 'Acknowledged by you until');
+    const details = await lines(1, `login|${carol}|${PASSWORD}`, `incidents|${room}|details`);
+    const [, id, clock] = details.join('\n').match(/incident_details\|(\d+)\|[\d-]+T(\d\d:\d\d)/) ?? assert.fail(`${details}`);
+    await checkAcrossReload(() => expectInBoth(page, new RegExp(`Acknowledged by you until (\\w+ )?${clock}$`), '.incident-state'));
+    await look(page, 'acknowledged');
+    await send(carol, `set|${room}|ack_timeout|0`, `acknowledge|${id}`);
+    await expectInBoth(page, `Acknowledged by ${carol} until resolved`);
+    await button(page, 'Resolve').click();
+
+    // In a room of its own, the test page does not have to wait for the pause after the last page.
+    await send(anna, `join|${room}-test`, `set|${room}-test|rotation|${anna}`);
+    await page.evaluate((hash) => (location.hash = hash), `${room}-test`);
+    await page.getByPlaceholder(`Message ${room}-test`).waitFor();
+    await page.locator('#oncall').click();
+    await button(page, 'Test page').click();
+    await checkAcrossReload(async () => {
+      await expectInBoth(page, 'Triggered, could not page you', '[data-state=failed]');
+      await expectInBoth(page, `page to ${anna} failed`, '.failure');
+      await button(page, '1 incident, 1 failed page').waitFor();
+    });
+    const notice = page.locator('#log .system').first();
+    await notice.getByText('SYSTEM', { exact: true }).waitFor();
+    await notice.locator('.who').click();
+    await look(page, 'test');
+    assert.equal(await box(page, 'Message').getAttribute('placeholder'), `Message ${room}-test`);
+    assert.equal(await page.locator('#problem').textContent(), '');
+
+    await page.locator('#oncall').waitFor();
+    await page.locator('#here').click();
+    await button(page, 'Leave room').click();
+    await page.getByText('its incidents no longer page you').waitFor();
+    await look(page, 'leave');
+    assert.deepEqual(refusals, []);
+  });
+}
