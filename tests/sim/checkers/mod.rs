@@ -29,7 +29,7 @@ mod tickets;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use plainsong_consensus::{Index, Mode, NodeRole, NodeStatus, Round, Term};
+use plainsong_consensus::{Body, Index, Mode, NodeRole, NodeStatus, Round, Term};
 use plainsong_replica::machine::Applied;
 
 pub use conversation::{Conversation, DeliveryTracker, Principal, TypedRequest};
@@ -185,6 +185,9 @@ impl Checkers {
             let effect = self.model.apply_committed(&entry);
             if let Some((op, index)) = effect {
                 self.requests.record_effect(op, index);
+            }
+            if let Body::Membership(_) = entry.body {
+                self.paging.record_membership_change();
             }
             let transitions = self.model.paging.take_transitions();
             self.paging.check_commit(&self.model, self.model.id_at(entry.index), transitions);

@@ -36,6 +36,8 @@ pub use results::Untried;
 
 /// The number of commands that the specification allows at a time.
 const COMMANDS_MAX: usize = 8;
+/// By how many milliseconds the clocks can go back before a leader notices.
+const CLOCK_TOLERANCE: u64 = 500;
 /// The longest pause for bundling after a failed page, in milliseconds.
 const URGENT_PAUSE_MAX: u64 = 10_000;
 /// How long a step may be due, in addition to two pauses for bundling, before the watchdog must learn of it.
@@ -148,6 +150,11 @@ impl Paging {
 
     pub fn record_start(&mut self, pager: Pager) {
         self.pagers.insert(pager.origin(), pager);
+    }
+
+    /// A replica forgets the rooms that only a removed peer has listed.
+    pub fn record_membership_change(&mut self) {
+        self.knows_rooms_since.clear();
     }
 
     pub fn count(&mut self, case: &str) {
@@ -432,11 +439,12 @@ impl Paging {
     fn check_bundling(&mut self, model: &Model, sent: &SentPage) {
         let previous = self.previous_page(sent.pager, sent.room, sent.account);
         if let Some(previous) = previous.filter(|previous| previous.term == sent.term) {
-            // The pause is measured with the cluster's clock, which may have jumped forward.
+            // The pause is measured with the cluster's clock, which may have jumped forward. A jump back ends the pause.
             let (earliest, latest) = self.clocks_at(sent.began);
             let pause = model.paging.shortest_escalate(sent.room, previous.committed, u64::MAX) / 5;
             let pause = if self.rooms_with_failures.contains(&sent.room) { pause.min(URGENT_PAUSE_MAX) } else { pause };
-            let pause = pause.saturating_sub(latest - earliest) * MS;
+            let jump = latest - earliest;
+            let pause = if jump > CLOCK_TOLERANCE { 0 } else { pause.saturating_sub(jump) * MS };
             ensure!(Bundling, sent.began >= previous.began + pause, "{sent:?} follows {previous:?} within {pause} us");
         }
         if sent.count > 1 {
