@@ -21,6 +21,7 @@ mod import;
 mod irc;
 mod load;
 mod oncall;
+mod page_delay;
 mod proc;
 mod resources;
 mod siege;
@@ -70,6 +71,8 @@ enum What {
     Irc(irc::Args),
     /// What 1,000 open incidents and 10,000 job heartbeats cost an idle leader and a message; fails when the leader needs over 2 % of a core.
     Oncall(oncall::Args),
+    /// The time from an alert's POST to the start of its page: healthy, with the leader killed, and with a leader that cannot send.
+    PageDelay(page_delay::Args),
     /// Requests in a large room, and of an account in many rooms.
     Rooms(stores::Rooms),
     /// How fast log and state store messages, and the time of a `history`. The files are kept, for `plainsong verify`.
@@ -99,6 +102,7 @@ fn main() -> anyhow::Result<()> {
         What::Import(args) => import::run(&args),
         What::Irc(args) => irc::run(&args),
         What::Oncall(args) => oncall::run(&args),
+        What::PageDelay(args) => page_delay::run(&args),
         What::Rooms(args) => stores::rooms(&args),
         What::Storage(args) => stores::storage(&args),
         What::Tls(args) => tls::run(&args),
