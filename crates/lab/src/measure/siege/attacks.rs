@@ -125,6 +125,8 @@ pub const ATTACKS: &[Attack] = &[
     beside_pages("triggers", oncall::triggers),
     beside_pages("dedup-triggers", oncall::dedup_triggers),
     beside_pages("incidents", oncall::incidents),
+    beside_pages("incident-details", oncall::incident_details),
+    beside_pages("overflow", oncall::overflow),
     Attack {
         bounds: &[
             ("pages_failed", AtMost(0.0)),
@@ -138,6 +140,9 @@ pub const ATTACKS: &[Attack] = &[
     beside_pages("overrides", oncall::overrides),
     beside_pages("heartbeats", oncall::heartbeats),
     beside_pages("missed-heartbeats", oncall::missed_heartbeats),
+    beside_pages("removed-heartbeats", oncall::removed_heartbeats),
+    Attack { pushes: true, ..beside_pages("lost-devices", oncall::lost_devices) },
+    beside_pages("paging-health", oncall_web::paging_health),
     beside_pages("large-events", oncall_web::large_events),
     beside_pages("slow-events", oncall_web::slow_events),
     beside_pages("valid-events", oncall_web::valid_events),

@@ -8,7 +8,7 @@ use anyhow::Context as _;
 use super::super::context::AttackContext;
 use super::super::swarm::{Next, Swarm, attack_all_replicas, flood_logged_in, once, pipelined};
 
-/// The most unresolved incidents that a room may have.
+/// The most unresolved incidents that a room may have, besides its overflow incident.
 const INCIDENTS_MAX: usize = 1_000;
 /// The most names, overrides and heartbeats that a room may have. `@all` also pages this many members.
 const ENTRIES_MAX: usize = 100;
@@ -16,13 +16,15 @@ const ENTRIES_MAX: usize = 100;
 pub const FULL_ROOMS: usize = 10;
 /// The number of rooms over which storms of triggers, pages and heartbeats are spread.
 const STORM_ROOMS: usize = 100;
+/// The number of rooms in which one account is on call, so that each gets a notice when it loses its last device.
+const NOTICE_ROOMS: usize = 1_000;
 /// The number of connections that never read.
 const DEAF: usize = 2_000;
 /// The shortest timeout of a heartbeat that the shipped configuration allows.
 const TIMEOUT_MIN: Duration = Duration::from_secs(60);
 
-/// Triggers incidents without a `dedup` until all rooms are full. In the other rooms, it resolves each incident at once, so that the storm
-/// never ends.
+/// Triggers incidents without a `dedup` in half of the rooms, which fill up and overflow. In the others, it resolves each incident at once,
+/// so that new ones never stop.
 pub fn triggers(context: &mut AttackContext) -> anyhow::Result<()> {
     create_rooms(context, 2 * STORM_ROOMS)?;
     let text = "x".repeat(1_000);
@@ -58,6 +60,47 @@ pub fn incidents(context: &mut AttackContext) -> anyhow::Result<()> {
     flood_logged_in(context, 2 * chunks.len(), "login|eve", &chunks)
 }
 
+/// Lists the details of the most incidents allowed: of all rooms, of one room, and one by one.
+pub fn incident_details(context: &mut AttackContext) -> anyhow::Result<()> {
+    let ids = fill_with_incidents(context)?.concat();
+    let chunks = [
+        pipelined("incidents||details"),
+        for_each(FULL_ROOMS, |room| format!("incidents|#r{room}|details")),
+        for_each(ids.len(), |n| format!("incidents|{}|details", ids[n])),
+    ];
+    flood_logged_in(context, 60, "login|eve", &chunks)
+}
+
+/// Sends ever new alerts into the overflow incidents of full rooms, and acknowledges those, so that they page again.
+pub fn overflow(context: &mut AttackContext) -> anyhow::Result<()> {
+    fill_with_incidents(context)?;
+    let text = "x".repeat(1_000);
+    attack_all_replicas(context, 40, |n, round| {
+        Next::Send(match (round, n % 4) {
+            (0, _) => once("login|eve"),
+            (_, 0) => for_each(FULL_ROOMS, |room| format!("acknowledge|#r{room}")),
+            (_, 1) => for_each(FULL_ROOMS, |room| format!("trigger|#r{room}|||{text}")),
+            _ => for_each(FULL_ROOMS, |room| format!("trigger|#r{room}||{n}-{round}|{n} {round} {text}")),
+        })
+    })
+}
+
+/// Subscribes and unsubscribes the only device of an account that is on call in many rooms.
+pub fn lost_devices(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_own_rotations(context)?;
+    let changes = pipelined(&format!("{}\npush|end", subscribe_request(context)?));
+    // With more connections, the account would nearly always have another device left.
+    flood_logged_in(context, 1, "login|eve\nticket", &[changes])
+}
+
+/// Creates and removes heartbeats in many rooms, each of which gets a notice about it.
+pub fn removed_heartbeats(context: &mut AttackContext) -> anyhow::Result<()> {
+    create_own_rotations(context)?;
+    let changes = |job| for_each(NOTICE_ROOMS, |room| format!("heartbeat|#r{room}|{job}\nheartbeat|#r{room}|{job}|0"));
+    let chunks = Vec::from_iter((0..40).map(job_name).map(changes));
+    flood_logged_in(context, chunks.len(), "login|eve", &chunks)
+}
+
 /// Asks for the longest lists of incidents, and never reads.
 pub fn deaf_incidents(context: &mut AttackContext) -> anyhow::Result<()> {
     fill_with_incidents(context)?;
@@ -65,19 +108,17 @@ pub fn deaf_incidents(context: &mut AttackContext) -> anyhow::Result<()> {
     context.prepare(["create|deaf".to_owned()].into_iter().chain(joins(FULL_ROOMS)))?;
     let login = once("login|deaf");
     let lists = pipelined("incidents\nincidents|#r0");
+    let lists = [lists, pipelined("incidents||details\nincidents|#r0|details")];
     Swarm { at: context.at.clients.clone(), connections: DEAF, reads: false }
-        .attack(context, |_, round| Next::Send(if round == 0 { login.clone() } else { lists.clone() }))
+        .attack(context, |n, round| Next::Send(if round == 0 { login.clone() } else { lists[n % 2].clone() }))
 }
 
 /// Triggers incidents in many rooms without a rotation, so that each step pages 100 members. Each member has a push subscription.
 pub fn page_all(context: &mut AttackContext) -> anyhow::Result<()> {
     create_rooms(context, STORM_ROOMS)?;
-    let key = context.prepare(["login|eve", "push"])?.pop().context("`push` is answered")?;
-    // The cluster's own public key is a valid key for a subscription.
-    let keys = format!("{}|{}", key.last.rsplit('|').next().unwrap_or_default(), "A".repeat(22));
-    let service = context.at.push_service;
+    let subscribe = subscribe_request(context)?;
     for n in 1..ENTRIES_MAX {
-        let account = [format!("create|m{n}"), "ticket".to_owned(), format!("push|{keys}|https://{service}/{n}")];
+        let account = [format!("create|m{n}"), "ticket".to_owned(), format!("{subscribe}{n}")];
         context.prepare(account.into_iter().chain(joins(STORM_ROOMS)))?;
     }
     let shortest_steps = (0..STORM_ROOMS).map(|room| format!("set|#r{room}|escalate|1m"));
@@ -149,7 +190,7 @@ pub fn create_full_rotations(context: &AttackContext) -> anyhow::Result<()> {
 }
 
 /// Creates [`FULL_ROOMS`] rooms of `eve` with the most incidents allowed, and returns the incidents' ids for each room.
-fn fill_with_incidents(context: &AttackContext) -> anyhow::Result<Vec<Vec<String>>> {
+pub fn fill_with_incidents(context: &AttackContext) -> anyhow::Result<Vec<Vec<String>>> {
     create_rooms(context, FULL_ROOMS)?;
     // A list shows 300 characters of each text, and these take four bytes each.
     let text = "🔥".repeat(400);
@@ -161,6 +202,21 @@ fn fill_with_incidents(context: &AttackContext) -> anyhow::Result<Vec<Vec<String
         rooms.push(ids.map(str::to_owned).collect());
     }
     Ok(rooms)
+}
+
+/// Creates [`NOTICE_ROOMS`] rooms in which `eve` is on call.
+fn create_own_rotations(context: &AttackContext) -> anyhow::Result<()> {
+    create_rooms(context, NOTICE_ROOMS)?;
+    let rotations = (0..NOTICE_ROOMS).map(|room| format!("set|#r{room}|rotation|eve"));
+    context.prepare(["login|eve".to_owned()].into_iter().chain(rotations)).map(drop)
+}
+
+/// Returns a request that subscribes to the siege's push service. It ends with the endpoint's path.
+fn subscribe_request(context: &AttackContext) -> anyhow::Result<String> {
+    let reply = context.prepare(["login|eve", "push"])?.pop().context("`push` is answered")?;
+    // The cluster's own public key is a valid key for a subscription.
+    let key = reply.last.rsplit('|').next().unwrap_or_default();
+    Ok(format!("push|{key}|{}|https://{}/device", "A".repeat(22), context.at.push_service))
 }
 
 /// Gives each of [`STORM_ROOMS`] rooms the most heartbeats allowed.

@@ -9,7 +9,7 @@ use anyhow::Context as _;
 
 use super::super::context::AttackContext;
 use super::super::swarm::{Next, Swarm};
-use super::oncall::{FULL_ROOMS, create_full_rotations, create_rooms};
+use super::oncall::{FULL_ROOMS, create_full_rotations, create_rooms, fill_with_incidents};
 use crate::http;
 
 const ENQUEUE: &str = "POST /v2/enqueue";
@@ -85,6 +85,12 @@ pub fn calendars(context: &mut AttackContext) -> anyhow::Result<()> {
     create_full_rotations(context)?;
     let feed = |room| http::request(&format!("GET /rooms/r{room}/oncall.ics"), "eve", b"").into();
     flood(context, &Vec::from_iter((0..FULL_ROOMS).map(feed)))
+}
+
+/// Asks for the health of paging without a login, while many rooms are full of incidents whose pages have failed.
+pub fn paging_health(context: &mut AttackContext) -> anyhow::Result<()> {
+    fill_with_incidents(context)?;
+    flood(context, &[http::anonymous_request("GET /health/paging", b"").into()])
 }
 
 /// Attacks all web ports. Connection `n` repeats request `n % requests.len()` until the end.
