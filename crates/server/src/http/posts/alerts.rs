@@ -59,7 +59,7 @@ struct Notification {
     /// The identifier of the alerts' group. Other senders may use the name for something that is not a string.
     #[serde(default)]
     group_key: Value,
-    /// The status of the whole group, including the alerts that were left out.
+    /// The status of the group. Alertmanager computes it only from the alerts that it has not left out.
     #[serde(default)]
     status: Value,
 }
@@ -69,7 +69,7 @@ struct Notification {
 pub struct AlertGroup {
     /// The `groupKey`, which all notifications of the group share. It is empty if the sender gives none.
     pub key: String,
-    /// Whether the group or any of its alerts is firing.
+    /// Whether the group or any of its alerts is firing. Alerts that were left out count as firing, because their status is unknown.
     pub is_firing: bool,
     /// Identifies what the text says. It leaves out the links, in which the copies from two Alertmanagers differ.
     pub content: Fingerprint,
@@ -174,7 +174,7 @@ impl Notification {
     }
 
     fn group(&self) -> AlertGroup {
-        let is_firing = self.status == FIRING || self.firing_alerts().next().is_some();
+        let is_firing = self.status == FIRING || self.truncated_alerts > 0 || self.firing_alerts().next().is_some();
         let alerts = Fingerprint::of_set(self.alerts.iter().map(Alert::content));
         let content = Fingerprint::of([self.heading(), self.truncated_alerts.to_string(), alerts.to_string()]);
         let outages = self.alerts.iter().map(|alert| {
@@ -198,9 +198,10 @@ impl Notification {
         let shared = self.shared_labels();
         let shared_runbook = self.shared_runbook();
         let mut text = self.heading();
-        if self.status == FIRING && self.truncated_alerts > 0 && self.firing_alerts().next().is_none() {
+        if self.truncated_alerts > 0 && self.firing_alerts().next().is_none() {
             // Otherwise a page would begin with RESOLVED.
-            text.push_str("FIRING alerts that are not listed here\n");
+            text.push_str(if self.status == FIRING { "FIRING" } else { "POSSIBLY FIRING" });
+            text.push_str(" alerts that are not listed here\n");
         }
         let mut bytes = END_BYTES + in_message(&text);
         let mut left_out = BTreeMap::new();

@@ -58,12 +58,16 @@ fn the_time_is_the_newest_start_or_the_last_real_end() {
 }
 
 #[test]
-fn a_group_fires_if_it_or_any_alert_says_so() {
-    for (of_group, of_alert, is_firing) in
-        [("firing", "resolved", true), ("resolved", "firing", true), ("resolved", "resolved", false)]
-    {
-        let body = json!({ "status": of_group, "truncatedAlerts": 2, "alerts": [alert(of_alert)] });
+fn a_group_fires_unless_all_its_alerts_are_known_to_be_resolved() {
+    for (of_group, of_alert, left_out, start) in [
+        ("firing", "resolved", 2, "FIRING"),
+        ("resolved", "firing", 0, "FIRING"),
+        ("resolved", "resolved", 2, "POSSIBLY FIRING"),
+        ("resolved", "resolved", 0, "RESOLVED"),
+    ] {
+        let body = json!({ "status": of_group, "truncatedAlerts": left_out, "alerts": [alert(of_alert)] });
         let (text, group) = read(body.to_string().as_bytes(), 8_000).expect("it is a notification");
-        assert_eq!((group.is_firing, text.starts_with("FIRING")), (is_firing, is_firing), "{body}");
+        assert!(text.starts_with(start), "{text}");
+        assert_eq!(group.is_firing, start != "RESOLVED", "{body}");
     }
 }
