@@ -49,15 +49,15 @@ fn alert(at: usize) -> String {
 }
 
 /// A running Alertmanager. It ends with this value.
-struct Alertmanager {
-    address: SocketAddr,
+pub struct Alertmanager {
+    pub address: SocketAddr,
     _program: Killed,
     _folder: tempfile::TempDir,
 }
 
 impl Alertmanager {
     /// Whether the tests with Alertmanager can run. Says why if they cannot.
-    fn is_installed() -> bool {
+    pub fn is_installed() -> bool {
         let is_installed = [ALERTMANAGER, TEMPLATES].iter().all(|file| Path::new(file).exists());
         if !is_installed {
             let _ = writeln!(io::stderr(), "\nNOT TESTED: a current Alertmanager: `.ci/packages` installs it");
@@ -66,7 +66,7 @@ impl Alertmanager {
     }
 
     /// Starts Alertmanager with this config, and waits until it listens.
-    fn start(config: &str) -> Self {
+    pub fn start(config: &str) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         std::fs::write(folder.path().join("alertmanager.yml"), config).expect("written");
         let address = SocketAddr::from(([127, 0, 0, 1], free_ports(1).expect("a free port")[0]));
@@ -88,7 +88,7 @@ impl Alertmanager {
     }
 
     /// Adds up all series of one of Alertmanager's counters.
-    fn count(&self, name: &str) -> u64 {
+    pub fn count(&self, name: &str) -> u64 {
         let metrics = get(self.address, "/metrics", "").2;
         let series = metrics.lines().filter(|line| line.starts_with(name));
         series.filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok()).sum()
