@@ -16,7 +16,7 @@ use crate::wire::paging::{AttemptEnd, AttemptId, PageRequest, PagingLine};
 /// The number of other replicas that run the command for one page.
 const RUNS_MAX: usize = 2;
 /// The next replica is asked after this long without an answer, so that one command that hangs does not hold the page for its 30 seconds.
-/// A silent replica is not awaited for longer.
+/// A replica that is out of reach is not awaited for longer.
 const PATIENCE: Duration = Duration::from_secs(12);
 /// How long an answer is awaited: the time for a confirmation, and for the command.
 const ANSWER_MAX: Duration = Duration::from_secs(45);
@@ -81,6 +81,13 @@ impl Retries {
         }
     }
 
+    /// Repeats the requests that a peer has not answered, because they or their answers may have been lost with its previous link.
+    pub fn on_link_up<Tag>(&self, cx: &mut TaskContext<'_, Tag>, peer: ReplicaId) {
+        for (id, retry) in self.pages.iter().filter(|(_, retry)| retry.awaited.contains_key(&peer)) {
+            cx.send_to_peer(peer, retry.line(*id));
+        }
+    }
+
     /// Asks the next peers, and returns the pages that have ended. A page has no result if this replica has stopped leading before it
     /// could try everything. Its step then stays due, and the next leader sends it.
     pub fn advance<Tag>(&mut self, cx: &mut TaskContext<'_, Tag>) -> Vec<(PageId, Option<PageResult>)> {
@@ -92,8 +99,8 @@ impl Retries {
                 continue;
             }
             retry.awaited.retain(|peer, since| {
-                let limit = if cx.cluster.is_silent(*peer) { PATIENCE } else { ANSWER_MAX };
-                cx.cluster.links.contains(*peer) && now < *since + limit
+                let limit = if is_reachable(cx, *peer) { ANSWER_MAX } else { PATIENCE };
+                now < *since + limit
             });
             if let Some(peer) = retry.next_peer(cx, &self.misses) {
                 log::info!("a page in {} has not gone out: asking replica {peer} to send it", retry.request.room_name);
@@ -101,8 +108,7 @@ impl Retries {
                 retry.awaited.insert(peer, now);
                 retry.runs += 1;
                 *self.misses.entry(peer).or_default() += 1;
-                let line = PagingLine::Try(AttemptId { term: retry.term, page: id.0 }, retry.request.clone());
-                cx.send_to_peer(peer, PeerLine::Paging(Box::new(line)));
+                cx.send_to_peer(peer, retry.line(*id));
             }
             if retry.awaited.is_empty() && now >= retry.not_before {
                 ended.push((*id, Some(retry.result)));
@@ -115,11 +121,19 @@ impl Retries {
     }
 }
 
+fn is_reachable(cx: &Context, peer: ReplicaId) -> bool {
+    cx.cluster.links.contains(peer) && !cx.cluster.is_silent(peer)
+}
+
 impl Retry {
+    fn line(&self, id: PageId) -> PeerLine {
+        PeerLine::Paging(Box::new(PagingLine::Try(AttemptId { term: self.term, page: id.0 }, self.request.clone())))
+    }
+
     /// Returns the peer to ask now, if there is one.
     fn next_peer(&self, cx: &Context, misses: &BTreeMap<ReplicaId, u64>) -> Option<ReplicaId> {
         let is_waiting =
-            self.awaited.iter().any(|(peer, since)| cx.now.at < *since + PATIENCE && !cx.cluster.is_silent(*peer));
+            self.awaited.iter().any(|(peer, since)| cx.now.at < *since + PATIENCE && is_reachable(cx, *peer));
         if is_waiting || self.is_obsolete || self.runs >= RUNS_MAX || cx.formats.allowed < PAGE_RESULTS {
             return None;
         }

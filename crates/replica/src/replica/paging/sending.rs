@@ -68,7 +68,12 @@ impl Pager {
         self.advance(cx);
     }
 
-    /// Handles a leader's request to send a page.
+    /// Handles a new link to a peer that reads log format 16.
+    pub fn on_link_up(&self, cx: &mut Cx<'_>, peer: ReplicaId) {
+        self.retries.on_link_up(cx, peer);
+    }
+
+    /// Handles a leader's request to send a page. The leader repeats it on each new link.
     pub fn on_attempt_requested(
         &mut self,
         cx: &mut Cx<'_>,
@@ -76,6 +81,9 @@ impl Pager {
         attempt: AttemptId,
         request: PageRequest,
     ) {
+        if self.dispatcher.standby.contains(attempt) {
+            return;
+        }
         let can_run = !cx.is_stopping
             && self.dispatcher.free_slots(true) > 0
             && cx.paging_setups.has_command_for(cx.id(), &request.room_name);

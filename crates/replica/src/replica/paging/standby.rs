@@ -31,6 +31,10 @@ impl Standby {
         self.0.len()
     }
 
+    pub fn contains(&self, id: AttemptId) -> bool {
+        self.0.values().any(|attempt| attempt.id == id)
+    }
+
     pub fn begin(&mut self, page: PageId, leader: ReplicaId, id: AttemptId, room: Name) {
         self.0.insert(page, Attempt { leader, id, room });
     }

@@ -8,7 +8,15 @@ use crate::wire::PeerLine;
 use crate::wire::paging::{PagingLine, PagingSetup};
 
 impl Replica {
-    pub(super) fn share_paging_setup(&mut self, peer: ReplicaId) {
+    pub(super) fn resume_paging_with(&mut self, peer: ReplicaId) {
+        self.share_paging_setup(peer);
+        let Self { cx, requests, clients, tasks, .. } = self;
+        if cx.formats.is_read_by(peer, PAGE_RESULTS) {
+            tasks.pager.run(cx, requests, &clients.online, |pager, cx| pager.on_link_up(cx, peer));
+        }
+    }
+
+    fn share_paging_setup(&mut self, peer: ReplicaId) {
         let cx = &mut self.cx;
         if cx.formats.is_read_by(peer, PAGE_RESULTS) {
             cx.send_to_peer(peer, PeerLine::Paging(Box::new(PagingLine::Setup(cx.paging_setups.own().clone()))));

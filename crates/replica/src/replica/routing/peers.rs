@@ -28,7 +28,7 @@ impl Replica {
         self.forgetting.on_link_up(cx, id);
         cx.act(Action::Heartbeat(ToHeartbeat::DataLink(id, (peer.reads >= PINGS).then_some(peer.run))));
         cx.step(Input::LinkUp(peer));
-        self.share_paging_setup(id);
+        self.resume_paging_with(id);
     }
 
     pub(super) fn on_link_down(&mut self, id: ReplicaId) {
