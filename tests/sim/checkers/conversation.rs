@@ -470,6 +470,8 @@ impl Conversation {
             ("retry", _, ["ack", ..]) => self.mode = Mode::Manual,
             ("err", _, ["ack", ..]) if self.mode == Mode::Automatic => self.mode = Mode::Unsure,
             ("ok", word, [op, ..]) => ensure!(Order, word == *op, "{asked:?} is answered with {line:?}"),
+            // A replica that stops refuses requests without looking at them, so the previous login stays.
+            ("retry", "DRAINING", ["login" | "create", ..]) => self.login_failed = true,
             ("err" | "retry", _, ["login" | "create", ..]) => {
                 self.principal = Principal::Nobody;
                 self.login_failed = true;

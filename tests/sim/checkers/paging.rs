@@ -31,7 +31,7 @@ use super::{Invariant, ensure, fail};
 use crate::sim::oncall::COMMAND_ROOMS;
 use crate::sim::run::Summary;
 use crate::sim::world::{MS, SECOND, Time, true_clock_at};
-use attempts::Attempt;
+use attempts::{Attempt, AttemptRun};
 pub use results::Untried;
 
 /// The number of commands that the specification allows at a time.
@@ -42,8 +42,8 @@ const CLOCK_TOLERANCE: u64 = 500;
 const URGENT_PAUSE_MAX: u64 = 10_000;
 /// How long a step may be due, in addition to two pauses for bundling, before the watchdog must learn of it.
 const OVERDUE_AFTER: Time = 60 * SECOND;
-/// How long a leader waits for the answer to an attempt.
-const ANSWER_MAX: Time = 45 * SECOND;
+/// How long a leader waits for the answer of a replica that it cannot reach.
+const ANSWER_MAX: Time = 12 * SECOND;
 /// The kinds of events that concern an incident.
 const INCIDENT_EVENTS: [&str; 7] =
     ["triggered", "paged", "page_result", "acknowledged", "escalated", "resolved", "expired"];
@@ -133,6 +133,7 @@ pub struct Paging {
     /// The pages that leaders have sent themselves.
     pub pages: Vec<SentPage>,
     pub attempts: Vec<Attempt>,
+    attempt_runs: Vec<AttemptRun>,
     pub untried: Vec<Untried>,
     rooms_with_failures: BTreeSet<u64>,
     /// How often each notable case has occurred.
@@ -461,8 +462,10 @@ impl Paging {
 
     /// Records that a command or a push has ended.
     pub fn record_end(&mut self, pager: Pager, id: PageId, channel: Channel, outcome: PageResult) {
-        if let Some(attempt) = self.attempts.iter_mut().find(|attempt| attempt.running_in(pager) == Some(id)) {
-            attempt.outcome = Some(outcome);
+        if let Some(run) = self.attempt_runs.extract_if(.., |run| (run.pager, run.page) == (pager, id)).next() {
+            for at in run.attempts {
+                self.attempts[at].outcomes.push(outcome);
+            }
             return;
         }
         let page = self.find_page(pager, id).expect("it has begun");
@@ -474,11 +477,10 @@ impl Paging {
     pub fn has_page_from_before(&self, pager: Pager, time: Time) -> bool {
         let is_awaited =
             |one: &Attempt| one.leader == pager && !one.has_answer_arrived && self.now() < one.asked_at + ANSWER_MAX;
+        let mut running = self.attempt_runs.iter().filter(|run| run.pager == pager).flat_map(|run| &run.attempts);
         self.pages.iter().any(|page| page.pager == pager && page.began < time && !page.running.is_empty())
-            || self
-                .attempts
-                .iter()
-                .any(|one| one.asked_at < time && (is_awaited(one) || one.running_in(pager).is_some()))
+            || self.attempts.iter().any(|one| one.asked_at < time && is_awaited(one))
+            || running.any(|at| self.attempts[*at].asked_at < time)
     }
 }
 

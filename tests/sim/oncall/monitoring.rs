@@ -44,13 +44,12 @@ impl World {
             *until = self.slow_net_until.max(self.lossy_heartbeats_until).max(*until);
             self.check_status(host);
         }
-        for Untried { incident, leader, host, since } in std::mem::take(&mut self.checkers.paging.untried) {
-            let could_help = self.is_configured(host) && self.has_been_reachable(leader, host, since);
-            ensure!(
-                Attempts,
-                !could_help,
-                "host {leader} gives up a page for {incident}, and host {host} has not failed"
-            );
+        for Untried { incident, leader, hosts, attempts, since } in std::mem::take(&mut self.checkers.paging.untried) {
+            let configured = hosts.into_iter().filter(|host| self.is_configured(*host));
+            let (reachable, others): (Vec<_>, Vec<_>) =
+                configured.partition(|host| self.has_been_reachable(leader, *host, since));
+            let is_excused = reachable.is_empty() || others.len() >= attempts;
+            ensure!(Attempts, is_excused, "host {leader} gives up a page for {incident} without hosts {reachable:?}");
         }
     }
 

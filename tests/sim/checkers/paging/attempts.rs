@@ -5,8 +5,8 @@ use plainsong_replica::replica::paging::{Page, PageId};
 use plainsong_replica::wire::paging::{AttemptEnd, AttemptId, PageRequest, PagingLine};
 
 use super::{Channel, Pager, Paging};
+use crate::sim::checkers::ensure;
 use crate::sim::checkers::model::{Model, Step};
-use crate::sim::checkers::{Invariant, ensure, fail};
 use crate::sim::world::Time;
 
 /// The number of other replicas that may run the command for one page.
@@ -21,13 +21,21 @@ pub struct Attempt {
     pub asked_at: Time,
     /// The host that was asked.
     pub host: usize,
-    /// The process that has received the request, and when.
-    received: Option<(Pager, Time)>,
-    /// The page for which that process has started its command.
-    page: Option<PageId>,
-    pub outcome: Option<PageResult>,
-    pub answer: Option<AttemptEnd>,
+    /// Each process that has received the request, and when. It is repeated on each new link.
+    receipts: Vec<(Pager, Time)>,
+    /// The outcomes of the commands that can have run for it.
+    pub outcomes: Vec<PageResult>,
+    pub answers: Vec<AttemptEnd>,
     pub has_answer_arrived: bool,
+}
+
+/// A command that is running for a leader.
+#[derive(Debug)]
+pub struct AttemptRun {
+    pub pager: Pager,
+    pub page: PageId,
+    /// The positions of the attempts that it can belong to. Two leaders can ask for the same page.
+    pub attempts: Vec<usize>,
 }
 
 impl Attempt {
@@ -35,9 +43,8 @@ impl Attempt {
         self.request.steps.iter().any(|one| (one.incident.0, one.version) == (incident, step.since))
     }
 
-    /// Returns the page for which a process is running this attempt's command.
-    pub fn running_in(&self, pager: Pager) -> Option<PageId> {
-        self.page.filter(|_| self.outcome.is_none() && self.received.is_some_and(|(by, _)| by == pager))
+    pub fn was_declined(&self) -> bool {
+        self.answers.contains(&AttemptEnd::Declined)
     }
 }
 
@@ -46,7 +53,13 @@ impl Paging {
     pub fn check_sent_line(&mut self, now: Time, from: Pager, to: usize, line: &PagingLine) {
         match line {
             PagingLine::Setup(_) => {}
+            PagingLine::Try(id, _) if self.attempts.iter().any(|one| (one.id, one.host) == (*id, to)) => {
+                self.count("repeated_attempts")
+            }
             PagingLine::Try(id, request) => {
+                let earlier = self.attempts.iter().filter(|one| one.id == *id && !one.was_declined()).count();
+                ensure!(Attempts, earlier < ATTEMPTS_MAX, "{earlier} replicas were asked for {request:?} already");
+                self.count(if earlier == 0 { "attempts" } else { "second_attempts" });
                 let own = self.find_page(from, PageId(id.page)).and_then(|page| page.command_outcome());
                 let has_failed = own.map_or(!from.is_configured, |outcome| outcome != PageResult::Accepted);
                 ensure!(Attempts, has_failed, "{from:?} passes on {request:?}, and its own command has not failed");
@@ -56,14 +69,13 @@ impl Paging {
                     request: request.clone(),
                     asked_at: now,
                     host: to,
-                    received: None,
-                    page: None,
-                    outcome: None,
-                    answer: None,
+                    receipts: Vec::new(),
+                    outcomes: Vec::new(),
+                    answers: Vec::new(),
                     has_answer_arrived: false,
                 });
             }
-            PagingLine::Tried(id, end) => self.attempt_mut(*id, from.host).answer = Some(*end),
+            PagingLine::Tried(id, end) => self.attempt_mut(*id, from.host).answers.push(*end),
         }
     }
 
@@ -73,7 +85,7 @@ impl Paging {
                 self.knows_rooms_since.entry(to.origin()).or_insert(now);
             }
             PagingLine::Setup(_) => {}
-            PagingLine::Try(id, _) => self.attempt_mut(*id, to.host).received = Some((to, now)),
+            PagingLine::Try(id, _) => self.attempt_mut(*id, to.host).receipts.push((to, now)),
             PagingLine::Tried(id, _) => self.attempt_mut(*id, from).has_answer_arrived = true,
         }
     }
@@ -86,26 +98,23 @@ impl Paging {
     pub fn check_attempt(&mut self, model: &Model, pager: Pager, page: &Page) {
         let incident = Self::check_description(model, page);
         let justifies = |attempt: &Attempt| {
-            let Some((by, received)) = attempt.received else { return false };
+            let Some(&(_, received)) = attempt.receipts.iter().find(|(by, _)| *by == pager) else { return false };
             let was_awaited = |step: &Step| !step.is_over() || received <= self.commits[&step.until].at;
-            (by, attempt.page, attempt.answer) == (pager, None, None)
+            attempt.answers.len() < attempt.receipts.len()
                 && model.name_of(attempt.request.account.0) == page.account.as_str()
                 && incident.steps.iter().any(|step| attempt.is_for(incident.id, step) && was_awaited(step))
         };
-        let Some(at) = self.attempts.iter().position(justifies) else {
-            fail(Invariant::Attempts, format!("{pager:?} sends {page:?}, which no majority can have confirmed"));
-        };
-        self.attempts[at].page = Some(page.id);
-        let runs =
-            self.attempts.iter().filter(|other| other.id == self.attempts[at].id && other.page.is_some()).count();
-        ensure!(Attempts, runs <= ATTEMPTS_MAX, "{runs} other replicas send {page:?}");
-        self.count(if runs == 1 { "attempts" } else { "second_attempts" });
+        let attempts: Vec<usize> = (0..self.attempts.len()).filter(|at| justifies(&self.attempts[*at])).collect();
+        ensure!(Attempts, !attempts.is_empty(), "{pager:?} sends {page:?}, which no majority can have confirmed");
+        self.attempt_runs.push(AttemptRun { pager, page: page.id, attempts });
         self.check_command(pager, page);
     }
 
     /// Returns the pages whose command a process is running, for itself or for a leader.
     pub fn running_commands(&self, pager: Pager) -> Vec<PageId> {
         let own = self.pages.iter().filter(|page| page.pager == pager && page.running.contains(&Channel::Command));
-        own.map(|page| page.id).chain(self.attempts.iter().filter_map(|one| one.running_in(pager))).collect()
+        own.map(|page| page.id)
+            .chain(self.attempt_runs.iter().filter(|run| run.pager == pager).map(|run| run.page))
+            .collect()
     }
 }

@@ -20,12 +20,15 @@ use crate::sim::world::{SECOND, Time};
 /// The time within which a process acts on a line that it has received, even if it is paused.
 const HANDLED_MAX: Time = 5 * SECOND;
 
-/// A failure that was logged without the answer of a host. That is right only if the leader could not reach it.
+/// A failure that was logged without the answers of some hosts. That is right only if the leader could not reach them, or has
+/// spent its attempts on those that it could not.
 #[derive(Debug)]
 pub struct Untried {
     pub incident: u64,
     pub leader: usize,
-    pub host: usize,
+    pub hosts: Vec<usize>,
+    /// The number of attempts that were left for them.
+    pub attempts: usize,
     /// Since when the step was awaited.
     pub since: Time,
 }
@@ -109,7 +112,7 @@ impl Paging {
             (*channel == Channel::Command) == report.is_listed && *outcome != PageResult::Killed
         })
         .map(|(_, outcome)| *outcome)
-        .chain(self.attempts_for(claim, account).filter_map(|attempt| attempt.outcome))
+        .chain(self.attempts_for(claim, account).flat_map(|attempt| attempt.outcomes.clone()))
         .collect()
     }
 
@@ -123,17 +126,21 @@ impl Paging {
     /// Records the hosts that might still have sent a page which is logged as failed.
     fn record_untried(&mut self, claim: &Claim, account: u64) {
         let attempts: Vec<Attempt> = self.attempts_for(claim, account).cloned().collect();
-        let may_ask_more = attempts.iter().filter(|one| one.answer != Some(AttemptEnd::Declined)).count()
-            < ATTEMPTS_MAX
-            && attempts.iter().all(|one| one.answer != Some(AttemptEnd::Obsolete));
         let leader = claim.pager.host;
-        for host in (0..self.turns.len()).filter(|host| *host != leader) {
-            let asked = || attempts.iter().filter(|one| one.host == host);
-            let has_failed = asked().any(|one| one.answer.is_some() && one.outcome != Some(PageResult::Accepted));
-            if !has_failed && (may_ask_more || asked().count() > 0) {
-                let since = self.commits[&claim.step.since].at;
-                self.untried.push(Untried { incident: claim.incident.id, leader, host, since });
+        let since = self.commits[&claim.step.since].at;
+        let untried = |hosts, attempts| Untried { incident: claim.incident.id, leader, hosts, attempts, since };
+        let (asked, others): (Vec<usize>, Vec<usize>) = (0..self.turns.len())
+            .filter(|host| *host != leader)
+            .partition(|host| attempts.iter().any(|one| one.host == *host));
+        for host in asked {
+            let mut answers = attempts.iter().filter(|one| one.host == host).flat_map(|one| &one.answers);
+            if answers.all(|answer| *answer == AttemptEnd::Ran(PageResult::Accepted)) {
+                self.untried.push(untried(vec![host], 1));
             }
+        }
+        if !attempts.iter().any(|one| one.answers.contains(&AttemptEnd::Obsolete)) {
+            let spent = attempts.iter().filter(|one| !(one.was_declined() && one.has_answer_arrived)).count();
+            self.untried.push(untried(others, ATTEMPTS_MAX.saturating_sub(spent)));
         }
     }
 }

@@ -1,6 +1,7 @@
 //! A page whose command fails goes out from another replica, or to the next person.
 
 use super::*;
+use crate::sim::net::{Kind, Wire};
 use crate::sim::oncall::CommandState::{Fails, Hangs, Missing, Works};
 use crate::sim::sites::Sites;
 
@@ -88,7 +89,7 @@ fn a_replica_that_hangs_does_not_keep_a_failed_page_from_the_next_person_for_30_
         } else {
             // This command can still succeed, so the page has not failed until it has timed out.
             world.set_command(second, Hangs);
-            world.await_condition(MINUTE, |world| world.checkers.paging.attempts[0].outcome.is_some());
+            world.await_condition(MINUTE, |world| !world.checkers.paging.attempts[0].outcomes.is_empty());
         }
         world.await_page(2, RESCUE_MAX);
         assert_eq!(world.paged_names(), ["anna", "bob"]);
@@ -105,6 +106,28 @@ fn a_replica_that_stalls_for_a_moment_is_asked_if_all_others_fail() {
     world.run_for(SECOND);
     world.trigger();
     assert_eq!(world.await_results(1, RESCUE_MAX), ["anna accepted"]);
+}
+
+/// The link breaks while the request is on its way, while the command runs, or while the answer is on its way.
+#[test]
+fn an_attempt_outlasts_a_broken_link() {
+    for (delay, commands) in [(0, 1), (200 * MS, 1), (2 * SECOND, 2)] {
+        let mut world = start_slow_team(8, Scenario { sites: Some(Sites::three([20; 3])), ..scenario() });
+        world.scenario.on_call.as_mut().expect("the world has paging").delivery_time = SECOND..SECOND + 1;
+        world.set_all_commands(Fails);
+        world.trigger();
+        let helper = world.await_attempt();
+        world.set_command(helper, Works);
+        let until = world.now + delay;
+        world.await_condition(MINUTE, |world| {
+            world.now >= until || !world.checkers.paging.attempts[0].answers.is_empty()
+        });
+        let wire = Wire::between(Kind::Data, world.current_leader(), helper);
+        world.break_link(wire, world.net.intact_generation(wire).expect("the link is up"));
+        assert_eq!(world.await_results(1, 5 * SECOND), ["anna accepted"], "after {delay} us");
+        world.run_for(2 * SECOND);
+        assert_eq!(world.checkers.paging.attempts[0].outcomes.len(), commands, "after {delay} us");
+    }
 }
 
 #[test]
@@ -146,7 +169,7 @@ fn another_replica_does_not_send_a_page_that_was_acknowledged_meanwhile() {
     world.request(&format!("acknowledge|{id}"));
     assert_eq!(world.await_attempt(), helper);
     assert_eq!(world.await_results(1, RESCUE_MAX), ["anna failed"]);
-    assert!(world.checkers.paging.attempts.iter().all(|attempt| attempt.outcome.is_none()));
+    assert!(world.checkers.paging.attempts.iter().all(|attempt| attempt.outcomes.is_empty()));
 }
 
 #[test]
