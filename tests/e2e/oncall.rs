@@ -10,3 +10,5 @@ mod refusals;
 mod rotations;
 mod steps;
 mod team;
+mod upgrade;
+mod visibility;

@@ -40,7 +40,7 @@ const LINE_BYTES_MAX: usize = 400;
 /// A text that takes more than a page of SQLite.
 const LONG_TEXT: (&str, usize) = ("long, ", 1_000);
 /// The events that are a part of the answer to `history` and `find`.
-const ABOUT_MESSAGES: [&str; 12] = [
+const ABOUT_MESSAGES: [&str; 13] = [
     "replied",
     "mentioned",
     "file",
@@ -49,6 +49,7 @@ const ABOUT_MESSAGES: [&str; 12] = [
     "pinned",
     "triggered",
     "paged",
+    "page_result",
     "acknowledged",
     "escalated",
     "resolved",

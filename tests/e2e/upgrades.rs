@@ -38,8 +38,18 @@ const ARGUMENTS: &str = "PLAINSONG_ARGUMENTS";
 #[test]
 #[ignore = "the script starts it"]
 fn a_later_release() {
+    run_with_formats(LATER);
+}
+
+/// Returns the line of shell that starts a replica through an ignored test which calls [`run_with_formats`].
+pub fn shell_line_of(test: &str) -> String {
+    let this = std::env::current_exe().expect("this program");
+    format!("{ARGUMENTS}=\"$*\" exec {} --exact {test} --ignored --nocapture", this.display())
+}
+
+pub fn run_with_formats(formats: Formats) {
     let arguments = std::env::var(ARGUMENTS).expect("the script sets it");
-    LATER.override_for_test();
+    formats.override_for_test();
     plainsong_server::logging::init();
     let exit = plainsong::run(["plainsong"].into_iter().chain(arguments.split(' ')));
     std::process::exit(exit as i32);
@@ -56,9 +66,7 @@ fn a_later_release_comes_and_goes_one_replica_at_a_time_until_it_is_used_and_the
         return;
     }
     let _turn = together();
-    let this = std::env::current_exe().expect("this program");
-    let later =
-        format!("{ARGUMENTS}=\"$*\" exec {} --exact upgrades::a_later_release --ignored --nocapture", this.display());
+    let later = shell_line_of("upgrades::a_later_release");
     let options = ClusterOptions { replicas: 3, ..ClusterOptions::default() };
     let mut installed = Installed::start(binary(), &later, &options, |_| {});
     let crew = Crew::start(&installed.cluster, &[("writer", &[3, 2, 1])]);

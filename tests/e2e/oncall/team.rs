@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{OnceLock, RwLockReadGuard};
 
-use drill::{Cluster, ClusterOptions, Host, LineClient, wait_until};
+use drill::{Cluster, ClusterOptions, DrillError, Host, LineClient, wait_until};
 
 use crate::harness::{PATIENCE, UNHURRIED, binary, together};
 use crate::person::matches;
@@ -26,9 +26,11 @@ const BATCH: usize = 100;
 /// The kinds of event that belong to paging.
 const PAGING_EVENTS: [&str; 7] = ["oncall", "triggered", "paged", "acknowledged", "escalated", "resolved", "expired"];
 
-/// Appends one line for each page to a file for its room. It fails if the incident's text says so.
+/// Appends one line for each page to a file for its room. It fails if the incident's text says so. A test can add lines for one
+/// replica, in a file that is named after its process.
 const RECORDER: &str = r#"#!/bin/sh
 text=$(cat)
+[ ! -e "$0.$PPID" ] || . "$0.$PPID"
 printf '%s|%s|%s|%s|%s|%s\n' "$1" "$2" "$3" "$4" "$5" "$text" >> "$0.$2"
 [ "$text" != 'the command fails' ]
 "#;
@@ -38,20 +40,35 @@ const RECORDER_FILE: &str = "record-page";
 ///
 /// A test with hundreds of requests starts a single replica, which answers them sooner, and delays no other test.
 pub fn start_cluster(replicas: u16) -> Cluster {
+    start_cluster_with(replicas, "")
+}
+
+/// Starts replicas with further settings in the section `oncall`.
+pub fn start_cluster_with(replicas: u16, oncall: &str) -> Cluster {
+    let options = cluster_options(replicas, oncall);
+    Cluster::start_on(binary(), &options, &Host::loopback(replicas), install_recorder)
+        .expect("a new cluster elects a leader")
+}
+
+pub fn cluster_options(replicas: u16, oncall: &str) -> ClusterOptions {
     let rooms: Vec<String> = (0..TEAMS_MAX).map(|team| format!("'#ops{}'", suffix(team))).collect();
     let extra = format!(
         "{UNHURRIED}\nrequest_timeout_ms: 30000\npush: {{ hosts: ['localhost:1'] }}\n\
-         oncall: {{ command: ./{RECORDER_FILE}, rooms: [{}], min_seconds: 1 }}",
+         oncall: {{ command: ./{RECORDER_FILE}, rooms: [{}], min_seconds: 1, {oncall} }}",
         rooms.join(", ")
     );
-    let options = ClusterOptions { replicas, extra };
-    let cluster = Cluster::start_on(binary(), &options, &Host::loopback(replicas), |cluster| {
-        let path = cluster.config().with_file_name(RECORDER_FILE);
-        fs::write(&path, RECORDER).expect("the cluster's directory is writable");
-        fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("the file is ours");
-        cluster.add_ports("web_port")
-    });
-    cluster.expect("a new cluster elects a leader")
+    ClusterOptions { replicas, extra }
+}
+
+pub fn recorder(cluster: &Cluster) -> PathBuf {
+    cluster.config().with_file_name(RECORDER_FILE)
+}
+
+/// Writes the command, and adds the web ports to which its links lead.
+pub fn install_recorder(cluster: &Cluster) -> Result<(), DrillError> {
+    fs::write(recorder(cluster), RECORDER).expect("the cluster's directory is writable");
+    fs::set_permissions(recorder(cluster), fs::Permissions::from_mode(0o755)).expect("the file is ours");
+    cluster.add_ports("web_port")
 }
 
 /// Returns the cluster of the tests that stop no replica.
@@ -160,6 +177,12 @@ impl Connection {
         final_lines
     }
 
+    /// Returns the `event` and `msg` lines that have arrived by the end of the reply to a request.
+    pub fn pushed_by(mut self, request: &str) -> VecDeque<String> {
+        self.request(request);
+        self.pushed
+    }
+
     /// Returns the next `event` or `msg` line, and waits for one if necessary.
     pub fn next_pushed(&mut self) -> String {
         self.pushed.pop_front().unwrap_or_else(|| self.read_line())
@@ -259,6 +282,12 @@ impl Team {
         let last = reply.last().expect("a reply has a final line");
         let is_right = names.join(",") == order && matches(&format!("ok|oncall|#ops|{next_change}"), last);
         assert!(is_right, "at {time:?}, expected {order} until {next_change}, got {reply:#?}");
+    }
+
+    /// Skips the `event` and `msg` lines up to one that matches the pattern, and returns that.
+    pub fn await_pushed(&mut self, pattern: &str) -> String {
+        let mut lines = std::iter::repeat_with(|| self.watcher.next_pushed()).take(BATCH);
+        lines.find(|line| matches(pattern, line)).unwrap_or_else(|| panic!("no line matches {pattern}"))
     }
 
     /// Waits for the next event of paging, and returns its whole line.

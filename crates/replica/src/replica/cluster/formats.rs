@@ -189,6 +189,14 @@ mod tests {
     }
 
     #[test]
+    fn a_wanted_format_that_a_voter_lacks_does_not_hold_up_the_required_one() {
+        let (mut replica, now) = leader(machine::Formats { wants: |_| Format(2), ..NEWER });
+        replica.cx.request_format_for(&EXPIRE);
+        assert_eq!(applies(&mut replica, now), (vec![Body::Allow(Format(1))], None));
+        assert!(replica.cx.request_format_for(&EXPIRE).is_none());
+    }
+
+    #[test]
     fn a_new_leader_does_not_allow_a_format_again() {
         let (mut replica, now) = leader(NEWER);
         replica.cx.formats.allowed = Format(1);
