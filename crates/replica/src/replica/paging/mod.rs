@@ -32,6 +32,7 @@ use plainsong_consensus::Term;
 use crate::machine::formats::{PAGE_RESULTS, PAGING};
 use crate::replica::fair_use::user::User;
 use crate::replica::tasks::{Consistency, LeaderTask, TaskContext, TaskReply};
+use crate::wire::paging::PageRequest;
 pub use dispatcher::{COMMANDS_MAX, PAGES_MAX};
 use dispatcher::{Dispatcher, PageEnd};
 use journal::Journal;
@@ -245,7 +246,7 @@ impl Pager {
             lane.wait_for_slot(room);
         }
         for (id, request) in dispatch.pages {
-            sending::confirm(cx, Tag::Confirm(term, id), request, uses_command);
+            confirm(cx, Tag::Confirm(term, id), request, uses_command);
         }
         for time in work.next_due.into_iter().chain(dispatch.paused_until) {
             self.wake_room(room, time);
@@ -325,6 +326,13 @@ impl LeaderTask for Pager {
         }
         self.advance(cx);
     }
+}
+
+/// Asks a majority whether a page is still needed. A replica that is cut off must not page for an incident that has been acknowledged.
+fn confirm(cx: &mut Cx<'_>, tag: Tag, request: PageRequest, uses_command: bool) {
+    let PageRequest { room, account, steps, .. } = request;
+    let query = Query::Paging(PagingQuery::ConfirmPage { room, account, steps });
+    cx.read(tag, query, Consistency::Linearizable, fair_share_of(uses_command));
 }
 
 /// Returns the user whose share of the replica's time the queries for a room use.

@@ -2,23 +2,15 @@
 
 use std::sync::Arc;
 
-use chat::{Command, ConfirmedPage, PageResult, PagingQuery, Pushed, Query, SubscriptionId};
+use chat::{Command, ConfirmedPage, PageResult, Pushed, SubscriptionId};
 use plainsong_consensus::ReplicaId;
 
 use super::dispatcher::PageEnd;
 use super::page::{Page, PageId, PagePush};
-use super::{Cx, Pager, Tag, fair_share_of, now};
+use super::{Cx, Pager, Tag, confirm, now};
 use crate::replica::events::Action;
 use crate::replica::notifications::pushes::PushEnd;
-use crate::replica::tasks::Consistency;
 use crate::wire::paging::{AttemptEnd, AttemptId, PageRequest};
-
-/// Asks a majority whether a page is still needed. A replica that is cut off must not page for an incident that has been acknowledged.
-pub(super) fn confirm(cx: &mut Cx<'_>, tag: Tag, request: PageRequest, uses_command: bool) {
-    let PageRequest { room, account, steps, .. } = request;
-    let query = Query::Paging(PagingQuery::ConfirmPage { room, account, steps });
-    cx.read(tag, query, Consistency::Linearizable, fair_share_of(uses_command));
-}
 
 impl Pager {
     /// Starts the command and the pushes of a page that a majority has confirmed.
