@@ -26,7 +26,11 @@ fn reports_create_a_heartbeat_keep_its_timeout_and_store_no_message() {
         last_report = millis(field(&listed[0], 3));
     }
     team.by("bob").expect(&format!("heartbeat|#ops|{}", "a-_9".repeat(16)), "ok|heartbeat|#ops|2");
+    assert_eq!(team.take_pushed(), [""; 0]);
     team.by("dave").expect("heartbeat|#ops|backup|0", "ok|heartbeat|#ops|1");
+    team.await_pushed(
+        "msg|*|@pager|#ops|*|dave has removed the heartbeat backup, so nobody is paged if that job stops.",
+    );
     team.by("dave").expect("heartbeat|#ops|backup|0", "ok|heartbeat|#ops|1");
     assert_eq!(team.take_pushed(), [""; 0]);
 }
@@ -52,6 +56,7 @@ fn a_silent_job_has_one_incident_at_a_time() {
     let (timer, _) = await_incident(&mut team, "carol");
     team.by("dave").expect("heartbeat|#ops|timer|0", "ok|heartbeat|#ops|1");
     team.expect_event("resolved|dave", &timer);
+    team.await_pushed("msg|*|@pager|*");
 
     team.by("anna").expect(&format!("resolve|{first}"), "ok|resolve|1");
     let resolved = team.expect_event("resolved|anna", &first);
@@ -61,7 +66,7 @@ fn a_silent_job_has_one_incident_at_a_time() {
     team.expect_event("resolved|bob", &second);
     assert_lines(&team.by("bob").request("heartbeat|#ops"), &["heartbeat|backup|1h|*|up", "ok|heartbeat|#ops|1"]);
     let missed = "alerts|heartbeat backup missed";
-    assert_eq!(team.messages(), [missed, "carol|heartbeat timer missed", missed]);
+    assert_lines(&team.messages(), &[missed, "carol|heartbeat timer missed", "@pager|*", missed]);
 }
 
 #[test]

@@ -11,6 +11,7 @@ fn trigger_and_await_page(team: &mut Team, fields: &str) -> String {
     let id = team.trigger(fields);
     team.expect_event("triggered|alerts", &id);
     team.expect_event("paged|anna", &id);
+    team.await_pushed(&format!("event|#ops|*|page_result|*|{id}|accepted|"));
     id
 }
 
@@ -23,6 +24,7 @@ fn members_see_an_incident_from_its_trigger_to_its_end() {
     assert_eq!(bob.next_pushed(), format!("event|#ops|{time}|triggered|alerts|{id}"));
     assert_eq!(bob.next_pushed(), format!("msg|{id}|alerts|#ops|{time}|disk 3 is full"));
     assert_lines(&[bob.next_pushed()], &[format!("event|#ops|*|paged|anna|{id}")]);
+    assert_lines(&[bob.next_pushed()], &[format!("event|#ops|*|page_result|anna|{id}|accepted|")]);
     bob.expect(&format!("acknowledge|{id}"), "ok|acknowledge|1");
     let listed = bob.request("incidents|#ops");
     assert_lines(&listed, &[&format!("incident|{id}|#ops|acknowledged|bob|disk 3 is full"), "ok|incidents|1"]);
@@ -189,7 +191,7 @@ fn a_change_that_is_repeated_with_its_key_is_done_once() {
     for (key, request) in requests.iter().enumerate() {
         answers.push(team.by("anna").expect(&format!("@k{key}|{request}"), &format!("@k{key}|ok|*")));
     }
-    team.take_pushed();
+    team.await_pushed("msg|*|@pager|*");
     let mut again = team.log_in(shared_cluster(), 2, "anna");
     for (key, request) in requests.iter().enumerate().rev() {
         again.expect(&format!("@k{key}|{request}"), &answers[key]);

@@ -182,7 +182,7 @@ fn a_room_has_at_most_a_hundred_names_overrides_and_heartbeats() {
 }
 
 #[test]
-fn a_room_has_at_most_a_thousand_unresolved_incidents() {
+fn a_room_has_at_most_a_thousand_unresolved_incidents_and_one_for_the_overflow() {
     if !takes_its_time() {
         return;
     }
@@ -193,17 +193,20 @@ fn a_room_has_at_most_a_thousand_unresolved_incidents() {
     team.by("anna").expect("acknowledge|#ops", "ok|acknowledge|1000");
     // So many events can overflow a connection's buffer, and the test needs one that has missed none.
     team.reconnect(&cluster, 1);
-    let cases = ["trigger|#ops|||one more", "heartbeat|#ops|backup|fail"];
-    assert_refused(&mut team, &cases.map(|request| ("alerts", request.to_owned(), "TOO_MANY")));
+    let overflow = team.trigger("||one more");
+    team.by("anna").expect("acknowledge|#ops", "ok|acknowledge|1");
+    team.by("alerts").expect("heartbeat|#ops|backup|fail", "ok|heartbeat|#ops|1");
     let alerts = team.by("alerts");
     alerts.expect("trigger|#ops||disk|disk 3 is still full", &format!("ok|trigger|{id}|changed|*"));
     alerts.expect("join|#dev", "ok|join|#dev|1");
     alerts.expect("trigger|#dev|||in another room", "ok|trigger|*|new|*");
     let listed = alerts.request("incidents");
-    assert_eq!((listed.len(), field(&listed[0], 1)), (1001, id.as_str()));
-    assert_lines(&listed[999..], &["incident|*|#ops|acknowledged|anna|alert 999", "ok|incidents|1000"]);
-    alerts.expect(&format!("resolve|{id}"), "ok|resolve|1");
+    assert_eq!((listed.len(), field(&listed[0], 1)), (1002, id.as_str()));
+    let last = format!("incident|{overflow}|#ops|triggered|*");
+    assert_lines(&listed[999..], &["incident|*|#ops|acknowledged|anna|alert 999", &last, "ok|incidents|1001"]);
+    alerts.request_all([id, overflow].map(|id| format!("resolve|{id}")));
     team.trigger("||one more");
+    assert_eq!(team.messages().pop().as_deref(), Some("alerts|one more"));
 }
 
 #[test]
