@@ -174,7 +174,7 @@ fn shape(line: &str) -> Vec<Field> {
     match (words.next().unwrap_or_default(), words.next().unwrap_or_default()) {
         ("event", _) => match words.nth(1) {
             Some("replied") => vec![Exact, Exact, Time, Exact, Exact, Id, Id],
-            Some("edited" | "reacted" | "mentioned") if words.nth(2).is_some() => {
+            Some("edited" | "reacted" | "mentioned" | "page_result") if words.nth(2).is_some() => {
                 vec![Exact, Exact, Time, Exact, Exact, Id, Exact]
             }
             Some("edited" | "mentioned" | "pinned") => vec![Exact, Exact, Time, Exact, Exact, Id],
