@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use drill::{Cluster, LineClient, STATUS_WAIT, wait_until};
 
-use crate::harness::{PATIENCE, five, together};
+use crate::harness::{PATIENCE, alone, five};
 use crate::tier::takes_its_time;
 use crate::transcript::{Names, Step, steps};
 
@@ -144,7 +144,8 @@ fn every_example_of_the_protocol_page_is_true() {
     if !takes_its_time() {
         return;
     }
-    let _turn = together();
+    // A busy disk delays elections, which changes the notes that an outage causes.
+    let _turn = alone();
     let steps = steps(PAGE).expect("the page is in form");
     let heard = steps.iter().filter(|(_, step)| matches!(step, Step::Heard(_))).count();
     assert!(heard > 40, "the page has lost its examples");
