@@ -1,4 +1,4 @@
-//! The monitoring machine: a fourth host, on which real programs run the [recipes](crate::recipes).
+//! The monitoring machine: a fourth host, on which real programs run the [recipes].
 
 use std::fs::{self, File};
 use std::path::PathBuf;
