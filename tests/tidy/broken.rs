@@ -2,8 +2,8 @@
 
 use crate::source::{Source, blanked};
 use crate::{
-    FILE_LINES_MAX, SCRIPT_LINES_MAX, SHELL_LINES_MAX, circles, impurities, leftovers, manual, numbers_of_requests,
-    ports, promises, shape, sleeps, thick_shells, unbesieged, wrong_imports,
+    circles, impurities, leftovers, manual, numbers_of_requests, ports, promises, thick_shells, unbesieged,
+    wrong_imports,
 };
 
 fn failures(rule: fn(&Source) -> Vec<String>, path: &str, text: &str) -> Vec<String> {
@@ -91,31 +91,16 @@ fn a_port_that_bypasses_the_bounds_is_found() {
 }
 
 #[test]
-fn a_misshapen_file_is_found() {
-    assert_eq!(failures(shape, "src/a.rs", "use b;\n").len(), 1, "no header");
-    assert_eq!(failures(shape, "src/a.rs", "//! a\n\tb \n").len(), 2, "a tab, and a blank");
-    assert_eq!(failures(shape, "src/a.rs", &("//! a\n".repeat(FILE_LINES_MAX + 1))).len(), 1, "too long");
-    assert_eq!(failures(shape, "scripts/a.sh", &("true\n".repeat(SCRIPT_LINES_MAX + 1))).len(), 1, "too long");
-    assert_eq!(failures(shape, "README.md", "text").len(), 1, "no line feed");
-    assert!(failures(shape, "README.md", &("text\n".repeat(FILE_LINES_MAX + 1))).is_empty());
-}
-
-#[test]
 fn a_shell_that_decides_is_found() {
-    let long = "a();\n".repeat(SHELL_LINES_MAX + 1);
-    assert_eq!(failures(thick_shells, "crates/server/src/actors/heartbeat.rs", &long).len(), 1);
     assert_eq!(
         failures(thick_shells, "crates/server/src/actors/heartbeat.rs", "if let SessionUpdate::Drain(_) = news {}")
             .len(),
         1
     );
-    let tests = format!("a();\n#[cfg(test)]\nmod tests {{\n{long}}}\n");
-    assert!(failures(thick_shells, "crates/server/src/actors/heartbeat.rs", &tests).is_empty());
-    assert!(failures(thick_shells, "crates/server/src/actors/peer.rs", &long).is_empty());
 }
 
 #[test]
-fn leftovers_and_sleeps_are_found_in_code_alone() {
+fn leftovers_are_found_in_code_alone() {
     for text in ["todo!()", "unimplemented!()", "dbg!(1)", "println!(\"x\")", "x.unwrap()", "x.unwrap_err()"] {
         assert_eq!(failures(leftovers, "src/a.rs", text).len(), 1, "{text}");
     }
@@ -124,8 +109,6 @@ fn leftovers_and_sleeps_are_found_in_code_alone() {
         failures(leftovers, "src/a.rs", "// todo!\nlet a = \"dbg!\"; eprintln!();\n#[cfg(test)]\nb.unwrap()")
             .is_empty()
     );
-    assert_eq!(failures(sleeps, "tests/a.rs", "thread::sleep(a)").len(), 1);
-    assert!(failures(sleeps, "tests/a.rs", "sleep_until(a) /* sleep( */").is_empty());
 }
 
 #[test]

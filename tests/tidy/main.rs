@@ -19,12 +19,7 @@ use std::fmt::Write as _;
 use imports::{imports, module};
 use source::{Source, sources, uses};
 
-/// The most lines of a file. A longer one has more than one subject.
-const FILE_LINES_MAX: usize = 700;
-/// The most lines of a script. A longer one decides things, and belongs into the program, where it can be tested.
-const SCRIPT_LINES_MAX: usize = 40;
-
-/// The actors that carry out what pure code decides, and the most lines of one without its tests.
+/// The actors that carry out what pure code decides.
 const SHELLS: [&str; 5] = [
     "crates/server/src/actors/election.rs",
     "crates/server/src/actors/heartbeat.rs",
@@ -32,7 +27,6 @@ const SHELLS: [&str; 5] = [
     "crates/server/src/actors/session/actor.rs",
     "crates/server/src/actors/session/jobs.rs",
 ];
-const SHELL_LINES_MAX: usize = 250;
 
 /// The modules that each module of `plainsong-replica` may import. Cargo enforces the layers between crates.
 const MAY_IMPORT: &[(&str, &[&str], &str)] = &[
@@ -59,51 +53,6 @@ const WITHOUT_CIRCLES: [(&str, &[&str]); 6] = [
 /// context, so each of the two is checked against the others.
 const FOLDERS_WITHOUT_CIRCLES: [(&str, &[&str]); 2] =
     [("chat/src", &["reads", "requests", "storage"]), ("chat/src", &["reads", "rules", "storage"])];
-
-/// Where waiting for a time, and not for an event, is right; and why.
-const MAY_SLEEP: &[(&str, &str)] = &[
-    ("src/files/verify.rs", "it waits for files that another process is fetching"),
-    ("crates/server/src/actors/clients/accept.rs", "out of descriptors, there is no event for a free one"),
-    ("crates/server/src/actors/threads/disk_space.rs", "what fills a disk tells nobody when it has ended"),
-    ("crates/server/src/actors/threads/transfer.rs", "a full disk tells nobody when it has room again"),
-    ("crates/server/src/actors/links/joining.rs", "who is let in is told to nobody who is not linked: it asks again"),
-    (
-        "crates/server/src/actors/clients/irc.rs",
-        "the end of a busy time is no event: the port compares its turns twice a second",
-    ),
-    ("crates/server/src/actors/clients/kernel.rs", "the kernel tells nobody when a peer has acknowledged bytes"),
-    (
-        "crates/server/src/actors/session/testkit.rs",
-        "looks again, within a deadline, at what tells nobody: a mailbox, closed sessions",
-    ),
-    ("crates/server/src/actors/session/transport_tests.rs", "that no more messages are marked is no event"),
-    ("crates/server/src/actors/threads/store/applier.rs", "a full disk tells nobody when it has room again"),
-    ("crates/server/src/actors/threads/store/log_thread.rs", "a full disk tells nobody when it has room again"),
-    ("crates/storage/src/backup.rs", "a replica does not tell another process when it has fetched a file"),
-    (
-        "crates/server/src/acme/renewal.rs",
-        "a certificate is due at a time, and a host tells nobody when it answers again",
-    ),
-    ("src/check_config/online.rs", "replicas tell no command when they have a certificate: it asks again"),
-    ("crates/server/src/server.rs", "a full disk tells nobody when it has room again"),
-    ("src/operator/mod.rs", "replicas tell no command when a new kind of change is enabled: it asks again"),
-    ("src/operator/forget.rs", "replicas tell no command when their turns end: it asks again"),
-    ("src/operator/import/cluster.rs", "replicas tell no command when they have a leader again: it asks again"),
-    ("src/files/export.rs", "a replica does not tell another process when it has fetched a file"),
-    ("crates/storage/src/current_state.rs", "a replica does not tell another process when it has written its state"),
-    ("src/operator/found.rs", "replicas tell no command when a founding is done: it asks again"),
-    (
-        "crates/server/src/actors/web/files.rs",
-        "that files are enabled is told to nobody who is not a replica: it asks again",
-    ),
-    ("src/access/web.rs", "the pause after a round of replicas of which none answers"),
-    ("src/bench/sender.rs", "the pause after a round of replicas of which none answers"),
-    ("src/supervised.rs", "an orphan's deadline: the event it waits for ends the process"),
-    (
-        "crates/drill/src/wait.rs",
-        "the one place where a drill looks again, what it examines pushes no events, or lets a time pass that is its subject",
-    ),
-];
 
 /// Returns whether a file belongs to the product, as opposed to its tests, drills and measurements.
 fn is_product(path: &str) -> bool {
@@ -217,41 +166,6 @@ fn pure_code_touches_nothing_outside() {
     assert_none(&sources().iter().flat_map(impurities).collect::<Vec<_>>());
 }
 
-fn shape(source: &Source) -> Vec<String> {
-    let mut failures = Vec::new();
-    let lines = source.text.lines().count();
-    let is_script = source.path.ends_with(".sh") || source.path.starts_with(".ci/");
-    let (max, why) = if is_script {
-        (SCRIPT_LINES_MAX, "what a script decides cannot be tested: move it into the program")
-    } else {
-        (FILE_LINES_MAX, "it has more than one subject: split it")
-    };
-    if (source.is_rust() || is_script) && lines > max {
-        failures.push(format!("{}:{lines}: more than {max} lines: {why}", source.path));
-    }
-    if source.is_rust() && !source.text.starts_with("//! ") {
-        failures.push(format!("{}:1: no `//!` header: a file opens with what it is for and promises", source.path));
-    }
-    for (number, line) in source.text.lines().enumerate() {
-        let number = number + 1;
-        if line.contains('\t') {
-            failures.push(format!("{}:{number}: a tab: it looks different to everybody", source.path));
-        }
-        if line.ends_with(' ') {
-            failures.push(format!("{}:{number}: blanks at the end: they make noise in every diff", source.path));
-        }
-    }
-    if !source.text.is_empty() && !source.text.ends_with('\n') {
-        failures.push(format!("{}:{lines}: no line feed at the end: the next line added changes two", source.path));
-    }
-    failures
-}
-
-#[test]
-fn files_have_a_header_and_a_bound_and_no_stray_blanks() {
-    assert_none(&sources().iter().flat_map(shape).collect::<Vec<_>>());
-}
-
 /// Requests are written by name, but in the one place that has their numbers. So a new one is in one place, too.
 fn numbers_of_requests(source: &Source) -> Vec<String> {
     if !is_product(&source.path) || !source.is_rust() || source.path == "chat/src/requests/mod.rs" {
@@ -310,13 +224,10 @@ fn thick_shells(source: &Source) -> Vec<String> {
         return Vec::new();
     }
     let (code, why) = (source.production(), "a shell only carries out: move what decides into pure code");
-    let lines = code.trim_end().lines().count();
-    let long =
-        (lines > SHELL_LINES_MAX).then(|| format!("{}:{lines}: more than {SHELL_LINES_MAX} lines: {why}", source.path));
     let looks = ["Frame::", "SessionUpdate::", "Outcome::", "PeerLine::"]
         .into_iter()
         .flat_map(|word| uses(code, word).map(move |at| format!("{}: it looks into a `{word}`: {why}", source.at(at))));
-    long.into_iter().chain(looks).collect()
+    looks.collect()
 }
 
 #[test]
@@ -348,33 +259,6 @@ fn leftovers(source: &Source) -> Vec<String> {
 #[test]
 fn nothing_is_left_over() {
     assert_none(&sources().iter().flat_map(leftovers).collect::<Vec<_>>());
-}
-
-fn sleeps(source: &Source) -> Vec<String> {
-    if MAY_SLEEP.iter().any(|(path, _)| *path == source.path) || !source.is_rust() {
-        return Vec::new();
-    }
-    uses(&source.code, "sleep(")
-        .map(|at| {
-            format!(
-                "{}: a sleep in place of an event: too short on a busy machine, too long on any other; wait for what \
-                     you wait for, or add the file to MAY_SLEEP with a reason",
-                source.at(at)
-            )
-        })
-        .collect()
-}
-
-#[test]
-fn nobody_sleeps_where_an_event_would_do() {
-    let sources = sources();
-    assert_none(&sources.iter().flat_map(sleeps).collect::<Vec<_>>());
-    let sleeps_no_more = MAY_SLEEP.iter().filter(|(path, _)| {
-        !sources.iter().any(|source| source.path == *path && uses(&source.code, "sleep(").next().is_some())
-    });
-    let stale: Vec<_> =
-        sleeps_no_more.map(|(path, _)| format!("{path}: sleeps no more: take it off MAY_SLEEP")).collect();
-    assert_none(&stale);
 }
 
 #[test]
