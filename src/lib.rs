@@ -25,9 +25,6 @@ mod setup;
 mod status;
 mod supervised;
 mod terminal;
-#[cfg(test)]
-#[path = "../tests/tier/mod.rs"]
-mod tier;
 mod upload;
 
 use std::ffi::OsString;

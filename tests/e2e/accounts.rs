@@ -13,7 +13,6 @@ use sha2::{Digest as _, Sha256};
 
 use crate::harness::{await_log, binary, said, says, shared, start, three, together, with_web_ports};
 use crate::person::{Person, matches};
-use crate::tier::takes_its_time;
 use crate::web::{basic, post, web};
 
 /// The ticket that a connection is given.
@@ -39,10 +38,8 @@ pub fn done(output: &Output) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_ticket_logs_in_at_another_replica_after_the_leader_died() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let leader = cluster.await_leader().expect("a leader");
@@ -67,10 +64,8 @@ fn a_ticket_logs_in_at_another_replica_after_the_leader_died() {
 
 /// `--generate > FILE` made a file that every user could read, and that was empty if the account was refused.
 #[test]
+#[ignore = "slow"]
 fn a_generated_password_is_in_a_file_of_its_own_before_the_account_has_it_or_nowhere() {
-    if !takes_its_time() {
-        return;
-    }
     let cluster = shared();
     let folder = tempfile::tempdir().expect("a temporary folder");
     let file = folder.path().join("cron");
@@ -93,10 +88,8 @@ fn a_generated_password_is_in_a_file_of_its_own_before_the_account_has_it_or_now
 }
 
 #[test]
+#[ignore = "slow"]
 fn where_signup_is_closed_an_operator_creates_accounts_through_any_replica() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(3, "accounts: { signup: closed }");
     let mut guest = Person::at(&cluster, 1);
@@ -156,10 +149,8 @@ fn a_new_password_ends_a_stolen_session_at_every_replica() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_closed_name_stays_reserved_and_a_reused_one_is_announced_to_its_contacts() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = three();
     let mut ann = Person::new(&cluster, 1, "ann");
@@ -187,10 +178,8 @@ fn a_closed_name_stays_reserved_and_a_reused_one_is_announced_to_its_contacts() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_operator_lists_junk_rooms_and_deletes_them() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = three();
     let mut eve = Person::new(&cluster, 1, "eve");
@@ -217,10 +206,8 @@ fn an_operator_lists_junk_rooms_and_deletes_them() {
 
 /// Without a terminal, nothing is asked.
 #[test]
+#[ignore = "slow"]
 fn a_deletion_prints_its_count_and_a_command_that_shows_the_messages_again() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = three();
     let mut ann = Person::new(&cluster, 1, "ann");
@@ -242,10 +229,8 @@ fn a_deletion_prints_its_count_and_a_command_that_shows_the_messages_again() {
 
 /// One replica is started again with other rules for accounts. Two accounts have no password.
 #[test]
+#[ignore = "slow"]
 fn stricter_rules_for_accounts_also_apply_to_existing_accounts() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = with_web_ports("");
     let mut bob = Person::at(&cluster, 1);

@@ -10,7 +10,6 @@ use drill::{Cluster, ClusterOptions, Host, Placing, free_ports, wait_until};
 
 use crate::harness::{EXIT_CONFIG, EXIT_UNAVAILABLE, Killed, PATIENCE, await_log, binary, start, three, together};
 use crate::load::Story;
-use crate::tier::takes_its_time;
 
 /// Messages between two events.
 const STEADY: usize = 10;
@@ -56,10 +55,8 @@ fn stop_all(cluster: &mut Cluster) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_that_moves_is_the_same_one_and_corrected_files_move_all() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let mut story = Story::begin(&cluster);
@@ -89,10 +86,8 @@ fn a_replica_that_moves_is_the_same_one_and_corrected_files_move_all() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nobody_joins_or_moves_to_an_address_that_another_one_has() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let contact = cluster.internal_address(1).to_string();
@@ -166,10 +161,8 @@ fn elsewhere(id: u16) -> Ipv4Addr {
 
 /// The log outranked the corrected files: there was never a leader.
 #[test]
+#[ignore = "slow"]
 fn corrected_files_move_a_whole_cluster_after_a_disk_was_replaced_and_an_outdated_one_moves_nobody_back() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = with_a_replaced_disk("");
     let mut story = Story::begin(&cluster);
@@ -203,10 +196,8 @@ fn corrected_files_move_a_whole_cluster_after_a_disk_was_replaced_and_an_outdate
 }
 
 #[test]
+#[ignore = "slow"]
 fn in_primary_backup_one_replica_and_the_whole_cluster_move_by_corrected_files() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = with_a_replaced_disk("replication: primary-backup");
     let mut story = Story::begin(&cluster);
@@ -233,10 +224,8 @@ fn in_primary_backup_one_replica_and_the_whole_cluster_move_by_corrected_files()
 
 /// Replica 2 of one cluster has the address of a replica of another where its own replica 1 should stand.
 #[test]
+#[ignore = "slow"]
 fn two_clusters_that_meet_by_a_wrong_address_refuse_each_other_and_serve_on() {
-    if !takes_its_time() {
-        return;
-    }
     const SECRET: &str = "speak friend and enter";
     let _turn = together();
     for secret in [SECRET, "speak friend and enter"] {

@@ -11,7 +11,6 @@ use drill::{Cluster, Msg, free_ports, wait_until};
 use crate::harness::{Killed, PATIENCE, run, said, says, shared, together, with_web_ports};
 use crate::oncall_http::Team;
 use crate::person::Person;
-use crate::tier::takes_its_time;
 use crate::web::{basic, get, post, web};
 
 const BREAK: char = '\u{2028}';
@@ -96,8 +95,9 @@ impl Alertmanager {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_current_alertmanager_fires_and_resolves_with_one_message_each_in_both_forms() {
-    if !takes_its_time() || !Alertmanager::is_installed() {
+    if !Alertmanager::is_installed() {
         return;
     }
     let cluster = shared();
@@ -135,8 +135,9 @@ receivers:
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_real_alertmanager_triggers_and_resolves_an_incident_by_webhook_and_as_pagerduty() {
-    if !takes_its_time() || !Alertmanager::is_installed() {
+    if !Alertmanager::is_installed() {
         return;
     }
     let cluster = shared();
@@ -190,8 +191,9 @@ receivers:
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_real_alertmanager_names_all_that_fires_once_though_its_replica_dies() {
-    if !takes_its_time() || !Alertmanager::is_installed() {
+    if !Alertmanager::is_installed() {
         return;
     }
     let _turn = together();
@@ -321,10 +323,8 @@ fn other_programs_are_understood() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_long_report_arrives_in_parts_and_a_repeat_continues() {
-    if !takes_its_time() {
-        return;
-    }
     let cluster = shared();
     let (mut reader, account) = room(&cluster, "reports");
     let report: Vec<String> = (0..900).map(|at| format!("/dev/sda{at}  100G  94G  94%  /srv")).collect();

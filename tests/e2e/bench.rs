@@ -1,6 +1,5 @@
 //! `plainsong bench`: what it reports is what happened, and it leaves no account behind.
 
-use crate::tier::takes_its_time;
 use std::collections::HashMap;
 use std::process::{Command, Output, Stdio};
 
@@ -22,10 +21,8 @@ fn figures(output: &Output) -> HashMap<String, u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_benchmark_survives_the_death_of_the_leader_and_ends_only_if_nobody_serves() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let leader = cluster.await_leader().expect("a leader");

@@ -12,7 +12,6 @@ use rusqlite::Connection;
 
 use crate::harness::{PATIENCE, last_follower, start, three, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 /// The name that drills give their cluster.
 const CLUSTER: &str = "drill";
@@ -40,10 +39,8 @@ fn states_set_aside(cluster: &Cluster, id: u16) -> usize {
 /// 1. A bit of a text flips in a stopped replica's state. 2. It starts, and once showed the text as if it had been sent.
 /// 3. Another one flips while a replica serves. In the same process it derives its state again.
 #[test]
+#[ignore = "slow"]
 fn a_flipped_bit_in_the_state_is_never_shown_and_heals_by_itself() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     for replicas in [3, 1] {
         let mut cluster = start(replicas, "");
@@ -93,10 +90,8 @@ fn diverge(cluster: &Cluster, id: u16) {
 /// 2. Every row of it is as it was written: no checksum tells.
 /// 3. It goes on showing what the others do not have.
 #[test]
+#[ignore = "slow"]
 fn a_state_that_differs_from_the_majority_is_rebuilt() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let leader = cluster.await_leader().expect("a leader");

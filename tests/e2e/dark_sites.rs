@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use drill::Cluster;
 
 use crate::harness::{is_timed, says, together, with_web_ports};
-use crate::tier::takes_its_time;
 
 /// On a busy machine, late heartbeats must cause no election.
 const UNHURRIED: &str = "election_timeout_min_ms: 1500\nelection_timeout_max_ms: 2000";
@@ -22,10 +21,8 @@ fn says_promptly(cluster: &Cluster, code: i32, words: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_command_waits_for_a_silent_replica() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = with_web_ports(UNHURRIED);
     cluster.await_whole().expect("all are up");
@@ -59,10 +56,8 @@ fn no_command_waits_for_a_silent_replica() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_leader_moves_again_right_after_its_election() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = with_web_ports(UNHURRIED);
     cluster.await_whole().expect("all are up");

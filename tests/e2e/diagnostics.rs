@@ -12,7 +12,6 @@ use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
 use crate::harness::{PATIENCE, binary, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 use crate::web::{Page, basic, get, post, web};
 
 /// Every text, search word, file name and file has this word in it.
@@ -119,10 +118,8 @@ fn send_over_http(at: SocketAddr) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_text_search_word_or_file_reaches_the_log() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let folder = tempfile::tempdir().expect("a temporary folder");
     let program = folder.path().join("fail.sh");
@@ -159,10 +156,8 @@ fn no_text_search_word_or_file_reaches_the_log() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_text_that_is_sent_over_tls_reaches_the_log() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let certificate = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
     let extra = "tls: { cert: cert.pem, key: key.pem }".to_owned();

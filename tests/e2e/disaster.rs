@@ -4,7 +4,6 @@
 //! Holds: `plainsong verify` checks a replica's files, and `plainsong replay` shows the state at any earlier time that the log still covers.
 //! Holds: A backup holds every message that was acknowledged before it began.
 
-use crate::tier::takes_its_time;
 use std::fs;
 use std::net::Ipv4Addr;
 use std::process::Output;
@@ -91,10 +90,8 @@ fn replay_shows_an_earlier_mailbox_and_damage_is_reported_and_repaired() {
 
 /// 1. Two of three disks are taken for lost, and the third is recovered. 2. The two come back after all.
 #[test]
+#[ignore = "slow"]
 fn a_recovered_replica_serves_alone_refuses_old_members_and_fills_empty_ones() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     Person::new(&cluster, 1, "ann").sends("ann", "before");
@@ -148,10 +145,8 @@ fn a_recovered_replica_serves_alone_refuses_old_members_and_fills_empty_ones() {
 /// A backup is made under load. First, one disk is lost, and restored from it: the replica is a new member, without the vote of the
 /// old one. Then all three disks are lost, and the backup becomes the cluster.
 #[test]
+#[ignore = "slow"]
 fn one_backup_restores_a_replica_and_then_a_cluster_with_all_acknowledged_messages() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let mut ann = Person::new(&cluster, 1, "ann");
@@ -213,10 +208,8 @@ fn one_backup_restores_a_replica_and_then_a_cluster_with_all_acknowledged_messag
 
 /// `recover` wanted the address of another replica, which such a cluster never had. With `primary-backup` it refused every disk.
 #[test]
+#[ignore = "slow"]
 fn the_backup_of_a_cluster_of_one_replica_becomes_a_cluster_again_also_at_another_address() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     for mode in ["quorum", "primary-backup"] {
         let mut cluster = start(1, &format!("replication: {mode}"));
@@ -244,10 +237,8 @@ fn the_backup_of_a_cluster_of_one_replica_becomes_a_cluster_again_also_at_anothe
 
 /// 1. Three replicas are lost. 2. The backup is restored under a config of one replica, which knows no address of the others.
 #[test]
+#[ignore = "slow"]
 fn the_backup_of_three_replicas_becomes_a_cluster_of_one() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     for mode in ["quorum", "primary-backup"] {
         let mut cluster = start(3, &format!("replication: {mode}"));
@@ -294,10 +285,8 @@ fn write_wrong_ports(cluster: &Cluster) {
 
 /// A cluster that serves, or would with this replica, is not lost: to recover one of its disks would make two clusters.
 #[test]
+#[ignore = "slow"]
 fn a_replica_is_not_recovered_while_the_others_serve_or_would_with_it_whatever_the_config_says() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let right = fs::read_to_string(cluster.config()).expect("a config");

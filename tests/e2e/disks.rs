@@ -6,7 +6,6 @@
 use std::process::Command;
 
 use crate::harness::{alone, binary, is_timed, said};
-use crate::tier::takes_its_time;
 
 /// Runs a drill. What it says if this machine cannot run it is no failure.
 fn passes(name: &str) {
@@ -22,30 +21,24 @@ fn passes(name: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_was_acknowledged_after_a_failed_fsync_outlasts_the_power() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     passes("thin_disk");
     passes("thin_disk_alone");
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_full_disk_or_quota_costs_clients_one_change_of_replica_and_no_wrong_answer() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     passes("full_for_clients");
     passes("quota_for_clients");
 }
 
 #[test]
+#[ignore = "slow"]
 fn with_views_one_full_disk_stops_all_writes_by_name_and_no_read() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     passes("full_stops_all");
 }

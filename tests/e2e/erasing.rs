@@ -9,7 +9,6 @@ use drill::{Cluster, wait_until};
 
 use crate::harness::{EXIT_UNAVAILABLE, PATIENCE, UNHURRIED, run, said, says, start, three, together};
 use crate::person::{Person, matches, sent};
-use crate::tier::takes_its_time;
 
 /// The exit code for "not finished; repeat the command".
 const EXIT_TEMPORARY: i32 = 75;
@@ -63,10 +62,8 @@ fn verify_all(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn messages_of_several_chats_are_erased_by_id_all_or_none() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let (cluster, [mut anna, mut bob, mut carol]) = cluster_with_people();
     let (_, in_room) = anna.sends("#ops", "secret one");
@@ -111,10 +108,8 @@ fn messages_of_several_chats_are_erased_by_id_all_or_none() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_messages_of_a_room_are_erased_up_to_a_time() {
-    if !takes_its_time() {
-        return;
-    }
     // This is more than one page of the search, and several batches.
     const OLD: usize = 1204;
     let _turn = together();
@@ -163,10 +158,8 @@ fn the_messages_of_a_room_are_erased_up_to_a_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn closing_an_account_erases_what_it_sent_and_nothing_of_an_earlier_account_of_its_name() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let (cluster, [mut anna, mut earlier, mut carol]) = cluster_with_people();
     let (_, earlier_in_room) = earlier.sends("#ops", "spam");
@@ -210,10 +203,8 @@ fn closing_an_account_erases_what_it_sent_and_nothing_of_an_earlier_account_of_i
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_room_of_a_suspended_owner_is_given_to_another_member() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let (cluster, [_, mut bob, _]) = cluster_with_people();
     printed(&cluster, &["account", "suspend", "anna"]);
@@ -234,10 +225,8 @@ fn the_room_of_a_suspended_owner_is_given_to_another_member() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_commands_exit_with_75_without_a_majority_and_with_69_without_any_replica() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let mut anna = Person::new(&cluster, 1, "anna");

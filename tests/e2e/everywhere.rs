@@ -17,7 +17,6 @@ use drill::wait_until;
 
 use crate::harness::{PATIENCE, SHARED_LIST_LIMIT, says, shared, soon};
 use crate::person::{Person, Presence, matches};
-use crate::tier::takes_its_time;
 
 /// As shipped, and as the page of the protocol says.
 const KEYS_REMEMBERED: usize = 1024;
@@ -51,10 +50,8 @@ fn two_people_on_two_followers_chat_on_all_their_devices() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_list_anywhere_shows_each_create_and_delete_at_once() {
-    if !takes_its_time() {
-        return;
-    }
     let cluster = shared();
     let mut ann = Person::at(&cluster, 1);
     let mut others: Vec<Person> = cluster.ids().into_iter().map(|id| Person::at(&cluster, id)).collect();
@@ -132,12 +129,10 @@ fn presence_is_there_with_the_login_and_gone_soon_after_logout_or_close() {
 
 /// The login is two questions to the leader; a connection that breaks between them once left its account online for good.
 #[test]
+#[ignore = "slow"]
 fn logins_that_are_cut_off_leave_nobody_online() {
     const LOGINS: u64 = 400;
     const ROUND_TRIPS: u64 = 20;
-    if !takes_its_time() {
-        return;
-    }
     let cluster = shared();
     let mut ann = Person::new(&cluster, 1, "cut-ann");
     drop(Person::new(&cluster, 2, "cut-bob"));
@@ -216,10 +211,8 @@ fn a_history_is_the_same_everywhere_and_an_erased_message_is_gone_for_one_and_th
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_new_password_counts_at_once_everywhere_and_the_session_that_set_it_stays() {
-    if !takes_its_time() {
-        return;
-    }
     let cluster = shared();
     let mut ann = Person::new(&cluster, 1, "new-pw");
     let (mut also, _) = Person::back(&cluster, 2, "new-pw");
@@ -273,10 +266,8 @@ pub fn use_keys(person: &mut Person, to: &str, keys: impl Iterator<Item = usize>
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_newest_1024_keys_of_an_account_are_remembered_and_no_more() {
-    if !takes_its_time() {
-        return;
-    }
     let cluster = shared();
     drop(Person::new(&cluster, 1, "bound-bob"));
     let mut ann = Person::new(&cluster, 2, "bound-ann");

@@ -14,7 +14,7 @@ use drill::load::Load;
 use crate::harness::{alone, binary, five, is_timed, last_follower, said, start, together, writer};
 use crate::load::{AT_ONCE, Crew, Story, assert_kept, kill_leaders};
 use crate::person::Person;
-use crate::tier::{runs, takes_its_time};
+use crate::tier::runs;
 
 /// Leaders killed by the clock, and where no time is judged.
 const KILLS_TIMED: usize = 20;
@@ -28,10 +28,8 @@ const STEADY: usize = 20;
 
 /// There is no release to go back to, so nothing waits for the third one.
 #[test]
+#[ignore = "slow"]
 fn a_new_cluster_without_one_of_its_replicas_knows_all_requests() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(3, "");
     cluster.kill(3).expect("it ran");
@@ -52,10 +50,8 @@ fn leaders_in_a_row_die_under_load_and_nothing_is_lost_doubled_or_reordered() {
 
 /// An operator's command uses the same ports, and a replica joins through one.
 #[test]
+#[ignore = "slow"]
 fn over_encrypted_links_leaders_die_and_nothing_is_lost_doubled_or_reordered() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(3, "peer_tls: always");
     let crew = Crew::start(&cluster, &[("writer", &[3, 2, 1])]);
@@ -85,10 +81,8 @@ fn gap_around(cluster: &mut Cluster, name: &str, end: impl FnOnce(&mut Cluster, 
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failover_is_short_at_a_client_on_a_follower_and_a_handover_shorter() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let mut cluster = five();
     drop(Person::new(&cluster, 1, "reader"));
@@ -158,10 +152,8 @@ fn drill(name: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_drill_kill_leader_passes_and_says_so_in_one_line() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let told = drill("kill_leader");
     let expected = "drill|kill_leader|pass|sent=60|acked=60|lost=0|doubled=0|reordered=0|gap_ms=";
@@ -169,10 +161,8 @@ fn the_drill_kill_leader_passes_and_says_so_in_one_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_page_is_missed_while_leaders_are_killed_during_escalations() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let output =
         Command::new(binary()).args(["drill", "paging_failover", "--short"]).output().expect("the binary runs");
@@ -182,10 +172,8 @@ fn no_page_is_missed_while_leaders_are_killed_during_escalations() {
 
 /// On hosts of their own, without a word in the config.
 #[test]
+#[ignore = "slow"]
 fn whoever_records_the_network_between_two_hosts_learns_nothing() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let told = drill("eavesdrop");
     if told.starts_with("drill|eavesdrop|skip|") {

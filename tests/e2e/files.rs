@@ -16,7 +16,7 @@ use sha2::{Digest as _, Sha256};
 use crate::accounts::ticket;
 use crate::harness::{PATIENCE, binary, run, said, says, together, with_web_ports};
 use crate::person::Person;
-use crate::tier::{runs, takes_its_time};
+use crate::tier::runs;
 use crate::web::{basic, post, web};
 
 /// Files that are sent while replicas die: so many, of up to so many bytes.
@@ -145,28 +145,21 @@ fn files_survive(mode: &str) {
     let mut ann = Person::at(&cluster, 3);
     ann.expect("2|ann|secret-of-ann", "ok|login|ann|*");
     ann.expect("7|#ops|>0|1000", &format!("ok|history|{count}"));
-    if takes_its_time() {
-        for id in cluster.ids() {
-            let clean =
-                wait_until("others are gone", CLEANED_WITHIN, || (files_in(&cluster, id) == wanted).then_some(()));
-            clean.unwrap_or_else(|late| panic!("replica {id}: {late}"));
-        }
+    for id in cluster.ids() {
+        let clean = wait_until("others are gone", CLEANED_WITHIN, || (files_in(&cluster, id) == wanted).then_some(()));
+        clean.unwrap_or_else(|late| panic!("replica {id}: {late}"));
     }
 }
 
 #[test]
+#[ignore = "slow"]
 fn files_are_whole_and_once_on_every_replica_while_each_dies_in_turn() {
-    if !takes_its_time() {
-        return;
-    }
     files_survive("");
 }
 
 #[test]
+#[ignore = "slow"]
 fn with_views_files_are_whole_and_once_on_every_replica_while_each_dies_in_turn() {
-    if !takes_its_time() {
-        return;
-    }
     files_survive("replication: primary-backup");
 }
 
@@ -188,10 +181,8 @@ fn file_of(cluster: &Cluster, id: u16, hash: &str) -> PathBuf {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_flipped_bit_is_never_shown_and_the_file_comes_from_another_replica() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = team();
     let bytes = [b"\x89PNG\r\n\x1a\n".as_slice(), &[7; 400_000]].concat();
@@ -240,10 +231,8 @@ fn a_flipped_bit_is_never_shown_and_the_file_comes_from_another_replica() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_file_is_shown_only_to_those_who_can_read_its_message_and_never_runs() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = team();
     let at = web(&cluster, 2);
@@ -303,10 +292,8 @@ fn a_file_is_shown_only_to_those_who_can_read_its_message_and_never_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_wiped_replica_counts_as_spare_only_with_all_files() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = with_web_ports("");
     let mut ann = Person::at(&cluster, 1);
@@ -328,10 +315,8 @@ fn a_wiped_replica_counts_as_spare_only_with_all_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_file_is_sent_from_a_shell() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = team();
     let file = cluster.dir().join("graph one.png");
@@ -356,10 +341,8 @@ fn a_file_is_sent_from_a_shell() {
 
 /// Each was compared with the files that were there before any of them.
 #[test]
+#[ignore = "slow"]
 fn uploads_that_come_at_once_do_not_exceed_the_total() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = team();
     let head = format!("HTTP/1.1\r\nHost: x\r\nConnection: close\r\n{}", basic("ann:secret-of-ann"));
@@ -385,10 +368,8 @@ fn uploads_that_come_at_once_do_not_exceed_the_total() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_uploads_of_one_account_refuse_no_alert_and_no_file_of_another() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = team();
     Person::at(&cluster, 1).expect("1|slow", "ok|create|slow");
@@ -407,10 +388,8 @@ fn slow_uploads_of_one_account_refuse_no_alert_and_no_file_of_another() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_file_that_disappears_is_fetched_and_one_that_no_replica_has_ends_no_backup() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = team();
     let bytes = b"the minutes".as_slice();
@@ -445,10 +424,8 @@ fn a_file_that_disappears_is_fetched_and_one_that_no_replica_has_ends_no_backup(
 
 /// `status --check` once exited with 0, and `verify` called a backup sound if the message was too new to be in its state.
 #[test]
+#[ignore = "slow"]
 fn a_lost_file_is_reported_until_it_is_put_back_or_its_message_is_erased() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = team();
     let backup = |name: &str| {
@@ -494,10 +471,8 @@ fn a_lost_file_is_reported_until_it_is_put_back_or_its_message_is_erased() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_refusal_does_not_wait_for_the_body_and_names_its_cause() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = team();
     let at = web(&cluster, 1);

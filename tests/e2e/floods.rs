@@ -2,7 +2,6 @@
 //!
 //! Holds: One client cannot stop the others.
 
-use crate::tier::takes_its_time;
 use std::collections::VecDeque;
 use std::fs;
 use std::net::{SocketAddr, TcpStream};
@@ -48,10 +47,8 @@ fn flood(to: &[SocketAddr], opened: &AtomicUsize, stop: &AtomicBool) {
 /// Handshakes had 64 places, and each silent connection kept one for a second: a replica that started again waited behind them.
 /// Clients that were turned away took the last descriptors: the replica could accept no link, and open no file.
 #[test]
+#[ignore = "slow"]
 fn floods_of_silent_connections_keep_no_replica_out_and_leave_descriptors_for_links_and_files() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let limited = format!("ulimit -n {FILES_MAX} && exec \"$0\" \"$@\"");
     let enter = ["sh", "-c", &limited].map(str::to_owned).to_vec();

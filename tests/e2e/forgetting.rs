@@ -15,7 +15,6 @@ use crate::harness::{
     Killed, PATIENCE, await_log, binary, last_follower, says, start, three, together, with_web_ports, writer,
 };
 use crate::person::Person;
-use crate::tier::takes_its_time;
 use crate::web::{basic, web};
 
 /// The word in all content that is removed. It is in lower case, as the search index stores it.
@@ -96,10 +95,8 @@ fn upload(cluster: &Cluster, room: &str, name: &str, content: &str) -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn content_that_was_removed_in_any_way_leaves_all_disks_and_the_rest_stays() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = with_web_ports("log: { keep_entries: 1000, archive: archive }");
     let mut ann = Person::at(&cluster, 1);
@@ -172,10 +169,8 @@ fn content_that_was_removed_in_any_way_leaves_all_disks_and_the_rest_stays() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_that_was_down_forgets_when_it_is_back() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let leader = cluster.await_leader().expect("a leader");
@@ -193,10 +188,8 @@ fn a_replica_that_was_down_forgets_when_it_is_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_that_is_killed_at_any_step_of_its_turn_begins_it_again() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(1, "");
     send_and_remove(&cluster, 1);
@@ -226,10 +219,8 @@ fn a_replica_that_is_killed_at_any_step_of_its_turn_begins_it_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_disk_without_room_is_refused_before_anything_is_changed() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = start(1, "");
     send_and_remove(&cluster, 1);
@@ -251,10 +242,8 @@ fn a_primary_backup_cluster_refuses_to_forget() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_followed_log_continues_in_the_new_file() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = start(1, "");
     send_and_remove(&cluster, 1);

@@ -6,7 +6,6 @@ use drill::{Cluster, ClusterOptions, Placing, free_ports, wait_until};
 
 use crate::harness::{EXIT_UNAVAILABLE, PATIENCE, await_log, binary, prepared, run, said, says, start, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 /// The cluster's id, as the greeting tells it.
 fn id_of(cluster: &Cluster, replica: u16) -> String {
@@ -14,10 +13,8 @@ fn id_of(cluster: &Cluster, replica: u16) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn five_replicas_found_one_cluster_in_any_order() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     for order in [[1, 2, 3, 4, 5], [5, 3, 4, 2, 1]] {
         let mut cluster = Cluster::prepare(binary(), &ClusterOptions::default()).expect("prepared");
@@ -70,10 +67,8 @@ fn two_of_three_found_when_they_are_told_to_and_one_does_not() {
 
 /// Replicas that wait to found the cluster must say so, with the missing replica and the reason.
 #[test]
+#[ignore = "slow"]
 fn two_of_three_that_were_started_say_that_they_wait_for_the_third_and_for_its_corrected_file() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = prepared();
     for id in [1, 2] {

@@ -15,7 +15,6 @@ use serde_json::{Value, json};
 
 use crate::harness::{Killed, PATIENCE, binary, run, said, says, start, three, together, with_web_ports};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 use crate::web::{basic, get, web};
 
 /// 2016-01-15T05:55:52Z, in Unix seconds.
@@ -113,10 +112,8 @@ fn markdown(cluster: &Cluster, id: u16, room: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_team_moves_in_silently_and_out_again() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = with_web_ports("");
     let export = small_export(&cluster);
@@ -213,10 +210,8 @@ fn taken_names_refuse_the_import_until_they_are_renamed_or_merged() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bad_input_and_limits_refuse_the_import_with_their_exit_codes() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(1, "limits: { file_bytes: 200000, files_total: 200000 }");
     let export = small_export(&cluster);
@@ -248,11 +243,9 @@ fn a_killed_replica_exports_what_only_its_log_has() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn killing_the_command_and_the_leader_duplicates_nothing() {
     const MESSAGES: u64 = 12_000;
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let message = |n: u64| {

@@ -17,7 +17,6 @@ use socket2::{Domain, Socket, Type};
 
 use crate::harness::{Killed, PATIENCE, binary, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 /// A cluster in which each replica has an IRC port.
 fn cluster(replicas: u16, extra: &str) -> Cluster {
@@ -102,10 +101,8 @@ fn connections_count_for_the_address_of_the_irc_client() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_that_stops_says_so_and_a_separate_gateway_goes_on_with_each_line_once() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = cluster(3, "");
     let (separate, _gateway) = alone(&cluster);
@@ -132,10 +129,8 @@ fn a_replica_that_stops_says_so_and_a_separate_gateway_goes_on_with_each_line_on
 }
 
 #[test]
+#[ignore = "slow"]
 fn with_a_certificate_the_port_speaks_only_tls() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let pair = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
     let options = ClusterOptions { replicas: 1, extra: "tls: { cert: cert.pem, key: key.pem }".to_owned() };

@@ -2,7 +2,6 @@
 //!
 //! Holds: A request with a key is done once, also when it is repeated on another replica or after a restart.
 
-use crate::tier::takes_its_time;
 use std::sync::Barrier;
 use std::thread;
 
@@ -20,10 +19,8 @@ const RACES_BEFORE_KILL: usize = 40;
 /// Two connections at different replicas send the same line under the same key at the same moment, again and again; in
 /// the middle the leader dies. Each is answered, both are told the same id, and the mailbox holds one of each.
 #[test]
+#[ignore = "slow"]
 fn two_connections_race_with_one_key_while_the_leader_dies() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = five();
     let leader = cluster.await_leader().expect("a leader");
@@ -69,10 +66,8 @@ fn two_connections_race_with_one_key_while_the_leader_dies() {
 /// 1. A key is used, and the log is cut behind it. 2. A replica whose disk was emptied is filled with a copy of the state.
 /// 3. All are killed and come back. Each time the key is answered as at first, at that replica and as leader.
 #[test]
+#[ignore = "slow"]
 fn a_key_is_remembered_by_a_copy_of_the_state_and_after_a_restart_of_all() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(3, "log: { keep_entries: 1000 }");
     let leader = cluster.await_leader().expect("a leader");
@@ -108,10 +103,8 @@ fn answers_as(cluster: &Cluster, id: u16, first: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_repeated_choice_does_not_undo_a_later_one() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = three();
     let mut ann = Person::new(&cluster, 1, "ann");

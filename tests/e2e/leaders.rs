@@ -6,7 +6,6 @@ use drill::{Cluster, wait_until};
 
 use crate::harness::{PATIENCE, binary, last_follower, run, says, start, together};
 use crate::load::Crew;
-use crate::tier::takes_its_time;
 
 /// On a busy machine, late heartbeats must cause no election.
 const UNHURRIED: &str = "election_timeout_min_ms: 1500\nelection_timeout_max_ms: 2000\nmax_missed_heartbeats: 30";
@@ -20,10 +19,8 @@ fn await_reason(cluster: &Cluster, why: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_leader_moves_while_clients_write_and_each_change_has_its_reason() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(3, UNHURRIED);
     let crew = Crew::start(&cluster, &[("ann", &[1, 2, 3]), ("bob", &[3, 2, 1])]);
@@ -54,10 +51,8 @@ fn the_leader_moves_while_clients_write_and_each_change_has_its_reason() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_avoided_replica_does_not_lead_and_a_report_shows_the_config_that_differs() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(3, &format!("{UNHURRIED}\navoid_as_leader: [1, 2]"));
     let await_third = |cluster: &Cluster| {
@@ -100,10 +95,8 @@ fn an_avoided_replica_does_not_lead_and_a_report_shows_the_config_that_differs()
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_move_to_a_replica_that_hangs_fails_and_the_cluster_goes_on_serving() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(3, UNHURRIED);
     cluster.await_whole().expect("all are up");

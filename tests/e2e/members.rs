@@ -9,7 +9,6 @@ use drill::{Cluster, Status, free_ports};
 
 use crate::harness::{EXIT_CONFIG, EXIT_UNAVAILABLE, Killed, PATIENCE, binary, said, says, three, together};
 use crate::load::Story;
-use crate::tier::takes_its_time;
 
 /// Waited for: a replica that has just begun to lead may not have applied the change.
 #[track_caller]
@@ -30,10 +29,8 @@ fn ends(cluster: &mut Cluster, id: u16) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_joins_and_is_counted_and_knows_its_peers_from_its_own_log() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let mut story = Story::begin(&cluster);
@@ -74,10 +71,8 @@ fn the_leader_leaves_cleanly_and_cannot_return_with_its_old_data() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_dead_replica_is_removed_unless_the_quorum_would_be_lost_and_learns_of_it_on_return() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     cluster.kill(1).expect("it ran");
@@ -97,10 +92,8 @@ fn a_dead_replica_is_removed_unless_the_quorum_would_be_lost_and_learns_of_it_on
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_second_process_with_the_same_id_exits_and_the_first_keeps_serving() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     // Replica 1 dials no other; replica 3 dials all. The second process has a blank directory, a copy, or the same one.

@@ -10,7 +10,6 @@ use drill::{free_ports, wait_until};
 
 use crate::harness::{Killed, PATIENCE, alone, is_timed, run, said, soon, together, with_web_ports};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 use crate::web::{get, web};
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/monitoring");
@@ -26,10 +25,8 @@ fn spawn(program: &str, folder: &Path, words: &[&str], at: SocketAddr) -> Killed
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_killed_replica_is_soon_named_in_the_room() {
-    if !takes_its_time() {
-        return;
-    }
     if let Some(missing) =
         [PROMETHEUS, ALERTMANAGER].iter().find(|it| Command::new(it).arg("--version").output().is_err())
     {

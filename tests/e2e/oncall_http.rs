@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 
 use crate::harness::{PATIENCE, says, shared, together, with_web_ports};
 use crate::person::{Person, matches};
-use crate::tier::takes_its_time;
 use crate::web::{basic, get, http, web};
 
 const BREAK: char = '\u{2028}';
@@ -119,10 +118,8 @@ fn assert_event_refused((status, _, body): (u16, String, String), expected_statu
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_post_triggers_an_incident_in_every_form_of_body() {
-    if !takes_its_time() {
-        return;
-    }
     let cluster = shared();
     let mut team = Team::new(&cluster, "http-post");
     let (at, login) = (web(&cluster, 1), team.login());
@@ -197,10 +194,8 @@ fn a_late_repeat_of_a_notification_resolves_no_newer_incident() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_retry_resolves_the_incident_after_a_replica_died_between_the_text_and_the_resolve() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     // The rate limit puts a second between the two requests.
     let mut cluster = with_web_ports("limits: { requests_per_second: 1 }");
@@ -235,10 +230,8 @@ fn a_retry_resolves_the_incident_after_a_replica_died_between_the_text_and_the_r
 }
 
 #[test]
+#[ignore = "slow"]
 fn pagerduty_events_trigger_acknowledge_and_resolve() {
-    if !takes_its_time() {
-        return;
-    }
     let cluster = shared();
     let mut team = Team::new(&cluster, "http-köln");
     let at = web(&cluster, 1);
@@ -298,10 +291,8 @@ fn an_event_that_is_still_arriving_counts_against_its_address() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pings_report_a_job_and_its_failures() {
-    if !takes_its_time() {
-        return;
-    }
     let cluster = shared();
     let mut team = Team::new(&cluster, "http-pïng");
     let key = team.routing_key().replacen('ï', "%C3%AF", 1);
@@ -362,10 +353,8 @@ fn previews_and_prefetches_of_a_ping_change_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_calendar_has_an_event_for_each_period() {
-    if !takes_its_time() {
-        return;
-    }
     let cluster = shared();
     let mut team = Team::new(&cluster, "http-ics");
     let url = format!("/rooms/http-ics/oncall.ics?as=http-ics&ticket={}", team.ticket);
@@ -392,10 +381,8 @@ fn the_calendar_has_an_event_for_each_period() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bad_requests_are_refused_and_change_nothing() {
-    if !takes_its_time() {
-        return;
-    }
     let cluster = shared();
     let mut team = Team::new(&cluster, "http-bad");
     let stranger = Team::new(&cluster, "http-stranger");

@@ -18,7 +18,6 @@ use crate::oncall_http::{Team, triggered};
 use crate::released::PROGRAM;
 use crate::scripted::Installed;
 use crate::slow_disks;
-use crate::tier::takes_its_time;
 use crate::web::{basic, get, post, web};
 
 const INCIDENTS: &str = "/rooms/ops/incidents";
@@ -105,7 +104,11 @@ fn enclose(test: impl FnOnce() -> Result<(), DrillError>) {
     let mut again = Command::new("unshare");
     // Unlike the path of the program, this still works after a build has replaced it.
     again.args(namespaces).arg(format!("/proc/{}/exe", std::process::id()));
-    let output = again.args(["--exact", &name, "--nocapture"]).env(ENCLOSED, "1").output().expect("it runs");
+    let output = again
+        .args(["--exact", &name, "--include-ignored", "--nocapture"])
+        .env(ENCLOSED, "1")
+        .output()
+        .expect("it runs");
     assert!(output.status.success() && said(&output).contains(" 1 passed"), "{}", said(&output));
     print!("{}", String::from_utf8_lossy(&output.stdout));
     let _ = io::stderr().write_all(&output.stderr);
@@ -120,10 +123,8 @@ fn start_on(hosts: &[Host], prepare: impl Fn(&Cluster) -> Result<(), DrillError>
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_follower_with_a_slow_disk_loses_and_doubles_no_alert() {
-    if !takes_its_time() {
-        return;
-    }
     let (_turn, dir) = (alone(), tempfile::tempdir().expect("a folder"));
     let cluster = slow_disks::cluster(dir.path());
     let mut team = create_team(&cluster);
@@ -150,10 +151,8 @@ fn a_follower_with_a_slow_disk_loses_and_doubles_no_alert() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_that_is_cut_off_passes_alerts_on_while_it_reaches_any_other() {
-    if !takes_its_time() {
-        return;
-    }
     enclose(|| {
         let mut network = Network::make(3)?;
         let cluster = start_on(&network.hosts(), |_| Ok(()))?;
@@ -183,10 +182,8 @@ fn a_replica_that_is_cut_off_passes_alerts_on_while_it_reaches_any_other() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_follower_with_a_full_disk_passes_alerts_on() {
-    if !takes_its_time() {
-        return;
-    }
     enclose(|| {
         let network = Network::make(3)?;
         let cluster = start_on(&network.hosts(), |cluster| mount_small_disk(&cluster.data_dir(3), 128))?;
@@ -208,10 +205,8 @@ fn a_follower_with_a_full_disk_passes_alerts_on() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_that_stops_passes_on_the_alert_that_it_is_receiving() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let mut cluster = with_web_ports("");
     let mut team = create_team(&cluster);

@@ -13,7 +13,6 @@ use drill::wait_until;
 use crate::harness::{PATIENCE, five, last_follower, soon, start, together};
 use crate::load::Story;
 use crate::person::{Person, matches};
-use crate::tier::takes_its_time;
 
 /// "At once".
 const AT_ONCE: Duration = Duration::from_millis(300);
@@ -24,10 +23,8 @@ const OUT_OF_CONTACT: Duration = Duration::from_millis(1500);
 const SILENCE: Duration = Duration::from_millis(700);
 
 #[test]
+#[ignore = "slow"]
 fn any_three_of_five_serve_also_beside_two_that_hang() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = five();
     let mut story = Story::begin(&cluster);
@@ -92,10 +89,8 @@ fn nothing_is_acknowledged_while_a_majority_hangs_until_one_resumes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_of_five_refuse_in_time_and_serve_again_by_themselves_with_a_third() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(5, &format!("request_timeout_ms: {}", TIMEOUT.as_millis()));
     let mut story = Story::begin(&cluster);
@@ -148,10 +143,8 @@ fn timed(person: &mut Person, request: &str, promised: Duration) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_wiped_replica_does_not_vote_from_nothing_and_comes_back_as_a_learner() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = five();
     let mut story = Story::begin(&cluster);
@@ -180,10 +173,8 @@ fn a_wiped_replica_does_not_vote_from_nothing_and_comes_back_as_a_learner() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_restored_old_copy_of_a_disk_breaks_nothing_that_was_acknowledged() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = five();
     let mut story = Story::begin(&cluster);

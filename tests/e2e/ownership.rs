@@ -3,13 +3,10 @@
 use crate::accounts::{done, operator};
 use crate::harness::{three, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 #[test]
+#[ignore = "slow"]
 fn the_next_person_and_no_program_inherits_the_room_of_a_closed_account() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = three();
     done(&operator(&cluster, &["create", "cron", "--generate", "--join", "#ops"], ""));

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use drill::{Cluster, LineClient, STATUS_WAIT, wait_until};
 
 use crate::harness::{PATIENCE, alone, five};
-use crate::tier::takes_its_time;
 use crate::transcript::{Names, Step, steps};
 
 const PAGE: &str = include_str!("../../docs/PROTOCOL.md");
@@ -140,10 +139,8 @@ impl Stage {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_example_of_the_protocol_page_is_true() {
-    if !takes_its_time() {
-        return;
-    }
     // A busy disk delays elections, which changes the notes that an outage causes.
     let _turn = alone();
     let steps = steps(PAGE).expect("the page is in form");

@@ -4,7 +4,6 @@ use drill::{Cluster, wait_until};
 
 use crate::harness::{PATIENCE, says, start, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 const NOTICE: &str = "bob has left the room";
 
@@ -19,10 +18,8 @@ fn await_notices(cluster: &Cluster, count: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_notice_is_found_exported_imported_and_restored() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(1, "");
     let [mut anna, mut bob] = ["anna", "bob"].map(|name| Person::new(&cluster, 1, name));

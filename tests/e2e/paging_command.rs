@@ -8,7 +8,6 @@ use tempfile::TempDir;
 
 use crate::harness::{PATIENCE, await_log, binary, says, start, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 use crate::web::{get, web};
 
 /// A program for `oncall.command` that records each of its runs.
@@ -114,10 +113,8 @@ fn the_command_runs_only_for_listed_rooms_and_gets_no_link_without_a_web_port() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failure_is_logged_and_counted_and_does_not_stop_escalation() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let recorder = Recorder::new(r#"[ "$1" = bob ] || { echo "$1 has no phone" >&2; exit 3; }"#);
     let cluster = with_web_port(recorder.config("['#ops']"));
@@ -151,10 +148,8 @@ fn a_missing_command_is_reported_and_its_steps_are_logged() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn eight_commands_run_at_a_time() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     // Each run waits until the test releases its account. It gives up when the folder is gone.
     let recorder = Recorder::new(r#"while [ -e "$0" ] && [ ! -e "$0.release.$1" ]; do sleep 0.2; done"#);

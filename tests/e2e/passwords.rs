@@ -13,7 +13,6 @@ use socket2::{Domain, Socket, Type};
 
 use crate::harness::{PATIENCE, alone, three};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 const HERE: [u8; 4] = [127, 0, 0, 1];
 /// The threads that hash are the last to run on a busy machine.
@@ -67,10 +66,8 @@ fn during<T>(attackers: u8, attack: impl Fn(u8, u32) -> String + Sync, at: Socke
 }
 
 #[test]
+#[ignore = "slow"]
 fn connections_that_hash_all_the_time_stop_no_login_and_a_guesser_does_not_lock_the_owner_out() {
-    if !takes_its_time() {
-        return;
-    }
     const USERS: u32 = 4;
     let _turn = alone();
     let cluster = three();

@@ -9,13 +9,10 @@ use drill::wait_until;
 use crate::accounts::{done, operator};
 use crate::harness::{PATIENCE, said, start, three, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 #[test]
+#[ignore = "slow"]
 fn a_suspended_account_is_locked_out_and_keeps_its_data() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = three();
     let mut ann = Person::new(&cluster, 1, "ann");
@@ -71,10 +68,8 @@ fn await_calls(folder: &Path, expected: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_program_is_run_once_for_each_absence_also_when_the_leader_has_died() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let folder = tempfile::tempdir().expect("a temporary folder");
     let away = format!("away: {{ command: {}, after_minutes: 0 }}\n", program(folder.path()));
@@ -117,10 +112,8 @@ fn a_missing_away_command_is_logged_once_and_blocks_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_room_that_a_program_creates_alerts_its_members_and_belongs_to_the_first_person() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = three();
     for program in ["alerts", "cron"] {

@@ -8,7 +8,6 @@ use drill::{Cluster, wait_until};
 
 use crate::harness::{PATIENCE, last_follower, soon, three, together};
 use crate::person::{Person, Presence};
-use crate::tier::takes_its_time;
 
 /// Five missed heartbeats of 50 ms make a replica silent. Links of a process that hangs stand longer than this.
 const SILENT: Duration = Duration::from_millis(250);
@@ -31,10 +30,8 @@ fn await_named(cluster: &Cluster, at: [u16; 2], count: usize, within: Duration) 
 
 /// A process that hangs keeps its connections open, but sends no heartbeats.
 #[test]
+#[ignore = "slow"]
 fn sessions_of_a_hung_replica_are_offline_until_it_resumes() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let leader = cluster.await_leader().expect("a leader");

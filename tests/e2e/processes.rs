@@ -10,13 +10,10 @@ use drill::wait_until;
 
 use crate::harness::{Killed, PATIENCE, binary, shared, three, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 #[test]
+#[ignore = "slow"]
 fn the_data_directory_of_another_cluster_is_not_let_in() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut here = three();
     let mut there = three();

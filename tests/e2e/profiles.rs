@@ -2,7 +2,6 @@
 
 use crate::harness::{shared, together, with_web_ports};
 use crate::person::{Person, matches};
-use crate::tier::takes_its_time;
 use crate::web::{basic, post, web};
 
 #[test]
@@ -26,10 +25,8 @@ fn others_see_a_display_name_and_a_pause_at_another_replica() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn here_mentions_the_room_if_a_person_types_it_but_not_in_a_webhook() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = with_web_ports("");
     let [mut ann, mut bob] = ["ann", "bob"].map(|name| Person::new(&cluster, 1, name));

@@ -9,11 +9,10 @@ use self::programs::{Endpoint, Prometheus};
 use crate::alerts::Alertmanager;
 use crate::harness::{PATIENCE, says, together, with_web_ports};
 use crate::oncall_http::Team;
-use crate::tier::takes_its_time;
 use crate::web::{basic, post, web};
 
 fn can_run() -> bool {
-    takes_its_time() && Alertmanager::is_installed() && Prometheus::is_installed()
+    Alertmanager::is_installed() && Prometheus::is_installed()
 }
 
 /// A cluster in which the owner of `#ops` is on call.
@@ -63,6 +62,7 @@ impl Pager {
 }
 
 #[test]
+#[ignore = "needs Prometheus and Alertmanager"]
 fn an_alert_that_fires_again_after_a_gap_pages_again() {
     if !can_run() {
         return;
@@ -88,6 +88,7 @@ fn an_alert_that_fires_again_after_a_gap_pages_again() {
 }
 
 #[test]
+#[ignore = "needs Prometheus and Alertmanager"]
 fn an_incident_stays_open_when_max_alerts_hides_the_firing_alert() {
     if !can_run() {
         return;
@@ -109,6 +110,7 @@ fn an_incident_stays_open_when_max_alerts_hides_the_firing_alert() {
 }
 
 #[test]
+#[ignore = "needs Prometheus and Alertmanager"]
 fn a_peers_late_resolve_does_not_close_the_next_outage() {
     if !can_run() {
         return;
@@ -139,6 +141,7 @@ fn a_peers_late_resolve_does_not_close_the_next_outage() {
 }
 
 #[test]
+#[ignore = "needs Prometheus and Alertmanager"]
 fn two_installations_with_their_own_accounts_keep_their_own_incidents() {
     if !can_run() {
         return;

@@ -8,7 +8,6 @@ use drill::{free_ports, wait_until};
 
 use crate::harness::{Killed, PATIENCE, together, with_web_ports};
 use crate::oncall_http::Team;
-use crate::tier::takes_its_time;
 use crate::web::{Page, get, post, web};
 
 const PAGE: &str = include_str!("../../docs/PRODUCTION.md");
@@ -16,10 +15,8 @@ const PAGE: &str = include_str!("../../docs/PRODUCTION.md");
 const SITE: &str = "https://chat.example";
 
 #[test]
+#[ignore = "slow"]
 fn web_client_and_websocket_stay_available_behind_a_proxy_while_each_replica_restarts() {
-    if !takes_its_time() {
-        return;
-    }
     if Command::new("nginx").arg("-v").output().is_err() {
         return eprintln!("nothing is tested: nginx is not installed");
     }

@@ -27,7 +27,6 @@ use plainsong_storage::{LogReader, StateView};
 use crate::harness::{PATIENCE, binary, said, together};
 use crate::person::Person;
 use crate::snapshots::{MESSAGES, await_cut, send};
-use crate::tier::takes_its_time;
 
 /// The program of a release. [`record`] keeps its files.
 pub const PROGRAM: &str = "PLAINSONG_RELEASED";
@@ -77,34 +76,26 @@ enum Source {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_files_of_a_quorum_of_which_one_was_killed_are_read_as_when_they_were_written() {
-    if !takes_its_time() {
-        return;
-    }
     check(&QUORUM, Source::Files);
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_files_of_primary_and_backups_are_read_as_when_they_were_written() {
-    if !takes_its_time() {
-        return;
-    }
     check(&PRIMARY_BACKUP, Source::Files);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_log_and_its_archive_are_read_as_when_they_were_written() {
-    if !takes_its_time() {
-        return;
-    }
     check(&ARCHIVED, Source::Files);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_backup_is_restored_as_when_it_was_made() {
-    if !takes_its_time() {
-        return;
-    }
     check(&QUORUM, Source::Backup);
 }
 

@@ -2,7 +2,6 @@
 //!
 //! Holds: No input crashes a replica or makes its memory grow without a bound.
 
-use crate::tier::takes_its_time;
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::thread;
@@ -71,10 +70,8 @@ fn hash_at_the_same_time(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hundred_megabytes_of_noise_on_both_ports_neither_crash_nor_grow_a_replica() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let mut cluster = three();
     let mut person = Person::new(&cluster, 1, "bystander");
@@ -98,10 +95,8 @@ fn a_hundred_megabytes_of_noise_on_both_ports_neither_crash_nor_grow_a_replica()
 
 /// Page caches, the end of the log and the newest messages once stayed in memory for good: 44 MB after 24 MB of messages.
 #[test]
+#[ignore = "slow"]
 fn after_a_burst_of_long_messages_a_replica_gives_the_memory_back() {
-    if !takes_its_time() {
-        return;
-    }
     const MESSAGES: usize = 3_000;
     const AT_ONCE: usize = 100;
     const LEFT_BYTES_MAX: u64 = 20 << 20;

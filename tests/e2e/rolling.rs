@@ -17,7 +17,6 @@ use crate::harness::{PATIENCE, binary, last_follower, said, says, together};
 use crate::load::Crew;
 use crate::person::Person;
 use crate::scripted::start_behind;
-use crate::tier::takes_its_time;
 
 /// Runs a replica, and starts it again whenever it ends. Once this script is killed, the replica's standard input ends, and so it
 /// ends, too.
@@ -151,10 +150,8 @@ impl Watch {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_is_restarted_while_a_client_writes_and_a_second_upgrade_stops() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let supervised = Supervised::start("");
     let crew = Crew::start(&supervised.cluster, &[("writer", &[3, 2, 1])]);
@@ -188,10 +185,8 @@ fn a_cluster_is_restarted_while_a_client_writes_and_a_second_upgrade_stops() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_upgrade_stops_at_the_first_problem_and_continues_with_the_rest() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let supervised = Supervised::start("replication: primary-backup");
     let leader = supervised.cluster.await_leader().expect("it serves");
@@ -216,10 +211,8 @@ fn an_upgrade_stops_at_the_first_problem_and_continues_with_the_rest() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn status_and_upgrade_see_replicas_that_have_not_opened_a_new_tls_port() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     // On a busy machine, no disk must count as slow.
     let supervised = Supervised::start("election_timeout_max_ms: 3000");
@@ -239,10 +232,8 @@ fn status_and_upgrade_see_replicas_that_have_not_opened_a_new_tls_port() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn paging_faults_stop_neither_an_upgrade_nor_the_start_of_a_replica() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let supervised = Supervised::start("oncall: { command: missing.sh, rooms: ['#ops'] }");
     let cluster = &supervised.cluster;

@@ -9,7 +9,6 @@ use drill::{DrillError, LineClient, Msg, wait_until};
 use crate::harness::{PATIENCE, five, shared, together, writer};
 use crate::load::{AT_ONCE, assert_kept, kill_leaders};
 use crate::person::{Person, sent};
-use crate::tier::takes_its_time;
 
 /// Acknowledgements of each writer before and after a kill.
 const STEADY: usize = 20;
@@ -69,10 +68,8 @@ impl Listener {
 }
 
 #[test]
+#[ignore = "slow"]
 fn five_leaders_die_while_two_speak_and_all_hear_every_line_once_in_order() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = five();
     for name in ["ann", "bob", "cyd"] {

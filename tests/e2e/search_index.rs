@@ -6,14 +6,11 @@ use drill::wait_until;
 
 use crate::harness::{PATIENCE, await_log, says, start, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 /// One flipped bit in the table `parts` once hid messages from `find`, and neither the log nor `verify` noticed.
 #[test]
+#[ignore = "slow"]
 fn a_flipped_bit_in_the_index_is_reported_and_hides_no_message() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(1, "");
     let mut ann = Person::new(&cluster, 1, "ann");

@@ -11,7 +11,6 @@ use crate::harness::{PATIENCE, binary, says, together};
 use crate::load::Crew;
 use crate::released::PROGRAM;
 use crate::scripted::Installed;
-use crate::tier::takes_its_time;
 
 const PLAIN: &str = "0123456789abcdef0123456789abcdef\n";
 const WITH_MARK: &str = "\u{feff}0123456789abcdef0123456789abcdef\r\n";
@@ -28,10 +27,8 @@ fn save(cluster: &Cluster, text: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hosts_whose_secret_files_look_the_same_found_a_cluster() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = Cluster::prepare(binary(), &options()).expect("prepared");
     for (id, text) in (1..).zip([PLAIN, WITH_MARK, WITH_SPACE]) {

@@ -12,7 +12,6 @@ use drill::{Cluster, ClusterOptions, Host, KeyedWriter, wait_until};
 
 use crate::harness::{PATIENCE, alone, await_log, binary, last_follower, run, said, says, soon, writer};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 use crate::web::{get, web};
 
 const FSYNC: Duration = Duration::from_secs(2);
@@ -64,10 +63,8 @@ fn takes(writer: &mut KeyedWriter, key: &str) -> Duration {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_follower_with_a_slow_disk_sends_its_clients_away_and_still_helps_to_elect_a_leader() {
-    if !takes_its_time() {
-        return;
-    }
     let (_turn, dir) = (alone(), tempfile::tempdir().expect("a folder"));
     let mut cluster = cluster(dir.path());
     let leader = cluster.await_leader().expect("one leads");
@@ -98,10 +95,8 @@ fn a_follower_with_a_slow_disk_sends_its_clients_away_and_still_helps_to_elect_a
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_pause_of_a_disk_costs_the_spare_for_a_moment_and_no_connection() {
-    if !takes_its_time() {
-        return;
-    }
     let (_turn, dir) = (alone(), tempfile::tempdir().expect("a folder"));
     let cluster = cluster(dir.path());
     let leader = cluster.await_leader().expect("one leads");
@@ -117,10 +112,8 @@ fn one_pause_of_a_disk_costs_the_spare_for_a_moment_and_no_connection() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_leader_with_a_slow_disk_hands_over_unless_all_disks_are_slow() {
-    if !takes_its_time() {
-        return;
-    }
     let (_turn, dir) = (alone(), tempfile::tempdir().expect("a folder"));
     let cluster = cluster(dir.path());
     let first = cluster.await_leader().expect("one leads");

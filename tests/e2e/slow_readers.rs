@@ -9,7 +9,6 @@ use socket2::{Domain, Socket, Type};
 
 use crate::harness::{PATIENCE, alone, last_follower, three};
 use crate::person::{Person, sent};
-use crate::tier::takes_its_time;
 
 /// Near the longest text that fits a line.
 const TEXT_BYTES: usize = 8000;
@@ -32,10 +31,8 @@ pub fn connect(cluster: &Cluster, id: u16) -> TcpStream {
 }
 
 #[test]
+#[ignore = "slow"]
 fn eighty_megabytes_for_a_reader_that_never_reads_cost_no_memory_and_are_all_there_later() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = three();
     let leader = cluster.await_leader().expect("a leader");

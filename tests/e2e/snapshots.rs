@@ -9,7 +9,6 @@ use plainsong_storage::LogReader;
 
 use crate::harness::{PATIENCE, await_log, last_follower, says, start, together};
 use crate::person::{Person, matches};
-use crate::tier::takes_its_time;
 
 /// More than `keep_entries`, so that something is cut, and what follows is more than that again.
 pub const MESSAGES: usize = 2_500;
@@ -55,10 +54,8 @@ fn is_whole_at(cluster: &Cluster, id: u16, count: usize) {
 
 /// 1. A follower stops. 2. What it lacks is cut away. 3. It comes back; so it does with an empty disk, and without its state.
 #[test]
+#[ignore = "slow"]
 fn a_replica_that_was_away_for_longer_than_the_log_reaches_comes_back_with_everything() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(3, "log: { keep_entries: 1000 }");
     let leader = cluster.await_leader().expect("a leader");
@@ -102,10 +99,8 @@ fn a_replica_that_was_away_for_longer_than_the_log_reaches_comes_back_with_every
 /// A replica cuts its log while it is written, and is killed again and again: archive and log together are all that there ever
 /// was. An archive that cannot be written stops the cutting, and nothing else.
 #[test]
+#[ignore = "slow"]
 fn compacted_entries_are_archived_first_and_read_as_part_of_the_log() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(3, "log: { keep_entries: 1000, archive: old }");
     let leader = cluster.await_leader().expect("a leader");
@@ -144,10 +139,8 @@ fn compacted_entries_are_archived_first_and_read_as_part_of_the_log() {
 
 /// Each restart comes before the replica has written as much as its log keeps.
 #[test]
+#[ignore = "slow"]
 fn a_log_stays_short_through_restarts_and_earlier_mailboxes_can_be_read_from_it() {
-    if !takes_its_time() {
-        return;
-    }
     const KEPT: u64 = 1_000;
     const ROUNDS: usize = 10;
     const EACH: usize = 600;

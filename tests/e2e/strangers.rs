@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use crate::harness::{EXIT_CONFIG, PATIENCE, last_follower, says, start, three, together};
 use crate::person::Person;
 use crate::snapshots::{MESSAGES, await_cut, lose_state, send};
-use crate::tier::takes_its_time;
 
 /// A folder, and everything below it.
 fn walk(path: &Path) -> Vec<PathBuf> {
@@ -32,10 +31,8 @@ fn assert_private(path: &Path, files_min: usize) {
 
 /// Log, state, archive, a copy of the state that was sent and fetched, a backup, and what was made of them.
 #[test]
+#[ignore = "slow"]
 fn other_users_can_read_no_file_and_loose_permissions_are_fixed_at_the_next_start() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start(3, "log: { keep_entries: 1000, archive: old }");
     let leader = cluster.await_leader().expect("a leader");
@@ -70,10 +67,8 @@ fn other_users_can_read_no_file_and_loose_permissions_are_fixed_at_the_next_star
 }
 
 #[test]
+#[ignore = "slow"]
 fn replicas_that_start_at_once_are_one_cluster_with_one_secret_that_is_never_replaced() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = three();
     let file = cluster.dir().join("data/secret");

@@ -17,7 +17,6 @@ use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
 use crate::harness::{EXIT_CONFIG, EXIT_UNAVAILABLE, Killed, PATIENCE, await_log, binary, said, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 type Pair = CertifiedKey<KeyPair>;
 
@@ -61,10 +60,8 @@ fn lines(from: impl Read + Send + 'static) -> mpsc::Receiver<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_chat_over_tls_outlives_replicas_that_hang_and_die() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let pair = pair();
     let mut cluster = start(&pair);
@@ -141,10 +138,8 @@ fn a_client_that_cannot_trust_a_replica_says_what_to_do() {
 /// Each host of a cluster has a certificate of its own, from one authority. `status --check` trusted only that of its own host, and so
 /// reported an outage when that replica was down.
 #[test]
+#[ignore = "slow"]
 fn a_command_trusts_every_replica_of_the_authority_in_the_config() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut authority = CertificateParams::default();
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -188,10 +183,8 @@ fn a_command_trusts_every_replica_of_the_authority_in_the_config() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn files_go_to_web_ports_with_the_authorities_of_the_config_also_without_a_tls_port() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let pair = pair();
     let tls = "tls: { cert: cert.pem, key: key.pem }";
@@ -229,10 +222,8 @@ fn connect(at: SocketAddr, pair: &Pair) -> Option<BufReader<StreamOwned<ClientCo
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_renewed_certificate_counts_without_a_restart_and_one_without_its_key_does_not() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let old = pair();
     let new = pair();
@@ -267,10 +258,8 @@ fn a_renewed_certificate_counts_without_a_restart_and_one_without_its_key_does_n
 
 /// Without the header, a browser that was here before follows a link to `http://`, and whoever is in between can answer.
 #[test]
+#[ignore = "slow"]
 fn browsers_are_told_to_stay_with_tls_and_a_full_replica_answers_load_balancers_there_too() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let pair = pair();
     let cluster = start(&pair);

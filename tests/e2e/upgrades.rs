@@ -17,7 +17,6 @@ use crate::harness::{EXIT_CONFIG, PATIENCE, binary, together};
 use crate::load::Crew;
 use crate::person::Person;
 use crate::scripted::Installed;
-use crate::tier::takes_its_time;
 
 const NEWS: &str = "CREATE TABLE news (id INTEGER PRIMARY KEY, text TEXT NOT NULL) STRICT;";
 const STEPS: [&str; Formats::RELEASED.steps.len() + 1] = {
@@ -61,10 +60,8 @@ fn has_new_table(cluster: &Cluster, id: u16) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_later_release_comes_and_goes_one_replica_at_a_time_until_it_is_used_and_then_stays() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let later = shell_line_of("upgrades::a_later_release");
     let options = ClusterOptions { replicas: 3, ..ClusterOptions::default() };

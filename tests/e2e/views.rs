@@ -4,7 +4,6 @@ use drill::Cluster;
 
 use crate::harness::{EXIT_CONFIG, PATIENCE, REQUEST_TIMEOUT, says, start, together};
 use crate::load::Story;
-use crate::tier::takes_its_time;
 
 /// Messages between two harms.
 const STEADY: usize = 12;
@@ -24,10 +23,8 @@ fn await_whole(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_last_of_three_serves_and_leads_first_after_a_total_stop_in_every_order_of_return() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let (mut cluster, mut story) = three();
     for (round, order) in ORDERS.into_iter().enumerate() {
@@ -49,10 +46,8 @@ fn the_last_of_three_serves_and_leads_first_after_a_total_stop_in_every_order_of
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_member_that_hangs_blocks_all_writes_and_nothing_is_lost_or_doubled_when_it_goes_on() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let (mut cluster, mut story) = three();
     story.goes_on(&cluster, &[1, 2, 3], STEADY);
@@ -78,10 +73,8 @@ fn a_member_that_hangs_blocks_all_writes_and_nothing_is_lost_or_doubled_when_it_
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_tools_read_a_log_whose_ids_leap_with_each_view() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let (mut cluster, mut story) = three();
     for victim in [1, 2] {

@@ -12,7 +12,6 @@ use tungstenite::{ClientRequestBuilder, Error, Message, WebSocket, client};
 use crate::harness::{PATIENCE, shared, together, with_web_ports};
 use crate::person::Person;
 use crate::slow_readers::connect;
-use crate::tier::takes_its_time;
 
 /// `limits.line_bytes` as shipped.
 const LINE_BYTES: usize = 8192;
@@ -232,10 +231,8 @@ fn metrics_are_read_from_the_addresses_in_the_config() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn posts_are_stored_once_while_a_leader_dies_and_status_and_health_report_it() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = with_web_ports("request_timeout_ms: 1000");
     Person::new(&cluster, 1, "ann").expect("create|cron", "ok|create|cron");

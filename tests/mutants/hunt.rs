@@ -35,17 +35,17 @@ pub fn hunt(copy: &Path, program: &Path, mutant: &Mutant, seeds: u64) -> Result<
     let hunter = mutant.hunter.as_str();
     let mut command = Command::new(program);
     match hunter {
-        "golden" => command.arg("golden::"),
+        "golden" => command.args(["golden::", "--include-ignored"]),
         "sim" if mutant.module.is_empty() => {
             command.args(["report_first_failing_seed", "--exact", "--ignored", "--nocapture"])
         }
         "sim" if mutant.module == ON_CALL_SEEDS => {
             command.args(["report_first_failing_on_call_seed", "--exact", "--ignored", "--nocapture"])
         }
-        _ => command.args([mutant.module.as_str(), "--test-threads=1"]),
+        _ => command.args([mutant.module.as_str(), "--include-ignored", "--test-threads=1"]),
     };
     command.env("PLAINSONG_MUTANT", &mutant.name).env("HUNT_SEEDS", seeds.to_string());
-    // Some of the unit tests that find a bug are slow, or need as many random cases as CI draws.
+    // Some of the unit tests that find a bug need as many random cases as CI draws.
     command.env("PLAINSONG_TIER", "ci").env("PROPTEST_CASES", "256");
     command.current_dir(copy).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.spawn().map_err(|why| format!("{hunter} does not start: {why}"))?;

@@ -5,10 +5,10 @@
 //! so the list stays true.
 //!
 //! ```text
-//! PLAINSONG_TIER=ci cargo test --test mutants                        those that are found in a moment
-//! PLAINSONG_TIER=full cargo test --test mutants -- --nocapture       all, and the table at the end
-//! PLAINSONG_MUTANT=late-ticket cargo test --test mutants -- --nocapture        one, or a,b
-//! HUNT_SEEDS=5000 PLAINSONG_MUTANT=…                                 with more seeds
+//! cargo test --test mutants -- --ignored                                             those that the golden scripts find
+//! PLAINSONG_TIER=full cargo test --test mutants -- --ignored --nocapture             all, and the table at the end
+//! PLAINSONG_MUTANT=late-ticket cargo test --test mutants -- --ignored --nocapture    one, or a,b
+//! HUNT_SEEDS=5000 PLAINSONG_MUTANT=…                                                 with more seeds
 //! ```
 //!
 //! A run prints a table. "Found by" names the check that failed: a rule of `tests/sim`, `golden` if a conversation differs from its
@@ -30,7 +30,7 @@ use std::time::Instant;
 use copy::{Copy, HUNTERS, mutated};
 use hunt::{Detection, hunt};
 use list::Mutant;
-use tier::{Tier, takes_its_time};
+use tier::Tier;
 
 /// Seeds that a simulation tries with a bug.
 const SEEDS: u64 = 2_000;
@@ -59,12 +59,10 @@ fn row(mutant: &Mutant, found: &Detection) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn deliberate_bugs_are_found() {
     let all = list::all(package());
     let chosen = std::env::var("PLAINSONG_MUTANT").ok();
-    if chosen.is_none() && !takes_its_time() {
-        return;
-    }
     let full = chosen.is_some() || Tier::chosen() == Tier::Full;
     let asked = std::env::var("HUNT_SEEDS").ok().map(|text| text.parse().expect("a number"));
     let seeds = asked.unwrap_or(if full { SEEDS } else { SEEDS_QUICK });

@@ -7,7 +7,6 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 use crate::program::{folder, package};
-use crate::tier::takes_its_time;
 use crate::{has, not_tested, run};
 
 const CONFIG: &str = "etc/plainsong/config.yaml";
@@ -87,8 +86,9 @@ fn next_version(root: &Root) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_installation_keeps_its_files_until_it_is_purged() {
-    if !takes_its_time() || !has(&["mmdebstrap", "dpkg-deb", "chroot"]) {
+    if !has(&["mmdebstrap", "dpkg-deb", "chroot"]) {
         return;
     }
     if !rustix::process::geteuid().is_root() {

@@ -17,7 +17,6 @@ use crate::hosts::{Host, Hosts, three};
 use crate::manual::follow;
 use crate::network::enclosed;
 use crate::program::package;
-use crate::tier::takes_its_time;
 use crate::{PATIENCE, has, not_tested, run};
 
 /// The addresses on the page. They exist only in this test's network.
@@ -28,8 +27,9 @@ const LIFETIME: u64 = 72;
 const RENEWED: &str = "new connections get a new certificate";
 
 #[test]
+#[ignore = "slow"]
 fn three_hosts_get_https_by_the_commands_of_the_page_and_keep_it() {
-    if !takes_its_time() || !has(&["mmdebstrap", "dpkg-deb", "chroot", "nsenter", "pebble", "curl", "openssl"]) {
+    if !has(&["mmdebstrap", "dpkg-deb", "chroot", "nsenter", "pebble", "curl", "openssl"]) {
         return;
     }
     let folder = tempfile::tempdir().expect("a temporary folder");

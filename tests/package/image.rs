@@ -8,7 +8,6 @@ use drill::{LineClient, wait_until};
 
 use crate::network::enclosed;
 use crate::program::package;
-use crate::tier::takes_its_time;
 use crate::{PATIENCE, has, not_tested, run};
 
 /// How long a stop may take.
@@ -37,8 +36,9 @@ fn start(folder: &Path) -> Child {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_image_serves_keeps_its_messages_and_stops_in_time() {
-    if !takes_its_time() || !has(&["podman", "unshare", "ip"]) {
+    if !has(&["podman", "unshare", "ip"]) {
         return;
     }
     package();

@@ -13,8 +13,6 @@ mod names;
 mod neighbours;
 mod network;
 mod program;
-#[path = "../tier/mod.rs"]
-mod tier;
 mod unit;
 mod year;
 

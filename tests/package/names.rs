@@ -5,7 +5,6 @@ use std::process::Command;
 
 use crate::network::enclosed;
 use crate::program::static_program;
-use crate::tier::takes_its_time;
 use crate::{PATIENCE, has};
 
 /// What the resolver asks for at most: each of two addresses, some times.
@@ -15,8 +14,9 @@ const HEAD: usize = 12;
 const A: u8 = 1;
 
 #[test]
+#[ignore = "slow"]
 fn the_program_resolves_names_in_an_empty_root() {
-    if !takes_its_time() || !has(&["unshare", "ip", "chroot"]) {
+    if !has(&["unshare", "ip", "chroot"]) {
         return;
     }
     let root = tempfile::tempdir().expect("a temporary folder");

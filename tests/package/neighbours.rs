@@ -5,12 +5,11 @@ use std::process::Command;
 
 use crate::debian::{Root, archive};
 use crate::program::package;
-use crate::tier::takes_its_time;
 use crate::{has, not_tested, run};
 
 /// Runs a script on a host that has the package, and no network or processes but its own. They end with the script.
 fn on_a_host(script: &str) -> Option<String> {
-    if !takes_its_time() || !has(&["mmdebstrap", "dpkg-deb", "chroot", "unshare"]) {
+    if !has(&["mmdebstrap", "dpkg-deb", "chroot", "unshare"]) {
         return None;
     }
     let alone = || {
@@ -35,6 +34,7 @@ fn on_a_host(script: &str) -> Option<String> {
 
 /// Ubuntu runs it like this after `apt install`. Two services run a program that was replaced.
 #[test]
+#[ignore = "needs root and mmdebstrap"]
 fn needrestart_leaves_replicas_alone() {
     let script = r#"
         cat >/usr/bin/systemctl <<'END'
@@ -62,6 +62,7 @@ END
 
 /// The script has the rights of the service. Exim plays a server that takes nothing but ASCII.
 #[test]
+#[ignore = "needs root and mmdebstrap"]
 fn a_mail_about_a_name_with_an_umlaut_arrives_by_exim() {
     let script = r#"
         cat >/etc/exim4/exim4.conf <<'END'

@@ -10,14 +10,14 @@ use drill::{Cluster, ClusterOptions, wait_until};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::program::folder;
-use crate::tier::takes_its_time;
 use crate::{PATIENCE, has, run, uninterrupted};
 
 const UNIT: &str = include_str!("../../packaging/plainsong@.service");
 
 #[test]
+#[ignore = "slow"]
 fn systemd_finds_no_fault_in_the_unit() {
-    if !takes_its_time() || !has(&["systemd-analyze"]) {
+    if !has(&["systemd-analyze"]) {
         return;
     }
     let file = folder().join("plainsong@3.service");
@@ -43,8 +43,9 @@ pub fn start_command(unit: &str, id: u8) -> String {
 
 /// Release 0.2 does not notify. Later ones do, and only when they have caught up.
 #[test]
+#[ignore = "slow"]
 fn the_start_of_release_0_2_is_complete_at_once() {
-    if !takes_its_time() || !has(&["systemd-notify"]) {
+    if !has(&["systemd-notify"]) {
         return;
     }
     let folder = tempfile::tempdir().expect("a temporary folder");
@@ -128,10 +129,8 @@ impl Drop for Service {
 
 /// `systemctl start` returns when the replica is ready. On the first host, that must not wait for the others.
 #[test]
+#[ignore = "slow"]
 fn three_replicas_become_ready_one_after_the_other() {
-    if !takes_its_time() {
-        return;
-    }
     let options = ClusterOptions { replicas: 3, ..ClusterOptions::default() };
     let cluster = Cluster::prepare(env!("CARGO_BIN_EXE_plainsong").as_ref(), &options).expect("prepared");
     let mut first = Service::start(&cluster, 1);

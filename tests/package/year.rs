@@ -18,7 +18,6 @@ use crate::hosts::{Host, Hosts, address, three};
 use crate::manual::{follow, scripts};
 use crate::network::enclosed;
 use crate::program::{package, static_program};
-use crate::tier::takes_its_time;
 use crate::{PATIENCE, has};
 
 struct Year {
@@ -114,8 +113,9 @@ fn certificate(days: u32) -> (String, String) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_year_by_the_commands_of_the_page_loses_no_message() {
-    if !takes_its_time() || !has(&["mmdebstrap", "dpkg-deb", "chroot", "nsenter"]) {
+    if !has(&["mmdebstrap", "dpkg-deb", "chroot", "nsenter"]) {
         return;
     }
     let folder = tempfile::tempdir().expect("a temporary folder");

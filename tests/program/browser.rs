@@ -13,7 +13,6 @@ use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use crate::tier::takes_its_time;
 use drill::{Cluster, ClusterOptions, DrillError, Host, free_ports, wait_until};
 
 pub const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser");
@@ -60,9 +59,6 @@ fn install() -> bool {
 
 /// `node`, and the browser in its environment.
 fn driver() -> Option<Command> {
-    if !takes_its_time() {
-        return None;
-    }
     let browser = env::var_os("PLAINSONG_BROWSER").map(PathBuf::from);
     let browser = browser.or_else(|| BROWSERS.iter().find_map(|name| on_path(name)));
     let (Some(mut node), Some(browser)) = (node(), browser) else {
@@ -78,10 +74,8 @@ fn driver() -> Option<Command> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_logic_of_the_page_holds_by_itself() {
-    if !takes_its_time() {
-        return;
-    }
     let Some(mut node) = node() else {
         return skipped("there is no `node`");
     };
@@ -107,71 +101,85 @@ fn browse(file: &str) {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_shows_and_keeps_an_account_only_while_it_is_signed_in() {
     browse("account.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_serves_a_grown_team() {
     browse("team.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_sends_and_shows_pictures_and_files() {
     browse("files.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_signs_out_at_all_addresses_and_keeps_releases_apart() {
     browse("addresses.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_leaves_a_replica_that_cannot_reach_the_leader() {
     browse("moves.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_keeps_what_pictures_show() {
     browse("pictures.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_keeps_order_and_tells_the_truth_during_outages() {
     browse("outages.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_serves_hundreds_of_chats() {
     browse("chats.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_works_on_slow_phones_and_after_sleep() {
     browse("phones.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_serves_a_team_on_its_first_day() {
     browse("first.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_serves_people_who_come_from_another_chat() {
     browse("newcomers.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_sets_up_a_rotation_and_acknowledges_incidents() {
     browse("oncall.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn every_state_of_the_page_is_accessible_and_fits_its_screen() {
     browse("looks.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_states_of_names_links_admins_and_pins_are_accessible_and_fit_their_screen() {
     browse("people-looks.mjs");
 }
@@ -250,12 +258,14 @@ impl Stage {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_page_works_in_a_real_browser_while_replicas_die_and_hang() {
     let Some(node) = driver() else { return };
     play(node, "run.mjs", Stage::start(Path::new(BINARY), false, ""));
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_team_of_six_is_set_up_with_one_shell_command_and_a_browser() {
     let Some(mut node) = driver() else { return };
     let stage = Stage::start(Path::new(BINARY), false, "accounts: { signup: closed }\n");
@@ -264,6 +274,7 @@ fn a_team_of_six_is_set_up_with_one_shell_command_and_a_browser() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_shows_the_result_of_each_page() {
     let Some(node) = driver() else { return };
     let rooms = "['#desk', '#desk-test', '#phone', '#phone-test']";
@@ -272,11 +283,13 @@ fn a_browser_shows_the_result_of_each_page() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_browser_hands_out_links_to_the_common_name() {
     browse("common-name.mjs");
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_push_rings_in_a_real_browser_and_a_tap_opens_its_chat() {
     let Some(mut node) = driver() else { return };
     // The script listens there, in place of a push service.

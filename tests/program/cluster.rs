@@ -9,7 +9,6 @@ use std::sync::mpsc::{self, Receiver};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::tier::takes_its_time;
 use drill::{Cluster, ClusterOptions, wait_until};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
@@ -186,10 +185,8 @@ fn the_first_screen_is_for_a_person() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_replica_outlives_a_killed_supervisor() {
-    if !takes_its_time() {
-        return;
-    }
     let site = Site::new();
     let mut supervisor = site.start();
     supervisor.is_whole();

@@ -8,7 +8,6 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use crate::browser::{BINARY, FOLDER, IS_INSTALLED, on_path};
-use crate::tier::takes_its_time;
 
 /// Where `.ci/packages` puts geckodriver, which Debian does not package.
 const GECKODRIVER: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/geckodriver/bin/geckodriver");
@@ -23,9 +22,6 @@ fn isolated() -> Command {
 
 /// Runs the story in one engine, which needs the WebDriver server `driver` and the program `companion`.
 fn tell_story(engine: &str, driver: Option<PathBuf>, companion: &str) {
-    if !takes_its_time() {
-        return;
-    }
     let skip = |why: &str| {
         let _ = writeln!(io::stderr(), "\nNOT TESTED: the web client in {engine}: {why}");
     };
@@ -54,12 +50,14 @@ fn tell_story(engine: &str, driver: Option<PathBuf>, companion: &str) {
 }
 
 #[test]
+#[ignore = "needs Firefox"]
 fn the_web_client_serves_a_day_in_firefox() {
     let installed = Some(PathBuf::from(GECKODRIVER)).filter(|path| path.is_file());
     tell_story("firefox", installed.or_else(|| on_path("geckodriver")), "firefox");
 }
 
 #[test]
+#[ignore = "needs WebKit"]
 fn the_web_client_serves_a_day_in_webkit() {
     tell_story("webkit", on_path("WebKitWebDriver"), "Xvfb");
 }

@@ -73,7 +73,7 @@ fn exports_with_random_damage() {
         [b"null", b"[]", b"{}", b"-1", b"1e99", b"\"\"", b"\"U1\"", b"\"#|\\t\\ud83d\"", b"[null]", b"true"];
     let mut random = fastrand::Rng::with_seed(1);
     run("export", |input| {
-        for _ in 0..if crate::tier::takes_its_time() { 2_000 } else { 200 } {
+        for _ in 0..crate::tier::runs(200, 2_000) {
             let mut damaged = input.to_vec();
             let at = random.usize(..damaged.len());
             let quotes: Vec<usize> = memchr::memchr_iter(b'"', &damaged).collect();

@@ -5,7 +5,6 @@ use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 use std::process::Command;
 
-use crate::tier::takes_its_time;
 use serde_json::Value;
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/monitoring");
@@ -46,10 +45,8 @@ fn alerts_that_the_cluster_cannot_page_about_go_to_another_receiver() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_alert_fires_in_its_situation_alone() {
-    if !takes_its_time() {
-        return;
-    }
     checks("promtool", &["test", "rules", "outages.test.yml", "links.test.yml", "alerts.test.yml"]);
 }
 

@@ -11,8 +11,6 @@ use std::{env, fs, thread};
 use base64ct::{Base64, Encoding as _};
 use percent_encoding::percent_decode_str;
 
-use crate::tier::takes_its_time;
-
 const NTFY_TOKEN: &str = "tk_0123456789abcdefghijklmnopqrs";
 const PUSHOVER_TOKEN: &str = "a0123456789abcdefghijklmnopqrs";
 const TWILIO_SID: &str = "AC0123456789abcdef0123456789abcdef";
@@ -294,10 +292,8 @@ fn a_page_names_the_room_and_the_number_of_incidents() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_text_of_an_alert_stays_text() {
-    if !takes_its_time() {
-        return;
-    }
     if !has_curl() {
         return;
     }

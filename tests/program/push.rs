@@ -7,8 +7,6 @@ use std::io::{self, Write as _};
 use std::path::Path;
 use std::process::Command;
 
-use crate::tier::takes_its_time;
-
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/push");
 
 fn succeeds(program: &str, args: &[&str]) -> bool {
@@ -27,10 +25,8 @@ fn obstacle() -> Option<&'static str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_push_service_gets_what_alerts_an_account() {
-    if !takes_its_time() {
-        return;
-    }
     if let Some(why) = obstacle() {
         // What a test that passes prints is not shown.
         let _ = writeln!(io::stderr(), "\nNOT TESTED: Web Push: {why}");

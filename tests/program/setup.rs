@@ -10,7 +10,6 @@ use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant, SystemTime};
 
-use crate::tier::takes_its_time;
 use drill::{Cluster, ClusterOptions, Host, free_ports};
 
 const BINARY: &str = env!("CARGO_BIN_EXE_plainsong");
@@ -115,10 +114,8 @@ fn a_secret_that_is_pasted_in_place_of_its_file_is_never_printed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_report_hides_the_secret_that_another_host_prints_and_does_not_wait_for_each_command_that_hangs() {
-    if !takes_its_time() {
-        return;
-    }
     let folder = tempfile::tempdir().expect("a temporary folder");
     let config = folder.path().join("config.yaml");
     write_config(&config, &format!("secret: {SECRET}"));
@@ -134,10 +131,8 @@ fn a_report_hides_the_secret_that_another_host_prints_and_does_not_wait_for_each
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_online_check_passes_a_healthy_cluster_and_names_what_is_wrong_with_another() {
-    if !takes_its_time() {
-        return;
-    }
     let push_port = free_ports(1).expect("a free port")[0];
     let options = ClusterOptions { replicas: 3, extra: format!("push: {{ hosts: ['127.0.0.1:{push_port}'] }}") };
     let start =

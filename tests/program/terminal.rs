@@ -16,7 +16,6 @@ mod tickets;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crate::tier::takes_its_time;
 use drill::{Cluster, ClusterOptions, Host, LineClient};
 use pty::Terminal;
 
@@ -76,10 +75,8 @@ fn client_at(cluster: &Cluster, id: u16, name: &str) -> Terminal {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_is_half_typed_survives_what_arrives() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
@@ -135,10 +132,8 @@ fn a_user_chats_and_runs_slash_commands() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn control_c_clears_half_a_sentence_and_does_not_leave() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
@@ -163,10 +158,8 @@ fn control_c_clears_half_a_sentence_and_does_not_leave() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_client_ends_when_its_terminal_is_closed() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
@@ -181,10 +174,8 @@ fn the_client_ends_when_its_terminal_is_closed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn removing_a_replica_at_a_terminal_needs_confirmation() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let mut cluster = cluster();
     let config = cluster.config();

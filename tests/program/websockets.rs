@@ -16,8 +16,6 @@ use hyper::header::{HeaderMap, HeaderName};
 use plainsong_server::http::frames::{MESSAGE_BYTES_MAX, WebSocketCodec};
 use plainsong_server::http::upgrade;
 
-use crate::tier::takes_its_time;
-
 /// Where `.ci/packages` installs it.
 const KOSOKU: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/kosoku");
 const CASES: [&str; 8] = ["1.1.*", "2.*", "3.*", "4.*", "5.*", "6.*", "7.*", "10.*"];
@@ -57,10 +55,8 @@ fn echo(mut stream: TcpStream) -> io::Result<()> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_public_cases_for_text_fragments_utf_8_and_closing_pass() {
-    if !takes_its_time() {
-        return;
-    }
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let reports = tempfile::tempdir().expect("a folder");
     let mut kosoku = Command::new(format!("{KOSOKU}/bin/kosoku"));

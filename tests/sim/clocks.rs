@@ -5,7 +5,6 @@
 
 use plainsong_replica::machine::MachineStorage as _;
 
-use crate::tier::takes_its_time;
 use chat::Quota;
 use chat::prelude::*;
 
@@ -71,10 +70,8 @@ fn has_correct_timestamps(world: &World) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_leader_whose_clock_is_31_days_wrong_deletes_nothing() {
-    if !takes_its_time() {
-        return;
-    }
     for (host, wrong) in (0..3).flat_map(|host| WRONG_MS.map(|wrong| (host, wrong))) {
         let mut world = world(3);
         world.hosts[host].clock_jump = wrong;
@@ -86,10 +83,8 @@ fn a_leader_whose_clock_is_31_days_wrong_deletes_nothing() {
 
 /// The two wrong hosts and the dead one would form a majority, but a dead host confirms no time.
 #[test]
+#[ignore = "slow"]
 fn two_of_five_clocks_that_are_31_days_wrong_alike_delete_nothing() {
-    if !takes_its_time() {
-        return;
-    }
     for wrong in WRONG_MS {
         let mut world = world(5);
         world.run_until(world.now + STEPS);
@@ -103,10 +98,8 @@ fn two_of_five_clocks_that_are_31_days_wrong_alike_delete_nothing() {
 
 /// Replicas on one machine share a clock, so they all agree on the wrong time.
 #[test]
+#[ignore = "slow"]
 fn replicas_on_one_machine_whose_clock_is_31_days_wrong_delete_nothing() {
-    if !takes_its_time() {
-        return;
-    }
     for wrong in WRONG_MS {
         let mut world = world(3);
         world.run_until(world.now + STEPS);
@@ -122,10 +115,8 @@ fn replicas_on_one_machine_whose_clock_is_31_days_wrong_delete_nothing() {
 
 /// The cluster follows the wrong clock until that machine dies and a replica with a correct clock leads.
 #[test]
+#[ignore = "slow"]
 fn the_leader_after_one_that_was_a_day_ahead_dates_messages_with_today() {
-    if !takes_its_time() {
-        return;
-    }
     let mut world = world(3);
     lead_without_a_third_clock(&mut world);
     world.hosts[0].clock_jump = DAY_MS;
@@ -138,10 +129,8 @@ fn the_leader_after_one_that_was_a_day_ahead_dates_messages_with_today() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_last_clock_of_a_replica_that_is_down_still_outvotes_a_wrong_one() {
-    if !takes_its_time() {
-        return;
-    }
     let mut world = world(3);
     force_leader(&mut world, 0);
     world.run_until(world.now + STEPS);
@@ -153,10 +142,8 @@ fn the_last_clock_of_a_replica_that_is_down_still_outvotes_a_wrong_one() {
 
 /// All replicas stop with tomorrow's timestamps in their logs, and restart with correct clocks.
 #[test]
+#[ignore = "slow"]
 fn replicas_that_start_again_after_a_day_ahead_date_messages_with_today() {
-    if !takes_its_time() {
-        return;
-    }
     let mut world = world(3);
     for host in world.hosts.iter_mut() {
         host.clock_jump = DAY_MS;
@@ -174,10 +161,8 @@ fn replicas_that_start_again_after_a_day_ahead_date_messages_with_today() {
 
 /// If the leader has never heard the third replica, nothing shows which of the other two clocks is right.
 #[test]
+#[ignore = "slow"]
 fn a_clock_that_jumps_and_is_set_right_deletes_nothing_and_dates_no_later_message() {
-    if !takes_its_time() {
-        return;
-    }
     for (hosts, wrong) in [1, 3].into_iter().flat_map(|hosts| WRONG_MS.map(|wrong| (hosts, wrong))) {
         let mut world = world(hosts);
         if hosts == 3 {
@@ -194,10 +179,8 @@ fn a_clock_that_jumps_and_is_set_right_deletes_nothing_and_dates_no_later_messag
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_leader_whose_clock_is_wrong_stamps_by_the_others() {
-    if !takes_its_time() {
-        return;
-    }
     const HOUR_MS: i64 = 3_600_000;
     for clock_off in [HOUR_MS, -HOUR_MS] {
         let scenario = Scenario { clock_off, ..Scenario::plain(20 * SECOND) };

@@ -19,7 +19,7 @@ use sim::seeds::{capture_panics, regression_seeds, replay_command, try_seed};
 use sim::sites::Sites;
 use sim::trace::Trace;
 use sim::world::{SECOND, World, id};
-use tier::{runs, takes_its_time};
+use tier::runs;
 
 /// Number of seeds.
 const SEEDS: u64 = 300;
@@ -105,10 +105,8 @@ fn invariants_hold_in_primary_backup_mode() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invariants_hold_while_replicas_forget() {
-    if !takes_its_time() {
-        return;
-    }
     let first = FORGET_FROM + first_seed() % FORGET_FROM;
     let count = SEEDS_WITH_FORGETTING;
     let all = run_all(first..first + count);
@@ -164,10 +162,8 @@ fn on_call_seeds(first: u64, count: u64) -> impl Iterator<Item = u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn on_call_promises_hold_under_all_faults() {
-    if !takes_its_time() {
-        return;
-    }
     let count = SEEDS_WITH_ON_CALL;
     let all = run_all(on_call_seeds(first_seed(), count));
     println!("{all:?}");
@@ -182,10 +178,8 @@ fn on_call_promises_hold_under_all_faults() {
 
 /// After a membership change, the log holds all addresses. If all hosts then move, the corrected config files must take precedence.
 #[test]
+#[ignore = "slow"]
 fn clusters_whose_hosts_all_get_new_addresses_serve_again() {
-    if !takes_its_time() {
-        return;
-    }
     let first = first_seed();
     println!("seeds from {first}");
     for seed in first..first + SEEDS_WITH_MOVES {
@@ -196,10 +190,8 @@ fn clusters_whose_hosts_all_get_new_addresses_serve_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn leaders_that_die_and_push_services_that_fail_lose_no_push() {
-    if !takes_its_time() {
-        return;
-    }
     let first = first_seed();
     let seeds = SEEDS_WITH_PUSHES;
     let mut all = Summary::default();
@@ -240,10 +232,8 @@ fn invariants_hold_with_distant_sites_and_long_partitions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_leader_goes_where_it_is_wanted_and_is_on_an_avoided_host_only_if_it_must() {
-    if !takes_its_time() {
-        return;
-    }
     for mode in [Mode::Quorum, Mode::PrimaryBackup] {
         let scenario = Scenario { hosts: 5, avoided: [0, 1, 2].map(id).into(), mode, ..Scenario::plain(SECOND) };
         let mut world = World::new(7, Some(scenario), Trace::off());
@@ -267,10 +257,8 @@ fn the_leader_goes_where_it_is_wanted_and_is_on_an_avoided_host_only_if_it_must(
 
 /// No request has an unknown outcome without faults, or during rolling restarts.
 #[test]
+#[ignore = "slow"]
 fn graceful_stops_finish_pending_requests() {
-    if !takes_its_time() {
-        return;
-    }
     for faults in [Vec::new(), vec![Fault::RollingRestart]] {
         let scenario = Scenario { faults, ..Scenario::plain(20 * SECOND) };
         let (summary, _) = run_scenario(7, Some(scenario.clone()), Trace::off());
@@ -281,10 +269,8 @@ fn graceful_stops_finish_pending_requests() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seeds_that_failed_once_do_not_fail_again() {
-    if !takes_its_time() {
-        return;
-    }
     run_all(regression_seeds().into_iter());
 }
 
@@ -303,7 +289,7 @@ fn a_seed_run_twice_gives_the_same_trace() {
 
 /// Prints the first seed that violates an invariant, trying the regression seeds first. `tests/mutants` parses the output.
 #[test]
-#[ignore = "tests/mutants runs it on a copy with a deliberate bug"]
+#[ignore = "helper: tests/mutants runs it on a copy with a deliberate bug"]
 fn report_first_failing_seed() {
     let seeds = hunted_seeds();
     let with_views = PRIMARY_BACKUP_FROM..PRIMARY_BACKUP_FROM + seeds / 4;
@@ -312,7 +298,7 @@ fn report_first_failing_seed() {
 
 /// Prints the first seed with on-call paging that violates an invariant. `tests/mutants` parses the output.
 #[test]
-#[ignore = "tests/mutants runs it on a copy with a deliberate bug"]
+#[ignore = "helper: tests/mutants runs it on a copy with a deliberate bug"]
 fn report_first_failing_on_call_seed() {
     let recorded = regression_seeds().into_iter().filter(|seed| *seed >= ON_CALL_FROM);
     report_first_failure(recorded.chain(on_call_seeds(first_seed(), hunted_seeds())));

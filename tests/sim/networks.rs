@@ -12,7 +12,6 @@ use super::scenario::Scenario;
 use super::sites::Sites;
 use super::trace::Trace;
 use super::world::{MS, SECOND, Time, World, id};
-use crate::tier::takes_its_time;
 
 /// Three providers: the round trips between hosts 0 and 1, 1 and 2, and 0 and 2.
 const PROVIDERS: [Time; 3] = [20, 90, 160];
@@ -81,10 +80,8 @@ impl World {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_that_catches_up_over_a_thin_link_gets_each_entry_once_and_is_no_spare_meanwhile() {
-    if !takes_its_time() {
-        return;
-    }
     // After a restart of the others, the entries come from the leader's disk.
     for others_restart in [false, true] {
         let mut world = cluster(1, Sites::three(PROVIDERS), Scenario { think_max: 20 * MS, ..Scenario::plain(SECOND) });
@@ -119,10 +116,8 @@ fn a_replica_that_catches_up_over_a_thin_link_gets_each_entry_once_and_is_no_spa
 }
 
 #[test]
+#[ignore = "slow"]
 fn with_any_single_link_cut_every_replica_serves_and_the_leader_returns_after_the_repair() {
-    if !takes_its_time() {
-        return;
-    }
     for (one, other, leader) in [(0, 1, 2), (0, 2, 1), (1, 2, 0)] {
         for both_ways in [true, false] {
             let mut world = three_providers(2);
@@ -162,10 +157,8 @@ fn an_avoided_replica_does_not_stand_in_and_clients_are_told_to_move_within_two_
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_follower_that_crashes_or_goes_dark_and_comes_back_moves_no_leader() {
-    if !takes_its_time() {
-        return;
-    }
     for (host, is_dark) in [(1, false), (2, false), (1, true), (2, true)] {
         let mut world = three_providers(4);
         let term = world.term();
@@ -183,10 +176,8 @@ fn a_follower_that_crashes_or_goes_dark_and_comes_back_moves_no_leader() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_client_with_all_addresses_writes_whenever_some_majority_is_connected() {
-    if !takes_its_time() {
-        return;
-    }
     let mut checked_count = 0;
     for seed in 0..120 {
         let mut rng = Rng::with_seed(seed);
@@ -217,10 +208,8 @@ fn a_client_with_all_addresses_writes_whenever_some_majority_is_connected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failover_between_distant_sites_takes_one_term_and_a_few_round_trips() {
-    if !takes_its_time() {
-        return;
-    }
     for round_trips in [PROVIDERS, [160, 90, 20], [400, 400, 400]] {
         for (seed, crashes) in (0..10).flat_map(|seed| [(seed, true), (seed, false)]) {
             let mut world = cluster(seed, Sites::three(round_trips), Scenario::plain(SECOND));
@@ -245,10 +234,8 @@ fn a_failover_between_distant_sites_takes_one_term_and_a_few_round_trips() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lost_packets_change_neither_the_leader_nor_the_number_of_spares() {
-    if !takes_its_time() {
-        return;
-    }
     let mut world = cluster(5, Sites { lost_per_mille: 10, ..Sites::three(PROVIDERS) }, Scenario::plain(SECOND));
     let term = world.term();
     let mut alarms = 0;
@@ -260,10 +247,8 @@ fn lost_packets_change_neither_the_leader_nor_the_number_of_spares() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_move_of_the_leader_to_a_replica_that_hangs_is_refused_or_given_up() {
-    if !takes_its_time() {
-        return;
-    }
     // Writes wait during a hand-over. If the target has only just stopped, the leader cannot know that it will fail.
     for (hung_for, writes_within) in [(5 * SECOND, 100 * MS), (0, 3 * SECOND)] {
         let mut world = cluster(1, Sites::three([1, 1, 1]), Scenario::plain(SECOND));

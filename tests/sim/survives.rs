@@ -4,8 +4,6 @@
 
 use plainsong_consensus::{Mode, NodeRole};
 
-use crate::tier::takes_its_time;
-
 use super::hosts::Host;
 use super::scenario::Scenario;
 use super::trace::Trace;
@@ -49,10 +47,8 @@ fn makes_progress(world: &mut World) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_survives_the_documented_number_of_successive_crashes() {
-    if !takes_its_time() {
-        return;
-    }
     for (size, mode) in cases() {
         // From the lowest id on, which leads most often, and from the highest on.
         let orders: [Vec<usize>; 2] = [(0..size).collect(), (0..size).rev().collect()];
@@ -68,10 +64,8 @@ fn cluster_survives_the_documented_number_of_successive_crashes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_survives_the_documented_number_of_simultaneous_crashes() {
-    if !takes_its_time() {
-        return;
-    }
     for (size, mode) in cases() {
         let mut world = start_cluster(size, mode);
         for host in 0..tolerated_failures(size, mode) {
@@ -83,10 +77,8 @@ fn cluster_survives_the_documented_number_of_simultaneous_crashes() {
 
 /// Each replica is the first to return in one of the runs.
 #[test]
+#[ignore = "slow"]
 fn cluster_resumes_after_a_total_crash_once_enough_replicas_are_back() {
-    if !takes_its_time() {
-        return;
-    }
     for (size, mode) in cases() {
         let needed = if mode == Mode::Quorum { size / 2 + 1 } else { size };
         for first in 0..size {
@@ -105,10 +97,8 @@ fn cluster_resumes_after_a_total_crash_once_enough_replicas_are_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hung_replica_stops_the_cluster_only_in_primary_backup_mode() {
-    if !takes_its_time() {
-        return;
-    }
     for (size, mode) in cases() {
         let mut world = start_cluster(size, mode);
         let until = world.now + SETTLED + SERVED + MS;
@@ -121,10 +111,8 @@ fn a_hung_replica_stops_the_cluster_only_in_primary_backup_mode() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_that_lost_its_disk_is_refilled_in_both_modes() {
-    if !takes_its_time() {
-        return;
-    }
     for (size, mode) in cases().filter(|(size, _)| *size > 1) {
         let mut world = start_cluster(size, mode);
         world.crash(size - 1);
@@ -141,10 +129,8 @@ fn a_replica_that_lost_its_disk_is_refilled_in_both_modes() {
 
 /// Some or all of the surviving replicas have slow disks. A tie between candidates may occasionally take longer.
 #[test]
+#[ignore = "slow"]
 fn an_election_takes_six_fsyncs_of_the_fastest_majority_and_a_second() {
-    if !takes_its_time() {
-        return;
-    }
     let mut late = Vec::new();
     for seed in 0..60 {
         let mut rng = fastrand::Rng::with_seed(seed);

@@ -1,49 +1,34 @@
-//! How much the tests do. `cargo test` takes minutes. `.ci/run` adds what takes long, with `PLAINSONG_TIER=ci`. `full` also judges times,
-//! on an idle machine.
+//! How thorough each test is, as set by `PLAINSONG_TIER`. The tier never decides whether a test runs: `#[ignore]` does.
 
-#![allow(dead_code)] // each test program needs a part of it
+#![allow(dead_code)] // Each test program uses only a part of this module.
 
-use std::env;
-use std::io::{self, Write as _};
-use std::sync::Once;
+use std::env::{self, VarError};
 
-/// How much time the tests may take.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// A value of `PLAINSONG_TIER`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tier {
-    /// `cargo test`.
+    /// The default: short random searches.
     Quick,
-    /// `.ci/run`.
+    /// Long random searches.
     Ci,
-    /// Before a release.
+    /// Also checks how long operations take, which needs an idle machine.
     Full,
 }
 
 impl Tier {
-    /// What `PLAINSONG_TIER` says.
+    /// Reads `PLAINSONG_TIER`, and panics if it names no tier.
     pub fn chosen() -> Self {
         match env::var("PLAINSONG_TIER").as_deref() {
-            Ok("full") => Self::Full,
+            Ok("quick") | Err(VarError::NotPresent) => Self::Quick,
             Ok("ci") => Self::Ci,
-            _ => Self::Quick,
+            Ok("full") => Self::Full,
+            Ok(other) => panic!("PLAINSONG_TIER is {other:?}; use quick, ci or full"),
+            Err(error) => panic!("PLAINSONG_TIER: {error}"),
         }
     }
 }
 
-/// How many random runs a search makes: a few, or all of them.
+/// Returns the size of a random search: `few` in the quick tier, and otherwise `all`.
 pub fn runs<T>(few: T, all: T) -> T {
     if Tier::chosen() == Tier::Quick { few } else { all }
-}
-
-/// Whether a test that takes long is to run. If not, the terminal shows that some were left out.
-#[must_use]
-pub fn takes_its_time() -> bool {
-    static TOLD: Once = Once::new();
-    let runs = Tier::chosen() > Tier::Quick;
-    if !runs {
-        // What a test that passes prints is not shown.
-        TOLD.call_once(|| {
-            let _ = writeln!(io::stderr(), "\nNOT TESTED: what takes long; PLAINSONG_TIER=ci tests it, too");
-        });
-    }
-    runs
 }

@@ -500,9 +500,9 @@ mod tests {
     /// Every character there is, alone and beside a letter of either direction: no panic in PRECIS, and what it folds
     /// to folds to itself.
     #[test]
+    #[ignore = "slow"]
     fn every_character_folds_to_itself_or_not_at_all() {
-        let step = if std::env::var_os("PLAINSONG_TIER").is_some() { 1 } else { 7 };
-        for char in (0..=u32::from(char::MAX)).step_by(step).filter_map(char::from_u32) {
+        for char in (0..=u32::from(char::MAX)).filter_map(char::from_u32) {
             for typed in [format!("{char}"), format!("a{char}"), format!("א{char}")] {
                 if let Ok(name) = Name::fold(&typed) {
                     assert_eq!(Name::fold(name.as_str()).as_ref(), Ok(&name), "{typed:?}");

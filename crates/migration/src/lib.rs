@@ -17,9 +17,6 @@ mod error;
 pub mod export;
 pub mod import;
 mod reactions;
-#[cfg(test)]
-#[path = "../../../tests/tier/mod.rs"]
-mod tier;
 
 pub use error::MigrationError;
 

@@ -8,7 +8,6 @@ use super::plan::{UpgradePlan, UpgradeStep, UpgradeTimes};
 use super::view::{ClusterView, StatusLinkEvent};
 use crate::Exit;
 use crate::status::Report;
-use crate::tier::takes_its_time;
 
 const STEP: Duration = Duration::from_millis(100);
 const TIMES: UpgradeTimes = UpgradeTimes { pause: Duration::from_secs(5), timeout: Duration::from_secs(60) };
@@ -366,11 +365,9 @@ fn two_at_once(seed: u64, begins_within: u64) -> (World, [Operator; 2]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_upgrades_never_take_two_replicas_down_and_one_of_them_stops() {
     const RUNS: u64 = 30;
-    if !takes_its_time() {
-        return;
-    }
     for begins_within in [1, 20_000] {
         let mut stopped = 0;
         for seed in 0..RUNS {

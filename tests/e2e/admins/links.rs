@@ -9,7 +9,6 @@ use super::{PASSWORD, create_admin, create_link, create_ticket, log_in};
 use crate::accounts::{done, operator};
 use crate::harness::{PATIENCE, UNHURRIED, says, start, together};
 use crate::person::{Person, matches};
-use crate::tier::takes_its_time;
 
 const USED: &str = "err|FORBIDDEN|this link has already been used; ask an admin for a new one";
 
@@ -31,10 +30,8 @@ fn assert_not_stored(directory: &Path, token: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn of_three_people_who_use_one_link_at_three_replicas_exactly_one_gets_in() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = closed_cluster(3);
     let mut ann = create_admin(&cluster, "ann");
@@ -61,10 +58,8 @@ fn of_three_people_who_use_one_link_at_three_replicas_exactly_one_gets_in() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_link_that_cannot_be_used_says_why_and_a_refused_name_does_not_use_it_up() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = closed_cluster(1);
     let mut ann = create_admin(&cluster, "ann");
@@ -97,10 +92,8 @@ fn a_link_that_cannot_be_used_says_why_and_a_refused_name_does_not_use_it_up() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_reset_ends_all_logins_and_is_shown_to_the_owner_of_the_account() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = closed_cluster(3);
     let mut ann = create_admin(&cluster, "ann");

@@ -6,7 +6,6 @@ use super::{PASSWORD, create_admin, create_link, create_ticket, log_in};
 use crate::accounts::{done, operator};
 use crate::harness::{PATIENCE, UNHURRIED, says, start, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 const ROLES: [&str; 6] = ["anonymous", "member", "owner", "admin", "suspended", "ticket"];
 
@@ -94,10 +93,8 @@ fn fill_in(request: &str, writer: &mut Person, inviter: &mut Person, role: &str)
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_role_may_send_exactly_the_requests_of_the_table() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = start(1, UNHURRIED);
     let mut people = set_up(&cluster);

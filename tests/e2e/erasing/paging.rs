@@ -5,7 +5,6 @@ use drill::Cluster;
 use super::cluster_with_people;
 use crate::harness::{says, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 /// Runs a command that must succeed, and returns its output without the program's name.
 #[track_caller]
@@ -24,10 +23,8 @@ fn trigger(person: &mut Person, room: &str, text: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn closing_an_account_lists_what_ends_with_its_rooms_and_what_stays() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let (cluster, [mut anna, mut bob, _]) = cluster_with_people();
     ask(&mut anna, "set|#ops|rotation|anna,bob");
@@ -72,10 +69,8 @@ deleted account bob"
 }
 
 #[test]
+#[ignore = "slow"]
 fn ending_a_room_or_erasing_messages_lists_only_their_incidents_and_at_most_twenty() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let (cluster, [mut anna, ..]) = cluster_with_people();
     // With so many, the second room needs a second query.

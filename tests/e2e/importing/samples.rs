@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{self, Write as _};
 
 use super::*;
 
@@ -14,12 +13,9 @@ type Seen = (u64, String, Option<u64>, usize);
 /// The messages of each chat. A direct chat is named by its two accounts, such as `harry ron`.
 type Chats = BTreeMap<String, Vec<Seen>>;
 
-fn sample(name: &str) -> Option<PathBuf> {
+fn sample(name: &str) -> PathBuf {
     let path = std::env::var_os(SAMPLES).map(|folder| Path::new(&folder).join(name)).filter(|path| path.exists());
-    if path.is_none() {
-        let _ = writeln!(io::stderr(), "\nNOT TESTED: the import of {name}; {SAMPLES} names the directory that has it");
-    }
-    path
+    path.unwrap_or_else(|| panic!("set {SAMPLES} to the directory that contains {name}"))
 }
 
 fn list(value: &Value) -> &[Value] {
@@ -117,15 +113,16 @@ fn assert_imported(path: &Path, mut expected: Chats) {
 }
 
 #[test]
+#[ignore = "needs the sample exports"]
 fn the_slack_samples_are_imported_completely() {
-    for path in ["slack-2016-bots.zip", "slack-2023-blocks.zip"].into_iter().filter_map(sample) {
+    for path in ["slack-2016-bots.zip", "slack-2023-blocks.zip"].map(sample) {
         assert_imported(&path, read_slack(&path));
     }
 }
 
 #[test]
+#[ignore = "needs the sample exports"]
 fn the_mattermost_sample_is_imported_completely() {
-    if let Some(path) = sample("mattermost-direct.jsonl") {
-        assert_imported(&path, read_mattermost(&path));
-    }
+    let path = sample("mattermost-direct.jsonl");
+    assert_imported(&path, read_mattermost(&path));
 }

@@ -7,7 +7,6 @@ use drill::Cluster;
 
 use super::{Raw, alone, cluster, within};
 use crate::harness::together;
-use crate::tier::takes_its_time;
 
 /// Runs a test against `irc_port` and against `plainsong irc`.
 fn at_both_gateways(config: &str, test: impl Fn(&Cluster, SocketAddr) + Sync) {
@@ -84,10 +83,8 @@ fn direct_messages_that_are_left_out_are_announced_and_stay_undelivered() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn long_messages_come_once_and_in_order_to_a_client_that_reads_late() {
-    if !takes_its_time() {
-        return;
-    }
     at_both_gateways("", |cluster, gateway| {
         let texts: Vec<String> = (0..60).flat_map(|n| (0..20).map(move |line| format!("{n}.{line:0390}"))).collect();
         request_all(cluster, lines("create|alice join|#ops create|bob join|#ops"));
@@ -106,10 +103,8 @@ fn long_messages_come_once_and_in_order_to_a_client_that_reads_late() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn commands_without_a_request_count_against_the_rate() {
-    if !takes_its_time() {
-        return;
-    }
     at_both_gateways("limits: { requests_per_second: 20 }", |_, gateway| {
         let mut alice = Raw::login(gateway, "alice", "batch");
         let start = Instant::now();

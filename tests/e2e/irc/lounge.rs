@@ -57,6 +57,7 @@ impl Lounge {
 }
 
 #[test]
+#[ignore = "needs The Lounge"]
 fn a_newcomer_with_a_password_gets_no_account_without_one_and_is_told_how_to_register() {
     if !has_lounge() {
         return;
@@ -69,6 +70,7 @@ fn a_newcomer_with_a_password_gets_no_account_without_one_and_is_told_how_to_reg
 }
 
 #[test]
+#[ignore = "needs The Lounge"]
 fn a_person_with_an_account_logs_in_gets_what_she_missed_and_talks() {
     if !has_lounge() {
         return;

@@ -10,7 +10,6 @@ use socket2::{Domain, Socket, Type};
 use super::{Raw, cluster, within};
 use crate::harness::{PATIENCE, alone, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 /// The promises: the cost of a client that does not read, and of one in a crowd.
 const DEAF_BYTES_MAX: u64 = 256 << 10;
@@ -44,13 +43,11 @@ fn deaf_client(cluster: &Cluster) -> Raw {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clients_that_do_not_read_long_histories_and_pushes_cost_256_kib_each_and_lose_nothing() {
     const CLIENTS: u64 = 45;
     const MESSAGES: usize = 100;
     const LINES: usize = 2_000;
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = cluster(1, "");
     Person::new(&cluster, 1, "eve").expect("join|#long", "ok|join|#long|1");
@@ -80,13 +77,11 @@ fn clients_that_do_not_read_long_histories_and_pushes_cost_256_kib_each_and_lose
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_large_room_costs_64_kib_for_each_client_even_after_a_burst() {
     // Few enough for the usual limit of 1,024 descriptors.
     const CLIENTS: u64 = 700;
     const BURST: usize = 200;
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster(1, "");
     let mut bob = Person::at(&cluster, 1);

@@ -5,7 +5,6 @@ use std::io::Write as _;
 use super::{Raw, cluster, within};
 use crate::harness::together;
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 #[test]
 fn a_notice_with_terminal_colours_latin_1_or_too_many_bytes_reaches_the_room() {
@@ -35,10 +34,8 @@ fn a_notice_with_terminal_colours_latin_1_or_too_many_bytes_reaches_the_room() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_message_that_was_under_way_when_the_majority_was_lost_gets_404_only_if_it_is_not_stored() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = cluster(3, "");
     let leader = cluster.await_leader().expect("there is one");

@@ -12,16 +12,12 @@ use drill::{Cluster, pass, wait_until};
 use super::{alone, cluster, within};
 use crate::harness::{Killed, PATIENCE, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 pub(super) const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/irc");
 const LIMNORIA: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/limnoria");
 
 /// Whether the test is to run: the command must succeed.
 pub(super) fn has(program: &str, command: &mut Command) -> bool {
-    if !takes_its_time() {
-        return false;
-    }
     let is_there = command.output().is_ok_and(|output| output.status.success());
     if !is_there {
         // What a test that passes prints is not shown.
@@ -105,6 +101,7 @@ fn of_bob(log: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs irssi"]
 fn irssi_keeps_its_connection_and_gets_each_line_once_while_its_replica_dies() {
     if !has("irssi", Command::new("irssi").arg("--version")) {
         return;
@@ -131,6 +128,7 @@ fn irssi_keeps_its_connection_and_gets_each_line_once_while_its_replica_dies() {
 }
 
 #[test]
+#[ignore = "needs irssi"]
 fn irssi_gets_exactly_the_lines_that_were_said_while_it_was_away_with_their_times() {
     if !has("irssi", Command::new("irssi").arg("--version")) {
         return;
@@ -160,6 +158,7 @@ fn irssi_gets_exactly_the_lines_that_were_said_while_it_was_away_with_their_time
 }
 
 #[test]
+#[ignore = "needs irssi"]
 fn irssi_shows_a_page_and_acknowledges_it() {
     if !has("irssi", Command::new("irssi").arg("--version")) {
         return;
@@ -186,6 +185,7 @@ fn irssi_shows_a_page_and_acknowledges_it() {
 }
 
 #[test]
+#[ignore = "needs irssi"]
 fn irssi_shows_a_display_name_as_the_real_name() {
     if !has("irssi", Command::new("irssi").arg("--version")) {
         return;
@@ -205,6 +205,7 @@ fn irssi_shows_a_display_name_as_the_real_name() {
 }
 
 #[test]
+#[ignore = "needs WeeChat"]
 fn weechat_logs_in_by_sasl_and_talks_in_a_room_that_it_joins_twice() {
     if !has("weechat", Command::new("weechat-headless").arg("--version")) {
         return;
@@ -238,6 +239,7 @@ fn weechat_logs_in_by_sasl_and_talks_in_a_room_that_it_joins_twice() {
 }
 
 #[test]
+#[ignore = "needs Node.js"]
 fn a_bot_on_irc_framework_replies_and_reacts() {
     if !has_npm_packages("irc-framework") {
         return;
@@ -257,6 +259,7 @@ fn a_bot_on_irc_framework_replies_and_reacts() {
 }
 
 #[test]
+#[ignore = "needs Limnoria"]
 fn limnoria_obeys_new_commands_and_ignores_missed_ones() {
     let limnoria = || {
         let mut command = Command::new(format!("{LIMNORIA}/bin/limnoria"));

@@ -17,7 +17,6 @@ use drill::Cluster;
 
 use super::{Raw, alone, cluster, within};
 use crate::harness::together;
-use crate::tier::takes_its_time;
 
 type Words = BTreeMap<String, String>;
 
@@ -101,26 +100,20 @@ fn play_both(name: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn names_and_logins() {
-    if !takes_its_time() {
-        return;
-    }
     play_both("login");
 }
 
 #[test]
+#[ignore = "slow"]
 fn rooms_and_people() {
-    if !takes_its_time() {
-        return;
-    }
     play_both("rooms");
 }
 
 #[test]
+#[ignore = "slow"]
 fn display_names_pauses_and_who_sets_the_topic() {
-    if !takes_its_time() {
-        return;
-    }
     play_both("people");
 }
 
@@ -130,17 +123,13 @@ fn messages_in_both_directions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn incidents_are_triggered_acknowledged_and_resolved() {
-    if !takes_its_time() {
-        return;
-    }
     play_both("incidents");
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_was_missed() {
-    if !takes_its_time() {
-        return;
-    }
     play_both("missed");
 }

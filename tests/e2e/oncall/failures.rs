@@ -2,13 +2,10 @@
 
 use super::team::{Team, field, start_cluster};
 use crate::harness::{last_follower, together};
-use crate::tier::takes_its_time;
 
 #[test]
+#[ignore = "slow"]
 fn schedules_rounds_and_heartbeats_survive_the_leader_and_a_restart_of_all_replicas() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let mut cluster = start_cluster(3);
     let rotation = "rotation|anna,bob,carol|1w|2055-01-04T09:00[Europe/Berlin]";

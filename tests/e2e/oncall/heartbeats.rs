@@ -1,7 +1,6 @@
 //! Heartbeats of scheduled jobs: reports, failures, missed reports and removal.
 
 use super::team::{Team, assert_lines, field, millis};
-use crate::tier::takes_its_time;
 
 const SETTINGS: [&str; 2] = ["rotation|anna", "escalate|1d"];
 
@@ -36,10 +35,8 @@ fn reports_create_a_heartbeat_keep_its_timeout_and_store_no_message() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_silent_job_has_one_incident_at_a_time() {
-    if !takes_its_time() {
-        return;
-    }
     let mut team = Team::new(&SETTINGS);
     team.by("bob").expect("heartbeat|#ops|backup|1h", "ok|heartbeat|#ops|1");
     team.by("alerts").expect("heartbeat|#ops|backup|1s", "ok|heartbeat|#ops|1");
@@ -70,10 +67,8 @@ fn a_silent_job_has_one_incident_at_a_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failure_is_an_incident_that_the_next_report_resolves() {
-    if !takes_its_time() {
-        return;
-    }
     let mut team = Team::new(&SETTINGS);
     team.by("alerts").expect("heartbeat|#ops|backup|fail|no space | exit 2", "ok|heartbeat|#ops|1");
     let (id, _) = await_incident(&mut team, "alerts");
@@ -96,10 +91,8 @@ fn a_failure_is_an_incident_that_the_next_report_resolves() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_owner_sends_the_incident_if_the_reporting_account_is_gone() {
-    if !takes_its_time() {
-        return;
-    }
     let mut team = Team::new(&SETTINGS);
     team.by("alerts").expect("heartbeat|#ops|backup|1s", "ok|heartbeat|#ops|1");
     let (id, _) = await_incident(&mut team, "alerts");

@@ -1,7 +1,6 @@
 //! What requests do to incidents: deduplication, counts, removal, listing, history and idempotency keys.
 
 use super::team::{Team, assert_lines, field, shared_cluster};
-use crate::tier::takes_its_time;
 
 /// With these settings, anna is paged for the first incident, and nobody after that.
 const ONE_PAGE: [&str; 2] = ["rotation|anna", "escalate|1d"];
@@ -145,10 +144,8 @@ fn lists_and_pages_have_at_most_three_hundred_characters_of_a_text() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn history_has_the_first_event_of_an_incident_and_the_newest_twenty() {
-    if !takes_its_time() {
-        return;
-    }
     let mut team = Team::new(&ONE_PAGE);
     let id = team.trigger("||disk 3 is full");
     let mut live = vec![team.next_event(), team.next_event()];

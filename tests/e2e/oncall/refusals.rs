@@ -5,7 +5,6 @@ use drill::Cluster;
 use super::team::{Team, assert_lines, field, shared_cluster, start_cluster};
 use crate::harness::{shared, together};
 use crate::person::Person;
-use crate::tier::takes_its_time;
 
 /// Returns everything that a member can read about the paging of `#ops`.
 fn read_state(team: &mut Team) -> Vec<String> {
@@ -109,10 +108,8 @@ fn malformed_requests_are_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn requests_need_membership_and_must_name_members_and_incidents() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let (mut team, id) = team_with_incident(shared_cluster());
     team.add_account(shared_cluster(), "erin");
@@ -154,10 +151,8 @@ fn requests_need_membership_and_must_name_members_and_incidents() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_room_has_at_most_a_hundred_names_overrides_and_heartbeats() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = start_cluster(1);
     let (mut team, _) = team_with_incident(&cluster);
@@ -182,10 +177,8 @@ fn a_room_has_at_most_a_hundred_names_overrides_and_heartbeats() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_room_has_at_most_a_thousand_unresolved_incidents_and_one_for_the_overflow() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = start_cluster(1);
     let (mut team, id) = team_with_incident(&cluster);

@@ -4,13 +4,10 @@ use std::time::Duration;
 
 use super::team::{MEMBERS, Team, assert_lines, field, start_cluster};
 use crate::harness::{is_timed, together};
-use crate::tier::takes_its_time;
 
 #[test]
+#[ignore = "slow"]
 fn failed_steps_go_round_the_order_one_escalation_time_apart_after_the_first_round() {
-    if !takes_its_time() {
-        return;
-    }
     let mut team = Team::new(&["rotation|anna,bob,carol", "escalate|1s"]);
     let id = team.trigger("||the command fails");
     team.expect_event("triggered|alerts", &id);
@@ -73,10 +70,8 @@ fn a_named_incident_pages_only_that_member() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn without_an_order_a_step_pages_the_first_hundred_members_and_is_logged_once() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = start_cluster(1);
     let mut team = Team::on(&cluster, &["escalate|1h"]);
@@ -96,10 +91,8 @@ fn without_an_order_a_step_pages_the_first_hundred_members_and_is_logged_once() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn steps_that_fall_due_during_the_pause_go_out_as_one_page() {
-    if !takes_its_time() {
-        return;
-    }
     let mut team = Team::new(&["rotation|anna", "escalate|1h"]);
     let first = team.trigger("||first");
     team.expect_event("triggered|alerts", &first);
@@ -189,10 +182,8 @@ fn escalating_ends_the_acknowledgement_and_continues_the_round() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_acknowledgement_stops_the_steps_until_it_expires_and_a_new_round_begins() {
-    if !takes_its_time() {
-        return;
-    }
     let mut team = Team::new(&["rotation|anna,bob,carol", "escalate|1h", "ack_timeout|1s"]);
     let id = team.trigger("||disk 3 is full");
     team.expect_event("triggered|alerts", &id);

@@ -12,7 +12,6 @@ use super::team::{Team, cluster_options, field, install_recorder};
 use crate::harness::{PATIENCE, binary, run, together};
 use crate::person::Person;
 use crate::snapshots::{MESSAGES, await_cut, send};
-use crate::tier::takes_its_time;
 use crate::upgrades::{run_with_formats, shell_line_of};
 use crate::web::{basic, post, web};
 
@@ -44,10 +43,8 @@ fn assert_pages_as_before(cluster: &Cluster, team: &mut Team, id: u16, name: &st
 }
 
 #[test]
+#[ignore = "slow"]
 fn results_begin_when_the_last_replica_is_upgraded() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let earlier = match std::env::var("PLAINSONG_0_5") {
         Ok(program) => format!("exec {program} \"$@\""),

@@ -13,7 +13,6 @@ use drill::{Cluster, wait_until};
 
 use super::team::{Team, assert_lines, field, recorder, start_cluster, start_cluster_with};
 use crate::harness::{PATIENCE, await_log, last_follower, run, said, says, together};
-use crate::tier::takes_its_time;
 use crate::web::{get, web};
 
 const ROTATION: [&str; 2] = ["rotation|bob,carol", "escalate|1h"];
@@ -100,10 +99,8 @@ fn a_failure_everywhere_passes_on_and_is_reported_until_a_test_page_succeeds() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_missing_command_is_reported_before_any_page_needs_it() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let cluster = start_cluster(3);
     let aside = cluster.dir().join("aside");
@@ -114,10 +111,8 @@ fn a_missing_command_is_reported_before_any_page_needs_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_page_whose_command_is_stopped_with_the_leader_is_sent_again() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     for replicas in [1, 3] {
         let mut cluster = start_cluster(replicas);
@@ -168,11 +163,9 @@ fn start_watchdog() -> (u16, Receiver<String>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_watchdog_is_requested_only_while_paging_works_and_its_url_is_never_shown() {
     const SECRET: &str = "5f0c-secret-path";
-    if !takes_its_time() {
-        return;
-    }
     let _turn = together();
     let (port, requests) = start_watchdog();
     let await_request = || assert_eq!(requests.recv_timeout(PATIENCE), Ok(format!("GET /{SECRET}?a=1 HTTP/1.1")));

@@ -7,7 +7,6 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use super::fake::{Fake, PATIENCE, msg};
-use crate::tier::takes_its_time;
 
 /// The command, connected to these replicas and with both ends piped.
 fn start(replicas: &[&Fake], args: &[&str]) -> Child {
@@ -143,10 +142,8 @@ async fn a_reader_that_goes_away_is_no_failure() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_exit_code_is_69_if_no_replica_answers() {
-    if !takes_its_time() {
-        return;
-    }
     let gone = Fake::listen(1).await;
     let address = gone.address();
     drop(gone);

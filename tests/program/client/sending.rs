@@ -12,7 +12,6 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::fake::{Fake, PATIENCE, Peer, msg};
-use crate::tier::takes_its_time;
 
 /// Runs the command against these replicas, with this on standard input.
 fn send(replicas: &[&Fake], args: &[&str], input: &'static [u8]) -> JoinHandle<(Option<i32>, String, String)> {
@@ -128,10 +127,8 @@ async fn full_replica() -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn replicas_that_log_in_and_never_store_end_it_with_75_and_the_key_is_named() {
-    if !takes_its_time() {
-        return;
-    }
     let replicas = [full_replica().await, full_replica().await];
     let ended = run(command(&replicas, &["--wait", "3", "--key", "k1", "ops", "hi"]), b"");
     let (code, _, stderr) = ended.await.expect("no panic");

@@ -1,13 +1,10 @@
 //! Accounts and their passwords, which are never shown and never kept.
 
 use super::{PATIENCE, alone, ask, bob, client, cluster};
-use crate::tier::takes_its_time;
 
 #[test]
+#[ignore = "slow"]
 fn a_password_is_asked_for_and_never_shown() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     let mut carol = client(&cluster, &["--login", "carol"]);
@@ -42,10 +39,8 @@ fn a_password_is_asked_for_and_never_shown() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_password_that_was_typed_in_a_wrong_way_is_neither_shown_nor_kept() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     let mut alice = client(&cluster, &["--login", "alice"]);
@@ -69,10 +64,8 @@ fn a_password_that_was_typed_in_a_wrong_way_is_neither_shown_nor_kept() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_login_that_is_pasted_into_a_conversation_is_not_sent() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
@@ -98,10 +91,8 @@ fn a_login_that_is_pasted_into_a_conversation_is_not_sent() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_password_that_was_typed_before_the_prompt_asked_for_it_logs_in() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     ask(&mut cluster.connect(1, PATIENCE).expect("a greeting"), "1|carol|geheim");

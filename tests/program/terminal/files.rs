@@ -3,13 +3,10 @@
 use std::fs;
 
 use super::{alone, client_at, cluster};
-use crate::tier::takes_its_time;
 
 #[test]
+#[ignore = "slow"]
 fn a_file_goes_from_one_folder_to_another() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     let mut alice = client_at(&cluster, 1, "alice");

@@ -5,15 +5,12 @@ use std::net::{TcpListener, TcpStream};
 use std::thread;
 
 use super::{Terminal, alone, ask, client_at, cluster_with};
-use crate::tier::takes_its_time;
 
 const BELL: &str = "\x07";
 
 #[test]
+#[ignore = "slow"]
 fn an_incident_rings_at_one_terminal_after_the_other_and_not_in_the_history() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster_with("oncall: { min_seconds: 1 }");
     let mut owner = super::bob(&cluster);
@@ -101,10 +98,8 @@ fn replica_during_an_upgrade() -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_page_that_waits_for_an_upgrade_says_so_and_does_not_block_later_requests() {
-    if !takes_its_time() {
-        return;
-    }
     let mut alice = Terminal::run(&["client", "--server", &replica_during_an_upgrade(), "--login", "alice"]);
     alice.expect("[1] alice> ");
     alice.type_in("/page #ops disk 3 is full\r");

@@ -3,7 +3,6 @@
 //! Holds: `plainsong client` and the web client send each message once and show it once when their replica dies.
 
 use super::{PATIENCE, alone, ask, bob, client, cluster};
-use crate::tier::takes_its_time;
 
 #[test]
 fn the_replica_is_killed_and_another_takes_over_where_it_ended() {
@@ -29,10 +28,8 @@ fn the_replica_is_killed_and_another_takes_over_where_it_ended() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_message_to_a_silent_replica_is_sent_through_another() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let mut cluster = cluster();
     let mut bob = bob(&cluster);
@@ -49,10 +46,8 @@ fn a_message_to_a_silent_replica_is_sent_through_another() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_outage_prints_two_lines_and_messages_written_meanwhile_arrive() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let mut cluster = cluster();
     let mut alice = client(&cluster, &["--login", "alice"]);

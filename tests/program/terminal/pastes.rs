@@ -2,7 +2,6 @@
 
 use super::pty::Terminal;
 use super::{PATIENCE, alone, ask, bob, client, cluster};
-use crate::tier::takes_its_time;
 
 const LOG: &str = "log: 13|worker|restarted\n\n\tat main (a.rs:4)\n/quit\ndelete\n";
 const LOG_AS_MESSAGE: &str = "log: 13|worker|restarted\u{2028}\u{2028}\tat main (a.rs:4)\u{2028}/quit\u{2028}delete";
@@ -14,10 +13,8 @@ fn open_conversation(alice: &mut Terminal) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pasted_log_lines_do_not_change_the_password() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
@@ -40,10 +37,8 @@ fn pasted_log_lines_do_not_change_the_password() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pasted_spreadsheet_cells_neither_delete_nor_create_an_account() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
@@ -64,12 +59,10 @@ fn pasted_spreadsheet_cells_neither_delete_nor_create_an_account() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_hundred_pasted_lines_go_out_once_and_in_order_while_others_talk() {
     const LINES: usize = 200;
     const TALK: usize = 40;
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     let mut listener = bob(&cluster);
@@ -106,10 +99,8 @@ fn two_hundred_pasted_lines_go_out_once_and_in_order_while_others_talk() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_arrives_in_a_paste_that_ends_with_quit_is_shown_or_stays_undelivered() {
-    if !takes_its_time() {
-        return;
-    }
     const TALK: usize = 60;
     let _turn = alone();
     let cluster = cluster();

@@ -1,15 +1,12 @@
 //! Display names, pauses, pins and mentions in a terminal.
 
 use super::{alone, ask, client_at, cluster};
-use crate::tier::takes_its_time;
 
 const BELL: char = '\x07';
 
 #[test]
+#[ignore = "slow"]
 fn a_team_uses_display_names_pauses_and_pins() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     let mut alice = client_at(&cluster, 1, "alice");

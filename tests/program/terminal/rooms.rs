@@ -1,13 +1,10 @@
 //! A team in a room, each in a terminal of their own and at a replica of their own.
 
 use super::{PATIENCE, alone, ask, client_at, cluster};
-use crate::tier::takes_its_time;
 
 #[test]
+#[ignore = "slow"]
 fn the_first_hour_of_a_team() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let mut cluster = cluster();
     let mut alice = client_at(&cluster, 1, "alice");
@@ -90,10 +87,8 @@ fn the_first_hour_of_a_team() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_message_sent_at_one_terminal_is_shown_and_read_at_the_other() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster();
     let mut desk = client_at(&cluster, 1, "alice");

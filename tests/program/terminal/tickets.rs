@@ -11,7 +11,6 @@ use drill::{Cluster, wait_until};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::{PATIENCE, alone, ask, client_at, cluster};
-use crate::tier::takes_its_time;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_plainsong");
 const PASSWORD: &str = "opensesame";
@@ -81,10 +80,8 @@ fn converse(client: &mut Child, request: &str, start: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_terminal_client_revokes_its_tickets_when_its_window_closes_or_it_is_terminated() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster_with_carol();
     // Without a controlling terminal there is no SIGHUP, and only reads and writes fail.
@@ -115,10 +112,8 @@ fn a_terminal_client_revokes_its_tickets_when_its_window_closes_or_it_is_termina
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_piped_client_revokes_its_ticket_and_still_dies_from_a_signal() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster_with_carol();
     for (count, sent) in (1..).zip([Signal::HUP, Signal::INT, Signal::TERM]) {
@@ -148,10 +143,8 @@ fn a_piped_client_revokes_its_ticket_and_still_dies_from_a_signal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_ticket_that_the_user_requested_or_supplied_stays_valid() {
-    if !takes_its_time() {
-        return;
-    }
     let _turn = alone();
     let cluster = cluster_with_carol();
     let mut client = carol(&cluster, &[], PASSWORD).spawn().expect("it starts");

@@ -8,7 +8,6 @@ use super::super::scenario::Scenario;
 use super::super::sites::Sites;
 use super::super::trace::Trace;
 use super::super::world::{SECOND, World};
-use crate::tier::takes_its_time;
 
 fn start(scenario: Scenario) -> World {
     let mut world = World::new(7, Some(scenario), Trace::off());
@@ -30,10 +29,8 @@ fn follower(world: &World) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replicas_take_their_turns_one_at_a_time_and_the_leader_last() {
-    if !takes_its_time() {
-        return;
-    }
     let distant = Some(Sites::draw(3, &mut fastrand::Rng::with_seed(1)));
     for (hosts, sites) in [(2, None), (3, None), (5, None), (3, distant)] {
         let mut world = start(Scenario { hosts, sites, ..Scenario::plain(SECOND) });
@@ -50,10 +47,8 @@ fn replicas_take_their_turns_one_at_a_time_and_the_leader_last() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn turns_wait_for_a_replica_that_is_down_unless_another_can_be_spared() {
-    if !takes_its_time() {
-        return;
-    }
     for (hosts, turns_meanwhile) in [(3, 0), (5, 4)] {
         let mut world = cluster_of(hosts);
         let down = follower(&world);
@@ -71,10 +66,8 @@ fn turns_wait_for_a_replica_that_is_down_unless_another_can_be_spared() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_without_room_takes_its_turn_when_it_has_some() {
-    if !takes_its_time() {
-        return;
-    }
     let mut world = cluster_of(5);
     let full = follower(&world);
     world.request_forget(full);

@@ -10,7 +10,7 @@ use super::OnCall;
 use crate::sim::scenario::Scenario;
 use crate::sim::trace::Trace;
 use crate::sim::world::{MS, SECOND, Time, World};
-use crate::tier::{runs, takes_its_time};
+use crate::tier::runs;
 
 /// The members of `#ops`, in on-call order.
 const TEAM: [&str; 3] = ["anna", "bob", "carol"];
@@ -229,10 +229,8 @@ fn a_page_that_is_acknowledged_on_its_way_is_not_logged() {
 
 /// The same world is run again and again, with an acknowledgement that comes ever closer to the second page.
 #[test]
+#[ignore = "slow"]
 fn at_most_one_page_follows_an_acknowledgement_that_races_with_its_check() {
-    if !takes_its_time() {
-        return;
-    }
     let start = || {
         let mut world = start_team(4, scenario());
         let (id, _) = world.take_first_step();
@@ -428,10 +426,8 @@ fn requests_are_refused_until_all_replicas_are_upgraded() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_incident_takes_300_steps_in_a_row_and_more_after_an_escalation_or_an_expiry() {
-    if !takes_its_time() {
-        return;
-    }
     let mut world = start_team(12, scenario());
     world.request("set|#ops|escalate|1s");
     let id = world.trigger();
@@ -448,10 +444,8 @@ fn an_incident_takes_300_steps_in_a_row_and_more_after_an_escalation_or_an_expir
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_storm_of_1000_incidents_makes_a_few_pages_and_each_incident_takes_its_steps() {
-    if !takes_its_time() {
-        return;
-    }
     let mut world = start_team(13, scenario());
     world.request("set|#ops|escalate|1m");
     let triggers: Vec<String> = (0..1_000).map(|n| format!("trigger|#ops|||alert {n}")).collect();

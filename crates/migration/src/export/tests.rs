@@ -136,10 +136,8 @@ fn a_deleted_author_is_suspended_and_leaves_its_name_to_the_successor() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_huge_and_repetitive_thread_can_be_imported_again() {
-    if !crate::tier::takes_its_time() {
-        return;
-    }
     let mut chat = Chat::new();
     chat.by(0, "5|ann|first");
     let reply = format!("26|ann|6|{}", "a".repeat(1_000_000));

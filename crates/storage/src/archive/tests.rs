@@ -14,7 +14,6 @@ use plainsong_replica::machine::{MachineStorage as _, apply};
 use tempfile::TempDir;
 
 use super::*;
-use crate::tier::takes_its_time;
 use crate::{LogReader, Opened, ReplaySources, ReplayTarget, StateStore, open, replay};
 
 const ME: ReplicaId = ReplicaId(1);
@@ -132,10 +131,8 @@ fn a_kill_leaves_no_hole_and_nothing_twice() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_file_that_is_not_what_was_written_is_refused() {
-    if !takes_its_time() {
-        return;
-    }
     let data = dir();
     let old = dir();
     let mut opened = filled(data.path());

@@ -7,7 +7,6 @@ use plainsong_consensus::{Batch, Body, Entry, ReplicaId, Term};
 use tempfile::TempDir;
 
 use super::*;
-use crate::tier::takes_its_time;
 use crate::{Opened, ReplaySources, ReplayTarget, open, replay};
 
 const ME: ReplicaId = ReplicaId(1);
@@ -63,10 +62,8 @@ fn first(dir: &Path) -> Option<(u64, u64)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_log_that_is_cut_between_restarts_can_be_replayed_from_where_it_begins() {
-    if !takes_its_time() {
-        return;
-    }
     let dir = dir();
     for round in 1..=4 {
         let mut opened = filled(dir.path(), round * 500);
@@ -129,10 +126,8 @@ fn without_room_for_a_second_state_the_log_is_cut_all_the_same() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_log_waits_for_a_tool_that_reads_an_earlier_base_state() {
-    if !takes_its_time() {
-        return;
-    }
     let dir = dir();
     let mut opened = filled(dir.path(), 500);
     let mark = advance(dir.path(), 200).expect("it can go");

@@ -7,7 +7,6 @@ use plainsong_replica::machine::{self, Formats, Origin, payload};
 use tempfile::TempDir;
 
 use super::*;
-use crate::tier::takes_its_time;
 use crate::{LogReader, OutgoingSnapshot, StateSource};
 
 const ME: ReplicaId = ReplicaId(1);
@@ -118,10 +117,8 @@ fn take_turn(dir: &Path, interrupted_at: Option<ForgetStep>) -> Result<(), Stora
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_turn_that_is_interrupted_at_any_step_loses_nothing_and_can_be_repeated() {
-    if !takes_its_time() {
-        return;
-    }
     let (dir, entry) = replica_with_removals();
     let dir = dir.path();
     fs::create_dir(dir.join("set-aside-1-damaged")).expect("created");
@@ -154,10 +151,8 @@ fn a_turn_that_is_interrupted_at_any_step_loses_nothing_and_can_be_repeated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_snapshot_of_a_replica_that_has_yet_to_forget_has_no_removed_content() {
-    if !takes_its_time() {
-        return;
-    }
     let (dir, _) = replica_with_removals();
     let outgoing = OutgoingSnapshot::create(dir.path()).expect("it is created").expect("the log has its entry");
     let bytes = outgoing.read(0, usize::MAX).expect("it reads");
@@ -166,10 +161,8 @@ fn a_snapshot_of_a_replica_that_has_yet_to_forget_has_no_removed_content() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_damaged_state_is_noticed_while_the_log_can_still_repair_it() {
-    if !takes_its_time() {
-        return;
-    }
     let (dir, _) = replica_with_removals();
     let conn = rusqlite::Connection::open(dir.path().join(state::FILE)).expect("it opens");
     assert_eq!(conn.execute("UPDATE accounts SET name = 'bub' WHERE name = 'bob'", []).expect("changed"), 1);

@@ -14,7 +14,6 @@ use tempfile::TempDir;
 
 use super::{CHECKPOINT_BYTES, LogReader, LogStore};
 use crate::StorageError;
-use crate::tier::takes_its_time;
 
 const ID: ReplicaId = ReplicaId(3);
 const ALL: usize = usize::MAX;
@@ -259,10 +258,8 @@ fn a_write_is_one_commit_and_nothing_is_none() {
 
 /// Small commits share a read lock, which keeps SQLite from copying the write-ahead log.
 #[test]
+#[ignore = "slow"]
 fn small_commits_are_seen_by_others_and_the_write_ahead_log_stays_small() {
-    if !takes_its_time() {
-        return;
-    }
     let dir = dir();
     let mut log = filled(dir.path(), 1);
     let other = rusqlite::Connection::open(dir.path().join(super::FILE)).expect("it opens");
@@ -317,10 +314,8 @@ fn a_crash_after_any_write_keeps_all_of_it() {
 
 /// Commits overwrite the zeros, and whatever of them stands behind the last commit is taken for the log's end.
 #[test]
+#[ignore = "slow"]
 fn a_reserved_write_ahead_log_reads_as_one_that_was_not_and_does_not_grow() {
-    if !takes_its_time() {
-        return;
-    }
     let live = dir();
     let copy = dir();
     let mut log = filled(live.path(), 2);
@@ -519,21 +514,18 @@ fn the_log_reads_beside_a_running_replica_and_after_it() {
     assert_eq!(reader.read(Index(4), Index(5), ALL).expect("it reads"), history(5)[3..]);
 }
 
-/// The half of the next test that runs in a process of its own: POSIX locks do not separate two users within one.
-#[test]
-#[ignore = "run by the_log_reads_from_another_process"]
-fn read_from_another_process() {
-    let dir = std::env::var_os("PLAINSONG_TEST_DIR").expect("the other half says where");
-    let reader = LogReader::open(Path::new(&dir)).expect("it opens");
-    assert_eq!(reader.read(Index(1), Index(100), ALL).expect("it reads"), history(6));
-}
-
+/// The test starts itself again as the reader, because POSIX locks do not separate two users within one process.
 #[test]
 fn the_log_reads_from_another_process() {
+    if let Some(dir) = std::env::var_os("PLAINSONG_TEST_DIR") {
+        let reader = LogReader::open(Path::new(&dir)).expect("it opens");
+        assert_eq!(reader.read(Index(1), Index(100), ALL).expect("it reads"), history(6));
+        return;
+    }
     let dir = dir();
     let mut log = filled(dir.path(), 6);
     let child = std::process::Command::new(std::env::current_exe().expect("this test has a file"))
-        .args(["--ignored", "--exact", "log::tests::read_from_another_process"])
+        .args(["--exact", std::thread::current().name().expect("a test's thread has its name")])
         .env("PLAINSONG_TEST_DIR", dir.path())
         .output()
         .expect("the child runs");

@@ -263,7 +263,6 @@ mod tests {
 
     use super::*;
     use crate::state::recent::memtable::FlushLimits;
-    use crate::tier::takes_its_time;
     use plainsong_consensus::{Body, Boot, Entry, Incarnation, Index, Member, ReplicaId, Term};
     use plainsong_replica::machine::{self, Origin, payload};
 
@@ -331,10 +330,8 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn the_first_table_that_differs_is_named() {
-        if !takes_its_time() {
-            return;
-        }
         let right = folder();
         let right = state(right.path(), 1_000, 1 << 16);
         let changes = [

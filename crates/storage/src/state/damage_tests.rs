@@ -17,7 +17,6 @@ use tempfile::TempDir;
 use super::StateStore;
 use crate::StorageError;
 use crate::state::recent::memtable::FlushLimits;
-use crate::tier::takes_its_time;
 
 const ME: Member = Member { id: ReplicaId(3), incarnation: Incarnation(u64::MAX) };
 const ALL: IdRange = IdRange { from: MessageId(0), to: MessageId(u64::MAX) };
@@ -131,10 +130,8 @@ fn what_is_not_changed_is_read() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_changed_cell_is_damage_and_never_shown() {
-    if !takes_its_time() {
-        return;
-    }
     let changes = [
         "UPDATE messages SET text = 'never forgeT' WHERE id = 11",
         "UPDATE messages SET text = CAST(x'6e65766572ff' AS TEXT) WHERE id = 11",

@@ -29,7 +29,7 @@ use super::chat::keys::FORGET_KEYS;
 use crate::StorageError;
 use crate::state::recent::memtable::FlushLimits;
 use crate::state::tables::rows;
-use crate::tier::{runs, takes_its_time};
+use crate::tier::runs;
 use plainsong_consensus::{
     Body, Boot, ClusterId, Entry, Format, Founding, Incarnation, Index, Member, Mode, ReplicaId, Term,
 };
@@ -301,8 +301,8 @@ fn random_commands_give_the_same_state_as_in_memory() {
         compare(&model, &state);
         assert_tidy(&state);
     }
-    // A few seeds may lack what is rare.
-    if takes_its_time() {
+    // The few seeds of a short search may lack the rare events.
+    if seeds >= 8 {
         assert!(expired > seeds, "{expired} messages went with the retention");
         assert!(
             rolled_back > seeds / 8 && reopened > seeds / 8,
@@ -380,10 +380,8 @@ fn lived(dir: &Path, seed: u64, entries: usize, batch: usize) -> (Vec<Entry>, Ma
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_state_that_lost_its_tail_is_some_earlier_one_and_catches_up() {
-    if !takes_its_time() {
-        return;
-    }
     let live = dir();
     let copy = dir();
     let (history, model, state) = lived(live.path(), 77, 600, 10);

@@ -106,10 +106,8 @@ fn every_replica_reports_a_missing_command_until_it_is_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_leader_without_the_oncall_section_pages_through_a_peer_and_is_reported_after_ten_minutes() {
-    if !takes_its_time() {
-        return;
-    }
     let on_call = scenario().on_call.map(|on_call| OnCall { unconfigured: vec![1], ..on_call });
     let mut world = start_slow_team(5, Scenario { on_call, ..scenario() });
     world.move_leader(1);
@@ -154,10 +152,8 @@ fn a_phone_outlasts_twenty_tickets_and_the_room_is_told_when_a_new_password_disc
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_full_room_pages_for_further_alerts_even_after_an_acknowledgement() {
-    if !takes_its_time() {
-        return;
-    }
     let mut world = start_team(8, scenario());
     for _ in 0..20 {
         world.ask_all(0, vec!["trigger|#ops|||an old alert".to_owned(); 50]);

@@ -154,7 +154,6 @@ impl FanoutScheduler {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tier::takes_its_time;
 
     const BOB: AccountId = AccountId(1);
 
@@ -164,10 +163,8 @@ mod tests {
 
     /// Each connection is modelled as the list of pushes that it has received.
     #[test]
+    #[ignore = "slow"]
     fn every_connection_gets_all_pushes_in_order_and_steps_are_bounded() {
-        if !takes_its_time() {
-            return;
-        }
         for seed in 0..100 {
             let mut random = fastrand::Rng::with_seed(seed);
             let mut scheduler = FanoutScheduler::default();

@@ -13,7 +13,6 @@ use super::hash_queue::{HashHistory, HashPurpose, HashQueue, HashRequest, JOBS_M
 use super::login_throttle::{FREE_FAILURES, PAUSE};
 use super::user::ClientAddress;
 use crate::session::jobs::JobResult;
-use crate::tier::takes_its_time;
 
 const HASH: Duration = Duration::from_millis(25);
 const THREADS: usize = 2;
@@ -149,11 +148,9 @@ impl World {
 
 /// 386 of 900 once got `BUSY`, because no more than 512 could wait, and nobody waited for more than 512 others.
 #[test]
+#[ignore = "slow"]
 fn a_company_that_reconnects_after_an_outage_gets_in() {
     const PEOPLE: usize = 3_000;
-    if !takes_its_time() {
-        return;
-    }
     for (is_office, is_one_account) in [(true, false), (false, false), (true, true)] {
         let mut world = World::new();
         for n in 0..PEOPLE {
@@ -273,12 +270,10 @@ fn logins(world: &mut World, from: usize, again: &mut impl FnMut(&mut World, usi
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_flood_stops_no_login() {
     /// What a login waits for when it is next: a hash under way, and its own.
     const AT_ONCE: Duration = Duration::from_millis(4 * 25);
-    if !takes_its_time() {
-        return;
-    }
     let mut names = 1000;
     let mut guess = |world: &mut World, client: usize| {
         names += 1;
@@ -327,10 +322,8 @@ fn a_full_queue_gives_up_a_job_of_the_flood() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn accounts_can_be_created_during_a_flood_of_logins_from_elsewhere() {
-    if !takes_its_time() {
-        return;
-    }
     let mut names = 1000;
     let mut guess = |world: &mut World, client: usize| {
         names += 1;

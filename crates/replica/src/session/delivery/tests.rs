@@ -14,7 +14,7 @@ use crate::session::core::AckPolling;
 use crate::session::limits::PAGE_MESSAGES;
 use crate::session::messages::{PushKind, SessionOp, SessionUpdate};
 use crate::session::testkit::{World, assert_lines, ids, last};
-use crate::tier::{runs, takes_its_time};
+use crate::tier::runs;
 
 /// Connection 0 speaks for eve, who sends; bob exists; connection 1 speaks for nobody.
 fn eve_and_bob() -> World {
@@ -129,10 +129,8 @@ fn a_burst_larger_than_the_output_buffer_is_pushed_in_parts_without_reading_the_
 
 /// Each `deliver` once searched all messages that the account had sent since its last push.
 #[test]
+#[ignore = "slow"]
 fn what_a_connection_sent_is_not_searched() {
-    if !takes_its_time() {
-        return;
-    }
     let mut world = eve_and_bob();
     world.say(1, "2|bob");
     for has_push_behind in [true, false] {
@@ -303,10 +301,8 @@ fn coming_back_after_many_other_accounts_repeats_nothing() {
 
 /// Eve sends more than a page for each page that bob is shown. All pushes are late.
 #[test]
+#[ignore = "slow"]
 fn a_deliver_ends_however_fast_mail_comes() {
-    if !takes_its_time() {
-        return;
-    }
     for manual in [false, true] {
         let mut world = eve_and_bob();
         world.say(0, &"5|bob|backlog\n".repeat(3 * PAGE_MESSAGES));

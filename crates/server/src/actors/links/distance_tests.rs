@@ -17,7 +17,6 @@ use super::*;
 use crate::actors::directory::MemberDirectory;
 use crate::actors::testkit::identity;
 use crate::config::{Config, PeerTls};
-use crate::tier::takes_its_time;
 
 const ROUND_TRIP: Duration = Duration::from_millis(400);
 const TWO: ReplicaId = ReplicaId(2);
@@ -67,10 +66,8 @@ async fn far_from(target: SocketAddr) -> String {
 }
 
 #[actix_rt::test]
+#[ignore = "slow"]
 async fn a_replica_400_ms_away_links_and_a_nearby_duplicate_is_refused() {
-    if !takes_its_time() {
-        return;
-    }
     let (at_one, one_address) = listen().await;
     let (at_two, two_address) = listen().await;
     let far_two = far_from(two_address).await;
@@ -89,10 +86,8 @@ async fn a_replica_400_ms_away_links_and_a_nearby_duplicate_is_refused() {
 }
 
 #[actix_rt::test]
+#[ignore = "slow"]
 async fn a_lookup_that_outlasts_the_time_limit_for_connecting_does_not_prevent_a_link() {
-    if !takes_its_time() {
-        return;
-    }
     let (listener, address) = listen().await;
     let name = format!("two.test:{}", address.port());
     serve(replica(2, &name), listener);

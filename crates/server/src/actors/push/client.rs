@@ -145,14 +145,13 @@ mod tests {
     }
 
     #[actix_rt::test]
+    #[ignore = "needs IPv6"]
     async fn a_host_is_reached_over_ipv4_while_its_ipv6_addresses_are_silent() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let working = listener.local_addr().expect("it is bound");
         // This is an IPv6 address for the connector, and needs no IPv6 on loopback.
         let dropped: SocketAddr = format!("[::ffff:127.0.0.2]:{}", working.port()).parse().expect("an address");
-        let Ok(silent) = Socket::new(Domain::IPV6, Type::STREAM, None) else {
-            return eprintln!("NOT TESTED: this kernel has no IPv6");
-        };
+        let silent = Socket::new(Domain::IPV6, Type::STREAM, None).expect("the kernel supports IPv6");
         // A listener whose queue is full drops further connections without an answer.
         silent.bind(&dropped.into()).and_then(|()| silent.listen(0)).expect("the port is free");
         let _queued = TcpStream::connect(dropped).await.expect("the queue has one place");

@@ -16,14 +16,11 @@ use super::Session;
 use super::testkit::{Bench, Client, Pipe, run};
 use crate::actors::clients::client_listener::{ClientPorts, ConnectionSettings, PortProtocol, SessionFactory};
 use crate::actors::clients::connection_limits::ConnectionLimit;
-use crate::tier::takes_its_time;
 
 #[test]
+#[ignore = "slow"]
 fn after_five_wrong_passwords_checks_take_turns() {
     const GUESSERS: usize = 20;
-    if !takes_its_time() {
-        return;
-    }
     run(async {
         let bench = Bench::new();
         let mut owner = bench.pipe(10_000);
@@ -126,10 +123,8 @@ fn what_is_pushed_into_a_reset_connection_stays_undelivered() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_reader_that_stops_falls_behind_and_is_neither_cut_nor_forgotten() {
-    if !takes_its_time() {
-        return;
-    }
     run(async {
         let bench = Bench::new();
         let mut eve = bench.client("eve").await;

@@ -16,7 +16,6 @@ use plainsong_replica::session::testkit::{World, config, last};
 
 use super::Session;
 use super::testkit::{Bench, run};
-use crate::tier::takes_its_time;
 
 /// One line of a peer that wants its replica to hold as much as can be.
 fn hostile_line(random: &mut fastrand::Rng, line_bytes: usize) -> String {
@@ -106,10 +105,8 @@ fn live(seed: u64, line_bytes: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_connection_keeps_its_bound_and_answers_every_line_whatever_its_peer_does() {
-    if !takes_its_time() {
-        return;
-    }
     for seed in 0..150 {
         live(seed, 8192);
     }

@@ -24,7 +24,6 @@ use super::Session;
 use super::io::Alarm;
 use super::testkit::{Bench, Client, Pipe, run};
 use crate::actors::clients::kernel::Kernel;
-use crate::tier::takes_its_time;
 
 /// A pipe's end that counts how often it is asked for bytes.
 struct Counted {
@@ -87,10 +86,8 @@ impl Watched {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_connection_that_lingers_sleeps_and_is_given_up() {
-    if !takes_its_time() {
-        return;
-    }
     run(async {
         let bench = Bench::new();
         // All but the last line is acknowledged: the kernel is watched closely when the session is over.
@@ -126,10 +123,8 @@ fn a_close_is_reported_once_the_kernel_has_acknowledged_all_pushes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_drained_connection_that_takes_nothing_is_given_up() {
-    if !takes_its_time() {
-        return;
-    }
     run(async {
         let bench = Bench::new();
         let mut client = Watched::start(&bench, 10, config());
@@ -147,10 +142,8 @@ fn a_drained_connection_that_takes_nothing_is_given_up() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn deadlines_fire_on_an_idle_connection() {
-    if !takes_its_time() {
-        return;
-    }
     run(async {
         let bench = Bench::new();
         let rate = NonZeroU32::new(20);
@@ -168,10 +161,8 @@ fn deadlines_fire_on_an_idle_connection() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_peer_that_takes_a_byte_at_a_time_gets_every_reply() {
-    if !takes_its_time() {
-        return;
-    }
     run(async {
         let bench = Bench::new();
         let mut client = Watched::start(&bench, 1, config());

@@ -146,7 +146,6 @@ mod tests {
     use std::time::Instant;
 
     use super::*;
-    use crate::tier::takes_its_time;
 
     /// Runs a shell script, and returns the text of its failure.
     async fn run_script(script: &str, input: Option<&str>, within: Duration) -> Result<(), String> {
@@ -228,10 +227,8 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "slow"]
     async fn a_program_that_hangs_is_killed_with_its_children() {
-        if !takes_its_time() {
-            return;
-        }
         let folder = tempfile::tempdir().expect("a folder");
         let pid = folder.path().join("pid");
         let script = format!("sleep 600 & echo $! > {}; wait", pid.display());

@@ -10,7 +10,6 @@ use plainsong_consensus::{Incarnation, Index, Member, ReplicaId};
 use plainsong_replica::machine::MachineStorage as _;
 
 use super::*;
-use crate::tier::takes_its_time;
 
 const ME: Member = Member { id: ReplicaId(3), incarnation: Incarnation(7) };
 
@@ -45,10 +44,8 @@ fn read(view: &NamesView<'_>) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_view_is_one_moment_and_not_older_than_the_question() {
-    if !takes_its_time() {
-        return;
-    }
     for seed in 0..40 {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let mut rng = Rng::with_seed(seed);

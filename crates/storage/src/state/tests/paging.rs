@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use chat::{Answer, IncidentScope, LeaderEntry, LeaderRecord, PageReport, PageResult, PagingQuery, Request, requests};
 
 use super::*;
-use crate::tier::takes_its_time;
 
 /// The accounts, which the first entries create, so that the id of each is its position plus 2.
 const ACCOUNTS: [&str; 3] = ["ann", "bob", "zoë"];
@@ -138,10 +137,8 @@ fn compare_paging(model: &MapMachine, state: &StateStore) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn random_on_call_requests_give_the_same_state_as_in_memory() {
-    if !takes_its_time() {
-        return;
-    }
     let mut events = BTreeSet::new();
     for seed in 0..12 {
         let mut rng = Rng::with_seed(seed);

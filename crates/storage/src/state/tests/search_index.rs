@@ -9,7 +9,6 @@ use rusqlite::Connection;
 use super::*;
 use crate::DataDir;
 use crate::state::search_index::{FILE, SEARCH_CANDIDATES_MAX, SearchIndex};
-use crate::tier::takes_its_time;
 
 mod damage;
 
@@ -367,10 +366,8 @@ fn edits_of_one_message_leave_no_segments_behind() {
 
 /// Messages, edits, erasures and starts in any order, over many parts, and with more results than one search proposes.
 #[test]
+#[ignore = "slow"]
 fn the_index_proposes_all_that_the_state_confirms() {
-    if !takes_its_time() {
-        return;
-    }
     const WORDS: [&str; 8] = ["disk", "disks", "full", "d", "障", "害", "internationalisation", "internationalisiert"];
     const SEARCHES: [&str; 10] = [
         "disk",

@@ -7,7 +7,6 @@ use plainsong_consensus::Index;
 use super::slots::{ACCOUNT_ATTEMPTS_MAX, HOST_ATTEMPTS_MAX};
 use super::*;
 use crate::replica::notifications::scheduler::{Notification, RETRY_PAUSE, Scheduler};
-use crate::tier::takes_its_time;
 
 const AFTER: Duration = Duration::from_secs(30);
 const STEP: Duration = Duration::from_millis(100);
@@ -488,10 +487,8 @@ fn one_erase_of_several_messages_replaces_the_push_of_the_last_one_too() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_new_leader_pushes_to_more_subscriptions_than_fit_in_one_batch() {
-    if !takes_its_time() {
-        return;
-    }
     let mut leader = Leader::new();
     let count = BATCH + 5;
     for n in 100..100 + count {

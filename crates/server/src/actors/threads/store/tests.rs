@@ -20,7 +20,6 @@ use crate::actors::envelope::ActorSender;
 use crate::actors::testkit;
 use crate::actors::threads::disk_reads::DiskReads;
 use crate::actors::threads::disk_space::DiskSpace;
-use crate::tier::takes_its_time;
 
 fn listener() -> (ActorSender<Event>, UnboundedReceiver<Event>) {
     testkit::listener(&Arbiter::current())
@@ -242,12 +241,10 @@ async fn damage_found_inline_is_reported_by_the_thread() {
 }
 
 #[actix_rt::test]
+#[ignore = "slow"]
 async fn the_write_ahead_log_is_copied_beside_its_writer() {
     /// In one commit they are 3 MB of pages: enough for the copier, and too few for the writer.
     const MANY: u64 = 80_000;
-    if !takes_its_time() {
-        return;
-    }
     let (dir, opened) = logged(2);
     let me = opened.recovered.me;
     let (to, mut heard) = listener();
@@ -265,12 +262,10 @@ async fn the_write_ahead_log_is_copied_beside_its_writer() {
 }
 
 #[test]
+#[ignore = "needs a temporary directory on a disk"]
 fn what_was_prefetched_needs_no_disk() {
     // More than SQLite keeps in memory.
     const COUNT: u64 = 20_000;
-    if !takes_its_time() {
-        return;
-    }
     let text = "x".repeat(1_500);
     let (dir, Opened { state: mut store, recovered, log, dir: lock }) = logged(COUNT);
     store.begin().expect("it begins");
@@ -298,10 +293,7 @@ fn what_was_prefetched_needs_no_disk() {
         disk_reads.any()
     };
     evict();
-    if !answer_needs_disk(COUNT / 10) {
-        println!("NOT TESTED: the temporary directory is on no disk");
-        return;
-    }
+    assert!(answer_needs_disk(COUNT / 10), "nothing was read from a disk; set TMPDIR to a directory on one");
     evict();
     store.prefetcher().and_then(|mut prefetcher| prefetcher.prefetch(&query(COUNT / 5))).expect("all is committed");
     assert!(!answer_needs_disk(COUNT / 5));

@@ -1,7 +1,6 @@
 //! Damage to the file of the search index never hides a message, and `verify` reports it.
 
 use super::*;
-use crate::tier::takes_its_time;
 use crate::verify_index;
 
 const SEARCHES: [&str; 7] = ["disk", "queue", "edited", "w0x0paddedword", "w57x3paddedword", "w9*", "from:ann absent"];
@@ -92,10 +91,8 @@ fn search_all(world: &World, index: &mut SearchIndex) -> Vec<Option<Vec<u64>>> {
 
 /// One flipped bit in the table `parts` once hid 44 of 100 messages, and nothing noticed.
 #[test]
+#[ignore = "slow"]
 fn a_flipped_bit_in_the_list_of_segments_hides_no_message() {
-    if !takes_its_time() {
-        return;
-    }
     let fixture = Fixture::new();
     assert!(!fixture.is_reported());
     for column in ["number", "after", "upto", "oldest", "messages", "size", "stale", "crc"] {
@@ -111,10 +108,8 @@ fn a_flipped_bit_in_the_list_of_segments_hides_no_message() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missing_doubled_and_moved_rows_are_noticed() {
-    if !takes_its_time() {
-        return;
-    }
     let fixture = Fixture::new();
     let second_block = "rowid = (SELECT min(rowid) + 1 FROM blocks WHERE part = 2)";
     for sql in [
@@ -188,10 +183,8 @@ fn an_index_of_an_earlier_release_is_no_damage_and_is_rebuilt() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_flipped_bit_anywhere_in_the_file_changes_a_result() {
-    if !takes_its_time() {
-        return;
-    }
     let fixture = Fixture::new();
     let mut random = fastrand::Rng::with_seed(61);
     // Most zeros are unused space, so half of the flips are in bytes that are not zero.
