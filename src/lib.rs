@@ -6,6 +6,9 @@
 //! - Results go to standard output, and everything else to standard error.
 //! - It is not a failure if the reader closes standard output early, as in `plainsong log -i 1 | head`.
 
+// `println!` panics if the reader has closed the pipe. Use `terminal::output`.
+#![cfg_attr(not(test), warn(clippy::print_stdout))]
+
 mod access;
 mod bench;
 mod check_config;

@@ -30,7 +30,7 @@ const TTL = /^\d+$/;
  * Firefox on Android. Source: github.com/mozilla-services/autopush-rs, in autoendpoint/src.
  * - routers/common.rs, routers/fcm/settings.rs: the bridge wraps the body in JSON, as base64, and that may have 4,096 bytes.
  * - extractors/notification_headers.rs: a `Topic` has at most 32 letters of base64url.
- * The statuses and their `errno` are in docs/src/errors.md of that repository.
+ * The statuses and their `errno` are in errors.md of that repository.
  * @type {Vendor}
  */
 export function mozilla({ bytes, topic, ttl = '', defect }) {

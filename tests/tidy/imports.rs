@@ -1,4 +1,4 @@
-//! What a text imports of ours.
+//! Finds the modules that a file imports from its own crate.
 
 use crate::source::{is_word, uses};
 
@@ -15,7 +15,7 @@ pub fn imports(code: &str) -> Vec<(usize, &str)> {
     found
 }
 
-/// The names after a head like `crate::`, with positions: one, or those that begin the members of a group.
+/// Returns the path segments that follow a prefix such as `crate::`, with their offsets.
 pub fn after<'c>(code: &'c str, head: &'c str) -> Vec<(usize, &'c str)> {
     let mut found = Vec::new();
     for start in uses(code, head) {
@@ -28,12 +28,12 @@ pub fn after<'c>(code: &'c str, head: &'c str) -> Vec<(usize, &'c str)> {
     found
 }
 
-/// The word that a text begins with.
+/// Returns the identifier at the start of `text`.
 pub fn word(text: &str) -> &str {
     &text[..text.bytes().position(|byte| !is_word(byte)).unwrap_or(text.len())]
 }
 
-/// The first names of the members of a group `{a::…, b::{…}, c}`, from after its brace.
+/// Returns `a`, `b` and `c` for `{a::…, b::{…}, c}`. `group` starts after the opening brace.
 fn group_heads(group: &str) -> Vec<&str> {
     let mut depth = 0;
     let mut heads = Vec::new();

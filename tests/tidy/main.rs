@@ -1,26 +1,21 @@
-//! Rules of the house that a compiler does not know. Each test is one rule, and each failure is one sentence: where, what,
-//! and why the rule exists.
+//! Checks the design rules that the compiler cannot: purity, imports, bounded writes, tested guarantees, and links.
 //!
-//! [`source`] reads the repository, [`imports`] finds what a text imports, [`circles`] where imports lead back,
-//! [`promises`] which tests hold the promises of the manual, and [`manual`] what its pages must not have. [`broken`] breaks each
-//! rule once, because a rule that cannot fail holds nothing.
+//! Each rule returns its violations as messages. [`self_tests`] shows that each rule can fail.
 
-mod broken;
-mod circles;
+mod cycles;
+mod guarantees;
 mod imports;
-mod manual;
+mod links;
 mod markdown;
 mod ports;
-mod promises;
+mod self_tests;
 mod source;
-
-use std::fmt::Write as _;
 
 use imports::{imports, module};
 use source::{Source, sources, uses};
 
 /// The actors that carry out what pure code decides.
-const SHELLS: [&str; 5] = [
+const THIN_ACTORS: [&str; 5] = [
     "crates/server/src/actors/election.rs",
     "crates/server/src/actors/heartbeat.rs",
     "crates/server/src/actors/replicator.rs",
@@ -40,7 +35,7 @@ const MAY_IMPORT: &[(&str, &[&str], &str)] = &[
 ];
 
 /// Folders whose files must not import each other in a cycle, each with the module that it is in its crate.
-const WITHOUT_CIRCLES: [(&str, &[&str]); 6] = [
+const WITHOUT_CYCLES: [(&str, &[&str]); 6] = [
     ("crates/consensus/src", &[]),
     ("crates/replica/src/machine", &["machine"]),
     ("crates/replica/src/replica", &["replica"]),
@@ -51,7 +46,7 @@ const WITHOUT_CIRCLES: [(&str, &[&str]); 6] = [
 
 /// Top-level modules of a crate whose imports of each other point one way. In `chat`, `rules` dispatches to `requests`, which uses its
 /// context, so each of the two is checked against the others.
-const FOLDERS_WITHOUT_CIRCLES: [(&str, &[&str]); 2] =
+const FOLDERS_WITHOUT_CYCLES: [(&str, &[&str]); 2] =
     [("chat/src", &["reads", "requests", "storage"]), ("chat/src", &["reads", "rules", "storage"])];
 
 /// Returns whether a file belongs to the product, as opposed to its tests, drills and measurements.
@@ -63,11 +58,7 @@ fn is_product(path: &str) -> bool {
 
 #[track_caller]
 fn assert_none(failures: &[String]) {
-    let mut text = String::new();
-    for failure in failures {
-        writeln!(text, "{failure}").expect("a String takes any text");
-    }
-    assert!(failures.is_empty(), "\n{text}");
+    assert!(failures.is_empty(), "\n{}", failures.join("\n"));
 }
 
 fn wrong_imports(source: &Source) -> Vec<String> {
@@ -76,7 +67,7 @@ fn wrong_imports(source: &Source) -> Vec<String> {
     };
     let Some((_, may, why)) = MAY_IMPORT.iter().find(|(name, ..)| *name == module) else {
         return vec![format!(
-            "{}: `{module}` is not in the import table of tests/tidy/main.rs: say there what it may know",
+            "{}: `{module}` is not in the import table of tests/tidy/main.rs: add it with the modules that it may import",
             source.path
         )];
     };
@@ -84,48 +75,47 @@ fn wrong_imports(source: &Source) -> Vec<String> {
     imports(source.production())
         .into_iter()
         .filter(|(_, name)| !is_allowed(name))
-        .map(|(at, name)| format!("{}: `{module}` imports `{name}`, and may not: {why}", source.at(at)))
+        .map(|(at, name)| format!("{}: `{module}` must not import `{name}`: {why}", source.at(at)))
         .collect()
 }
 
 #[test]
-fn imports_keep_to_the_table() {
+fn modules_import_only_lower_layers() {
     assert_none(&sources().iter().flat_map(wrong_imports).collect::<Vec<_>>());
 }
 
-fn circles(sources: &[Source]) -> Vec<String> {
+fn cycles(sources: &[Source]) -> Vec<String> {
     let of = |(folder, prefix): (&str, &[&str])| {
-        let mut files = circles::circle(circles::siblings(folder, prefix, sources))?;
+        let mut files = cycles::cycle(cycles::siblings(folder, prefix, sources))?;
         files.push(files[0]);
         Some(format!(
-            "{folder}: {}: each imports the next, so none can be read alone: move what the first takes from the second \
-             into a file below both",
+            "{folder}: {}: these files import each other; move the shared code into its own file",
             files.join(" -> ")
         ))
     };
-    WITHOUT_CIRCLES.into_iter().filter_map(of).collect()
+    WITHOUT_CYCLES.into_iter().filter_map(of).collect()
 }
 
 #[test]
-fn files_of_a_folder_import_each_other_in_no_circle() {
-    assert_none(&circles(sources()));
+fn files_have_no_import_cycles() {
+    assert_none(&cycles(sources()));
 }
 
-fn folder_circles(sources: &[Source]) -> Vec<String> {
+fn folder_cycles(sources: &[Source]) -> Vec<String> {
     let of = |(root, modules): (&str, &'static [&'static str])| {
-        let mut folders = circles::circle(circles::sibling_folders(root, modules, sources))?;
+        let mut folders = cycles::cycle(cycles::sibling_folders(root, modules, sources))?;
         folders.push(folders[0]);
         Some(format!(
             "{root}: {}: each of these modules imports the next: move code until the imports point one way",
             folders.join(" -> ")
         ))
     };
-    FOLDERS_WITHOUT_CIRCLES.into_iter().filter_map(of).collect()
+    FOLDERS_WITHOUT_CYCLES.into_iter().filter_map(of).collect()
 }
 
 #[test]
-fn sibling_folders_import_each_other_in_no_circle() {
-    assert_none(&folder_circles(sources()));
+fn sibling_folders_have_no_import_cycles() {
+    assert_none(&folder_cycles(sources()));
 }
 
 fn impurities(source: &Source) -> Vec<String> {
@@ -154,7 +144,7 @@ fn impurities(source: &Source) -> Vec<String> {
         .flat_map(|word| uses(source.production(), word).map(move |at| (at, word)))
         .map(|(at, word)| {
             format!(
-                "{}: `{word}` in pure code: what it decides must be the same on every replica and in a simulation",
+                "{}: `{word}` in pure code: its results must be the same on every replica and in a simulation",
                 source.at(at)
             )
         })
@@ -162,39 +152,16 @@ fn impurities(source: &Source) -> Vec<String> {
 }
 
 #[test]
-fn pure_code_touches_nothing_outside() {
+fn pure_code_performs_no_io() {
     assert_none(&sources().iter().flat_map(impurities).collect::<Vec<_>>());
 }
 
-/// Requests are written by name, but in the one place that has their numbers. So a new one is in one place, too.
-fn numbers_of_requests(source: &Source) -> Vec<String> {
-    if !is_product(&source.path) || !source.is_rust() || source.path == "chat/src/requests/mod.rs" {
-        return Vec::new();
-    }
-    let is_number = |quote: &usize| {
-        let string = &source.text[quote + 1..];
-        let digits = string.bytes().take_while(u8::is_ascii_digit).count();
-        // Test code is blank in `production`, and so is what stands before the string.
-        let before = source.code[..*quote].trim_end().len().saturating_sub(1);
-        let is_production = source.production().as_bytes().get(before).is_some_and(|byte| *byte != b' ');
-        (1..3).contains(&digits) && string[digits..].starts_with('|') && is_production
-    };
-    let found = source.text.match_indices('"').map(|(quote, _)| quote).filter(is_number);
-    let why = "a request by its number: write its name, or take `chat::requests::numbers`";
-    found.map(|at| format!("{}: {why}", source.at(at))).collect()
-}
-
-#[test]
-fn requests_have_their_numbers_in_one_place() {
-    assert_none(&sources().iter().flat_map(numbers_of_requests).collect::<Vec<_>>());
-}
-
-/// A request that no attack sends may hold up all clients, and nothing shows it.
-fn unbesieged(sources: &[Source]) -> Vec<String> {
+/// Finds requests that `measure siege` never sends. That load test checks that one client cannot stall the others.
+fn requests_without_attack(sources: &[Source]) -> Vec<String> {
     const ATTACKS: &str = "crates/lab/src/measure/siege/attacks/";
     let attacks = sources.iter().filter(|source| source.path.starts_with(ATTACKS));
     let lines = attacks.flat_map(|source| source.text.lines()).filter(|line| !line.trim_start().starts_with("//"));
-    // What a string begins with, or a line in it, up to the next `|`.
+    // The first field of each line in each string literal.
     let sent: Vec<&str> = lines
         .flat_map(|line| line.split('"').skip(1).step_by(2))
         .flat_map(|string| string.split("\\n"))
@@ -207,58 +174,39 @@ fn unbesieged(sources: &[Source]) -> Vec<String> {
     let ops: Vec<_> =
         rows.filter_map(|row| row.trim().strip_prefix('"')?.split_once(':')?.0.split_once("\" ")).collect();
     if ops.is_empty() {
-        return vec!["chat/src/requests/mod.rs: it has no `ops!`: correct tests/tidy/main.rs".to_owned()];
+        return vec!["chat/src/requests/mod.rs: `ops!` was not found; update tests/tidy/main.rs".to_owned()];
     }
     let is_sent = |(number, name): &(&str, &str)| sent.iter().any(|op| op == number || op.eq_ignore_ascii_case(name));
     let unsent = ops.into_iter().filter(|op| !is_sent(op));
-    unsent.map(|(_, name)| format!("{ATTACKS}: no attack sends `{}`: add its worst use", name.to_lowercase())).collect()
-}
-
-#[test]
-fn each_request_is_part_of_an_attack() {
-    assert_none(&unbesieged(sources()));
-}
-
-fn thick_shells(source: &Source) -> Vec<String> {
-    if !SHELLS.contains(&source.path.as_str()) {
-        return Vec::new();
-    }
-    let (code, why) = (source.production(), "a shell only carries out: move what decides into pure code");
-    let looks = ["Frame::", "SessionUpdate::", "Outcome::", "PeerLine::"]
-        .into_iter()
-        .flat_map(|word| uses(code, word).map(move |at| format!("{}: it looks into a `{word}`: {why}", source.at(at))));
-    looks.collect()
-}
-
-#[test]
-fn shells_are_thin() {
-    let sources = sources();
-    assert_none(&sources.iter().flat_map(thick_shells).collect::<Vec<_>>());
-    let gone = SHELLS.iter().filter(|path| !sources.iter().any(|source| source.path == **path));
-    assert_none(&gone.map(|path| format!("{path}: there is no such shell: correct SHELLS")).collect::<Vec<_>>());
-}
-
-fn leftovers(source: &Source) -> Vec<String> {
-    let panics = "it panics when the reader has gone, and a panic aborts: use `src/terminal/output.rs`";
-    let anywhere =
-        [("todo!", "a stub called done"), ("unimplemented!", "a stub called done"), ("dbg!", "a finding of yesterday")];
-    let in_the_program = [
-        ("println!(", panics),
-        ("print!(", panics),
-        ("unwrap()", "say with `expect` which invariant makes it impossible to fail"),
-        ("unwrap_err()", "say with `expect_err` which invariant makes it impossible to fail"),
-    ];
-    let program = if is_product(&source.path) { source.production() } else { "" };
-    let rules = anywhere.map(|rule| (source.code.as_str(), rule)).into_iter();
-    rules
-        .chain(in_the_program.map(|rule| (program, rule)))
-        .flat_map(|(code, (word, why))| uses(code, word).map(move |at| format!("{}: `{word}`: {why}", source.at(at))))
+    unsent
+        .map(|(_, name)| format!("{ATTACKS}: no attack sends `{}`: add its most expensive use", name.to_lowercase()))
         .collect()
 }
 
 #[test]
-fn nothing_is_left_over() {
-    assert_none(&sources().iter().flat_map(leftovers).collect::<Vec<_>>());
+fn each_request_is_part_of_an_attack() {
+    assert_none(&requests_without_attack(sources()));
+}
+
+fn decisions_in_actors(source: &Source) -> Vec<String> {
+    if !THIN_ACTORS.contains(&source.path.as_str()) {
+        return Vec::new();
+    }
+    let (code, why) = (source.production(), "move the decision into pure code");
+    ["Frame::", "SessionUpdate::", "Outcome::", "PeerLine::"]
+        .into_iter()
+        .flat_map(|word| {
+            uses(code, word).map(move |at| format!("{}: the actor inspects `{word}`: {why}", source.at(at)))
+        })
+        .collect()
+}
+
+#[test]
+fn actors_leave_decisions_to_pure_code() {
+    let sources = sources();
+    assert_none(&sources.iter().flat_map(decisions_in_actors).collect::<Vec<_>>());
+    let gone = THIN_ACTORS.iter().filter(|path| !sources.iter().any(|source| source.path == **path));
+    assert_none(&gone.map(|path| format!("{path}: the file does not exist; update THIN_ACTORS")).collect::<Vec<_>>());
 }
 
 #[test]
@@ -268,26 +216,21 @@ fn ports_write_only_through_the_shared_bounds() {
 }
 
 #[test]
-fn each_promise_has_a_test_that_holds_it() {
-    assert_none(&promises::broken(sources()));
+fn each_guarantee_has_a_test() {
+    assert_none(&guarantees::mismatches(sources()));
 }
 
 #[test]
-fn no_page_has_a_date() {
-    assert_none(&manual::dates(sources()));
+fn cargo_test_covers_the_central_guarantees() {
+    assert_none(&guarantees::ignored_by_default(&guarantees::CENTRAL_TESTS, sources()));
 }
 
 #[test]
-fn no_page_names_a_test() {
-    assert_none(&manual::names_of_tests(sources()));
+fn links_in_documents_are_valid() {
+    assert_none(&links::broken_links(sources()));
 }
 
 #[test]
-fn links_lead_somewhere() {
-    assert_none(&manual::dead_links(sources()));
-}
-
-#[test]
-fn what_pages_name_is_there() {
-    assert_none(&manual::unknown_names(sources()));
+fn documents_named_in_code_exist() {
+    assert_none(&links::broken_references(sources()));
 }

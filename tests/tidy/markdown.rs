@@ -1,8 +1,8 @@
-//! Markdown, as far as the rules for the manual need it: what is code, where links lead, and the anchors of headings.
+//! Parses enough Markdown to find links and the anchors of headings.
 
 use std::ops::Range;
 
-/// The text with blocks and spans of code as spaces; as long as before, line by line.
+/// Replaces code blocks and code spans with spaces. Offsets and line numbers do not change.
 pub fn prose(text: &str) -> String {
     let mut prose = without_blocks(text);
     for span in spans(&prose) {
@@ -11,12 +11,7 @@ pub fn prose(text: &str) -> String {
     prose
 }
 
-/// What stands between backticks, outside of blocks.
-pub fn code_spans(text: &str) -> Vec<&str> {
-    spans(&without_blocks(text)).into_iter().map(|span| text[span].trim_matches('`')).collect()
-}
-
-/// The spans of code, with their backticks. Each ends with as many as it begins with.
+/// Returns the code spans, including their backticks.
 fn spans(text: &str) -> Vec<Range<usize>> {
     let mut spans = Vec::new();
     let mut from = 0;
@@ -45,13 +40,13 @@ fn blank(text: &str) -> String {
     text.bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }).collect()
 }
 
-/// Where the links and pictures of a prose lead, with positions.
+/// Returns the targets of links and images, with their offsets.
 pub fn links(prose: &str) -> Vec<(usize, &str)> {
     let target = |(at, _): (usize, &str)| Some((at, prose[at + 2..].split_once(')')?.0));
     prose.match_indices("](").filter_map(target).collect()
 }
 
-/// What a link to each heading of a text ends with, as GitHub makes it. A heading that is there again gets a number.
+/// Returns the anchor that GitHub generates for each heading. A repeated heading gets a number.
 pub fn anchors(text: &str) -> Vec<String> {
     let text = without_blocks(text);
     let mut anchors: Vec<String> = Vec::new();

@@ -1,35 +1,25 @@
-//! The texts of the repository, and code without what only looks like code.
+//! Reads the repository's files, and prepares Rust code for searching.
 //!
-//! Comments and the contents of strings are blanked, so that both may name what is forbidden. Test code is what stands behind
-//! `#[cfg(test)]`, in a file `…tests.rs`, or under a folder `tests`.
+//! Comments and the contents of strings are blanked, so that they never match a rule. Test code is an item with
+//! `#[cfg(test)]`, a file named `*tests.rs` or `*testkit.rs`, or anything in a folder named `tests`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-/// Folders that are made, not written.
-const MADE: [&str; 9] = [
-    "target",
-    "data",
-    "fuzz/target",
-    "fuzz/artifacts",
-    "fuzz/found",
-    "tests/browser/node_modules",
-    "tests/irc/node_modules",
-    "tests/lint/node_modules",
-    "tests/push/node_modules",
-];
+/// Folders with generated or recorded files.
+const GENERATED: [&str; 6] = ["target", "data", "fuzz/target", "fuzz/artifacts", "fuzz/found", "tests/released"];
 
-/// How the names of texts end.
-const TEXTS: [&str; 7] = [".rs", ".sh", ".js", ".mjs", ".md", ".yaml", ".toml"];
+/// The extensions of the files that are checked. In `packaging`, all files are.
+const EXTENSIONS: [&str; 8] = [".rs", ".sh", ".js", ".mjs", ".md", ".yaml", ".yml", ".toml"];
 
 /// One file.
 pub struct Source {
-    /// From the root of the repository, with `/`.
+    /// The path from the repository's root.
     pub path: String,
-    /// As it is.
+    /// The unchanged contents.
     pub text: String,
-    /// The text with comments and the contents of strings blanked, for Rust; else empty.
+    /// The text with comments and the contents of strings blanked. It is empty unless the file is Rust.
     pub code: String,
     /// The code with test code blanked as well.
     production: String,
@@ -44,21 +34,17 @@ impl Source {
         Self { path: path.to_owned(), text: text.to_owned(), code, production }
     }
 
-    pub fn is_rust(&self) -> bool {
-        self.path.ends_with(".rs")
-    }
-
     pub fn production(&self) -> &str {
         &self.production
     }
 
-    /// `path:line` of a position in the text.
+    /// Formats a byte offset as `path:line`.
     pub fn at(&self, position: usize) -> String {
         format!("{}:{}", self.path, self.text[..position].matches('\n').count() + 1)
     }
 }
 
-/// Rust code with comments and the contents of strings and characters as spaces; as long as before, line by line.
+/// Replaces comments, strings and character literals with spaces. Offsets and line numbers do not change.
 pub fn blanked(text: &str) -> String {
     let bytes = text.as_bytes();
     let mut out = bytes.to_vec();
@@ -83,7 +69,7 @@ pub fn blanked(text: &str) -> String {
     String::from_utf8(out).expect("whole characters are blanked, or none of their bytes")
 }
 
-/// Code without the items behind `#[cfg(test)]`; as long as before, line by line.
+/// Replaces the items that have `#[cfg(test)]` with spaces.
 fn without_tests(code: &str) -> String {
     let mut out = code.as_bytes().to_vec();
     for (start, _) in code.match_indices("#[cfg(test)]") {
@@ -113,7 +99,7 @@ pub fn is_word(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || byte == b'_'
 }
 
-/// Where the needle begins, or the end of the text.
+/// Returns the offset of `needle`, or the length of `bytes` if it is absent.
 fn find(bytes: &[u8], from: usize, needle: &[u8]) -> usize {
     let rest = bytes.get(from..).unwrap_or_default();
     rest.windows(needle.len()).position(|window| window == needle).map_or(bytes.len(), |position| from + position)
@@ -140,7 +126,7 @@ fn is_character(text: &str, quote: usize) -> bool {
     matches!((after.next(), after.next()), (Some('\\'), _) | (Some(_), Some('\'')))
 }
 
-/// Positions at which the code has the word, not as the end of a longer one.
+/// Returns the offsets of `word`, except where it is the end of a longer identifier.
 pub fn uses<'c>(code: &'c str, word: &'c str) -> impl Iterator<Item = usize> + 'c {
     code.match_indices(word)
         .map(|(position, _)| position)
@@ -156,13 +142,13 @@ pub fn exists(path: &str) -> bool {
     root().join(path).exists()
 }
 
-/// Every text of the repository that people write: Rust, JavaScript, scripts, documents, configs.
+/// Returns the repository's source files, scripts, documents and configs.
 pub fn sources() -> &'static [Source] {
     static SOURCES: OnceLock<Vec<Source>> = OnceLock::new();
     SOURCES.get_or_init(|| {
         let mut sources = Vec::new();
         collect(&root(), &root(), &mut sources);
-        assert!(sources.iter().any(|source| source.path == "tests/tidy/main.rs"), "the walk has lost its way");
+        assert!(sources.iter().any(|source| source.path == "tests/tidy/main.rs"), "the sources were not found");
         sources
     })
 }
@@ -170,19 +156,18 @@ pub fn sources() -> &'static [Source] {
 fn collect(root: &Path, folder: &Path, sources: &mut Vec<Source>) {
     let mut entries: Vec<_> = fs::read_dir(folder)
         .expect("a folder of the repository can be read")
-        .map(|entry| entry.expect("so can its entries").path())
+        .map(|entry| entry.expect("a directory entry can be read").path())
         .collect();
     entries.sort();
     for path in entries {
         let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
         let relative = path.strip_prefix(root).expect("below the root").to_string_lossy().into_owned();
         if path.is_dir() {
-            // Hidden folders are the tools'.
-            if relative == ".ci" || !(name.starts_with('.') || MADE.contains(&relative.as_str())) {
+            if !name.starts_with('.') && name != "node_modules" && !GENERATED.contains(&relative.as_str()) {
                 collect(root, &path, sources);
             }
-        } else if relative.starts_with(".ci/") || TEXTS.iter().any(|end| name.ends_with(end)) {
-            let text = fs::read_to_string(&path).expect("our texts are UTF-8");
+        } else if relative.starts_with("packaging/") || EXTENSIONS.iter().any(|end| name.ends_with(end)) {
+            let text = fs::read_to_string(&path).expect("source files are UTF-8");
             sources.push(Source::new(&relative, &text));
         }
     }

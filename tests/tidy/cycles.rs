@@ -1,4 +1,4 @@
-//! Files of one folder, or sibling folders, that import each other in a circle.
+//! Finds import cycles between the files of a folder, and between sibling folders.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ pub fn siblings<'s>(folder: &str, prefix: &[&str], sources: &'s [Source]) -> BTr
         let children = files.keys().filter(|other| other.split_last().is_some_and(|(_, of)| *of == module[..]));
         let heads = children.filter_map(|child| child.last().copied()).chain(["super", "self", "crate"]);
         let paths = heads.flat_map(|head| paths(code, head));
-        paths.filter_map(|path| found(&path, &module, prefix, &files)).filter(|to| *to != file).collect()
+        paths.filter_map(|path| resolve(&path, &module, prefix, &files)).filter(|to| *to != file).collect()
     };
     codes.iter().map(|(file, code)| (*file, imported(file, code))).collect()
 }
@@ -65,8 +65,8 @@ fn module(file: &str) -> Vec<&str> {
     file.split('/').filter(|part| !["mod", "lib"].contains(part)).collect()
 }
 
-/// The file to which a path leads from a module.
-fn found<'s>(path: &[&str], from: &[&'s str], prefix: &[&str], files: &Files<'s>) -> Option<&'s str> {
+/// Returns the file that `path` refers to when it is used in the module `from`.
+fn resolve<'s>(path: &[&str], from: &[&'s str], prefix: &[&str], files: &Files<'s>) -> Option<&'s str> {
     let ups = path.iter().take_while(|word| **word == "super").count();
     let (mut module, rest) = match path[0] {
         "crate" => (Vec::new(), path[1..].strip_prefix(prefix)?),
@@ -84,7 +84,7 @@ fn found<'s>(path: &[&str], from: &[&'s str], prefix: &[&str], files: &Files<'s>
     Some(file)
 }
 
-/// The paths of a code that begin with this word: `super::{log::Log, types}` are `super log Log` and `super types`.
+/// Returns the paths that begin with `head`. For example, `super::{log::Log, types}` gives `super log Log` and `super types`.
 fn paths<'c>(code: &'c str, head: &str) -> Vec<Vec<&'c str>> {
     let begins = |at: &usize| code[*at..].strip_prefix(head).is_some_and(|rest| rest.starts_with("::"));
     let mut found = Vec::new();
@@ -108,7 +108,7 @@ fn branch<'c>(mut text: &'c str, before: &mut Vec<&'c str>, found: &mut Vec<Vec<
         };
         while !group.is_empty() && !group.starts_with('}') {
             let rest = branch(group.trim_start(), before, found);
-            // A member may have another name here.
+            // Skip an `as` clause.
             let end = rest.find([',', '}']).unwrap_or(rest.len());
             group = rest[end..].trim_start_matches(',').trim_start();
         }
@@ -120,21 +120,24 @@ fn branch<'c>(mut text: &'c str, before: &mut Vec<&'c str>, found: &mut Vec<Vec<
     text
 }
 
-/// Files of which each imports the next, and the last the first. `None`: there is an order from the bottom to the top.
-pub fn circle<'s>(mut files: BTreeMap<&'s str, BTreeSet<&'s str>>) -> Option<Vec<&'s str>> {
-    // What imports none of those that are left is below them.
+/// Returns the files of one import cycle, if there is any.
+pub fn cycle<'s>(mut files: BTreeMap<&'s str, BTreeSet<&'s str>>) -> Option<Vec<&'s str>> {
+    // A file that imports none of the remaining files is not part of a cycle.
     let lowest = |files: &BTreeMap<&'s str, BTreeSet<&'s str>>| {
         files.iter().find(|(_, to)| to.iter().all(|to| !files.contains_key(to))).map(|(file, _)| *file)
     };
     while let Some(file) = lowest(&files) {
         files.remove(file);
     }
-    let mut way = vec![*files.keys().next()?];
+    let mut chain = vec![*files.keys().next()?];
     loop {
-        let next = *files[way[way.len() - 1]].iter().find(|to| files.contains_key(*to)).expect("it is not the lowest");
-        if let Some(first) = way.iter().position(|file| *file == next) {
-            return Some(way.split_off(first));
+        let next = *files[chain[chain.len() - 1]]
+            .iter()
+            .find(|to| files.contains_key(*to))
+            .expect("each remaining file imports another");
+        if let Some(first) = chain.iter().position(|file| *file == next) {
+            return Some(chain.split_off(first));
         }
-        way.push(next);
+        chain.push(next);
     }
 }

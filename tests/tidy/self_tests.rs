@@ -1,9 +1,8 @@
-//! Each rule, on a text that breaks it.
+//! Tests each rule with an input that violates it.
 
 use crate::source::{Source, blanked};
 use crate::{
-    circles, impurities, leftovers, manual, numbers_of_requests, ports, promises, thick_shells, unbesieged,
-    wrong_imports,
+    cycles, decisions_in_actors, guarantees, impurities, links, ports, requests_without_attack, wrong_imports,
 };
 
 fn failures(rule: fn(&Source) -> Vec<String>, path: &str, text: &str) -> Vec<String> {
@@ -17,10 +16,7 @@ fn a_wrong_import_is_found_with_its_line_and_reason() {
         "//! x\nuse crate::machine::Origin;\nuse crate::{\n    session::Config,\n    wire::{self, limits},\n};\n";
     let found = failures(wrong_imports, path, text);
     assert_eq!(found.len(), 1, "{found:?}");
-    assert!(
-        found[0].starts_with(&format!("{path}:3: `wire` imports `session`, and may not: the messages")),
-        "{found:?}"
-    );
+    assert!(found[0].starts_with(&format!("{path}:3: `wire` must not import `session`: the messages")), "{found:?}");
     assert_eq!(failures(wrong_imports, "crates/replica/src/novel/mod.rs", "").len(), 1);
     assert!(failures(wrong_imports, path, "// crate::session\n#[cfg(test)]\nuse crate::replica;").is_empty());
     let after_a_test = "#[cfg(test)]\nmod tests;\nuse crate::replica;";
@@ -28,14 +24,14 @@ fn a_wrong_import_is_found_with_its_line_and_reason() {
 }
 
 #[test]
-fn a_circle_of_imports_is_named_file_by_file() {
+fn a_cycle_of_imports_is_named_file_by_file() {
     let found = |texts: [&str; 4]| {
         let names = ["mod", "ask", "core", "line"];
         let files = names
             .iter()
             .zip(texts)
             .map(|(name, text)| Source::new(&format!("crates/replica/src/session/{name}.rs"), text));
-        circles(&files.collect::<Vec<_>>())
+        cycles(&files.collect::<Vec<_>>())
     };
     let root = "mod ask;\npub use core::Core;";
     let line = "use super::{Config, limits::MAX};";
@@ -44,14 +40,14 @@ fn a_circle_of_imports_is_named_file_by_file() {
     assert_eq!(failures.len(), 1, "{failures:?}");
     assert!(failures[0].starts_with("crates/replica/src/session: ask -> core -> line -> ask: "), "{failures:?}");
     assert_eq!(found([root, ask, "use super::Config;", line]).len(), 1, "through the root");
-    let leads_back_in_tests_alone = "// super::ask\n#[cfg(test)]\nfn a() -> [u8; 4] { super::ask::b() }\nuse std::fmt;";
-    assert!(found([root, ask, leads_back_in_tests_alone, "use super::core::Core;"]).is_empty());
+    let cycle_only_in_tests = "// super::ask\n#[cfg(test)]\nfn a() -> [u8; 4] { super::ask::b() }\nuse std::fmt;";
+    assert!(found([root, ask, cycle_only_in_tests, "use super::core::Core;"]).is_empty());
 }
 
 #[test]
-fn a_circle_between_sibling_folders_is_found_even_through_re_exports() {
+fn a_cycle_between_sibling_folders_is_found_even_through_re_exports() {
     let found = |in_requests: &str| {
-        crate::folder_circles(&[
+        crate::folder_cycles(&[
             Source::new("chat/src/lib.rs", "pub use reads::answers::{Answer, LoggedIn};\npub use types::Name;"),
             Source::new("chat/src/reads/history.rs", "use crate::requests::rooms::room;"),
             Source::new("chat/src/requests/find.rs", in_requests),
@@ -91,37 +87,20 @@ fn a_port_that_bypasses_the_bounds_is_found() {
 }
 
 #[test]
-fn a_shell_that_decides_is_found() {
+fn a_decision_in_an_actor_is_found() {
     assert_eq!(
-        failures(thick_shells, "crates/server/src/actors/heartbeat.rs", "if let SessionUpdate::Drain(_) = news {}")
-            .len(),
+        failures(
+            decisions_in_actors,
+            "crates/server/src/actors/heartbeat.rs",
+            "if let SessionUpdate::Drain(_) = news {}"
+        )
+        .len(),
         1
     );
 }
 
 #[test]
-fn leftovers_are_found_in_code_alone() {
-    for text in ["todo!()", "unimplemented!()", "dbg!(1)", "println!(\"x\")", "x.unwrap()", "x.unwrap_err()"] {
-        assert_eq!(failures(leftovers, "src/a.rs", text).len(), 1, "{text}");
-    }
-    assert_eq!(failures(leftovers, "tests/a.rs", "dbg!(1)").len(), 1);
-    assert!(
-        failures(leftovers, "src/a.rs", "// todo!\nlet a = \"dbg!\"; eprintln!();\n#[cfg(test)]\nb.unwrap()")
-            .is_empty()
-    );
-}
-
-#[test]
-fn a_request_by_its_number_is_found_outside_of_tests() {
-    let found = |path: &str, text: &str| numbers_of_requests(&Source::new(path, text)).len();
-    let text =
-        "ask(\"5|bob\"); say(\"20|#a\"); say(\"send|5|\"); say(\"123|\");\n#[cfg(test)]\nmod tests { ask(\"5|bob\"); }";
-    assert_eq!(found("src/a.rs", text), 2);
-    assert_eq!((found("src/a/tests.rs", text), found("crates/lab/a.rs", text)), (0, 0));
-}
-
-#[test]
-fn blanking_knows_strings_characters_lifetimes_and_comments() {
+fn blanking_handles_strings_characters_lifetimes_and_comments() {
     let text = "a(\"x \\\" y\", 'z', '\\'', r#\"u \" v\"#, b\"w\") /* c\n d */ + e<'f>::g // h\n'i";
     let code = blanked(text);
     assert_eq!(code.len(), text.len());
@@ -130,40 +109,51 @@ fn blanking_knows_strings_characters_lifetimes_and_comments() {
 }
 
 #[test]
-fn a_promise_without_a_test_and_a_test_without_a_promise_are_found() {
+fn untested_guarantees_and_unknown_claims_are_found() {
     let page = "# x\n\n## Promises\n\n**Messages**\n- `ok` means\n  stored. So it is.\n- No crash.\n\n## Not promised\n\n- Speed.\n";
-    let found =
-        |header: &str| promises::broken(&[Source::new(promises::PAGE, page), Source::new("tests/a.rs", header)]);
+    let found = |header: &str| {
+        guarantees::mismatches(&[Source::new(guarantees::PAGE, page), Source::new("tests/a.rs", header)])
+    };
     assert!(found("//! x\n//!\n//! Holds: `ok` means stored.\n//! Holds: No crash.\n").is_empty());
     let failures = found("//! Holds: No crash.\n//! Holds: Speed.\n\n// Holds: `ok` means stored.\n");
     assert_eq!(failures.len(), 2, "{failures:?}");
-    assert!(failures[0].starts_with("docs/SURVIVES.md: no test holds \"`ok` means stored.\""), "{failures:?}");
-    assert!(failures[1].starts_with("tests/a.rs:2: docs/SURVIVES.md does not promise \"Speed.\""), "{failures:?}");
-    assert_eq!(promises::broken(&[Source::new("tests/a.rs", "//! x\n")]).len(), 1, "there is no such page");
+    assert!(failures[0].contains("no test file has `Holds: `ok` means stored.`"), "{failures:?}");
+    assert!(failures[1].starts_with("tests/a.rs:2: \"Speed.\" is not"), "{failures:?}");
+    assert_eq!(guarantees::mismatches(&[Source::new("tests/a.rs", "//! x\n")]).len(), 1, "there is no such page");
 }
 
 #[test]
-fn dates_names_and_links_are_found_in_prose() {
-    let test = "#[tokio::test]\nasync fn a_crash_costs_nothing() {}\nfn a_helper() {}";
-    let readme = "# The `first` chat, again\n";
-    let found = |rule: fn(&[Source]) -> Vec<String>, text: &str| {
-        rule(
-            &[("docs/A.md", text), ("README.md", readme), ("tests/a.rs", test)]
-                .map(|(path, text)| Source::new(path, text)),
-        )
+fn a_central_file_with_only_ignored_tests_is_found() {
+    let count = |text: &str| guarantees::ignored_by_default(&["a.rs"], &[Source::new("a.rs", text)]).len();
+    let slow = "#[test]\n#[ignore = \"slow\"]\nfn a() {}\n";
+    assert_eq!(count(slow), 1);
+    assert_eq!(count(&format!("{slow}#[test]\nfn b() {{}}")), 0);
+}
+
+#[test]
+fn broken_links_are_found_in_subdirectories() {
+    let count = |text: &str| {
+        let readme = Source::new("README.md", "# The `first` chat, again\n");
+        links::broken_links(&[Source::new("docs/using/a.md", text), readme]).len()
     };
-    assert_eq!(found(manual::dates, "`2026-11-21`\n```\n2026-11-21\n```\nsince 2026-11-21").len(), 1);
-    assert!(found(manual::dates, "since 2026-11-21")[0].starts_with("docs/A.md:1: "));
-    assert_eq!(found(manual::names_of_tests, "see `a_crash_costs_nothing` and `a_helper`").len(), 1);
-    assert_eq!(found(manual::unknown_names, "see ``a_helper``, `a_help` and `a_helper()`").len(), 1);
-    for dead in ["[a](B.md)", "[a](#b)", "[a](../README.md#first-chat)", "![a](b.svg)"] {
-        assert_eq!(found(manual::dead_links, dead).len(), 1, "{dead}");
-    }
-    for right in
-        ["[a](../tests)", "# B\n[a](#b)", "[a](../README.md#the-first-chat-again)", "`[a](b)`", "[a](https://b)"]
+    for broken in ["[a](b.md)", "[a](#b)", "[a](../../README.md#first-chat)", "![a](b.svg)", "[a](../../../deny.toml)"]
     {
-        assert!(found(manual::dead_links, right).is_empty(), "{right}");
+        assert_eq!(count(broken), 1, "{broken}");
     }
+    for valid in
+        ["[a](../../tests)", "# B\n[a](#b)", "[a](../../README.md#the-first-chat-again)", "`[a](b)`", "[a](https://b)"]
+    {
+        assert_eq!(count(valid), 0, "{valid}");
+    }
+}
+
+#[test]
+fn a_message_that_names_a_missing_document_is_found() {
+    let count = |text: &str| {
+        links::broken_references(&[Source::new("src/a.rs", text), Source::new("docs/using/a.md", "# B\n")]).len()
+    };
+    assert_eq!(count("\"see docs/using/a.md#b.\""), 0);
+    assert_eq!(count("\"see docs/using/a.md#c, or docs/using/b.md.\""), 2);
 }
 
 #[test]
@@ -171,6 +161,6 @@ fn a_request_without_an_attack_is_named() {
     let ops = "\nops! {\n    \"0\" LIST: a,\n    \"5\" SEND: a,\n    \"8\" ERASE: a,\n    \"help\" HELP: a,\n}";
     let attack = "// \"erase|1\"\nonce(\"0|x\\nhelp\"); pipelined(\"send|erase|8\");";
     let files = [("chat/src/requests/mod.rs", ops), ("crates/lab/src/measure/siege/attacks/a.rs", attack)];
-    let found = unbesieged(&files.map(|(path, text)| Source::new(path, text)));
+    let found = requests_without_attack(&files.map(|(path, text)| Source::new(path, text)));
     assert!(matches!(&found[..], [one] if one.contains("`erase`")), "{found:?}");
 }
