@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use chat::Reaction;
 use chat::limits::REACTION_BYTES_MAX;
 use emojis::SkinTone;
+use plainsong_server::text::code::rewrite_outside_code;
 use plainsong_server::text::emoji;
 
 /// The endings with which Mattermost names the skin tones of an emoji. A longer one precedes those that it ends with.
@@ -39,6 +40,35 @@ pub(crate) fn from_name(name: &str) -> Option<Reaction> {
     }
     let word = name.replace(|char: char| char.is_whitespace() || char.is_control() || matches!(char, ',' | '|'), "_");
     Reaction::new(&word[..word.floor_char_boundary(REACTION_BYTES_MAX)]).ok()
+}
+
+/// Drops the skin tones in a text, and replaces the emoji names that the clients do not know with their emoji.
+pub(crate) fn with_known_emoji(text: &str) -> String {
+    if !text.contains(':') {
+        return text.to_owned();
+    }
+    rewrite_outside_code(text, |prose| prose.split_inclusive(char::is_whitespace).map(convert_emoji_names).collect())
+}
+
+fn convert_emoji_names(word: &str) -> String {
+    let mut converted = String::new();
+    let mut rest = word;
+    // After a letter or a digit, the colons belong to an address, a path or a time.
+    while let Some((before, after)) = rest.split_once(':')
+        && !before.ends_with(|last: char| last.is_ascii_alphanumeric())
+        && let Some((name, after)) = after.split_once(':')
+    {
+        converted += before;
+        let bare = SKIN_TONES.iter().find_map(|tone| name.strip_suffix(tone)).unwrap_or(name);
+        let is_kept = emoji::by_name(name).is_some() || name.parse::<i64>().is_ok();
+        match find_emoji(bare).filter(|_| !is_kept) {
+            Some(found) => converted += &found,
+            None if name.starts_with("skin-tone-") => {}
+            None => converted.extend([":", name, ":"]),
+        }
+        rest = after;
+    }
+    converted + rest
 }
 
 fn find_emoji(name: &str) -> Option<String> {

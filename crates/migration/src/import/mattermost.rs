@@ -1,21 +1,29 @@
 //! Reads a Mattermost bulk export, which has one JSON object in each line. Plainsong's own export adds fields named `plainsong`, with the
 //! values that the format cannot express.
 
+pub(super) mod markup;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use plainsong_server::http::posts::slack::message_text;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::json::{Items, List, Scalar};
+use super::names::loses_characters;
+use super::slack::rich;
 use super::spool::{MICROS_END, Place, Spool};
-use super::team::{Attachment, Body, ChatId, ChatKind, Post, Team};
+use super::team::{Attachment, Body, ChatId, ChatKind, PersonId, Post, Team};
 use crate::archive::{Archive, Index, NO_EXPORT, paths};
 use crate::error::Result;
 use crate::{OnProgress, reactions};
 
 /// The keys that this reader gives to posts begin here, above the ids in Plainsong's own export.
 const FIRST_KEY: u64 = 1 << 62;
+/// The team in Plainsong's own export.
+const OWN_TEAM: &str = "plainsong";
+/// The lengths of the random names that Mattermost gives a channel if it cannot derive one from the title.
+const RANDOM_NAME_BYTES: [usize; 2] = [26, 32];
 
 /// A line, of which only the kind is read.
 #[derive(Default, Deserialize)]
@@ -65,6 +73,7 @@ struct Named {
 struct Channel {
     team: Scalar,
     name: Scalar,
+    display_name: Scalar,
     r#type: Scalar,
     header: Scalar,
     purpose: Scalar,
@@ -109,6 +118,7 @@ struct Message {
     props: Value,
     create_at: Scalar,
     edit_at: Scalar,
+    is_pinned: Scalar,
     reactions: List<Reaction>,
     replies: List<Message>,
     attachments: List<File>,
@@ -153,9 +163,9 @@ pub(super) fn read(
     let mut lines = LineReader { index, team, spool, teams: BTreeSet::new(), channel_teams: BTreeMap::new(), posts: 0 };
     while items.next_line()? {
         let kind = items.parse::<Head>()?.r#type;
-        if ["team", "channel", "user", "bot", "direct_channel", "post", "direct_post"].contains(&&*kind)
-            && !lines.add(&kind, items.parse()?)?
-        {
+        if !["team", "channel", "user", "bot", "direct_channel", "post", "direct_post"].contains(&&*kind) {
+            lines.team.leave_out(kind.given().unwrap_or("line-without-type"), 1);
+        } else if !lines.add(&kind, items.parse()?)? {
             return Err(items.error(format!("this line of the type {0} has no field {0}", &*kind)));
         }
         on_progress(items.bytes_read, entry.bytes);
@@ -209,6 +219,17 @@ impl LineReader<'_> {
 
     fn add_channel(&mut self, channel: Channel) {
         let id = self.channel(&channel.team, &channel.name);
+        let mut topic = self.team.choose_topic(&channel.header, &channel.purpose);
+        let title = channel.display_name.trim();
+        if &*channel.team != OWN_TEAM && !title.is_empty() && letters(title) != letters(&channel.name) {
+            if is_better_name(title, &channel.name) {
+                self.team.chats[id].name = title.to_owned();
+                self.team.chats[id].slug = Some(channel.name.0);
+            } else {
+                topic = if topic.is_empty() { title.to_owned() } else { format!("{title}: {topic}") };
+            }
+        }
+        let topic = self.body(id, topic);
         self.teams.insert(channel.team.0);
         let own = channel.plainsong;
         let owner = own.owner.given().map(|owner| self.team.person(owner));
@@ -216,7 +237,7 @@ impl LineReader<'_> {
         chat.kind = if &*channel.r#type == "O" { ChatKind::Public } else { ChatKind::Private };
         chat.topic = match own.text.given() {
             Some(topic) => Body::Exact(topic.to_owned()),
-            None => Body::Plain(channel.header.given().unwrap_or(&channel.purpose).to_owned()),
+            None => topic,
         };
         if let Some(name) = own.name.given() {
             chat.name = name.strip_prefix('#').unwrap_or(name).to_owned();
@@ -234,7 +255,10 @@ impl LineReader<'_> {
         let names = [&user.plainsong.display_name.0, &full_name, &user.display_name.0, &user.nickname.0];
         person.display_name = names.into_iter().find_map(|name| chat::DisplayName::from_foreign(name));
         person.is_bot |= is_bot;
-        person.is_active = !person.is_bot && !user.delete_at.is_set() && !has_role(&user.roles, "system_guest");
+        // Removing somebody from a team leaves the user in the export.
+        let was_removed = !self.teams.is_empty() && user.teams.iter().next().is_none();
+        person.is_active =
+            !person.is_bot && !was_removed && !user.delete_at.is_set() && !has_role(&user.roles, "system_guest");
         let id = self.team.person(key);
         for team in user.teams.iter() {
             for membership in team.channels.iter() {
@@ -252,7 +276,8 @@ impl LineReader<'_> {
         let members = participants.chain(channel.members.iter().filter_map(Scalar::given));
         let chat = self.team.conversation(members, false);
         if let Some(header) = channel.header.given() {
-            self.team.chats[chat].topic = Body::Plain(header.to_owned());
+            self.team.leave_out("topic", u64::from(self.team.chats[chat].kind == ChatKind::Direct));
+            self.team.chats[chat].topic = self.body(chat, header.to_owned());
         }
     }
 
@@ -260,6 +285,7 @@ impl LineReader<'_> {
         let key = self.add_message(chat, first, None)?;
         for reply in first.replies.iter() {
             self.add_message(chat, reply, Some(key))?;
+            self.team.leave_out("nested-reply", reply.replies.iter().count() as u64);
         }
         Ok(())
     }
@@ -276,7 +302,7 @@ impl LineReader<'_> {
             (_, None) => self.team.leave_out("message-without-author", 1),
             (Some(micros), Some(author)) => {
                 let parent = own.and_then(|own| own.replies_to.scaled(0)).or(parent);
-                let post = self.convert(message, author);
+                let post = self.convert(chat, message, author);
                 if self.spool.add(Place { chat, key, parent, micros, rank: own_id.unwrap_or(0) }, &post)? {
                     self.team.count_post(chat, &post);
                 }
@@ -285,19 +311,45 @@ impl LineReader<'_> {
         Ok(key)
     }
 
-    fn convert(&mut self, message: &Message, author: &str) -> Post {
-        let body = match (message.plainsong.as_ref().and_then(|own| own.text.given()), &message.props["attachments"]) {
-            (Some(text), _) => Body::Exact(text.to_owned()),
-            (None, Value::Null) => Body::Plain(message.message.0.clone()),
-            (None, attachments) => {
-                let converted = message_text(&json!({ "attachments": attachments }));
-                Body::Plain(
-                    message.message.given().into_iter().chain(converted.as_deref()).collect::<Vec<_>>().join("\n"),
-                )
+    fn body(&self, chat: ChatId, text: String) -> Body {
+        let only_team = self.teams.first().filter(|_| self.teams.len() == 1);
+        let team = self.channel_teams.get(&chat).or(only_team).cloned().unwrap_or_default();
+        Body::Mattermost { text, is_own: team == OWN_TEAM, team }
+    }
+
+    /// Returns the webhook that has written a post, which the export attributes to `user`.
+    fn webhook(&mut self, props: &Value, user: PersonId) -> Option<PersonId> {
+        if props["from_webhook"] != "true" && props["from_webhook"] != true {
+            return None;
+        }
+        let name = props["override_username"].as_str().filter(|name| !name.trim().is_empty());
+        let user = &self.team.people[user];
+        if user.is_bot && name.is_none_or(|name| name == user.key) {
+            return None;
+        }
+        Some(self.team.bot(name.unwrap_or("webhook")))
+    }
+
+    fn convert(&mut self, chat: ChatId, message: &Message, user: &str) -> Post {
+        let body = match message.plainsong.as_ref().and_then(|own| own.text.given()) {
+            Some(text) => Body::Exact(text.to_owned()),
+            None => {
+                let attachments = rich::select(&Value::Null, &message.props["attachments"], false, self.team);
+                let attachments = attachments.as_ref().and_then(message_text);
+                let texts: Vec<&str> = message.message.given().into_iter().chain(attachments.as_deref()).collect();
+                self.body(chat, texts.join("\n"))
             }
         };
+        self.team.leave_out("pin", u64::from(message.is_pinned.is_set()));
+        self.team.leave_out("card", u64::from(message.props["card"].is_string()));
+        if !["", "me", "slack_attachment"].contains(&&*message.r#type) {
+            self.team.leave_out(&format!("props:{}", &*message.r#type), 1);
+        }
+        let user = self.team.person(user);
+        let webhook = self.webhook(&message.props, user);
         let mut post = Post {
-            author: self.team.person(author),
+            author: webhook.unwrap_or(user),
+            webhook_owner: webhook.map(|_| user),
             body,
             edited: micros_of(&message.edit_at).filter(|micros| *micros > 0).map(|micros| micros / 1_000),
             is_own: message.plainsong.is_some(),
@@ -331,10 +383,22 @@ impl LineReader<'_> {
             for (id, team) in self.channel_teams {
                 let chat = &mut self.team.chats[id];
                 chat.name = format!("{team}-{}", chat.name);
+                chat.slug = chat.slug.take().map(|slug| format!("{team}-{slug}"));
                 chat.kind = ChatKind::Private;
             }
         }
     }
+}
+
+fn letters(text: &str) -> String {
+    text.chars().filter(|char| char.is_alphanumeric()).collect::<String>().to_lowercase()
+}
+
+/// Returns whether a room can have the whole of `title` as its name, and Mattermost could not derive `slug` from it.
+fn is_better_name(title: &str, slug: &str) -> bool {
+    let is_random = RANDOM_NAME_BYTES.contains(&slug.len()) && slug.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    let fits = title.len() < chat::limits::NAME_BYTES_MAX && !loses_characters("#", title);
+    fits && !letters(title).is_empty() && (is_random || !letters(title).is_ascii())
 }
 
 fn has_role(roles: &str, role: &str) -> bool {

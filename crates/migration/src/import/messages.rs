@@ -4,9 +4,11 @@ use chat::limits::{FILE_NAME_BYTES_MAX, FILE_TEXT_BYTES_MAX};
 use chat::{File, FileName, Text};
 use plainsong_server::text::{LINE_SEPARATOR, one_line, pieces};
 
+use super::mattermost;
 use super::names::Names;
 use super::slack::markup;
 use super::team::{Body, Team};
+use crate::reactions::with_known_emoji;
 
 /// One of the messages that a message of the export becomes.
 pub(super) struct Part {
@@ -18,20 +20,32 @@ pub(super) struct Part {
 
 /// Converts the text of a message or a topic. The result may be empty.
 pub(super) fn text_of(body: &Body, team: &Team, names: &Names) -> String {
+    let find = |sign, key: &str| {
+        let assigned =
+            if sign == '@' { &names.people[team.find_person(key)?] } else { &names.chats[team.find_channel(key)?] };
+        assigned.as_ref().map(|assigned| &assigned.name)
+    };
     match body {
         Body::Empty => String::new(),
         Body::Exact(text) if Text::new(text).is_ok() => text.clone(),
-        Body::Plain(text) | Body::Exact(text) => one_line(text),
-        Body::Slack { text, rich, is_action } => {
-            let find = |sign, id: &str| {
-                let assigned = if sign == '@' {
-                    &names.people[team.find_person(id)?]
+        Body::Exact(text) => one_line(text),
+        Body::Mattermost { text, team: prefix, is_own } => {
+            let find = |sign, name: &str| {
+                let key = if sign == '@' { name.to_owned() } else { format!("{prefix}/{name}") };
+                // In Plainsong's own export a key can be a substitute, which no text uses.
+                let is_substitute = if sign == '@' {
+                    !team.people[team.find_person(&key)?].name.is_empty()
                 } else {
-                    &names.chats[team.find_channel(id)?]
+                    *is_own && team.chats[team.find_channel(&key)?].name != name
                 };
-                assigned.as_ref().map(|assigned| &assigned.name)
+                find(sign, &key).filter(|_| !is_substitute)
             };
-            let text = one_line(&without_token_urls(markup::convert(text, rich.as_deref(), &find)));
+            let text = mattermost::markup::convert(text, if *is_own { '#' } else { '~' }, &find);
+            one_line(&if *is_own { text } else { with_known_emoji(&text) })
+        }
+        Body::Slack { text, rich, is_action } => {
+            let text = without_token_urls(markup::convert(text, rich.as_deref(), &find));
+            let text = one_line(&with_known_emoji(&text));
             if *is_action && !text.is_empty() { format!("/me {text}") } else { text }
         }
     }

@@ -45,6 +45,8 @@ impl fmt::Display for Rename {
 #[derive(Clone, Debug)]
 pub(super) struct Assigned {
     pub original: String,
+    /// The name that a room would have by its [slug](super::team::Chat::slug).
+    pub by_slug: Option<String>,
     pub name: Name,
 }
 
@@ -75,10 +77,11 @@ impl Names {
 
         let mut chats = vec![None; team.chats.len()];
         let mut order: Vec<_> = team.chats.iter().enumerate().collect();
-        order.sort_by_cached_key(|(_, chat)| loses_characters("#", &chat.name));
+        order.sort_by_cached_key(|(_, chat)| (loses_characters("#", &chat.name), chat.slug.is_some()));
         for (id, chat) in order {
             if matches!(chat.kind, ChatKind::Public | ChatKind::Private) && (chat.is_listed || chat.messages > 0) {
-                chats[id] = Some(used.assign("#", &chat.name));
+                let by_slug = chat.slug.as_ref().map(|slug| format!("#{slug}"));
+                chats[id] = Some(Assigned { by_slug, ..used.assign("#", &chat.name) });
             }
         }
         for (id, chat) in team.chats.iter().enumerate().filter(|(_, it)| it.kind == ChatKind::Group && it.messages > 0)
@@ -88,7 +91,7 @@ impl Names {
             members.sort_unstable();
             members.dedup();
             let name = used.assign("#", &format!("group-{}", members.join("-"))).name;
-            chats[id] = Some(Assigned { original: name.to_string(), name });
+            chats[id] = Some(Assigned { original: name.to_string(), by_slug: None, name });
         }
         rename(&mut chats, renames.iter().filter(|rename| rename.new.is_room()))?;
         Ok(Self { people, chats })
@@ -102,7 +105,7 @@ fn rename<'a>(all: &mut [Option<Assigned>], renames: impl Iterator<Item = &'a Re
         let refuse = |why: &str| MigrationError::Refused(format!("--rename '{rename}': {why}"));
         let find = |is_it: &dyn Fn(&Assigned) -> bool| all.iter().position(|one| one.as_ref().is_some_and(is_it));
         let at = find(&|one| one.name.as_str() == rename.old)
-            .or_else(|| find(&|one| one.original == rename.old))
+            .or_else(|| find(&|one| one.original == rename.old || one.by_slug.as_ref() == Some(&rename.old)))
             .or_else(|| find(&|one| Name::fold_either(&rename.old).is_ok_and(|old| old == one.name)))
             .ok_or_else(|| refuse("the export has no such name; the name of a room begins with '#'"))?;
         if chosen.iter().any(|(other, _)| *other == at) {
@@ -141,7 +144,7 @@ impl UsedNames {
             }
         };
         self.used.insert(name.clone());
-        Assigned { original: format!("{sign}{original}"), name }
+        Assigned { original: format!("{sign}{original}"), by_slug: None, name }
     }
 }
 
@@ -157,7 +160,7 @@ fn base_of(sign: &str, original: &str) -> String {
 }
 
 /// Returns whether only a part of `original` can be kept. Such a name is assigned after the others, because that part may be one of them.
-fn loses_characters(sign: &str, original: &str) -> bool {
+pub(super) fn loses_characters(sign: &str, original: &str) -> bool {
     base_of(sign, original) != folded_with_hyphens(original)
 }
 

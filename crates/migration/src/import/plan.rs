@@ -191,7 +191,7 @@ impl Planner<'_> {
         self.has_messages[chat] = true;
         self.threads += u64::from(thread.is_some());
         let from = self.account(post.author);
-        let to = self.recipient(chat, post.author);
+        let to = self.recipient(chat, post.webhook_owner.unwrap_or(post.author));
         let mut paths = paths.into_iter();
         for (at, Part { text, file, has_original_text }) in parts.into_iter().enumerate() {
             self.report.messages += 1;
@@ -252,7 +252,10 @@ impl Planner<'_> {
     fn recipient(&mut self, chat: usize, author: PersonId) -> Name {
         match &self.names.chats[chat] {
             Some(room) => room.name.clone(),
-            None => self.account(self.members[chat].iter().copied().find(|member| *member != author).unwrap_or(author)),
+            None => {
+                let members = &self.members[chat];
+                self.account(members.iter().copied().find(|member| *member != author).unwrap_or(members[0]))
+            }
         }
     }
 
@@ -268,7 +271,8 @@ impl Planner<'_> {
     }
 
     fn leave_out(&mut self, what: &str, count: u64) {
-        *self.report.left_out.entry(what.to_owned()).or_default() += count;
+        let total = self.report.left_out.entry(what.to_owned()).or_default();
+        *total = total.saturating_add(count);
     }
 
     fn rooms(&mut self) -> Vec<PlannedRoom> {
@@ -279,6 +283,9 @@ impl Planner<'_> {
                 self.leave_out(&assigned.original, chat.messages);
             } else if chat.is_listed || self.has_messages[id] {
                 let topic = messages::text_of(&chat.topic, self.team, self.names);
+                if topic.len() > TOPIC_BYTES_MAX {
+                    self.leave_out("end-of-topic", 1);
+                }
                 let topic = Text::new(&topic[..topic.floor_char_boundary(TOPIC_BYTES_MAX)]).ok();
                 let members = with_owner_first(chat, &self.members[id], self.team);
                 let members = members.into_iter().map(|member| self.account(member)).collect();
@@ -311,7 +318,7 @@ impl Planner<'_> {
         accounts
     }
 
-    fn report_name(&mut self, Assigned { original, name }: &Assigned) {
+    fn report_name(&mut self, Assigned { original, name, .. }: &Assigned) {
         if original != name.as_str() {
             self.report.renamed.push((original.clone(), name.to_string()));
         }

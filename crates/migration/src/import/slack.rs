@@ -1,6 +1,8 @@
 //! Reads a Slack export: the lists of users and chats, and a directory with one JSON file per day for each chat.
 
+mod links;
 pub(super) mod markup;
+pub(super) mod rich;
 
 use std::collections::BTreeMap;
 
@@ -11,7 +13,7 @@ use serde_json::{Value, json};
 use super::json::{Items, List, Scalar};
 use super::spool::{MICROS_END, Place, Spool};
 use super::team::{Attachment, Body, ChatId, ChatKind, PersonId, Post, Team};
-use crate::archive::{Archive, Entry, Index, paths};
+use crate::archive::{Archive, Entry, Index, Reader, paths};
 use crate::error::Result;
 use crate::{OnProgress, reactions};
 
@@ -72,6 +74,7 @@ struct Message {
     files: List<Named>,
     file: Option<Named>,
     comment: Value,
+    pinned_to: Value,
 }
 
 /// A profile or a file.
@@ -80,6 +83,10 @@ struct Message {
 struct Named {
     id: Scalar,
     name: Scalar,
+    real_name: Scalar,
+    display_name: Scalar,
+    /// The text of a mail that was sent to a channel.
+    plain_text: Scalar,
 }
 
 #[derive(Default, Deserialize)]
@@ -93,6 +100,8 @@ struct Edit {
 struct Reaction {
     name: Scalar,
     users: List<Scalar>,
+    /// The number of people who have reacted, of whom `users` may list only the first.
+    count: Scalar,
 }
 
 /// The day files of the export, by the name of their directory.
@@ -120,9 +129,16 @@ pub(super) fn read(
     let Archive { index, reader } = archive;
     let mut days = Days::new();
     for (path, entry) in index.below("") {
-        let Some((directory, name)) = path.split_once('/') else { continue };
-        if name.ends_with(".json") && !name.contains('/') && name != CANVAS {
-            days.entry(directory).or_default().push((path, entry));
+        match path.split_once('/') {
+            Some((_, CANVAS)) => team.leave_out("canvas", count_items(reader, path, entry)),
+            Some((directory, name)) if name.ends_with(".json") && !name.contains('/') => {
+                days.entry(directory).or_default().push((path, entry));
+            }
+            Some((directory, name)) if directory == "__uploads" || name.starts_with("attachments/") => {}
+            _ if paths::split(path).1.starts_with('.') => {}
+            Some(_) => team.leave_out("unknown-file", 1),
+            None if path == "users.json" || CHAT_LISTS.iter().any(|(list, _)| *list == path) => {}
+            None => team.leave_out(path, count_items(reader, path, entry)),
         }
     }
     let total = days.values().flatten().map(|(_, entry)| entry.bytes).fold(0, u64::saturating_add);
@@ -146,6 +162,7 @@ pub(super) fn read(
         for (path, entry) in files {
             let mut items = Items::new(reader.open(path, entry)?, path)?;
             let is_day = items.is_list()?;
+            messages += u64::from(!is_day);
             while is_day && items.next_item()? {
                 items.parse::<IgnoredAny>()?;
                 messages += 1;
@@ -154,6 +171,19 @@ pub(super) fn read(
         team.leave_out(directory, messages);
     }
     Ok(())
+}
+
+/// Counts the items in a file that is not imported. Anything but a readable JSON list counts as one.
+fn count_items(reader: &mut Reader, path: &str, entry: &Entry) -> u64 {
+    let mut count = || -> Result<u64> {
+        let mut items = Items::new(reader.open(path, entry)?, path)?;
+        let mut count = 0;
+        while items.next_item()? {
+            count += 1;
+        }
+        Ok(count)
+    };
+    count().unwrap_or(1)
 }
 
 /// Passes each item of a list to `add`. A missing file is an empty list.
@@ -187,8 +217,7 @@ fn add_chat(team: &mut Team, channel: &Channel, kind: ChatKind) -> ChatId {
         let members = members.map(|key| team.person(key)).collect();
         let id = team.channel(channel.id.given().unwrap_or(&channel.name));
         let text_of = |field: &Value| field["value"].as_str().or(field.as_str()).unwrap_or_default().to_owned();
-        let text = Some(text_of(&channel.topic)).filter(|topic| !topic.trim().is_empty());
-        let text = text.unwrap_or_else(|| text_of(&channel.purpose));
+        let text = team.choose_topic(&text_of(&channel.topic), &text_of(&channel.purpose));
         let chat = &mut team.chats[id];
         chat.kind = kind;
         chat.name = channel.name.given().unwrap_or(&channel.id).to_owned();
@@ -246,9 +275,12 @@ impl ChatReader<'_> {
         let author = self.author(message).ok_or(Some("message-without-author"))?;
         let is_from_bot =
             &*message.subtype == "bot_message" || message.bot_id.is_set() || self.team.people[author].is_bot;
-        let has_rich = !message.blocks.is_null() || !message.attachments.is_null();
-        let rich = (has_rich && (is_from_bot || message.text.trim().is_empty()))
-            .then(|| json!({ "blocks": message.blocks, "attachments": message.attachments }).to_string());
+        let is_typed = !is_from_bot && !message.text.trim().is_empty();
+        let mails = message.files.iter().filter_map(|file| file.plain_text.given());
+        let mails = mails.map(|text| json!({ "blocks": [{ "type": "raw_text", "text": text }] }));
+        let attachments = rich::items(&message.attachments).iter().cloned().chain(mails).collect();
+        let rich = rich::select(&message.blocks, &attachments, is_typed, self.team).map(|rich| rich.to_string());
+        self.team.leave_out("pin", rich::items(&message.pinned_to).len() as u64);
         let text = std::mem::take(&mut message.text.0);
         let mut post = Post {
             author,
@@ -258,6 +290,8 @@ impl ChatReader<'_> {
         };
         for reaction in message.reactions.iter() {
             let converted = reactions::from_name(&reaction.name);
+            let unnamed = reaction.count.scaled(0).unwrap_or(0).saturating_sub(reaction.users.iter().count() as u64);
+            self.team.leave_out("reaction", unnamed);
             for user in reaction.users.iter() {
                 self.team.react(&mut post, converted.as_ref(), user);
             }
@@ -280,15 +314,16 @@ impl ChatReader<'_> {
             None => {
                 let name = message.username.given().map(str::to_owned).or_else(|| name_of(&message.bot_profile));
                 let name = name.or_else(|| message.bot_id.given().map(str::to_owned))?;
-                // No user's id has a space, so a bot is never taken for a user.
-                let id = self.team.person(&format!("bot {name}"));
-                self.team.people[id].is_bot = true;
-                (id, Some(name))
+                (self.team.bot(&name), None)
             }
         };
         let person = &mut self.team.people[id];
         if person.name.is_empty() {
             person.name = name.unwrap_or_default();
+        }
+        if let Some(profile) = message.user_profile.as_ref().filter(|_| person.display_name.is_none()) {
+            let names = [&*profile.real_name, &*profile.display_name];
+            person.display_name = names.into_iter().find_map(chat::DisplayName::from_foreign);
         }
         Some(id)
     }

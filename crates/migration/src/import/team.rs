@@ -61,6 +61,8 @@ pub(super) struct Chat {
     pub kind: ChatKind,
     /// A channel's name, without `#`.
     pub name: String,
+    /// The name in the address of a Mattermost channel, if `name` is its title instead.
+    pub slug: Option<String>,
     pub topic: Body,
     /// The members, in the order of the export.
     pub members: Vec<PersonId>,
@@ -87,6 +89,8 @@ pub(super) enum ChatKind {
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Post {
     pub author: PersonId,
+    /// The user who created the Mattermost webhook that is the author.
+    pub webhook_owner: Option<PersonId>,
     pub body: Body,
     /// The time of the last edit, in Unix milliseconds.
     pub edited: Option<u64>,
@@ -102,8 +106,8 @@ pub(super) struct Post {
 pub(super) enum Body {
     #[default]
     Empty,
-    /// A text that only has to be normalised.
-    Plain(String),
+    /// A text in Mattermost's markup, which can mention the channels of `team`. `is_own` if Plainsong has exported it.
+    Mattermost { text: String, team: String, is_own: bool },
     /// A text from Plainsong's own export, which normalising would change.
     Exact(String),
     /// A text in Slack's markup. `rich` is a JSON object with the `blocks` and `attachments` to convert.
@@ -185,7 +189,28 @@ impl Team {
     /// Records that `count` more things of the kind `what`, such as `reaction`, are in a Slack or Mattermost export but
     /// will not be imported. The import's report shows the totals.
     pub fn leave_out(&mut self, what: &str, count: u64) {
-        *self.left_out.entry(what.to_owned()).or_default() += count;
+        if count > 0 {
+            let total = self.left_out.entry(what.to_owned()).or_default();
+            *total = total.saturating_add(count);
+        }
+    }
+
+    /// Returns a channel's topic, or else its purpose. A purpose that is lost is counted.
+    pub fn choose_topic(&mut self, topic: &str, purpose: &str) -> String {
+        if topic.trim().is_empty() && !purpose.is_empty() {
+            return purpose.to_owned();
+        }
+        self.leave_out("purpose", u64::from(!topic.contains(purpose.trim())));
+        topic.to_owned()
+    }
+
+    /// Returns the bot or webhook that posts under this name, and adds it if it is new.
+    pub fn bot(&mut self, name: &str) -> PersonId {
+        // No user's key has a space, so a bot is never taken for a user.
+        let id = self.person(&format!("bot {name}"));
+        self.people[id].is_bot = true;
+        self.people[id].name = name.to_owned();
+        id
     }
 
     /// Adds a reaction by the person with the user id or name `key` to a message that is being imported. Each person

@@ -81,6 +81,17 @@ pub(crate) struct Described {
     pub messages: Vec<String>,
 }
 
+impl Described {
+    fn texts(&self) -> Vec<&str> {
+        self.messages.iter().map(|message| message.split_once(": ").expect("it has a text").1).collect()
+    }
+}
+
+/// Returns the `left-out` lines of a report as `kind|count`, separated by spaces.
+fn left_out(report: &str) -> String {
+    report.lines().filter_map(|line| line.strip_prefix("left-out|")).collect::<Vec<_>>().join(" ")
+}
+
 pub(crate) fn describe(state: &MapStorage) -> Described {
     let name = |id| state.name_of(id).ok().flatten().expect("it has a name").to_string();
     let mut accounts = Vec::new();

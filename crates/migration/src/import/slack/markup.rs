@@ -12,6 +12,7 @@ pub(in crate::import) fn convert(text: &str, rich: Option<&str>, find: FindName<
     let mut payload: Value = rich.and_then(|rich| serde_json::from_str(rich).ok()).unwrap_or_else(|| json!({}));
     payload["text"] = text.into();
     name_mentions(&mut payload, find);
+    super::links::restore(&mut payload, false);
     if only_repeats_text(&payload) {
         payload["blocks"] = Value::Null;
     }

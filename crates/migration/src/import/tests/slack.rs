@@ -95,9 +95,9 @@ fn messages_keep_their_order_threads_edits_and_reactions() {
 }
 
 #[test]
-fn blocks_and_attachments_count_only_for_bots_and_messages_without_text() {
+fn previews_and_copies_of_a_typed_text_are_dropped() {
     let copy = |elements: Value| json!([{ "type": "rich_text", "elements": [{ "type": "rich_text_section", "elements": elements }] }]);
-    let preview = json!([{ "title": "Title", "text": "by <@U1>" }]);
+    let preview = json!([{ "from_url": "https://a.example", "title": "Title", "text": "by <@U1>" }]);
     let files = with_messages(&json!([
         { "ts": "1", "user": "U1", "text": "link", "bot_id": null, "attachments": preview },
         { "ts": "2", "user": "U1", "text": "", "blocks": copy(json!([{ "type": "user", "user_id": "U2" }])) },
@@ -231,4 +231,70 @@ fn a_name_that_loses_characters_does_not_take_another_one() {
     ];
     let (_, report) = import(&files, SETTINGS);
     assert!(report.starts_with("renamed|bob-боб|bob-2\nrenamed|#web-разработка|#web-2\naccounts"), "{report}");
+}
+
+#[test]
+fn a_comment_keeps_its_forwarded_message_or_table() {
+    let forward =
+        json!([{ "is_share": true, "from_url": "https://a.example", "author_name": "Bob", "text": "not db2" }]);
+    let cells = ["db2", "R14"].map(|text| json!({ "type": "raw_text", "text": text }));
+    let table = json!({ "type": "table", "rows": [cells] });
+    let copy =
+        json!({ "type": "rich_text", "elements": [{ "type": "rich_text_section", "elements": [{ "text": "c" }] }] });
+    let files = with_messages(&json!([
+        { "ts": "1", "user": "U1", "text": "a", "attachments": forward },
+        { "ts": "2", "user": "U1", "text": "b", "attachments": [{ "fallback": "none", "blocks": [table] }] },
+        { "ts": "3", "user": "U1", "text": "*c*", "blocks": [copy, table] },
+        { "ts": "4", "user": "U1", "files": [{ "name": "mail", "plain_text": "no power" }] },
+    ]));
+    let expected = ["a⏎Bob⏎not db2", "b⏎db2 | R14", "*c*⏎db2 | R14", "no power⏎[file: mail]"];
+    assert_eq!(import(&files, SETTINGS).0.texts(), expected);
+}
+
+#[test]
+fn code_addresses_and_emoji_appear_as_they_were_typed() {
+    for (slack, typed) in [
+        ("```ssh <http://db1.example.com|db1.example.com>```", "```ssh db1.example.com```"),
+        ("é ```export API=<https://a.example/?a&amp;b>```", "é ```export API=https://a.example/?a&b```"),
+        ("`git clone <mailto:git@a.example|git@a.example>:ops.git`", "`git clone git@a.example:ops.git`"),
+        ("<mailto:a@a.example|a@a.example> or <tel:+15555550100|+1 555 555 0100>", "a@a.example or +1 555 555 0100"),
+        ("<mailto:a@a.example|Anna> `a` <http://a.example|a.example>", "Anna a@a.example `a` http://a.example"),
+        (":+1::skin-tone-3: :flag-de: `:flag-de:` a:flag-de: :custom:", ":+1: 🇩🇪 `:flag-de:` a:flag-de: :custom:"),
+    ] {
+        let files = with_messages(&json!([{ "ts": "1", "user": "U1", "text": slack }]));
+        assert_eq!(import(&files, SETTINGS).0.texts(), [typed]);
+    }
+    let pieces =
+        json!([{ "type": "text", "text": "H=" }, { "type": "link", "url": "http://a.example", "text": "a.example" }]);
+    let blocks =
+        json!([{ "type": "rich_text", "elements": [{ "type": "rich_text_preformatted", "elements": pieces }] }]);
+    let files = with_messages(&json!([{ "ts": "1", "user": "U1", "blocks": blocks }]));
+    assert_eq!(import(&files, SETTINGS).0.texts(), ["```⏎H=a.example⏎```"]);
+}
+
+#[test]
+fn an_author_from_another_workspace_keeps_the_full_name() {
+    let profile = json!({ "name": "pat", "real_name": "Pat Partner" });
+    let files = with_messages(&json!([{ "ts": "1", "user": "U9", "text": "x", "user_profile": profile }]));
+    let plan = plan(unpacked(&files).path(), SETTINGS, &[]).expect("a plan");
+    assert_eq!(plan.accounts[2].display_name.as_ref().map(ToString::to_string).as_deref(), Some("Pat Partner"));
+}
+
+#[test]
+fn dropped_content_is_counted_even_if_its_kind_is_unknown() {
+    let mut files = with_messages(&json!([
+        { "ts": "1", "user": "U1", "text": "a", "blocks": [{ "type": "hologram" }, { "type": "divider" }], "pinned_to": ["C1"] },
+        { "ts": "2", "user": "U1", "text": "b", "attachments": [{ "from_url": "https://a.example" }, { "novel": 1 }] },
+        { "ts": "3", "user": "U1", "text": "c", "reactions": [{ "name": "eyes", "users": ["U2"], "count": 60 }] },
+    ]));
+    files.extend([
+        json_file("channels.json", &json!([{ "name": "ops", "topic": "x".repeat(5_000), "purpose": "why" }])),
+        json_file("lists.json", &json!([{}, {}])),
+        json_file("canvases.json", &json!([])),
+        json_file("ops/canvas_in_the_conversation.json", &json!([{}])),
+        json_file("ops/notes.txt", &json!("x")),
+    ]);
+    let expected = "attachment|1 block:hologram|1 canvas|1 end-of-topic|1 link-preview|1 lists.json|2 pin|1 purpose|1 \
+        reaction|59 unknown-file|1";
+    assert_eq!(left_out(&import(&files, SETTINGS).1), expected);
 }
