@@ -9,7 +9,7 @@
 //! `.ci/run` counts in its own build, with `cargo test --bench instructions`. To repeat that, run `source .ci/env.sh` first.
 //!
 //! A count of more than 5 % above `baseline.txt` is an error. Counts depend on the compiler and the profile, and the file names
-//! both. With another compiler, or without valgrind, the comparison is skipped with a message. The counts do not show system calls,
+//! both. With another compiler, or without valgrind, the comparison fails. The counts do not show system calls,
 //! cache misses or waiting; `crates/lab/src/measure` covers those.
 //!
 //! The program runs itself under valgrind, once for each part. Only what [`meter::Meter::measure`] is given is counted,
@@ -67,13 +67,11 @@ fn main() -> ExitCode {
 /// Measures the chosen cases, and returns whether all are within their limits.
 fn run(chosen: &[&cases::Case], with_mentions: bool, renew: bool) -> anyhow::Result<bool> {
     let Some(valgrind) = meter::valgrind() else {
-        println!("instructions: skipped: no valgrind here (Debian: `apt-get install valgrind`)");
-        return Ok(true);
+        anyhow::bail!("valgrind is not installed");
     };
     let mut baseline = Baseline::read()?;
     if !renew && !baseline.matches_compiler() {
-        println!("instructions: skipped: the baseline is of {}; `-- {RENEW}` takes a new one", baseline.compiler());
-        return Ok(true);
+        anyhow::bail!("the baseline is of {}; `-- {RENEW}` takes a new one", baseline.compiler());
     }
     println!("instructions for each of what is named, {valgrind}, profile {}:", baseline::PROFILE);
     let mut within = true;
@@ -81,8 +79,8 @@ fn run(chosen: &[&cases::Case], with_mentions: bool, renew: bool) -> anyhow::Res
         let each = meter::count(case.name)? as f64 / case.units as f64;
         let above = baseline.share_above(case.name, each);
         let verdict = above.map_or("not in the baseline".into(), |share| format!("{:+.1} %", share * 100.0));
-        let is_within = above.is_none_or(|share| share <= SHARE_ABOVE_MAX);
-        let too_much = if is_within { "" } else { ": TOO MUCH" };
+        let is_within = above.is_some_and(|share| share <= SHARE_ABOVE_MAX);
+        let too_much = if is_within || above.is_none() { "" } else { ": TOO MUCH" };
         println!("{:<24} {each:>9.0} a {:<8} {verdict}{too_much}", case.name, case.unit);
         within &= is_within;
         baseline.set(case.name, each);

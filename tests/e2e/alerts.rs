@@ -1,7 +1,6 @@
 //! What programs post: notifications of a real Alertmanager, the forms of other programs, and long reports.
 
 use std::collections::BTreeMap;
-use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -55,17 +54,11 @@ pub struct Alertmanager {
 }
 
 impl Alertmanager {
-    /// Whether the tests with Alertmanager can run. Says why if they cannot.
-    pub fn is_installed() -> bool {
-        let is_installed = [ALERTMANAGER, TEMPLATES].iter().all(|file| Path::new(file).exists());
-        if !is_installed {
-            let _ = writeln!(io::stderr(), "\nNOT TESTED: a current Alertmanager: `.ci/packages` installs it");
-        }
-        is_installed
-    }
-
     /// Starts Alertmanager with this config, and waits until it listens.
     pub fn start(config: &str) -> Self {
+        for file in [ALERTMANAGER, TEMPLATES] {
+            assert!(Path::new(file).exists(), "{file} is missing; run .ci/packages");
+        }
         let folder = tempfile::tempdir().expect("a temporary folder");
         std::fs::write(folder.path().join("alertmanager.yml"), config).expect("written");
         let address = SocketAddr::from(([127, 0, 0, 1], free_ports(1).expect("a free port")[0]));
@@ -95,11 +88,8 @@ impl Alertmanager {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs Alertmanager"]
 fn a_current_alertmanager_fires_and_resolves_with_one_message_each_in_both_forms() {
-    if !Alertmanager::is_installed() {
-        return;
-    }
     let cluster = shared();
     let (mut webhook_reader, _) = room(&cluster, "webhook");
     let (mut slack_reader, _) = room(&cluster, "slack");
@@ -135,11 +125,8 @@ receivers:
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs Alertmanager"]
 fn a_real_alertmanager_triggers_and_resolves_an_incident_by_webhook_and_as_pagerduty() {
-    if !Alertmanager::is_installed() {
-        return;
-    }
     let cluster = shared();
     let mut webhook = Team::new(&cluster, "am-webhook");
     let mut pagerduty = Team::new(&cluster, "am-pagerduty");
@@ -191,11 +178,8 @@ receivers:
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs Alertmanager"]
 fn a_real_alertmanager_names_all_that_fires_once_though_its_replica_dies() {
-    if !Alertmanager::is_installed() {
-        return;
-    }
     let _turn = together();
     let mut cluster = with_web_ports("");
     let (mut reader, _) = room(&cluster, "outage");

@@ -7,13 +7,10 @@ use std::process::Command;
 
 use crate::harness::{alone, binary, is_timed, said};
 
-/// Runs a drill. What it says if this machine cannot run it is no failure.
+/// Runs a drill. One that is skipped reports no counts, and so fails the test.
 fn passes(name: &str) {
     let output = Command::new(binary()).args(["drill", name, "--messages", "60"]).output().expect("the binary runs");
     let told = String::from_utf8_lossy(&output.stdout);
-    if told.starts_with(&format!("drill|{name}|skip|")) {
-        return println!("NOT TESTED: {told}");
-    }
     let mut broken: Vec<&str> = told.trim_end().split('|').filter_map(|field| field.strip_prefix("why=")).collect();
     // A busy machine breaks promises of time.
     broken.retain(|why| is_timed() || !why.ends_with("more than a second"));
@@ -21,7 +18,7 @@ fn passes(name: &str) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs root"]
 fn what_was_acknowledged_after_a_failed_fsync_outlasts_the_power() {
     let _turn = alone();
     passes("thin_disk");
@@ -29,7 +26,7 @@ fn what_was_acknowledged_after_a_failed_fsync_outlasts_the_power() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs root"]
 fn a_full_disk_or_quota_costs_clients_one_change_of_replica_and_no_wrong_answer() {
     let _turn = alone();
     passes("full_for_clients");
@@ -37,7 +34,7 @@ fn a_full_disk_or_quota_costs_clients_one_change_of_replica_and_no_wrong_answer(
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs root"]
 fn with_views_one_full_disk_stops_all_writes_by_name_and_no_read() {
     let _turn = alone();
     passes("full_stops_all");

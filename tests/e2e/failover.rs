@@ -172,13 +172,9 @@ fn no_page_is_missed_while_leaders_are_killed_during_escalations() {
 
 /// On hosts of their own, without a word in the config.
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs root"]
 fn whoever_records_the_network_between_two_hosts_learns_nothing() {
     let _turn = together();
     let told = drill("eavesdrop");
-    if told.starts_with("drill|eavesdrop|skip|") {
-        println!("skipped: {told}");
-    } else {
-        assert!(told.starts_with("drill|eavesdrop|pass|"), "{told}");
-    }
+    assert!(told.starts_with("drill|eavesdrop|pass|"), "{told}");
 }

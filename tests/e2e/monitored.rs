@@ -25,13 +25,8 @@ fn spawn(program: &str, folder: &Path, words: &[&str], at: SocketAddr) -> Killed
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs Prometheus and Alertmanager"]
 fn a_killed_replica_is_soon_named_in_the_room() {
-    if let Some(missing) =
-        [PROMETHEUS, ALERTMANAGER].iter().find(|it| Command::new(it).arg("--version").output().is_err())
-    {
-        return eprintln!("nothing is tested: {missing} is not installed");
-    }
     let _turns = (is_timed().then(alone), (!is_timed()).then(together));
     let mut cluster = with_web_ports("");
     let leader = cluster.await_leader().expect("three run");

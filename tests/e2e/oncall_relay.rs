@@ -89,21 +89,13 @@ fn assert_all_routes_work(at: SocketAddr, team: &mut Team) {
 /// Runs the calling test again in network and mount namespaces of its own, where it calls `test`.
 fn enclose(test: impl FnOnce() -> Result<(), DrillError>) {
     let name = thread::current().name().expect("a test's thread has its name").to_owned();
-    let skip = |why: &str| drop(writeln!(io::stderr(), "\nNOT TESTED: {name}: {why}"));
     if std::env::var_os(ENCLOSED).is_some() {
-        return match test() {
-            Err(DrillError::Skip(why)) => skip(&why),
-            result => result.expect("the cluster and its faults can be set up"),
-        };
+        return test().expect("the cluster and its faults can be set up");
     }
     let _turn = alone();
-    let namespaces = ["--mount", "--net"];
-    if !Command::new("unshare").args(namespaces).arg("true").output().is_ok_and(|output| output.status.success()) {
-        return skip("it needs root");
-    }
     let mut again = Command::new("unshare");
     // Unlike the path of the program, this still works after a build has replaced it.
-    again.args(namespaces).arg(format!("/proc/{}/exe", std::process::id()));
+    again.args(["--mount", "--net"]).arg(format!("/proc/{}/exe", std::process::id()));
     let output = again
         .args(["--exact", &name, "--include-ignored", "--nocapture"])
         .env(ENCLOSED, "1")
@@ -151,7 +143,7 @@ fn a_follower_with_a_slow_disk_loses_and_doubles_no_alert() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs root"]
 fn a_replica_that_is_cut_off_passes_alerts_on_while_it_reaches_any_other() {
     enclose(|| {
         let mut network = Network::make(3)?;
@@ -182,7 +174,7 @@ fn a_replica_that_is_cut_off_passes_alerts_on_while_it_reaches_any_other() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs root"]
 fn a_follower_with_a_full_disk_passes_alerts_on() {
     enclose(|| {
         let network = Network::make(3)?;
@@ -220,7 +212,7 @@ fn a_replica_that_stops_passes_on_the_alert_that_it_is_receiving() {
 }
 
 #[test]
-#[ignore = "PLAINSONG_RELEASED names the program of release 0.5.0"]
+#[ignore = "manual: set PLAINSONG_RELEASED to the binary of release 0.5.0"]
 fn a_peer_of_the_earlier_release_is_skipped() {
     let _turn = together();
     let released = PathBuf::from(std::env::var_os(PROGRAM).expect("the program of release 0.5.0"));

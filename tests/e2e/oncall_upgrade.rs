@@ -2,7 +2,6 @@
 //! upgraded, and works afterwards.
 
 use std::fs;
-use std::io::{self, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -32,7 +31,7 @@ const READS: [(&str, &str); 3] =
     [("oncall|#ops", "ok|oncall|#ops|-"), ("incidents", "ok|incidents|0"), ("heartbeat|#ops", "ok|heartbeat|#ops|0")];
 
 #[test]
-#[ignore = "PLAINSONG_RELEASED names the program of release 0.4.0"]
+#[ignore = "manual: set PLAINSONG_RELEASED to the binary of release 0.4.0"]
 fn paging_begins_when_the_last_replica_is_upgraded() {
     let _turn = together();
     let released = PathBuf::from(std::env::var_os(PROGRAM).expect("the program of release 0.4.0"));
@@ -41,10 +40,8 @@ fn paging_begins_when_the_last_replica_is_upgraded() {
     let add_web_ports = |cluster: &Cluster| cluster.add_ports("web_port").expect("free ports");
     let mut installed = Installed::start(&released, &this_build, &options, add_web_ports);
     let ticket = create_team(&installed.cluster);
-    if as_alerts(&installed.cluster, 1).insists("incidents").starts_with("ok|") {
-        let _ = writeln!(io::stderr(), "\nNOT TESTED: the upgrade to on-call paging, which {PROGRAM} already has");
-        return;
-    }
+    let has_paging = as_alerts(&installed.cluster, 1).insists("incidents").starts_with("ok|");
+    assert!(!has_paging, "{PROGRAM} must name a release without on-call paging");
     let crew = Crew::start(&installed.cluster, &[("writer", &[3, 2, 1])]);
 
     for upgraded in [1, 2] {

@@ -11,10 +11,6 @@ use crate::harness::{PATIENCE, says, together, with_web_ports};
 use crate::oncall_http::Team;
 use crate::web::{basic, post, web};
 
-fn can_run() -> bool {
-    Alertmanager::is_installed() && Prometheus::is_installed()
-}
-
 /// A cluster in which the owner of `#ops` is on call.
 struct Pager {
     team: Team,
@@ -64,9 +60,6 @@ impl Pager {
 #[test]
 #[ignore = "needs Prometheus and Alertmanager"]
 fn an_alert_that_fires_again_after_a_gap_pages_again() {
-    if !can_run() {
-        return;
-    }
     let _turn = together();
     let mut pager = Pager::start();
     let alertmanager = Alertmanager::start(&pager.recipe("ops", &pager.team.ticket));
@@ -90,9 +83,6 @@ fn an_alert_that_fires_again_after_a_gap_pages_again() {
 #[test]
 #[ignore = "needs Prometheus and Alertmanager"]
 fn an_incident_stays_open_when_max_alerts_hides_the_firing_alert() {
-    if !can_run() {
-        return;
-    }
     let _turn = together();
     let mut pager = Pager::start();
     let config = pager.recipe("ops", &pager.team.ticket).replace("- url:", "- max_alerts: 1\n        url:");
@@ -112,9 +102,6 @@ fn an_incident_stays_open_when_max_alerts_hides_the_firing_alert() {
 #[test]
 #[ignore = "needs Prometheus and Alertmanager"]
 fn a_peers_late_resolve_does_not_close_the_next_outage() {
-    if !can_run() {
-        return;
-    }
     let _turn = together();
     let mut pager = Pager::start();
     let config = pager.recipe("ops", &pager.team.ticket);
@@ -143,9 +130,6 @@ fn a_peers_late_resolve_does_not_close_the_next_outage() {
 #[test]
 #[ignore = "needs Prometheus and Alertmanager"]
 fn two_installations_with_their_own_accounts_keep_their_own_incidents() {
-    if !can_run() {
-        return;
-    }
     let _turn = together();
     let mut pager = Pager::start();
     let [eu, us] = ["alertmanager-eu", "alertmanager-us"].map(|account| {

@@ -15,11 +15,8 @@ const PAGE: &str = include_str!("../../docs/PRODUCTION.md");
 const SITE: &str = "https://chat.example";
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs nginx"]
 fn web_client_and_websocket_stay_available_behind_a_proxy_while_each_replica_restarts() {
-    if Command::new("nginx").arg("-v").output().is_err() {
-        return eprintln!("nothing is tested: nginx is not installed");
-    }
     let _turn = together();
     let mut cluster = with_web_ports(&format!("web: {{ origins: [{SITE}], proxies: [127.0.0.1] }}"));
     let folder = tempfile::tempdir().expect("a temporary folder");

@@ -118,7 +118,7 @@ fn check(kept: &Kept, from: Source) {
 
 /// No test: keeps the files of a release, and what it answers.
 #[test]
-#[ignore = "scripts/record_release.sh runs it"]
+#[ignore = "helper: scripts/record_release.sh runs it"]
 fn record() {
     let program = PathBuf::from(std::env::var_os(PROGRAM).expect("the script names the program"));
     let version = output(&program, &["--version"], None);

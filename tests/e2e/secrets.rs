@@ -46,7 +46,7 @@ fn hosts_whose_secret_files_look_the_same_found_a_cluster() {
 
 /// Release 0.2.0 takes these characters for a part of the secret.
 #[test]
-#[ignore = "PLAINSONG_RELEASED names the program of release 0.2.0"]
+#[ignore = "manual: set PLAINSONG_RELEASED to the binary of release 0.2.0"]
 fn a_cluster_whose_secret_has_white_space_is_upgraded_one_replica_at_a_time() {
     let _turn = together();
     let released = PathBuf::from(std::env::var_os(PROGRAM).expect("the program of release 0.2.0"));

@@ -13,24 +13,9 @@ fn assert_passes(name: &str) {
     let _turn = alone();
     let output = Command::new(binary()).args(["drill", name, "--short"]).output().expect("the binary runs");
     let verdict = String::from_utf8_lossy(&output.stdout);
-    // These lines bypass the test harness, which hides the output of a test that passes.
-    if verdict.starts_with(&format!("drill|{name}|skip|")) {
-        let lacks_program = verdict.contains("cannot find a program");
-        assert!(lacks_program || !can_create_sites(), "the drill was skipped on a machine that can run it: {verdict}");
-        let _ = write!(io::stderr(), "\nNOT TESTED: {verdict}");
-    } else {
-        assert!(verdict.starts_with(&format!("drill|{name}|pass|")), "{}", said(&output));
-        let _ = write!(io::stderr(), "\n{verdict}");
-    }
-}
-
-/// Whether this machine has all that the drills need. It tries each feature in namespaces of its own.
-fn can_create_sites() -> bool {
-    let features = "mount --bind /dev/null /etc/resolv.conf && ip link add near type veth peer name far \
-        && ip tuntap add wan mode tun && ip link set wan up && ip rule add iif near table 100 \
-        && ip route add default dev wan congctl cubic && echo 1 > /proc/sys/net/ipv4/ip_forward";
-    let output = Command::new("unshare").args(["--mount", "--net", "sh", "-c", features]).output();
-    output.is_ok_and(|output| output.status.success())
+    assert!(verdict.starts_with(&format!("drill|{name}|pass|")), "{}", said(&output));
+    // This bypasses the test harness, which would hide the measurements of a test that passes.
+    let _ = write!(io::stderr(), "\n{verdict}");
 }
 
 #[test]
@@ -100,7 +85,7 @@ fn another_site_sends_a_page_that_fails_on_the_leader() {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "needs root, Alertmanager and nginx"]
 fn the_recipes_deliver_once_and_promptly_while_any_site_is_dark() {
     assert_passes("distant_senders");
 }

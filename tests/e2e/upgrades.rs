@@ -35,7 +35,7 @@ const ARGUMENTS: &str = "PLAINSONG_ARGUMENTS";
 
 /// No test: a replica of the later release.
 #[test]
-#[ignore = "the script starts it"]
+#[ignore = "helper: another test starts it as a replica"]
 fn a_later_release() {
     run_with_formats(LATER);
 }

@@ -7,27 +7,21 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 use crate::program::{folder, package};
-use crate::{has, not_tested, run};
+use crate::run;
 
 const CONFIG: &str = "etc/plainsong/config.yaml";
 const SECRET: &str = "etc/plainsong/secret";
 const DATA: &str = "var/lib/plainsong";
 const LINK: &str = "etc/systemd/system/multi-user.target.wants/plainsong@1.service";
 
-/// The archive of a clean root. `.ci/run` makes it while it builds; without it, this takes a minute, and the network.
-/// `None` where that is not possible, which the terminal shows.
-pub fn archive() -> Option<&'static Path> {
-    static ARCHIVE: OnceLock<Option<PathBuf>> = OnceLock::new();
-    let made = ARCHIVE.get_or_init(|| {
+/// Returns the archive of a clean root. Unless `.ci/packages` has created it, this takes a minute and needs the network.
+pub fn archive() -> &'static Path {
+    static ARCHIVE: OnceLock<PathBuf> = OnceLock::new();
+    ARCHIVE.get_or_init(|| {
         let archive = folder().join("../clean-root.tar");
-        let mut prepare = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/package/prepare.sh"));
-        let is_made = prepare.arg(&archive).status().is_ok_and(|status| status.success());
-        if !is_made {
-            not_tested("a clean root cannot be had: is there a network?");
-        }
-        is_made.then_some(archive)
-    });
-    made.as_deref()
+        run(Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/package/prepare.sh")).arg(&archive));
+        archive
+    })
 }
 
 /// A root directory with the essential packages of Debian.
@@ -36,7 +30,7 @@ pub struct Root(pub PathBuf);
 impl Root {
     /// Unpacks one into this folder.
     pub fn new(at: &Path) -> Self {
-        run(Command::new("tar").args(["-x", "-C"]).arg(at).arg("-f").arg(archive().expect("a test has asked for it")));
+        run(Command::new("tar").args(["-x", "-C"]).arg(at).arg("-f").arg(archive()));
         let root = Self(at.to_owned());
         fs::create_dir_all(root.at("run/systemd/system")).expect("as if systemd ran");
         // Otherwise dpkg waits for the disk after each file.
@@ -86,17 +80,8 @@ fn next_version(root: &Root) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs root and mmdebstrap"]
 fn an_installation_keeps_its_files_until_it_is_purged() {
-    if !has(&["mmdebstrap", "dpkg-deb", "chroot"]) {
-        return;
-    }
-    if !rustix::process::geteuid().is_root() {
-        return not_tested("only root can install a package");
-    }
-    if archive().is_none() {
-        return;
-    }
     let folder = tempfile::tempdir().expect("a temporary folder");
     let root = Root::new(folder.path());
     fs::copy(package(), root.at("first.deb")).expect("copied");

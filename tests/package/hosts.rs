@@ -40,16 +40,9 @@ pub struct Host {
 /// A group of hosts, which are shut down when this value is dropped.
 pub struct Hosts(Vec<Arc<Host>>);
 
-/// Only in a network of its own, which becomes the switch between them. `None` where the system does not permit it.
-pub fn three(folder: &Path) -> Option<Hosts> {
-    let does = |words: &str| {
-        let (program, words) = words.split_once(' ').expect("a command");
-        Command::new(program).args(words.split(' ')).status().is_ok_and(|status| status.success())
-    };
-    if !does("ip link add hub type bridge") || !does("unshare --net --mount mount -t tmpfs plainsong /mnt") {
-        crate::not_tested("three hosts need a bridge, namespaces and mounts");
-        return None;
-    }
+/// Only in a network of its own, which becomes the switch between them.
+pub fn three(folder: &Path) -> Hosts {
+    ip("link add hub type bridge");
     ip("link set hub up");
     for network in [0, 1] {
         ip(&format!("addr add 10.0.{network}.254/24 dev hub"));
@@ -60,7 +53,7 @@ pub fn three(folder: &Path) -> Option<Hosts> {
         let host = Arc::clone(host);
         thread::spawn(move || host.listen(&all));
     }
-    Some(hosts)
+    hosts
 }
 
 #[track_caller]

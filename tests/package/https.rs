@@ -17,7 +17,7 @@ use crate::hosts::{Host, Hosts, three};
 use crate::manual::follow;
 use crate::network::enclosed;
 use crate::program::package;
-use crate::{PATIENCE, has, not_tested, run};
+use crate::{PATIENCE, run};
 
 /// The addresses on the page. They exist only in this test's network.
 const ADDRESSES: [Ipv4Addr; 3] =
@@ -27,19 +27,14 @@ const LIFETIME: u64 = 72;
 const RENEWED: &str = "new connections get a new certificate";
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs root, mmdebstrap, Pebble and Chromium"]
 fn three_hosts_get_https_by_the_commands_of_the_page_and_keep_it() {
-    if !has(&["mmdebstrap", "dpkg-deb", "chroot", "nsenter", "pebble", "curl", "openssl"]) {
-        return;
-    }
     let folder = tempfile::tempdir().expect("a temporary folder");
     // Inside, there is no network to get it from.
-    if archive().is_none() {
-        return;
-    }
+    archive();
     let deb = fs::read(package()).expect("the package");
     enclosed(|| {
-        let Some(hosts) = three(folder.path()) else { return };
+        let hosts = three(folder.path());
         let dns = Dns::start(folder.path());
         let authority = Authority::start(folder.path(), LIFETIME);
         let trusted = authority.trusted.clone();
@@ -90,9 +85,6 @@ fn install(hosts: &Hosts, dns: &Dns) -> String {
 
 fn reaches_the_chat_in_a_browser(trusted: &Path, password: &str) {
     let folder = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser"));
-    if !has(&["node", "chromium", "certutil"]) || !folder.join("node_modules/playwright-core").exists() {
-        return not_tested("the chat over HTTPS in a browser");
-    }
     let mut node = Command::new("node");
     node.arg("https.mjs").arg(trusted).args(ADDRESSES.map(|address| address.to_string()));
     run(node.current_dir(folder).env("PLAINSONG_PASSWORD", password));

@@ -8,7 +8,7 @@ use drill::{LineClient, wait_until};
 
 use crate::network::enclosed;
 use crate::program::package;
-use crate::{PATIENCE, has, not_tested, run};
+use crate::{PATIENCE, run};
 
 /// How long a stop may take.
 const STOP_MAX: Duration = Duration::from_secs(5);
@@ -36,11 +36,8 @@ fn start(folder: &Path) -> Child {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs root and Podman"]
 fn the_image_serves_keeps_its_messages_and_stops_in_time() {
-    if !has(&["podman", "unshare", "ip"]) {
-        return;
-    }
     package();
     let folder = tempfile::tempdir().expect("a temporary folder");
     let folder = folder.path();
@@ -63,10 +60,7 @@ fn the_image_serves_keeps_its_messages_and_stops_in_time() {
             });
             let Some(mut client) = connected.expect("it serves, or ends") else {
                 let output = container.wait_with_output().expect("our own child");
-                return not_tested(&format!(
-                    "podman runs no container here: {}",
-                    String::from_utf8_lossy(&output.stderr)
-                ));
+                panic!("the container has ended: {}", String::from_utf8_lossy(&output.stderr));
             };
             client.request_ok(request).expect("the account is there when the image starts again");
             let pid = run(podman(folder).args(["inspect", "--format={{.State.Pid}}", "plainsong"]));

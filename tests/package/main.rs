@@ -1,7 +1,6 @@
 //! What `scripts/package.sh` makes, as an operator uses it: the static program, the Debian package, the unit and the container image.
 //!
-//! These tests take some seconds and other programs, so that only `.ci/run` has them. Without such a program, a test prints
-//! `NOT TESTED`.
+//! Most of these tests need root, and programs that `.ci/packages` installs.
 
 mod authority;
 mod debian;
@@ -16,28 +15,12 @@ mod program;
 mod unit;
 mod year;
 
-use std::io::{self, Write as _};
+use std::io;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
 /// Every wait for something that must come: enough for a slow and busy machine.
 const PATIENCE: Duration = Duration::from_secs(60);
-
-/// Whether these programs are installed. If not, the terminal shows what is not tested.
-#[must_use]
-fn has(programs: &[&str]) -> bool {
-    let is_missing = |program: &&&str| Command::new(program).arg("--version").output().is_err();
-    let missing: Vec<_> = programs.iter().filter(is_missing).copied().collect();
-    if !missing.is_empty() {
-        not_tested(&format!("these programs are missing: {}", missing.join(", ")));
-    }
-    missing.is_empty()
-}
-
-fn not_tested(why: &str) {
-    // What a test that passes prints is not shown.
-    let _ = writeln!(io::stderr(), "\nNOT TESTED: {why}");
-}
 
 /// A socket with a timeout fails at any signal, such as that of a child that has ended.
 fn uninterrupted<T>(mut receive: impl FnMut() -> io::Result<T>) -> io::Result<T> {

@@ -3,9 +3,9 @@
 use std::net::{Ipv4Addr, UdpSocket};
 use std::process::Command;
 
+use crate::PATIENCE;
 use crate::network::enclosed;
 use crate::program::static_program;
-use crate::{PATIENCE, has};
 
 /// What the resolver asks for at most: each of two addresses, some times.
 const QUESTIONS_MAX: usize = 16;
@@ -14,11 +14,8 @@ const HEAD: usize = 12;
 const A: u8 = 1;
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs root"]
 fn the_program_resolves_names_in_an_empty_root() {
-    if !has(&["unshare", "ip", "chroot"]) {
-        return;
-    }
     let root = tempfile::tempdir().expect("a temporary folder");
     std::fs::copy(static_program(), root.path().join("plainsong")).expect("copied");
     std::fs::create_dir(root.path().join("etc")).expect("made");

@@ -3,33 +3,21 @@
 use std::fs;
 use std::process::Command;
 
-use crate::debian::{Root, archive};
+use crate::debian::Root;
 use crate::program::package;
-use crate::{has, not_tested, run};
+use crate::run;
 
 /// Runs a script on a host that has the package, and no network or processes but its own. They end with the script.
-fn on_a_host(script: &str) -> Option<String> {
-    if !has(&["mmdebstrap", "dpkg-deb", "chroot", "unshare"]) {
-        return None;
-    }
-    let alone = || {
-        let mut unshare = Command::new("unshare");
-        unshare.args(["--net", "--pid", "--fork", "--kill-child", "--mount", "--cgroup"]);
-        unshare
-    };
-    if !alone().args(["--mount-proc", "true"]).status().is_ok_and(|status| status.success()) {
-        not_tested("a host needs namespaces");
-        return None;
-    }
-    archive()?;
+fn on_a_host(script: &str) -> String {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let root = Root::new(folder.path());
     fs::copy(package(), root.at("plainsong.deb")).expect("copied");
     let begin = "ip link set lo up; dpkg --install /plainsong.deb >/dev/null";
-    let mut host = alone();
+    let mut host = Command::new("unshare");
+    host.args(["--net", "--pid", "--fork", "--kill-child", "--mount", "--cgroup"]);
     host.arg(format!("--mount-proc={}", root.at("proc").display()));
     host.args(["timeout", "120", "chroot"]).arg(folder.path()).args(["sh", "-ec", &format!("{begin}\n{script}")]);
-    Some(run(host.env_clear().env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")))
+    run(host.env_clear().env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin"))
 }
 
 /// Ubuntu runs it like this after `apt install`. Two services run a program that was replaced.
@@ -55,7 +43,7 @@ END
         needrestart -l -r a -u NeedRestart::UI::stdio
         echo "asked: $(tail -n 1 /systemctl.log)"
     "#;
-    let Some(said) = on_a_host(script) else { return };
+    let said = on_a_host(script);
     assert!(said.contains("plainsong@1.service"), "it has noticed the replica: {said}");
     assert!(said.contains("asked: restart other.service\n"), "{said}");
 }
@@ -97,7 +85,7 @@ END
         echo decoded:
         sed '1,/^$/d' /tmp/mailbox | base64 -d
     "#;
-    let Some(said) = on_a_host(script) else { return };
+    let said = on_a_host(script);
     let (mail, text) = said.split_once("decoded:\n").expect("the script prints this");
     assert!(mail.is_ascii() && mail.contains("\nTo: bob@chat.example\n"), "{mail}");
     assert!(mail.contains("\nMIME-Version: 1.0\n") && mail.contains("\nSubject: Plainsong: 3 unread\n"), "{mail}");

@@ -10,16 +10,13 @@ use drill::{Cluster, ClusterOptions, wait_until};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::program::folder;
-use crate::{PATIENCE, has, run, uninterrupted};
+use crate::{PATIENCE, run, uninterrupted};
 
 const UNIT: &str = include_str!("../../packaging/plainsong@.service");
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs systemd's tools"]
 fn systemd_finds_no_fault_in_the_unit() {
-    if !has(&["systemd-analyze"]) {
-        return;
-    }
     let file = folder().join("plainsong@3.service");
     let installed = UNIT.replace("/usr/bin/plainsong", env!("CARGO_BIN_EXE_plainsong"));
     assert_ne!(UNIT, installed);
@@ -43,11 +40,8 @@ pub fn start_command(unit: &str, id: u8) -> String {
 
 /// Release 0.2 does not notify. Later ones do, and only when they have caught up.
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs systemd's tools"]
 fn the_start_of_release_0_2_is_complete_at_once() {
-    if !has(&["systemd-notify"]) {
-        return;
-    }
     let folder = tempfile::tempdir().expect("a temporary folder");
     let [program, socket] = ["plainsong", "notify"].map(|name| folder.path().join(name));
     let manager = UnixDatagram::bind(&socket).expect("a socket");

@@ -13,12 +13,12 @@ use std::time::Duration;
 
 use drill::{LineClient, wait_until};
 
+use crate::PATIENCE;
 use crate::debian::archive;
 use crate::hosts::{Host, Hosts, address, three};
 use crate::manual::{follow, scripts};
 use crate::network::enclosed;
 use crate::program::{package, static_program};
-use crate::{PATIENCE, has};
 
 struct Year {
     hosts: Hosts,
@@ -113,19 +113,14 @@ fn certificate(days: u32) -> (String, String) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs root and mmdebstrap"]
 fn a_year_by_the_commands_of_the_page_loses_no_message() {
-    if !has(&["mmdebstrap", "dpkg-deb", "chroot", "nsenter"]) {
-        return;
-    }
     let folder = tempfile::tempdir().expect("a temporary folder");
     // Inside, there is no network to get it from.
-    if archive().is_none() {
-        return;
-    }
+    archive();
     let deb = fs::read(package()).expect("the package");
     enclosed(|| {
-        let Some(hosts) = three(folder.path()) else { return };
+        let hosts = three(folder.path());
         let renew = |hosts: &Hosts, days| {
             let (cert, key) = certificate(days);
             for host in hosts.all() {
@@ -214,9 +209,7 @@ impl Drop for End<'_> {
 
 /// Nothing listens there. So a port that the firewall leaves open refuses, and one that it closes is silent.
 fn is_closed_over_ipv6(host: &Host) {
-    if !host.tries("ip addr add fd00::1/64 dev eth0 nodad").status.success() {
-        return crate::not_tested("the firewall over IPv6, which this machine lacks");
-    }
+    host.run("ip addr add fd00::1/64 dev eth0 nodad");
     crate::run(Command::new("ip").args("addr add fd00::fe/64 dev hub nodad".split(' ')));
     let knock = |port: u16, wait| {
         let at = format!("[fd00::1]:{port}").parse().expect("an address");

@@ -14,10 +14,8 @@ fn example(name: &str) -> Command {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn a_phone_gets_number_and_senders() {
-    if Command::new("curl").arg("--version").output().is_err() {
-        return eprintln!("nothing is tested: curl is not installed");
-    }
     let folder = tempfile::tempdir().expect("a temporary folder");
     let topics = folder.path().join("topics");
     fs::write(&topics, "ann topic-1\r\nBob topic-2\r\n").expect("written");

@@ -1,7 +1,6 @@
 //! The example files for Prometheus and Grafana: they are valid, each alert fires in its situation alone, and every metric exists.
 
 use std::fs;
-use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 use std::process::Command;
 
@@ -15,26 +14,23 @@ fn read(path: impl AsRef<Path>) -> String {
     fs::read_to_string(path).expect("the repository has this file")
 }
 
-/// Runs a program in the folder of the examples. It must succeed. If it is not installed, the terminal shows what was not tested.
+/// Runs a program in the folder of the examples. It must succeed.
 fn checks(program: &str, words: &[&str]) {
-    let output = match Command::new(program).args(words).current_dir(FOLDER).output() {
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            let _ = writeln!(io::stderr(), "\nNOT TESTED: {program} {}: it is not installed", words.join(" "));
-            return;
-        }
-        output => output.expect("it runs"),
-    };
+    let output = Command::new(program).args(words).current_dir(FOLDER).output();
+    let output = output.unwrap_or_else(|error| panic!("{program}: {error}; run .ci/packages"));
     let said = [output.stdout, output.stderr].concat();
     assert!(output.status.success(), "{program} {words:?}: {}", String::from_utf8_lossy(&said));
 }
 
 #[test]
+#[ignore = "needs Prometheus and Alertmanager"]
 fn the_configs_are_valid() {
     checks("promtool", &["check", "config", "prometheus.yml"]);
     checks("amtool", &["check-config", "alertmanager.yml"]);
 }
 
 #[test]
+#[ignore = "needs Prometheus and Alertmanager"]
 fn alerts_that_the_cluster_cannot_page_about_go_to_another_receiver() {
     for label in ["alertname=PlainsongDoesNotServe", "alertname=PlainsongPagingBroken"] {
         checks(
@@ -45,7 +41,7 @@ fn alerts_that_the_cluster_cannot_page_about_go_to_another_receiver() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs Prometheus and Alertmanager"]
 fn each_alert_fires_in_its_situation_alone() {
     checks("promtool", &["test", "rules", "outages.test.yml", "links.test.yml", "alerts.test.yml"]);
 }
@@ -63,6 +59,7 @@ fn expressions(part: &Value) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "needs Prometheus and Alertmanager"]
 fn the_queries_of_the_dashboard_are_valid() {
     let dashboard = read(Path::new(FOLDER).join("dashboard.json"));
     let dashboard: Value = serde_json::from_str(&dashboard).expect("it is JSON");
@@ -78,6 +75,7 @@ fn the_queries_of_the_dashboard_are_valid() {
 
 /// Then no replica has metrics, and an empty panel looks like a mistake in the monitoring.
 #[test]
+#[ignore = "needs Prometheus and Alertmanager"]
 fn the_dashboard_shows_that_all_replicas_are_down() {
     let dashboard: Value = serde_json::from_str(&read(Path::new(FOLDER).join("dashboard.json"))).expect("it is JSON");
     let panels = dashboard["panels"].as_array().expect("it has panels");

@@ -1,7 +1,7 @@
 //! The examples for `oncall.command`, against mocks on loopback that enforce the documented rules of ntfy, Pushover and Twilio.
 
 use std::collections::BTreeMap;
-use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -261,19 +261,9 @@ fn delivered(service: &Service, run: Run<'_>) -> Delivery {
     page(service, run).result.expect(service.script)
 }
 
-fn has_curl() -> bool {
-    let is_installed = Command::new("curl").arg("--version").output().is_ok();
-    if !is_installed {
-        let _ = writeln!(io::stderr(), "\nNOT TESTED: the examples for `oncall.command`: curl is not installed");
-    }
-    is_installed
-}
-
 #[test]
+#[ignore = "needs curl"]
 fn a_page_names_the_room_and_the_number_of_incidents() {
-    if !has_curl() {
-        return;
-    }
     let room = "#größe<&\"=@/a";
     for (service, one, many, link) in [
         (NTFY, "Incident 52 in #ops", "7 incidents in #größe<&\"=@/a", LINK),
@@ -292,11 +282,8 @@ fn a_page_names_the_room_and_the_number_of_incidents() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs curl"]
 fn the_text_of_an_alert_stays_text() {
-    if !has_curl() {
-        return;
-    }
     let longest = ["😀".repeat(300), "&".repeat(300)];
     for service in &SERVICES {
         for text in TEXTS.into_iter().chain(longest.iter().map(String::as_str)) {
@@ -314,10 +301,8 @@ fn the_text_of_an_alert_stays_text() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn only_an_account_with_an_entry_of_its_own_is_paged() {
-    if !has_curl() {
-        return;
-    }
     for service in &SERVICES {
         for account in ["10", "-v", "../a/b", "jürgen"] {
             assert_eq!(delivered(service, Run { account, ..USUAL }).recipient, service.recipient, "{account}");
@@ -332,10 +317,8 @@ fn only_an_account_with_an_entry_of_its_own_is_paged() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn files_from_windows_and_names_with_capitals_work() {
-    if !has_curl() {
-        return;
-    }
     let directory = "anna VALUE\nBob VALUE\nCarol wrong\ncarol VALUE\n";
     for service in &SERVICES {
         for account in ["anna", "bob", "carol"] {
@@ -346,10 +329,8 @@ fn files_from_windows_and_names_with_capitals_work() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn a_phone_number_may_have_separators() {
-    if !has_curl() {
-        return;
-    }
     for directory in ["anna +1 555-555-0100", "anna\t+1 (555) 555.0100 # since 2020"] {
         assert_eq!(delivered(&TWILIO, Run { directory, ..USUAL }).recipient, "+15555550100");
     }
@@ -360,10 +341,8 @@ fn a_phone_number_may_have_separators() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn the_command_line_of_curl_has_a_time_limit_and_neither_secrets_nor_the_text() {
-    if !has_curl() {
-        return;
-    }
     for service in &SERVICES {
         let Outcome { curl_arguments, .. } = page(service, USUAL);
         assert!(curl_arguments.contains(" --connect-timeout 7 --max-time 25 "), "{curl_arguments}");
@@ -374,10 +353,8 @@ fn the_command_line_of_curl_has_a_time_limit_and_neither_secrets_nor_the_text() 
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn a_page_that_is_not_accepted_fails_with_the_cause() {
-    if !has_curl() {
-        return;
-    }
     let failure = |service, run| {
         let Outcome { result, exit_code, .. } = page(service, run);
         assert!(matches!(exit_code, Some(1 | 2)), "{exit_code:?}: {result:?}");

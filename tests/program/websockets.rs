@@ -55,7 +55,7 @@ fn echo(mut stream: TcpStream) -> io::Result<()> {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "needs kosoku"]
 fn the_public_cases_for_text_fragments_utf_8_and_closing_pass() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let reports = tempfile::tempdir().expect("a folder");
@@ -71,12 +71,7 @@ fn the_public_cases_for_text_fragments_utf_8_and_closing_pass() {
             std::thread::spawn(|| echo(stream));
         }
     });
-    let output = match kosoku.output() {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            return drop(writeln!(io::stderr(), "\nNOT TESTED: WebSocket cases: `.ci/packages` installs kosoku"));
-        }
-        output => output.expect("it runs"),
-    };
+    let output = kosoku.output().expect(".ci/packages has installed kosoku");
     let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     let count = said.split_once("wrote reports for ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
     assert!(output.status.success() && count >= Some(CASES_MIN), "{said}");

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use drill::{Cluster, free_ports};
 
-use super::programs::{FOLDER, await_member, await_words, bob, has, has_npm_packages};
+use super::programs::{FOLDER, await_member, await_words, bob};
 use super::{cluster, within};
 use crate::harness::{Killed, together};
 use crate::person::Person;
@@ -16,11 +16,6 @@ const NEWER_NODE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/node/bin/node");
 
 fn node() -> Command {
     Command::new(if Path::new(NEWER_NODE).exists() { NEWER_NODE } else { "node" })
-}
-
-fn has_lounge() -> bool {
-    has("The Lounge", node().args(["-e", "process.exit(parseInt(process.versions.node) < 22 ? 1 : 0)"]))
-        && has_npm_packages("The Lounge")
 }
 
 struct Lounge {
@@ -59,9 +54,6 @@ impl Lounge {
 #[test]
 #[ignore = "needs The Lounge"]
 fn a_newcomer_with_a_password_gets_no_account_without_one_and_is_told_how_to_register() {
-    if !has_lounge() {
-        return;
-    }
     let _turn = together();
     let cluster = cluster(1, "");
     let shown = Lounge::start(&cluster, "alice", "a secret").shows("Disconnected from the network");
@@ -72,9 +64,6 @@ fn a_newcomer_with_a_password_gets_no_account_without_one_and_is_told_how_to_reg
 #[test]
 #[ignore = "needs The Lounge"]
 fn a_person_with_an_account_logs_in_gets_what_she_missed_and_talks() {
-    if !has_lounge() {
-        return;
-    }
     let _turn = together();
     let cluster = cluster(1, "");
     let mut bob = bob(&cluster, 1);

@@ -1,11 +1,10 @@
-//! Real IRC programs in a room with a client of the plain port. `.ci/packages` installs them. A machine without one is told so.
+//! Real IRC programs in a room with a client of the plain port. `.ci/packages` installs them.
 
 use std::fs;
-use std::io::{self, Write as _};
+use std::io::Write as _;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::Mutex;
 
 use drill::{Cluster, pass, wait_until};
 
@@ -16,26 +15,8 @@ use crate::person::Person;
 pub(super) const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/irc");
 const LIMNORIA: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/limnoria");
 
-/// Whether the test is to run: the command must succeed.
-pub(super) fn has(program: &str, command: &mut Command) -> bool {
-    let is_there = command.output().is_ok_and(|output| output.status.success());
-    if !is_there {
-        // What a test that passes prints is not shown.
-        let _ = writeln!(io::stderr(), "\nNOT TESTED: IRC with {program}: `.ci/packages` installs it");
-    }
-    is_there
-}
-
-/// Whether the test is to run. Installs the packages of `tests/irc` if they are missing.
-pub(super) fn has_npm_packages(program: &str) -> bool {
-    static INSTALLING: Mutex<()> = Mutex::new(());
-    let _alone = INSTALLING.lock();
-    let installs = "npm ls || timeout 300 npm ci --fetch-retries=0 --fetch-timeout=60000";
-    has(program, Command::new("sh").args(["-c", installs]).current_dir(FOLDER))
-}
-
 fn spawn(command: &mut Command) -> Killed {
-    Killed(command.stdin(Stdio::null()).stdout(Stdio::null()).spawn().expect("it runs"))
+    Killed(command.stdin(Stdio::null()).stdout(Stdio::null()).spawn().expect("the program is installed"))
 }
 
 /// Bob, who owns `#ops`.
@@ -103,9 +84,6 @@ fn of_bob(log: &str) -> Vec<String> {
 #[test]
 #[ignore = "needs irssi"]
 fn irssi_keeps_its_connection_and_gets_each_line_once_while_its_replica_dies() {
-    if !has("irssi", Command::new("irssi").arg("--version")) {
-        return;
-    }
     let _turn = together();
     let mut cluster = cluster(3, "");
     let (mut bob, (gateway, _process)) = (bob(&cluster, 3), alone(&cluster));
@@ -130,9 +108,6 @@ fn irssi_keeps_its_connection_and_gets_each_line_once_while_its_replica_dies() {
 #[test]
 #[ignore = "needs irssi"]
 fn irssi_gets_exactly_the_lines_that_were_said_while_it_was_away_with_their_times() {
-    if !has("irssi", Command::new("irssi").arg("--version")) {
-        return;
-    }
     let _turn = together();
     let cluster = cluster(1, "");
     let mut bob = bob(&cluster, 1);
@@ -160,9 +135,6 @@ fn irssi_gets_exactly_the_lines_that_were_said_while_it_was_away_with_their_time
 #[test]
 #[ignore = "needs irssi"]
 fn irssi_shows_a_page_and_acknowledges_it() {
-    if !has("irssi", Command::new("irssi").arg("--version")) {
-        return;
-    }
     let _turn = together();
     let cluster = cluster(1, "");
     let mut bob = bob(&cluster, 1);
@@ -187,9 +159,6 @@ fn irssi_shows_a_page_and_acknowledges_it() {
 #[test]
 #[ignore = "needs irssi"]
 fn irssi_shows_a_display_name_as_the_real_name() {
-    if !has("irssi", Command::new("irssi").arg("--version")) {
-        return;
-    }
     let _turn = together();
     let cluster = cluster(1, "");
     let mut bob = bob(&cluster, 1);
@@ -207,9 +176,6 @@ fn irssi_shows_a_display_name_as_the_real_name() {
 #[test]
 #[ignore = "needs WeeChat"]
 fn weechat_logs_in_by_sasl_and_talks_in_a_room_that_it_joins_twice() {
-    if !has("weechat", Command::new("weechat-headless").arg("--version")) {
-        return;
-    }
     let _turn = together();
     let cluster = cluster(1, "");
     let mut bob = bob(&cluster, 1);
@@ -241,9 +207,6 @@ fn weechat_logs_in_by_sasl_and_talks_in_a_room_that_it_joins_twice() {
 #[test]
 #[ignore = "needs Node.js"]
 fn a_bot_on_irc_framework_replies_and_reacts() {
-    if !has_npm_packages("irc-framework") {
-        return;
-    }
     let _turn = together();
     let cluster = cluster(1, "");
     let mut bob = bob(&cluster, 1);
@@ -266,9 +229,6 @@ fn limnoria_obeys_new_commands_and_ignores_missed_ones() {
         command.env("PYTHONPATH", LIMNORIA);
         command
     };
-    if !has("Limnoria", limnoria().arg("--version")) {
-        return;
-    }
     let _turn = together();
     let cluster = cluster(1, "");
     let mut bob = bob(&cluster, 1);

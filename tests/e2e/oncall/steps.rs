@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::team::{MEMBERS, Team, assert_lines, field, start_cluster};
-use crate::harness::{is_timed, together};
+use crate::harness::together;
 
 #[test]
 #[ignore = "slow"]
@@ -204,12 +204,9 @@ fn an_acknowledgement_stops_the_steps_until_it_expires_and_a_new_round_begins() 
     team.by("anna").expect(&format!("resolve|{id}"), "ok|resolve|1");
 }
 
-/// This test takes more than five minutes, so it runs only in the tier `full`.
 #[test]
+#[ignore = "nightly: it takes five minutes"]
 fn an_incident_takes_three_hundred_steps_and_more_only_after_an_escalation() {
-    if !is_timed() {
-        return;
-    }
     let mut team = Team::new(&["rotation|anna", "escalate|1s"]);
     let id = team.trigger("||nobody answers");
     team.expect_event("triggered|alerts", &id);

@@ -16,7 +16,7 @@ use crate::upgrades::{run_with_formats, shell_line_of};
 use crate::web::{basic, post, web};
 
 #[test]
-#[ignore = "a script starts it as a replica"]
+#[ignore = "helper: another test starts it as a replica"]
 fn a_release_with_format_15() {
     run_with_formats(Formats { steps: &Formats::RELEASED.steps[..15], ..Formats::RELEASED });
 }

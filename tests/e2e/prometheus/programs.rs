@@ -82,15 +82,6 @@ pub struct Prometheus {
 }
 
 impl Prometheus {
-    /// Whether the tests with Prometheus can run. Says why if they cannot.
-    pub fn is_installed() -> bool {
-        let is_installed = Command::new(PROGRAM).arg("--version").output().is_ok();
-        if !is_installed {
-            let _ = writeln!(io::stderr(), "\nNOT TESTED: Prometheus: `.ci/packages` installs it");
-        }
-        is_installed
-    }
-
     /// Starts Prometheus. It repeats each alert after `resend_delay`, and an Alertmanager resolves one after four missed repeats.
     pub fn start(alertmanagers: &[&Alertmanager], resend_delay: &str) -> Self {
         let exporter = Endpoint::start();
