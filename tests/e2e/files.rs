@@ -17,7 +17,7 @@ use crate::accounts::ticket;
 use crate::harness::{PATIENCE, binary, run, said, says, together, with_web_ports};
 use crate::person::Person;
 use crate::tier::runs;
-use crate::web::{basic, post, web};
+use crate::web::{basic, http, post, web};
 
 /// Files that are sent while replicas die: so many, of up to so many bytes.
 const FILES_QUICK: usize = 8;
@@ -35,18 +35,7 @@ fn ask(at: SocketAddr, request: &str, headers: &str, body: &[u8]) -> Option<(u16
 
 /// Like [`ask`], with the given `name:password`.
 fn ask_as(login: &str, at: SocketAddr, request: &str, headers: &str, body: &[u8]) -> Option<(u16, String, Vec<u8>)> {
-    let mut stream = TcpStream::connect_timeout(&at, Duration::from_secs(1)).ok()?;
-    stream.set_read_timeout(Some(Duration::from_secs(20))).expect("a socket option");
-    let head =
-        format!("{request} HTTP/1.1\r\nHost: {at}\r\nConnection: close\r\n{headers}Content-Length: {}\r\n", body.len());
-    // A refusal may come before all is sent.
-    let _ = stream.write_all(format!("{head}{}\r\n", basic(login)).as_bytes());
-    let _ = stream.write_all(body);
-    let mut answer = Vec::new();
-    stream.read_to_end(&mut answer).ok()?;
-    let end = answer.windows(4).position(|four| four == b"\r\n\r\n")?;
-    let head = String::from_utf8_lossy(&answer[..end]).into_owned();
-    Some((head.split(' ').nth(1)?.parse().ok()?, head, answer[end + 4..].to_vec()))
+    http::try_send(at, request, &format!("{headers}{}", basic(login)), body).ok()
 }
 
 fn hash(bytes: &[u8]) -> String {
@@ -116,9 +105,9 @@ fn files_survive(mode: &str) {
             cluster.kill(id).expect("it ran");
             // One that ends in the middle leaves nothing.
             let other = web_ports.iter().find(|door| **door != web(&cluster, id)).expect("five");
-            if let Ok(mut half) = TcpStream::connect(other) {
-                let head = "POST /rooms/ops?file=half HTTP/1.1\r\nHost: x\r\nContent-Length: 9000000\r\n";
-                let _ = half.write_all(format!("{head}{}\r\n", basic("ann:secret-of-ann")).as_bytes());
+            if let Ok(mut half) =
+                http::begin(*other, "POST /rooms/ops?file=half", &basic("ann:secret-of-ann"), 9_000_000)
+            {
                 let _ = half.write_all(&vec![7; 3_000_000]);
                 let _ = half.shutdown(Shutdown::Both);
             }
@@ -249,7 +238,7 @@ fn a_file_is_shown_only_to_those_who_can_read_its_message_and_never_runs() {
         "x-content-type-options: nosniff",
         "content-security-policy: default-src 'none'",
     ] {
-        assert!(head.contains(part), "{part} is not in\n{head}");
+        assert!(head.contains(&part.to_lowercase()), "{part} is not in\n{head}");
     }
     let eve = crate::web::get(at, &format!("/files/{id}"), &basic("eve:secret-of-eve"));
     let nobody = crate::web::get(at, &format!("/files/{id}"), "");
@@ -345,26 +334,22 @@ fn a_file_is_sent_from_a_shell() {
 fn uploads_that_come_at_once_do_not_exceed_the_total() {
     let _turn = together();
     let cluster = team();
-    let head = format!("HTTP/1.1\r\nHost: x\r\nConnection: close\r\n{}", basic("ann:secret-of-ann"));
+    let login = basic("ann:secret-of-ann");
     let begin = |n: u8| {
-        let mut stream = TcpStream::connect(web(&cluster, 1)).expect("it listens");
-        write!(stream, "POST /rooms/ops?file=f {head}Content-Length: 1000000\r\n\r\n").expect("it reads");
+        let mut stream =
+            http::begin(web(&cluster, 1), "POST /rooms/ops?file=f", &login, 1_000_000).expect("it listens");
         stream.write_all(&[n; 1_000]).expect("it reads");
         (n, stream)
     };
     let begun: Vec<_> = (0..12).map(begin).collect();
     wait_until("all have begun", PATIENCE, || (files_in(&cluster, 1).len() == 12).then_some(())).expect("they fit");
-    let end = |(n, mut stream): (u8, TcpStream)| {
-        let mut answer = String::new();
-        stream.write_all(&vec![n; 999_000]).and_then(|()| stream.read_to_string(&mut answer)).expect("it answers");
-        answer[..12].to_owned()
-    };
-    let answers: Vec<String> = thread::scope(|scope| {
+    let end = |(n, stream): (u8, TcpStream)| http::finish(stream, &vec![n; 999_000]).0;
+    let answers: Vec<u16> = thread::scope(|scope| {
         let ending: Vec<_> = begun.into_iter().map(|one| scope.spawn(move || end(one))).collect();
         ending.into_iter().map(|one| one.join().expect("it ends")).collect()
     });
-    let count = |status: &str| answers.iter().filter(|answer| answer.ends_with(status)).count();
-    assert_eq!((count("200"), count("507")), (4, 8), "{answers:?}");
+    let count = |status: u16| answers.iter().filter(|answer| **answer == status).count();
+    assert_eq!((count(200), count(507)), (4, 8), "{answers:?}");
 }
 
 #[test]
@@ -374,9 +359,9 @@ fn slow_uploads_of_one_account_refuse_no_alert_and_no_file_of_another() {
     let cluster = team();
     Person::at(&cluster, 1).expect("1|slow", "ok|create|slow");
     let begin = |_| {
-        let mut stream = TcpStream::connect(web(&cluster, 1)).expect("it listens");
-        let head = format!("Host: x\r\n{}Content-Length: 9000\r\n", basic("slow:"));
-        write!(stream, "POST /users/slow?file=f HTTP/1.1\r\n{head}\r\nx").expect("it reads");
+        let mut stream =
+            http::begin(web(&cluster, 1), "POST /users/slow?file=f", &basic("slow:"), 9_000).expect("it listens");
+        stream.write_all(b"x").expect("it reads");
         stream
     };
     let _slow: Vec<_> = (0..64).map(begin).collect();
@@ -479,11 +464,9 @@ fn a_refusal_does_not_wait_for_the_body_and_names_its_cause() {
     for (path, account, status) in
         [("ops?file=a", "ann:secret-of-ann", "413"), ("ops?file=a", "ann:x", "401"), ("ops", "ann:x", "401")]
     {
-        let mut stream = TcpStream::connect(at).expect("it listens");
-        stream.set_read_timeout(Some(PATIENCE)).expect("a socket option");
-        let head =
-            format!("POST /rooms/{path} HTTP/1.1\r\nHost: {at}\r\nContent-Length: 9000000\r\n{}\r\nx", basic(account));
-        stream.write_all(head.as_bytes()).expect("it is sent");
+        let headers = format!("Connection: keep-alive\r\n{}", basic(account));
+        let mut stream = http::begin(at, &format!("POST /rooms/{path}"), &headers, 9_000_000).expect("it listens");
+        stream.write_all(b"x").expect("it is sent");
         let mut first = [0; 12];
         stream.read_exact(&mut first).expect("it answers at once");
         // On a busy machine, a password may not be checked in time.

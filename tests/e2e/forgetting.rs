@@ -3,8 +3,6 @@
 //! Holds: After `plainsong forget`, no replica's disk has what was removed.
 
 use std::fs;
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -15,7 +13,7 @@ use crate::harness::{
     Killed, PATIENCE, await_log, binary, last_follower, says, start, three, together, with_web_ports, writer,
 };
 use crate::person::Person;
-use crate::web::{basic, web};
+use crate::web::{basic, get, post, web};
 
 /// The word in all content that is removed. It is in lower case, as the search index stores it.
 const GONE: &str = "zzgone";
@@ -77,19 +75,9 @@ fn send_and_remove(cluster: &Cluster, at: u16) {
     ann.expect(&format!("32|{id}"), "ok|*");
 }
 
-/// Sends an HTTP request as ann, and returns the whole answer.
-fn http(cluster: &Cluster, id: u16, request: &str, body: &str) -> String {
-    let at = web(cluster, id);
-    let mut stream = TcpStream::connect(at).expect("the web port is open");
-    let head = format!("{request} HTTP/1.1\r\nHost: {at}\r\nConnection: close\r\nContent-Length: {}\r\n", body.len());
-    stream.write_all(format!("{head}{}\r\n{body}", basic("ann:secret-of-ann")).as_bytes()).expect("sent");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("an answer");
-    answer
-}
-
 fn upload(cluster: &Cluster, room: &str, name: &str, content: &str) -> u64 {
-    let answer = http(cluster, 1, &format!("POST /rooms/{room}?file={name}"), content);
+    let (_, _, answer) =
+        post(web(cluster, 1), &format!("/rooms/{room}?file={name}"), &basic("ann:secret-of-ann"), content);
     let id = answer.split_once("ok|sent|").and_then(|(_, fields)| fields.split('|').nth(1)?.parse().ok());
     id.unwrap_or_else(|| panic!("{answer}"))
 }
@@ -154,7 +142,8 @@ fn content_that_was_removed_in_any_way_leaves_all_disks_and_the_rest_stays() {
     for id in cluster.ids() {
         let read = read_mailbox(cluster.address(id), "reader").expect("it reads");
         assert_eq!(read.into_iter().map(|message| message.text).collect::<Vec<_>>(), written.acknowledged());
-        assert!(http(&cluster, id, &format!("GET /files/{kept_file}"), "").ends_with("bytes that stay"));
+        let (_, _, content) = get(web(&cluster, id), &format!("/files/{kept_file}"), &basic("ann:secret-of-ann"));
+        assert!(content.ends_with("bytes that stay"));
         let mut ann = Person::at(&cluster, id);
         ann.expect("2|ann|secret-of-ann", "ok|login|*");
         let finds =

@@ -1,7 +1,7 @@
 //! The HTTP endpoints for on-call paging: incidents, PagerDuty events, the pings of jobs, and the calendar.
 
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::io::Read as _;
+use std::net::SocketAddr;
 
 use drill::{Cluster, wait_until};
 use serde_json::{Value, json};
@@ -64,19 +64,12 @@ impl Team {
     }
 }
 
-/// Makes one request, and returns the status, the head and the body of its response.
-fn request_once(at: SocketAddr, method: &str, path: &str, headers: &str, body: &[u8]) -> (u16, String, String) {
-    let length = body.len();
-    let head = format!(
-        "{method} {path} HTTP/1.1\r\nHost: {at}\r\nConnection: close\r\n{headers}Content-Length: {length}\r\n\r\n"
-    );
-    http(at, [head.as_bytes(), body].concat())
-}
-
 /// Makes a request, and repeats it while a replica on a busy machine refuses it for now.
 fn request(at: SocketAddr, method: &str, path: &str, headers: &str, body: &[u8]) -> (u16, String, String) {
-    let answered =
-        || Some(request_once(at, method, path, headers, body)).filter(|(status, ..)| ![429, 503].contains(status));
+    let answered = || {
+        Some(http::send(at, &format!("{method} {path}"), headers, body))
+            .filter(|(status, ..)| ![429, 503].contains(status))
+    };
     wait_until("the request is answered", PATIENCE, answered).expect("the replica serves")
 }
 
@@ -205,19 +198,12 @@ fn a_retry_resolves_the_incident_after_a_replica_died_between_the_text_and_the_r
     assert_eq!(team.owner.hears().text, "FIRING DiskFull");
 
     let body = notification("resolved", 11);
-    let first_try = format!(
-        "POST {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{login}Content-Length: {}\r\n\r\n{body}",
-        body.len()
-    );
+    let (first_login, first_body) = (login.clone(), body.clone());
     let doomed = web(&cluster, 1);
     let sender = std::thread::spawn(move || {
         // A busy replica may refuse the request for now. A dead one gives no answer.
-        let is_refused = || -> std::io::Result<bool> {
-            let mut stream = TcpStream::connect(doomed)?;
-            stream.write_all(first_try.as_bytes())?;
-            Ok(std::io::read_to_string(stream)?.starts_with("HTTP/1.1 5"))
-        };
-        wait_until("the request ends", PATIENCE, || (!is_refused().unwrap_or(false)).then_some(()))
+        let send = || http::try_send(doomed, &format!("POST {path}"), &first_login, first_body.as_bytes());
+        wait_until("the request ends", PATIENCE, || (!matches!(send(), Ok((500.., ..)))).then_some(()))
     });
     assert_eq!(team.owner.hears().text, "RESOLVED DiskFull");
     cluster.kill(1).expect("it ran");
@@ -279,15 +265,13 @@ fn an_event_that_is_still_arriving_counts_against_its_address() {
     let cluster = with_web_ports("limits: { connections_per_address: 1 }\nweb: { proxies: [127.0.0.1] }");
     let at = web(&cluster, 1);
     let from = |client: &str| format!("X-Forwarded-For: {client}\r\n");
-    let mut slow = TcpStream::connect(at).expect("the port is open");
-    slow.set_read_timeout(Some(PATIENCE)).expect("a socket option");
-    let headers = format!("{}Expect: 100-continue\r\nContent-Length: 100\r\n", from("192.0.2.1"));
-    slow.write_all(format!("POST {ENQUEUE} HTTP/1.1\r\nHost: {at}\r\n{headers}\r\n").as_bytes()).expect("it is sent");
+    let headers = format!("{}Expect: 100-continue\r\n", from("192.0.2.1"));
+    let mut slow = http::begin(at, &format!("POST {ENQUEUE}"), &headers, 100).expect("the port is open");
     let mut answer = [0; 12];
     slow.read_exact(&mut answer).expect("the replica asks for the body");
     assert_eq!(&answer, b"HTTP/1.1 100");
-    assert_event_refused(request_once(at, "POST", ENQUEUE, &from("192.0.2.1"), b""), 503, "retry|BUSY|");
-    assert_event_refused(request_once(at, "POST", ENQUEUE, &from("192.0.2.2"), b""), 400, "err|BAD_REQUEST|");
+    assert_event_refused(http::post(at, ENQUEUE, &from("192.0.2.1"), ""), 503, "retry|BUSY|");
+    assert_event_refused(http::post(at, ENQUEUE, &from("192.0.2.2"), ""), 400, "err|BAD_REQUEST|");
 }
 
 #[test]
@@ -437,9 +421,8 @@ fn bad_requests_are_refused_and_change_nothing() {
     assert_event_refused(request(at, "POST", ENQUEUE, "", &valid.as_bytes()[1..]), 400, "err|BAD_REQUEST|");
     assert_event_refused(request(at, "POST", ENQUEUE, "Origin: null\r\n", valid.as_bytes()), 403, "err|FORBIDDEN|");
     assert_event_refused(get(at, ENQUEUE, ""), 405, "err|BAD_REQUEST|");
-    let too_long = format!("Connection: close\r\nExpect: 100-continue\r\nContent-Length: {}", (512 << 10) + 1);
-    let too_long = format!("POST {ENQUEUE} HTTP/1.1\r\nHost: {at}\r\n{too_long}\r\n\r\n");
-    assert_event_refused(http(at, too_long), 413, "err|TOO_LONG|");
+    let too_long = http::begin(at, &format!("POST {ENQUEUE}"), "Expect: 100-continue\r\n", (512 << 10) + 1);
+    assert_event_refused(http::finish(too_long.expect("the port is open"), b""), 413, "err|TOO_LONG|");
 
     assert_eq!(team.incidents(), [format!("{id} triggered")]);
     assert_eq!(team.heartbeats(), ["backup 25h up"]);

@@ -18,7 +18,7 @@ use crate::oncall_http::{Team, triggered};
 use crate::released::PROGRAM;
 use crate::scripted::Installed;
 use crate::slow_disks;
-use crate::web::{basic, get, post, web};
+use crate::web::{basic, get, http, post, web};
 
 const INCIDENTS: &str = "/rooms/ops/incidents";
 /// How long a monitor waits for its response.
@@ -48,19 +48,16 @@ fn await_health(at: SocketAddr, status: u16) {
 
 /// Sends the head of a trigger, and waits until its login has succeeded. The returned function sends the body, and checks the response.
 fn begin_trigger(at: SocketAddr, team: &Team) -> impl FnOnce() -> u64 + use<> {
-    let mut stream = TcpStream::connect(at).expect("the port is open");
-    stream.set_read_timeout(Some(PATIENCE)).expect("a socket option");
-    let headers = format!("{}Connection: close\r\nExpect: 100-continue\r\nContent-Length: 4", team.login());
-    write!(stream, "POST {INCIDENTS} HTTP/1.1\r\nHost: {at}\r\n{headers}\r\n\r\n").expect("it is sent");
+    let headers = format!("{}Expect: 100-continue\r\n", team.login());
+    let mut stream = http::begin(at, &format!("POST {INCIDENTS}"), &headers, 4).expect("the port is open");
     let mut answer = [0; 25];
     stream.read_exact(&mut answer).expect("the replica asks for the body");
     assert_eq!(&answer, b"HTTP/1.1 100 Continue\r\n\r\n");
     move || {
         let since = Instant::now();
-        stream.write_all(b"down").expect("it is sent");
-        let response = io::read_to_string(stream).expect("it is answered");
+        let (status, _, response) = http::finish(stream, b"down");
         println!("the trigger that met the fault took {:?}", since.elapsed());
-        assert!(response.starts_with("HTTP/1.1 200") && since.elapsed() < soon(SENDER_TIMEOUT), "{response}");
+        assert!(status == 200 && since.elapsed() < soon(SENDER_TIMEOUT), "{response}");
         triggered(&(200, response.lines().last().unwrap_or_default().to_owned()), "new")
     }
 }

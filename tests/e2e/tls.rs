@@ -266,7 +266,7 @@ fn browsers_are_told_to_stay_with_tls_and_a_full_replica_answers_load_balancers_
     let at = cluster.port(1, "web_port").expect("it was given one");
     let health = || {
         let mut session = connect(at, &pair)?;
-        session.get_mut().write_all(b"GET /health HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n").ok()?;
+        session.get_mut().write_all(crate::web::http::head(at, "GET /health", "Host: a\r\n", 0).as_bytes()).ok()?;
         let mut answer = String::new();
         // The end may come without a word of TLS.
         let _ = session.read_to_string(&mut answer);

@@ -1,5 +1,7 @@
 //! The web ports: WebSockets, `POST`, `/health`, `/metrics`, and the origins that are allowed.
 
+pub mod http;
+
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
@@ -9,6 +11,7 @@ use tungstenite::protocol::CloseFrame;
 use tungstenite::protocol::frame::coding::CloseCode;
 use tungstenite::{ClientRequestBuilder, Error, Message, WebSocket, client};
 
+pub use self::http::{basic, get, post};
 use crate::harness::{PATIENCE, shared, together, with_web_ports};
 use crate::person::Person;
 use crate::slow_readers::connect;
@@ -67,33 +70,6 @@ impl Page {
     }
 }
 
-/// The status, the head and the body of an answer.
-pub fn http(at: SocketAddr, request: impl AsRef<[u8]>) -> (u16, String, String) {
-    let mut stream = TcpStream::connect(at).expect("the port is open");
-    stream.set_read_timeout(Some(PATIENCE)).expect("a socket option");
-    stream.write_all(request.as_ref()).expect("room");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("an answer, and the end");
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_else(|| panic!("{answer:?} is no answer"));
-    let status = head.split(' ').nth(1).and_then(|status| status.parse().ok());
-    (status.unwrap_or_else(|| panic!("{head:?} has no status")), head.to_lowercase(), body.to_owned())
-}
-
-pub fn get(at: SocketAddr, path: &str, headers: &str) -> (u16, String, String) {
-    http(at, format!("GET {path} HTTP/1.1\r\nHost: {at}\r\nConnection: close\r\n{headers}\r\n"))
-}
-
-pub fn post(at: SocketAddr, path: &str, headers: &str, body: &str) -> (u16, String, String) {
-    let head = format!("POST {path} HTTP/1.1\r\nHost: {at}\r\nConnection: close\r\n{headers}");
-    http(at, format!("{head}Content-Length: {}\r\n\r\n{body}", body.len()))
-}
-
-/// `user:password` in Base64 as HTTP Basic has it.
-pub fn basic(pair: &str) -> String {
-    use base64ct::{Base64, Encoding};
-    format!("Authorization: Basic {}\r\n", Base64::encode_string(pair.as_bytes()))
-}
-
 #[test]
 fn a_web_client_and_a_terminal_exchange_messages() {
     let cluster = shared();
@@ -143,7 +119,7 @@ fn only_the_clusters_own_origins_may_open_a_websocket() {
     for id in cluster.ids() {
         assert!(head.contains(&format!("ws://{}", web(&cluster, id))), "{head}");
     }
-    let (_, _, sentence) = http(at, "GET / HTTP/1.1\r\nHost: evil.example\r\nConnection: close\r\n\r\n");
+    let (_, _, sentence) = get(at, "/", "Host: evil.example\r\n");
     assert!(sentence.contains(&url(&cluster, 1)) && sentence.contains("web.origins"), "{sentence}");
     assert!(!sentence.contains('<'), "{sentence}");
 }
@@ -197,10 +173,7 @@ fn a_script_posts_to_rooms_and_people() {
     assert_eq!(get(at, "/nothing", "").0, 404);
 
     // A body that is too long is refused before it comes.
-    let mut stream = TcpStream::connect(at).expect("the port is open");
-    stream.set_read_timeout(Some(PATIENCE)).expect("a socket option");
-    let head = format!("POST /rooms/x HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000000\r\n{as_cron}\r\n");
-    stream.write_all(head.as_bytes()).expect("room");
+    let mut stream = http::begin(at, "POST /rooms/x", &as_cron, 1_000_000_000).expect("the port is open");
     let mut answer = [0; 12];
     stream.read_exact(&mut answer).expect("an answer");
     assert_eq!(&answer, b"HTTP/1.1 413");
