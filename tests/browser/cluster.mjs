@@ -1,5 +1,5 @@
 // @ts-check
-// Real replicas for the scripts that start their own. `PLAINSONG` names the program.
+// Starts the real replicas of every browser test. `PLAINSONG` names the program.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,12 +12,12 @@ export const PASSWORD = 'correct horse';
 
 /**
  * Starts a cluster in a temporary folder. `end` stops it and removes the folder.
- * @param {number} size @param {Cluster['webUrlOf']} [webUrlOf] the address at which browsers reach a replica
+ * @param {number} size @param {(cluster: Cluster) => unknown} [prepare] changes the settings before the replicas start
  */
-export async function startCluster(size, webUrlOf = ({ web }) => `http://127.0.0.1:${web}`) {
+export async function startCluster(size, prepare) {
   const folder = mkdtempSync(join(tmpdir(), 'plainsong-browser-'));
   const cluster = new Cluster(folder, '/dev/null', { hosts: [], after_seconds: 60, contact: 'mailto:ops@example.org' }, {});
-  cluster.webUrlOf = webUrlOf;
+  cluster.webUrlOf = ({ web }) => `http://127.0.0.1:${web}`;
   /** @type {Client[]} */
   const clients = [];
 
@@ -36,6 +36,12 @@ export async function startCluster(size, webUrlOf = ({ web }) => `http://127.0.0
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
   }
 
-  await cluster.found(size);
+  try {
+    await cluster.found(size, prepare);
+    await cluster.awaitVoters();
+  } catch (error) {
+    await end();
+    throw error;
+  }
   return { cluster, addMember, end };
 }

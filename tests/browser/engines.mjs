@@ -115,7 +115,7 @@ export class Browser {
  * @param {import('node:test').TestContext} test @param {object} [preferences] for Firefox
  */
 export async function startBrowser(test, preferences = {}) {
-  assert.ok(IS_ISOLATED, 'these browsers need a network namespace: run `cargo test --test program engines::`');
+  assert.ok(IS_ISOLATED, 'these browsers need a network namespace: run `cargo test --test program engines:: -- --ignored`');
   const home = mkdtempSync(join(tmpdir(), 'plainsong-home-'));
   /** @type {NodeJS.ProcessEnv} */
   const env = { PATH: process.env.PATH, HOME: home, TMPDIR: home, MOZ_HEADLESS: '1', WEBKIT_DISABLE_COMPOSITING_MODE: '1' };

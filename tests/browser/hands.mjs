@@ -3,12 +3,12 @@
 
 import { test } from 'node:test';
 
+import { FULL_ONLY } from '../tier/tier.mjs';
 import { PASSWORD, PHONE, box, button, device, doors, line, script, until, visit } from './stage.mjs';
 
 /** @typedef {import('./stage.mjs').Page} Page */
 /** @typedef {import('./stage.mjs').Locator} Locator */
 
-export const IS_FULL = process.env.PLAINSONG_TIER === 'full';
 
 export class Hand {
   /** @param {boolean} isTouch */
@@ -89,7 +89,7 @@ export class Hand {
  * @param {string} name @param {(hand: Hand, context: import('node:test').TestContext) => Promise<void>} run
  */
 export function testBoth(name, run) {
-  test(`${name}, by keys`, { skip: !IS_FULL }, (context) => run(new Hand(false), context));
+  test(`${name}, by keys`, FULL_ONLY, (context) => run(new Hand(false), context));
   test(`${name}, by touch on a phone`, (context) => run(new Hand(true), context));
 }
 

@@ -60,7 +60,7 @@ const browser = await launch();
 for (const { name, host, handshakes, hasWorker } of SETUPS) {
   const port = await freePort();
   const url = `http://${host}:${port}`;
-  const { cluster, addMember, end } = await startCluster(1, () => url);
+  const { cluster, addMember, end } = await startCluster(1, (cluster) => (cluster.webUrlOf = () => url));
   const cleanups = [end];
   const shape = { port, delay: ROUND_TRIP / 2, setup: handshakes * ROUND_TRIP };
   const { up, down, disconnect } = await slowLine({ after: (close) => cleanups.push(async () => close()) }, `http://127.0.0.1:${cluster.replicas[0].web}`, shape);

@@ -5,8 +5,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { FULL_ONLY } from '../tier/tier.mjs';
 import { faults } from './faults.mjs';
-import { Hand, IS_FULL } from './hands.mjs';
+import { Hand } from './hands.mjs';
 import { PASSWORD, box, button, fake, flush, line, paint, replicas, script, search, stop, until, visit } from './stage.mjs';
 
 const TEAM = ['alice', 'bob', 'carol', 'dave', 'erin', 'frank', 'grace', 'heidi'];
@@ -131,8 +132,8 @@ async function tour(hand, colorScheme) {
 
 test('all states at a desk', () => tour(new Hand(false), 'light'));
 test('all states on a phone in the dark', () => tour(new Hand(true), 'dark'));
-test('all states at a desk in the dark', { skip: !IS_FULL }, () => tour(new Hand(false), 'dark'));
-test('all states on a phone', { skip: !IS_FULL }, () => tour(new Hand(true), 'light'));
+test('all states at a desk in the dark', FULL_ONLY, () => tour(new Hand(false), 'dark'));
+test('all states on a phone', FULL_ONLY, () => tour(new Hand(true), 'light'));
 
 test('alice and heidi had one colour, buttons covered the end of a line, and hits did not mark the word', async () => {
   for (const name of TEAM) script(name)('join|#ops', `send|#ops|${name} says: ${LONG}`);

@@ -3,16 +3,17 @@
 // replicas (real.mjs). The steps continue one another. tests/program/browser.rs runs it.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { PASSWORD, box, button, chat, line, open, order, say, until, visit } from './real.mjs';
+import { PASSWORD, box, button, chat, line, open, order, say, startReplicas, until, visit } from './real.mjs';
 
 /** @typedef {import('./real.mjs').Page} Page */
 
 const PHONE = { viewport: { width: 360, height: 640 }, isMobile: true, hasTouch: true };
 const RUNBOOK = 'Runbook: restart db3 first';
+
+const cluster = await startReplicas({ accounts: { signup: 'closed' } });
 
 /** Waits for a text in an alert, without the characters that isolate names. @param {Page} page @param {string} text */
 const told = (page, text) => until(`an alert says: ${text}`, async () => `${await page.getByRole('alert').allInnerTexts()}`.replace(/[\u2068\u2069]/g, '').includes(text));
@@ -72,9 +73,8 @@ test('a team of six is set up with one shell command, and works in the browser',
     context.diagnostic(`${name} (${Date.now() - begun} ms)`);
   }
 
-  const config = `${process.env.PLAINSONG_CLUSTER_CONFIG}`;
-  const passwordFile = `${config}.password`;
-  execFileSync(`${process.env.PLAINSONG}`, ['account', 'create', 'ann', '--admin', '--generate', '--to', passwordFile, '--config', config]);
+  const passwordFile = `${cluster.folder}/password`;
+  await cluster.run('account', 'create', 'ann', '--admin', '--generate', '--to', passwordFile);
   const adminPassword = readFileSync(passwordFile, 'utf8').trim();
   const ann = await visit(1);
   /** @type {Record<string, Page>} */

@@ -5,14 +5,18 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 
 import { faults } from './faults.mjs';
-import { PASSWORD, box, button, lines, open, sign, visit } from './real.mjs';
+import { PASSWORD, box, button, lines, open, sign, startReplicas, visit } from './real.mjs';
 
 /** @typedef {import('./real.mjs').Page} Page */
 
 /** @type {Record<string, import('./real.mjs').Options>} */
 const DEVICES = { desk: {}, phone: { viewport: { width: 360, height: 740 }, isMobile: true, hasTouch: true, colorScheme: 'dark' } };
+
+const command = fileURLToPath(new URL('page-by-initial.sh', import.meta.url));
+await startReplicas({ oncall: { command, rooms: ['#desk', '#desk-test', '#phone', '#phone-test'] } });
 
 /** Sends requests as an account. None may be refused. @param {string} name @param {string[]} requests */
 async function send(name, ...requests) {

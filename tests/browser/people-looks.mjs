@@ -5,8 +5,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { FULL_ONLY } from '../tier/tier.mjs';
 import { faults } from './faults.mjs';
-import { Hand, IS_FULL } from './hands.mjs';
+import { Hand } from './hands.mjs';
 import { PASSWORD, box, button, doors, fake, flush, line, script, stop, until, visit } from './stage.mjs';
 
 const RUNBOOK = 'Runbook:\u2028- turn debug off\u2028- rotate the log';
@@ -112,8 +113,8 @@ async function tour(hand, colorScheme) {
 
 test('all states at a desk', () => tour(new Hand(false), 'light'));
 test('all states on a phone in the dark', () => tour(new Hand(true), 'dark'));
-test('all states at a desk in the dark', { skip: !IS_FULL }, () => tour(new Hand(false), 'dark'));
-test('all states on a phone', { skip: !IS_FULL }, () => tour(new Hand(true), 'light'));
+test('all states at a desk in the dark', FULL_ONLY, () => tour(new Hand(false), 'dark'));
+test('all states on a phone', FULL_ONLY, () => tour(new Hand(true), 'light'));
 
 test('a replica of an earlier release gets no offers that it would refuse', async () => {
   fake.people.release = 'old';

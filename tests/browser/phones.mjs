@@ -4,7 +4,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Hand, IS_FULL, seen, testBoth } from './hands.mjs';
+import { IS_FULL } from '../tier/tier.mjs';
+import { Hand, seen, testBoth } from './hands.mjs';
 import { slowLine } from './slow.mjs';
 import { PASSWORD, box, button, device, doors, fake, flush, line, script, stop, until, uploads, visit } from './stage.mjs';
 

@@ -9,14 +9,16 @@ import { createECDH, randomBytes } from 'node:crypto';
 import net from 'node:net';
 import { after, test } from 'node:test';
 
-import { PASSWORD, WITHIN, box, browser, button, line, lines, open, order, proxies, say, sign, status, until, url } from './real.mjs';
+import { freePort } from '../push/cluster.mjs';
+import { PASSWORD, WITHIN, box, browser, button, line, lines, open, order, proxies, say, sign, startReplicas, status, until, url } from './real.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
 /** @typedef {import('playwright-core').BrowserContext} Context */
 
 const NO_SERVICE = 'This browser cannot reach its push service. You are notified only while this page is open.';
 /** The only entry of `push.hosts`. */
-const SERVICE = process.env.PLAINSONG_PUSH_SERVICE ?? '';
+const SERVICE = `127.0.0.1:${await freePort()}`;
+await startReplicas({}, { hosts: [SERVICE], after_seconds: 2 });
 /** How often the leader has connected to it. */
 let calls = 0;
 const service = net.createServer((socket) => ((calls += 1), socket.destroy())).listen(Number(SERVICE.split(':')[1]), '127.0.0.1');

@@ -1,12 +1,12 @@
 // @ts-check
-// A real browser and real replicas. tests/program/browser.rs starts the replicas, and does to them what is asked here on standard
-// output: `! kill 2`, answered with `ok` on standard input.
+// A real browser and real replicas. A test file calls `startReplicas` before it declares its tests.
 
 import assert from 'node:assert/strict';
 import net from 'node:net';
-import { createInterface } from 'node:readline';
 import { after, afterEach, before } from 'node:test';
 
+import { freePort } from '../push/cluster.mjs';
+import { startCluster } from './cluster.mjs';
 import { launch } from './launch.mjs';
 import { Proxy } from './proxy.mjs';
 
@@ -18,27 +18,50 @@ import { Proxy } from './proxy.mjs';
  * The ports for lines and for browsers, and the one under which pages know it.
  * @type {{ id: number, port: number, web: number, door: number }[]}
  */
-export const replicas = JSON.parse(process.env.PLAINSONG_REPLICAS ?? '');
+export const replicas = [];
 /** Every wait for something that must come: enough for a slow and busy machine. */
 export const WITHIN = 60_000;
 export const PASSWORD = 'correct horse';
 
-const input = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
-/** What undoes an order that was given. @type {Record<string, string>} */
+/** @type {Awaited<ReturnType<typeof startCluster>>} */
+let started;
+
+/**
+ * Starts three replicas with the default timeouts, each behind a proxy.
+ * @param {object} [settings] are added to the config
+ * @param {{ hosts?: string[], after_seconds?: number }} [push] overrides the section `push`
+ */
+export async function startReplicas(settings = {}, push = {}) {
+  started = await startCluster(3, async (cluster) => {
+    for (const { id, port, web } of cluster.replicas) replicas.push({ id, port, web, door: await freePort() });
+    cluster.webUrlOf = ({ id }) => new URL(url(id)).origin;
+    cluster.isPatient = false;
+    cluster.more = settings;
+    Object.assign(cluster.push, push);
+  });
+  proxies.push(...replicas.map(({ door, web }) => new Proxy(door, web)));
+  return started.cluster;
+}
+
+/** @typedef {'kill' | 'restart' | 'pause' | 'resume'} Order */
+/** What undoes an order that was given. @type {Record<string, Order>} */
 const undo = { kill: 'restart', pause: 'resume' };
-/** @type {Map<number, string>} */
+/** @type {Map<number, Order>} */
 const hurt = new Map();
-/** @param {string} what @param {number} id */
+/** @param {Order} what @param {number} id */
 export async function order(what, id) {
-  process.stdout.write(`\n! ${what} ${id}\n`);
-  const { value } = await input.next();
-  assert.equal(value, 'ok');
+  const { cluster } = started;
+  const replica = cluster.replicas[id - 1];
+  if (what === 'kill') await cluster.kill(replica);
+  else if (what === 'restart') await cluster.start(replica);
+  else assert.ok(replica.process?.kill(what === 'pause' ? 'SIGSTOP' : 'SIGCONT'), `replica ${id} does not run`);
   if (undo[what]) hurt.set(id, undo[what]);
   else hurt.delete(id);
 }
 
 export const url = (/** @type {number} */ id) => `http://127.0.0.1:${replicas[id - 1].door}/`;
-export const proxies = replicas.map(({ door, web }) => new Proxy(door, web));
+/** @type {Proxy[]} */
+export const proxies = [];
 /** The hosts that were asked. @type {Set<string>} */
 export const requests = new Set();
 /** @type {import('playwright-core').Browser} */
@@ -56,8 +79,7 @@ afterEach(async () => {
 after(async () => {
   await browser?.close();
   proxies.forEach((proxy) => proxy.close());
-  input.return?.();
-  process.stdin.destroy();
+  await started?.end();
 });
 
 /** Looks again until something holds. @param {string} what @param {() => unknown} holds */

@@ -8,12 +8,16 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { sentence } from '../../crates/web/assets/connection/wire.js';
+import { IS_FULL } from '../tier/tier.mjs';
 import {
-  PASSWORD, box, browser, button, chat, guest, line, lines, open, order, proxies, replicas, requests, say, serving, sign, status, until, url, visit,
+  PASSWORD, box, browser, button, chat, guest, line, lines, open, order, proxies, replicas, requests, say, serving, sign, startReplicas, status, until,
+  url, visit,
 } from './real.mjs';
 
 /** A page leaves a replica that hangs within this. Times are judged in the tier `full` alone, as in tests/e2e. */
-const RIGHT_WITHIN = process.env.PLAINSONG_TIER === 'full' ? 5_000 : Infinity;
+const RIGHT_WITHIN = IS_FULL ? 5_000 : Infinity;
+
+await startReplicas();
 
 /** @param {string[]} texts */
 const said = (texts) => texts.filter((text) => text.startsWith('past|')).map((text) => text.split('|').slice(5).join('|'));

@@ -11,11 +11,11 @@ import { fileURLToPath } from 'node:url';
 import { Key } from 'selenium-webdriver';
 
 import { until } from '../push/wait.mjs';
+import { FULL_ONLY } from '../tier/tier.mjs';
 import { PASSWORD, startCluster } from './cluster.mjs';
 import { startBrowser } from './engines.mjs';
 
 const IS_FIREFOX = process.env.PLAINSONG_ENGINE === 'firefox';
-const IS_FULL = process.env.PLAINSONG_TIER === 'full';
 const SCREENSHOT = fileURLToPath(new URL('tall-screenshot.png', import.meta.url));
 
 /** Starts a cluster and a browser, in which ann has signed up and opened `#ops`. @param {import('node:test').TestContext} context @param {number} size @param {object} [preferences] */
@@ -83,7 +83,7 @@ test('one day: sign up, chat, picture, search, a killed replica, sign out', asyn
   await browser.assertNoErrors();
 });
 
-test('a copy of several messages has their texts, and no labels of buttons', { skip: IS_FIREFOX }, async (context) => {
+test('a copy of several messages has their texts, and no labels of buttons', { skip: IS_FIREFOX && 'only for WebKit' }, async (context) => {
   const { browser, bob } = await begin(context, 1);
   await browser.say('one');
   await browser.see('#log .line:not(.sending)', 'one');
@@ -98,7 +98,7 @@ test('a copy of several messages has their texts, and no labels of buttons', { s
   assert.doesNotMatch(copy, /Show all|Reply|Edit|Delete|👍/);
 });
 
-test('with resistFingerprinting, a photo is sent with its own pixels and without its location', { skip: !IS_FIREFOX }, async (context) => {
+test('with resistFingerprinting, a photo is sent with its own pixels and without its location', { skip: !IS_FIREFOX && 'only for Firefox' }, async (context) => {
   const { browser, cluster, urls } = await begin(context, 1, { 'privacy.resistFingerprinting': true });
   const photo = readFileSync(new URL('wide-photo.jpg', import.meta.url));
   const note = Buffer.from('\xff\xe1\0\x1dExif\0\0MM\0*\0\0\0\x08\0\0GPS 48.1 11', 'latin1');
@@ -109,7 +109,7 @@ test('with resistFingerprinting, a photo is sent with its own pixels and without
   await browser.assertNoErrors();
 });
 
-test('after a long outage of its only address, the client is back within seconds', { skip: !IS_FULL }, async (context) => {
+test('after a long outage of its only address, the client is back within seconds', FULL_ONLY, async (context) => {
   const { browser, cluster } = await begin(context, 1);
   await cluster.kill(cluster.replicas[0]);
   await browser.say('still there?');

@@ -1,6 +1,6 @@
 // @ts-check
 // Pages in a real browser, behind the nginx of docs/PRODUCTION.md, while replicas of the release before are upgraded one by one.
-// tests/program/browser.rs starts them, and upgrades one at the line `! upgrade 2`.
+// `PLAINSONG_RELEASED` names the program of that release.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -8,20 +8,27 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { test } from 'node:test';
+import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Client } from '../push/client.mjs';
+import { freePort } from '../push/cluster.mjs';
 import { until } from '../push/wait.mjs';
+import { startCluster } from './cluster.mjs';
 import { launch } from './launch.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
 
-/** @type {{ id: number, port: number, web: number, door: number }[]} */
-const replicas = JSON.parse(process.env.PLAINSONG_REPLICAS ?? '');
-const ADDRESS = `http://127.0.0.1:${replicas[0].door}/`;
+const RELEASED = process.env.PLAINSONG_RELEASED ?? assert.fail('set PLAINSONG_RELEASED to the program of the previous release');
+const ADDRESS = `http://127.0.0.1:${await freePort()}/`;
 const WITHIN = 60_000;
+
+const { cluster, end } = await startCluster(3, (cluster) => {
+  cluster.webUrlOf = () => new URL(ADDRESS).origin;
+  for (const replica of cluster.replicas) replica.program = RELEASED;
+});
+const { replicas } = cluster;
+after(end);
 
 /** Without a certificate, and at a port of its own. @param {import('node:test').TestContext} context */
 async function startProxy(context) {
@@ -66,10 +73,9 @@ async function checkIncidentsArePlainMessages(page) {
 }
 
 test('an open page goes on, one that is loaded is whole, and drafts and unsent messages survive', async (context) => {
-  const input = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
   await startProxy(context);
   const browser = await launch();
-  context.after(() => (process.stdin.destroy(), browser.close()));
+  context.after(() => browser.close());
 
   const founder = await Client.connect(replicas[0].port);
   await founder.ok('create|founder');
@@ -123,11 +129,13 @@ test('an open page goes on, one that is loaded is whole, and drafts and unsent m
   let hasNewWorker = false;
   writers.cyd.context().on('serviceworker', () => (hasNewWorker = true));
   await ann.locator('#message').fill('draft of ann');
-  for (const { id } of replicas) {
-    process.stdout.write(`\n! upgrade ${id}\n`);
-    assert.equal((await input.next()).value, 'ok');
+  for (const replica of replicas) {
+    await cluster.kill(replica, 'SIGTERM');
+    delete replica.program;
+    await cluster.start(replica);
+    await cluster.awaitVoters();
     assert.equal(await ann.locator('#message').inputValue(), 'draft of ann');
-    const visitor = await guest(`visitor${id}`);
+    const visitor = await guest(`visitor${replica.id}`);
     for (let round = 0; round < 2; round++) {
       await Promise.all([bob.reload(), visitor.reload()]);
       await talk(ann, bob, visitor);

@@ -12,6 +12,7 @@ mod engines;
 mod fuzz_corpus;
 mod monitoring;
 mod no_config;
+mod node;
 mod paging_scripts;
 mod panics;
 mod push;

@@ -14,8 +14,8 @@ import { Client } from './client.mjs';
 import { WITHIN, until } from './wait.mjs';
 
 /** @typedef {import('node:child_process').ChildProcess} Process */
-/** `log` is all that its processes have printed. */
-/** @typedef {{ id: number, port: number, internal: number, web: number, log: string, process?: Process }} Replica */
+/** `log` is all that its processes have printed. `program` replaces the one under test. */
+/** @typedef {{ id: number, port: number, internal: number, web: number, log: string, process?: Process, program?: string }} Replica */
 /** The setting `push`. @typedef {{ hosts?: string[], after_seconds: number, contact: string }} Setting */
 
 const PROGRAM = resolve(process.env.PLAINSONG ?? assert.fail('set PLAINSONG to the path of the program'));
@@ -79,6 +79,8 @@ export class Cluster {
   env = {};
   /** The address of a replica for browsers. @type {(replica: Replica) => string} */
   webUrlOf = () => WEB_URL;
+  /** Whether several replicas get longer timeouts than the defaults. */
+  isPatient = true;
   #config;
   #authority;
 
@@ -96,11 +98,16 @@ export class Cluster {
     this.more = more;
   }
 
-  /** Starts a new cluster, and waits until it serves. @param {number} size */
-  async found(size) {
+  /**
+   * Starts a new cluster, and waits until it serves.
+   * @param {number} size
+   * @param {(cluster: Cluster) => unknown} [prepare] runs when the ports are known, before the config is written
+   */
+  async found(size, prepare) {
     for (let id = 1; id <= size; id++) {
       this.replicas.push({ id, port: await freePort(), internal: await freePort(), web: await freePort(), log: '' });
     }
+    await prepare?.(this);
     await this.start(...this.replicas);
   }
 
@@ -110,7 +117,7 @@ export class Cluster {
       const { id, port, internal, web } = replica;
       return { id, host: '127.0.0.1', port, internal_port: internal, web_port: web, web_url: this.webUrlOf(replica) };
     });
-    const settings = Object.entries({ secret: this.secret, replicas, push: this.push, ...(replicas.length > 1 && PATIENT), ...this.more });
+    const settings = Object.entries({ secret: this.secret, replicas, push: this.push, ...(replicas.length > 1 && this.isPatient && PATIENT), ...this.more });
     writeFileSync(this.#config, settings.map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`).join(''), { mode: 0o600 });
   }
 
@@ -120,13 +127,15 @@ export class Cluster {
     const env = { SSL_CERT_FILE: this.#authority, NO_COLOR: '1', ...this.env };
     for (const replica of replicas) {
       // With `--supervised`, a replica ends when its standard input does.
-      const child = spawn(PROGRAM, ['--config', this.#config, 'server', '--id', `${replica.id}`, '--supervised'], { env });
+      const child = spawn(replica.program ?? PROGRAM, ['--config', this.#config, 'server', '--id', `${replica.id}`, '--supervised'], { env });
       for (const output of [child.stdout, child.stderr]) output.setEncoding('utf8').on('data', (text) => (replica.log += text));
       replica.process = child;
     }
     for (const replica of replicas) {
       await until(`replica ${replica.id} serves`, async () => {
         assert.equal(replica.process?.exitCode, null, `replica ${replica.id} has ended:\n${replica.log}`);
+        // `fetch` does not trust a test's certificate.
+        if ('tls' in this.more) return (await command(this.#config, ['status', '--check'])).code !== 2;
         return (await this.#get(replica, '/health').catch(() => undefined))?.ok;
       });
     }
@@ -159,6 +168,15 @@ export class Cluster {
     const client = await Client.connect(this.replicas[0].port);
     const found = until('a leader', async () => this.replicas[Number((await client.ok('status'))[1]) - 1]);
     return found.finally(() => client.close());
+  }
+
+  /** Waits until the first replica knows that all are up and vote. */
+  async awaitVoters() {
+    await until('all replicas vote', async () => {
+      const client = await Client.connect(this.replicas[0].port);
+      const lines = await client.lines('status').catch(() => []).finally(() => client.close());
+      return lines.filter((line) => /^replica\|\d+\|(leader|follower)\|[^|]+\|up\|/.test(line)).length === this.replicas.length;
+    });
   }
 
   /** What a command prints, which must succeed. @param {string[]} args */

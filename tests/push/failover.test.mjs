@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { IS_FULL } from '../tier/tier.mjs';
 import { accept } from './service.mjs';
 import { ownStage } from './stage.mjs';
 import { until } from './wait.mjs';
@@ -14,7 +15,7 @@ import { until } from './wait.mjs';
 /** @typedef {import('./stage.mjs').Stage} Stage */
 /** A push that must be accepted. @typedef {{ device: Device, id: number }} Due */
 
-const KILLS = process.env.PLAINSONG_TIER === 'full' ? 50 : 8;
+const KILLS = IS_FULL ? 50 : 8;
 
 /**
  * When the leader is killed. The service holds the requests for which `holds` is true, and accepts the others. The kill comes `pause`

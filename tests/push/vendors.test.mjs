@@ -112,13 +112,12 @@ if (IS_ISOLATED) {
     }
   });
 } else {
-  it('the real push services, in a network namespace', (test) => {
+  it('the real push services, in a network namespace', () => {
     const isolated = (/** @type {string[]} */ ...command) => {
       const args = ['--map-root-user', '--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh', ...command];
       const env = { ...process.env, NODE_TEST_CONTEXT: undefined, PLAINSONG_ISOLATED: '1' };
       return spawnSync('unshare', args, { encoding: 'utf8', env });
     };
-    if (isolated('true').status !== 0) return test.skip('NOT TESTED: `unshare` and `ip` cannot create a network namespace');
     const { status, stdout, stderr } = isolated(process.execPath, '--test-reporter=spec', fileURLToPath(import.meta.url));
     return assert.equal(status, 0, stdout + stderr);
   });

@@ -1,4 +1,4 @@
-//! How thorough each test is, as set by `PLAINSONG_TIER`. The tier never decides whether a test runs: `#[ignore]` does.
+//! How thorough each test is, as set by `PLAINSONG_TIER`. The tier never decides whether a Rust test runs: `#[ignore]` does.
 
 #![allow(dead_code)] // Each test program uses only a part of this module.
 
