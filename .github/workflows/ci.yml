@@ -1,11 +1,44 @@
 name: CI
-on: [push, pull_request]
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
 permissions:
   contents: read
-jobs:
+defaults:
   run:
+    shell: bash
+jobs:
+  lint:
     runs-on: ubuntu-latest
+    container: rust:1-bookworm
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/setup
+      - run: .ci/run lint
+
+  cargo-test:
+    runs-on: ubuntu-latest
+    # This job installs no test tools, and has no privileges.
+    container: rust:1-bookworm
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/setup
+      - run: cargo test --locked
+
+  tests:
+    runs-on: ubuntu-latest
+    container:
+      image: rust:1-bookworm
+      # The tests create namespaces, loop devices and containers, and need a real disk for their temporary files.
+      options: --privileged --init --shm-size=2g
+      volumes:
+        - /tmp
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
-      - run: .ci/run
+      - uses: ./.github/actions/setup
+      - run: .ci/run tests
