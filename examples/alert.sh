@@ -3,7 +3,7 @@
 #
 # Usage:   examples/alert.sh alice make -C /srv/site backup      or, to a room that the account `cron` has joined:
 #          examples/alert.sh '#ops' make -C /srv/site backup
-# Setup:   the account `cron` (docs/ALERTS.md); PLAINSONG_SERVERS=host:port,host:port and PLAINSONG_PASSWORD, or a config.yaml here.
+# Setup:   the account `cron` (docs/integrations/jobs.md); PLAINSONG_SERVERS=host:port,host:port and PLAINSONG_PASSWORD, or a config.yaml here.
 
 to=$1
 shift

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Pages an account through ntfy, with the highest priority. In the ntfy app, allow that priority to override Do Not Disturb.
+# Pages an account through ntfy, with the highest priority. docs/using/on-call.md lists the settings that a muted phone needs.
 #
 # Setup:   oncall: { command: /etc/plainsong/page-ntfy.sh, rooms: ["#ops"] }      in config.yaml, and this file on all hosts, executable.
 #          /etc/plainsong/topics has a line for each account: its name, and a topic that nobody can guess, to which its phone subscribes.

@@ -15,7 +15,7 @@
 #   distant_400_ms    sites that are 400 ms apart found a cluster, serve, and replace their leader
 #   distant_paging    as paging_failover.sh: with 50 kills of the leader, no page is missed, and none is more than 2 s late
 #   distant_retries   a page that fails on the leader goes out within 30 s and without an election, also with a cut link or a dark site
-#   distant_senders   with each site dark in turn, the recipes of docs/ONCALL.md and docs/ALERTS.md deliver once, within 15 s;
+#   distant_senders   with each site dark in turn, the recipes of docs/integrations deliver once, within 15 s;
 #                     needs curl, nginx, openssl and prometheus-alertmanager
 # Usage:   scripts/distant_sites.sh [DRILL…] [--short] [OPTION…]
 #          Without a DRILL, all of them run. --short runs fewer rounds, and allows three times the time. See also kill_leader.sh.

@@ -14,7 +14,7 @@ pub fn run(input: &[u8]) {
     }
 }
 
-/// Checks a config against the rules of docs/OPERATIONS.md, independently of the parser.
+/// Checks a config against the rules of config.yaml, independently of the parser.
 fn check_invariants(config: &Config) {
     let is_field =
         |text: &str| !text.is_empty() && !text.contains(|c: char| c == '|' || c.is_whitespace() || c.is_control());

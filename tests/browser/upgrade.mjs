@@ -1,5 +1,5 @@
 // @ts-check
-// Pages in a real browser, behind the nginx of docs/PRODUCTION.md, while replicas of the release before are upgraded one by one.
+// Pages in a real browser, behind the nginx of docs/hosting/proxy.md, while replicas of the release before are upgraded one by one.
 // `PLAINSONG_RELEASED` names the program of that release.
 
 import assert from 'node:assert/strict';
@@ -32,7 +32,7 @@ after(end);
 
 /** Without a certificate, and at a port of its own. @param {import('node:test').TestContext} context */
 async function startProxy(context) {
-  const [, site] = readFileSync(new URL('../../docs/PRODUCTION.md', import.meta.url), 'utf8').match(/```nginx\n(.*?)```/s) ?? assert.fail('no config');
+  const [, site] = readFileSync(new URL('../../docs/hosting/proxy.md', import.meta.url), 'utf8').match(/```nginx\n(.*?)```/s) ?? assert.fail('no config');
   const here = site.replace(/10\.0\.0\.(\d):8001/g, (_, id) => `127.0.0.1:${replicas[id - 1].web}`)
     .replace('443 ssl', new URL(ADDRESS).host).replace('$host', '$http_host').replace(/ssl_certificate.*/g, '');
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((of) => `${of}_temp_path ${of};`).join(' ');

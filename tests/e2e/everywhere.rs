@@ -1,7 +1,7 @@
 //! What one replica has acknowledged, every replica shows: accounts, messages, histories, keys, and online accounts.
 //!
 //! Each request by itself is tested where it is decided (`chat/src/rules`, `crates/replica/src/session`), and each example of
-//! docs/PROTOCOL.md is played in [`crate::page`].
+//! docs/reference/protocol.md is played in [`crate::page`].
 //!
 //! Holds: A request with a key is done once, also when it is repeated on another replica or after a restart.
 //! Holds: Reads are current on every replica (linearizable).

@@ -1,4 +1,4 @@
-//! Every example of `docs/PROTOCOL.md`, played against real replicas from the first line to the last.
+//! Every example of `docs/reference/protocol.md`, played against real replicas from the first line to the last.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use drill::{Cluster, LineClient, STATUS_WAIT, wait_until};
 use crate::harness::{PATIENCE, alone, five};
 use crate::transcript::{Names, Step, steps};
 
-const PAGE: &str = include_str!("../../docs/PROTOCOL.md");
+const PAGE: &str = include_str!("../../docs/reference/protocol.md");
 
 /// The page at work: its terminals, and what was done to its cluster.
 struct Stage {
@@ -155,7 +155,7 @@ fn every_example_of_the_protocol_page_is_true() {
         away: Vec::new(),
     };
     for (number, step) in steps {
-        println!("docs/PROTOCOL.md:{number}: {step:?}");
+        println!("docs/reference/protocol.md:{number}: {step:?}");
         stage.play(step);
     }
     assert!(stage.away.is_empty() && stage.terminals.is_empty(), "the page leaves something open");

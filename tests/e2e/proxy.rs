@@ -1,4 +1,4 @@
-//! A real nginx in front of the web ports, with the config of docs/PRODUCTION.md.
+//! A real nginx in front of the web ports, with the config of docs/hosting/proxy.md.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,7 +10,7 @@ use crate::harness::{Killed, PATIENCE, together, with_web_ports};
 use crate::oncall_http::Team;
 use crate::web::{Page, get, post, web};
 
-const PAGE: &str = include_str!("../../docs/PRODUCTION.md");
+const PAGE: &str = include_str!("../../docs/hosting/proxy.md");
 /// The site on the page.
 const SITE: &str = "https://chat.example";
 

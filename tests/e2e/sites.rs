@@ -92,9 +92,9 @@ fn the_recipes_deliver_once_and_promptly_while_any_site_is_dark() {
 
 #[test]
 fn the_manual_has_the_recipes_that_the_drill_runs() {
-    let read =
-        |page| std::fs::read_to_string(format!("{}/docs/{page}", env!("CARGO_MANIFEST_DIR"))).expect("it exists");
-    let manual = ["ONCALL.md", "ALERTS.md"].map(read).concat();
+    let pages = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/integrations")).expect("it exists");
+    let manual: String =
+        pages.map(|page| std::fs::read_to_string(page.expect("it is listed").path()).expect("it is text")).collect();
     for recipe in drill::recipes::ALL {
         assert!(manual.contains(recipe), "crates/drill/src/recipes.rs differs from the manual:\n{recipe}");
     }

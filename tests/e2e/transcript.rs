@@ -1,6 +1,6 @@
 //! Examples in a document, as steps that can be run: read out of its fenced blocks, and compared line by line.
 //!
-//! The form is the one that `docs/PROTOCOL.md` explains to its readers in its first section. What no two clusters have in
+//! The form is the one that `docs/reference/protocol.md` explains to its readers in its first section. What no two clusters have in
 //! common is matched by shape and remembered: ids, times, the cluster's name and id. The same one on the page is the same one
 //! in the run, everywhere, and a greater id on the page is a greater one in the run. All else must be there to the
 //! letter, but for the numbers within the human text after a code.

@@ -1,5 +1,5 @@
 // @ts-check
-// Runs The Lounge, and uses it as its web page does: fills in the form for a new network with the settings of docs/IRC.md.
+// Runs The Lounge, and uses it as its web page does: fills in the form for a new network with the settings of docs/using/irc.md.
 //
 //     node lounge.mjs HOME WEB_PORT IRC_PORT ACCOUNT PASSWORD
 //

@@ -1,4 +1,4 @@
-//! The installation of docs/PRODUCTION.md on three hosts with public addresses, against a real ACME server. Its certificates last for a
+//! The installation of docs/hosting/install.md on three hosts with public addresses, against a real ACME server. Its certificates last for a
 //! minute, so the test also sees their renewal: while a host is down, and while the authority is.
 //!
 //! Holds: The keys of automatic certificates and of their account appear in no replay log, backup, report or diagnostic output.

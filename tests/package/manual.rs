@@ -1,18 +1,28 @@
-//! Runs the commands of docs/PRODUCTION.md as they are printed there.
+//! Runs the commands of docs/hosting as they are printed there.
 
 use crate::hosts::Hosts;
 
-const PAGE: &str = include_str!("../../docs/PRODUCTION.md");
+const INSTALL: &str = include_str!("../../docs/hosting/install.md");
+const PAGES: [&str; 7] = [
+    INSTALL,
+    include_str!("../../docs/hosting/accounts.md"),
+    include_str!("../../docs/hosting/backups.md"),
+    include_str!("../../docs/hosting/certificates.md"),
+    include_str!("../../docs/hosting/replicas.md"),
+    include_str!("../../docs/hosting/troubleshooting.md"),
+    include_str!("../../docs/hosting/upgrades.md"),
+];
 
-/// Returns the scripts below a heading or a bold beginning of the page, each with the place that its first line names.
+/// Returns the scripts below a heading or a bold beginning of a paragraph, each with the place that its first line names.
 pub fn scripts(below: &str) -> Vec<(&'static str, &'static str)> {
-    let (_, text) = PAGE.split_once(below).unwrap_or_else(|| panic!("the page has no {below}"));
+    let found = PAGES.iter().find_map(|page| page.split_once(below));
+    let (_, text) = found.unwrap_or_else(|| panic!("no page has {below}"));
     let end = ["\n## ", "\n### ", "\n**"].iter().filter_map(|next| text.find(next)).min().unwrap_or(text.len());
     let blocks = text[..end].split("```sh\n# on ").skip(1);
     blocks.map(|block| block.split_once("\n```").expect("it ends").0.split_once('\n').expect("a place")).collect()
 }
 
-/// Runs the scripts below a heading or a bold beginning of the page, each on the hosts that it names. Returns what they have printed.
+/// Runs the scripts below a heading or a bold beginning of a paragraph, each on the hosts that it names. Returns what they have printed.
 pub fn follow(hosts: &Hosts, below: &str) -> String {
     eprintln!("{below}");
     let mut printed = String::new();
@@ -31,7 +41,7 @@ pub fn follow(hosts: &Hosts, below: &str) -> String {
 
 #[test]
 fn the_installation_takes_at_most_ten_commands_apart_from_the_package() {
-    let (_, text) = PAGE.split_once("\n## Installation").expect("the page has this section");
+    let (_, text) = INSTALL.split_once("\n## Installation").expect("the page has this section");
     let (text, _) = text.split_once("\n## ").expect("another section follows");
     let blocks = text.split("```sh\n").skip(1).map(|block| block.split_once("\n```").expect("it ends").0);
     let count = |block: &str| {
@@ -39,5 +49,5 @@ fn the_installation_takes_at_most_ten_commands_apart_from_the_package() {
         commands * if block.starts_with("# on each host") { 3 } else { 1 }
     };
     assert_eq!(blocks.map(count).sum::<usize>(), 6);
-    assert!(PAGE.contains("in six commands"));
+    assert!(INSTALL.contains("in six commands"));
 }

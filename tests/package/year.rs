@@ -1,4 +1,4 @@
-//! A year of three hosts in a minute, by the commands of docs/PRODUCTION.md for a private network, while a program writes to a room.
+//! A year of three hosts in a minute, by the commands of docs/hosting for a private network, while a program writes to a room.
 //!
 //! After each step, what `status --check` promises is compared with the truth: one more replica is killed, and a message is sent.
 
@@ -160,10 +160,10 @@ fn a_year_by_the_commands_of_the_page_loses_no_message() {
             year.does("**To renew the certificate**");
             fills_a_disk(&year);
             year.hosts.get(3).is_lost();
-            year.does("### A host is lost");
+            year.does("## Replacing a host");
             year.hosts.get(3).run("nft list table inet plainsong");
             year.holds("a lost host");
-            year.does("### A new release");
+            year.does("## Installing a new release");
             year.holds("an upgrade");
             moves(&year);
             year.holds("a move");
@@ -173,7 +173,7 @@ fn a_year_by_the_commands_of_the_page_loses_no_message() {
             reports(&year);
             // It has what was acknowledged before it began.
             let before = year.stored.lock().expect("nobody panics").clone();
-            year.does("**A backup**");
+            year.does("## A daily backup");
             let said = year.hosts.get(1).run("sleep 1; /etc/cron.daily/plainsong");
             assert_eq!(said, "", "cron sends a mail only if a backup fails");
             drop(end);
@@ -185,7 +185,7 @@ fn a_year_by_the_commands_of_the_page_loses_no_message() {
             assert!(shown.is_sorted_by(|one, next| one < next), "each stands there once, in order: {shown:?}");
             eprintln!("{} messages are there", shown.len());
         });
-        year.does("### A person leaves the team");
+        year.does("## A person leaves the team");
     });
 }
 
@@ -237,7 +237,7 @@ fn works_as_root(year: &Year) {
 fn reports(year: &Year) {
     let [one, two] = [1, 2].map(|id| year.hosts.get(id));
     two.run("echo 'request_timeout_ms: 4000' >> /etc/plainsong/config.yaml");
-    year.does("### Something is wrong");
+    year.does("## Reporting a bug");
     let report = one.run("cat ticket.txt");
     assert!(report.contains("== Configs\nrequest_timeout_ms: 3000 on 1, 3; 4000 on 2\n\n"), "{report}");
     assert!(report.contains("$ ssh host3.chat.example plainsong --version\nplainsong 0."), "{report}");
@@ -260,7 +260,7 @@ fn fills_a_disk(year: &Year) {
 
 /// The steps of the page before and after the hosts get their addresses.
 fn moves(year: &Year) {
-    let steps = scripts("### All hosts get new addresses");
+    let steps = scripts("## Changing the addresses of all hosts");
     let [before, after] = steps[..] else { panic!("two steps") };
     for host in year.hosts.all() {
         let _ = host.run(before.1);
@@ -282,7 +282,7 @@ fn loses_all(year: &Year) {
     }
     // As when root copies it back from another place.
     year.hosts.get(1).run("chown -R root:root /var/backups/plainsong");
-    year.does("### All disks are lost");
+    year.does("## Restoring the cluster");
     for id in [2, 3] {
         year.hosts.get(1).run(&format!("plainsong setup -i {id} --via 'ssh {{host}}'"));
         let host = year.hosts.get(1);

@@ -1,5 +1,5 @@
 // @ts-check
-// A connection that speaks the line protocol (docs/PROTOCOL.md). It reads only final lines, unless a test asks for the others.
+// A connection that speaks the line protocol (docs/reference/protocol.md). It reads only final lines, unless a test asks for the others.
 
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';

@@ -1,4 +1,4 @@
-//! Tests the table in docs/SURVIVES.md: which failures a cluster of 1, 3, 5 or 7 replicas survives, in both modes.
+//! Tests the table in docs/reference/guarantees.md: which failures a cluster of 1, 3, 5 or 7 replicas survives, in both modes.
 //!
 //! Holds: The cluster survives the failures in the table above.
 

@@ -5,7 +5,7 @@
 
 use crate::source::Source;
 
-pub const PAGE: &str = "docs/SURVIVES.md";
+pub const PAGE: &str = "docs/reference/guarantees.md";
 const SECTION: &str = "\n## Promises\n";
 
 /// The files that test the central guarantees on real replicas. A plain `cargo test` must run a test of each.

@@ -136,7 +136,7 @@ pub struct NodeStatus {
     pub leader: Option<ReplicaId>,
 }
 
-/// The role of a replica, as the `status` request shows it (see `docs/PROTOCOL.md`).
+/// The role of a replica, as the `status` request shows it (see `docs/reference/protocol.md`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeRole {
     /// Replicates its log, and decides what is committed.

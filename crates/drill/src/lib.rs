@@ -8,7 +8,7 @@
 //! A [`Drill`] runs on a [`DrillRun`]: a cluster with a writer that continues during the faults. [`picture`] draws its timeline.
 //!
 //! Every wait has a condition and a deadline, and no verdict relies on a replica's own log or files. This crate imports nothing of the
-//! server, so that it cannot share a mistake with what it tests. It implements the protocol from docs/PROTOCOL.md alone.
+//! server, so that it cannot share a mistake with what it tests. It implements the protocol from docs/reference/protocol.md alone.
 
 mod cleanup;
 mod client;

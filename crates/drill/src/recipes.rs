@@ -1,4 +1,4 @@
-//! The recipes of docs/ONCALL.md and docs/ALERTS.md that a drill runs. A test checks that those pages contain them word for word.
+//! The recipes of docs/integrations that a drill runs. A test checks that those pages contain them word for word.
 
 /// The route of an Alertmanager that pages.
 pub const ALERTMANAGER_ROUTE: &str = "route:

@@ -1,5 +1,5 @@
 //! The IRC gateway: it translates between IRC and the line protocol, and decides nothing about the chat. Each IRC connection has a
-//! client of the library `plainsong-client`. `docs/IRC.md` describes what users see.
+//! client of the library `plainsong-client`. `docs/using/irc.md` describes what users see.
 //!
 //! ```text
 //! IRC client ── bytes ──> driver ── bytes, events, time ──> Translator ── polls ──> Dialog

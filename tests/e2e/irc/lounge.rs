@@ -1,4 +1,4 @@
-//! The Lounge, set up as docs/IRC.md says. `tests/irc/lounge.mjs` runs it, and uses it as its web page does.
+//! The Lounge, set up as docs/using/irc.md says. `tests/irc/lounge.mjs` runs it, and uses it as its web page does.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};

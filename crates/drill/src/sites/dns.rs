@@ -15,7 +15,7 @@ use crate::DrillError;
 use crate::enclosure::need;
 use crate::network::{ROUTER_ADDRESS, address};
 
-/// The DNS name that leads to all sites. It and the names of the hosts are those of docs/PRODUCTION.md.
+/// The DNS name that leads to all sites. It and the names of the hosts are those of docs/hosting/install.md.
 pub const COMMON_NAME: &str = "chat.example";
 const RESOLV_CONF: &str = "/etc/resolv.conf";
 /// The file that is mounted over [`RESOLV_CONF`]. The enclosure has a `/run` of its own.

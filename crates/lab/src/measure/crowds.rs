@@ -38,7 +38,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 const PER_ADDRESS: usize = 5_000;
 /// The size of a client's read buffer. It reads only short lines.
 const BUFFER_BYTES: usize = 1024;
-/// The requests that the web client sends after its login, as docs/PROTOCOL.md advises.
+/// The requests that the web client sends after its login, as docs/reference/protocol.md advises.
 const WEB_CLIENT_REQUESTS: [&str; 7] =
     ["ack|0", "status", "ticket", "chats", "history|#all||60", "deliver|200", "members|#all"];
 

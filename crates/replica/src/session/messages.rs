@@ -226,7 +226,7 @@ pub struct ListenerStatus {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DetailStatus {
     pub id: u16,
-    /// The subject, such as `disk`, `lacks` or `link`. docs/PROTOCOL.md lists them.
+    /// The subject, such as `disk`, `lacks` or `link`. docs/reference/protocol.md lists them.
     pub what: &'static str,
     /// What is known about that subject, such as `full`.
     pub value: Cow<'static, str>,

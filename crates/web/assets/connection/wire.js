@@ -1,5 +1,5 @@
 // @ts-check
-// Lines of docs/PROTOCOL.md, and what their codes mean to a person. Pure.
+// Lines of docs/reference/protocol.md, and what their codes mean to a person. Pure.
 
 /** The line break inside a text: one line on the wire, no escapes. */
 export const BREAK = '\u2028';
