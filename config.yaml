@@ -1,6 +1,7 @@
 # This file configures a cluster, and is read by both its replicas and its clients. `plainsong cluster` runs all of its replicas on this
 # machine, and `plainsong server -i 3` runs one of them. If you built from source, the program is `target/release/plainsong`.
 # Only `replicas` is required. Every other setting defaults to the value shown here. Check your changes with `plainsong check-config`.
+# Relative paths start at this file's directory. docs/reference/settings.md leads to the manual's page for each setting.
 
 # The name of the cluster. Clients see it in the greeting. It must not contain spaces or `|`.
 cluster: plainsong
@@ -17,7 +18,7 @@ replication: quorum
 secret: ""
 
 # A file that contains the secret, as an alternative to `secret`. With it, you can let clients read the config. Only the user that runs the
-# replicas should be able to read the secret file. A relative path starts at this config's directory. Leave it empty to use no file.
+# replicas should be able to read the secret file. Leave it empty to use no file.
 secret_file: ""
 
 # Which connections between replicas are encrypted.
@@ -33,7 +34,7 @@ peer_tls: between-hosts
 #   `web_url: https://chat.example`.
 # - `tls_port` (optional) is like `port`, but uses TLS, and requires `tls` or `acme` below. If a replica has one, `plainsong client` uses
 #   no other port.
-# - `irc_port` (optional) serves IRC clients; see docs/IRC.md. With `tls` or `acme`, it accepts only TLS connections.
+# - `irc_port` (optional) serves IRC clients; see docs/using/irc.md. With `tls` or `acme`, it accepts only TLS connections.
 # - `http_port` (optional; usually 80) redirects browsers to HTTPS, and answers the challenges of `acme` below. It requires `tls` or `acme`.
 # - `bind: 0.0.0.0` (optional) listens on all addresses. Add it if the host cannot listen on the address by which others reach it.
 replicas:
@@ -49,17 +50,17 @@ avoid_as_leader: []
 
 # The TLS certificate of this host. `cert` is a PEM file with the certificate and its intermediate certificates, and `key` is a PEM file
 # with its private key. With them, `web_port` serves HTTPS; without them, clients and browsers connect unencrypted. Replicas load renewed
-# files within ten seconds, without a restart. Relative paths start at this config's directory.
+# files within ten seconds, without a restart.
 # `ca` (optional) is a PEM file with the certificate of your own certificate authority. `client`, `send`, `status` and `bench` then trust
 # every replica whose certificate it has issued. A config that only clients read needs neither `cert` nor `key`.
 # tls: { cert: /etc/plainsong/fullchain.pem, key: /etc/plainsong/privkey.pem, ca: /etc/plainsong/ca.pem }
 
-# Automatic certificates, in place of `tls.cert` and `tls.key`. `plainsong init` writes this section; see docs/PRODUCTION.md. Each replica
+# Automatic certificates, in place of `tls.cert` and `tls.key`. `plainsong init` writes this section. Each replica
 # orders a certificate for the DNS names in its `host` and `web_url`, and renews it after half of its lifetime. Every replica needs an
-# `http_port` that the internet reaches as port 80. Release 0.4 and earlier refuse a config with this section.
+# `http_port` that the internet reaches as port 80.
 # - `accept_terms` must be `true`: you agree to the authority's terms. Those of Let's Encrypt are at https://letsencrypt.org/repository/.
 # - `names` lists the DNS names that lead to all hosts. Each certificate has them too. Add them to `web.origins` as well.
-# - `account_key` is a PEM file with a P-256 private key. All hosts need the same one. A relative path starts at this config's directory.
+# - `account_key` is a PEM file with a P-256 private key. All hosts need the same one.
 # - `directory` is the URL of the authority's ACME directory. If your own authority has signed that server's certificate, set `tls.ca`.
 # - `retry_seconds` limits failed validations of the whole cluster to one in this time, on average. Let's Encrypt requires at least 720.
 # acme:
@@ -95,8 +96,8 @@ election_timeout_max_ms: 500
 # How long a request waits for a leader before the client gets `retry|NO_LEADER`.
 request_timeout_ms: 3000
 
-# The directory for the data: replica N keeps its log and its state in the subdirectory N. A relative path starts at this config's
-# directory, and `~/` stands for your home directory. Environment variables are not expanded.
+# The directory for the data: replica N keeps its log and its state in the subdirectory N. `~/` stands for your home directory.
+# Environment variables are not expanded.
 data_dir: data
 
 limits:
@@ -153,17 +154,16 @@ log:
   keep_entries: 0
   keep_days: 0
   # Every `forget_days` days, each replica cuts its log and rewrites its files, so that removed messages leave the disks; 0 means never.
-  # This also deletes the archive. See docs/ERASING.md. Release 0.4.0 refuses this key, so set it after all replicas are upgraded.
+  # This also deletes the archive. See docs/hosting/erasing.md.
   # forget_days: 30
   # The directory in which log entries are archived before they are removed. Replica N writes them to compressed files in the subdirectory
-  # N, which `plainsong log`, `replay` and `verify` also read. A relative path starts at this config's directory. Leave it empty to keep no
-  # archive.
+  # N, which `plainsong log`, `replay` and `verify` also read. Leave it empty to keep no archive.
   archive: ""
 
 accounts:
   # Who may create accounts. The leader's value applies.
   # - `open`: anyone who can reach a replica.
-  # - `closed`: only the operator, with `plainsong account create NAME`. Others get `err|FORBIDDEN`.
+  # - `closed`: the operator, with `plainsong account create NAME`, and anyone who has an admin's invitation. Others get `err|FORBIDDEN`.
   signup: open
   # Whether every account needs a password. If `true`, an account cannot be created without one, and nobody can log in to an account that
   # has none until you set one with `plainsong account password NAME`.
@@ -176,13 +176,12 @@ accounts:
 # A program that notifies users who are away. The leader runs `command` when a user has neither read nor written anything for
 # `after_minutes`, and a direct message or a mention has been waiting for that long. It runs only once until the user returns. Its arguments
 # are the account's name, the number of messages, and each of their senders. Chats with the notification level `nothing` are ignored. Up to
-# four programs run at a time, each for at most 30 seconds. A relative path starts at this config's directory. Leave `command` empty to run
-# nothing.
+# four programs run at a time, each for at most 30 seconds. Leave `command` empty to run nothing.
 away:
   command: ""
   after_minutes: 10
 
-# Web Push, with which the leader notifies phones and closed browser tabs of unread messages that alert their account. Notifications pass
+# Web Push, with which the leader notifies phones and closed browser tabs of unread messages. Notifications pass
 # through the browser vendors' push services, which see neither names nor message texts. All replicas need the same values.
 push:
   # The push services to which replicas may connect. Each is a host name, or `*.name` for all its subdomains, followed by `:port` if the
@@ -195,16 +194,14 @@ push:
   # taken. Apple refuses all notifications if the address is missing or names a local host.
   contact: ""
 
-# On-call paging; see docs/ONCALL.md. Everything except the command works in every room without this section. Give all replicas the same values;
-# `plainsong status` says if they differ. Release 0.4 and earlier refuse a config with this section: add it only when all hosts are upgraded.
-# - `command` is a program that wakes a silenced phone, such as examples/page-ntfy.sh. The leader runs it for each page. Its arguments are
-#   the account, the room, the id of the oldest incident, the number of incidents, and a link. The incident's text is on standard input. Up
-#   to eight programs run at a time, each for at most 30 seconds. A relative path starts at this config's directory.
+# On-call paging; see docs/hosting/paging.md. Everything except the command and the watchdog works without this section. Give all replicas
+# the same values; `plainsong status` says if they differ.
+# - `command` is a program that wakes a silenced phone, such as examples/page-ntfy.sh. The leader runs it for each page.
 # - `rooms` lists the rooms for which the command runs, each in quotes, as in `["#ops"]`. A command requires at least one. Create these
-#   rooms and make them closed, because every member can trigger pages, which may cost you money.
+#   rooms and make them private, because every member can trigger pages, which may cost you money.
 # - `min_seconds` is the shortest duration that a request may use, for example as `escalate`. It must be between 1 and 31622400 (366 days).
 # - `watchdog_url` is a dead man's switch, such as a check at Healthchecks. The leader requests it every `watchdog_seconds` (1 to 86400), but
-#   only while paging works. The URL is a secret. Release 0.5.0 refuses both keys.
+#   only while paging works. The URL is a secret.
 # oncall:
 #   command: ""
 #   rooms: []

@@ -13,5 +13,5 @@ data_dir: /var/lib/plainsong
 replicas:
   - { id: 1, host: 127.0.0.1, port: 5001, internal_port: 7001, web_port: 8001 }
 
-# `closed`: only the operator creates accounts, with `plainsong account create NAME`.
+# `closed`: a new account needs `plainsong account create NAME`, or an admin's invitation.
 accounts: { signup: open }
