@@ -96,7 +96,7 @@ pub use rules::outcome::Outcome;
 pub use rules::quota::Quota;
 pub use rules::retention::EXACT_RETENTION_FORMAT;
 pub use rules::retention::legacy::protect_earlier_history;
-pub use rules::{Effect, apply, predict_outcome};
+pub use rules::{Effect, SAFEGUARDS_FORMAT, apply, predict_outcome};
 pub use storage::Storage;
 pub use storage::accounts::{Account, AccountStorage};
 pub use storage::activity::{ActivityRecord, ActivityStorage};

@@ -46,6 +46,8 @@ pub(crate) const ROOM_ORIGINS_FORMAT: u64 = 1;
 pub(crate) const MESSAGE_FACTS_FORMAT: u64 = 2;
 /// The first log format that records the activity of accounts: their last login, and whether they are away.
 pub(crate) const ACTIVITY_FORMAT: u64 = 5;
+/// The first log format in which no room with other people's messages is deleted as a side effect, or passes to a suspended account.
+pub const SAFEGUARDS_FORMAT: u64 = 16;
 
 /// Why a rule or a query has no result. `?` passes on both.
 pub(crate) enum RuleError<E> {

@@ -38,7 +38,7 @@ enum RoomAction {
         /// The name of the room, quoted for the shell: '#ops'
         #[arg(value_parser = Name::fold_known_room)]
         name: Name,
-        /// The member that becomes the owner
+        /// The member that becomes the owner, or any account if the room has no members
         #[arg(value_parser = Name::fold)]
         owner: Name,
         #[command(flatten)]

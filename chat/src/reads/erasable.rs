@@ -7,7 +7,7 @@ use std::fmt;
 use super::by_time::Timeline;
 use crate::grammar::number;
 use crate::limits::{ERASE_IDS_MAX, SENDER_SCAN_MAX};
-use crate::requests::rooms::changes::account_exists;
+use crate::requests::rooms::abandoned::account_exists;
 use crate::requests::rooms::room;
 use crate::rules::command::parse_ids;
 use crate::rules::erasure::stored_message;

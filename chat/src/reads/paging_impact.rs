@@ -6,13 +6,13 @@ use std::fmt;
 
 use super::erasable::{ErasureSearch, ErasureTarget};
 use crate::grammar::number;
-use crate::requests::rooms::changes::account_exists;
-use crate::{AccountId, Incident, MessageId, Name, Room, Storage, split_field};
+use crate::requests::rooms::abandoned;
+use crate::{AccountId, Incident, Name, Room, Storage, split_field};
 
 /// The maximum number of rooms that one query examines.
 const ROOMS_MAX: usize = 128;
-/// A query ends with the room that brings the examined incidents and heartbeats to this number.
-const EXAMINED_MAX: u64 = 500;
+/// A query ends with the room that brings the examined incidents, heartbeats and messages to this number.
+const EXAMINED_MAX: usize = 500;
 /// How many characters of an incident's text identify it.
 const TEXT_CHARS_MAX: usize = 80;
 
@@ -92,8 +92,8 @@ pub(super) fn search<S: Storage>(storage: &S, search: &ImpactSearch) -> Result<P
     let mut examined = 0;
     for (id, rooms) in storage.paging_rooms(search.after, ROOMS_MAX)?.into_iter().zip(1..) {
         if let Some(room) = storage.room(id)? {
-            impacts.extend(impacts_on(storage, &room, deleted, erasure)?);
-            examined += storage.incidents_count(id)? + storage.job_heartbeats_count(id)?;
+            impacts.extend(impacts_on(storage, &room, deleted, erasure, &mut examined)?);
+            examined += (storage.incidents_count(id)? + storage.job_heartbeats_count(id)?) as usize;
         }
         if examined >= EXAMINED_MAX || rooms == ROOMS_MAX {
             return Ok(PagingImpacts { impacts, next: Some(id) });
@@ -108,10 +108,14 @@ fn impacts_on<S: Storage>(
     room: &Room,
     deleted: Option<AccountId>,
     erasure: Option<&ErasureSearch>,
+    examined: &mut usize,
 ) -> Result<Vec<PagingImpact>, S::Error> {
     let mut impacts = Vec::new();
     let mut add = |kind, subject| impacts.push(PagingImpact { kind, room: room.name.to_string(), subject });
-    let room_ends = deleted.map_or(Ok(false), |deleted| is_deleted_with(storage, room, deleted))?;
+    let room_ends = match deleted {
+        Some(deleted) => deleted == room.id || abandoned::ends_with(storage, room, deleted, examined)?,
+        None => false,
+    };
     for incident in storage.incidents(room.id)? {
         if room_ends || erasure.map_or(Ok(false), |erasure| is_erased(storage, &incident, erasure))? {
             add(ImpactKind::IncidentEnds, describe(storage, &incident)?);
@@ -136,17 +140,6 @@ fn impacts_on<S: Storage>(
         }
     }
     Ok(impacts)
-}
-
-/// Returns whether deleting a room or an account deletes `room`. An account first leaves its rooms, and then takes along the empty rooms
-/// that count as its own.
-fn is_deleted_with<S: Storage>(storage: &S, room: &Room, deleted: AccountId) -> Result<bool, S::Error> {
-    let is_creator = room.creator == Some(deleted);
-    if room.members == 1 && storage.member(room.id, deleted)?.is_some() {
-        let becomes_creator = room.owner == Some(deleted) && !account_exists(storage, room.creator)?;
-        return Ok(!room.open || room.newest == MessageId(0) || is_creator || becomes_creator);
-    }
-    Ok(room.id == deleted || room.members == 0 && is_creator)
 }
 
 fn is_erased<S: Storage>(storage: &S, incident: &Incident, erasure: &ErasureSearch) -> Result<bool, S::Error> {

@@ -93,7 +93,7 @@ pub(crate) fn delete<S: Storage>(
     let account = storage.account(&me.name)?.filter(|account| account.id == me.id);
     let account = account.ok_or(Refused(ErrCode::NoSuchUser))?;
     entry.revoke_links_of(storage, account.id)?;
-    if entry.leave_some_rooms(storage, account.id)? || entry.delete_empty_rooms(storage, me)? {
+    if entry.leave_some_rooms(storage, account.id)? || entry.release_abandoned_rooms(storage, me)? {
         return Ok(Outcome::DeletionPending);
     }
     storage.remove_account(&account)?;
@@ -148,7 +148,10 @@ pub(crate) fn apply_operator_change<S: Storage>(
             create(storage, account)
         }
         (AccountChange::EndRoom, _) => Ok(entry.end(storage, &Name::operator(), &room(storage, name)?)?),
-        (AccountChange::Owner(owner), _) => entry.appoint_owner(storage, &Name::operator(), name, owner),
+        (AccountChange::Owner(owner), _) => {
+            entry.admit_if_abandoned(storage, name, owner)?;
+            entry.appoint_owner(storage, &Name::operator(), name, owner)
+        }
         (AccountChange::CloseById(id), found) if found.as_ref().is_none_or(|found| found.id != *id) => {
             let was_deleted = storage.name_of(*id)?.as_ref() == Some(name);
             if was_deleted { Ok(Outcome::Deleted) } else { Err(Refused(ErrCode::NoSuchUser)) }

@@ -1,6 +1,6 @@
 //! Looks up a message on behalf of an account, which finds only messages that it may see.
 
-use crate::requests::rooms::changes::account_exists;
+use crate::requests::rooms::abandoned::account_exists;
 use crate::rules::{ApplyContext, OrRefused, Refused, catch_refusal};
 use crate::{AccountId, Effect, ErrCode, EventKind, Message, MessageId, Name, Storage};
 

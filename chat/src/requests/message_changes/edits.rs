@@ -1,6 +1,6 @@
 //! The rules of `edit` and `unsend`, by which the sender changes or removes a message for everybody.
 
-use crate::requests::rooms::changes::account_exists;
+use crate::requests::rooms::abandoned::account_exists;
 use crate::requests::visible::{VisibleMessage, visible_message, visible_or_sent_message};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{ErrCode, EventKind, Fact, IdRange, MessageId, Principal, Quota, Storage, Text};

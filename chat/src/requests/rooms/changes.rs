@@ -4,6 +4,7 @@
 
 use std::fmt::{self, Write};
 
+use super::abandoned;
 use super::ownership::{self, take_offer};
 use super::plan::{Plan, other_member, plan};
 use crate::limits::{LEAVE_BATCH_ROOMS_MAX, READD_INTERVAL_MILLIS, TOPIC_BYTES_MAX};
@@ -11,7 +12,7 @@ use crate::requests::change::Rule;
 use crate::requests::choices;
 use crate::requests::numbers::{END, JOIN, LEAVE, SET};
 use crate::requests::paging::notices::Loss;
-use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused};
+use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused, SAFEGUARDS_FORMAT};
 use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or_no, topic_by_word, yes_or_no};
 use crate::{
     AccountId, Choice, Departure, Done, Effect, ErrCode, EventKind, Level, MemberRecord, MessageId, Millis, Name,
@@ -231,6 +232,17 @@ impl ApplyContext<'_> {
         Ok(Outcome::RoomSet)
     }
 
+    /// Adds the account to the room if that has no members. Nobody else could let it into an abandoned private room.
+    pub fn admit_if_abandoned<S: Storage>(&mut self, storage: &mut S, room: &Name, name: &Name) -> OrRefused<(), S> {
+        let room = super::room(storage, room)?;
+        if room.members == 0 && storage.format_version() >= SAFEGUARDS_FORMAT {
+            let id = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
+            let newcomer = Principal { name: name.clone(), id };
+            self.enter(storage, &newcomer, room, &newcomer)?;
+        }
+        Ok(())
+    }
+
     pub fn end<S: Storage>(&mut self, storage: &mut S, by: &Name, room: &Room) -> Result<Outcome, S::Error> {
         storage.remove_room(room)?;
         self.effects.push(Effect::Ended(self.event(&room.name, EventKind::Ended, by, "")));
@@ -257,8 +269,7 @@ impl ApplyContext<'_> {
         }
         storage.set_member(room.id, &RoomMember { account, name, joined: self.index, added_by, read })?;
         room.members += 1;
-        let giver = if take_offer(storage, &room)? { room.owner.take() } else { None };
-        room.owner = room.owner.or(Some(who.id));
+        let giver = ownership::pass_to_newcomer(storage, &mut room, who.id)?;
         storage.set_room(&room)?;
         let event = self.event(
             &room.name,
@@ -273,8 +284,7 @@ impl ApplyContext<'_> {
         Ok(Outcome::Joined(room.members))
     }
 
-    /// Removes a member. If it was the owner, another member inherits the room. A room without members is
-    /// deleted, unless it is open and has messages.
+    /// Removes a member. If it was the owner, another member inherits the room.
     fn leave<S: Storage>(
         &mut self,
         storage: &mut S,
@@ -298,19 +308,15 @@ impl ApplyContext<'_> {
             storage.set_departure(&Departure { room: room.id, account: member.account, added_by }, true)?;
         }
         room.members = room.members.saturating_sub(1);
-        if room.members == 0 && (!room.open || room.newest == MessageId(0)) {
-            return storage.remove_room(&room);
+        if room.members == 0 {
+            if abandoned::ends_when_left(storage, &room) {
+                return storage.remove_room(&room);
+            }
+            room.creator = abandoned::creator_after(storage, &room, member.account)?;
         }
         if room.owner == Some(member.account) {
             let next = ownership::choose_heir(storage, &room)?;
             room.owner = next.as_ref().map(|next| next.account);
-            if next.is_none()
-                && storage.format_version() >= ROOM_ORIGINS_FORMAT
-                && !account_exists(storage, room.creator)?
-            {
-                // An empty room must always count towards the limit of an existing account.
-                room.creator = Some(member.account);
-            }
             if let Some(next) = next {
                 let event = self.event(&room.name, EventKind::Owner, &member.name, next.name.as_str());
                 self.effects.push(Effect::Event(event));
@@ -330,27 +336,4 @@ impl ApplyContext<'_> {
         }
         Ok(is_full)
     }
-
-    /// As a step in deleting the account `creator`, deletes one batch of the rooms that it created and that have no
-    /// members. Such rooms count towards their creator's limit on rooms, and afterwards no limit would cover them.
-    /// Returns whether there may be more.
-    pub fn delete_empty_rooms<S: Storage>(&mut self, storage: &mut S, creator: &Principal) -> Result<bool, S::Error> {
-        if storage.format_version() < ROOM_ORIGINS_FORMAT {
-            return Ok(false);
-        }
-        let rooms = storage.empty_rooms_of(creator.id, LEAVE_BATCH_ROOMS_MAX)?;
-        for id in &rooms {
-            if let Some(room) = storage.room(*id)? {
-                self.end(storage, &creator.name, &room)?;
-            }
-        }
-        Ok(rooms.len() == LEAVE_BATCH_ROOMS_MAX)
-    }
-}
-
-/// Returns whether the account still exists. `None` counts as an account that does not.
-pub(crate) fn account_exists<S: Storage>(storage: &S, account: Option<AccountId>) -> Result<bool, S::Error> {
-    let Some(account) = account else { return Ok(false) };
-    let name = storage.name_of(account)?;
-    Ok(name.map(|name| storage.account_id(&name)).transpose()?.flatten() == Some(account))
 }

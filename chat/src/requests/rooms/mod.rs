@@ -13,6 +13,7 @@ use crate::{
     Text, split_field,
 };
 
+pub(crate) mod abandoned;
 pub(crate) mod changes;
 pub(crate) mod messages;
 pub(crate) mod ownership;

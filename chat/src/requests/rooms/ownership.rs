@@ -3,7 +3,7 @@
 //! A program that creates a room for its alerts should not end up as its owner. So a member can decline to inherit a room, and
 //! an owner that offers a room declines it too.
 
-use crate::{AccountId, Choice, MemberRecord, Room, RoomMember, Storage};
+use crate::{AccountId, Choice, MemberRecord, Room, RoomMember, SAFEGUARDS_FORMAT, Storage};
 
 /// The first log format (version of the replicated log's rules) in which a room can be put on offer, so that the next
 /// account that joins it becomes its owner.
@@ -45,19 +45,66 @@ pub(super) fn set_declines<S: Storage>(
     storage.set_member_record(room, member, &MemberRecord { declines, ..record })
 }
 
-/// Chooses the owner of a room whose owner has left: the member that joined first, of those that do not decline. If all decline, the
-/// first of them keeps the room until the next account joins.
+/// Returns whether the account can become an owner without being named. A suspended one could not manage the room.
+fn is_eligible<S: Storage>(storage: &S, account: AccountId) -> Result<bool, S::Error> {
+    Ok(storage.format_version() < SAFEGUARDS_FORMAT || !storage.is_suspended(account)?)
+}
+
+/// Gives the room to a new member if it is on offer or has no owner. Returns the owner who offered it, if any.
+pub(super) fn pass_to_newcomer<S: Storage>(
+    storage: &mut S,
+    room: &mut Room,
+    newcomer: AccountId,
+) -> Result<Option<AccountId>, S::Error> {
+    // Anybody can join an open room, and an owner can delete its history. An import adds its members before it opens the room.
+    let awaits_appointment =
+        room.owner.is_none() && room.creator.is_none() && room.open && storage.format_version() >= SAFEGUARDS_FORMAT;
+    if awaits_appointment || !is_eligible(storage, newcomer)? {
+        return Ok(None);
+    }
+    let giver = if take_offer(storage, room)? { room.owner.take() } else { None };
+    room.owner = room.owner.or(Some(newcomer));
+    Ok(giver)
+}
+
+/// Chooses the owner of a room whose owner has left: the eligible member that joined first, of those that do not decline. If all decline,
+/// the first of them keeps the room until the next account joins.
 pub(super) fn choose_heir<S: Storage>(storage: &mut S, room: &Room) -> Result<Option<RoomMember>, S::Error> {
     if storage.format_version() < MEMBER_RECORDS_FORMAT {
         return storage.first_member(room.id);
     }
-    if let Some(heir) = storage.first_heir(room.id)? {
-        take_offer(storage, room)?;
-        return Ok(Some(heir));
+    let mut heir = match storage.first_heir(room.id)? {
+        Some(heir) => Some(heir),
+        None => storage.first_member(room.id)?,
+    };
+    if let Some(first) = &heir
+        && !is_eligible(storage, first.account)?
+    {
+        heir = first_eligible(storage, room.id)?;
     }
-    let keeper = storage.first_member(room.id)?;
-    if keeper.is_some() {
-        offer(storage, room.id)?;
+    match &heir {
+        Some(keeper) if storage.member_record(room.id, keeper.account)?.declines => offer(storage, room.id)?,
+        None if storage.format_version() < SAFEGUARDS_FORMAT => {}
+        _ => {
+            take_offer(storage, room)?;
+        }
+    }
+    Ok(heir)
+}
+
+/// Returns the first eligible member that does not decline, or else the first that does. It reads all members.
+fn first_eligible<S: Storage>(storage: &S, room: AccountId) -> Result<Option<RoomMember>, S::Error> {
+    let mut members = storage.members(room, None, usize::MAX)?;
+    members.sort_by_key(|member| member.joined);
+    let mut keeper = None;
+    for member in members {
+        if !is_eligible(storage, member.account)? {
+            continue;
+        }
+        if !storage.member_record(room, member.account)?.declines {
+            return Ok(Some(member));
+        }
+        keeper = keeper.or(Some(member));
     }
     Ok(keeper)
 }

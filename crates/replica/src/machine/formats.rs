@@ -33,7 +33,7 @@
 //! | 13 | the `forget` entry |
 //! | 14 | the records of an import |
 //! | 15 | profiles, admins, links and pins; members set a topic; `@here` passes over an account of that name outside the room |
-//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last |
+//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of it. A released
 //! format never changes either.
@@ -83,6 +83,8 @@ pub const IMPORT: Format = Format(chat::IMPORT_FORMAT);
 pub const PEOPLE: Format = Format(chat::PEOPLE_FORMAT);
 /// The log format version that records the results of pages. Builds that read it also send pages for each other.
 pub const PAGE_RESULTS: Format = Format(chat::PAGE_RESULTS_FORMAT);
+/// The format whose rules protect the history and the ownership of rooms.
+pub const SAFEGUARDS: Format = Format(chat::SAFEGUARDS_FORMAT);
 
 const STEPS: [&str; 16] = [
     "
@@ -241,7 +243,17 @@ fn wants(command: &Command) -> Format {
         },
         Command::Change { change: Change::Paging(_), .. } => PAGE_RESULTS,
         Command::Send { context, .. } if context.mentions.has_alias_of_all() => PEOPLE,
-        Command::Operator { change: AccountChange::Close, .. } => Format(1),
+        Command::Delete { .. }
+        | Command::Import(_)
+        | Command::Operator {
+            change:
+                AccountChange::Close
+                | AccountChange::CloseById(_)
+                | AccountChange::Suspend
+                | AccountChange::Admin(true)
+                | AccountChange::Owner(_),
+            ..
+        } => SAFEGUARDS,
         _ => Format(0),
     }
 }
