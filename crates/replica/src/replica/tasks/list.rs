@@ -9,6 +9,7 @@ use crate::replica::context::Context;
 use crate::replica::delivery::presence::Online;
 use crate::replica::forgetting::schedule::ForgetSchedule;
 use crate::replica::maintenance::expiry::Expiry;
+use crate::replica::maintenance::safeguards::SafeguardSearch;
 use crate::replica::notifications::Notifier;
 use crate::replica::paging::Pager;
 use crate::replica::paging::watch::PagingWatch;
@@ -23,6 +24,7 @@ pub(crate) struct LeaderTasks {
     pub pager: TaskRunner<Pager>,
     pub paging_watch: TaskRunner<PagingWatch>,
     pub forget_schedule: TaskRunner<ForgetSchedule>,
+    pub safeguards: TaskRunner<SafeguardSearch>,
 }
 
 impl LeaderTasks {
@@ -33,11 +35,19 @@ impl LeaderTasks {
             pager: TaskRunner::new(Pager::default()),
             paging_watch: TaskRunner::new(PagingWatch::new(now)),
             forget_schedule: TaskRunner::new(ForgetSchedule::new(&settings.forgetting)),
+            safeguards: TaskRunner::new(SafeguardSearch::default()),
         }
     }
 
-    fn all(&mut self) -> [&mut dyn AnyTask; 5] {
-        [&mut self.expiry, &mut self.notifier, &mut self.pager, &mut self.paging_watch, &mut self.forget_schedule]
+    fn all(&mut self) -> [&mut dyn AnyTask; 6] {
+        [
+            &mut self.expiry,
+            &mut self.notifier,
+            &mut self.pager,
+            &mut self.paging_watch,
+            &mut self.forget_schedule,
+            &mut self.safeguards,
+        ]
     }
 
     /// Passes the effects of applied log entries to all background tasks of the leader, such as sending notifications.
