@@ -80,6 +80,7 @@ fn quota(last: u64) -> Quota {
         room_members: limit(3, 2),
         rooms: limit(5, 3),
         paging_min_seconds: limit(2, 60),
+        invited_accounts: None,
     }
 }
 

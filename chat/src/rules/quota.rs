@@ -12,7 +12,9 @@ use std::fmt::{self, Write as _};
 
 use super::command;
 use crate::grammar::number;
-use crate::requests::numbers::{ACK, ACKNOWLEDGE, CREATE, EDIT, HEARTBEAT, JOIN, OVERRIDE, REPLY, SEND, SET, TRIGGER};
+use crate::requests::numbers::{
+    ACK, ACKNOWLEDGE, CREATE, EDIT, HEARTBEAT, JOIN, OVERRIDE, REDEEM, REPLY, SEND, SET, TRIGGER,
+};
 use crate::requests::paging::{self, leader_entries::LeaderEntry, monitors::MONITOR};
 use crate::types::import::IMPORT;
 
@@ -24,8 +26,10 @@ pub struct Quota {
     pub mailbox_messages: Option<u64>,
     /// The maximum total size, in bytes, of the texts of one account's undelivered messages.
     pub mailbox_bytes: Option<u64>,
-    /// The maximum number of accounts. With 0, only an operator can create accounts.
+    /// The maximum number of accounts. With 0, sign-up is closed.
     pub accounts: Option<u64>,
+    /// The maximum number of accounts for invitations, if it differs from `accounts`. An entry carries it as its `accounts`.
+    pub invited_accounts: Option<u64>,
     /// Seconds for which a message is kept after its delivery, or after it was sent to a room.
     pub retention: Option<u64>,
     /// The maximum number of rooms of one account.
@@ -48,6 +52,7 @@ impl Quota {
         mailbox_messages: None,
         mailbox_bytes: None,
         accounts: None,
+        invited_accounts: None,
         retention: None,
         account_rooms: None,
         room_members: None,
@@ -75,6 +80,9 @@ impl Quota {
         let paging_min_seconds = self.paging_min_seconds;
         match command::op_of(command_line) {
             Some((false, CREATE, _)) => Self { accounts, ..Self::NONE },
+            Some((false, REDEEM, _)) => {
+                Self { accounts: self.invited_accounts.or(accounts), account_rooms, room_members, ..Self::NONE }
+            }
             Some((true, SEND | REPLY, args)) if !args.starts_with('#') => {
                 Self { mailbox_messages, mailbox_bytes, ..Self::NONE }
             }
@@ -111,6 +119,7 @@ impl Quota {
             mailbox_messages: field('m')?,
             mailbox_bytes: field('b')?,
             accounts: field('a')?,
+            invited_accounts: None,
             retention: field('r')?,
             account_rooms: field('j')?,
             room_members: field('p')?,
@@ -155,8 +164,9 @@ mod tests {
             limits in any::<[Option<u64>; 8]>(),
         ) {
             let [mailbox_messages, mailbox_bytes, accounts, retention, account_rooms, room_members, rooms, paging_min_seconds] = limits;
-            let quota =
-                Quota { mailbox_messages, mailbox_bytes, accounts, retention, account_rooms, room_members, rooms, paging_min_seconds };
+            let quota = Quota {
+                mailbox_messages, mailbox_bytes, accounts, retention, account_rooms, room_members, rooms, paging_min_seconds, ..Quota::NONE
+            };
             prop_assert!(quota.to_string().len() <= Quota::TEXT_BYTES_MAX);
             prop_assert_eq!(Quota::parse(&quota.to_string()), Some(quota));
         }
@@ -180,6 +190,7 @@ mod tests {
         let all = Quota::parse("m1b2a3r4j5p6h7s8").expect("a quota");
         let printed = |line| all.for_command(line).to_string();
         assert_eq!(printed("|1|bob"), "a3");
+        assert_eq!(printed("|50|9|zoe|$x"), "a3j5p6");
         assert_eq!(printed("operator|@k|1|bob|$x"), "", "an operator knows why");
         assert_eq!(printed("bob#1|@k|5|ann|hi"), "m1b2");
         assert_eq!(printed("bob#1|@k|23|7|hi"), "b2", "no message comes, but it can become longer");

@@ -78,6 +78,7 @@ pub(super) fn quota(Config { limits, accounts, oncall, .. }: &Config) -> chat::Q
         mailbox_messages: unless_zero(limits.mailbox_messages),
         mailbox_bytes: unless_zero(limits.mailbox_bytes),
         accounts: if accounts.signup == Signup::Closed { Some(0) } else { unless_zero(limits.accounts) },
+        invited_accounts: unless_zero(limits.accounts),
         retention: unless_zero(u64::from(limits.retention_days) * SECONDS_A_DAY),
         account_rooms: unless_zero(limits.rooms_per_account),
         room_members: unless_zero(limits.room_members),

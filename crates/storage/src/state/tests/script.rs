@@ -50,6 +50,7 @@ impl Script {
         let limit = |max: u64, rng: &mut fastrand::Rng| (rng.u8(..8) == 0).then(|| rng.u64(..max));
         let quota = chat::Quota {
             paging_min_seconds: Some(2),
+            invited_accounts: None,
             mailbox_messages: limit(60, &mut self.rng),
             mailbox_bytes: limit(4_000, &mut self.rng),
             accounts: limit(40, &mut self.rng),
