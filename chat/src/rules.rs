@@ -220,7 +220,12 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
         Command::Change { principal, change, .. } => change.apply(storage, principal, entry)?,
         Command::Passwd { principal, password, .. } => {
             entry.effects.push(Effect::PasswordChanged { at: MessageId(index), account: principal.id });
-            entry.revoke_resets_of(storage, principal.id)?;
+            if storage.format_version() >= SAFEGUARDS_FORMAT {
+                // Whoever knew the old password could have created links with it.
+                entry.revoke_links_of(storage, principal.id)?;
+            } else {
+                entry.revoke_resets_of(storage, principal.id)?;
+            }
             accounts::set_password(storage, entry, principal.id, password)?
         }
         Command::Ticket { principal, ticket, ends, .. } => {
