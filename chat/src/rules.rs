@@ -251,6 +251,10 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
             Outcome::Noted
         }
         Command::Forget => forget::apply(storage, entry)?,
+        Command::RevokeLinks => {
+            entry.revoke_links(storage, |_| true)?;
+            Outcome::Noted
+        }
         Command::Import(record) => import::apply(storage, record, entry)?,
         Command::Pushed(pushed) => pushed.apply(storage, entry)?,
         Command::Paging(record) => record.apply(storage, entry)?,

@@ -6,6 +6,7 @@
 //! `consensus::founding::refounding` decides the changes to the log, and explains them. They are written in one transaction, so after a
 //! crash the replica is either unchanged or fully recovered.
 
+mod links;
 mod others;
 
 use std::path::Path;
@@ -45,10 +46,14 @@ pub fn run(args: &RecoverArgs, config: &Path) -> Result<(), Failure> {
     let mut opened = plainsong_storage::open(&dir, owner.member.id, &owner.cluster)?;
     let random = getrandom::u64().map_err(|_| cannot_proceed("no random numbers are available"))?;
     let now = Millis::from_system_time(std::time::SystemTime::now());
-    let batch =
+    let mut batch =
         refound(&opened.recovered, now.0, ClusterId(random)).map_err(|error| cannot_proceed(error.to_string()))?;
     let notice = ask_others(&opened.recovered, of_cluster(args, config, &owner.cluster)?.as_ref(), &args.lost)?;
     output::print_stderr(&(first_step(&args.lost) + &notice + &warning(&opened.recovered, &owner.cluster)));
+    if links::exist(&opened)? {
+        output::print_stderr("All invitations and reset links will be revoked. Admins can create new ones.");
+        links::append_revocation(&mut batch, &opened.recovered, ClusterId(random), now);
+    }
     confirm(&owner.cluster, args.yes)?;
     opened.log.write(&[batch])?;
     let me = opened.recovered.me.id;

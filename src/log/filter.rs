@@ -138,9 +138,11 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             Command::Erase { .. } => EntryKind::Erase,
             Command::Passwd { .. } => EntryKind::Passwd,
             Command::Ticket { .. } => EntryKind::Ticket,
-            Command::Operator { .. } | Command::OperatorErase(_) | Command::Forget | Command::Import(_) => {
-                EntryKind::Operator
-            }
+            Command::Operator { .. }
+            | Command::OperatorErase(_)
+            | Command::Forget
+            | Command::RevokeLinks
+            | Command::Import(_) => EntryKind::Operator,
             Command::Ack { .. } => EntryKind::Ack,
             Command::Change { change: Change::Room(_), .. } => EntryKind::Room,
             Command::Change { change: Change::Message(_) | Change::Pin(_), .. } => EntryKind::Message,
@@ -182,6 +184,7 @@ fn concerns(command: &Command, account: &Name) -> bool {
         | Command::ActivityRecord { .. }
         | Command::Pushed(_)
         | Command::Forget
+        | Command::RevokeLinks
         | Command::Paging(_)
         | Command::Expire(_) => false,
     }

@@ -63,6 +63,7 @@ fn ends_with_hash(command: &Command) -> bool {
         | Command::ActivityRecord { .. }
         | Command::Pushed(_)
         | Command::Forget
+        | Command::RevokeLinks
         | Command::Paging(_)
         | Command::Expire(_) => false,
     }

@@ -50,6 +50,8 @@ const OPERATOR_WORD: &str = "operator";
 
 /// The op of [`Command::Forget`].
 const FORGET: &str = "forget";
+/// The op of [`Command::RevokeLinks`].
+const REVOKE_LINKS: &str = "revoke-links";
 
 /// The prefix of the field that holds a `PasswordFingerprint` in a printed command.
 const FINGERPRINT_PREFIX: char = '?';
@@ -114,6 +116,8 @@ pub enum Command {
     Paging(LeaderEntry),
     /// Tells every replica to rewrite its files without the content that was removed before this entry.
     Forget,
+    /// Revokes all invitations and reset links. `plainsong recover` writes it, because their uses and revocations may have been lost.
+    RevokeLinks,
     /// Removes a bounded batch of messages whose retention has passed; see `retention.rs`. It carries the time at which it was proposed.
     Expire(AgreedTime),
 }
@@ -152,6 +156,7 @@ impl fmt::Display for Command {
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
             | Command::Forget
+            | Command::RevokeLinks
             | Command::Paging(_)
             | Command::Expire(_) => {
                 f.write_char('|')?;
@@ -232,8 +237,10 @@ impl Command {
 
     /// Parses a command that has no principal, such as `create`, `mark` or `expire`.
     fn parse_without_principal(request: &str) -> Option<Self> {
-        if request == FORGET {
-            return Some(Command::Forget);
+        match request {
+            FORGET => return Some(Command::Forget),
+            REVOKE_LINKS => return Some(Command::RevokeLinks),
+            _ => {}
         }
         let (op, args) = split_field(request)?;
         let (first, second) = split_field(args).map_or((args, None), |(first, second)| (first, Some(second)));
@@ -282,6 +289,7 @@ impl Command {
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
             | Command::Forget
+            | Command::RevokeLinks
             | Command::Import(_)
             | Command::Paging(_)
             | Command::Expire(_) => None,
@@ -317,6 +325,7 @@ impl Command {
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
             | Command::Forget
+            | Command::RevokeLinks
             | Command::Import(_)
             | Command::Paging(_)
             | Command::Expire(_) => None,
@@ -429,6 +438,7 @@ impl Command {
             Command::Pushed(pushed) => write_pairs(out, "pushed", &pushed.0, |(id, message)| (id.0, message.0)),
             Command::Paging(record) => record.write(out),
             Command::Forget => out.write_str(FORGET),
+            Command::RevokeLinks => out.write_str(REVOKE_LINKS),
             Command::Import(record) => write!(out, "{IMPORT}|{record}"),
             Command::Expire(AgreedTime { time, upto }) => write!(out, "expire|{}|{upto}", time.0),
         }

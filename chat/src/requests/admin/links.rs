@@ -209,7 +209,11 @@ impl ApplyContext<'_> {
         }
     }
 
-    fn revoke_links<S: Storage>(&self, storage: &mut S, is_affected: impl Fn(&Link) -> bool) -> Result<(), S::Error> {
+    pub(crate) fn revoke_links<S: Storage>(
+        &self,
+        storage: &mut S,
+        is_affected: impl Fn(&Link) -> bool,
+    ) -> Result<(), S::Error> {
         for link in storage.links()?.into_iter().filter(is_affected) {
             self.revoke_link(storage, link)?;
         }

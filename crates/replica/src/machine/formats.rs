@@ -194,6 +194,7 @@ fn needs(command: &Command) -> Format {
         Command::Change { change, .. } => change_needs(change),
         Command::Pushed(_) => PUSHES,
         Command::Forget => FORGET,
+        Command::RevokeLinks => SAFEGUARDS,
         Command::Import(record) if matches!(record.step, ImportStep::Account { display_name: Some(_), .. }) => PEOPLE,
         Command::Redeem(_) | Command::Operator { change: AccountChange::Admin(_), .. } => PEOPLE,
         Command::Import(_) => IMPORT,

@@ -227,6 +227,7 @@ pub fn word(what: &SessionOp) -> &'static str {
             | Command::ActivityRecord { .. }
             | Command::Pushed(_)
             | Command::Forget
+            | Command::RevokeLinks
             | Command::Redeem(_)
             | Command::Import(_)
             | Command::Paging(_)
