@@ -158,7 +158,7 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
     } else {
         let is_new = args.action == AccountAction::Create;
         if is_new {
-            name.check_new_name().map_err(|bad| refused(bad.to_string()))?;
+            name.check_name_for_create().map_err(|bad| refused(bad.to_string()))?;
         }
         let typed = match &args.password_file {
             _ if args.generate => generated_password.insert(generated::password()?).clone(),

@@ -36,13 +36,13 @@ fn here_mentions_the_room_if_a_person_types_it_but_not_in_a_webhook() {
     let (status, ..) =
         post(web(&cluster, 1), "/rooms/ops?slack", &basic("ann:"), r#"{"text":"@channel is a variable"}"#);
     assert_eq!(status, 200);
+    for name in ["here", "channel", "everyone"] {
+        Person::new(&cluster, 2, name).expect("join|#ops", "ok|join|*");
+    }
     for text in ["@here", "@channel: look", "(@Everyone)"] {
         let (_, id) = ann.sends("#ops", text);
         ann.expect(&format!("mentions|{id}"), "ok|mentions|0");
     }
     let levels = bob.reply_to("notify").data;
     assert!(levels.len() == 1 && matches("notify|#ops|mentioned|3|*", &levels[0]), "{levels:?}");
-    for name in ["here", "channel", "Everyone"] {
-        Person::at(&cluster, 2).expect(&format!("create|{name}"), "err|BAD_NAME|*");
-    }
 }

@@ -6,8 +6,8 @@ use crate::requests::paging::notices::Loss;
 use crate::requests::rooms::room;
 use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused};
 use crate::{
-    Account, AccountChange, AccountId, Effect, ErrCode, MessageId, Name, OPERATOR, Outcome, Password, PasswordHash,
-    Principal, Quota, Refusal, Storage, split_field,
+    Account, AccountChange, AccountId, ActivityRecord, Effect, ErrCode, MessageId, Name, OPERATOR, Outcome, Password,
+    PasswordHash, Principal, Quota, Refusal, SAFEGUARDS_FORMAT, Storage, split_field,
 };
 
 pub(super) const CREATE: Op = Op {
@@ -16,7 +16,7 @@ pub(super) const CREATE: Op = Op {
     help: "create|name or create|name|password: creates an account and logs in to it",
     read: |args| {
         let (name, password) = name_and_password(args)?;
-        name.check_new_name()?;
+        name.check_name_for_create()?;
         Ok(Request::Create { name, password: Password::chosen(password)? })
     },
 };
@@ -62,6 +62,9 @@ pub(crate) fn create<S: Storage>(storage: &mut S, account: Account) -> OrRefused
         return Err(Refused(ErrCode::NameTaken));
     }
     storage.insert_account(&account)?;
+    if account.name.is_alias_of_all() && storage.format_version() >= SAFEGUARDS_FORMAT {
+        storage.set_activity_record(account.id, ActivityRecord::NewerThanAlias, Some(1))?;
+    }
     Ok(Outcome::Created(account.id))
 }
 

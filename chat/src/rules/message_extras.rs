@@ -5,7 +5,9 @@ use crate::requests::rooms::ownership::MEMBER_RECORDS_FORMAT;
 use crate::requests::visible::visible_message;
 use crate::rules::{MESSAGE_FACTS_FORMAT, OrRefused, Refused, catch_refusal};
 use crate::types::name::ALL;
-use crate::{AccountId, ErrCode, Fact, File, Mentions, MessageId, Name, PEOPLE_FORMAT, Principal, Storage};
+use crate::{
+    AccountId, ActivityRecord, ErrCode, Fact, File, Mentions, MessageId, Name, PEOPLE_FORMAT, Principal, Storage,
+};
 
 /// The parts of a new message besides its text: mentions, the message it replies to, and a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -67,14 +69,16 @@ pub(crate) fn resolve_mention<S: Storage>(
             return Ok(room);
         }
         let Some(account) = storage.account_id(name)? else { continue };
-        // An old account called `here` does not keep `@here` from working in the rooms of others.
-        let is_outsider = match room {
+        // An account called `here` keeps `@here` for itself only in its own rooms, and only if it is older than the alias.
+        let is_passed_over = match room {
             Some(room) if name.is_alias_of_all() && storage.format_version() >= PEOPLE_FORMAT => {
                 storage.member(room, account)?.is_none()
+                    || names.iter().any(|name| name.as_str() == ALL)
+                        && storage.activity_record(account, ActivityRecord::NewerThanAlias)?.is_some()
             }
             _ => false,
         };
-        if !is_outsider {
+        if !is_passed_over {
             return Ok(Some(account));
         }
     }

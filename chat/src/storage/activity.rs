@@ -20,6 +20,8 @@ pub enum ActivityRecord {
     /// The time, in Unix milliseconds, of the newest `forget` entry, which makes replicas purge deleted content from
     /// disk. Only the pseudo-account [`OPERATOR`](crate::OPERATOR) has this record.
     ForgetTime,
+    /// Present if the account was created with a name, such as `here`, that already meant `@all`. Requires log format 16.
+    NewerThanAlias,
 }
 
 /// Stores the activity records of accounts, such as the last login.

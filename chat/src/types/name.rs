@@ -47,9 +47,7 @@ pub enum BadName {
     #[error("no account can be called '{READER}', because clients show your own messages under this name")]
     Reader,
     /// The name is `all` or one of its aliases, such as `here`, so it would be mistaken for the whole room. Refused for new accounts only.
-    #[error(
-        "no account can be called '{ALL}', 'here', 'channel' or 'everyone', because these mention all members of a room"
-    )]
+    #[error("this name is reserved, because it mentions all members of a room")]
     All,
     /// The name contains `|`, `>`, a space or a control character, which would break a protocol line.
     #[error("a name cannot contain '|', '>', spaces or control characters")]
@@ -181,8 +179,13 @@ impl Name {
         }
     }
 
+    /// Like [`Name::check_new_name`], but accepts the aliases of `all`, as `create` did before they were introduced.
+    pub fn check_name_for_create(&self) -> Result<(), BadName> {
+        if self.is_alias_of_all() { Ok(()) } else { self.check_new_name() }
+    }
+
     /// Returns whether this is `here`, `channel` or `everyone`, which mention a whole room like `all`.
-    pub(crate) fn is_alias_of_all(&self) -> bool {
+    pub fn is_alias_of_all(&self) -> bool {
         ALL_ALIASES.contains(&self.as_str())
     }
 

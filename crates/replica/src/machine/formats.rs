@@ -244,6 +244,11 @@ fn wants(command: &Command) -> Format {
         },
         Command::Change { change: Change::Paging(_), .. } => PAGE_RESULTS,
         Command::Send { context, .. } if context.mentions.has_alias_of_all() => PEOPLE,
+        Command::Create { name, .. } | Command::Operator { name, change: AccountChange::Create(_), .. }
+            if name.is_alias_of_all() =>
+        {
+            SAFEGUARDS
+        }
         Command::Delete { .. }
         | Command::Import(_)
         | Command::Operator {

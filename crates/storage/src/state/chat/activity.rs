@@ -19,6 +19,7 @@ fn kind(what: ActivityRecord) -> u64 {
         ActivityRecord::Away => 3,
         ActivityRecord::ForgetIndex => 4,
         ActivityRecord::ForgetTime => 5,
+        ActivityRecord::NewerThanAlias => 6,
     }
 }
 
