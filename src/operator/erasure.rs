@@ -100,7 +100,11 @@ pub(super) fn close_account(operator: &OperatorArgs, config: &Config, name: &Nam
         // The account could still write until it was closed.
         search.run_to_end().map_err(|failure| unfinished(failure, 0, search.found.len()))?;
     }
-    erase_in_batches(operator, config, name, &search.found)
+    erase_in_batches(operator, config, name, &search.found)?;
+    output::print_stderr(&format!(
+        "not erased: the reactions of {name} to other people's messages, and the topics that {name} set"
+    ));
+    Ok(())
 }
 
 /// Erases those of these messages of a room or an account that still exist, and prints their number.
