@@ -11,11 +11,13 @@ mod erasure;
 mod find;
 mod import;
 mod message_changes;
+mod mixed;
 mod origins;
 mod ownership;
 mod paging;
 mod people;
 mod rooms;
+mod safeguards;
 use crate::{HistoryPage, IdRange, Key, MapStorage, Name, Password, PasswordHash, Principal};
 
 /// A state and the next index: says commands as lines, as the log would hold them.
