@@ -1,7 +1,9 @@
 //! Admins, and the links that they create.
 
 mod links;
+mod recovery;
 mod roles;
+mod safeguards;
 
 use drill::Cluster;
 

@@ -1,0 +1,93 @@
+//! Limits on invitations, and the upgrade to the rules that protect imported rooms, heirs and links.
+
+use std::fs;
+
+use drill::{Cluster, ClusterOptions, wait_until};
+use serde_json::json;
+
+use super::{PASSWORD, create_admin, create_link};
+use crate::harness::{PATIENCE, binary, says, start, together};
+use crate::person::Person;
+use crate::scripted::Installed;
+use crate::upgrades::shell_line_of;
+
+#[test]
+#[ignore = "slow"]
+fn invitations_obey_the_limits() {
+    let _turn = together();
+    for signup in ["closed", "open"] {
+        let cluster = start(1, &format!("accounts: {{ signup: {signup} }}\nlimits: {{ accounts: 2 }}"));
+        let (_, token) = create_link(&mut create_admin(&cluster, "ann"), "admin|invite|1d|5|");
+        for (name, answer) in [("here", "err|BAD_NAME|*"), ("bob", "ok|create|*"), ("cyd", "err|FORBIDDEN|*")] {
+            Person::at(&cluster, 1).expect(&format!("redeem|{token}|{name}|{PASSWORD}"), answer);
+        }
+    }
+}
+
+fn import_archived_channel(cluster: &Cluster) {
+    let export = cluster.dir().join("slack");
+    fs::create_dir_all(export.join("old")).expect("the directory is ours");
+    for (path, content) in [
+        ("users.json", json!([{ "id": "U1", "name": "anna" }])),
+        ("channels.json", json!([{ "id": "C1", "name": "old", "is_archived": true, "members": [] }])),
+        ("old/2016-01-15.json", json!([{ "ts": "1452837352.000001", "user": "U1", "text": "how we fixed it" }])),
+    ] {
+        fs::write(export.join(path), content.to_string()).expect("the directory is ours");
+    }
+    says(cluster, 0, &["import", &export.display().to_string(), "--yes"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn closing_the_only_reader_of_an_archived_channel_keeps_its_history() {
+    let _turn = together();
+    let cluster = start(1, "");
+    import_archived_channel(&cluster);
+    let mut bob = Person::new(&cluster, 1, "bob");
+    bob.expect("join|#old", "ok|join|#old|1");
+    bob.expect("end|#old", "err|FORBIDDEN|*");
+    bob.expect("leave|#old", "ok|leave|#old");
+    let said = says(&cluster, 0, &["account", "close", "bob", "--erase", "--yes"]);
+    assert!(said.contains("erased 0 messages") && said.contains("not erased: the reactions of bob"), "{said}");
+    let mut cyd = Person::new(&cluster, 1, "cyd");
+    cyd.expect("join|#old", "ok|join|#old|1");
+    assert!(cyd.reply_to("history|#old").data.iter().any(|line| line.ends_with("|how we fixed it")));
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_upgrade_enables_the_safeguards_for_earlier_data() {
+    let _turn = together();
+    let preparations: [fn(&Cluster); 3] = [
+        import_archived_channel,
+        |cluster| drop(create_admin(cluster, "ann")),
+        |cluster| drop(says(cluster, 0, &["account", "suspend", "bob"])),
+    ];
+    for prepare in preparations {
+        // Here the other release is the earlier one, and it founds the cluster.
+        let earlier = shell_line_of("oncall::upgrade::a_release_with_format_15");
+        let options = ClusterOptions { replicas: 1, ..ClusterOptions::default() };
+        let mut installed = Installed::start(binary(), &earlier, &options, |_| ());
+        installed.cluster.kill(1).expect("it ran");
+        installed.cluster.empty(1).expect("it had a directory");
+        installed.choose(1, true);
+        installed.cluster.restart(1).expect("it starts");
+        Person::new(&installed.cluster, 1, "bob").expect("join|#ops", "ok|join|#ops|1");
+
+        // Ordinary use leaves the rollback possible.
+        installed.install(1, false);
+        let mut cyd = Person::new(&installed.cluster, 1, "cyd");
+        for request in ["join|#ops", "leave|#ops", "passwd|another password"] {
+            cyd.expect(request, "ok|*");
+        }
+        installed.install(1, true);
+
+        prepare(&installed.cluster);
+        let is_enabled =
+            |cluster: &Cluster| says(cluster, 0, &["log", "-i", "1", "--kind", "allow"]).contains("allow|16");
+        assert!(!is_enabled(&installed.cluster));
+        installed.install(1, false);
+        wait_until("format 16 is enabled", PATIENCE, || is_enabled(&installed.cluster).then_some(()))
+            .expect("no request is needed");
+    }
+}
