@@ -21,8 +21,6 @@ use crate::{Query, predict_outcome};
 #[expect(missing_docs, reason = "the comment of each variant names its fields")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// The replica's state is up to date, in answer to [`Query::Barrier`].
-    Current,
     /// The snapshot of names that [`Query::Names`] asked for.
     Names(NamesSnapshot),
     /// The first names that match a [`Query::List`], and the number of all that match.

@@ -44,7 +44,6 @@ pub fn answer<S: Storage>(storage: &S, query: &Query) -> Result<Answer, S::Error
 
 fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer, S> {
     Ok(match query {
-        Query::Barrier => Answer::Current,
         Query::Names => Answer::Names(storage.names_snapshot()?),
         Query::List { regex, after, limit } => {
             let mut listing = NameCollector::new(regex.clone(), *limit);

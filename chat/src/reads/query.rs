@@ -20,8 +20,6 @@ use crate::{
 #[expect(missing_docs, reason = "described above, or in the comment of the variant")]
 #[derive(Clone, Debug)]
 pub enum Query {
-    /// Reads nothing, and only waits until the replica has caught up with the leader. Only tests issue it.
-    Barrier,
     /// The first half of the `list` request: takes a `NamesSnapshot`, with which another thread can read the current
     /// account names from the storage. It takes constant time.
     Names,
@@ -139,7 +137,7 @@ impl Query {
     /// Returns the name of the request that causes this query, for the operator's log.
     pub fn name(&self) -> &'static str {
         match self {
-            Query::Barrier | Query::Account(_) | Query::Ticket(..) | Query::Login(..) => "login",
+            Query::Account(_) | Query::Ticket(..) | Query::Login(..) => "login",
             Query::Names | Query::List { .. } => "list",
             Query::Predict(request) => request.0.name(),
             Query::Undelivered { .. } | Query::Feed { .. } => "deliver",

@@ -302,7 +302,6 @@ fn a_login_checks_the_account_id() {
     let Ok(Answer::Account(Some(account))) = answer(&state, &Query::Account(bob)) else { panic!("bob lives") };
     assert_eq!(account.id, BOB);
     assert_eq!(answer(&state, &Query::Account(Name::from_stored("eve"))), Ok(Answer::Account(None)));
-    assert_eq!(answer(&state, &Query::Barrier), Ok(Answer::Current));
 }
 
 proptest! {

@@ -53,7 +53,7 @@ impl<Read> Default for Prefetches<Read> {
 impl<Read> Prefetches<Read> {
     /// Returns whether `query` should be prefetched, because the state's thread may have to read from the disk for it.
     pub fn is_needed(&self, query: &Query) -> bool {
-        self.without_disk < CACHED_STREAK_MAX && !matches!(query, Query::Barrier | Query::Names)
+        self.without_disk < CACHED_STREAK_MAX && !matches!(query, Query::Names)
     }
 
     pub fn push(&mut self, user: User, query: Query, read: Read) {

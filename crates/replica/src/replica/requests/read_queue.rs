@@ -210,7 +210,7 @@ mod tests {
 
     fn read(slot: u64, arrived: Instant) -> QueuedRead {
         let waiter = ReadWaiter::Session { session: SessionId(1), slot: Slot(slot), login: None };
-        QueuedRead { waiter, arrived, query: Query::Barrier, user: User::Replica }
+        QueuedRead { waiter, arrived, query: Query::Names, user: User::Replica }
     }
 
     fn slot(waiter: &ReadWaiter) -> u64 {

@@ -246,7 +246,7 @@ mod tests {
     #[test]
     fn a_history_that_waits_for_the_peer_keeps_its_ids_and_no_page() {
         let mut handler =
-            RunningHandler::new(&Arc::new(config()), None, |ctx| history(ctx, AccountId(1), Query::Barrier));
+            RunningHandler::new(&Arc::new(config()), None, |ctx| history(ctx, AccountId(1), Query::Names));
         let mut output = BytesMut::new();
         assert!(
             handler.resume(HandlerSignal::Free, &mut output).is_pending()

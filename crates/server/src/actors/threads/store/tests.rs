@@ -148,7 +148,7 @@ async fn neither_entries_nor_other_users_wait_behind_all_queries() {
         ask(eve, number, chat::Query::Recent((0..100).map(chat::MessageId).collect()));
     }
     for number in MANY..MANY + 10 {
-        ask(ann, number, chat::Query::Barrier);
+        ask(ann, number, chat::Query::Names);
     }
     access.send(StateJob::Apply(entries(me, 1, 1)));
     drop(held);
