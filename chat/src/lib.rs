@@ -44,6 +44,7 @@ pub use credentials::find_password_command;
 pub use grammar::code::{ByeCode, Code, ErrCode, NoteCode, RetryCode};
 pub use grammar::comma_separated;
 pub use grammar::field::split_field;
+pub use grammar::hex::Hex;
 pub use grammar::line::{Framer, Line, LineItem};
 pub use grammar::refusal::Refusal;
 pub use grammar::reply::{Done, Reply, Role};

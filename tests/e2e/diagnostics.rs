@@ -67,7 +67,7 @@ fn send_to_wrong_port(address: SocketAddr) {
 /// Stops the replicas, and searches their logs for the mark as text, in hexadecimal, and as a list of bytes.
 fn assert_logs_lack_mark(mut cluster: Cluster) {
     assert!(log_of(&cluster, 2).contains(" DEBUG "), "RUST_LOG is in force");
-    let hex: String = MARK.bytes().map(|byte| format!("{byte:02x}")).collect();
+    let hex = chat::Hex(MARK.as_bytes()).to_string();
     let decimal = format!("{:?}", MARK.as_bytes());
     for id in cluster.ids() {
         cluster.terminate(id).expect("it ran");

@@ -39,7 +39,7 @@ fn ask_as(login: &str, at: SocketAddr, request: &str, headers: &str, body: &[u8]
 }
 
 fn hash(bytes: &[u8]) -> String {
-    Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+    chat::Hex(&Sha256::digest(bytes)).to_string()
 }
 
 fn files_in(cluster: &Cluster, id: u16) -> BTreeSet<String> {

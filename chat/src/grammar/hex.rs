@@ -1,8 +1,8 @@
-//! Prints and parses SHA-256 hashes as 64 lower-case hexadecimal digits.
+//! Prints and parses bytes as lower-case hexadecimal digits.
 
 use std::fmt;
 
-/// Parses two lower-case hexadecimal digits for each of `N` bytes, as [`write()`] prints them. Returns `None` for anything else.
+/// Parses two lower-case hexadecimal digits for each of `N` bytes, as [`Hex`] prints them. Returns `None` for anything else.
 pub(crate) fn parse<const N: usize>(printed: &str) -> Option<[u8; N]> {
     let digit = |byte: u8| match byte {
         b'0'..=b'9' => Some(byte - b'0'),
@@ -17,6 +17,24 @@ pub(crate) fn parse<const N: usize>(printed: &str) -> Option<[u8; N]> {
     (printed.len() == 2 * bytes.len()).then_some(bytes)
 }
 
-pub(crate) fn write(hash: &[u8; 32], f: &mut fmt::Formatter<'_>) -> fmt::Result {
-    hash.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+/// Prints two lower-case hexadecimal digits for each byte.
+#[derive(Clone, Copy, Debug)]
+pub struct Hex<'a>(pub &'a [u8]);
+
+impl fmt::Display for Hex<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_byte_has_two_lower_case_digits() {
+        assert_eq!(Hex(&[0, 10, 255]).to_string(), "000aff");
+        assert_eq!(parse("000aff"), Some([0, 10, 255]));
+        assert_eq!(["000AFF", "00aff", "000aff00"].map(parse::<3>), [None; 3]);
+    }
 }

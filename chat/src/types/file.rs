@@ -22,7 +22,7 @@ impl FileHash {
 
 impl fmt::Display for FileHash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        hex::write(&self.0, f)
+        hex::Hex(&self.0).fmt(f)
     }
 }
 

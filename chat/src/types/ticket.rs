@@ -24,7 +24,7 @@ impl TicketHash {
 
 impl fmt::Display for TicketHash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        hex::write(&self.0, f)
+        hex::Hex(&self.0).fmt(f)
     }
 }
 

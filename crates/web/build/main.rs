@@ -81,7 +81,8 @@ fn join_scripts(sources: &Files) -> Result<Files, Box<dyn Error>> {
 fn name_release(files: &Files) -> String {
     let digest =
         files.iter().fold(Sha256::new(), |digest, (name, bytes)| digest.chain_update(name).chain_update(bytes));
-    let short: String = digest.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+    let short =
+        format!("{:016x}", u64::from_be_bytes(*digest.finalize().first_chunk().expect("a digest has 32 bytes")));
     format!("{}+{short}", env!("CARGO_PKG_VERSION"))
 }
 

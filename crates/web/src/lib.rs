@@ -150,7 +150,7 @@ impl Asset {
 /// changed one from a `304` response.
 fn entity_tag(policy: &str) -> String {
     let digest = Sha256::new().chain_update(RELEASE).chain_update(policy).finalize();
-    let short: String = digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+    let short = format!("{:016x}", u64::from_be_bytes(*digest.first_chunk().expect("a digest has 32 bytes")));
     format!("\"{short}\"")
 }
 

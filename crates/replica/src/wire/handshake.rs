@@ -33,6 +33,7 @@
 use std::{fmt, iter};
 
 use argon2::Argon2;
+use chat::Hex;
 use hmac::{Hmac, KeyInit, Mac};
 use plainsong_consensus::founding::Introduction;
 use plainsong_consensus::{FoundingState, Member, ReplicaId};
@@ -334,7 +335,7 @@ fn proof(mac: &Hmac<Sha256>, side: Side) -> String {
         Side::Dialer => b"dialer",
         Side::Acceptor => b"acceptor",
     });
-    mac.finalize().into_bytes().iter().map(|byte| format!("{byte:02x}")).collect()
+    Hex(&mac.finalize().into_bytes()).to_string()
 }
 
 /// Whether two proofs are equal, in a time that does not depend on where they differ.

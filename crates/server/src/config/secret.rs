@@ -17,6 +17,7 @@ use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as
 use std::path::{Path, PathBuf};
 use std::{fmt, ops};
 
+use chat::Hex;
 use serde::Deserialize;
 
 use super::error::read_error_advice;
@@ -245,7 +246,7 @@ fn read_text(file: File) -> io::Result<String> {
 pub fn generate_secret() -> io::Result<String> {
     let mut random = [0; GENERATED_BYTES];
     getrandom::fill(&mut random).map_err(io::Error::other)?;
-    Ok(random.iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(Hex(&random).to_string())
 }
 
 /// Stores a new secret, unless another replica has done so first: then that one is valid.

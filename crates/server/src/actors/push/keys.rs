@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::time::{Duration, SystemTime};
 
 use base64ct::{Base64UrlUnpadded as Base64, Encoding as _};
-use chat::{Device, PushKey};
+use chat::{Device, Hex, PushKey};
 use ring::aead::{AES_128_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use ring::agreement::{ECDH_P256, EphemeralPrivateKey, UnparsedPublicKey, agree_ephemeral};
 use ring::hmac;
@@ -78,7 +78,7 @@ pub(super) fn encrypt(device: &Device, mut plain: Vec<u8>) -> Option<Vec<u8>> {
 /// cannot guess the chat's name from the topic, because it lacks the `auth` secret.
 pub(super) fn topic(device: &Device, chat: &str) -> String {
     let tag = mac(device.keys()[1].as_bytes(), &[device.url().as_bytes(), b" ", chat.as_bytes()]);
-    tag.as_ref()[..16].iter().map(|byte| format!("{byte:02x}")).collect()
+    Hex(&tag.as_ref()[..16]).to_string()
 }
 
 /// A cache of VAPID tokens by host and port, each with its time of creation. The key of a cluster never changes.

@@ -1,6 +1,6 @@
 //! Converts the deduplication key that a monitoring system sends over HTTP into one that fits the line protocol.
 
-use chat::Dedup;
+use chat::{Dedup, Hex};
 use sha2::{Digest as _, Sha256};
 
 /// Converts a sender's deduplication key for an incident into one that fits the line protocol: the key itself if it is
@@ -12,7 +12,7 @@ pub fn fit_dedup(given: &str) -> Option<Dedup> {
         return None;
     }
     let hashed = || {
-        let hex: String = Sha256::digest(given).iter().map(|byte| format!("{byte:02x}")).collect();
+        let hex = Hex(&Sha256::digest(given)).to_string();
         Dedup::new(&format!("sha256:{hex}")).expect("a hash is short, and has no separator")
     };
     Some(Dedup::new(given).unwrap_or_else(|_| hashed()))
