@@ -1,7 +1,7 @@
 //! The requests for accounts and logins: `create`, `login`, `logout`, `delete` and `passwd`.
 
 use super::arguments::{BAD_ARGUMENTS, no_args};
-use super::{Op, Request};
+use super::{Op, OpKind, Request};
 use crate::requests::paging::notices::Loss;
 use crate::requests::rooms::room;
 use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused};
@@ -13,6 +13,7 @@ use crate::{
 pub(super) const CREATE: Op = Op {
     name: "create",
     needs_login: false,
+    kind: |_| OpKind::Unkeyed,
     help: "create|name or create|name|password: creates an account and logs in to it",
     read: |args| {
         let (name, password) = name_and_password(args)?;
@@ -24,6 +25,7 @@ pub(super) const CREATE: Op = Op {
 pub(super) const LOGIN: Op = Op {
     name: "login",
     needs_login: false,
+    kind: |_| OpKind::Unkeyed,
     help: "login|name or login|name|password: logs in to the account",
     read: |args| {
         let (name, password) = name_and_password(args)?;
@@ -31,12 +33,18 @@ pub(super) const LOGIN: Op = Op {
     },
 };
 
-pub(super) const LOGOUT: Op =
-    Op { name: "logout", needs_login: true, help: "logout: logs out", read: |args| no_args(args, Request::Logout) };
+pub(super) const LOGOUT: Op = Op {
+    name: "logout",
+    needs_login: true,
+    kind: |_| OpKind::Unkeyed,
+    help: "logout: logs out",
+    read: |args| no_args(args, Request::Logout),
+};
 
 pub(super) const DELETE: Op = Op {
     name: "delete",
     needs_login: true,
+    kind: |_| OpKind::Unkeyed,
     help: "delete: deletes your account and its mailbox; recipients keep what it sent",
     read: |args| no_args(args, Request::Delete),
 };
@@ -44,6 +52,7 @@ pub(super) const DELETE: Op = Op {
 pub(super) const PASSWD: Op = Op {
     name: "passwd",
     needs_login: true,
+    kind: |_| OpKind::Unkeyed,
     help: "passwd|new: sets a new password for your account; every later login needs it",
     read: |args| Ok(Request::Passwd { new: Password::chosen(args)?.ok_or(BAD_ARGUMENTS)? }),
 };

@@ -19,9 +19,6 @@ use crate::{ErrCode, Name, Outcome, Principal, Quota, Refusal, RoomChange, Stora
 
 /// Defines one type of state change: how it is logged, validated, applied and answered.
 pub(crate) trait Rule: Sized {
-    /// Whether an idempotency key has an effect on this type of change. If not, repeating the change must be harmless.
-    const TAKES_KEY: bool = true;
-
     /// Parses exactly the form that [`Rule::write`] writes. Returns `None` for anything else.
     fn read(op: &str, args: &str) -> Option<Self>;
 
@@ -76,12 +73,6 @@ macro_rules! changes {
                 entry: &mut ApplyContext<'_>,
             ) -> OrRefused<Outcome, S> {
                 match self { $(Self::$variant(change) => change.apply(storage, me, entry),)* }
-            }
-
-            /// Returns whether the server uses an idempotency key to recognize a repeat of this request to change a
-            /// room, a message or a setting. If not, a key has no effect, and applying the request again is harmless.
-            pub fn takes_key(&self) -> bool {
-                match self { $(Self::$variant(_) => <$type>::TAKES_KEY,)* }
             }
 
             /// Builds the error reply with `code` for this request to change a room, a message or a setting. Its

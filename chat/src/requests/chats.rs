@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 
 use super::arguments::{BAD_ARGUMENTS, after_name, count, point};
-use super::{Op, Request};
+use super::{Op, OpKind, Request};
 use crate::limits::{CHATS_DEFAULT, CHATS_MAX};
 use crate::rules::ApplyContext;
 use crate::{Effect, EventKind, MessageId, Millis, Name, ReadMark, RoomMember, ServerLine, Storage, Text, split_field};
@@ -11,6 +11,7 @@ use crate::{Effect, EventKind, MessageId, Millis, Name, ReadMark, RoomMember, Se
 pub(super) const CHATS: Op = Op {
     name: "chats",
     needs_login: true,
+    kind: |_| OpKind::Read,
     help: "chats or chats|n or chats|>after|n: your rooms, and the accounts with which you exchanged messages, the newest first, at \
            most n, which is at most 1000",
     read: |args| {
@@ -22,6 +23,7 @@ pub(super) const CHATS: Op = Op {
 pub(super) const READ: Op = Op {
     name: "read",
     needs_login: true,
+    kind: |_| OpKind::Repeatable,
     help: "read|name|id or read|#room|id: marks the messages of this chat up to id as read",
     read: |args| {
         let (chat, up_to) = split_field(args).ok_or(BAD_ARGUMENTS)?;

@@ -6,7 +6,7 @@ use super::arguments::{BAD_ARGUMENTS, given};
 use super::change::{Change, Rule};
 use super::numbers::{BLOCK as BLOCKS, NOTIFY as NOTIFIES, UNBLOCK as UNBLOCKS};
 use super::rooms::room_and_membership;
-use super::{Op, Request};
+use super::{Op, OpKind, Request};
 use crate::limits::CHOICES_MAX;
 use crate::rules::{ApplyContext, MESSAGE_FACTS_FORMAT, OrRefused, Refused};
 use crate::{
@@ -17,6 +17,7 @@ use crate::{
 pub(super) const NOTIFY: Op = Op {
     name: "notify",
     needs_login: true,
+    kind: |args| if args.contains('|') { OpKind::Keyed } else { OpKind::Read },
     help: "notify|name|level or notify|#room|level: which of its messages alert you, on all devices: all, mentioned, nothing or default; \
            notify|#room: your level and its default; notify: your chats with unread mentions or a level of their own",
     read: |args| {
@@ -34,6 +35,7 @@ pub(super) const NOTIFY: Op = Op {
 pub(super) const BLOCK: Op = Op {
     name: "block",
     needs_login: true,
+    kind: |args| if args.is_empty() { OpKind::Read } else { OpKind::Keyed },
     help: "block|name: this account can neither write to you nor add you to rooms; block: those that you have blocked",
     read: |args| match given(args) {
         Some(name) => Ok(choice_request(Name::fold(name)?, ChoiceAction::Block(true))),
@@ -44,6 +46,7 @@ pub(super) const BLOCK: Op = Op {
 pub(super) const UNBLOCK: Op = Op {
     name: "unblock",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "unblock|name: removes the block",
     read: |args| Ok(choice_request(Name::fold(given(args).ok_or(BAD_ARGUMENTS)?)?, ChoiceAction::Block(false))),
 };

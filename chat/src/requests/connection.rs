@@ -1,12 +1,13 @@
 //! `status`, `ping`, `help` and `quit`: they concern the connection or the replica, and need no account.
 
 use super::arguments::{given, no_args};
-use super::{Op, Request};
+use super::{Op, OpKind, Request};
 use crate::Text;
 
 pub(super) const STATUS: Op = Op {
     name: "status",
     needs_login: false,
+    kind: |_| OpKind::Read,
     help: "status: the replicas of the cluster, as this one knows them",
     read: |args| no_args(args, Request::Status),
 };
@@ -14,16 +15,23 @@ pub(super) const STATUS: Op = Op {
 pub(super) const PING: Op = Op {
     name: "ping",
     needs_login: false,
+    kind: |_| OpKind::Read,
     help: "ping or ping|text: returns the text",
     read: |args| Ok(Request::Ping { text: given(args).map(Text::new).transpose()? }),
 };
 
-pub(super) const HELP: Op =
-    Op { name: "help", needs_login: false, help: "help: shows these lines", read: |args| no_args(args, Request::Help) };
+pub(super) const HELP: Op = Op {
+    name: "help",
+    needs_login: false,
+    kind: |_| OpKind::Read,
+    help: "help: shows these lines",
+    read: |args| no_args(args, Request::Help),
+};
 
 pub(super) const QUIT: Op = Op {
     name: "quit",
     needs_login: false,
+    kind: |_| OpKind::Unkeyed,
     help: "quit: closes the connection after the replies to earlier requests",
     read: |args| no_args(args, Request::Quit),
 };

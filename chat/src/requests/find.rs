@@ -4,13 +4,14 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::arguments::{BAD_ARGUMENTS, given, point};
-use super::{Op, Request};
+use super::{Op, OpKind, Request};
 use crate::types::terms::{matches_as_prefix, terms};
 use crate::{AccountId, Facts, HistoryPosition, Message, MessageId, Name, Refusal};
 
 pub(super) const FIND: Op = Op {
     name: "find",
     needs_login: true,
+    kind: |_| OpKind::Read,
     help: "find|words: the newest 50 of your messages with all words; \"a phrase\", beg*, from:name, in:name, in:#room, before: and after: (an id, a date or a time) narrow the search",
     read: |args| SearchQuery::parse(given(args).ok_or(BAD_ARGUMENTS)?).map(Request::Find),
 };

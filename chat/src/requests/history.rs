@@ -3,13 +3,14 @@
 use std::num::NonZeroU32;
 
 use super::arguments::{count, given, point};
-use super::{Op, Request};
+use super::{Op, OpKind, Request};
 use crate::limits::{HISTORY_MESSAGES_DEFAULT, HISTORY_MESSAGES_MAX};
 use crate::{HistoryPage, HistoryPosition, MessageId, Name, Refusal};
 
 pub(super) const HISTORY: Op = Op {
     name: "history",
     needs_login: true,
+    kind: |_| OpKind::Read,
     help: "history or history|name|before|n or history|name|>after|n: your messages, with name or #room only (empty: \
            with all): the newest n older than id before, or the oldest n newer than id after; n is at most 1000",
     read: arguments,

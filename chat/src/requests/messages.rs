@@ -2,7 +2,7 @@
 
 use super::arguments::{BAD_ARGUMENTS, count, id, id_and_text};
 use super::choices::has_blocked;
-use super::{Op, Request, successors};
+use super::{Op, OpKind, Request, successors};
 use crate::limits::{DELIVER_MESSAGES_MAX, ERASE_IDS_MAX};
 use crate::rules::retention::{self, EXACT_RETENTION_FORMAT};
 use crate::rules::{ApplyContext, OrRefused, Refused};
@@ -14,6 +14,7 @@ use crate::{
 pub(super) const SEND: Op = Op {
     name: "send",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "send|name|text or send|#room|text: stores the message and pushes it to every session of the recipient or of the members",
     read: |args| {
         let (to, text) = split_field(args).filter(|(_, text)| !text.is_empty()).ok_or(BAD_ARGUMENTS)?;
@@ -24,6 +25,7 @@ pub(super) const SEND: Op = Op {
 pub(super) const REPLY: Op = Op {
     name: "reply",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "reply|id|text: sends a message to the chat of this one, as a reply to it",
     read: |args| id_and_text(args).map(|(id, text)| Request::Reply { id, text }),
 };
@@ -31,6 +33,7 @@ pub(super) const REPLY: Op = Op {
 pub(super) const MENTIONS: Op = Op {
     name: "mentions",
     needs_login: true,
+    kind: |_| OpKind::Read,
     help: "mentions|id: the @names in the message that match no one in its chat",
     read: |args| id(args).map(Request::Mentions),
 };
@@ -38,6 +41,7 @@ pub(super) const MENTIONS: Op = Op {
 pub(super) const DELIVER: Op = Op {
     name: "deliver",
     needs_login: true,
+    kind: |_| OpKind::Unkeyed,
     help: "deliver or deliver|n: your undelivered messages, oldest first, at most n",
     read: |args| Ok(Request::Deliver { limit: count(args, DELIVER_MESSAGES_MAX)? }),
 };
@@ -45,6 +49,7 @@ pub(super) const DELIVER: Op = Op {
 pub(super) const ACK: Op = Op {
     name: "ack",
     needs_login: true,
+    kind: |args| if matches!(id(args), Ok(MessageId(0))) { OpKind::Unkeyed } else { OpKind::Keyed },
     help: "ack|id: confirms the messages up to id that this connection was shown; from now on only this marks them as delivered",
     read: |args| match id(args)? {
         MessageId(0) => Ok(Request::Manual),
@@ -55,6 +60,7 @@ pub(super) const ACK: Op = Op {
 pub(super) const ERASE: Op = Op {
     name: "erase",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "erase|id or erase|id,id: removes these messages from your mailbox, or from a room for everybody; all of \
            them or none, at most 1000",
     read: |args| {

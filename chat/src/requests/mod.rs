@@ -189,12 +189,34 @@ pub enum Request {
     Quit,
 }
 
+/// What a client must know about a request to repeat it safely.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OpKind {
+    /// It changes nothing.
+    Read,
+    /// It changes the state, and an idempotency key makes it take effect only once.
+    Keyed,
+    /// It changes the state, but may be repeated and pipelined like a read. A key has no effect.
+    Repeatable,
+    /// It changes the state or the connection, and its order among other requests matters. A key has no effect.
+    Unkeyed,
+}
+
+impl Request {
+    /// Returns whether the request becomes a command that carries its idempotency key.
+    fn carries_key(&self) -> bool {
+        matches!(self, Self::Send { .. } | Self::Reply { .. } | Self::Erase { .. } | Self::Ack { .. } | Self::Change(_))
+    }
+}
+
 /// The definition of an op, which is a type of request.
 struct Op {
     /// The op's name, in lower case.
     name: &'static str,
     /// Whether the connection must be logged in. `ack|0` and `ticket|end|name|sha256` are exceptions.
     needs_login: bool,
+    /// Classifies a request by its arguments. It does not validate them, because a later release may accept more.
+    kind: fn(&str) -> OpKind,
     /// The op's line of help, after `help|<number>|<name>|`: its forms, a colon, and what it does.
     help: &'static str,
     /// Parses the text after the op and its `|`. It checks the whole syntax before it validates the first field.
@@ -285,6 +307,12 @@ pub fn name_of(word: &str) -> Option<&'static str> {
     op(word).map(|op| op.name)
 }
 
+/// Returns the number of the op `word`, which is one of [`numbers`], and its kind with these arguments. Returns `None` for an unknown op.
+pub fn classify(word: &str, args: &str) -> Option<(&'static str, OpKind)> {
+    let (number, op) = OPS.iter().find(|row| matches_word(row, word.as_bytes()))?;
+    Some((number, (op.kind)(args)))
+}
+
 /// A placeholder that the server gives to the request parser in place of a WebSocket message that is not exactly one
 /// line of text. The parser recognizes it as a request's name, or as the argument of `create` or `login`, and answers
 /// with an error that tells the client to send each line as a message of its own.
@@ -337,7 +365,11 @@ fn parse_request(word: &str, op: Option<&Op>, args: &str, is_logged_in: bool) ->
         ));
     }
     let op = op.ok_or_else(|| no_such_op(word))?;
-    match (op.read)(args) {
+    let request = (op.read)(args);
+    if let Ok(request) = &request {
+        debug_assert_eq!((op.kind)(args) == OpKind::Keyed, request.carries_key(), "`{}` has the wrong kind", op.name);
+    }
+    match request {
         Err(refusal) if refusal == BAD_ARGUMENTS => Err(Refusal::bad_request(format!("wrong arguments; {}", op.help))),
         Err(refusal) if refusal.code == ErrCode::BadRequest => Err(refusal),
         Ok(request @ (Request::Manual | Request::Revoke { .. })) => Ok(request),

@@ -1,12 +1,13 @@
 //! `list` and `who`: the names of accounts.
 
 use super::arguments::{given, page};
-use super::{Op, Request};
+use super::{Op, OpKind, Request};
 use crate::{Name, Pattern, Regex};
 
 pub(super) const LIST: Op = Op {
     name: "list",
     needs_login: false,
+    kind: |_| OpKind::Read,
     help: "list|regex or list|>after|regex: the accounts whose names match, sorted (empty: all)",
     read: |args| page(args, Name::fold).map(|(after, pattern)| Request::List { pattern, after }),
 };
@@ -14,6 +15,7 @@ pub(super) const LIST: Op = Op {
 pub(super) const WHO: Op = Op {
     name: "who",
     needs_login: false,
+    kind: |_| OpKind::Read,
     help: "who or who|regex: the accounts that are online, as far as this replica knows (empty: all)",
     read: |args| Ok(Request::Who { pattern: given(args).map(Pattern::new).transpose()? }),
 };

@@ -5,7 +5,7 @@ use std::fmt::{self, Write};
 use super::arguments::{BAD_ARGUMENTS, given, id};
 use super::change::{Change, Rule};
 use super::visible::{VisibleMessage, visible_message};
-use super::{Op, Request, numbers};
+use super::{Op, OpKind, Request, numbers};
 use crate::grammar::number;
 use crate::limits::PINS_MAX;
 use crate::rules::{ApplyContext, OrRefused, Refused};
@@ -14,6 +14,7 @@ use crate::{ErrCode, EventKind, Fact, MessageId, Name, Outcome, Principal, Quota
 pub(super) const PIN: Op = Op {
     name: "pin",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "pin|id: pins the message in its room",
     read: |args| Ok(Request::Change(Change::Pin(PinRequest { id: id(args)?, is_pinned: true }))),
 };
@@ -21,6 +22,7 @@ pub(super) const PIN: Op = Op {
 pub(super) const UNPIN: Op = Op {
     name: "unpin",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "unpin|id: removes the pin of the message",
     read: |args| Ok(Request::Change(Change::Pin(PinRequest { id: id(args)?, is_pinned: false }))),
 };
@@ -28,6 +30,7 @@ pub(super) const UNPIN: Op = Op {
 pub(super) const PINS: Op = Op {
     name: "pins",
     needs_login: true,
+    kind: |_| OpKind::Read,
     help: "pins|#room: the pinned messages of the room, oldest first",
     read: |args| Ok(Request::Pins(Name::fold_room(given(args).ok_or(BAD_ARGUMENTS)?)?)),
 };

@@ -4,7 +4,7 @@ use std::fmt::{self, Write};
 
 use super::arguments::{BAD_ARGUMENTS, after_name, given};
 use super::change::{Change, Rule};
-use super::{Op, Request, numbers};
+use super::{Op, OpKind, Request, numbers};
 use crate::grammar::control::Quoted;
 use crate::grammar::number;
 use crate::limits::{DISPLAY_NAME_BYTES_MAX, PASSWORD_RESETS_MAX, PAUSE_MILLIS_MAX, PEOPLE_MAX};
@@ -17,6 +17,7 @@ use crate::{
 pub(super) const PEOPLE: Op = Op {
     name: "people",
     needs_login: true,
+    kind: |_| OpKind::Read,
     help: "people|text or people|>after|text: the accounts whose name or display name contains the text (empty: all)",
     read: |args| {
         let (after, text) = after_name(args, Name::fold)?;
@@ -30,6 +31,7 @@ pub(super) const PEOPLE: Op = Op {
 pub(super) const WHOIS: Op = Op {
     name: "whois",
     needs_login: true,
+    kind: |_| OpKind::Read,
     help: "whois|name or whois|name|name…: the role, the pause and the display name of up to 100 accounts",
     read: |args| {
         let names: Vec<&str> = args.split('|').filter(|name| !name.is_empty()).take(PEOPLE_MAX + 1).collect();
@@ -43,6 +45,7 @@ pub(super) const WHOIS: Op = Op {
 pub(super) const PROFILE: Op = Op {
     name: "profile",
     needs_login: true,
+    kind: |args| if args.is_empty() { OpKind::Read } else { OpKind::Keyed },
     help: "profile or profile|name|text or profile|pause|1h or profile|quiet|22:00-07:00[Europe/Berlin]: shows your settings, or sets your \
            display name, a pause of notifications, or daily quiet hours; an empty value removes the setting",
     read: |args| {

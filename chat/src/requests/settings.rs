@@ -1,12 +1,13 @@
 //! The request `set`, which changes a setting of a room or of its paging.
 
 use super::arguments::BAD_ARGUMENTS;
-use super::{Op, paging, rooms};
+use super::{Op, OpKind, paging, rooms};
 use crate::split_field;
 
 pub(super) const SET: Op = Op {
     name: "set",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "set|#room|topic|text or set|#room|access|open or set|#room|owner|name or set|#room|notify|all: only for its owner; access is \
            open or closed, notify is all, mentioned or nothing; also topic_by (owner or members), rotation, escalate and \
            ack_timeout. set|#room|inherit|no: you never inherit it",

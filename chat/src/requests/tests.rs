@@ -148,6 +148,40 @@ fn what_is_refused_before_the_state_is_asked() {
 }
 
 #[test]
+fn every_op_has_the_kind_that_the_protocol_promises() {
+    let token = LinkToken::from_bits(1);
+    let token = token.as_str();
+    let reads = format!(
+        "list history who status ping rooms members|#a chats find|x notify notify|#a block oncall|#a incidents heartbeat|#a \
+         heartbeat|#a| people whois|a profile pins|#a mentions|1 admin|Links link|{token} help"
+    );
+    let keyed = "send|a|x erase|1 ack|1 join|#a leave|#a set|#a|topic|x set|#a|escalate|5m end|#a edit|1|x react|1|x unreact|1|x \
+                 reply|1|x notify|#a|all block|a unblock|a unsend|1 override|#a|a trigger|#a|||x acknowledge|1 escalate|1 \
+                 resolve|1 heartbeat|#a|job profile|name| pin|1 unpin|1 admin|revoke|1 admin|suspend|a admin|resume|a \
+                 admin|erase|1 admin|owner|#a|a";
+    let unkeyed = format!(
+        "create|a login|a logout delete deliver ack|0 ack|00 passwd|x push push|end admin|invite|1d|1 admin|Reset|a \
+         redeem|{token}|a|x quit"
+    );
+    let mut covered = Ops::default();
+    for (kind, lines) in [
+        (OpKind::Read, reads.as_str()),
+        (OpKind::Keyed, keyed),
+        (OpKind::Repeatable, "read|a|1 ticket ticket|end"),
+        (OpKind::Unkeyed, unkeyed.as_str()),
+    ] {
+        for line in lines.split(' ') {
+            let (word, args) = split_field(line).unwrap_or((line, ""));
+            assert_eq!(classify(word, args).expect(line).1, kind, "{line}");
+            let Parsed { op, request, .. } = parse(line, true);
+            assert_eq!(request.expect(line).carries_key(), kind == OpKind::Keyed, "{line}");
+            covered.add(op);
+        }
+    }
+    assert_eq!(covered.to_string(), Ops(u64::MAX).to_string(), "each op needs an example");
+}
+
+#[test]
 fn keys() {
     let k1 = Some(Key::new("k1").expect("a key"));
     for (line, key, code) in [

@@ -5,7 +5,7 @@ pub(crate) mod push;
 use super::arguments::BAD_ARGUMENTS;
 use super::paging::notices::Loss;
 use super::paging::records::records_results;
-use super::{Op, Request};
+use super::{Op, OpKind, Request};
 use crate::limits::TICKETS_PER_ACCOUNT_MAX;
 use crate::rules::ApplyContext;
 use crate::{AccountId, Name, Outcome, Storage, Subscribed, TicketHash, split_field};
@@ -13,6 +13,7 @@ use crate::{AccountId, Name, Outcome, Storage, Subscribed, TicketHash, split_fie
 pub(super) const TICKET: Op = Op {
     name: "ticket",
     needs_login: true,
+    kind: |_| OpKind::Repeatable,
     help: "ticket or ticket|end or ticket|end|name|sha256: creates a ticket, which replaces the password at login; or \
            revokes this one, or the account's ticket with this SHA-256, which needs no login",
     read: |args| match args {

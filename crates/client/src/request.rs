@@ -2,7 +2,7 @@
 //! requests.
 
 use chat::Name;
-use chat::requests::name_of;
+use chat::requests::{self, OpKind, numbers};
 
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct AccountLogin {
@@ -33,24 +33,18 @@ pub(crate) enum RequestKind {
     },
     /// An edit, an `unsend`, a reaction, a reply, a `pin` or an `unpin`.
     MessageChange,
-    /// `notify`, `block`, `unblock` or `profile` with arguments.
-    Choice,
-    /// A `push` that sets or removes a Web Push subscription. Of several, the last one counts.
-    Push,
     /// A `trigger`, which may store a message.
     Trigger {
         /// The folded name of the room, or `None` if the name is invalid.
         room: Option<Name>,
     },
-    /// Any other change of an incident, an override or a job's heartbeat.
-    OnCallChange,
     /// `admin|invite` or `admin|reset`. Each attempt that takes effect creates another link.
     CreateLink,
-    /// Any other `admin` request that changes something.
-    AdminChange,
+    /// A change that needs no special handling.
+    Change,
     Ping,
     Quit,
-    /// A read, or no valid request.
+    /// A read, a change that can be repeated like one, or an unknown request.
     Other,
 }
 
@@ -90,39 +84,43 @@ impl AccountLogin {
 }
 
 impl RequestKind {
-    fn parse(line: &str) -> RequestKind {
-        let (op, args) = line.split_once('|').unwrap_or((line, ""));
-        match name_of(op).unwrap_or_default() {
-            "create" => RequestKind::Create(AccountLogin::parse(args)),
-            "login" => RequestKind::Login(AccountLogin::parse(args)),
-            "redeem" => RequestKind::Redeem(AccountLogin::parse(args.split_once('|').map_or("", |(_, who)| who))),
-            "logout" => RequestKind::Logout,
-            "delete" => RequestKind::Delete,
-            "send" => RequestKind::Send,
-            "deliver" => RequestKind::Deliver,
-            "erase" => RequestKind::Erase,
-            "ack" if args == "0" => RequestKind::Manual,
-            "ack" => RequestKind::Ack,
-            "ping" => RequestKind::Ping,
-            "passwd" => RequestKind::Passwd(args.to_owned()),
-            "join" | "set" => RequestKind::Room { leaves: false },
+    /// Picks out the requests that affect the client's own state. All others follow from their `kind`.
+    fn of(number: &str, kind: OpKind, args: &str) -> RequestKind {
+        match number {
+            numbers::CREATE => RequestKind::Create(AccountLogin::parse(args)),
+            numbers::LOGIN => RequestKind::Login(AccountLogin::parse(args)),
+            numbers::REDEEM => {
+                RequestKind::Redeem(AccountLogin::parse(args.split_once('|').map_or("", |(_, who)| who)))
+            }
+            numbers::LOGOUT => RequestKind::Logout,
+            numbers::DELETE => RequestKind::Delete,
+            numbers::SEND => RequestKind::Send,
+            numbers::DELIVER => RequestKind::Deliver,
+            numbers::ERASE => RequestKind::Erase,
+            numbers::ACK if kind == OpKind::Unkeyed => RequestKind::Manual,
+            numbers::ACK => RequestKind::Ack,
+            numbers::PING => RequestKind::Ping,
+            numbers::PASSWD => RequestKind::Passwd(args.to_owned()),
+            numbers::JOIN | numbers::SET => RequestKind::Room { leaves: false },
             // With a name, another member has to leave.
-            "leave" => RequestKind::Room { leaves: args.split('|').nth(1).is_none_or(str::is_empty) },
-            "end" => RequestKind::Room { leaves: true },
-            "edit" | "unsend" | "react" | "unreact" | "reply" | "pin" | "unpin" => RequestKind::MessageChange,
-            "notify" | "block" | "unblock" | "profile" if !args.is_empty() => RequestKind::Choice,
-            "push" => RequestKind::Push,
-            "trigger" => RequestKind::Trigger { room: Name::fold_room(args.split('|').next().unwrap_or(args)).ok() },
-            "override" | "acknowledge" | "escalate" | "resolve" => RequestKind::OnCallChange,
-            // With only a room, it lists the heartbeats.
-            "heartbeat" if args.split_once('|').is_some_and(|(_, job)| !job.is_empty()) => RequestKind::OnCallChange,
-            "admin" => match args.split('|').next().unwrap_or(args).to_ascii_lowercase().as_str() {
-                "invite" | "reset" => RequestKind::CreateLink,
-                "links" => RequestKind::Other,
-                _ => RequestKind::AdminChange,
+            numbers::LEAVE => RequestKind::Room { leaves: args.split('|').nth(1).is_none_or(str::is_empty) },
+            numbers::END => RequestKind::Room { leaves: true },
+            numbers::EDIT
+            | numbers::UNSEND
+            | numbers::REACT
+            | numbers::UNREACT
+            | numbers::REPLY
+            | numbers::PIN
+            | numbers::UNPIN => RequestKind::MessageChange,
+            numbers::TRIGGER => {
+                RequestKind::Trigger { room: Name::fold_room(args.split('|').next().unwrap_or(args)).ok() }
+            }
+            numbers::ADMIN if kind == OpKind::Unkeyed => RequestKind::CreateLink,
+            numbers::QUIT => RequestKind::Quit,
+            _ => match kind {
+                OpKind::Read | OpKind::Repeatable => RequestKind::Other,
+                OpKind::Keyed | OpKind::Unkeyed => RequestKind::Change,
             },
-            "quit" => RequestKind::Quit,
-            _ => RequestKind::Other,
         }
     }
 
@@ -140,29 +138,11 @@ impl RequestKind {
             | RequestKind::Passwd(_)
             | RequestKind::Room { .. }
             | RequestKind::MessageChange
-            | RequestKind::Choice
-            | RequestKind::Push
             | RequestKind::Trigger { .. }
-            | RequestKind::OnCallChange
             | RequestKind::CreateLink
-            | RequestKind::AdminChange
+            | RequestKind::Change
             | RequestKind::Quit => Class::Alone,
         }
-    }
-
-    pub(crate) fn takes_key(&self) -> bool {
-        matches!(
-            self,
-            RequestKind::Send
-                | RequestKind::Erase
-                | RequestKind::Ack
-                | RequestKind::Room { .. }
-                | RequestKind::MessageChange
-                | RequestKind::Choice
-                | RequestKind::Trigger { .. }
-                | RequestKind::OnCallChange
-                | RequestKind::AdminChange
-        )
     }
 
     /// Returns the account to which this request logs in, if it does. A refusal of such a request ends the previous login.
@@ -179,11 +159,26 @@ impl RequestKind {
     }
 }
 
-/// Returns the idempotency key of a request line, if it has one, and the kind of the request.
-pub(crate) fn read(line: &str) -> (Option<&str>, RequestKind) {
-    match line.strip_prefix('@').and_then(|keyed| keyed.split_once('|')) {
-        Some((key, rest)) => (Some(key), RequestKind::parse(rest)),
-        None => (None, RequestKind::parse(line)),
+/// What the client needs to know about a request line.
+pub(crate) struct Classified<'a> {
+    /// The idempotency key that the line already has.
+    pub(crate) key: Option<&'a str>,
+    pub(crate) kind: RequestKind,
+    /// Whether a key prevents the request from taking effect twice.
+    pub(crate) takes_key: bool,
+}
+
+pub(crate) fn read(line: &str) -> Classified<'_> {
+    let (key, line) = match line.strip_prefix('@').and_then(|keyed| keyed.split_once('|')) {
+        Some((key, rest)) => (Some(key), rest),
+        None => (None, line),
+    };
+    let (op, args) = line.split_once('|').unwrap_or((line, ""));
+    match requests::classify(op, args) {
+        Some((number, kind)) => {
+            Classified { key, kind: RequestKind::of(number, kind, args), takes_key: kind == OpKind::Keyed }
+        }
+        None => Classified { key, kind: RequestKind::Other, takes_key: false },
     }
 }
 
@@ -206,18 +201,21 @@ mod tests {
             ("quit", RequestKind::Quit),
             ("23|61|hi", RequestKind::MessageChange),
             ("Reply|61|hi", RequestKind::MessageChange),
-            ("block|bob", RequestKind::Choice),
-            ("28|#ops|all", RequestKind::Choice),
+            ("block|bob", RequestKind::Change),
+            ("28|#ops|all", RequestKind::Change),
             ("notify", RequestKind::Other),
+            ("notify|#ops", RequestKind::Other),
+            ("read|#ops|7", RequestKind::Other),
+            ("push|end", RequestKind::Change),
             ("14|#ops|bob", RequestKind::Room { leaves: false }),
             ("Leave|#ops", RequestKind::Room { leaves: true }),
             ("15|#ops|", RequestKind::Room { leaves: true }),
             ("15|#ops|bob", RequestKind::Room { leaves: false }),
         ] {
-            assert_eq!(read(line).1, kind, "{line}");
+            assert_eq!(read(line).kind, kind, "{line}");
         }
         let who = AccountLogin { name: "bob".to_owned(), password: Some("a|b".to_owned()) };
-        assert_eq!(read("login|bob|a|b").1, RequestKind::Login(who.clone()));
+        assert_eq!(read("login|bob|a|b").kind, RequestKind::Login(who.clone()));
         assert_eq!(who.login_line(), "login|bob|a|b");
         assert_eq!(AccountLogin::parse("bob|").password, None);
     }
@@ -235,33 +233,40 @@ mod tests {
             "heartbeat|#ops|backup",
             "40|#ops|backup|0",
         ] {
-            let kind = read(line).1;
-            assert!(kind.takes_key() && kind.class() == Class::Alone, "{line}");
+            let Classified { kind, takes_key, .. } = read(line);
+            assert!(takes_key && kind.class() == Class::Alone, "{line}");
         }
         for line in ["oncall|#ops", "33|#ops|2027-01-13", "incidents", "39|#ops", "heartbeat|#ops", "40|#ops|"] {
-            assert_eq!(read(line).1, RequestKind::Other, "{line}");
+            assert_eq!(read(line).kind, RequestKind::Other, "{line}");
         }
     }
 
     #[test]
     fn changes_of_profiles_pins_and_accounts_get_a_key_unless_they_create_a_link() {
         for line in ["profile|name|Zoë", "43|pause|", "pin|61", "45|61", "admin|suspend|bob", "48|revoke|3"] {
-            let kind = read(line).1;
-            assert!(kind.takes_key() && kind.class() == Class::Alone, "{line}");
+            let Classified { kind, takes_key, .. } = read(line);
+            assert!(takes_key && kind.class() == Class::Alone, "{line}");
         }
         for line in ["admin|invite|7d|1", "48|reset|bob", "redeem|link-1|bob|pw"] {
-            let kind = read(line).1;
-            assert!(!kind.takes_key() && kind.class() == Class::Alone, "{line}");
+            let Classified { kind, takes_key, .. } = read(line);
+            assert!(!takes_key && kind.class() == Class::Alone, "{line}");
         }
         for line in ["people", "whois|bob", "profile", "43|", "pins|#ops", "mentions|9", "admin|links", "link|link-1"] {
-            assert_eq!(read(line).1, RequestKind::Other, "{line}");
+            assert_eq!(read(line).kind, RequestKind::Other, "{line}");
+        }
+    }
+
+    #[test]
+    fn a_setting_or_action_of_a_later_release_gets_a_key() {
+        for line in ["set|#ops|colour|red", "profile|avatar|x", "admin|rename|bob|rob"] {
+            assert!(read(line).takes_key, "{line}");
         }
     }
 
     #[test]
     fn debug_does_not_print_a_password() {
         for line in ["2|bob|geheim", "redeem|link-geheim|bob|geheim"] {
-            let shown = format!("{:?}", read(line).1);
+            let shown = format!("{:?}", read(line).kind);
             assert!(shown.contains("bob") && !shown.contains("geheim"), "{shown}");
         }
     }

@@ -88,9 +88,6 @@ impl NewLink {
 }
 
 impl Rule for Box<NewLink> {
-    // A repeat has another token, so it cannot get the first answer. A second link is harmless, because nobody knows its token.
-    const TAKES_KEY: bool = false;
-
     fn read(op: &str, args: &str) -> Option<Self> {
         let (kind, args) = split_field(args).filter(|_| op == ADMIN)?;
         let fields: Vec<&str> = args.split('|').collect();

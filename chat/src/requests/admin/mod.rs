@@ -13,7 +13,7 @@ use links::LinkRequest;
 use super::arguments::{BAD_ARGUMENTS, count, given, id, no_args};
 use super::change::Change;
 use super::rooms::room;
-use super::{Op, Request};
+use super::{Op, OpKind, Request};
 use crate::limits::{INVITATION_MILLIS_MAX, LINK_ROOMS_MAX, LINK_USES_MAX};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
@@ -24,6 +24,12 @@ use crate::{
 pub(super) const ADMIN: Op = Op {
     name: "admin",
     needs_login: true,
+    kind: |args| match split_field(args).map_or(args, |(action, _)| action).to_ascii_lowercase().as_str() {
+        "links" => OpKind::Read,
+        // A repeat has another token, so it cannot get the first answer. A second link is harmless, because nobody knows its token.
+        "invite" | "reset" => OpKind::Unkeyed,
+        _ => OpKind::Keyed,
+    },
     help: "admin|invite|7d|uses|#room… or admin|reset|name or admin|links or admin|revoke|link or admin|suspend|name or \
            admin|resume|name or admin|erase|id or admin|owner|#room|name: only for admins",
     read: |args| {
@@ -50,6 +56,7 @@ pub(super) const ADMIN: Op = Op {
 pub(super) const LINK: Op = Op {
     name: "link",
     needs_login: false,
+    kind: |_| OpKind::Read,
     help: "link|token: describes the invitation or the reset link with this token",
     read: |args| Ok(Request::Link(LinkToken::new(given(args).ok_or(BAD_ARGUMENTS)?)?)),
 };
@@ -57,6 +64,7 @@ pub(super) const LINK: Op = Op {
 pub(super) const REDEEM: Op = Op {
     name: "redeem",
     needs_login: false,
+    kind: |_| OpKind::Unkeyed,
     help: "redeem|token|name|password: creates the account by an invitation, or sets its password by a reset link, and logs in",
     read: |args| {
         let (token, login) = split_field(args).ok_or(BAD_ARGUMENTS)?;

@@ -11,7 +11,7 @@ use super::change::{Change, Rule};
 use super::choices::has_blocked;
 use super::numbers::{EDIT as EDITS, REACT as REACTS, UNREACT as UNREACTS, UNSEND as UNSENDS};
 use super::visible::{VisibleMessage, visible_message};
-use super::{Op, Request};
+use super::{Op, OpKind, Request};
 use crate::grammar::number;
 use crate::limits::REACTIONS_MAX;
 use crate::rules::{ApplyContext, OrRefused, catch_refusal};
@@ -22,6 +22,7 @@ use crate::{
 pub(super) const EDIT: Op = Op {
     name: "edit",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "edit|id|text: replaces the text of your message, for everybody; a mention that it adds alerts no one",
     read: |args| id_and_text(args).map(|(id, text)| change_request(id, MessageChange::Edit(text))),
 };
@@ -29,6 +30,7 @@ pub(super) const EDIT: Op = Op {
 pub(super) const UNSEND: Op = Op {
     name: "unsend",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "unsend|id: removes your message, also from the mailbox of its recipient",
     read: |args| id(args).map(|id| change_request(id, MessageChange::Unsend)),
 };
@@ -36,6 +38,7 @@ pub(super) const UNSEND: Op = Op {
 pub(super) const REACT: Op = Op {
     name: "react",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "react|id|reaction: reacts to the message with an emoji or a short word",
     read: |args| with_reaction(args).map(|(id, reaction)| change_request(id, MessageChange::React(reaction))),
 };
@@ -43,6 +46,7 @@ pub(super) const REACT: Op = Op {
 pub(super) const UNREACT: Op = Op {
     name: "unreact",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "unreact|id|reaction: takes the reaction back",
     read: |args| with_reaction(args).map(|(id, reaction)| change_request(id, MessageChange::Unreact(reaction))),
 };

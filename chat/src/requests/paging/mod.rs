@@ -29,7 +29,7 @@ use request::PagingRequest;
 
 use super::arguments::{BAD_ARGUMENTS, given, id};
 use super::change::Change;
-use super::{Op, Request};
+use super::{Op, OpKind, Request};
 use crate::grammar::control::Quoted;
 use crate::limits::ROTATION_NAMES_MAX;
 use crate::{
@@ -42,6 +42,7 @@ pub(crate) const SETTINGS: [&str; 3] = ["rotation", "escalate", "ack_timeout"];
 pub(super) const ONCALL: Op = Op {
     name: "oncall",
     needs_login: true,
+    kind: |_| OpKind::Read,
     help: "oncall|#room[|time]: who is on call; the owner sets that with set|#room|rotation|anna,bob|1w|2027-01-04T09:00[UTC]",
     read: |args| {
         let [room, time] = fields(args)?;
@@ -53,6 +54,7 @@ pub(super) const ONCALL: Op = Op {
 pub(super) const OVERRIDE: Op = Op {
     name: "override",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "override|#room|name|[from]|until: puts a member on call until a time, or for a duration; override|#room|name: undoes that",
     read: |args| {
         let [room, name, from, until] = fields(args)?;
@@ -67,6 +69,7 @@ pub(super) const OVERRIDE: Op = Op {
 pub(super) const TRIGGER: Op = Op {
     name: "trigger",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "trigger|#room|[name]|[dedup]|text: sends a message that pages who is on call, or the name, until a member acknowledges it",
     read: |args| {
         let (room, args) = split_field(args).ok_or(BAD_ARGUMENTS)?;
@@ -82,6 +85,7 @@ pub(super) const TRIGGER: Op = Op {
 pub(super) const ACKNOWLEDGE: Op = Op {
     name: "acknowledge",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "acknowledge|id[|duration] or acknowledge|#room[|dedup]: stops the paging for a while",
     read: |args| {
         let [first, second] = fields(args)?;
@@ -102,6 +106,7 @@ pub(super) const ACKNOWLEDGE: Op = Op {
 pub(super) const ESCALATE: Op = Op {
     name: "escalate",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "escalate|id: pages the next account now",
     read: |args| Ok(change(PagingRequest::Escalate(id(args)?))),
 };
@@ -109,6 +114,7 @@ pub(super) const ESCALATE: Op = Op {
 pub(super) const RESOLVE: Op = Op {
     name: "resolve",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "resolve|id or resolve|#room|dedup: ends the incident",
     read: |args| {
         let which = match fields(args)? {
@@ -125,6 +131,7 @@ pub(super) const RESOLVE: Op = Op {
 pub(super) const INCIDENTS: Op = Op {
     name: "incidents",
     needs_login: true,
+    kind: |_| OpKind::Read,
     help: "incidents[|#room]: the unresolved incidents; incidents|[#room or id]|details: with their last page and acknowledgement",
     read: |args| {
         let (first, with_details) = args.strip_suffix("|details").map_or((args, false), |first| (first, true));
@@ -141,6 +148,10 @@ pub(super) const INCIDENTS: Op = Op {
 pub(super) const HEARTBEAT: Op = Op {
     name: "heartbeat",
     needs_login: true,
+    kind: |args| match split_field(args) {
+        None | Some((_, "")) => OpKind::Read,
+        Some(_) => OpKind::Keyed,
+    },
     help: "heartbeat|#room|name[|timeout]: a job ran, and pages if it stays silent; as the timeout, fail[|text] pages now, and 0 removes \
            it; heartbeat|#room: all jobs",
     read: |args| {

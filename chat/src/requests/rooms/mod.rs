@@ -4,7 +4,7 @@ use changes::RoomRequest;
 
 use super::arguments::{BAD_ARGUMENTS, given, page};
 use super::change::Change;
-use super::{Op, Request};
+use super::{Op, OpKind, Request};
 use crate::limits::TOPIC_BYTES_MAX;
 use crate::rules::{OrRefused, Refused};
 use crate::types::room::{parse_access, parse_topic_by, parse_yes_or_no};
@@ -22,6 +22,7 @@ pub(super) mod plan;
 pub(super) const JOIN: Op = Op {
     name: "join",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "join|#room or join|#room|name: enters the room, or adds the account to it; creates the room if there is none",
     read: |args| room_and_name(args).map(|(room, name)| room_request(room, RoomChange::Join(name))),
 };
@@ -29,6 +30,7 @@ pub(super) const JOIN: Op = Op {
 pub(super) const LEAVE: Op = Op {
     name: "leave",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     help: "leave|#room or leave|#room|name: leaves the room; its owner can remove another account",
     read: |args| room_and_name(args).map(|(room, name)| room_request(room, RoomChange::Leave(name))),
 };
@@ -36,6 +38,7 @@ pub(super) const LEAVE: Op = Op {
 pub(super) const ROOMS: Op = Op {
     name: "rooms",
     needs_login: true,
+    kind: |_| OpKind::Read,
     help: "rooms|regex or rooms|>after|regex: the rooms whose names match, sorted (empty: all)",
     read: |args| page(args, Name::fold_room).map(|(after, pattern)| Request::Rooms { pattern, after }),
 };
@@ -43,6 +46,7 @@ pub(super) const ROOMS: Op = Op {
 pub(super) const MEMBERS: Op = Op {
     name: "members",
     needs_login: true,
+    kind: |_| OpKind::Read,
     help: "members|#room or members|#room|>after: the members of the room, the owner first, then by name",
     read: |args| {
         let (room, after) = split_field(args).unwrap_or((args, ""));
@@ -57,6 +61,7 @@ pub(super) const MEMBERS: Op = Op {
 pub(super) const END: Op = Op {
     name: "end",
     needs_login: true,
+    kind: |_| OpKind::Keyed,
     // Not a form of `delete`: `delete|$room` with an empty variable would delete the account.
     help: "end|#room: deletes the room and its messages; only for its owner",
     read: |args| {

@@ -13,7 +13,7 @@ use crate::requests::arguments::BAD_ARGUMENTS;
 use crate::requests::change::Rule;
 use crate::requests::numbers::PUSH as PUSHES;
 use crate::requests::paging::notices::Loss;
-use crate::requests::{Op, Request};
+use crate::requests::{Op, OpKind, Request};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     AccountId, Device, Effect, ErrCode, MessageId, Name, Outcome, Principal, PushKey, Quota, Refusal, Storage,
@@ -30,6 +30,7 @@ const TEST: &str = "test";
 pub(in crate::requests) const PUSH: Op = Op {
     name: "push",
     needs_login: true,
+    kind: |_| OpKind::Unkeyed,
     help: "push or push|p256dh|auth|endpoint or push|end or push|test: the cluster's key for Web Push; or subscribes this login, which \
            needs a ticket; or unsubscribes it; or sends it a test notification",
     read: |args| match args.splitn(3, '|').collect::<Vec<_>>()[..] {
@@ -64,8 +65,6 @@ pub enum PushChange {
 }
 
 impl Rule for PushChange {
-    const TAKES_KEY: bool = false;
-
     fn read(op: &str, args: &str) -> Option<Self> {
         Some(match split_field(args).filter(|_| op == PUSHES)? {
             (KEY, key) => Self::Key(PushKey::parse(key)?),

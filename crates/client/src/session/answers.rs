@@ -117,7 +117,7 @@ impl ClientSession {
     /// Gives up the requests with an idempotency key that may have taken effect. Call it once there is no way to find
     /// out whether they did.
     pub(super) fn abandon_uncertain(&mut self) {
-        self.settle_where(|slot| slot.maybe_done && slot.kind.takes_key());
+        self.settle_where(|slot| slot.maybe_done && slot.takes_key);
     }
 
     fn page_answered(&mut self, last: &FinalLine) {

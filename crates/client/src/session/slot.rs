@@ -40,6 +40,7 @@ fn own_retry(code: RetryCode, text: &'static str) -> FinalLine {
 pub(super) struct RequestSlot {
     pub(super) line: Vec<u8>,
     pub(super) kind: RequestKind,
+    pub(super) takes_key: bool,
     pub(super) state: SlotState,
     /// Whether the request may have taken effect, although no reply has confirmed it.
     pub(super) maybe_done: bool,
@@ -68,12 +69,13 @@ impl RequestSlot {
     /// Creates the slot for a request line. `make_key` is called if the request needs an idempotency key and has none.
     pub(super) fn new(line: &[u8], kept: KeptData, make_key: impl FnOnce() -> String) -> RequestSlot {
         let text = String::from_utf8_lossy(line);
-        let (key, kind) = request::read(&text);
-        let own_key = (key.is_none() && kind.takes_key()).then(make_key);
+        let request::Classified { key, kind, takes_key } = request::read(&text);
+        let own_key = (key.is_none() && takes_key).then(make_key);
         let prefix = own_key.as_ref().map_or(String::new(), |key| format!("@{key}|"));
         RequestSlot {
             line: [prefix.as_bytes(), line].concat(),
             kind,
+            takes_key,
             state: SlotState::Waiting,
             maybe_done: false,
             was_lost: false,

@@ -48,7 +48,6 @@ impl SessionCore {
                 self.start_handler(|ctx| push(ctx, principal, ticket, request));
             }
             (Request::Change(change), Some(principal)) => {
-                let key = key.filter(|_| change.takes_key());
                 self.start_handler(|ctx| handle_change(ctx, principal, key, change));
             }
             (Request::Rooms { pattern, after }, Some(Principal { id, .. })) => {
@@ -100,7 +99,17 @@ impl SessionCore {
             }
             (Request::Delete, Some(principal)) => self.begin_delete(principal),
             (Request::Deliver { limit }, Some(_)) => self.barrier().step = Step::Deliver(Deliver::new(limit)),
-            _ => unreachable!("the request is no barrier, or was checked to need a login"),
+            (
+                Request::Send { .. }
+                | Request::Erase { .. }
+                | Request::Ack { .. }
+                | Request::Manual
+                | Request::Ping { .. }
+                | Request::Help
+                | Request::Quit,
+                _,
+            ) => unreachable!("the request is pipelined"),
+            (_, None) => unreachable!("the request was checked to need a login"),
         }
     }
 
