@@ -1,13 +1,13 @@
 //! The requests for accounts and logins: `create`, `login`, `logout`, `delete` and `passwd`.
 
-use super::arguments::{BAD_ARGUMENTS, no_args};
+use super::arguments::{BadArguments, no_args};
 use super::{Op, OpKind, Request};
 use crate::requests::paging::notices::Loss;
 use crate::requests::rooms::room;
 use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused};
 use crate::{
     Account, AccountChange, AccountId, ActivityRecord, Effect, ErrCode, MessageId, Name, OPERATOR, Outcome, Password,
-    PasswordHash, Principal, Quota, Refusal, SAFEGUARDS_FORMAT, Storage, split_field,
+    PasswordHash, Principal, Quota, SAFEGUARDS_FORMAT, Storage, split_field,
 };
 
 pub(super) const CREATE: Op = Op {
@@ -54,14 +54,14 @@ pub(super) const PASSWD: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Unkeyed,
     help: "passwd|new: sets a new password for your account; every later login needs it",
-    read: |args| Ok(Request::Passwd { new: Password::chosen(args)?.ok_or(BAD_ARGUMENTS)? }),
+    read: |args| Ok(Request::Passwd { new: Password::chosen(args)?.ok_or(BadArguments::Missing("password"))? }),
 };
 
 /// Parses the arguments `name[|password]`.
-fn name_and_password(args: &str) -> Result<(Name, &str), Refusal> {
+fn name_and_password(args: &str) -> Result<(Name, &str), BadArguments> {
     let (name, password) = split_field(args).unwrap_or((args, ""));
     if name.is_empty() && password.is_empty() {
-        return Err(BAD_ARGUMENTS);
+        return Err(BadArguments::Missing("name"));
     }
     Ok((Name::fold(name)?, password))
 }

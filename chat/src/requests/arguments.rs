@@ -1,19 +1,80 @@
-//! Parsers for arguments that several requests share.
+//! Parsers for arguments that several requests share, and the errors that name a mistake in them.
 
-use std::borrow::Cow;
 use std::num::NonZeroU32;
 
-use super::Request;
+use super::{Op, Request};
+use crate::grammar::control::Quoted;
 use crate::grammar::number;
 use crate::limits::MESSAGE_ID_MAX;
-use crate::{BadName, ErrCode, HistoryPosition, MessageId, Millis, Name, Pattern, Refusal, Text, split_field};
+use crate::{BadName, HistoryPosition, MessageId, Millis, Name, Pattern, Refusal, Text, comma_separated, split_field};
 
-/// The refusal of malformed arguments. Its empty text is replaced with the op's help before it is sent.
-pub(super) const BAD_ARGUMENTS: Refusal = Refusal { code: ErrCode::BadRequest, text: Cow::Borrowed("") };
+/// Why the arguments of a request are refused.
+#[derive(Debug)]
+pub(super) enum BadArguments {
+    /// The argument with this name is absent or empty.
+    Missing(&'static str),
+    /// There are more fields than the request has.
+    TooMany,
+    /// An argument has the wrong form, as this clause explains.
+    Malformed(String),
+    /// A refusal that already says what to do.
+    Refused(Refusal),
+}
+
+impl<T: Into<Refusal>> From<T> for BadArguments {
+    fn from(refusal: T) -> Self {
+        Self::Refused(refusal.into())
+    }
+}
+
+impl BadArguments {
+    /// Reports that `typed` is not what was `expected`. It is quoted, so it must not be a secret.
+    pub(super) fn invalid(typed: &str, expected: &str) -> Self {
+        Self::Malformed(format!("{} is not {expected}", Quoted(typed)))
+    }
+
+    /// Reports that `typed` is none of the `choices` for the argument `what`.
+    pub(super) fn unknown(what: &str, typed: &str, choices: impl IntoIterator<Item: ToString>) -> Self {
+        let mistake =
+            if typed.is_empty() { format!("missing {what}") } else { format!("unknown {what} {}", Quoted(typed)) };
+        Refusal::bad_request(format!("{mistake}; use one of: {}", comma_separated(choices))).into()
+    }
+
+    /// Builds the refusal, which names the mistake and then shows how `op` is written.
+    #[cold]
+    pub(super) fn into_refusal(self, op: &Op) -> Refusal {
+        let mistake = match self {
+            Self::Missing(what) => format!("missing {what}"),
+            Self::TooMany => "too many arguments".to_owned(),
+            Self::Malformed(mistake) => mistake,
+            Self::Refused(refusal) => return refusal,
+        };
+        Refusal::bad_request(format!("{mistake}; usage: {}", op.forms()))
+    }
+}
+
+/// Returns the argument `what`, which must not be empty.
+#[inline]
+pub(super) fn required<'a>(field: &'a str, what: &'static str) -> Result<&'a str, BadArguments> {
+    if field.is_empty() { Err(BadArguments::Missing(what)) } else { Ok(field) }
+}
+
+/// Splits the argument named `first` from the rest, which begins with the one named `second`. Either may be empty, but the `|` is needed.
+#[inline]
+pub(super) fn pair<'a>(
+    args: &'a str,
+    first: &'static str,
+    second: &'static str,
+) -> Result<(&'a str, &'a str), BadArguments> {
+    match split_field(args) {
+        Some(fields) => Ok(fields),
+        None => Err(BadArguments::Missing(if args.is_empty() { first } else { second })),
+    }
+}
 
 /// Returns `request` if it has no arguments, and refuses it otherwise. A trailing `|` is allowed: `3` and `3|` are the same.
-pub(super) fn no_args(args: &str, request: Request) -> Result<Request, Refusal> {
-    if args.is_empty() { Ok(request) } else { Err(BAD_ARGUMENTS) }
+pub(super) fn no_args(args: &str, request: Request) -> Result<Request, BadArguments> {
+    if args.is_empty() { Ok(request) } else { Err(BadArguments::TooMany) }
 }
 
 /// Returns the field, or `None` if it is empty. An empty field counts as an omitted argument.
@@ -25,35 +86,36 @@ pub(super) fn given(field: &str) -> Option<&str> {
 type Fold = fn(&str) -> Result<Name, BadName>;
 
 /// Parses `[>after|]rest` into the optional name after which a page begins, and the remaining arguments.
-pub(super) fn after_name(args: &str, fold: Fold) -> Result<(Option<Name>, &str), Refusal> {
+pub(super) fn after_name(args: &str, fold: Fold) -> Result<(Option<Name>, &str), BadArguments> {
     let Some(paged) = args.strip_prefix('>') else { return Ok((None, args)) };
     let (after, rest) = split_field(paged).unwrap_or((paged, ""));
     Ok((Some(fold(after)?), rest))
 }
 
 /// Parses the arguments `[>after|]regex`. A regex that begins with `>` must be written `[>]`. No name contains a `>`, so nothing is lost.
-pub(super) fn page(args: &str, fold: Fold) -> Result<(Option<Name>, Option<Pattern>), Refusal> {
+pub(super) fn page(args: &str, fold: Fold) -> Result<(Option<Name>, Option<Pattern>), BadArguments> {
     let (after, regex) = after_name(args, fold)?;
     Ok((after, given(regex).map(Pattern::new).transpose()?))
 }
 
 /// Parses a count from 1 to `max`. Returns `None` for an empty field.
-pub(super) fn count(field: &str, max: u32) -> Result<Option<NonZeroU32>, Refusal> {
+pub(super) fn count(field: &str, max: u32) -> Result<Option<NonZeroU32>, BadArguments> {
     let count = |digits| NonZeroU32::new(number::parse(digits)?.try_into().ok()?).filter(|count| count.get() <= max);
-    given(field).map(|digits| count(digits).ok_or(BAD_ARGUMENTS)).transpose()
+    let wrong = || BadArguments::invalid(field, &format!("a number from 1 to {max}"));
+    given(field).map(|digits| count(digits).ok_or_else(wrong)).transpose()
 }
 
-pub(super) fn id(digits: &str) -> Result<MessageId, Refusal> {
-    number::parse(digits).filter(|id| *id <= MESSAGE_ID_MAX).map(MessageId).ok_or(BAD_ARGUMENTS)
+pub(super) fn id(digits: &str) -> Result<MessageId, BadArguments> {
+    let id = number::parse(required(digits, "id")?).filter(|id| *id <= MESSAGE_ID_MAX);
+    id.map(MessageId).ok_or_else(|| BadArguments::invalid(digits, "an id"))
 }
 
 /// Parses a position in a history: a message id or a time.
-pub(super) fn point(field: &str) -> Result<HistoryPosition, Refusal> {
-    let wrong = || match number::parse(field) {
-        None if !field.is_empty() => {
-            Refusal::bad_request("expected a message id or a time, such as 2026-11-21T09:30:00Z")
-        }
-        _ => BAD_ARGUMENTS,
+pub(super) fn point(field: &str) -> Result<HistoryPosition, BadArguments> {
+    required(field, "message id or time")?;
+    let wrong = || {
+        let example = "2026-11-21T09:30:00Z";
+        Refusal::bad_request(format!("{} is not a message id or a time, such as {example}", Quoted(field))).into()
     };
     id(field)
         .map(HistoryPosition::Id)
@@ -61,7 +123,7 @@ pub(super) fn point(field: &str) -> Result<HistoryPosition, Refusal> {
 }
 
 /// Parses the arguments `id|text`.
-pub(super) fn id_and_text(args: &str) -> Result<(MessageId, Text), Refusal> {
-    let (of, text) = split_field(args).filter(|(_, text)| !text.is_empty()).ok_or(BAD_ARGUMENTS)?;
-    Ok((id(of)?, Text::new(text)?))
+pub(super) fn id_and_text(args: &str) -> Result<(MessageId, Text), BadArguments> {
+    let (of, text) = pair(args, "id", "text")?;
+    Ok((id(of)?, Text::new(required(text, "text")?)?))
 }

@@ -2,11 +2,11 @@
 
 use std::num::NonZeroU32;
 
-use super::arguments::{BAD_ARGUMENTS, after_name, count, point};
+use super::arguments::{after_name, count, pair, point};
 use super::{Op, OpKind, Request};
 use crate::limits::{CHATS_DEFAULT, CHATS_MAX};
 use crate::rules::ApplyContext;
-use crate::{Effect, EventKind, MessageId, Millis, Name, ReadMark, RoomMember, ServerLine, Storage, Text, split_field};
+use crate::{Effect, EventKind, MessageId, Millis, Name, ReadMark, RoomMember, ServerLine, Storage, Text};
 
 pub(super) const CHATS: Op = Op {
     name: "chats",
@@ -26,7 +26,7 @@ pub(super) const READ: Op = Op {
     kind: |_| OpKind::Repeatable,
     help: "read|name|id or read|#room|id: marks the messages of this chat up to id as read",
     read: |args| {
-        let (chat, up_to) = split_field(args).ok_or(BAD_ARGUMENTS)?;
+        let (chat, up_to) = pair(args, "name or room", "id")?;
         let up_to = point(up_to)?;
         Ok(Request::Read { chat: Name::fold_either(chat)?, up_to })
     },

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write};
 
-use super::arguments::{BAD_ARGUMENTS, given};
+use super::arguments::{BadArguments, given, required};
 use super::change::{Change, Rule};
 use super::numbers::{BLOCK as BLOCKS, NOTIFY as NOTIFIES, UNBLOCK as UNBLOCKS};
 use super::rooms::room_and_membership;
@@ -23,11 +23,13 @@ pub(super) const NOTIFY: Op = Op {
     read: |args| {
         let Some(args) = given(args) else { return Ok(Request::Levels) };
         let Some((chat, word)) = split_field(args) else {
-            let room = Name::fold_room(args).map_err(|_| BAD_ARGUMENTS)?;
+            let room = Name::fold_room(args).map_err(|_| BadArguments::Missing("level"))?;
             return Ok(Request::RoomLevels(room));
         };
+        let unknown =
+            || BadArguments::unknown("level", word, Level::ALL.iter().map(|level| level.as_str()).chain([DEFAULT]));
         let word = word.to_ascii_lowercase();
-        let level = if word == DEFAULT { None } else { Some(Level::from_token(&word).ok_or(BAD_ARGUMENTS)?) };
+        let level = if word == DEFAULT { None } else { Some(Level::from_token(&word).ok_or_else(unknown)?) };
         Ok(choice_request(Name::fold_either(chat)?, ChoiceAction::Level(level)))
     },
 };
@@ -48,7 +50,7 @@ pub(super) const UNBLOCK: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "unblock|name: removes the block",
-    read: |args| Ok(choice_request(Name::fold(given(args).ok_or(BAD_ARGUMENTS)?)?, ChoiceAction::Block(false))),
+    read: |args| Ok(choice_request(Name::fold(required(args, "name")?)?, ChoiceAction::Block(false))),
 };
 
 /// The word that takes the place of a level in `notify`, to return to the chat's default.

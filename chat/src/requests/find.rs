@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::arguments::{BAD_ARGUMENTS, given, point};
+use super::arguments::{BadArguments, point, required};
 use super::{Op, OpKind, Request};
 use crate::types::terms::{matches_as_prefix, terms};
 use crate::{AccountId, Facts, HistoryPosition, Message, MessageId, Name, Refusal};
@@ -13,7 +13,7 @@ pub(super) const FIND: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "find|words: the newest 50 of your messages with all words; \"a phrase\", beg*, from:name, in:name, in:#room, before: and after: (an id, a date or a time) narrow the search",
-    read: |args| SearchQuery::parse(given(args).ok_or(BAD_ARGUMENTS)?).map(Request::Find),
+    read: |args| SearchQuery::parse(required(args, "words")?).map(Request::Find),
 };
 
 /// The maximum number of messages in one answer to `find`.
@@ -48,7 +48,7 @@ pub struct Phrase {
 }
 
 impl SearchQuery {
-    fn parse(typed: &str) -> Result<Self, Refusal> {
+    fn parse(typed: &str) -> Result<Self, BadArguments> {
         let mut wanted = Self::default();
         let mut rest = typed.trim_start();
         while !rest.is_empty() {
@@ -77,10 +77,10 @@ impl SearchQuery {
             }
         }
         if wanted.phrases.iter().map(|phrase| phrase.words.len()).sum::<usize>() > WORDS_MAX {
-            return Err(Refusal::bad_request("too many words; search for at most 32"));
+            return Err(Refusal::bad_request("too many words; search for at most 32").into());
         }
         if wanted.phrases.is_empty() && wanted.from.is_none() && wanted.chat.is_none() {
-            return Err(Refusal::bad_request("nothing to search for; give a word, from:name or in:#room"));
+            return Err(Refusal::bad_request("nothing to search for; give a word, from:name or in:#room").into());
         }
         Ok(wanted)
     }

@@ -2,10 +2,10 @@
 
 use std::num::NonZeroU32;
 
-use super::arguments::{count, given, point};
+use super::arguments::{BadArguments, count, given, point};
 use super::{Op, OpKind, Request};
 use crate::limits::{HISTORY_MESSAGES_DEFAULT, HISTORY_MESSAGES_MAX};
-use crate::{HistoryPage, HistoryPosition, MessageId, Name, Refusal};
+use crate::{HistoryPage, HistoryPosition, MessageId, Name};
 
 pub(super) const HISTORY: Op = Op {
     name: "history",
@@ -17,7 +17,7 @@ pub(super) const HISTORY: Op = Op {
 };
 
 /// Parses the arguments `[name[|before[|n]]]` or `[name]|>after[|n]`. Every field may be empty.
-fn arguments(args: &str) -> Result<Request, Refusal> {
+fn arguments(args: &str) -> Result<Request, BadArguments> {
     let mut fields = args.splitn(3, '|');
     let mut field = || fields.next().unwrap_or_default();
     let name = field();

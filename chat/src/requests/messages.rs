@@ -1,6 +1,6 @@
 //! The requests that send, deliver and remove messages: `send`, `reply`, `deliver`, `ack` and `erase`.
 
-use super::arguments::{BAD_ARGUMENTS, count, id, id_and_text};
+use super::arguments::{BadArguments, count, id, id_and_text, pair, required};
 use super::choices::has_blocked;
 use super::{Op, OpKind, Request, successors};
 use crate::limits::{DELIVER_MESSAGES_MAX, ERASE_IDS_MAX};
@@ -8,7 +8,7 @@ use crate::rules::retention::{self, EXACT_RETENTION_FORMAT};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     AccountId, Effect, ErrCode, IdRange, Message, MessageExtras, MessageId, MessageIds, Name, Outcome, Principal,
-    Quota, Storage, Text, split_field,
+    Quota, Storage, Text,
 };
 
 pub(super) const SEND: Op = Op {
@@ -17,7 +17,8 @@ pub(super) const SEND: Op = Op {
     kind: |_| OpKind::Keyed,
     help: "send|name|text or send|#room|text: stores the message and pushes it to every session of the recipient or of the members",
     read: |args| {
-        let (to, text) = split_field(args).filter(|(_, text)| !text.is_empty()).ok_or(BAD_ARGUMENTS)?;
+        let (to, text) = pair(args, "recipient", "text")?;
+        let text = required(text, "text")?;
         Ok(Request::Send { to: Name::fold_either(to)?, text: Text::new(text)? })
     },
 };
@@ -66,7 +67,9 @@ pub(super) const ERASE: Op = Op {
     read: |args| {
         let ids = args.split(',').map(id).collect::<Result<Vec<_>, _>>()?;
         let ids = Some(ids).filter(|ids| ids.len() <= ERASE_IDS_MAX).and_then(MessageIds::new);
-        Ok(Request::Erase { ids: ids.ok_or(BAD_ARGUMENTS)? })
+        Ok(Request::Erase {
+            ids: ids.ok_or_else(|| BadArguments::Malformed(format!("more than {ERASE_IDS_MAX} ids")))?,
+        })
     },
 };
 

@@ -24,7 +24,7 @@ use crate::{
     MonitorRequest, Name, Password, Pattern, Refusal, Text, TicketHash, split_field,
 };
 use admin::links::LinkRequest;
-use arguments::BAD_ARGUMENTS;
+use arguments::BadArguments;
 use change::Change;
 use find::SearchQuery;
 use tickets::push::{self, PushRequest};
@@ -220,7 +220,15 @@ struct Op {
     /// The op's line of help, after `help|<number>|<name>|`: its forms, a colon, and what it does.
     help: &'static str,
     /// Parses the text after the op and its `|`. It checks the whole syntax before it validates the first field.
-    read: fn(&str) -> Result<Request, Refusal>,
+    read: fn(&str) -> Result<Request, BadArguments>,
+}
+
+impl Op {
+    /// Returns the ways to write the request, which its help gives before each colon.
+    fn forms(&self) -> String {
+        let forms = self.help.split("; ").filter_map(|clause| Some(clause.split_once(": ")?.0));
+        forms.filter(|form| form.starts_with(self.name)).collect::<Vec<_>>().join(" or ")
+    }
 }
 
 /// Declares the table of ops: the number of each, and the module that defines it. An op without a number has its name in that place.
@@ -365,12 +373,11 @@ fn parse_request(word: &str, op: Option<&Op>, args: &str, is_logged_in: bool) ->
         ));
     }
     let op = op.ok_or_else(|| no_such_op(word))?;
-    let request = (op.read)(args);
+    let request = (op.read)(args).map_err(|bad| bad.into_refusal(op));
     if let Ok(request) = &request {
         debug_assert_eq!((op.kind)(args) == OpKind::Keyed, request.carries_key(), "`{}` has the wrong kind", op.name);
     }
     match request {
-        Err(refusal) if refusal == BAD_ARGUMENTS => Err(Refusal::bad_request(format!("wrong arguments; {}", op.help))),
         Err(refusal) if refusal.code == ErrCode::BadRequest => Err(refusal),
         Ok(request @ (Request::Manual | Request::Revoke { .. })) => Ok(request),
         _ if op.needs_login && !is_logged_in => Err(Refusal::of(ErrCode::NotLoggedIn)),
@@ -384,7 +391,7 @@ fn no_such_op(word: &str) -> Refusal {
     let first = word.split([' ', '\t']).next().unwrap_or_default();
     match op(first).filter(|_| first.len() < word.len()) {
         Some(op) => {
-            let forms = op.help.split(": ").next().unwrap_or_default();
+            let forms = op.forms();
             Refusal::bad_request(format!("a '|' separates the fields, not a space: {forms}"))
         }
         None => Refusal::bad_request(format!("no such op: {}; 'help' lists all requests", Quoted(word))),

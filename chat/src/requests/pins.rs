@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write};
 
-use super::arguments::{BAD_ARGUMENTS, given, id};
+use super::arguments::{id, required};
 use super::change::{Change, Rule};
 use super::visible::{VisibleMessage, visible_message};
 use super::{Op, OpKind, Request, numbers};
@@ -32,7 +32,7 @@ pub(super) const PINS: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "pins|#room: the pinned messages of the room, oldest first",
-    read: |args| Ok(Request::Pins(Name::fold_room(given(args).ok_or(BAD_ARGUMENTS)?)?)),
+    read: |args| Ok(Request::Pins(Name::fold_room(required(args, "room")?)?)),
 };
 
 /// A request to pin a message of a room, or to remove its pin.

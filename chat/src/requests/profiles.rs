@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write};
 
-use super::arguments::{BAD_ARGUMENTS, after_name, given};
+use super::arguments::{BadArguments, after_name, given};
 use super::change::{Change, Rule};
 use super::{Op, OpKind, Request, numbers};
 use crate::grammar::control::Quoted;
@@ -22,7 +22,7 @@ pub(super) const PEOPLE: Op = Op {
     read: |args| {
         let (after, text) = after_name(args, Name::fold)?;
         if text.len() > DISPLAY_NAME_BYTES_MAX {
-            return Err(Refusal::bad_request(format!("no name has more than {DISPLAY_NAME_BYTES_MAX} bytes")));
+            return Err(Refusal::bad_request(format!("no name has more than {DISPLAY_NAME_BYTES_MAX} bytes")).into());
         }
         Ok(Request::People { after, text: text.to_owned() })
     },
@@ -35,8 +35,11 @@ pub(super) const WHOIS: Op = Op {
     help: "whois|name or whois|name|name…: the role, the pause and the display name of up to 100 accounts",
     read: |args| {
         let names: Vec<&str> = args.split('|').filter(|name| !name.is_empty()).take(PEOPLE_MAX + 1).collect();
-        if !(1..=PEOPLE_MAX).contains(&names.len()) {
-            return Err(BAD_ARGUMENTS);
+        if names.is_empty() {
+            return Err(BadArguments::Missing("name"));
+        }
+        if names.len() > PEOPLE_MAX {
+            return Err(BadArguments::Malformed(format!("more than {PEOPLE_MAX} names")));
         }
         Ok(Request::Whois(names.into_iter().map(Name::fold).collect::<Result<_, _>>()?))
     },
@@ -52,12 +55,15 @@ pub(super) const PROFILE: Op = Op {
         if args.is_empty() {
             return Ok(Request::Profile);
         }
-        let (what, value) = split_field(args).ok_or(BAD_ARGUMENTS)?;
+        let (what, value) = match split_field(args) {
+            Some((what, value)) => (what, Ok(value)),
+            None => (args, Err(BadArguments::Missing("value"))),
+        };
         let change = match what.to_ascii_lowercase().as_str() {
-            "name" => ProfileChange::DisplayName(DisplayName::new(value)?),
-            "pause" => ProfileChange::Pause(given(value).map(end_of_pause).transpose()?),
-            "quiet" => ProfileChange::QuietHours(given(value).map(QuietHours::new).transpose()?),
-            _ => return Err(BAD_ARGUMENTS),
+            "name" => ProfileChange::DisplayName(DisplayName::new(value?)?),
+            "pause" => ProfileChange::Pause(given(value?).map(end_of_pause).transpose()?),
+            "quiet" => ProfileChange::QuietHours(given(value?).map(QuietHours::new).transpose()?),
+            _ => return Err(BadArguments::unknown("setting", what, ["name", "pause", "quiet"])),
         };
         Ok(Request::Change(Change::Profile(change)))
     },

@@ -1,6 +1,6 @@
 //! The request `set`, which changes a setting of a room or of its paging.
 
-use super::arguments::BAD_ARGUMENTS;
+use super::arguments::{BadArguments, pair};
 use super::{Op, OpKind, paging, rooms};
 use crate::split_field;
 
@@ -12,13 +12,18 @@ pub(super) const SET: Op = Op {
            open or closed, notify is all, mentioned or nothing; also topic_by (owner or members), rotation, escalate and \
            ack_timeout. set|#room|inherit|no: you never inherit it",
     read: |args| {
-        let (room, setting) = split_field(args).ok_or(BAD_ARGUMENTS)?;
-        let (what, value) = split_field(setting).ok_or(BAD_ARGUMENTS)?;
-        let what = what.to_ascii_lowercase();
-        if paging::SETTINGS.contains(&what.as_str()) {
-            paging::parse_setting(room, &what, value)
+        let (room, setting) = pair(args, "room", "setting")?;
+        let (typed, value) = match split_field(setting) {
+            Some((typed, value)) => (typed, Ok(value)),
+            None => (setting, Err(BadArguments::Missing("value"))),
+        };
+        let what = typed.to_ascii_lowercase();
+        if rooms::SETTINGS.contains(&what.as_str()) {
+            rooms::parse_setting(room, &what, value?)
+        } else if paging::SETTINGS.contains(&what.as_str()) {
+            paging::parse_setting(room, &what, value?)
         } else {
-            rooms::parse_setting(room, &what, value)
+            Err(BadArguments::unknown("setting", typed, rooms::SETTINGS.iter().chain(&paging::SETTINGS)))
         }
     },
 };

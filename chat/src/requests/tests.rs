@@ -241,13 +241,58 @@ fn a_refusal_says_how_the_request_is_written_and_repeats_nothing_that_could_harm
     for (line, text) in [
         ("\u{1b}]0;x\u{7}", r"no such op: '\u{1b}]0;x\u{7}'; 'help' lists all requests"),
         ("hello bob", "no such op: 'hello bob'; 'help' lists all requests"),
-        ("13|", "wrong arguments; passwd|new: sets a new password for your account; every later login needs it"),
         ("send bob hi", "a '|' separates the fields, not a space: send|name|text or send|#room|text"),
         ("5\tbob hi", "a '|' separates the fields, not a space: send|name|text or send|#room|text"),
         ("@k|LOGIN bob hunter2", "a '|' separates the fields, not a space: login|name or login|name|password"),
         ("quit now", "a '|' separates the fields, not a space: quit"),
     ] {
         assert_eq!(read(line).expect_err(line).text, text, "{line}");
+    }
+}
+
+#[test]
+fn a_usage_error_names_the_mistake_and_then_the_remedy() {
+    let settings = "use one of: topic, topic_by, access, notify, inherit, owner, rotation, escalate, ack_timeout";
+    for (line, mistake, remedy) in [
+        ("set|#ops|x|y", "unknown setting 'x'", settings),
+        ("set|#ops|X", "unknown setting 'X'", settings),
+        ("set|#ops||y", "missing setting", settings),
+        ("set|#ops|access|shut", "unknown value 'shut'", "use one of: open, closed"),
+        ("profile|\u{1b}|y", r"unknown setting '\u{1b}'", "use one of: name, pause, quiet"),
+        ("send", "missing recipient", "usage: send|name|text or send|#room|text"),
+        ("send|bob", "missing text", "usage: send|name|text or send|#room|text"),
+        ("13|", "missing password", "usage: passwd|new"),
+        ("notify|bob", "missing level", "usage: notify|name|level or notify|#room|level or notify|#room or notify"),
+        ("resolve|#ops", "missing deduplication key", "usage: resolve|id or resolve|#room|dedup"),
+        ("pin|last", "'last' is not an id", "usage: pin|id"),
+        ("chats|0", "'0' is not a number from 1 to 1000", "usage: chats or chats|n or chats|>after|n"),
+        ("quit|now", "too many arguments", "usage: quit"),
+    ] {
+        assert_eq!(read(line), Err(Refusal::bad_request(format!("{mistake}; {remedy}"))), "{line}");
+    }
+}
+
+#[test]
+fn every_op_that_needs_arguments_names_the_first_one() {
+    for (_, op) in OPS {
+        assert!(op.forms().starts_with(op.name), "{}", op.name);
+        if let Err(Refusal { code, text }) = read(op.name) {
+            assert!(code == ErrCode::BadRequest && text.starts_with("missing "), "{}: {text}", op.name);
+        }
+    }
+}
+
+#[test]
+fn a_usage_error_quotes_no_secret() {
+    for line in [
+        "ticket|hunter2",
+        "ticket|end|bob|hunter2",
+        "redeem|hunter2",
+        "push|hunter2",
+        "push|a|hunter2",
+        "delete|hunter2",
+    ] {
+        assert!(!read(line).expect_err(line).text.contains("hunter2"), "{line}");
     }
 }
 

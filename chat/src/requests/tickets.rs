@@ -2,13 +2,13 @@
 
 pub(crate) mod push;
 
-use super::arguments::BAD_ARGUMENTS;
+use super::arguments::{BadArguments, pair};
 use super::paging::notices::Loss;
 use super::paging::records::records_results;
 use super::{Op, OpKind, Request};
 use crate::limits::TICKETS_PER_ACCOUNT_MAX;
 use crate::rules::ApplyContext;
-use crate::{AccountId, Name, Outcome, Storage, Subscribed, TicketHash, split_field};
+use crate::{AccountId, Name, Outcome, Storage, Subscribed, TicketHash};
 
 pub(super) const TICKET: Op = Op {
     name: "ticket",
@@ -18,14 +18,18 @@ pub(super) const TICKET: Op = Op {
            revokes this one, or the account's ticket with this SHA-256, which needs no login",
     read: |args| match args {
         "" | "end" => Ok(Request::Ticket { ends: !args.is_empty() }),
-        _ => revocation(args).ok_or(BAD_ARGUMENTS),
+        _ => revocation(args),
     },
 };
 
-/// Parses the arguments `end|name|sha256`.
-fn revocation(args: &str) -> Option<Request> {
-    let (name, hash) = split_field(args.strip_prefix("end|")?)?;
-    Some(Request::Revoke { name: Name::fold(name).ok()?, ticket: TicketHash::parse(hash)? })
+/// Parses the arguments `end|name|sha256`. An error quotes none of them, because one may be a ticket.
+fn revocation(args: &str) -> Result<Request, BadArguments> {
+    let malformed = |mistake: &str| BadArguments::Malformed(mistake.to_owned());
+    let args = args.strip_prefix("end|").ok_or_else(|| malformed("the first argument is not 'end'"))?;
+    let (name, hash) = pair(args, "name", "SHA-256")?;
+    let name = Name::fold(name).map_err(|_| malformed("the name is not valid"))?;
+    let ticket = TicketHash::parse(hash).ok_or_else(|| malformed("the SHA-256 is not 64 lower-case hex digits"))?;
+    Ok(Request::Revoke { name, ticket })
 }
 
 pub(crate) fn change<S: Storage>(

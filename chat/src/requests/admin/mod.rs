@@ -10,7 +10,7 @@ pub(crate) mod redemption;
 use actions::AdminAction;
 use links::LinkRequest;
 
-use super::arguments::{BAD_ARGUMENTS, count, given, id, no_args};
+use super::arguments::{BadArguments, count, id, no_args, pair, required};
 use super::change::Change;
 use super::rooms::room;
 use super::{Op, OpKind, Request};
@@ -34,7 +34,7 @@ pub(super) const ADMIN: Op = Op {
            admin|resume|name or admin|erase|id or admin|owner|#room|name: only for admins",
     read: |args| {
         let (action, args) = split_field(args).unwrap_or((args, ""));
-        let name = |typed| Ok::<_, Refusal>(Name::fold(given(typed).ok_or(BAD_ARGUMENTS)?)?);
+        let name = |typed| Ok::<_, BadArguments>(Name::fold(required(typed, "name")?)?);
         let action = match action.to_ascii_lowercase().as_str() {
             "links" => return no_args(args, Request::Links),
             "invite" => return invitation(args).map(Request::CreateLink),
@@ -44,10 +44,13 @@ pub(super) const ADMIN: Op = Op {
             "resume" => AdminAction::Resume(name(args)?),
             "erase" => AdminAction::Erase(id(args)?),
             "owner" => {
-                let (room, owner) = split_field(args).ok_or(BAD_ARGUMENTS)?;
+                let (room, owner) = pair(args, "room", "name")?;
                 AdminAction::HandOver { owner: name(owner)?, room: Name::fold_room(room)? }
             }
-            _ => return Err(BAD_ARGUMENTS),
+            _ => {
+                let actions = ["invite", "reset", "links", "revoke", "suspend", "resume", "erase", "owner"];
+                return Err(BadArguments::unknown("action", action, actions));
+            }
         };
         Ok(Request::Change(Change::Admin(action)))
     },
@@ -58,7 +61,7 @@ pub(super) const LINK: Op = Op {
     needs_login: false,
     kind: |_| OpKind::Read,
     help: "link|token: describes the invitation or the reset link with this token",
-    read: |args| Ok(Request::Link(LinkToken::new(given(args).ok_or(BAD_ARGUMENTS)?)?)),
+    read: |args| Ok(Request::Link(LinkToken::new(required(args, "token")?)?)),
 };
 
 pub(super) const REDEEM: Op = Op {
@@ -67,27 +70,29 @@ pub(super) const REDEEM: Op = Op {
     kind: |_| OpKind::Unkeyed,
     help: "redeem|token|name|password: creates the account by an invitation, or sets its password by a reset link, and logs in",
     read: |args| {
-        let (token, login) = split_field(args).ok_or(BAD_ARGUMENTS)?;
-        let (name, password) = split_field(login).ok_or(BAD_ARGUMENTS)?;
-        let password = Password::chosen(password)?.ok_or(BAD_ARGUMENTS)?;
+        let (token, login) = pair(args, "token", "name")?;
+        let (name, password) = pair(login, "name", "password")?;
+        let password = Password::chosen(password)?.ok_or(BadArguments::Missing("password"))?;
         Ok(Request::Redeem { token: LinkToken::new(token)?, name: Name::fold(name)?, password })
     },
 };
 
 /// Parses the arguments `lifetime|uses[|#room…]`.
-fn invitation(args: &str) -> Result<LinkRequest, Refusal> {
-    let mut fields = args.split('|');
-    let (Some(lifetime), Some(uses)) = (fields.next(), fields.next()) else { return Err(BAD_ARGUMENTS) };
-    let lifetime = PagingDuration::parse(lifetime).filter(|lifetime| lifetime.millis() <= INVITATION_MILLIS_MAX);
-    let lifetime =
-        lifetime.ok_or_else(|| Refusal::bad_request("write a lifetime such as 12h or 7d, of at most 30d"))?;
+fn invitation(args: &str) -> Result<LinkRequest, BadArguments> {
+    let (lifetime, args) = pair(args, "lifetime", "number of uses")?;
+    let (uses, typed_rooms) = split_field(args).unwrap_or((args, ""));
+    let Some(lifetime) = PagingDuration::parse(lifetime).filter(|lifetime| lifetime.millis() <= INVITATION_MILLIS_MAX)
+    else {
+        return Err(Refusal::bad_request("invalid lifetime; write one such as 12h or 7d, of at most 30d").into());
+    };
     let Ok(Some(uses)) = count(uses, LINK_USES_MAX) else {
-        return Err(Refusal::bad_request(format!("an invitation is for 1 to {LINK_USES_MAX} people")));
+        let text = format!("invalid number of uses; an invitation is for 1 to {LINK_USES_MAX} people");
+        return Err(Refusal::bad_request(text).into());
     };
     let mut rooms = Vec::new();
-    for (number, typed) in fields.filter(|typed| !typed.is_empty()).enumerate() {
+    for (number, typed) in typed_rooms.split('|').filter(|typed| !typed.is_empty()).enumerate() {
         if number == LINK_ROOMS_MAX {
-            return Err(Refusal::bad_request(format!("an invitation names at most {LINK_ROOMS_MAX} rooms")));
+            return Err(Refusal::bad_request(format!("an invitation names at most {LINK_ROOMS_MAX} rooms")).into());
         }
         let room = Name::fold_room(typed)?;
         if !rooms.contains(&room) {

@@ -6,7 +6,7 @@ mod reactions;
 
 use std::fmt::{self, Write};
 
-use super::arguments::{BAD_ARGUMENTS, id, id_and_text};
+use super::arguments::{BadArguments, id, id_and_text, pair};
 use super::change::{Change, Rule};
 use super::choices::has_blocked;
 use super::numbers::{EDIT as EDITS, REACT as REACTS, UNREACT as UNREACTS, UNSEND as UNSENDS};
@@ -56,8 +56,8 @@ fn change_request(id: MessageId, change: MessageChange) -> Request {
 }
 
 /// Parses the arguments `id|reaction`.
-fn with_reaction(args: &str) -> Result<(MessageId, Reaction), Refusal> {
-    let (of, reaction) = split_field(args).ok_or(BAD_ARGUMENTS)?;
+fn with_reaction(args: &str) -> Result<(MessageId, Reaction), BadArguments> {
+    let (of, reaction) = pair(args, "id", "reaction")?;
     Ok((id(of)?, Reaction::new(reaction)?))
 }
 

@@ -27,7 +27,7 @@ pub(crate) mod steps;
 use actions::{Alert, IncidentScope, IncidentSelector, JobAction, PagingSetting, Period, Until};
 use request::PagingRequest;
 
-use super::arguments::{BAD_ARGUMENTS, given, id};
+use super::arguments::{BadArguments, given, id, required};
 use super::change::Change;
 use super::{Op, OpKind, Request};
 use crate::grammar::control::Quoted;
@@ -61,7 +61,8 @@ pub(super) const OVERRIDE: Op = Op {
         // `override|#room|name||` does not remove anything, because a script with an empty variable sends it.
         let has_period = !from.is_empty() || args.split('|').count() == 4;
         let period = if has_period { Some(parse_period(from, until)?) } else { None };
-        let name = given(name).ok_or(BAD_ARGUMENTS)?;
+        required(room, "room")?;
+        let name = required(name, "name")?;
         Ok(change(PagingRequest::Override { room: parse_room(room)?, name: Name::fold(name)?, period }))
     },
 };
@@ -72,9 +73,12 @@ pub(super) const TRIGGER: Op = Op {
     kind: |_| OpKind::Keyed,
     help: "trigger|#room|[name]|[dedup]|text: sends a message that pages who is on call, or the name, until a member acknowledges it",
     read: |args| {
-        let (room, args) = split_field(args).ok_or(BAD_ARGUMENTS)?;
-        let (name, args) = split_field(args).ok_or(BAD_ARGUMENTS)?;
-        let (dedup, text) = split_field(args).filter(|(_, text)| !text.is_empty()).ok_or(BAD_ARGUMENTS)?;
+        let [room, name, dedup, text] = required(args, "room")?.splitn(4, '|').collect::<Vec<_>>()[..] else {
+            return Err(BadArguments::Malformed(
+                "too few fields (name and dedup may be empty, but need their '|')".to_owned(),
+            ));
+        };
+        let text = required(text, "text")?;
         let dedup = given(dedup).map(Dedup::new).transpose()?;
         let room = parse_room(room)?;
         let only = given(name).map(Name::fold).transpose()?;
@@ -94,7 +98,7 @@ pub(super) const ACKNOWLEDGE: Op = Op {
             return Ok(change(PagingRequest::Acknowledge { which: IncidentSelector::Id(id), duration }));
         }
         let dedup = given(second).map(Dedup::new).transpose()?;
-        let room = parse_room_in_place_of_id(first)?;
+        let room = parse_room_in_place_of_id(first, "an id or a room")?;
         let which = match dedup {
             Some(dedup) => IncidentSelector::Dedup(room, dedup),
             None => IncidentSelector::Triggered(room),
@@ -118,10 +122,11 @@ pub(super) const RESOLVE: Op = Op {
     help: "resolve|id or resolve|#room|dedup: ends the incident",
     read: |args| {
         let which = match fields(args)? {
+            [room, ""] if room.starts_with('#') => return Err(BadArguments::Missing("deduplication key")),
             [first, ""] => IncidentSelector::Id(id(first)?),
             [room, dedup] => {
                 let dedup = Dedup::new(dedup)?;
-                IncidentSelector::Dedup(parse_room_in_place_of_id(room)?, dedup)
+                IncidentSelector::Dedup(parse_room_in_place_of_id(room, "a room")?, dedup)
             }
         };
         Ok(change(PagingRequest::Resolve(which)))
@@ -166,14 +171,14 @@ pub(super) const HEARTBEAT: Op = Op {
             ("fail", text) => JobAction::Fail(Alert::new(Text::new(&format!("heartbeat {name} failed: {text}"))?)),
             ("0", "") => JobAction::Remove,
             (timeout, "") => JobAction::Report(given(timeout).map(PagingDuration::new).transpose()?),
-            _ => return Err(BAD_ARGUMENTS),
+            _ => return Err(BadArguments::TooMany),
         };
         Ok(change(PagingRequest::Heartbeat { room: parse_room(room)?, name, action }))
     },
 };
 
 /// Parses a `set` of one of [`SETTINGS`].
-pub(super) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Request, Refusal> {
+pub(super) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Request, BadArguments> {
     let setting = match what {
         "rotation" => parse_rotation(value)?,
         "escalate" => PagingSetting::Escalate(PagingDuration::new(value)?),
@@ -186,7 +191,7 @@ pub(super) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Reque
 /// Parses `names[|shift|start]`.
 fn parse_rotation(value: &str) -> Result<PagingSetting, Refusal> {
     let wrong_form =
-        || Refusal::bad_request("a rotation is written as anna,bob|1w|2027-01-04T09:00[Europe/Berlin], or as anna,bob");
+        || Refusal::bad_request("malformed rotation; write anna,bob|1w|2027-01-04T09:00[Europe/Berlin] or anna,bob");
     let (typed_names, shifts) = match fields(value).map_err(|_| wrong_form())? {
         ["", "", ""] => return Ok(PagingSetting::Rotation { names: Vec::new(), shifts: None }),
         [names, "", ""] => (names, None),
@@ -225,8 +230,8 @@ fn parse_period(from: &str, until: &str) -> Result<Period, Refusal> {
         (Some(time), _) => Until::Time(time),
         (None, Some(duration)) => Until::After(duration),
         (None, None) => {
-            let text = "an override ends at a time, such as 2027-01-13T06:00:00Z, or after a duration up to 366d, such as 8h: \
-                        override|#room|name|[from]|until";
+            let text = "missing or invalid end; an override ends at a time, such as 2027-01-13T06:00:00Z, or after a duration up to \
+                        366d, such as 8h: override|#room|name|[from]|until";
             return Err(Refusal::bad_request(text));
         }
     };
@@ -239,23 +244,23 @@ fn parse_time(typed: &str) -> Result<Millis, Refusal> {
     })
 }
 
-fn parse_room(typed: &str) -> Result<Name, Refusal> {
-    Ok(Name::fold_room(given(typed).ok_or(BAD_ARGUMENTS)?)?)
+fn parse_room(typed: &str) -> Result<Name, BadArguments> {
+    Ok(Name::fold_room(required(typed, "room")?)?)
 }
 
 /// Parses a field that may be an id or a room. Without a `#` it is neither, so the reply shows both forms.
-fn parse_room_in_place_of_id(typed: &str) -> Result<Name, Refusal> {
-    match Name::fold_room(typed) {
-        Err(_) if !typed.starts_with('#') => Err(BAD_ARGUMENTS),
+fn parse_room_in_place_of_id(typed: &str, expected: &str) -> Result<Name, BadArguments> {
+    match Name::fold_room(required(typed, "id or room")?) {
+        Err(_) if !typed.starts_with('#') => Err(BadArguments::invalid(typed, expected)),
         room => Ok(room?),
     }
 }
 
 /// Splits arguments into at most `N` fields. Those that are missing are empty.
-fn fields<const N: usize>(args: &str) -> Result<[&str; N], Refusal> {
+fn fields<const N: usize>(args: &str) -> Result<[&str; N], BadArguments> {
     let mut parts = args.split('|');
     let fields = std::array::from_fn(|_| parts.next().unwrap_or_default());
-    if parts.next().is_some() { Err(BAD_ARGUMENTS) } else { Ok(fields) }
+    if parts.next().is_some() { Err(BadArguments::TooMany) } else { Ok(fields) }
 }
 
 fn change(request: PagingRequest) -> Request {

@@ -2,7 +2,7 @@
 
 use changes::RoomRequest;
 
-use super::arguments::{BAD_ARGUMENTS, given, page};
+use super::arguments::{BadArguments, given, page, required};
 use super::change::Change;
 use super::{Op, OpKind, Request};
 use crate::limits::TOPIC_BYTES_MAX;
@@ -50,9 +50,11 @@ pub(super) const MEMBERS: Op = Op {
     help: "members|#room or members|#room|>after: the members of the room, the owner first, then by name",
     read: |args| {
         let (room, after) = split_field(args).unwrap_or((args, ""));
-        let after = given(after).map(|after| after.strip_prefix('>').ok_or(BAD_ARGUMENTS)).transpose()?;
-        if room.is_empty() || after.is_some_and(|after| after.contains('|')) {
-            return Err(BAD_ARGUMENTS);
+        let room = required(room, "room")?;
+        let wrong = || BadArguments::invalid(after, "a '>' followed by a name");
+        let after = given(after).map(|after| after.strip_prefix('>').ok_or_else(wrong)).transpose()?;
+        if after.is_some_and(|after| after.contains('|')) {
+            return Err(BadArguments::TooMany);
         }
         Ok(Request::Members { room: Name::fold_room(room)?, after: after.map(Name::fold).transpose()? })
     },
@@ -65,7 +67,7 @@ pub(super) const END: Op = Op {
     // Not a form of `delete`: `delete|$room` with an empty variable would delete the account.
     help: "end|#room: deletes the room and its messages; only for its owner",
     read: |args| {
-        let room = Name::fold_room(given(args).ok_or(BAD_ARGUMENTS)?)?;
+        let room = Name::fold_room(required(args, "room")?)?;
         Ok(room_request(room, RoomChange::End))
     },
 };
@@ -75,27 +77,35 @@ fn room_request(room: Name, change: RoomChange) -> Request {
 }
 
 /// Parses the arguments `#room[|name]`.
-fn room_and_name(args: &str) -> Result<(Name, Option<Name>), Refusal> {
+fn room_and_name(args: &str) -> Result<(Name, Option<Name>), BadArguments> {
     let (room, name) = split_field(args).unwrap_or((args, ""));
-    if room.is_empty() || name.contains('|') {
-        return Err(BAD_ARGUMENTS);
+    let room = required(room, "room")?;
+    if name.contains('|') {
+        return Err(BadArguments::TooMany);
     }
     Ok((Name::fold_room(room)?, given(name).map(Name::fold).transpose()?))
 }
 
-/// Parses a `set` of the setting `what`, which is in lower case.
-pub(super) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Request, Refusal> {
+/// The settings of a room that are not about paging.
+pub(super) const SETTINGS: [&str; 6] = ["topic", "topic_by", "access", "notify", "inherit", "owner"];
+
+/// Parses a `set` of one of [`SETTINGS`].
+pub(super) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Request, BadArguments> {
+    let unknown = |choices: [&str; 2]| BadArguments::unknown("value", value, choices);
+    let word = value.to_ascii_lowercase();
     let change = match what {
         "topic" => topic(value).map(RoomChange::Topic),
         "topic_by" => {
-            Ok(RoomChange::MembersSetTopic(parse_topic_by(&value.to_ascii_lowercase()).ok_or(BAD_ARGUMENTS)?))
+            Ok(RoomChange::MembersSetTopic(parse_topic_by(&word).ok_or_else(|| unknown(["owner", "members"]))?))
         }
-        "access" => Ok(RoomChange::Open(parse_access(value).ok_or(BAD_ARGUMENTS)?)),
-        "notify" => Ok(RoomChange::Notify(Level::from_token(&value.to_ascii_lowercase()).ok_or(BAD_ARGUMENTS)?)),
-        "inherit" => Ok(RoomChange::Inherit(parse_yes_or_no(&value.to_ascii_lowercase()).ok_or(BAD_ARGUMENTS)?)),
+        "access" => Ok(RoomChange::Open(parse_access(value).ok_or_else(|| unknown(["open", "closed"]))?)),
+        "notify" => Ok(RoomChange::Notify(
+            Level::from_token(&word).ok_or_else(|| BadArguments::unknown("level", value, Level::ALL))?,
+        )),
+        "inherit" => Ok(RoomChange::Inherit(parse_yes_or_no(&word).ok_or_else(|| unknown(["yes", "no"]))?)),
         "owner" if value == changes::NEXT_MEMBER => Ok(RoomChange::Offer),
         "owner" => Name::fold(value).map(RoomChange::Owner).map_err(Refusal::from),
-        _ => return Err(BAD_ARGUMENTS),
+        _ => return Err(BadArguments::unknown("setting", what, SETTINGS)),
     };
     Ok(room_request(Name::fold_room(room)?, change?))
 }

@@ -9,7 +9,7 @@
 
 use std::fmt::{self, Write};
 
-use crate::requests::arguments::BAD_ARGUMENTS;
+use crate::requests::arguments::BadArguments;
 use crate::requests::change::Rule;
 use crate::requests::numbers::PUSH as PUSHES;
 use crate::requests::paging::notices::Loss;
@@ -38,7 +38,8 @@ pub(in crate::requests) const PUSH: Op = Op {
         [END] => Ok(Request::Push(PushRequest::End)),
         [TEST] => Ok(Request::Push(PushRequest::Test)),
         [p256dh, auth, endpoint] => Ok(Request::Push(PushRequest::Subscribe(Device::new(p256dh, auth, endpoint)?))),
-        _ => Err(BAD_ARGUMENTS),
+        [_] => Err(BadArguments::Malformed("the only argument is neither 'end' nor 'test'".to_owned())),
+        _ => Err(BadArguments::Missing("endpoint")),
     },
 };
 
