@@ -44,7 +44,9 @@ pub(crate) enum RequestKind {
     Change,
     Ping,
     Quit,
-    /// A read, a change that can be repeated like one, or an unknown request.
+    /// A change that is repeated and pipelined like a read.
+    Repeatable,
+    /// A read, or an unknown request.
     Other,
 }
 
@@ -54,7 +56,7 @@ pub(crate) enum RequestKind {
 pub(crate) enum Class {
     /// A write with an idempotency key, which is safe to repeat.
     Keyed,
-    /// A request that changes nothing.
+    /// A request that changes nothing, or that is as safe to repeat.
     Read,
     /// A request that is never pipelined: it is sent when all earlier ones are answered, and is answered before any
     /// later one is sent, because the later ones would mean something else if it failed.
@@ -118,7 +120,8 @@ impl RequestKind {
             numbers::ADMIN if kind == OpKind::Unkeyed => RequestKind::CreateLink,
             numbers::QUIT => RequestKind::Quit,
             _ => match kind {
-                OpKind::Read | OpKind::Repeatable => RequestKind::Other,
+                OpKind::Read => RequestKind::Other,
+                OpKind::Repeatable => RequestKind::Repeatable,
                 OpKind::Keyed | OpKind::Unkeyed => RequestKind::Change,
             },
         }
@@ -127,7 +130,7 @@ impl RequestKind {
     pub(crate) fn class(&self) -> Class {
         match self {
             RequestKind::Send | RequestKind::Erase | RequestKind::Ack => Class::Keyed,
-            RequestKind::Ping | RequestKind::Other => Class::Read,
+            RequestKind::Ping | RequestKind::Repeatable | RequestKind::Other => Class::Read,
             RequestKind::Create(_)
             | RequestKind::Login(_)
             | RequestKind::Redeem(_)
@@ -205,7 +208,7 @@ mod tests {
             ("28|#ops|all", RequestKind::Change),
             ("notify", RequestKind::Other),
             ("notify|#ops", RequestKind::Other),
-            ("read|#ops|7", RequestKind::Other),
+            ("read|#ops|7", RequestKind::Repeatable),
             ("push|end", RequestKind::Change),
             ("14|#ops|bob", RequestKind::Room { leaves: false }),
             ("Leave|#ops", RequestKind::Room { leaves: true }),

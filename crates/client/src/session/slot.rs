@@ -4,7 +4,7 @@ use chat::{RetryCode, ServerLine};
 
 use super::Reply;
 use crate::line::{ChatEvent, FinalLine, Verdict};
-use crate::request::{self, AccountLogin, Class, RequestKind};
+use crate::request::{self, AccountLogin, RequestKind};
 
 /// Identifies a caller's request. Consecutive requests have consecutive ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -169,7 +169,7 @@ impl RequestSlot {
 
     /// Returns the final line for a request that the client gives up.
     pub(super) fn gave_up(&self) -> FinalLine {
-        let is_change = !matches!(self.kind.class(), Class::Read) && self.kind != RequestKind::Deliver;
+        let is_change = !matches!(self.kind, RequestKind::Ping | RequestKind::Other | RequestKind::Deliver);
         match &self.refusal {
             _ if self.maybe_done && is_change => {
                 own_retry(RetryCode::Unknown, "no replica answered in time; the request may have taken effect")
@@ -189,5 +189,27 @@ impl RequestSlot {
         let count = usize::try_from(count).unwrap_or(usize::MAX);
         let answer = &self.shown[self.shown.len().saturating_sub(count)..];
         answer.iter().filter(|&&position| position > begun_at).count() as u64
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Verdict;
+
+    #[test]
+    fn a_change_whose_reply_was_lost_is_given_up_as_unknown() {
+        for (line, code) in [
+            ("read|#ops|7", RetryCode::Unknown),
+            ("ticket", RetryCode::Unknown),
+            ("ticket|end", RetryCode::Unknown),
+            ("notify|#ops|all", RetryCode::Unknown),
+            ("notify|#ops", RetryCode::NoQuorum),
+            ("history", RetryCode::NoQuorum),
+        ] {
+            let mut slot = RequestSlot::new(line.as_bytes(), KeptData::All, || "k".to_owned());
+            slot.requeue(true);
+            assert_eq!(slot.gave_up().verdict(), Verdict::Retry(Some(code)), "{line}");
+        }
     }
 }
