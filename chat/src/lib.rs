@@ -43,9 +43,12 @@ pub mod prelude {
 pub use credentials::find_password_command;
 pub use grammar::code::{ByeCode, Code, ErrCode, NoteCode, RetryCode};
 pub use grammar::comma_separated;
+pub use grammar::data_line::{Acknowledgement, DataLine};
 pub use grammar::field::split_field;
 pub use grammar::hex::Hex;
 pub use grammar::line::{Framer, Line, LineItem};
+pub use grammar::message_event::{EventDetail, MessageEvent, PageFields};
+pub use grammar::ok_line::OkLine;
 pub use grammar::refusal::Refusal;
 pub use grammar::reply::{Done, Reply, Role};
 pub use grammar::server_line::{ReplicaLine, ServerLine};
@@ -127,7 +130,7 @@ pub use types::import::{
     IMPORT_FORMAT, ImportId, ImportProgress, ImportRecord, ImportSettings, ImportStep, ImportedMessage,
 };
 pub use types::key::{BadKey, Key};
-pub use types::link::{Link, LinkId, LinkPurpose, LinkState, LinkToken};
+pub use types::link::{Link, LinkId, LinkKind, LinkPurpose, LinkState, LinkToken};
 pub use types::mention::Mentions;
 pub use types::message::{AccountId, IdRange, Message, MessageId, MessageIds};
 pub use types::name::{BadName, Name};

@@ -64,6 +64,7 @@ macro_rules! codes {
         }
     };
 }
+pub(crate) use codes;
 
 /// A keyword that was read from a protocol line, such as the error code in `err|CODE|text`. It is either a variant of
 /// the enum `C`, or the plain word if this version does not know it.

@@ -6,7 +6,10 @@ use std::fmt::{self, Formatter};
 use super::control::write_escaped;
 use super::number;
 use crate::limits::HUMAN_TEXT_BYTES_MAX;
-use crate::{ByeCode, Code, MessageId, Millis, NoteCode, TicketText};
+use crate::{
+    ByeCode, Code, File, Level, LinkId, LinkKind, LinkState, LinkToken, MessageId, Millis, NoteCode, TicketText,
+    TriggerResult,
+};
 
 /// Splits `line` at its first `|`. Returns `None` if it has none.
 ///
@@ -22,6 +25,14 @@ pub fn split_field(line: &str) -> Option<(&str, &str)> {
 pub(super) struct Fields<'a>(pub Option<&'a str>);
 
 impl<'a> Fields<'a> {
+    /// Returns the fields of `line` after the leading fields `head`, or `None` if it begins differently.
+    pub fn after(head: &str, line: &'a str) -> Option<Self> {
+        match line.strip_prefix(head)? {
+            "" => Some(Self(None)),
+            rest => Some(Self(Some(rest.strip_prefix('|')?))),
+        }
+    }
+
     /// Takes the next of the `|`-separated fields of a line, or returns `None` if none is left.
     pub fn word(&mut self) -> Option<&'a str> {
         let text = self.0.take()?;
@@ -60,6 +71,15 @@ field! {
     TicketText<'a>: secret => secret.0, word => Some(TicketText(word));
     Code<'a, NoteCode>: code => code.as_str(), word => Some(Code::<NoteCode>::from_token(word));
     Code<'a, ByeCode>: code => code.as_str(), word => Some(Code::<ByeCode>::from_token(word));
+    Code<'a, TriggerResult>: code => code.as_str(), word => Some(Code::<TriggerResult>::from_token(word));
+    Level: level => level, word => Level::from_token(word);
+    LinkId: id => id, word => number::parse(word).map(LinkId);
+    LinkKind: kind => kind, word => LinkKind::from_token(word);
+    LinkState: state => state, word => LinkState::from_token(word);
+    LinkToken: token => token.as_str(), word => LinkToken::new(word).ok();
+    File: file => file, word => File::parse(word);
+    // An empty field stands for `None`.
+    Option<&'a str>: text => text.unwrap_or_default(), word => Some((!word.is_empty()).then_some(word));
     // An id of 0 stands for `None`.
     Option<u64>: id => id.unwrap_or(0), word => number::parse(word).map(|id| Some(id).filter(|id| *id != 0));
 }
@@ -92,9 +112,9 @@ pub(super) struct Human;
 /// The encoding of the last known field of a line. Fields that later versions add after it are ignored.
 pub(super) struct Last;
 
-/// Declares field encodings that write a `bool` as one of two words.
+/// Declares field encodings that write a `bool` as one of two words. Any other word is read as the value after `else`.
 macro_rules! words {
-    ($($(#[$doc:meta])* $name:ident: $yes:literal, $no:literal;)*) => {$(
+    ($($(#[$doc:meta])* $name:ident: $yes:literal, $no:literal else $other:expr;)*) => {$(
         $(#[$doc])*
         pub(super) struct $name;
 
@@ -107,7 +127,7 @@ macro_rules! words {
                 match from.word()? {
                     $yes => Some(true),
                     $no => Some(false),
-                    _ => None,
+                    _ => $other,
                 }
             }
         }
@@ -116,11 +136,79 @@ macro_rules! words {
 
 words! {
     /// Encodes whether anybody may join a room.
-    Access: "open", "closed";
+    Access: "open", "closed" else None;
     /// Encodes whether a member owns the room.
-    Owner: "owner", "member";
+    Owner: "owner", "member" else None;
     /// Encodes whether a member is online.
-    Presence: "online", "offline";
+    Presence: "online", "offline" else None;
+    /// Encodes whether an account is an admin.
+    Admin: "admin", "member" else Some(false);
+    /// Encodes whether an incident is acknowledged.
+    Acknowledged: "acknowledged", "triggered" else Some(false);
+    /// Encodes whether a job has reported in time.
+    Up: "up", "down" else Some(false);
+    /// Encodes whether an unmatched mention names an account.
+    Outside: "outside", "unknown" else Some(false);
+    /// Encodes whether every member may set the topic.
+    TopicBy: "members", "owner" else Some(false);
+}
+
+/// Declares field encodings for an optional time, each with its word for `None`.
+macro_rules! optional_times {
+    ($($name:ident: $none:literal;)*) => {$(
+        pub(super) struct $name;
+
+        impl As<'_, Option<Millis>> for $name {
+            fn write(value: &Option<Millis>, out: &mut Formatter<'_>) -> fmt::Result {
+                match value {
+                    Some(time) => write!(out, "{time}"),
+                    None => out.write_str($none),
+                }
+            }
+
+            fn read(from: &mut Fields<'_>) -> Option<Option<Millis>> {
+                match from.word()? {
+                    $none => Some(None),
+                    time => Millis::parse(time).map(Some),
+                }
+            }
+        }
+    )*};
+}
+
+optional_times! {
+    OrDash: "-";
+    OrEmpty: "";
+}
+
+/// The encoding of a list of names as one field.
+pub(super) struct Separated<const BY: char>;
+pub(super) type Commas = Separated<','>;
+pub(super) type Spaces = Separated<' '>;
+
+impl<'a, const BY: char> As<'a, Vec<&'a str>> for Separated<BY> {
+    fn write(names: &Vec<&'a str>, out: &mut Formatter<'_>) -> fmt::Result {
+        let Some((first, others)) = names.split_first() else { return Ok(()) };
+        out.write_str(first)?;
+        others.iter().try_for_each(|name| write!(out, "{BY}{name}"))
+    }
+
+    fn read(from: &mut Fields<'a>) -> Option<Vec<&'a str>> {
+        Some(from.word()?.split_terminator(BY).collect())
+    }
+}
+
+/// The encoding of a count where a name can stand too. It has no leading zero, so `007` is a name.
+pub(super) struct Count;
+
+impl As<'_, u64> for Count {
+    fn write(count: &u64, out: &mut Formatter<'_>) -> fmt::Result {
+        write!(out, "{count}")
+    }
+
+    fn read(from: &mut Fields<'_>) -> Option<u64> {
+        from.word().filter(|word| *word == "0" || !word.starts_with('0')).and_then(number::parse)
+    }
 }
 
 impl<'a> As<'a, &'a str> for Rest {
@@ -160,10 +248,15 @@ impl<'a> As<'a, &'a str> for Last {
 ///
 /// `with` sets fields whose values follow from the first word. `[0]` selects the first field of a tuple variant. The arms after `else`
 /// write the variants that have no row.
+///
+/// In an `extensible` table, a row may begin with several fixed fields, rows may share their beginning, and extra fields are ignored. The
+/// first row that fits is taken, so a longer one must precede a shorter one.
 macro_rules! lines {
     (as) => { $crate::grammar::field::Plain };
     (as $as:ident) => { $crate::grammar::field::$as };
-    ($type:ident {
+    (extensible $type:ident $rows:tt) => { lines!(@rows extensible $type $rows); };
+    ($type:ident $rows:tt) => { lines!(@rows exact $type $rows); };
+    (@rows $parser:ident $type:ident {
         $($word:literal $variant:ident { $($([$at:tt])? $field:ident $(: $as:ident)?),* } $(with { $($known:ident: $value:literal),* })?,)*
         else |$out:ident| { $($other:pat => $write:expr,)* }
     }) => {
@@ -183,18 +276,38 @@ macro_rules! lines {
             }
         }
 
+        lines!(@$parser $type $(
+            $word [$($field: lines!(as $($as)?)),*] Self::$variant { $($($at:)? $field,)* $($($known: $value),*)? };
+        )*);
+    };
+    (@exact $type:ident $($word:literal [$($field:ident: $as:ty),*] $value:expr;)*) => {
         impl<'a> $type<'a> {
             /// Parses a line that has a row in `lines!`. Returns `None` for any other line, and for missing or extra fields.
             fn parse_known(line: &'a str) -> Option<Self> {
                 let mut from = $crate::grammar::field::Fields(Some(line));
                 let read = match from.word()? {
                     $($word => {
-                        $(let $field = <lines!(as $($as)?) as $crate::grammar::field::As<'a, _>>::read(&mut from)?;)*
-                        Self::$variant { $($($at:)? $field,)* $($($known: $value),*)? }
+                        $(let $field = <$as as $crate::grammar::field::As<'a, _>>::read(&mut from)?;)*
+                        $value
                     })*
                     _ => return None,
                 };
                 from.0.is_none().then_some(read)
+            }
+        }
+    };
+    (@extensible $type:ident $($head:literal [$($field:ident: $as:ty),*] $value:expr;)*) => {
+        impl<'a> $type<'a> {
+            /// Parses a line by the first row in `lines!` that fits it.
+            fn parse_known(line: &'a str) -> Option<Self> {
+                $(
+                    if let Some(_from) = &mut $crate::grammar::field::Fields::after($head, line)
+                        $(&& let Some($field) = <$as as $crate::grammar::field::As<'a, _>>::read(_from))*
+                    {
+                        return Some($value);
+                    }
+                )*
+                None
             }
         }
     };

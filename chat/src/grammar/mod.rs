@@ -2,10 +2,13 @@
 
 pub(super) mod code;
 pub(super) mod control;
+pub(super) mod data_line;
 pub(super) mod field;
 pub(super) mod hex;
 pub(super) mod line;
+pub(super) mod message_event;
 pub(super) mod number;
+pub(super) mod ok_line;
 pub(super) mod refusal;
 pub(super) mod reply;
 pub(super) mod server_line;

@@ -91,7 +91,7 @@ pub enum Done<'a> {
     Help,
     /// `ok|quit`: confirms a `quit` request, after which the server closes the connection.
     Quit,
-    /// A result that only a later version of the protocol defines: the text after `ok|`.
+    /// Any other result, as the text after `ok|`. Convert it into an [`OkLine`](crate::OkLine) to read its fields.
     Later(&'a str),
 }
 

@@ -52,7 +52,7 @@ pub enum ServerLine<'a> {
     Note { code: Code<'a, NoteCode>, text: Cow<'a, str> },
     /// `bye|CODE|text`: the last line before the server closes.
     Bye { code: Code<'a, ByeCode>, text: Cow<'a, str> },
-    /// A line that this version does not know, presumably from a later one.
+    /// Any other line: a [`DataLine`](crate::DataLine), a [`Person`](crate::Person), or a line of a later version.
     Other(&'a str),
 }
 

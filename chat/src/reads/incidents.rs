@@ -2,12 +2,15 @@
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
-use std::fmt::Write as _;
+
+use bytes::BytesMut;
 
 use crate::limits::{INCIDENTS_MAX, PAGE_TEXT_CHARS_MAX};
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
-use crate::{AccountId, Fact, Incident, IncidentScope, MessageId, Name, Storage, Text};
+use crate::{
+    AccountId, Acknowledgement, DataLine, Fact, Incident, IncidentScope, MessageId, Name, PageFields, Storage, Text,
+};
 
 /// Returns the oldest unresolved incidents in a scope, and all overflow incidents.
 pub(super) fn ids<S: Storage>(storage: &S, account: AccountId, scope: &IncidentScope) -> OrRefused<Vec<MessageId>, S> {
@@ -50,15 +53,16 @@ fn oldest_incidents<S: Storage>(storage: &S, rooms: &[AccountId]) -> Result<Vec<
     Ok(ids)
 }
 
-/// Prints incidents until the lines reach `bytes_max`. Returns the lines, and the ids that did not fit.
+/// Prints incidents until the lines reach `bytes_max`. Returns the lines, the number of their incidents, and the ids that did not fit.
 pub(super) fn lines<S: Storage>(
     storage: &S,
     account: AccountId,
     ids: &[MessageId],
     with_details: bool,
     bytes_max: usize,
-) -> Result<(String, Vec<MessageId>), S::Error> {
-    let mut lines = String::new();
+) -> Result<(BytesMut, u64, Vec<MessageId>), S::Error> {
+    let mut lines = BytesMut::new();
+    let mut count = 0;
     let mut rest = ids.iter().copied();
     while (lines.is_empty() || lines.len() < bytes_max)
         && let Some(id) = rest.next()
@@ -67,18 +71,20 @@ pub(super) fn lines<S: Storage>(
             && storage.member(incident.room, account)?.is_some()
             && let Some(message) = storage.message_in_mailbox(incident.room, id)?
         {
-            let state = if incident.acknowledged_by.is_some() { "acknowledged" } else { "triggered" };
+            let is_acknowledged = incident.acknowledged_by.is_some();
             let name =
                 incident.acknowledged_by.or(incident.last_paged).map_or(Ok(None), |id| storage.paged_name(id))?;
             let name = name.as_ref().map_or("", Name::as_str);
-            writeln!(lines, "incident|{id}|{}|{state}|{name}|{}", message.to, beginning(&message.text))
-                .expect("a String takes any text");
+            let text = beginning(&message.text);
+            DataLine::Incident { id, room: message.to.as_str(), is_acknowledged, account: name, text }
+                .write(&mut lines);
+            count += 1;
             if with_details {
-                lines += &details_line(storage, &incident)?;
+                write_details(storage, &incident, &mut lines)?;
             }
         }
     }
-    Ok((lines, rest.collect()))
+    Ok((lines, count, rest.collect()))
 }
 
 /// Returns as much of a text as lists and pages include.
@@ -87,18 +93,22 @@ pub(super) fn beginning(text: &Text) -> &str {
     text.char_indices().nth(PAGE_TEXT_CHARS_MAX).map_or(text, |(end, _)| &text[..end])
 }
 
-fn details_line<S: Storage>(storage: &S, incident: &Incident) -> Result<String, S::Error> {
-    let until = match (incident.acknowledged_by, incident.timer) {
-        (None, _) => String::new(),
-        (Some(_), None) => "-".to_owned(),
-        (Some(_), Some(timer)) => timer.due().to_string(),
+fn write_details<S: Storage>(storage: &S, incident: &Incident, out: &mut BytesMut) -> Result<(), S::Error> {
+    let acknowledged = match (incident.acknowledged_by, incident.timer) {
+        (None, _) => Acknowledgement::No,
+        (Some(_), None) => Acknowledgement::Forever,
+        (Some(_), Some(timer)) => Acknowledgement::Until(timer.due()),
     };
     let page = |fact: &Fact| if let Fact::Incident { by, result, .. } = fact { Some((*by, (*result)?)) } else { None };
-    let mut last_page = "||".to_owned();
+    let id = incident.id;
     if let Some((account, result)) = storage.facts(incident.id)?.incident_events().filter_map(page).last()
         && let Some(name) = storage.paged_name(account)?
     {
-        last_page = format!("{name}|{}", result.fields());
+        let reason = result.reason();
+        let page = PageFields { outcome: result.outcome(), reason: &reason };
+        DataLine::IncidentDetails { id, acknowledged, paged: name.as_str(), page }.write(out);
+    } else {
+        DataLine::IncidentDetails { id, acknowledged, paged: "", page: PageFields::default() }.write(out);
     }
-    Ok(format!("incident_details|{}|{until}|{last_page}\n", incident.id))
+    Ok(())
 }

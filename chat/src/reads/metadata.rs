@@ -6,7 +6,8 @@ use crate::limits::REACTORS_NAMED_MAX;
 use crate::requests::visible::visible_message;
 use crate::rules::{MESSAGE_FACTS_FORMAT, OrRefused, Refused, catch_refusal};
 use crate::{
-    AccountId, ErrCode, EventKind, Fact, Facts, File, Key, Message, MessageId, Name, Outcome, ServerLine, Storage,
+    AccountId, ErrCode, EventDetail, EventKind, Fact, Facts, File, Key, Message, MessageEvent, MessageId, Name,
+    Outcome, ServerLine, Storage,
 };
 
 /// The `event` lines that precede a message for one reader. They describe its current facts, such as edits and reactions.
@@ -91,7 +92,8 @@ fn render<S: Storage>(
                 names.extend([separator, name.as_str()]);
             }
         }
-        let value = format!("{}|{reaction}|{}", message.id, by.len());
+        let detail = EventDetail::Reacted { reaction: reaction.as_str(), count: by.len() as u64 };
+        let value = MessageEvent { id: message.id, detail }.to_string();
         let what = EventKind::Reacted.as_str();
         ServerLine::Event { chat: chat.as_str(), time: message.time, what, by: &names, value: &value }
             .write(&mut lines);
@@ -131,26 +133,25 @@ fn write_fact(message: &Message, chat: &Name, fact: &Fact, by: &Name, out: &mut 
     let mut write = |what: EventKind, time, value: &str| {
         ServerLine::Event { chat: chat.as_str(), time, what: what.as_str(), by: by.as_str(), value }.write(out);
     };
-    let (what, time, value) = match fact {
-        Fact::Replied(to) => (EventKind::Replied, message.time, format!("{id}|{to}")),
-        Fact::Mentioned(_) => (EventKind::Mentioned, message.time, id.to_string()),
+    let (time, detail) = match fact {
+        Fact::Replied(to) => (message.time, EventDetail::Replied { to: *to }),
+        Fact::Mentioned(_) => (message.time, EventDetail::Mentioned),
         Fact::File(file) => {
-            let bytes = file.bytes;
             let media_type = file.kind.media_type();
-            let name = file.name.as_str();
-            (EventKind::File, message.time, format!("{id}|{bytes}|{media_type}|{name}"))
+            (message.time, EventDetail::File { bytes: file.bytes, media_type, name: file.name.as_str() })
         }
-        Fact::Edited(time) => (EventKind::Edited, *time, id.to_string()),
+        Fact::Edited(time) => (*time, EventDetail::Edited { text: None }),
         Fact::Incident { what, time, result, .. } => {
             for (kind, value) in what.lines(id, *result) {
                 write(kind, *time, &value);
             }
             return;
         }
-        Fact::Pinned { time, .. } => (EventKind::Pinned, *time, id.to_string()),
+        Fact::Pinned { time, .. } => (*time, EventDetail::Pinned),
         Fact::Reacted { .. } => return,
     };
-    write(what, time, &value);
+    let event = MessageEvent { id, detail };
+    write(event.kind(), time, &event.to_string());
 }
 
 /// Returns the name of the chat to which a reply to the message `id` goes. If a reply was already sent under `key`, returns the chat of

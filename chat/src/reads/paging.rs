@@ -58,8 +58,8 @@ pub enum PagingAnswer {
     Schedule(Box<Schedule>, BTreeMap<AccountId, usize>),
     /// The ids of the incidents, oldest first.
     IncidentIds(Vec<MessageId>),
-    /// The `incident` lines, and the ids that did not fit. An incident that was resolved meanwhile has no line.
-    IncidentLines(String, Vec<MessageId>),
+    /// The lines, the number of their incidents, and the ids that did not fit. An incident that was resolved meanwhile has no line.
+    IncidentLines(bytes::Bytes, u64, Vec<MessageId>),
     /// The job heartbeats, ordered by name.
     JobHeartbeats(Vec<JobHeartbeat>),
     /// The ids of the rooms that may have on-call timers, in ascending order, and the ids of the rooms that the query
@@ -147,8 +147,8 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
             PagingAnswer::IncidentIds(incidents::ids(storage, *account, scope)?)
         }
         PagingQuery::IncidentLines { account, ids, with_details, bytes_max } => {
-            let (lines, rest) = incidents::lines(storage, *account, ids, *with_details, *bytes_max)?;
-            PagingAnswer::IncidentLines(lines, rest)
+            let (lines, count, rest) = incidents::lines(storage, *account, ids, *with_details, *bytes_max)?;
+            PagingAnswer::IncidentLines(lines.freeze(), count, rest)
         }
         PagingQuery::Problems { rooms, now } => PagingAnswer::Problems(paging_problems::find(storage, rooms, *now)?),
         PagingQuery::JobHeartbeats { account, room } => {

@@ -15,7 +15,7 @@ use super::pruning::PruneBlocks;
 use super::rooms::changes::RoomRequest;
 use super::tickets::push::PushChange;
 use crate::rules::{ApplyContext, OrRefused};
-use crate::{ErrCode, Name, Outcome, Principal, Quota, Refusal, RoomChange, Storage};
+use crate::{ErrCode, Name, OkLine, Outcome, Principal, Quota, Refusal, RoomChange, Storage};
 
 /// Defines one type of state change: how it is logged, validated, applied and answered.
 pub(crate) trait Rule: Sized {
@@ -35,8 +35,8 @@ pub(crate) trait Rule: Sized {
     /// Builds the refusal for `code`, with a sentence that fits this change.
     fn refusal(&self, code: ErrCode) -> Refusal;
 
-    /// Returns the text after `ok|` in the final line, or `None` if this change cannot have that outcome.
-    fn answer(&self, outcome: &Outcome) -> Option<String>;
+    /// Returns the final line, or `None` if this change cannot have that outcome, or if its handler builds the line.
+    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>>;
 
     /// Returns whether the change affects the account or room `name`.
     fn concerns(&self, name: &Name) -> bool;
@@ -81,10 +81,8 @@ macro_rules! changes {
                 match self { $(Self::$variant(change) => change.refusal(code),)* }
             }
 
-            /// Formats the success reply to this request to change a room, a message or a setting, given the `outcome`
-            /// of applying it. Returns the text after `ok|` in the reply's last line, or `None` if the request cannot
-            /// have that outcome.
-            pub fn answer(&self, outcome: &Outcome) -> Option<String> {
+            /// Returns the final line for this `outcome`, or `None` if the change cannot have it, or if its handler builds the line.
+            pub fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
                 match self { $(Self::$variant(change) => change.answer(outcome),)* }
             }
 

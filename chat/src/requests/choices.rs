@@ -10,8 +10,8 @@ use super::{Op, OpKind, Request};
 use crate::limits::CHOICES_MAX;
 use crate::rules::{ApplyContext, MESSAGE_FACTS_FORMAT, OrRefused, Refused};
 use crate::{
-    AccountId, Choice, Effect, ErrCode, EventKind, Level, MessageId, Name, Outcome, Principal, Quota, Refusal, Room,
-    Storage, split_field,
+    AccountId, Choice, DataLine, Effect, ErrCode, EventKind, Level, MessageId, Name, OkLine, Outcome, Principal, Quota,
+    Refusal, Room, Storage, split_field,
 };
 
 pub(super) const NOTIFY: Op = Op {
@@ -205,14 +205,12 @@ impl Rule for ChoiceRequest {
         }
     }
 
-    fn answer(&self, outcome: &Outcome) -> Option<String> {
-        let about = &self.about;
+    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
+        let name = self.about.as_str();
         match (self.action, outcome) {
-            (ChoiceAction::Level(_), Outcome::Level(level)) => {
-                Some(format!("{}|{about}|{}", NOTIFY.name, level.as_str()))
-            }
-            (ChoiceAction::Block(true), Outcome::Noted) => Some(format!("{}|{about}", BLOCK.name)),
-            (ChoiceAction::Block(false), Outcome::Noted) => Some(format!("{}|{about}", UNBLOCK.name)),
+            (ChoiceAction::Level(_), Outcome::Level(level)) => Some(OkLine::Notify { chat: name, level: *level }),
+            (ChoiceAction::Block(true), Outcome::Noted) => Some(OkLine::Block { name }),
+            (ChoiceAction::Block(false), Outcome::Noted) => Some(OkLine::Unblock { name }),
             _ => None,
         }
     }
@@ -242,7 +240,7 @@ pub struct LevelSummary {
 impl fmt::Display for LevelSummary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { chat, level, mentions, newest } = self;
-        write!(f, "{}|{chat}|{}|{mentions}|{newest}", NOTIFY.name, level.as_str())
+        DataLine::Level { chat: chat.as_str(), level: *level, mentions: *mentions, newest: *newest }.fmt(f)
     }
 }
 

@@ -9,7 +9,7 @@ use super::{Op, OpKind, Request, numbers};
 use crate::grammar::number;
 use crate::limits::PINS_MAX;
 use crate::rules::{ApplyContext, OrRefused, Refused};
-use crate::{ErrCode, EventKind, Fact, MessageId, Name, Outcome, Principal, Quota, Refusal, Storage};
+use crate::{ErrCode, EventKind, Fact, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage};
 
 pub(super) const PIN: Op = Op {
     name: "pin",
@@ -102,9 +102,9 @@ impl Rule for PinRequest {
         }
     }
 
-    fn answer(&self, outcome: &Outcome) -> Option<String> {
-        let op = if self.is_pinned { PIN.name } else { UNPIN.name };
-        (*outcome == Outcome::Noted).then(|| format!("{op}|{}", self.id))
+    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
+        let line = if self.is_pinned { OkLine::Pin { id: self.id } } else { OkLine::Unpin { id: self.id } };
+        (*outcome == Outcome::Noted).then_some(line)
     }
 
     fn concerns(&self, _: &Name) -> bool {

@@ -10,7 +10,7 @@ use crate::grammar::number;
 use crate::limits::{DISPLAY_NAME_BYTES_MAX, PASSWORD_RESETS_MAX, PAUSE_MILLIS_MAX, PEOPLE_MAX};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, DisplayName, Effect, ErrCode, EventKind, Millis, Name, Outcome, PEOPLE_FORMAT, PagingDuration,
+    AccountId, DisplayName, Effect, ErrCode, EventKind, Millis, Name, OkLine, Outcome, PEOPLE_FORMAT, PagingDuration,
     PasswordReset, Principal, QuietHours, Quota, Refusal, Storage, Until, split_field,
 };
 
@@ -165,8 +165,8 @@ impl Rule for ProfileChange {
         }
     }
 
-    fn answer(&self, outcome: &Outcome) -> Option<String> {
-        (*outcome == Outcome::Noted).then(|| format!("{}|{}", PROFILE.name, self.setting()))
+    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
+        (*outcome == Outcome::Noted).then(|| OkLine::ProfileSet { setting: self.setting() })
     }
 
     fn concerns(&self, _: &Name) -> bool {

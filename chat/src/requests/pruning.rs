@@ -8,7 +8,7 @@ use std::fmt::{self, Write};
 use super::change::Rule;
 use super::choices::{ChoiceAction, ChoiceRequest};
 use crate::rules::{ApplyContext, OrRefused, Refused};
-use crate::{AccountId, Choice, ErrCode, Name, Outcome, Principal, Quota, Refusal, Storage, split_field};
+use crate::{AccountId, Choice, ErrCode, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, split_field};
 
 /// The word that precedes the wrapped request in the log.
 const TIDY: &str = "tidy";
@@ -82,7 +82,7 @@ impl Rule for PruneBlocks {
         self.0.refusal(code)
     }
 
-    fn answer(&self, outcome: &Outcome) -> Option<String> {
+    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
         self.0.answer(outcome)
     }
 

@@ -180,7 +180,7 @@ impl Outcome {
                 Outcome::PasswordSet,
                 Command::Passwd { principal: Principal { name, .. }, .. } | Command::Operator { name, .. },
             ) => Done::Passwd { name: name.as_str() },
-            (Outcome::Noted, Command::Operator { .. } | Command::Forget) => Done::Later("noted"),
+            (Outcome::Noted, Command::Operator { .. } | Command::Forget) => Done::NOTED,
             (Outcome::Acked(id), Command::Ack { .. }) => Done::Ack { id: *id },
             _ => return None,
         };

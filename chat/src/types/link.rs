@@ -87,6 +87,16 @@ pub enum LinkPurpose {
 }
 
 tokens! {
+    /// The protocol's word for a [`LinkPurpose`].
+    LinkKind {
+        /// An invitation.
+        Invite = "invite",
+        /// A reset link.
+        Reset = "reset",
+    }
+}
+
+tokens! {
     /// Whether a link can be used, or why not.
     LinkState {
         /// The link can be used.
@@ -115,10 +125,10 @@ impl Link {
     }
 
     /// Returns the protocol's word for the link's purpose.
-    pub fn kind(&self) -> &'static str {
+    pub fn kind(&self) -> LinkKind {
         match self.purpose {
-            LinkPurpose::Invitation(_) => "invite",
-            LinkPurpose::Reset(_) => "reset",
+            LinkPurpose::Invitation(_) => LinkKind::Invite,
+            LinkPurpose::Reset(_) => LinkKind::Reset,
         }
     }
 }

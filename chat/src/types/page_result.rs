@@ -67,14 +67,13 @@ impl PageResult {
         }
     }
 
-    /// Returns the two fields with which the protocol shows the result.
-    pub(crate) fn fields(self) -> String {
-        let word = match self {
+    /// Returns the word with which the protocol shows the result.
+    pub(crate) fn outcome(self) -> &'static str {
+        match self {
             _ if self.is_accepted() => "accepted",
             _ if self.is_unreachable() => "unreachable",
             _ => "failed",
-        };
-        format!("{word}|{}", self.reason())
+        }
     }
 
     /// Parses the form that `Display` prints.
@@ -125,10 +124,10 @@ mod tests {
         let accepted = [Accepted, Partly { reached: 1, of: 100 }];
         let failed = [Exited(255), Killed, TimedOut, NotStarted, NoCommand, PushFailed];
         let unreachable = [NoContact, NoDevice, Nobody];
-        for (word, results) in [("accepted|", &accepted[..]), ("failed|", &failed), ("unreachable|", &unreachable)] {
+        for (word, results) in [("accepted", &accepted[..]), ("failed", &failed), ("unreachable", &unreachable)] {
             for result in results {
                 assert_eq!(PageResult::parse(&result.to_string()), Some(*result));
-                assert!(result.fields().starts_with(word), "{result}");
+                assert_eq!(result.outcome(), word, "{result}");
             }
         }
         assert_eq!(["", "exited", "exited:256", "accepted:1"].map(PageResult::parse), [None; 4]);

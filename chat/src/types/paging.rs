@@ -2,8 +2,8 @@
 //!
 //! Where a step pages `@all`, the id of the room stands for the account, as it does in a mention.
 
-use crate::grammar::code::tokens;
-use crate::{AccountId, Dedup, JobName, LocalStart, MessageId, Millis, PagingDuration};
+use crate::grammar::code::{codes, tokens};
+use crate::{AccountId, Code, Dedup, JobName, LocalStart, MessageId, Millis, PagingDuration};
 
 /// The first log format with on-call paging.
 pub const PAGING_FORMAT: u64 = 11;
@@ -173,7 +173,7 @@ tokens! {
     }
 }
 
-tokens! {
+codes! {
     /// What a `trigger` request did: it opened an incident, added to an unresolved one, or changed nothing.
     TriggerResult {
         /// The trigger opened an incident.

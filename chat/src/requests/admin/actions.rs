@@ -11,7 +11,7 @@ use crate::requests::numbers::ADMIN;
 use crate::requests::rooms::plan::other_member;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, ErrCode, Link, LinkId, MessageId, Name, Outcome, Principal, Quota, Refusal, Storage, split_field,
+    AccountId, ErrCode, Link, LinkId, MessageId, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage, split_field,
 };
 
 /// An action that only an admin may take. Its log entry names the admin.
@@ -132,10 +132,13 @@ impl Rule for AdminAction {
         Refusal::new(code, text)
     }
 
-    fn answer(&self, outcome: &Outcome) -> Option<String> {
+    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
         (*outcome == Outcome::Noted).then(|| match self {
-            Self::HandOver { room, .. } => format!("admin|owner|{room}"),
-            _ => format!("admin|{self}"),
+            Self::Revoke(id) => OkLine::AdminRevoke { id: *id },
+            Self::Suspend(name) => OkLine::AdminSuspend { name: name.as_str() },
+            Self::Resume(name) => OkLine::AdminResume { name: name.as_str() },
+            Self::Erase(id) => OkLine::AdminErase { id: *id },
+            Self::HandOver { room, .. } => OkLine::AdminOwner { room: room.as_str() },
         })
     }
 

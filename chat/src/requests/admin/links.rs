@@ -16,7 +16,7 @@ use crate::requests::change::Rule;
 use crate::requests::numbers::ADMIN;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, ErrCode, Link, LinkId, LinkPurpose, LinkState, Millis, Name, Outcome, PagingDuration,
+    AccountId, ErrCode, Link, LinkId, LinkPurpose, LinkState, Millis, Name, OkLine, Outcome, PagingDuration,
     PasswordFingerprint, Principal, Quota, Refusal, Storage, TicketHash, split_field,
 };
 
@@ -180,9 +180,9 @@ impl Rule for Box<NewLink> {
     }
 
     /// Returns the answer without the token, which only the connection knows, and appends.
-    fn answer(&self, outcome: &Outcome) -> Option<String> {
-        let kind = if matches!(self.request, LinkRequest::Reset(_)) { "reset" } else { "invite" };
-        if let Outcome::LinkCreated(id) = outcome { Some(format!("admin|{kind}|{id}")) } else { None }
+    fn answer(&self, _: &Outcome) -> Option<OkLine<'_>> {
+        // The line has the token, which only the handler knows.
+        None
     }
 
     fn concerns(&self, name: &Name) -> bool {

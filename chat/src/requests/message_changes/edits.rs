@@ -3,7 +3,7 @@
 use crate::requests::rooms::abandoned::account_exists;
 use crate::requests::visible::{VisibleMessage, visible_message, visible_or_sent_message};
 use crate::rules::{ApplyContext, OrRefused, Refused};
-use crate::{ErrCode, EventKind, Fact, IdRange, MessageId, Principal, Quota, Storage, Text};
+use crate::{ErrCode, EventDetail, EventKind, Fact, IdRange, MessageEvent, MessageId, Principal, Quota, Storage, Text};
 
 /// Returns the message that `me` wants to edit. Refuses if another account sent it, or if the longer text would overfill the mailbox of a
 /// recipient that has not received it yet.
@@ -38,7 +38,8 @@ pub(super) fn edit<S: Storage>(
     if visible.message.text != *text {
         storage.set_text(id, text)?;
         storage.set_fact(id, &Fact::Edited(entry.time), true)?;
-        entry.notify_readers(storage, &visible, &me.name, EventKind::Edited, &format!("{id}|{text}"))?;
+        let event = MessageEvent { id, detail: EventDetail::Edited { text: Some(text.as_str()) } };
+        entry.notify_readers(storage, &visible, &me.name, event.kind(), &event.to_string())?;
     }
     Ok(())
 }

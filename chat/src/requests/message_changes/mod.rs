@@ -16,7 +16,8 @@ use crate::grammar::number;
 use crate::limits::REACTIONS_MAX;
 use crate::rules::{ApplyContext, OrRefused, catch_refusal};
 use crate::{
-    AccountId, ErrCode, MessageId, Name, Outcome, Principal, Quota, Reaction, Refusal, Storage, Text, split_field,
+    AccountId, ErrCode, MessageId, Name, OkLine, Outcome, Principal, Quota, Reaction, Refusal, Storage, Text,
+    split_field,
 };
 
 pub(super) const EDIT: Op = Op {
@@ -149,14 +150,15 @@ impl Rule for MessageRequest {
         }
     }
 
-    fn answer(&self, outcome: &Outcome) -> Option<String> {
-        let op = match self.change {
-            MessageChange::Edit(_) => EDIT.name,
-            MessageChange::React(_) => REACT.name,
-            MessageChange::Unreact(_) => UNREACT.name,
-            MessageChange::Unsend => UNSEND.name,
+    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
+        let id = self.id;
+        let line = match self.change {
+            MessageChange::Edit(_) => OkLine::Edit { id },
+            MessageChange::React(_) => OkLine::React { id },
+            MessageChange::Unreact(_) => OkLine::Unreact { id },
+            MessageChange::Unsend => OkLine::Unsend { id },
         };
-        (*outcome == Outcome::Noted).then(|| format!("{op}|{}", self.id))
+        (*outcome == Outcome::Noted).then_some(line)
     }
 
     fn concerns(&self, _: &Name) -> bool {

@@ -3,7 +3,7 @@
 use crate::limits::REACTIONS_MAX;
 use crate::requests::visible::{VisibleMessage, visible_message};
 use crate::rules::{ApplyContext, OrRefused, Refused};
-use crate::{ErrCode, EventKind, Fact, MessageId, Principal, Reaction, Storage};
+use crate::{ErrCode, EventDetail, Fact, MessageEvent, MessageId, Principal, Reaction, Storage};
 
 /// The present use of one reaction to a message.
 pub(super) struct Tally {
@@ -49,7 +49,13 @@ pub(super) fn apply<S: Storage>(
     }
     let fact = Fact::Reacted { at: MessageId(entry.index), by: me.id, reaction: reaction.clone() };
     storage.set_fact(id, &fact, reacts)?;
-    let (what, count) = if reacts { (EventKind::Reacted, count + 1) } else { (EventKind::Unreacted, count - 1) };
-    entry.notify_readers(storage, &visible, &me.name, what, &format!("{id}|{reaction}|{count}"))?;
+    let reaction = reaction.as_str();
+    let detail = if reacts {
+        EventDetail::Reacted { reaction, count: count as u64 + 1 }
+    } else {
+        EventDetail::Unreacted { reaction, count: count as u64 - 1 }
+    };
+    let event = MessageEvent { id, detail };
+    entry.notify_readers(storage, &visible, &me.name, event.kind(), &event.to_string())?;
     Ok(())
 }

@@ -3,8 +3,8 @@
 use crate::limits::INCIDENT_EVENTS_MAX;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, Fact, Incident, IncidentEvent, MessageId, Name, PageResult, PagingDuration,
-    Room, RoomPaging, Storage, Timer,
+    AccountId, Effect, ErrCode, EventDetail, EventKind, Fact, Incident, IncidentEvent, MessageEvent, MessageId, Name,
+    PageFields, PageResult, PagingDuration, Room, RoomPaging, Storage, Timer,
 };
 
 impl From<IncidentEvent> for EventKind {
@@ -25,7 +25,12 @@ impl IncidentEvent {
     /// Returns the kind and the value of each `event` line that shows this event. A result has its own line, which older clients ignore.
     pub(crate) fn lines(self, id: MessageId, result: Option<PageResult>) -> impl Iterator<Item = (EventKind, String)> {
         let event = (self != Self::PageResult).then(|| (self.into(), id.to_string()));
-        event.into_iter().chain(result.map(|result| (EventKind::PageResult, format!("{id}|{}", result.fields()))))
+        let result = result.map(|result| {
+            let reason = result.reason();
+            let detail = EventDetail::PageResult(PageFields { outcome: result.outcome(), reason: &reason });
+            (EventKind::PageResult, MessageEvent { id, detail }.to_string())
+        });
+        event.into_iter().chain(result)
     }
 }
 

@@ -18,8 +18,8 @@ use crate::requests::change::Rule;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
-    AccountId, Dedup, ErrCode, IncidentRecord, Millis, Name, Outcome, PagingDuration, Principal, Quota, Refusal,
-    Storage, split_field,
+    AccountId, Dedup, ErrCode, IncidentRecord, Millis, Name, OkLine, Outcome, PagingDuration, Principal, Quota,
+    Refusal, Storage, split_field,
 };
 
 /// The op of a [`MonitorRequest`].
@@ -191,7 +191,7 @@ impl Rule for Box<MonitorRequest> {
         self.request.refusal(code)
     }
 
-    fn answer(&self, outcome: &Outcome) -> Option<String> {
+    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
         self.request.answer(outcome)
     }
 

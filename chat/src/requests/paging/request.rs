@@ -21,8 +21,8 @@ use crate::requests::change::Rule;
 use crate::requests::numbers::{ACKNOWLEDGE, ESCALATE, HEARTBEAT, OVERRIDE, RESOLVE, SET, TRIGGER};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    Dedup, ErrCode, JobName, LocalStart, Mentions, MessageId, Millis, Name, Outcome, PagingDuration, Principal, Quota,
-    Refusal, RoomPaging, Shifts, Storage, Text, split_field,
+    Dedup, Done, ErrCode, JobName, LocalStart, Mentions, MessageId, Millis, Name, OkLine, Outcome, PagingDuration,
+    Principal, Quota, Refusal, RoomPaging, Shifts, Storage, Text, split_field,
 };
 
 /// A request that changes the on-call state of a room.
@@ -253,17 +253,19 @@ impl Rule for Box<PagingRequest> {
         Refusal::new(code, text)
     }
 
-    fn answer(&self, outcome: &Outcome) -> Option<String> {
+    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
         Some(match (&**self, outcome) {
-            (PagingRequest::Set { room, .. }, Outcome::RoomSet) => format!("set|{room}"),
-            (PagingRequest::Override { room, .. }, Outcome::RoomSet) => format!("override|{room}"),
+            (PagingRequest::Set { room, .. }, Outcome::RoomSet) => Done::Set { room: room.as_str() }.into(),
+            (PagingRequest::Override { room, .. }, Outcome::RoomSet) => OkLine::Override { room: room.as_str() },
             (PagingRequest::Trigger { .. }, Outcome::Triggered { id, result, time }) => {
-                format!("trigger|{id}|{result}|{time}")
+                OkLine::Trigger { id: *id, result: (*result).into(), time: *time }
             }
-            (PagingRequest::Acknowledge { .. }, Outcome::Counted(count)) => format!("acknowledge|{count}"),
-            (PagingRequest::Escalate(_), Outcome::Counted(count)) => format!("escalate|{count}"),
-            (PagingRequest::Resolve(_), Outcome::Counted(count)) => format!("resolve|{count}"),
-            (PagingRequest::Heartbeat { room, .. }, Outcome::Counted(count)) => format!("heartbeat|{room}|{count}"),
+            (PagingRequest::Acknowledge { .. }, Outcome::Counted(count)) => OkLine::Acknowledge { matched: *count },
+            (PagingRequest::Escalate(_), Outcome::Counted(count)) => OkLine::Escalate { matched: *count },
+            (PagingRequest::Resolve(_), Outcome::Counted(count)) => OkLine::Resolve { matched: *count },
+            (PagingRequest::Heartbeat { room, .. }, Outcome::Counted(count)) => {
+                OkLine::Heartbeat { room: room.as_str(), jobs: *count }
+            }
             _ => return None,
         })
     }

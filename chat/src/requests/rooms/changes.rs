@@ -16,7 +16,8 @@ use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused, SAFEGU
 use crate::types::room::{access_word, parse_access, parse_topic_by, parse_yes_or_no, topic_by_word, yes_or_no};
 use crate::{
     AccountId, Choice, Departure, Done, Effect, ErrCode, EventKind, Level, MemberRecord, MessageId, Millis, Name,
-    Outcome, Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER, split_field,
+    OkLine, Outcome, Principal, Quota, Refusal, Room, RoomChange, RoomMember, Storage, Text, UNKNOWN_ADDER,
+    split_field,
 };
 
 /// A request to change one room.
@@ -122,7 +123,7 @@ impl Rule for RoomRequest {
         Refusal::new(code, text)
     }
 
-    fn answer(&self, outcome: &Outcome) -> Option<String> {
+    fn answer(&self, outcome: &Outcome) -> Option<OkLine<'_>> {
         let room = self.room.as_str();
         let done = match (outcome, &self.change) {
             (Outcome::Joined(members), RoomChange::Join(_) | RoomChange::Readd(_)) => {
@@ -133,7 +134,7 @@ impl Rule for RoomRequest {
             (Outcome::RoomEnded, _) => Done::End { room },
             _ => return None,
         };
-        Some(done.to_string())
+        Some(done.into())
     }
 
     fn concerns(&self, name: &Name) -> bool {

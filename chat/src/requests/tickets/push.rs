@@ -16,7 +16,7 @@ use crate::requests::paging::notices::Loss;
 use crate::requests::{Op, OpKind, Request};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Device, Effect, ErrCode, MessageId, Name, Outcome, Principal, PushKey, Quota, Refusal, Storage,
+    AccountId, Device, Effect, ErrCode, MessageId, Name, OkLine, Outcome, Principal, PushKey, Quota, Refusal, Storage,
     Subscribed, Subscription, SubscriptionId, TicketHash, split_field,
 };
 
@@ -108,7 +108,7 @@ impl Rule for PushChange {
     }
 
     /// Returns `None`, because the final line contains the cluster's key, and the session's handler writes it.
-    fn answer(&self, _: &Outcome) -> Option<String> {
+    fn answer(&self, _: &Outcome) -> Option<OkLine<'_>> {
         None
     }
 

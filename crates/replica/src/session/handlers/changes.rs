@@ -3,7 +3,7 @@
 
 use bytes::BytesMut;
 use chat::{
-    AccountId, Answer, Change, Command, Done, ErrCode, Key, Mentions, MessageExtras, MessageId, Name, Outcome,
+    AccountId, Answer, Change, Command, ErrCode, Key, Mentions, MessageExtras, MessageId, Name, OkLine, Outcome,
     Principal, Query, Refusal, Reply, RoomChange, RoomRequest, ServerLine, Text,
 };
 
@@ -29,7 +29,7 @@ pub async fn handle_change(
             if let Change::Admin(action) = &change {
                 log::info!("the admin {} {}", principal.name, action.describe());
             }
-            Ok(ctx.done(Done::Later(&answer)))
+            Ok(ctx.done(answer))
         }
         _ => Err(unexpected_answer(&outcome)),
     }
@@ -96,7 +96,7 @@ pub async fn levels(ctx: HandlerContext, principal: Principal) -> HandlerResult 
     match ctx.read(Query::Levels(principal)).await? {
         Answer::Levels(levels) => {
             let lines: String = levels.iter().map(|level| format!("{level}\n")).collect();
-            Ok(HandlerOutcome::Lines(BytesMut::from(lines.as_str()), ListingKind::Choices("notify")))
+            Ok(HandlerOutcome::Lines(BytesMut::from(lines.as_str()), ListingKind::Levels))
         }
         other => Err(refused(&other)),
     }
@@ -105,10 +105,7 @@ pub async fn levels(ctx: HandlerContext, principal: Principal) -> HandlerResult 
 /// Handles `notify|#room`: answers with the account's notification level in the room, and the room's default.
 pub async fn room_levels(ctx: HandlerContext, account: AccountId, room: Name) -> HandlerResult {
     match ctx.read(Query::RoomLevels(account, room.clone())).await? {
-        Answer::RoomLevels { own, default } => {
-            let fields = format!("notify|{room}|{}|{}", own.as_str(), default.as_str());
-            Ok(ctx.reply(&Reply::Ok(Done::Later(&fields))))
-        }
+        Answer::RoomLevels { own, default } => Ok(ctx.done(OkLine::RoomLevels { room: room.as_str(), own, default })),
         other => Err(refused(&other)),
     }
 }
@@ -117,7 +114,7 @@ pub async fn blocked(ctx: HandlerContext, account: AccountId) -> HandlerResult {
     match ctx.read(Query::Blocked(account)).await? {
         Answer::Blocked(names) => {
             let lines = written(names.iter().map(|name| ServerLine::User(name.as_str())));
-            Ok(HandlerOutcome::Lines(lines, ListingKind::Choices("block")))
+            Ok(HandlerOutcome::Lines(lines, ListingKind::Blocked))
         }
         other => Err(refused(&other)),
     }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use bytes::BytesMut;
-use chat::{Done, Key, Name, Password, PasswordFingerprint, Principal, Reply, ServerLine};
+use chat::{DataLine, Key, Name, OkLine, Password, PasswordFingerprint, Principal, Reply, ServerLine};
 
 use super::lines::ListingKind;
 use crate::session::SessionConfig;
@@ -98,13 +98,18 @@ impl HandlerContext {
         line.write(&mut self.shared.output.borrow_mut());
     }
 
+    pub(crate) fn print_data(&self, line: &DataLine<'_>) {
+        line.write(&mut self.shared.output.borrow_mut());
+    }
+
     pub(crate) fn print_lines(&self, lines: &[u8]) {
         self.shared.output.borrow_mut().extend_from_slice(lines);
     }
 
     /// Writes the `ok` line that ends the reply to the request, with the result `done`.
-    pub(crate) fn done(&self, done: Done<'_>) -> HandlerOutcome {
-        self.reply(&Reply::Ok(done))
+    pub(crate) fn done<'a>(&self, done: impl Into<OkLine<'a>>) -> HandlerOutcome {
+        done.into().write(self.key.as_ref(), &mut self.shared.output.borrow_mut());
+        HandlerOutcome::Answered
     }
 
     /// Writes `reply` as the line that ends the answer to the request.

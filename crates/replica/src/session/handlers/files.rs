@@ -4,7 +4,8 @@
 //! [`SessionConfig::send_only`]: crate::session::SessionConfig::send_only
 
 use chat::{
-    Answer, Command, Done, ErrCode, File, Key, Mentions, MessageExtras, Name, Outcome, Principal, Query, Refusal, Text,
+    Answer, Command, ErrCode, File, Key, Mentions, MessageExtras, Name, OkLine, Outcome, Principal, Query, Refusal,
+    Text,
 };
 
 use super::context::{HandlerContext, HandlerResult};
@@ -23,15 +24,15 @@ pub async fn file(ctx: HandlerContext, principal: Principal, asked: FileRequest)
                 other => return Err(refused(&other)),
             };
             ctx.keep(&file, FileDurability::This).await?;
-            Ok(ctx.done(Done::Later(&format!("file|{file}"))))
+            Ok(ctx.done(OkLine::File { file }))
         }
         FileRequest::May { to, text } => {
             let command = message(principal, ctx.key.clone(), (to, text), None);
             match ctx.predict_outcome(command.clone()).await? {
-                None => Ok(ctx.done(Done::Later("file"))),
+                None => Ok(ctx.done(OkLine::FileAllowed)),
                 // There was a request with this key. `Send` compares the two, because the file is not known yet.
                 Some(Outcome::Sent { .. } | Outcome::Refused(Refusal { code: ErrCode::KeyReused, .. })) => {
-                    Ok(ctx.done(Done::Later("file|known")))
+                    Ok(ctx.done(OkLine::FileKnown))
                 }
                 Some(outcome) => {
                     outcome.reply(&command).map(|reply| ctx.reply(&reply)).ok_or_else(|| unexpected_answer(&outcome))

@@ -9,8 +9,8 @@
 use std::cmp::Reverse;
 
 use chat::{
-    AccountId, Answer, Change, ChoiceAction, ChoiceRequest, Command, Done, MessageId, Name, PeopleAnswer, PeopleQuery,
-    Principal, Query, Reply, RetryCode, SEARCH_RESULTS_MAX, SearchQuery, SearchScope, topic_by_word,
+    AccountId, Answer, Change, ChoiceAction, ChoiceRequest, Command, Done, MessageId, Name, OkLine, PeopleAnswer,
+    PeopleQuery, Principal, Query, Reply, RetryCode, SEARCH_RESULTS_MAX, SearchQuery, SearchScope,
 };
 
 use super::context::{HandlerContext, HandlerResult};
@@ -43,7 +43,7 @@ pub async fn pins(ctx: HandlerContext, account: AccountId, name: Name) -> Handle
         let page = Query::HistoryRest { account, mailbox: Some(room), ids, noted: 0, bytes_max: ctx.room().await? };
         count = print(&ctx, account, SessionOp::ReadLocal(page)).await?;
     }
-    Ok(ctx.done(Done::Later(&format!("pins|{name}|{count}|{}", topic_by_word(members_set_topic)))))
+    Ok(ctx.done(OkLine::Pins { room: name.as_str(), count, members_set_topic }))
 }
 
 /// Writes the metadata of the messages, such as edits and reactions, and then the messages. Returns the number of messages.
@@ -116,7 +116,7 @@ pub async fn find(ctx: HandlerContext, principal: Principal, wanted: SearchQuery
     ids.drain(..ids.len().saturating_sub(SEARCH_RESULTS_MAX));
     let next = Query::HistoryRest { account: principal.id, mailbox: None, ids, noted: 0, bytes_max: ctx.room().await? };
     let count = print(&ctx, principal.id, SessionOp::ReadLocal(next)).await?;
-    Ok(ctx.done(Done::Later(&format!("find|{count}"))))
+    Ok(ctx.done(OkLine::Find { count }))
 }
 
 async fn scope(

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
-use chat::{Done, Name};
+use chat::{Done, Name, OkLine};
 
 /// The lines of an answer that are not printed yet.
 #[derive(Debug)]
@@ -25,8 +25,10 @@ pub(crate) enum ListingKind {
     /// An answer to `members`, with the room and its number of members.
     Members(Name, u64),
     Chats,
-    /// An answer to `notify` or `block` without arguments, with the name of the request.
-    Choices(&'static str),
+    /// An answer to `notify` without arguments.
+    Levels,
+    /// An answer to `block` without arguments.
+    Blocked,
 }
 
 impl PendingLines {
@@ -47,19 +49,16 @@ impl PendingLines {
         self.lines.split_to(end)
     }
 
-    /// Builds the content of the `ok` line that ends the listing. `words` is a buffer for the text of a result that has
-    /// no `Done` variant of its own.
-    pub(crate) fn done<'a>(&'a self, words: &'a mut String) -> Done<'a> {
+    /// Builds the content of the `ok` line that ends the listing.
+    pub(crate) fn done(&self) -> OkLine<'_> {
         let shown = self.shown;
         match &self.of {
-            ListingKind::List(matching) => Done::List { shown, matching: *matching },
-            ListingKind::Rooms(matching) => Done::Rooms { shown, matching: *matching },
-            ListingKind::Members(room, all) => Done::Members { room: room.as_str(), shown, all: *all },
-            ListingKind::Chats => Done::Chats { count: shown },
-            ListingKind::Choices(request) => {
-                *words = format!("{request}|{shown}");
-                Done::Later(words)
-            }
+            ListingKind::List(matching) => Done::List { shown, matching: *matching }.into(),
+            ListingKind::Rooms(matching) => Done::Rooms { shown, matching: *matching }.into(),
+            ListingKind::Members(room, all) => Done::Members { room: room.as_str(), shown, all: *all }.into(),
+            ListingKind::Chats => Done::Chats { count: shown }.into(),
+            ListingKind::Levels => OkLine::Levels { count: shown },
+            ListingKind::Blocked => OkLine::Blocked { count: shown },
         }
     }
 }

@@ -4,9 +4,9 @@
 
 use chat::limits::VALID_LINKS_MAX;
 use chat::{
-    AccountId, Change, Command, Done, ErrCode, LinkId, LinkPurpose, LinkRequest, LinkState, LinkToken, Name, NamedLink,
-    NewLink, ONLY_ADMINS, Outcome, Password, PasswordFingerprint, PasswordHash, PeopleAnswer, PeopleQuery, Principal,
-    Redemption, Refusal, Reply, RetryCode, TicketHash,
+    AccountId, Change, Command, DataLine, ErrCode, LinkId, LinkKind, LinkPurpose, LinkRequest, LinkState, LinkToken,
+    Name, NamedLink, NewLink, ONLY_ADMINS, OkLine, Outcome, Password, PasswordFingerprint, PasswordHash, PeopleAnswer,
+    PeopleQuery, Principal, Redemption, Refusal, Reply, RetryCode, TicketHash,
 };
 use sha2::{Digest, Sha256};
 
@@ -31,13 +31,17 @@ pub async fn create_link(
     let password_fingerprint = password_fingerprint.ok_or(Refusal::by_ticket())?;
     let token = LinkToken::from_bits(ctx.random_bits().await?);
     let description = request.describe();
+    let kind = match request {
+        LinkRequest::Invitation { .. } => LinkKind::Invite,
+        LinkRequest::Reset(_) => LinkKind::Reset,
+    };
     let change = Change::NewLink(Box::new(NewLink { request, password_fingerprint, hash: hash(&token) }));
     let outcome = attempt(&ctx, &admin, None, &change).await?;
-    match (&outcome, change.answer(&outcome)) {
-        (Outcome::Refused(refusal), _) => Err(change.refusal(refusal.code).into()),
-        (Outcome::LinkCreated(id), Some(answer)) => {
+    match &outcome {
+        Outcome::Refused(refusal) => Err(change.refusal(refusal.code).into()),
+        Outcome::LinkCreated(id) => {
             log::info!("the admin {} created link {id}: {description}", admin.name);
-            Ok(ctx.done(Done::Later(&format!("{answer}|{}", token.as_str()))))
+            Ok(ctx.done(OkLine::LinkCreated { kind, id: *id, token }))
         }
         _ => Err(unexpected_answer(&outcome)),
     }
@@ -62,18 +66,17 @@ pub async fn list_links(ctx: HandlerContext, admin: AccountId) -> HandlerResult 
         after = last.link.id;
         count += page.len();
         for NamedLink { link, creator, targets } in page {
-            let line = format!(
-                "link|{}|{}|{creator}|{}|{}|{}\n",
-                link.id,
-                link.kind(),
-                link.expires,
-                link.uses_left,
-                joined(&targets)
-            );
-            ctx.print_lines(line.as_bytes());
+            ctx.print_data(&DataLine::Link {
+                id: link.id,
+                kind: link.kind(),
+                creator: creator.as_str(),
+                expires: link.expires,
+                uses_left: link.uses_left,
+                targets: targets.iter().map(Name::as_str).collect(),
+            });
         }
     }
-    Ok(ctx.done(Done::Later(&format!("admin|links|{count}"))))
+    Ok(ctx.done(OkLine::AdminLinks { count: count as u64 }))
 }
 
 fn joined(names: &[Name]) -> String {
@@ -93,8 +96,8 @@ async fn look_up(ctx: &HandlerContext, token: &LinkToken) -> Result<(NamedLink, 
 /// Handles `link`: describes the link that has this token.
 pub async fn describe_link(ctx: HandlerContext, token: LinkToken) -> HandlerResult {
     let (NamedLink { link, creator, targets }, state) = look_up(&ctx, &token).await?;
-    let targets = if state == LinkState::Valid { joined(&targets) } else { String::new() };
-    Ok(ctx.done(Done::Later(&format!("link|{}|{state}|{creator}|{}|{targets}", link.kind(), link.expires))))
+    let targets = if state == LinkState::Valid { targets.iter().map(Name::as_str).collect() } else { Vec::new() };
+    Ok(ctx.done(OkLine::Link { kind: link.kind(), state, creator: creator.as_str(), expires: link.expires, targets }))
 }
 
 /// Handles `redeem`: creates the account by an invitation, or sets its password by a reset link, and logs in to it.

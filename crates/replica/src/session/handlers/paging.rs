@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use chat::{AccountId, Answer, Done, IncidentScope, Millis, Name, PagingAnswer, PagingQuery, Query, Reply, Schedule};
+use bytes::BytesMut;
+use chat::{
+    AccountId, Answer, DataLine, IncidentScope, Millis, Name, OkLine, PagingAnswer, PagingQuery, Query, Reply, Schedule,
+};
 
 use super::context::{HandlerContext, HandlerResult};
 use super::operations::refused;
@@ -26,21 +29,24 @@ pub async fn oncall(ctx: HandlerContext, account: AccountId, room: Name, at: Opt
     let lines = oncall_lines(&schedule, &subscriptions, at);
     drop((schedule, subscriptions));
     ctx.print_in_pieces(lines.into()).await?;
-    Ok(ctx.done(Done::Later(&format!("oncall|{room}|{}", time_or_dash(next)))))
+    Ok(ctx.done(OkLine::OnCall { room: room.as_str(), next_change: next }))
 }
 
-fn oncall_lines(schedule: &Schedule, subscriptions: &BTreeMap<AccountId, usize>, at: Millis) -> String {
+fn oncall_lines(schedule: &Schedule, subscriptions: &BTreeMap<AccountId, usize>, at: Millis) -> BytesMut {
     let paging = &schedule.paging;
     let name = |account: &AccountId| schedule.names.get(account).map_or("", Name::as_str);
-    let names = paging.rotation.iter().map(name).collect::<Vec<_>>().join(",");
-    let (length, start) =
+    let names = paging.rotation.iter().map(name).collect();
+    let (shift, start) =
         paging.shifts.as_ref().map_or(("", ""), |shifts| (shifts.length.as_str(), shifts.start.as_str()));
-    let mut lines = format!("rotation|{names}|{length}|{start}|{}|{}\n", paging.escalate, paging.ack_timeout_text());
+    let mut lines = BytesMut::new();
+    let escalate = paging.escalate.as_str();
+    DataLine::Rotation { names, shift, start, escalate, ack_timeout: paging.ack_timeout_text() }.write(&mut lines);
     for one in paging.overrides.iter().filter(|one| one.until > at) {
-        lines += &format!("override|{}|{}|{}\n", name(&one.account), one.from, one.until);
+        DataLine::Override { name: name(&one.account), from: one.from, until: one.until }.write(&mut lines);
     }
     for account in Rotation::new(schedule).order(at) {
-        lines += &format!("oncall|{}|{}\n", name(&account), subscriptions.get(&account).unwrap_or(&0));
+        let subscriptions = subscriptions.get(&account).map_or(0, |count| *count as u64);
+        DataLine::OnCall { name: name(&account), subscriptions }.write(&mut lines);
     }
     lines
 }
@@ -51,28 +57,30 @@ fn oncall_lines(schedule: &Schedule, subscriptions: &BTreeMap<AccountId, usize>,
 pub async fn calendar(ctx: HandlerContext, account: AccountId, room: Name) -> HandlerResult {
     let now = ctx.now().await?;
     let (schedule, _) = read_schedule(&ctx, account, &room).await?;
-    let lines = calendar_lines(&schedule, now);
+    let (lines, count) = calendar_lines(&schedule, now);
     drop(schedule);
-    let count = lines.lines().count();
     ctx.print_in_pieces(lines.into()).await?;
-    Ok(ctx.done(Done::Later(&format!("calendar|{count}"))))
+    Ok(ctx.done(OkLine::Calendar { count }))
 }
 
-fn calendar_lines(schedule: &Schedule, now: Millis) -> String {
+/// Returns the `shift` lines and their number.
+fn calendar_lines(schedule: &Schedule, now: Millis) -> (BytesMut, u64) {
     let rotation = Rotation::new(schedule);
-    let mut lines = String::new();
+    let mut lines = BytesMut::new();
+    let mut count = 0;
     let mut from = rotation.last_change(now).unwrap_or(now);
     for _ in 0..CALENDAR_PERIODS_MAX {
         let at = from.max(now);
         let name = rotation.order(at).first().and_then(|account| schedule.names.get(account)).map_or("", Name::as_str);
         let until = rotation.next_change(at);
-        lines += &format!("shift|{name}|{from}|{}\n", time_or_dash(until));
+        DataLine::Shift { name, from, until }.write(&mut lines);
+        count += 1;
         match until {
             Some(until) if until.0 - now.0 <= CALENDAR_MILLIS => from = until,
             _ => break,
         }
     }
-    lines
+    (lines, count)
 }
 
 /// Handles `incidents`. One linearizable read selects the incidents, and they are then printed as fast as the client takes them.
@@ -93,15 +101,15 @@ pub async fn incidents(
         let bytes_max = ctx.room().await?;
         let query = Query::Paging(PagingQuery::IncidentLines { account, ids, with_details, bytes_max });
         match ctx.answer(SessionOp::ReadLocal(query)).await? {
-            Answer::Paging(PagingAnswer::IncidentLines(lines, rest)) => {
-                count += lines.lines().filter(|line| line.starts_with("incident|")).count();
-                ctx.print_lines(lines.as_bytes());
+            Answer::Paging(PagingAnswer::IncidentLines(lines, listed, rest)) => {
+                count += listed;
+                ctx.print_lines(&lines);
                 ids = rest;
             }
             other => return Err(refused(&other)),
         }
     }
-    Ok(ctx.done(Done::Later(&format!("incidents|{count}"))))
+    Ok(ctx.done(OkLine::Incidents { count }))
 }
 
 /// Handles `heartbeat|#room`: lists the room's job heartbeats, which open an incident when a monitored job fails to
@@ -113,13 +121,18 @@ pub async fn job_heartbeats(ctx: HandlerContext, account: AccountId, room: Name)
         other => return Err(refused(&other)),
     };
     let count = heartbeats.len();
-    let mut lines = String::new();
+    let mut lines = BytesMut::new();
     for heartbeat in heartbeats {
-        let state = if heartbeat.incident.is_some() { "down" } else { "up" };
-        lines += &format!("heartbeat|{}|{}|{}|{state}\n", heartbeat.name, heartbeat.timeout, heartbeat.reported);
+        let line = DataLine::Heartbeat {
+            job: heartbeat.name.as_str(),
+            timeout: heartbeat.timeout.as_str(),
+            reported: heartbeat.reported,
+            is_up: heartbeat.incident.is_none(),
+        };
+        line.write(&mut lines);
     }
     ctx.print_in_pieces(lines.into()).await?;
-    Ok(ctx.done(Done::Later(&format!("heartbeat|{room}|{count}"))))
+    Ok(ctx.done(OkLine::Heartbeat { room: room.as_str(), jobs: count as u64 }))
 }
 
 /// Reads a room's schedule, and the number of Web Push subscriptions of its accounts.
@@ -135,8 +148,4 @@ async fn read_schedule(
         Answer::Paging(PagingAnswer::Schedule(schedule, subscriptions)) => Ok((schedule, subscriptions)),
         other => Err(refused(&other)),
     }
-}
-
-fn time_or_dash(time: Option<Millis>) -> String {
-    time.map_or_else(|| "-".to_owned(), |time| time.to_string())
 }

@@ -5,8 +5,8 @@
 
 use chat::limits::PEOPLE_MAX;
 use chat::{
-    AccountId, AccountProfile, Answer, Done, MessageId, Millis, Name, PeopleAnswer, PeopleQuery, Person, Profile,
-    Query, Reply, role_word,
+    AccountId, AccountProfile, Answer, DataLine, DisplayName, MessageId, Millis, Name, OkLine, PeopleAnswer,
+    PeopleQuery, Person, Profile, Query, Reply,
 };
 
 use super::context::{HandlerContext, HandlerResult};
@@ -49,7 +49,7 @@ pub async fn people(ctx: HandlerContext, mut after: Option<Name>, text: String) 
             break;
         }
     }
-    Ok(ctx.done(Done::Later(&format!("people|{count}|{}", after.as_ref().map_or("", Name::as_str)))))
+    Ok(ctx.done(OkLine::People { count: count as u64, next_after: after.as_ref().map(Name::as_str) }))
 }
 
 /// Handles `whois`: prints those of the `names` that have an account.
@@ -61,7 +61,7 @@ pub async fn whois(ctx: HandlerContext, names: Vec<Name>) -> HandlerResult {
     for (number, page) in names.chunks(PAGE_PEOPLE).enumerate() {
         count += print_people(&ctx, ask(&ctx, PeopleQuery::Named(page.to_vec()), number == 0).await?, now)?.0;
     }
-    Ok(ctx.done(Done::Later(&format!("whois|{count}"))))
+    Ok(ctx.done(OkLine::Whois { count: count as u64 }))
 }
 
 /// Prints the `person` lines of an answer. Returns their number, and the name after which a search continues.
@@ -87,19 +87,18 @@ pub async fn profile(ctx: HandlerContext, account: AccountId) -> HandlerResult {
         PeopleAnswer::OwnProfile { profile, resets } => (profile, resets),
         other => return Err(unexpected_answer(&other)),
     };
+    let hours = profile.pause.quiet_hours.map(|hours| hours.to_string()).unwrap_or_default();
     let mut lines = vec![
-        format!("profile|name|{}\n", or_empty(profile.display_name)),
-        format!("profile|role|{}\n", role_word(profile.is_admin)),
-        format!("profile|pause|{}\n", or_empty(profile.pause.until.filter(|until| *until > now))),
-        format!("profile|quiet|{}\n", or_empty(profile.pause.quiet_hours)),
+        DataLine::ProfileName { display_name: profile.display_name.as_ref().map_or("", DisplayName::as_str) },
+        DataLine::ProfileRole { is_admin: profile.is_admin },
+        DataLine::ProfilePause { until: profile.pause.until.filter(|until| *until > now) },
+        DataLine::ProfileQuiet { hours: &hours },
     ];
-    lines.extend(resets.iter().map(|(by, time)| format!("reset|{by}|{time}\n")));
-    ctx.print_lines(lines.concat().as_bytes());
-    Ok(ctx.done(Done::Later(&format!("profile|{}", lines.len()))))
-}
-
-fn or_empty(value: Option<impl ToString>) -> String {
-    value.map(|value| value.to_string()).unwrap_or_default()
+    lines.extend(resets.iter().map(|(by, time)| DataLine::PasswordReset { by: by.as_str(), time: *time }));
+    for line in &lines {
+        ctx.print_data(line);
+    }
+    Ok(ctx.done(OkLine::Profile { count: lines.len() as u64 }))
 }
 
 /// Handles `mentions`: lists the `@` names in the message `id` that match no one in its chat.
@@ -110,8 +109,7 @@ pub async fn mentions(ctx: HandlerContext, account: AccountId, id: MessageId) ->
         other => return Err(unexpected_answer(&other)),
     };
     for mention in &unmatched {
-        let why = if mention.has_account { "outside" } else { "unknown" };
-        ctx.print_lines(format!("unmatched|{}|{why}\n", mention.name).as_bytes());
+        ctx.print_data(&DataLine::Unmatched { name: mention.name.as_str(), has_account: mention.has_account });
     }
-    Ok(ctx.done(Done::Later(&format!("mentions|{}", unmatched.len()))))
+    Ok(ctx.done(OkLine::Mentions { count: unmatched.len() as u64 }))
 }

@@ -2,8 +2,6 @@
 //! that nothing comes between the lines. If the client takes nothing for half a second, the rest is dropped, and the final line says that
 //! fewer were shown.
 
-use chat::Reply;
-
 use crate::session::barrier::Step;
 use crate::session::core::SessionCore;
 use crate::session::limits::RETRY_PAUSE;
@@ -25,7 +23,9 @@ impl SessionCore {
         self.output.bytes.extend_from_slice(&lines);
         self.output.replied();
         if is_over && let Step::PrintLines(left) = std::mem::replace(&mut self.barrier().step, Step::Next) {
-            self.finish(&Reply::Ok(left.done(&mut String::new())));
+            let key = self.barrier().key.take();
+            left.done().write(key.as_ref(), &mut self.output.bytes);
+            self.close_barrier();
         }
     }
 }

@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use bytes::{BufMut as _, Bytes};
 use chat::limits::FILE_TEXT_BYTES_MAX;
-use chat::{BadName, Code, ErrCode, File, FileKind, FileName, MessageId, Name, Refusal, Reply, RetryCode, Text};
+use chat::{
+    BadName, Code, ErrCode, File, FileKind, FileName, MessageId, Name, OkLine, Refusal, Reply, RetryCode, Text,
+};
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::{Body as _, Frame, Incoming};
@@ -86,7 +88,7 @@ async fn take(
         return Err(answer.into());
     }
     // A file that is already stored takes no more space.
-    let is_known = answer.ends_with("|known");
+    let is_known = OkLine::parse(&answer) == Some(OkLine::FileKnown);
     may_take(listener, body.size_hint().lower(), is_known).await?;
     posting.pace().await?;
     let part =
@@ -211,7 +213,7 @@ pub(super) async fn show(listener: &HttpListener, client: IpAddr, id: MessageId,
         posting.pace().await?;
         for _ in 0..SHOW_TRIES {
             let answer = posting.ask(&mut session, &FileRequest::Of(id).to_string()).await;
-            let file = answer.strip_prefix("ok|file|").and_then(File::parse).ok_or(answer)?;
+            let Some(OkLine::File { file }) = OkLine::parse(&answer) else { return Err(answer.into()) };
             // The chunk is empty if the file was damaged. Then the replica fetches it again.
             let first = listener.files.show(file.hash, 0).await.map_err(refused_by_disk)?;
             if !first.is_empty() {

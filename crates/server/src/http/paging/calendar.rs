@@ -1,7 +1,7 @@
 //! Prints a room's on-call schedule as iCalendar (RFC 5545).
 
 use bytes::Bytes;
-use chat::{Millis, Name};
+use chat::{DataLine, Millis, Name};
 use hyper::Response;
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use xxhash_rust::xxh3::xxh3_64;
@@ -23,10 +23,10 @@ struct Period<'a> {
 }
 
 impl<'a> Period<'a> {
-    /// Parses a data line `shift|<account>|<from>|<until, or ->`. Returns `None` for any other line.
+    /// Parses a `shift` line. Returns `None` for any other line.
     fn parse(line: &'a str) -> Option<Self> {
-        let ["shift", account, from, until] = line.split('|').collect::<Vec<_>>()[..] else { return None };
-        Some(Self { account, from: Millis::parse(from)?, until: Millis::parse(until) })
+        let DataLine::Shift { name, from, until } = DataLine::parse(line)? else { return None };
+        Some(Self { account: name, from, until })
     }
 }
 

@@ -8,7 +8,7 @@
 
 use chat::limits::{DEDUP_BYTES_MAX, KEY_BYTES_MAX, NAME_BYTES_MAX};
 use chat::requests::numbers::SEND;
-use chat::{Code, Dedup, Done, ErrCode, Key, MessageId, Millis, Name, Reply};
+use chat::{Code, Dedup, Done, ErrCode, Key, MessageId, Millis, Name, OkLine, Reply, TriggerResult};
 use plainsong_consensus::Format;
 use plainsong_replica::machine::formats::PAGE_RESULTS;
 
@@ -217,12 +217,10 @@ pub struct Stored {
 impl Stored {
     /// Parses the final reply line of a `send` or `trigger` request. Returns `None` for a refusal.
     pub fn parse(line: &str) -> Option<Self> {
-        match Reply::parse(line)? {
-            Reply::Ok(Done::Sent { id, time, .. }) => Some(Self { id, time, is_changed: false }),
-            Reply::Ok(Done::Later(result)) => {
-                let ["trigger", id, change, time] = result.split('|').collect::<Vec<_>>()[..] else { return None };
-                let id = MessageId(id.parse().ok()?);
-                Some(Self { id, time: Millis::parse(time)?, is_changed: change == "changed" })
+        match OkLine::parse(line)? {
+            OkLine::Basic(Done::Sent { id, time, .. }) => Some(Self { id, time, is_changed: false }),
+            OkLine::Trigger { id, result, time } => {
+                Some(Self { id, time, is_changed: result == TriggerResult::Changed.into() })
             }
             _ => None,
         }

@@ -2,7 +2,7 @@
 //! web client subscribes after each login, so a repeated subscription costs no log entry.
 
 use chat::{
-    Answer, Change, Command, Device, Done, ErrCode, Outcome, Principal, PushChange, PushKey, PushRequest, Pushed,
+    Answer, Change, Command, Device, ErrCode, OkLine, Outcome, Principal, PushChange, PushKey, PushRequest, Pushed,
     Query, Refusal, Reply, Subscription, TicketHash,
 };
 
@@ -46,7 +46,7 @@ pub async fn push(
     if let Some((ticket, device)) = wanted.filter(|(_, device)| *device != present) {
         change(&ctx, &principal, PushChange::Login(ticket, device)).await?;
     }
-    Ok(ctx.done(Done::Later(&format!("push|{}", key.as_ref().map_or("", PushKey::public)))))
+    Ok(ctx.done(OkLine::Push { key: key.as_ref().map(PushKey::public) }))
 }
 
 /// Sends a test notification to the subscription of this login, and says whether the push service accepted it.
@@ -62,7 +62,7 @@ async fn send_test(ctx: HandlerContext, principal: Principal, ticket: TicketHash
         // The answer is true even if this write fails. The next push then ends the subscription.
         let _ = ctx.write(Command::Pushed(Pushed(vec![(id, Pushed::GONE)]))).await;
     }
-    Ok(ctx.done(Done::Later(if result == PushTestResult::Accepted { "push|accepted" } else { "push|refused" })))
+    Ok(ctx.done(if result == PushTestResult::Accepted { OkLine::PushAccepted } else { OkLine::PushRefused }))
 }
 
 /// Reads the cluster's key, and the subscription of the login with this ticket.

@@ -1,0 +1,219 @@
+//! Prints and parses the data lines that [`ServerLine`](crate::ServerLine) reads as `Other`.
+//!
+//! Released programs match `ServerLine` exhaustively, so a new data line gets a variant and a row here. The `person` line has a type of its
+//! own, [`Person`](crate::Person).
+
+use std::fmt::{self, Formatter, Write};
+
+use bytes::BytesMut;
+
+use super::field::{As, Fields, Plain, lines};
+use crate::{Level, LinkId, LinkKind, MessageId, Millis, PageFields};
+
+/// A line of a reply before its final line. `Display` prints it without the LF.
+#[expect(missing_docs, reason = "the protocol page describes the fields")]
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum DataLine<'a> {
+    /// For `notify`: a chat with the number of its unread mentions, and the id of the newest or 0.
+    Level { chat: &'a str, level: Level, mentions: u64, newest: MessageId },
+    /// For `oncall`: the room's settings as they were typed. `shift` and `start` are empty if the order is fixed.
+    Rotation { names: Vec<&'a str>, shift: &'a str, start: &'a str, escalate: &'a str, ack_timeout: &'a str },
+    /// For `oncall`: an override that has not ended.
+    Override { name: &'a str, from: Millis, until: Millis },
+    /// For `oncall`: the next account in the order of paging, with its number of Web Push subscriptions.
+    OnCall { name: &'a str, subscriptions: u64 },
+    /// For the web port's calendar: a period in which `name`, which may be empty, is paged first.
+    Shift { name: &'a str, from: Millis, until: Option<Millis> },
+    /// For `incidents`: `account` has acknowledged the incident, or else was paged last.
+    Incident { id: MessageId, room: &'a str, is_acknowledged: bool, account: &'a str, text: &'a str },
+    /// For `incidents`: follows the incident's line. `paged` and `page` describe its last page, and are empty if there is none.
+    IncidentDetails { id: MessageId, acknowledged: Acknowledgement, paged: &'a str, page: PageFields<'a> },
+    /// For `heartbeat`: a watched job.
+    Heartbeat { job: &'a str, timeout: &'a str, reported: Millis, is_up: bool },
+    /// For `profile`: the display name, which may be empty.
+    ProfileName { display_name: &'a str },
+    /// For `profile`: the account's role.
+    ProfileRole { is_admin: bool },
+    /// For `profile`: the end of a pause of notifications.
+    ProfilePause { until: Option<Millis> },
+    /// For `profile`: the quiet hours, which may be empty.
+    ProfileQuiet { hours: &'a str },
+    /// For `profile`: a reset of the account's password.
+    PasswordReset { by: &'a str, time: Millis },
+    /// For `mentions`: a name that has alerted no one.
+    Unmatched { name: &'a str, has_account: bool },
+    /// For `admin|links`: `targets` are the rooms of an invitation, or the account of a reset.
+    Link { id: LinkId, kind: LinkKind, creator: &'a str, expires: Millis, uses_left: u64, targets: Vec<&'a str> },
+}
+
+lines! { extensible DataLine {
+    "notify" Level { chat, level, mentions, newest },
+    "rotation" Rotation { names: Commas, shift, start, escalate, ack_timeout },
+    "override" Override { name, from, until },
+    "oncall" OnCall { name, subscriptions },
+    "shift" Shift { name, from, until: OrDash },
+    "incident" Incident { id, room, is_acknowledged: Acknowledged, account, text: Rest },
+    "incident_details" IncidentDetails { id, acknowledged, paged, page },
+    "heartbeat" Heartbeat { job, timeout, reported, is_up: Up },
+    "profile|name" ProfileName { display_name: Rest },
+    "profile|role" ProfileRole { is_admin: Admin },
+    "profile|pause" ProfilePause { until: OrEmpty },
+    "profile|quiet" ProfileQuiet { hours: Rest },
+    "reset" PasswordReset { by, time },
+    "unmatched" Unmatched { name, has_account: Outside },
+    "link" Link { id, kind, creator, expires, uses_left, targets: Spaces },
+    else |out| {}
+} }
+
+impl<'a> DataLine<'a> {
+    /// Parses a line without its LF. Returns `None` for a line of any other type.
+    pub fn parse(line: &'a str) -> Option<Self> {
+        Self::parse_known(line)
+    }
+
+    /// Appends the line to `out`, with its LF.
+    pub fn write(&self, out: &mut BytesMut) {
+        writeln!(out, "{self}").expect("writing to a buffer cannot fail");
+    }
+}
+
+/// Whether an incident is acknowledged, and for how long.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Acknowledgement {
+    /// The incident is triggered.
+    No,
+    /// The incident pages again at this time.
+    Until(Millis),
+    /// The acknowledgement does not expire.
+    Forever,
+}
+
+impl As<'_, Acknowledgement> for Plain {
+    fn write(value: &Acknowledgement, out: &mut Formatter<'_>) -> fmt::Result {
+        match value {
+            Acknowledgement::No => Ok(()),
+            Acknowledgement::Until(time) => write!(out, "{time}"),
+            Acknowledgement::Forever => out.write_str("-"),
+        }
+    }
+
+    fn read(from: &mut Fields<'_>) -> Option<Acknowledgement> {
+        match from.word()? {
+            "" => Some(Acknowledgement::No),
+            "-" => Some(Acknowledgement::Forever),
+            time => Millis::parse(time).map(Acknowledgement::Until),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ServerLine;
+
+    const TIME: &str = "2026-01-02T03:04:05.678Z";
+
+    #[test]
+    fn every_line_round_trips_and_is_other_to_a_released_program() {
+        let id = MessageId(7);
+        let time = Millis::parse(TIME).expect("a time");
+        let page = PageFields { outcome: "failed", reason: "a|b" };
+        for (text, line) in [
+            ("notify|#ops|all|2|7", DataLine::Level { chat: "#ops", level: Level::All, mentions: 2, newest: id }),
+            (
+                "rotation|ann,bob|1w|2027-01-04T09:00[UTC]|5m|1h",
+                DataLine::Rotation {
+                    names: vec!["ann", "bob"],
+                    shift: "1w",
+                    start: "2027-01-04T09:00[UTC]",
+                    escalate: "5m",
+                    ack_timeout: "1h",
+                },
+            ),
+            (
+                "rotation||||5m|0",
+                DataLine::Rotation { names: vec![], shift: "", start: "", escalate: "5m", ack_timeout: "0" },
+            ),
+            (
+                "override|bob|1970-01-01T00:00:00.000Z|TIME",
+                DataLine::Override { name: "bob", from: Millis(0), until: time },
+            ),
+            ("oncall|bob|2", DataLine::OnCall { name: "bob", subscriptions: 2 }),
+            ("shift||TIME|-", DataLine::Shift { name: "", from: time, until: None }),
+            (
+                "incident|7|#ops|acknowledged|bob|a|b",
+                DataLine::Incident { id, room: "#ops", is_acknowledged: true, account: "bob", text: "a|b" },
+            ),
+            (
+                "incident|7|#ops|triggered||a",
+                DataLine::Incident { id, room: "#ops", is_acknowledged: false, account: "", text: "a" },
+            ),
+            (
+                "incident_details|7||||",
+                DataLine::IncidentDetails {
+                    id,
+                    acknowledged: Acknowledgement::No,
+                    paged: "",
+                    page: PageFields::default(),
+                },
+            ),
+            (
+                "incident_details|7|-|bob|failed|a|b",
+                DataLine::IncidentDetails { id, acknowledged: Acknowledgement::Forever, paged: "bob", page },
+            ),
+            (
+                "incident_details|7|TIME|bob|failed|a|b",
+                DataLine::IncidentDetails { id, acknowledged: Acknowledgement::Until(time), paged: "bob", page },
+            ),
+            (
+                "heartbeat|backup|2h|TIME|up",
+                DataLine::Heartbeat { job: "backup", timeout: "2h", reported: time, is_up: true },
+            ),
+            (
+                "heartbeat|backup|2h|TIME|down",
+                DataLine::Heartbeat { job: "backup", timeout: "2h", reported: time, is_up: false },
+            ),
+            ("profile|name|A | B", DataLine::ProfileName { display_name: "A | B" }),
+            ("profile|role|admin", DataLine::ProfileRole { is_admin: true }),
+            ("profile|role|member", DataLine::ProfileRole { is_admin: false }),
+            ("profile|pause|TIME", DataLine::ProfilePause { until: Some(time) }),
+            ("profile|pause|", DataLine::ProfilePause { until: None }),
+            ("profile|quiet|22:00-07:00[UTC]", DataLine::ProfileQuiet { hours: "22:00-07:00[UTC]" }),
+            ("reset|@operator|TIME", DataLine::PasswordReset { by: "@operator", time }),
+            ("unmatched|bob|outside", DataLine::Unmatched { name: "bob", has_account: true }),
+            ("unmatched|bob|unknown", DataLine::Unmatched { name: "bob", has_account: false }),
+            (
+                "link|3|invite|ann|TIME|5|#a #b",
+                DataLine::Link {
+                    id: LinkId(3),
+                    kind: LinkKind::Invite,
+                    creator: "ann",
+                    expires: time,
+                    uses_left: 5,
+                    targets: vec!["#a", "#b"],
+                },
+            ),
+        ] {
+            let text = text.replace("TIME", TIME);
+            assert_eq!(line.to_string(), text);
+            assert_eq!(DataLine::parse(&text), Some(line));
+            assert_eq!(ServerLine::parse(&text), ServerLine::Other(&text));
+        }
+    }
+
+    #[test]
+    fn fields_and_words_of_a_later_release_are_tolerated() {
+        assert_eq!(
+            DataLine::parse("unmatched|bob|asleep|x"),
+            Some(DataLine::Unmatched { name: "bob", has_account: false })
+        );
+    }
+
+    #[test]
+    fn unknown_and_incomplete_lines_are_not_parsed() {
+        for line in ["", "user|bob", "profile|avatar|x", "profile|names|x", "incident|7|#ops", "oncall|bob|x"] {
+            assert_eq!(DataLine::parse(line), None, "{line}");
+        }
+    }
+}

@@ -1,0 +1,291 @@
+//! Prints and parses the results of all successful requests.
+//!
+//! Released programs match [`Done`] exhaustively, and expect every other result as the text in [`Done::Later`]. So `Done` cannot grow, and
+//! a new result gets a variant and a row here.
+
+use std::fmt::Write;
+
+use bytes::BytesMut;
+
+use super::field::lines;
+use crate::{
+    Code, Done, File, Key, Level, LinkId, LinkKind, LinkState, LinkToken, MessageId, Millis, Reply, TriggerResult,
+};
+
+/// The content of an `ok` line. `Display` prints the text after `ok|`.
+#[expect(missing_docs, reason = "the protocol page describes the fields")]
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum OkLine<'a> {
+    /// A result that [`Done`] has a variant for, or one that this version does not know.
+    Basic(Done<'a>),
+    /// The message's text was replaced.
+    Edit { id: MessageId },
+    /// The message was removed.
+    Unsend { id: MessageId },
+    /// The message has the reaction.
+    React { id: MessageId },
+    /// The reaction was taken back.
+    Unreact { id: MessageId },
+    /// The message is pinned.
+    Pin { id: MessageId },
+    /// The message is no longer pinned.
+    Unpin { id: MessageId },
+    /// Ends the pinned messages of a room.
+    Pins { room: &'a str, count: u64, members_set_topic: bool },
+    /// Ends the results of a search.
+    Find { count: u64 },
+    /// Ends the unmatched mentions of a message.
+    Mentions { count: u64 },
+    /// The account's notification level in a room, and the room's default.
+    RoomLevels { room: &'a str, own: Level, default: Level },
+    /// The chat has this notification level now.
+    Notify { chat: &'a str, level: Level },
+    /// Ends the list of notification levels.
+    Levels { count: u64 },
+    /// Ends the list of blocked accounts.
+    Blocked { count: u64 },
+    /// The account is blocked. If its name is a number, the line is that of [`OkLine::Blocked`], and is parsed as such.
+    Block { name: &'a str },
+    /// The account is no longer blocked.
+    Unblock { name: &'a str },
+    /// The push service accepted the test notification.
+    PushAccepted,
+    /// The push service did not accept the test notification.
+    PushRefused,
+    /// The cluster's public key for Web Push, or `None` after `push|end`.
+    Push { key: Option<&'a str> },
+    /// Ends the schedule of a room.
+    OnCall { room: &'a str, next_change: Option<Millis> },
+    /// The room's overrides were changed.
+    Override { room: &'a str },
+    /// An incident was opened or repeated.
+    Trigger { id: MessageId, result: Code<'a, TriggerResult>, time: Millis },
+    /// This many incidents were acknowledged.
+    Acknowledge { matched: u64 },
+    /// This many incidents were escalated.
+    Escalate { matched: u64 },
+    /// This many incidents were resolved.
+    Resolve { matched: u64 },
+    /// Ends the list of incidents.
+    Incidents { count: u64 },
+    /// The room watches this many jobs.
+    Heartbeat { room: &'a str, jobs: u64 },
+    /// Ends a page of people. Unless it is the last, the next one begins after the name.
+    People { count: u64, next_after: Option<&'a str> },
+    /// Ends the accounts that `whois` found.
+    Whois { count: u64 },
+    /// Ends the account's settings.
+    Profile { count: u64 },
+    /// A setting of the account was changed.
+    ProfileSet { setting: &'a str },
+    /// Ends the list of valid links.
+    AdminLinks { count: u64 },
+    /// A link was created.
+    LinkCreated { kind: LinkKind, id: LinkId, token: LinkToken },
+    /// The link was revoked.
+    AdminRevoke { id: LinkId },
+    /// The account is suspended.
+    AdminSuspend { name: &'a str },
+    /// The account is no longer suspended.
+    AdminResume { name: &'a str },
+    /// The message was erased.
+    AdminErase { id: MessageId },
+    /// The room has its new owner.
+    AdminOwner { room: &'a str },
+    /// Describes a link. While it is valid, `targets` are the rooms of an invitation, or the account of a reset.
+    Link { kind: LinkKind, state: LinkState, creator: &'a str, expires: Millis, targets: Vec<&'a str> },
+    /// For the web port: ends the shifts of a room.
+    Calendar { count: u64 },
+    /// For the web port: the key of the upload was used before.
+    FileKnown,
+    /// For the web port: the file of a message.
+    File { file: File },
+    /// For the web port: the upload may begin.
+    FileAllowed,
+    /// For an operator: the command has no result to report.
+    Noted,
+}
+
+lines! { extensible OkLine {
+    "edit" Edit { id },
+    "unsend" Unsend { id },
+    "react" React { id },
+    "unreact" Unreact { id },
+    "pin" Pin { id },
+    "unpin" Unpin { id },
+    "pins" Pins { room, count, members_set_topic: TopicBy },
+    "find" Find { count },
+    "mentions" Mentions { count },
+    "notify" RoomLevels { room, own, default },
+    "notify" Notify { chat, level },
+    "notify" Levels { count },
+    "block" Blocked { count: Count },
+    "block" Block { name },
+    "unblock" Unblock { name },
+    "push|accepted" PushAccepted {},
+    "push|refused" PushRefused {},
+    "push" Push { key },
+    "oncall" OnCall { room, next_change: OrDash },
+    "override" Override { room },
+    "trigger" Trigger { id, result, time },
+    "acknowledge" Acknowledge { matched },
+    "escalate" Escalate { matched },
+    "resolve" Resolve { matched },
+    "incidents" Incidents { count },
+    "heartbeat" Heartbeat { room, jobs },
+    "people" People { count, next_after },
+    "whois" Whois { count },
+    "profile" Profile { count },
+    "profile" ProfileSet { setting },
+    "admin|links" AdminLinks { count },
+    "admin" LinkCreated { kind, id, token },
+    "admin|revoke" AdminRevoke { id },
+    "admin|suspend" AdminSuspend { name },
+    "admin|resume" AdminResume { name },
+    "admin|erase" AdminErase { id },
+    "admin|owner" AdminOwner { room },
+    "link" Link { kind, state, creator, expires, targets: Spaces },
+    "calendar" Calendar { count },
+    "file|known" FileKnown {},
+    "file" File { file },
+    "file" FileAllowed {},
+    "noted" Noted {},
+    else |out| { OkLine::Basic(done) => write!(out, "{done}"), }
+} }
+
+impl Done<'static> {
+    /// [`OkLine::Noted`], for a [`Reply`].
+    pub(crate) const NOTED: Self = Done::Later("noted");
+}
+
+impl<'a> From<Done<'a>> for OkLine<'a> {
+    fn from(done: Done<'a>) -> Self {
+        match done {
+            Done::Later(text) => Self::parse_known(text).unwrap_or(Self::Basic(done)),
+            _ => Self::Basic(done),
+        }
+    }
+}
+
+impl<'a> OkLine<'a> {
+    /// Parses an `ok` line whose idempotency key has been removed. Returns `None` for any other line.
+    pub fn parse(line: &'a str) -> Option<Self> {
+        match Reply::parse(line)? {
+            Reply::Ok(done) => Some(done.into()),
+            Reply::Retry { .. } | Reply::Err { .. } => None,
+        }
+    }
+
+    /// Appends the whole line to `out`, with its LF and the request's idempotency key.
+    pub fn write(&self, key: Option<&Key>, out: &mut BytesMut) {
+        let written = match key {
+            Some(key) => writeln!(out, "@{key}|ok|{self}"),
+            None => writeln!(out, "ok|{self}"),
+        };
+        written.expect("writing to a buffer cannot fail");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TIME: &str = "2026-01-02T03:04:05.678Z";
+
+    #[test]
+    fn every_result_round_trips_and_is_later_to_a_released_program() {
+        let id = MessageId(7);
+        let time = Millis::parse(TIME).expect("a time");
+        let token = LinkToken::from_bits(1);
+        let file = format!("{:064} 9 image/png a b.png", 1);
+        for (text, result) in [
+            ("edit|7", OkLine::Edit { id }),
+            ("unsend|7", OkLine::Unsend { id }),
+            ("react|7", OkLine::React { id }),
+            ("unreact|7", OkLine::Unreact { id }),
+            ("pin|7", OkLine::Pin { id }),
+            ("unpin|7", OkLine::Unpin { id }),
+            ("pins|#ops|2|members", OkLine::Pins { room: "#ops", count: 2, members_set_topic: true }),
+            ("pins|#ops|0|owner", OkLine::Pins { room: "#ops", count: 0, members_set_topic: false }),
+            ("find|2", OkLine::Find { count: 2 }),
+            ("mentions|2", OkLine::Mentions { count: 2 }),
+            ("notify|#ops|all|nothing", OkLine::RoomLevels { room: "#ops", own: Level::All, default: Level::Nothing }),
+            ("notify|2|all", OkLine::Notify { chat: "2", level: Level::All }),
+            ("notify|2", OkLine::Levels { count: 2 }),
+            ("block|0", OkLine::Blocked { count: 0 }),
+            ("block|bob", OkLine::Block { name: "bob" }),
+            ("block|007", OkLine::Block { name: "007" }),
+            ("unblock|bob", OkLine::Unblock { name: "bob" }),
+            ("push|accepted", OkLine::PushAccepted),
+            ("push|refused", OkLine::PushRefused),
+            ("push|BPk", OkLine::Push { key: Some("BPk") }),
+            ("push|", OkLine::Push { key: None }),
+            ("oncall|#ops|TIME", OkLine::OnCall { room: "#ops", next_change: Some(time) }),
+            ("oncall|#ops|-", OkLine::OnCall { room: "#ops", next_change: None }),
+            ("override|#ops", OkLine::Override { room: "#ops" }),
+            ("trigger|7|new|TIME", OkLine::Trigger { id, result: TriggerResult::New.into(), time }),
+            ("trigger|7|muted|TIME", OkLine::Trigger { id, result: Code::Later("muted"), time }),
+            ("acknowledge|2", OkLine::Acknowledge { matched: 2 }),
+            ("escalate|1", OkLine::Escalate { matched: 1 }),
+            ("resolve|0", OkLine::Resolve { matched: 0 }),
+            ("incidents|2", OkLine::Incidents { count: 2 }),
+            ("heartbeat|#ops|2", OkLine::Heartbeat { room: "#ops", jobs: 2 }),
+            ("people|2|bob", OkLine::People { count: 2, next_after: Some("bob") }),
+            ("people|2|", OkLine::People { count: 2, next_after: None }),
+            ("whois|2", OkLine::Whois { count: 2 }),
+            ("profile|4", OkLine::Profile { count: 4 }),
+            ("profile|pause", OkLine::ProfileSet { setting: "pause" }),
+            ("admin|links|2", OkLine::AdminLinks { count: 2 }),
+            (
+                "admin|invite|3|TOKEN",
+                OkLine::LinkCreated { kind: LinkKind::Invite, id: LinkId(3), token: token.clone() },
+            ),
+            ("admin|revoke|3", OkLine::AdminRevoke { id: LinkId(3) }),
+            ("admin|suspend|bob", OkLine::AdminSuspend { name: "bob" }),
+            ("admin|resume|bob", OkLine::AdminResume { name: "bob" }),
+            ("admin|erase|7", OkLine::AdminErase { id }),
+            ("admin|owner|#ops", OkLine::AdminOwner { room: "#ops" }),
+            (
+                "link|reset|used|ann|TIME|",
+                OkLine::Link {
+                    kind: LinkKind::Reset,
+                    state: LinkState::Used,
+                    creator: "ann",
+                    expires: time,
+                    targets: vec![],
+                },
+            ),
+            ("calendar|2", OkLine::Calendar { count: 2 }),
+            ("file|known", OkLine::FileKnown),
+            ("file|FILE", OkLine::File { file: File::parse(&file).expect("a file") }),
+            ("file", OkLine::FileAllowed),
+            ("noted", OkLine::Noted),
+        ] {
+            let text = text.replace("TIME", TIME).replace("TOKEN", token.as_str()).replace("FILE", &file);
+            let line = format!("ok|{text}");
+            assert_eq!(result.to_string(), text);
+            assert_eq!(Reply::parse(&line), Some(Reply::Ok(Done::Later(&text))));
+            assert_eq!(OkLine::parse(&line).as_ref(), Some(&result));
+            assert_eq!(OkLine::parse(&format!("{line}|later")), Some(result), "an extra field is ignored");
+        }
+        assert_eq!(OkLine::from(Done::NOTED), OkLine::Noted);
+    }
+
+    #[test]
+    fn other_results_stay_as_done_has_them() {
+        assert_eq!(OkLine::parse("ok|set|#ops"), Some(OkLine::Basic(Done::Set { room: "#ops" })));
+        for text in ["typing|3", "pinned|7", "pin", "pin|x", ""] {
+            assert_eq!(OkLine::from(Done::Later(text)), OkLine::Basic(Done::Later(text)));
+        }
+        assert_eq!(OkLine::parse("err|BAD_REQUEST|pin|7"), None);
+    }
+
+    #[test]
+    fn a_line_carries_its_key_back() {
+        let mut out = BytesMut::new();
+        OkLine::Find { count: 2 }.write(Some(&Key::new("k1").expect("a key")), &mut out);
+        OkLine::Basic(Done::Quit).write(None, &mut out);
+        assert_eq!(out, "@k1|ok|find|2\nok|quit\n");
+    }
+}
