@@ -161,7 +161,8 @@ async fn ask_for_web_urls(servers: &Servers, address: &str) -> io::Result<(Vec<S
         }
     }
     // A replica that was cut off a moment ago still names its leader, but answers no read. It refuses this one if names are hidden.
-    let serves = has_leader && connection.try_read().await.is_some_and(|last| !last.starts_with("retry|"));
+    let serves = has_leader
+        && connection.try_read().await.is_some_and(|last| !matches!(Reply::parse(&last), Some(Reply::Retry { .. })));
     let own = u64::from(connection.replica);
     urls.sort_by_key(|(replica, _)| ((*replica == own) != serves, !up.contains(replica)));
     Ok((urls.into_iter().map(|(_, address)| address).collect(), serves))

@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chat::{OkLine, ServerLine};
 use tokio::time::timeout;
 
 use plainsong_client::{LineStream, Tls};
@@ -31,8 +32,8 @@ impl ReplicaConnection {
         let stream = LineStream::dial(address.to_owned(), tls, ANSWER_WAIT_MAX, ANSWER_WAIT_MAX).await?;
         let mut greeted = Self { stream, replica: 0, cluster_id: String::new() };
         let greeting = with_timeout(greeted.line()).await?;
-        greeted.replica = parse_greeting(&greeting).ok_or_else(|| unexpected_greeting(&greeting))?;
-        greeting.split('|').nth(4).unwrap_or_default().clone_into(&mut greeted.cluster_id);
+        (greeted.replica, greeted.cluster_id) =
+            parse_greeting(&greeting).ok_or_else(|| unexpected_greeting(&greeting))?;
         Ok(greeted)
     }
 
@@ -44,10 +45,10 @@ impl ReplicaConnection {
             let mut answer = Vec::new();
             while answer.len() < ANSWER_LINES_MAX {
                 let line = self.line().await?;
-                match line.split('|').next().unwrap_or_default() {
-                    "note" | "msg" | "event" => {}
-                    "bye" => return Err(io::Error::other(line)),
-                    "ok" | "err" | "retry" => {
+                match ServerLine::parse(&line) {
+                    ServerLine::Note { .. } | ServerLine::Msg { .. } | ServerLine::Event { .. } => {}
+                    ServerLine::Bye { .. } => return Err(io::Error::other(line)),
+                    ServerLine::Final { .. } => {
                         answer.push(line);
                         return Ok(answer);
                     }
@@ -63,7 +64,8 @@ impl ReplicaConnection {
     /// and has applied everything that was acknowledged before.
     pub(crate) async fn serving(address: &str) -> Option<Self> {
         let mut greeted = Self::open(address, None).await.ok()?;
-        greeted.try_read().await?.starts_with("ok|").then_some(greeted)
+        let last = greeted.try_read().await?;
+        OkLine::parse(&last).is_some().then_some(greeted)
     }
 
     /// Sends a trivial read that the replica can answer only with a majority. Returns the final line of the reply, or
@@ -83,15 +85,16 @@ impl ReplicaConnection {
     }
 }
 
-/// Returns the replica id in a greeting, or `None` if the line is not a replica's greeting.
-fn parse_greeting(line: &str) -> Option<u16> {
-    line.strip_prefix("hello|1|")?.split('|').next()?.parse().ok()
+/// Returns the ids of the replica and the cluster in a greeting, or `None` if the line is not a replica's greeting.
+fn parse_greeting(line: &str) -> Option<(u16, String)> {
+    let ServerLine::Hello { version: 1, replica, cluster_id, .. } = ServerLine::parse(line) else { return None };
+    Some((replica.try_into().ok()?, cluster_id.to_owned()))
 }
 
 /// Returns the error for an unexpected greeting. A `bye`, from a replica that currently accepts no connections, becomes
 /// [`io::ErrorKind::ResourceBusy`].
 fn unexpected_greeting(line: &str) -> io::Error {
-    if line.starts_with("bye|") {
+    if matches!(ServerLine::parse(line), ServerLine::Bye { .. }) {
         return io::Error::new(io::ErrorKind::ResourceBusy, line.to_owned());
     }
     let start: String = line.chars().take(60).collect();

@@ -10,6 +10,7 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use chat::requests::numbers::SEND;
+use chat::{Code, ErrCode, Reply};
 use plainsong_client::LineStream;
 use tokio::time::{sleep, timeout_at};
 
@@ -89,7 +90,8 @@ impl BenchSender {
         let mut connection = self.plan.servers.open(server).await.map_err(named)?;
         let mut answer = connection.ask(&format!("{op}|{}", self.name)).await?;
         // No other run uses these names, so this run created the account through a replica that then failed.
-        if answer.last().is_some_and(|last| last.starts_with("err|NAME_TAKEN|")) {
+        let last = answer.last().and_then(|last| Reply::parse(last));
+        if matches!(last, Some(Reply::Err { code: Code::Known(ErrCode::NameTaken), .. })) {
             answer = connection.ask(&format!("login|{}", self.name)).await?;
         }
         expect_ok(server, &answer)?;
@@ -126,6 +128,7 @@ impl BenchSender {
     }
 
     fn on_line(&mut self, line: &[u8], stats: &mut BenchStats, now: Instant) -> io::Result<()> {
+        // Only the first word is read. Parsing each line would take time from the servers that are being measured.
         let keyless = match line.strip_prefix(b"@") {
             Some(keyed) => keyed.iter().position(|b| *b == b'|').map_or(keyed, |at| &keyed[at + 1..]),
             None => line,
@@ -168,9 +171,9 @@ pub(super) async fn delete(plan: &BenchPlan, n: usize, server: &str) -> io::Resu
 
 fn expect_ok(server: &str, answer: &[String]) -> io::Result<()> {
     let last = answer.last().map_or("nothing", String::as_str);
-    let kind = match last {
-        _ if last.starts_with("ok|") => return Ok(()),
-        _ if last.starts_with("err|FORBIDDEN|") => io::ErrorKind::PermissionDenied,
+    let kind = match Reply::parse(last) {
+        Some(Reply::Ok(_)) => return Ok(()),
+        Some(Reply::Err { code: Code::Known(ErrCode::Forbidden), .. }) => io::ErrorKind::PermissionDenied,
         _ => io::ErrorKind::Other,
     };
     Err(io::Error::new(kind, format!("{server} says {last}")))

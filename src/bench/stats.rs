@@ -71,7 +71,7 @@ impl BenchStats {
 
     /// Counts a message that was answered with `retry|…` or `err|…`.
     pub(super) fn refuse(&mut self, line: String) {
-        if line.starts_with("retry|") {
+        if matches!(chat::Reply::parse(&line), Some(chat::Reply::Retry { .. })) {
             self.retried += 1
         } else {
             self.refused += 1

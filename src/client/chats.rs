@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat::{Level, MessageId};
+use chat::{DataLine, Level, MessageId};
 use plainsong_client::Chat;
 
 use super::rooms::is_room;
@@ -92,26 +92,20 @@ impl ChatStates {
         }
     }
 
-    /// Handles the reply to `notify`, which gives either the notification level of one chat or all levels that differ
-    /// from the default.
-    pub(super) fn notified(&mut self, answer: &str, data: &[String]) {
-        let Some(answer) = answer.strip_prefix("notify|") else { return };
-        if let Some((chat, level)) = answer.split_once('|') {
-            self.set_level(chat, level);
-            return;
-        }
+    /// Handles the reply to `notify` without arguments, which lists all levels that differ from the default.
+    pub(super) fn replace_levels<'a>(&mut self, lines: impl Iterator<Item = DataLine<'a>>) {
         for chat in self.chats.values_mut() {
             chat.level = None;
         }
-        for line in data {
-            if let ["notify", chat, level, ..] = line.split('|').collect::<Vec<_>>()[..] {
-                self.set_level(chat, level);
+        for line in lines {
+            if let DataLine::Level { chat, level, .. } = line {
+                self.set_level(chat, Some(level));
             }
         }
     }
 
-    pub(super) fn set_level(&mut self, name: &str, level: &str) {
-        self.chat(name).level = Level::from_token(level);
+    pub(super) fn set_level(&mut self, name: &str, level: Option<Level>) {
+        self.chat(name).level = level;
     }
 
     /// Returns whether a message in this chat alerts the user. `is_mention` says whether it mentions them.

@@ -166,9 +166,7 @@ pub(super) fn request_name(line: &str) -> Option<&'static str> {
 
 /// Returns whether the line begins with the name or number of a protocol request, after an optional key.
 pub(super) fn starts_with_request(line: &str) -> bool {
-    let op = first_field(line);
-    // A help line has the form `<number>|<name>|<explanation>`.
-    requests::help_lines().any(|help| help.split('|').take(2).any(|known| known.eq_ignore_ascii_case(op)))
+    request_name(line).is_some()
 }
 
 #[cfg(test)]

@@ -76,8 +76,7 @@ impl Names {
             return (start, emoji::complete_name(begun));
         }
         let names = self.0.range(begun.to_owned()..).take_while(|name| name.starts_with(begun)).cloned();
-        // A help line has the form `<number>|<name>|<explanation>`.
-        let ops = requests::help_lines().filter_map(|help| Some(format!("{}|", help.split('|').nth(1)?)));
+        let ops = requests::op_names().map(|name| format!("{name}|"));
         let ops = ops.filter(|op| start == 0 && !is_chat_open && begins(op));
         (start, names.chain(ops).collect())
     }

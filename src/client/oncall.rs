@@ -1,6 +1,6 @@
 //! Describes the events and replies of on-call paging in words. This module is pure. Callers escape its lines for the terminal.
 
-use chat::{Done, Millis};
+use chat::{Code, DataLine, Millis, OkLine, TriggerResult};
 use plainsong_client::{AckExpiry, ChatEvent, Incident, IncidentDetails, Reply};
 use plainsong_server::text::LINE_SEPARATOR;
 
@@ -44,17 +44,12 @@ pub(super) fn on_one_line(text: &str) -> String {
 
 /// Formats a successful reply to a request of on-call paging. Returns `None` for any other reply.
 pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Option<Vec<String>> {
-    let Some(Done::Later(result)) = reply.final_line.done() else { return None };
-    let local = |time: &str| match Millis::parse(time) {
-        Some(time) => formatter.day_and_time(time),
-        None => time.to_owned(),
-    };
-    let count = |count: &str, thing| counted(count.parse().unwrap_or_default(), thing);
+    let local = |time| formatter.day_and_time(time);
     let mut lines = Vec::new();
-    let summary = match result.split('|').collect::<Vec<_>>()[..] {
-        ["oncall", room, next_change] => return Some(describe_schedule(room, next_change, &reply.data, local)),
-        ["incidents", "0"] => "no unresolved incidents".to_owned(),
-        ["incidents", listed] => {
+    let summary = match reply.final_line.ok_line()? {
+        OkLine::OnCall { room, next_change } => return Some(describe_schedule(room, next_change, reply, local)),
+        OkLine::Incidents { count: 0 } => "no unresolved incidents".to_owned(),
+        OkLine::Incidents { count } => {
             for (incident, IncidentDetails { ack_expiry, last_page, .. }) in reply.incidents_with_details() {
                 lines.push(describe_incident(&incident));
                 lines.extend(last_page.map(|result| format!("{INDENT}{}", result.describe(""))));
@@ -63,21 +58,26 @@ pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Opt
                         .map(|expiry| format!("{INDENT}stays acknowledged {}", describe_expiry(expiry, formatter))),
                 );
             }
-            format!("{}; /ack ID stops the pages, /resolve ID ends one", count(listed, "unresolved incident"))
+            format!("{}; /ack ID stops the pages, /resolve ID ends one", counted(count, "unresolved incident"))
         }
-        ["heartbeat", room, watched] => {
-            for line in &reply.data {
-                if let ["heartbeat", job, timeout, reported, state] = line.split('|').collect::<Vec<_>>()[..] {
+        OkLine::Heartbeat { room, jobs } => {
+            for line in reply.data_lines() {
+                if let DataLine::Heartbeat { job, timeout, reported, is_up } = line {
+                    let state = if is_up { "up" } else { "down" };
                     lines.push(format!("  {job}  {state}, timeout {timeout}, last report {}", local(reported)));
                 }
             }
-            format!("{room} has {}", count(watched, "heartbeat"))
+            format!("{room} has {}", counted(jobs, "heartbeat"))
         }
-        ["trigger", id, "new", _] => format!("triggered incident {id}"),
-        ["trigger", id, "changed", _] => format!("incident {id} is still unresolved; the new text was added to it"),
-        ["trigger", id, _, _] => format!("incident {id} is still unresolved, with the same text"),
-        [verb @ ("acknowledge" | "escalate" | "resolve"), matched] => format!("{verb}d {}", count(matched, "incident")),
-        ["override", room] => format!("updated the overrides of {room}"),
+        OkLine::Trigger { id, result: Code::Known(TriggerResult::New), .. } => format!("triggered incident {id}"),
+        OkLine::Trigger { id, result: Code::Known(TriggerResult::Changed), .. } => {
+            format!("incident {id} is still unresolved; the new text was added to it")
+        }
+        OkLine::Trigger { id, .. } => format!("incident {id} is still unresolved, with the same text"),
+        OkLine::Acknowledge { matched } => format!("acknowledged {}", counted(matched, "incident")),
+        OkLine::Escalate { matched } => format!("escalated {}", counted(matched, "incident")),
+        OkLine::Resolve { matched } => format!("resolved {}", counted(matched, "incident")),
+        OkLine::Override { room } => format!("updated the overrides of {room}"),
         _ => return None,
     };
     lines.push(summary);
@@ -94,14 +94,19 @@ fn describe_incident(Incident { id, room, is_acknowledged, account, text, .. }: 
 }
 
 /// Formats the reply to `oncall`. `local` converts a time of the protocol to the user's time zone.
-fn describe_schedule(room: &str, next_change: &str, data: &[String], local: impl Fn(&str) -> String) -> Vec<String> {
+fn describe_schedule(
+    room: &str,
+    next_change: Option<Millis>,
+    reply: &Reply,
+    local: impl Fn(Millis) -> String,
+) -> Vec<String> {
     let mut order = Vec::new();
     let mut without_push = Vec::new();
     let mut details = Vec::new();
-    for line in data {
-        match line.split('|').collect::<Vec<_>>()[..] {
-            ["rotation", names, shift, start, escalate, ack_timeout] => {
-                let names = names.replace(',', ", ");
+    for line in reply.data_lines() {
+        match line {
+            DataLine::Rotation { names, shift, start, escalate, ack_timeout } => {
+                let names = names.join(", ");
                 details.push(match (names.as_str(), shift) {
                     ("", _) => "  no rotation; the room's owner can set one in the web client".to_owned(),
                     (_, "") => format!("  rotation: {names}, in a fixed order"),
@@ -111,12 +116,12 @@ fn describe_schedule(room: &str, next_change: &str, data: &[String], local: impl
                     if ack_timeout == "0" { "never expires".to_owned() } else { format!("lasts {ack_timeout}") };
                 details.push(format!("  the next person is paged after {escalate}; an acknowledgement {expiry}"));
             }
-            ["override", name, from, until] => {
+            DataLine::Override { name, from, until } => {
                 details.push(format!("  override: {name} from {} until {}", local(from), local(until)));
             }
-            ["oncall", name, subscriptions] => {
+            DataLine::OnCall { name, subscriptions } => {
                 order.push(name);
-                if subscriptions == "0" {
+                if subscriptions == 0 {
                     without_push.push(name);
                 }
             }
@@ -128,7 +133,7 @@ fn describe_schedule(room: &str, next_change: &str, data: &[String], local: impl
         [only] => format!("on call in {room}: {only}"),
         [first, ref others @ ..] => format!("on call in {room}: {first}, then {}", others.join(", ")),
     }];
-    if next_change != "-" {
+    if let Some(next_change) = next_change {
         lines.push(format!("  next change: {}", local(next_change)));
     }
     lines.append(&mut details);
@@ -140,6 +145,7 @@ fn describe_schedule(room: &str, next_change: &str, data: &[String], local: impl
 
 #[cfg(test)]
 mod tests {
+    use chat::Done;
     use jiff::Timestamp;
     use jiff::tz::{TimeZone, offset};
     use plainsong_client::FinalLine;

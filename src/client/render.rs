@@ -3,7 +3,7 @@
 //! Times are local, and a line marks each change of date. Text from other users cannot control the terminal or imitate another message.
 
 use chat::limits::HISTORY_MESSAGES_DEFAULT;
-use chat::{Done, ErrCode, Millis, SEARCH_RESULTS_MAX, ServerLine};
+use chat::{DataLine, Done, ErrCode, Level, Millis, OkLine, SEARCH_RESULTS_MAX, ServerLine};
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
@@ -79,7 +79,8 @@ impl MessageFormatter {
     pub(super) fn reply(&self, reply: &Reply) -> Vec<String> {
         let lines: Vec<String> = reply.data.iter().cloned().chain([reply.final_line.to_string()]).collect();
         if let Some(report) = Report::parse("", &lines) {
-            let extra_addresses = lines.iter().filter(|line| line.starts_with("door|")).map(|line| self.data(line));
+            let is_door = |line: &&String| matches!(ServerLine::parse(line), ServerLine::Door { .. });
+            let extra_addresses = lines.iter().filter(is_door).map(|line| self.data(line));
             let table = report.table(Replication::default());
             return table
                 .lines()
@@ -157,18 +158,18 @@ pub(super) fn without_notice_prefix(text: &str) -> &str {
 
 /// Describes a notification setting, such as `notify|#ops|mentioned|2|64`, in words. Returns `None` for any other line.
 fn alerts(line: &str) -> Option<String> {
-    let [chat, level, unread, _] = line.strip_prefix("notify|")?.split('|').collect::<Vec<_>>()[..] else {
+    let DataLine::Level { chat, level, mentions: unread, .. } = DataLine::parse(line)? else {
         return None;
     };
-    let mentions = if unread == "0" { String::new() } else { format!(", unread mentions: {unread}") };
+    let mentions = if unread == 0 { String::new() } else { format!(", unread mentions: {unread}") };
     Some(format!("  {chat}  {}{mentions}", describe_level(level)))
 }
 
-fn describe_level(level: &str) -> &str {
+fn describe_level(level: Level) -> &'static str {
     match level {
-        "all" => "all messages",
-        "mentioned" => "mentions",
-        _ => level,
+        Level::All => "all messages",
+        Level::Mentioned => "mentions",
+        Level::Nothing => "nothing",
     }
 }
 
@@ -203,11 +204,11 @@ pub(super) fn refusal(last: &FinalLine) -> String {
 }
 
 pub(super) fn server_error_text(last: &FinalLine) -> String {
-    let line = last.to_string();
-    let mut fields = line.splitn(3, '|').skip(1);
-    let code = fields.next().unwrap_or_default();
-    let text = fields.next().unwrap_or_default();
-    format!("{text} ({code})")
+    match last.reply() {
+        chat::Reply::Err { code, text } => format!("{text} ({})", code.as_str()),
+        chat::Reply::Retry { code, text } => format!("{text} ({})", code.as_str()),
+        chat::Reply::Ok(_) => last.to_string(),
+    }
 }
 
 pub(super) fn counted(count: u64, thing: &str) -> String {
@@ -259,24 +260,20 @@ fn outcome(last: &FinalLine) -> String {
         Done::Ping { text } => format!("pong: {text}"),
         Done::Help => "a request has the form `name|arguments`; its number can replace its name".to_owned(),
         Done::Quit => "goodbye".to_owned(),
-        Done::Later(words) => match words.split('|').collect::<Vec<_>>()[..] {
-            ["find", count] => match count.parse().unwrap_or_default() {
-                count if count < SEARCH_RESULTS_MAX as u64 => counted(count, "result"),
-                count => format!("{count} results, and there may be more: /more shows older ones"),
-            },
-            ["notify", chat, level] => format!("{chat} notifies you about {}", describe_level(level)),
-            ["notify", _] => {
+        Done::Later(words) => match OkLine::from(done) {
+            OkLine::Find { count } if count < SEARCH_RESULTS_MAX as u64 => counted(count, "result"),
+            OkLine::Find { count } => format!("{count} results, and there may be more: /more shows older ones"),
+            OkLine::Notify { chat, level } => format!("{chat} notifies you about {}", describe_level(level)),
+            OkLine::Levels { .. } => {
                 "by default, you are notified about all direct messages, and about mentions in rooms".to_owned()
             }
-            ["pins", room, "0", ..] => format!("{room} has no pinned messages; /pin pins the newest one"),
-            ["pins", room, count, ..] => {
-                format!(
-                    "{} in {room}; /unpin ID removes a pin",
-                    counted(count.parse().unwrap_or_default(), "pinned message")
-                )
+            OkLine::Pins { room, count: 0, .. } => format!("{room} has no pinned messages; /pin pins the newest one"),
+            OkLine::Pins { room, count, .. } => {
+                format!("{} in {room}; /unpin ID removes a pin", counted(count, "pinned message"))
             }
-            ["block", name] => format!("blocked: {name}"),
-            ["unblock", name] => format!("unblocked: {name}"),
+            OkLine::Blocked { count } => format!("blocked: {count}"),
+            OkLine::Block { name } => format!("blocked: {name}"),
+            OkLine::Unblock { name } => format!("unblocked: {name}"),
             _ => format!("done: {words}"),
         },
     }

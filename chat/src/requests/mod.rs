@@ -414,6 +414,11 @@ pub(crate) fn op_is_login_attempt(line: &[u8]) -> bool {
     OPS.iter().any(|row| matches!(row.1.name, "create" | "login" | "redeem") && matches_word(row, word))
 }
 
+/// Returns the names of all ops.
+pub fn op_names() -> impl Iterator<Item = &'static str> {
+    OPS.iter().map(|(_, op)| op.name)
+}
+
 /// Returns the `help` line of each request type, without the `help|` prefix.
 pub fn help_lines() -> impl Iterator<Item = String> {
     OPS.iter().map(|(number, op)| format!("{number}|{}|{}", op.name, op.help))

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use chat::{Code, Done, ErrCode, MessageId, Millis, Reply, RetryCode, ServerLine};
+use chat::{Code, Done, ErrCode, MessageEvent, MessageId, Millis, OkLine, Reply, RetryCode, ServerLine};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ReplicaHello {
@@ -115,6 +115,11 @@ impl FinalLine {
         }
     }
 
+    /// Returns the result of an `ok` line like [`FinalLine::done`], but also parses those that `done` leaves as text.
+    pub fn ok_line(&self) -> Option<OkLine<'_>> {
+        self.done().map(OkLine::from)
+    }
+
     /// Returns whether the line is an `ok`, a `retry` or an `err`, with its code.
     pub fn verdict(&self) -> Verdict {
         match self.reply() {
@@ -146,6 +151,11 @@ impl ChatEvent {
     /// The approximate bytes of memory that the event takes.
     pub(crate) fn memory(&self) -> usize {
         size_of::<Self>() + self.chat.len() + self.what.len() + self.by.len() + self.value.len()
+    }
+
+    /// Parses the value if the event describes one message, as an edit, a reaction or a file does.
+    pub fn about_message(&self) -> Option<MessageEvent<'_>> {
+        MessageEvent::parse(&self.what, &self.value)
     }
 
     /// Parses an `event` line.

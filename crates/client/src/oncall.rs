@@ -4,7 +4,7 @@
 //! into that of a whole room, and the timeout `0` would remove a heartbeat. The shorthands refuse such a field with `BAD_REQUEST` without
 //! sending anything. The replica checks everything else.
 
-use chat::{Done, ErrCode, MessageId, Millis, Refusal};
+use chat::{DataLine, ErrCode, MessageId, Millis, OkLine, Refusal, TriggerResult};
 
 use crate::{ChatEvent, Client, FinalLine, Reply, RequestError, Verdict};
 
@@ -41,13 +41,15 @@ pub struct Triggered {
 impl Incident {
     /// Parses an `incident` line.
     pub fn parse(line: &str) -> Option<Incident> {
-        let mut fields = line.strip_prefix("incident|")?.splitn(5, '|');
+        let DataLine::Incident { id, room, is_acknowledged, account, text } = DataLine::parse(line)? else {
+            return None;
+        };
         Some(Incident {
-            id: MessageId(fields.next()?.parse().ok()?),
-            room: fields.next()?.to_owned(),
-            is_acknowledged: fields.next()? == "acknowledged",
-            account: fields.next()?.to_owned(),
-            text: fields.next()?.to_owned(),
+            id,
+            room: room.to_owned(),
+            is_acknowledged,
+            account: account.to_owned(),
+            text: text.to_owned(),
         })
     }
 }
@@ -75,21 +77,18 @@ impl FinalLine {
     /// If this line reports the success of a `trigger` request, which opens an on-call incident, returns the incident's
     /// id and whether it is new. Returns `None` for any other line.
     pub fn triggered(&self) -> Option<Triggered> {
-        let Some(Done::Later(result)) = self.done() else { return None };
-        let mut fields = result.strip_prefix("trigger|")?.split('|');
-        Some(Triggered {
-            id: MessageId(fields.next()?.parse().ok()?),
-            is_new: fields.next()? == "new",
-            time: Millis::parse(fields.next()?)?,
-        })
+        let OkLine::Trigger { id, result, time } = self.ok_line()? else { return None };
+        Some(Triggered { id, is_new: result == TriggerResult::New.into(), time })
     }
 
     /// Returns how many unresolved incidents an `acknowledge`, an `escalate` or a `resolve` has matched, or `None` for any other line.
     pub fn incidents_matched(&self) -> Option<u64> {
-        let Some(Done::Later(result)) = self.done() else { return None };
-        let mut fields = result.split('|');
-        fields.next().filter(|op| matches!(*op, "acknowledge" | "escalate" | "resolve"))?;
-        fields.next()?.parse().ok()
+        match self.ok_line()? {
+            OkLine::Acknowledge { matched } | OkLine::Escalate { matched } | OkLine::Resolve { matched } => {
+                Some(matched)
+            }
+            _ => None,
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Parses how pages ended, and how long acknowledgements last.
 
-use chat::{MessageId, Millis};
+use chat::{Acknowledgement, DataLine, EventDetail, MessageEvent, MessageId, Millis, PageFields};
 
 use crate::{ChatEvent, Incident, Reply};
 
@@ -50,16 +50,15 @@ pub struct IncidentDetails {
 }
 
 impl PageResult {
-    /// Parses the fields `outcome|reason`.
-    fn parse(incident: MessageId, account: &str, fields: &str) -> Option<PageResult> {
-        let (word, reason) = fields.split_once('|').unwrap_or((fields, ""));
-        let outcome = match word {
+    /// Returns `None` if the fields are empty, because there was no page.
+    fn from_fields(incident: MessageId, account: &str, page: PageFields<'_>) -> Option<PageResult> {
+        let outcome = match page.outcome {
             "" => return None,
             "accepted" => PageOutcome::Accepted,
             "unreachable" => PageOutcome::Unreachable,
             _ => PageOutcome::Failed,
         };
-        Some(PageResult { incident, account: account.to_owned(), outcome, reason: reason.to_owned() })
+        Some(PageResult { incident, account: account.to_owned(), outcome, reason: page.reason.to_owned() })
     }
 
     /// Returns whether the page has reached no service that can wake the person.
@@ -82,20 +81,23 @@ impl PageResult {
 impl IncidentDetails {
     /// Parses the `incident_details` line of the incident `id`.
     fn parse(line: &str, id: MessageId) -> Option<IncidentDetails> {
-        let mut fields = line.strip_prefix(&format!("incident_details|{id}|"))?.splitn(3, '|');
-        let ack_expiry = match fields.next()? {
-            "-" => Some(AckExpiry::Never),
-            until => Millis::parse(until).map(AckExpiry::At),
+        let DataLine::IncidentDetails { id: of, acknowledged, paged, page } = DataLine::parse(line)? else {
+            return None;
         };
-        Some(IncidentDetails { ack_expiry, last_page: PageResult::parse(id, fields.next()?, fields.next()?) })
+        let ack_expiry = match acknowledged {
+            Acknowledgement::No => None,
+            Acknowledgement::Until(time) => Some(AckExpiry::At(time)),
+            Acknowledgement::Forever => Some(AckExpiry::Never),
+        };
+        (of == id).then(|| IncidentDetails { ack_expiry, last_page: PageResult::from_fields(id, paged, page) })
     }
 }
 
 impl ChatEvent {
     /// Parses a `page_result` event. It never changes the state of its incident, so [`ChatEvent::incident`] leaves it out.
     pub fn page_result(&self) -> Option<PageResult> {
-        let (id, fields) = self.value.split_once('|').filter(|_| self.what == "page_result")?;
-        PageResult::parse(MessageId(id.parse().ok()?), &self.by, fields)
+        let MessageEvent { id, detail: EventDetail::PageResult(page) } = self.about_message()? else { return None };
+        PageResult::from_fields(id, &self.by, page)
     }
 
     /// Returns the id of the incident like [`ChatEvent::incident`], but also for a `page_result`.

@@ -1,6 +1,6 @@
 //! Display names, quiet hours, pins and links: parsers for the replies to their requests, and a shorthand for `redeem`.
 
-use chat::{Done, ErrCode, Millis, Person, Refusal};
+use chat::{DataLine, ErrCode, Millis, OkLine, Person, Refusal};
 
 use crate::{Client, FinalLine, Reply, RequestError};
 
@@ -48,17 +48,15 @@ impl Reply {
 
     /// Returns the account's settings if this is the successful reply to a `profile` without arguments.
     pub fn profile(&self) -> Option<Profile> {
-        self.final_line.result_of("profile")?.parse::<u64>().ok()?;
+        let OkLine::Profile { .. } = self.final_line.ok_line()? else { return None };
         let mut profile = Profile::default();
-        for line in &self.data {
-            match line.splitn(3, '|').collect::<Vec<_>>()[..] {
-                ["profile", "name", name] => name.clone_into(&mut profile.display_name),
-                ["profile", "role", role] => profile.is_admin = role == "admin",
-                ["profile", "pause", until] => profile.paused_until = Millis::parse(until),
-                ["profile", "quiet", hours] => hours.clone_into(&mut profile.quiet_hours),
-                ["reset", by, time] => {
-                    profile.resets.extend(Millis::parse(time).map(|time| PasswordReset { by: by.to_owned(), time }));
-                }
+        for line in self.data_lines() {
+            match line {
+                DataLine::ProfileName { display_name } => display_name.clone_into(&mut profile.display_name),
+                DataLine::ProfileRole { is_admin } => profile.is_admin = is_admin,
+                DataLine::ProfilePause { until } => profile.paused_until = until,
+                DataLine::ProfileQuiet { hours } => hours.clone_into(&mut profile.quiet_hours),
+                DataLine::PasswordReset { by, time } => profile.resets.push(PasswordReset { by: by.to_owned(), time }),
                 _ => {}
             }
         }
@@ -67,9 +65,9 @@ impl Reply {
 
     /// Returns the names in the reply to `mentions`.
     pub fn unmatched_mentions(&self) -> impl Iterator<Item = UnmatchedMention> {
-        self.data.iter().filter_map(|line| {
-            let mut fields = line.strip_prefix("unmatched|")?.split('|');
-            Some(UnmatchedMention { name: fields.next()?.to_owned(), is_outside: fields.next()? == "outside" })
+        self.data_lines().filter_map(|line| {
+            let DataLine::Unmatched { name, has_account } = line else { return None };
+            Some(UnmatchedMention { name: name.to_owned(), is_outside: has_account })
         })
     }
 }
@@ -77,18 +75,14 @@ impl Reply {
 impl FinalLine {
     /// If this line ends a page of `people` that is not the last, returns the name after which the next page begins.
     pub fn next_people_after(&self) -> Option<&str> {
-        self.result_of("people")?.split('|').nth(1).filter(|after| !after.is_empty())
+        let OkLine::People { next_after, .. } = self.ok_line()? else { return None };
+        next_after
     }
 
     /// If this line ends the reply to `pins`, returns whether every member of the room can set its topic.
     pub fn members_can_set_topic(&self) -> Option<bool> {
-        Some(self.result_of("pins")?.split('|').nth(2)? == "members")
-    }
-
-    /// Returns the fields after `ok|<op>|`, or `None` for any other line.
-    fn result_of(&self, op: &str) -> Option<&str> {
-        let Some(Done::Later(result)) = self.done() else { return None };
-        result.strip_prefix(op)?.strip_prefix('|')
+        let OkLine::Pins { members_set_topic, .. } = self.ok_line()? else { return None };
+        Some(members_set_topic)
     }
 }
 

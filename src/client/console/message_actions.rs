@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
-use chat::{Mentions, MessageId};
+use chat::{EventDetail, Mentions, MessageEvent, MessageId};
 use plainsong_client::Message;
 
 use super::pins::PinRequest;
@@ -87,20 +87,13 @@ pub(super) fn quote(message: &Message) -> String {
 
 /// Formats a reaction with the accounts `by` that are known to have it, of `count` in all. With `is_back`, the named account has withdrawn
 /// it, and only the count is shown.
-fn format_reaction(by: &str, how: &str, count: usize, is_back: bool) -> String {
+fn format_reaction(by: &str, how: &str, count: u64, is_back: bool) -> String {
     let names: Vec<&str> = if is_back { Vec::new() } else { by.split(',').collect() };
-    match (&names[..], count.saturating_sub(names.len())) {
+    match (&names[..], count.saturating_sub(names.len() as u64)) {
         ([], more) => format!("{how} {more}"),
         (names, 0) => format!("{how} {}", names.join(", ")),
         (names, more) => format!("{how} {} and {more} more", names.join(", ")),
     }
-}
-
-/// Formats the name and size of a file from an event's value, such as `66000|image/png|graph.png`.
-fn describe_file(value: &str) -> Option<String> {
-    let mut fields = value.splitn(3, '|');
-    let (bytes, _, name) = (fields.next()?.parse::<u64>().ok()?, fields.next()?, fields.next()?);
-    Some(format!("{name}, {}", size(bytes)))
 }
 
 /// Splits an optional `^N` from the rest of a command: `^3 text` means the third newest message. The default is 1.
@@ -192,23 +185,23 @@ impl Console {
             )
     }
 
-    /// Handles an event about a message, such as an edit, a reaction or a mention. `value` begins with the message's id.
-    pub(super) fn on_message_event(&mut self, chat: &str, what: &str, by: &str, value: &str) {
-        let (id, value) = value.split_once('|').unwrap_or((value, ""));
-        let id = MessageId(id.parse().unwrap_or(0));
-        let (how, count) = value.split_once('|').unwrap_or((value, ""));
-        let is_change = !matches!(what, "replied" | "mentioned" | "file") && !self.is_history_due(chat);
+    /// Handles an event about a message, such as an edit, a reaction or a mention.
+    pub(super) fn on_message_event(&mut self, chat: &str, by: &str, MessageEvent { id, detail }: MessageEvent<'_>) {
+        let is_fixed =
+            matches!(detail, EventDetail::Replied { .. } | EventDetail::Mentioned | EventDetail::File { .. });
+        let is_change = !is_fixed && !self.is_history_due(chat);
         let Some(message) = self.recent.find(id).map(quote).filter(|_| is_change) else {
             let ahead = self.recent.ahead.entry(id).or_default();
-            match (what, count.parse().unwrap_or(0)) {
-                ("replied", _) => ahead.replies_to = how.parse().ok().map(MessageId),
-                ("file", _) => ahead.file = describe_file(value),
-                ("mentioned", _) => ahead.is_mention = true,
-                ("edited", _) => {}
-                (_, 0) => drop(ahead.reactions.remove(how)),
-                (_, count) => {
-                    ahead.reactions.insert(how.to_owned(), format_reaction(by, how, count, what == "unreacted"));
+            match detail {
+                EventDetail::Replied { to } => ahead.replies_to = Some(to),
+                EventDetail::File { bytes, name, .. } => ahead.file = Some(format!("{name}, {}", size(bytes))),
+                EventDetail::Mentioned => ahead.is_mention = true,
+                EventDetail::Unreacted { reaction, count: 0 } => drop(ahead.reactions.remove(reaction)),
+                EventDetail::Reacted { reaction, count } | EventDetail::Unreacted { reaction, count } => {
+                    let is_back = matches!(detail, EventDetail::Unreacted { .. });
+                    ahead.reactions.insert(reaction.to_owned(), format_reaction(by, reaction, count, is_back));
                 }
+                _ => {}
             }
             if self.recent.ahead.len() > RECENT_MAX {
                 self.recent.ahead.pop_first();
@@ -218,12 +211,16 @@ impl Console {
         if self.to.as_deref() != Some(chat) {
             return;
         }
-        match what {
-            "edited" if !value.is_empty() => {
-                self.print_notice(&format!("{by} edited a message: {}", value.replace(LINE_SEPARATOR, " / ")));
+        match detail {
+            EventDetail::Edited { text: Some(text) } => {
+                self.print_notice(&format!("{by} edited a message: {}", text.replace(LINE_SEPARATOR, " / ")));
             }
-            "reacted" => self.print_notice(&format!("{by} reacted with {how} to {message}")),
-            "unreacted" => self.print_notice(&format!("{by} removed {how} from {message}")),
+            EventDetail::Reacted { reaction, .. } => {
+                self.print_notice(&format!("{by} reacted with {reaction} to {message}"))
+            }
+            EventDetail::Unreacted { reaction, .. } => {
+                self.print_notice(&format!("{by} removed {reaction} from {message}"))
+            }
             _ => {}
         }
     }

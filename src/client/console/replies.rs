@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use chat::{Done, ErrCode, NoteCode, RetryCode};
+use chat::{Done, ErrCode, NoteCode, OkLine, RetryCode};
 use plainsong_client::{ChatEvent, Event, Message, Reply, Verdict};
 
 use super::message_actions::ShownMessages;
@@ -153,7 +153,13 @@ impl Console {
             Some(Done::Chats { .. }) if !self.is_raw => self.chats.listed(&reply.chats().collect::<Vec<_>>()),
             Some(Done::Passwd { .. }) => self.ticket = None,
             Some(Done::End { room }) => self.drop_chat(room),
-            Some(Done::Later(answer)) => self.chats.notified(answer, &reply.data),
+            _ => {}
+        }
+        match reply.final_line.ok_line() {
+            Some(OkLine::Levels { .. }) => self.chats.replace_levels(reply.data_lines()),
+            Some(OkLine::Notify { chat, level } | OkLine::RoomLevels { room: chat, own: level, .. }) => {
+                self.chats.set_level(chat, Some(level))
+            }
             _ => {}
         }
         if self.is_raw {
@@ -230,7 +236,9 @@ impl Console {
             (PendingRequest::Profile(request), _) => self.on_profile_reply(&request, reply, now),
             (PendingRequest::Pin(request), _) => self.on_pin_reply(&request, reply),
             // The user has changed a setting with a line of the protocol.
-            (PendingRequest::Other, Some(Done::Later(result))) if result.starts_with("profile|") => {
+            (PendingRequest::Other, _)
+                if matches!(last.ok_line(), Some(OkLine::Profile { .. } | OkLine::ProfileSet { .. })) =>
+            {
                 self.print_reply(reply);
                 self.refresh_profile(now);
             }

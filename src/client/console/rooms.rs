@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use chat::limits::CHATS_MAX;
-use chat::{ErrCode, MessageId};
+use chat::{ErrCode, Level, MessageEvent, MessageId};
 use plainsong_client::{Chat, ChatEvent, Message, Reply, Verdict};
 
 use super::{Console, OpeningChat, PendingRequest};
@@ -224,11 +224,13 @@ impl Console {
             "topic" => self.chats.set_topic(chat, value),
             "erased" => self.forget_messages(value),
             "notify" => {
-                self.chats.set_level(chat, value);
+                self.chats.set_level(chat, Level::from_token(value));
                 return;
             }
             "replied" | "mentioned" | "file" | "edited" | "reacted" | "unreacted" => {
-                self.on_message_event(chat, what, by, value);
+                if let Some(event) = MessageEvent::parse(what, value) {
+                    self.on_message_event(chat, by, event);
+                }
                 return;
             }
             "pinned" | "unpinned" => {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use chat::ServerLine;
 use plainsong_client::LineStream;
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
@@ -47,9 +48,9 @@ async fn forward_lines(stream: &mut LineStream, id: u64, events: &mpsc::Sender<U
     loop {
         while let Some(line) = stream.take_line() {
             let line = String::from_utf8_lossy(&line).into_owned();
-            match line.split('|').next().unwrap_or_default() {
-                "bye" => return line,
-                "ok" | "err" | "retry" => {
+            match ServerLine::parse(&line) {
+                ServerLine::Bye { .. } => return line,
+                ServerLine::Final { .. } => {
                     is_owed = false;
                     answer.push(line);
                     // A refusal does not count as a report, so the previous report eventually expires.

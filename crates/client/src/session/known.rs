@@ -1,7 +1,7 @@
 //! Separates the metadata of old messages from live events. Both are `event` lines, and a push can come directly before the lines of a
 //! reply. So events are held while a reply with messages is due, and the line of each message takes those that describe it.
 
-use chat::{MessageId, Millis};
+use chat::{EventDetail, MessageId, Millis};
 
 use super::{ClientSession, HeldIncidentEvents, InFlightLine, KeptData, RequestKind};
 use crate::Event;
@@ -16,19 +16,25 @@ impl ChatEvent {
     fn may_be_old(&self) -> bool {
         match self.what.as_str() {
             "replied" | "file" | "mentioned" | "reacted" | "pinned" | "created" => true,
-            "edited" => !self.value.contains('|'),
+            "edited" => self.about_message().is_some_and(|event| event.detail == EventDetail::Edited { text: None }),
             _ => false,
         }
     }
 
     /// Returns whether this event is metadata of the message with this id and time. An old reaction has the time of its message, and an old
-    /// edit has no text.
-    fn describes(&self, id: &str, time: Millis) -> bool {
-        let Some(rest) = self.value.strip_prefix(id) else { return false };
-        match self.what.as_str() {
-            "replied" | "file" => rest.starts_with('|'),
-            "mentioned" | "edited" | "pinned" => rest.is_empty(),
-            "reacted" => rest.starts_with('|') && self.time == time,
+    /// edit has no text. `digits` is the printed id.
+    fn describes(&self, id: MessageId, digits: &str, time: Millis) -> bool {
+        // Each message of a reply is compared with all held events, so most must be ruled out without being parsed.
+        if !self.value.starts_with(digits) {
+            return false;
+        }
+        let Some(event) = self.about_message().filter(|event| event.id == id) else { return false };
+        match event.detail {
+            EventDetail::Replied { .. } | EventDetail::File { .. } | EventDetail::Mentioned | EventDetail::Pinned => {
+                true
+            }
+            EventDetail::Edited { text } => text.is_none(),
+            EventDetail::Reacted { .. } => self.time == time,
             _ => false,
         }
     }
@@ -73,15 +79,15 @@ impl ClientSession {
     }
 
     fn take_known(&mut self, id: MessageId, time: Millis) -> Vec<ChatEvent> {
-        let id = id.to_string();
-        self.undecided.extract_if(.., |event| event.what == "created" || event.describes(&id, time)).collect()
+        let digits = id.to_string();
+        self.undecided.extract_if(.., |event| event.what == "created" || event.describes(id, &digits, time)).collect()
     }
 
     /// Handles a `msg` line: reports the events that were held back before it, except that message's old reactions and pin.
     pub(super) fn decide_at_message(&mut self, message: &Message) {
         if !self.undecided.is_empty() {
-            let id = message.id.to_string();
-            self.undecided.retain(|event| !event.looks_live() || !event.describes(&id, message.time));
+            let digits = message.id.to_string();
+            self.undecided.retain(|event| !event.looks_live() || !event.describes(message.id, &digits, message.time));
             self.emit_undecided();
         }
         self.emit_incident_events();

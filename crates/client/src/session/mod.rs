@@ -24,7 +24,7 @@ mod tickets;
 
 use std::collections::VecDeque;
 
-use chat::{NoteCode, RetryCode, ServerLine};
+use chat::{DataLine, NoteCode, RetryCode, ServerLine};
 
 use super::chats::Chats;
 use super::line::{Chat, ChatEvent, FinalLine, Message, Remark, ReplicaHello};
@@ -106,6 +106,11 @@ pub struct Reply {
 }
 
 impl Reply {
+    /// Returns the lines of [`Reply::data`] that are a [`DataLine`], such as those of `oncall` and `heartbeat`.
+    pub fn data_lines(&self) -> impl Iterator<Item = DataLine<'_>> {
+        self.data.iter().filter_map(|line| DataLine::parse(line))
+    }
+
     /// Returns the messages in the reply to a `history`.
     pub fn messages(&self) -> impl Iterator<Item = Message> {
         self.data.iter().filter_map(|line| Message::parse(line))

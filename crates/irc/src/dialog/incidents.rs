@@ -3,7 +3,7 @@
 //! A replica sends no event to the connection that caused it, so the gateway writes the same notice itself as the confirmation. Replayed
 //! history has only one kind of notice: the result of the last page of an incident that is still triggered.
 
-use chat::{Done, ErrCode, MessageId, Millis, Refusal};
+use chat::{DataLine, ErrCode, MessageId, Millis, OkLine, Refusal};
 use plainsong_client::{AckExpiry, ChatEvent, FinalLine, Incident, IncidentDetails, Message, PageResult};
 
 use super::messages::message_id;
@@ -111,11 +111,11 @@ impl Dialog {
             self.send_paging_notice(&room, self.date(), &describe_listed(&incident, &details, &self.me));
             shown += 1;
         }
-        let all = match reply.final_line.done() {
-            Some(Done::Later(result)) => result.strip_prefix("incidents|").and_then(|all| all.parse().ok()),
-            _ => None,
+        let all = match reply.final_line.ok_line() {
+            Some(OkLine::Incidents { count }) => count,
+            _ => shown,
         };
-        let summary = match all.unwrap_or(shown) {
+        let summary = match all {
             1 => "1 unresolved incident".to_owned(),
             all if all > shown => format!("{all} unresolved incidents; the list ends after the oldest {shown}"),
             all => format!("{all} unresolved incidents"),
@@ -129,8 +129,10 @@ impl Dialog {
     pub(super) async fn is_in_schedule(&mut self, typed: &str) -> bool {
         let Ok(room) = room_name(typed) else { return false };
         let Ok(reply) = self.ask(format!("oncall|{room}")).await else { return false };
-        let starts = ["oncall", "override"].map(|kind| format!("{kind}|{}|", self.me));
-        reply.data.iter().any(|line| starts.iter().any(|start| line.starts_with(start)))
+        reply.data_lines().any(|line| match line {
+            DataLine::OnCall { name, .. } | DataLine::Override { name, .. } => name == self.me,
+            _ => false,
+        })
     }
 
     /// Warns a user who has left a room in whose schedule they are, perhaps just by closing its window.

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use chat::{Done, MessageId, ServerLine};
+use chat::{Done, EventDetail, MessageEvent, MessageId, ServerLine};
 use plainsong_client::{ChatEvent, Message};
 
 use super::render::record_metadata;
@@ -225,20 +225,20 @@ impl Dialog {
         let author = Author::at(by, *time);
         // A client finds a direct chat by the source of a line that is addressed to it, so only the partner's lines can be.
         let target = if is_room || by != chat { chat.clone() } else { self.me.clone() };
-        match (what.as_str(), value.split_once('|')) {
-            ("erased", _) if self.has(Caps::REDACTION) => {
-                for id in value.split(',').filter_map(|id| id.parse().ok()) {
-                    self.show_erasure(author, &target, MessageId(id)).await;
-                }
+        if what == "erased" && self.has(Caps::REDACTION) {
+            for id in value.split(',').filter_map(|id| id.parse().ok()) {
+                self.show_erasure(author, &target, MessageId(id)).await;
             }
-            ("edited", Some((id, text))) => self.show_edit(author, &target, id, text).await,
-            ("reacted" | "unreacted", Some((id, rest))) => {
+        }
+        let Some(MessageEvent { id, detail }) = MessageEvent::parse(what, value) else { return };
+        match detail {
+            EventDetail::Edited { text: Some(text) } => self.show_edit(author, &target, &id.to_string(), text).await,
+            EventDetail::Reacted { reaction, .. } | EventDetail::Unreacted { reaction, .. } => {
                 // A slow reader gets old reactions directly before their message.
                 let newest = self.newest.get(chat).copied().unwrap_or_default().max(self.history_to());
-                if id.parse().is_ok_and(|id| MessageId(id) <= newest) {
+                if id <= newest {
                     let tag = if what == "reacted" { "+draft/react" } else { "+draft/unreact" };
-                    let reaction = rest.rsplit_once('|').map_or(rest, |(reaction, _)| reaction);
-                    self.send_reaction(author, &target, id, tag, reaction);
+                    self.send_reaction(author, &target, &id.to_string(), tag, reaction);
                 }
             }
             _ => {}

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use chat::{MessageId, Millis};
+use chat::{EventDetail, MessageEvent, MessageId, Millis};
 use plainsong_client::{ChatEvent, Message, PageResult};
 
 use super::Dialog;
@@ -34,20 +34,17 @@ pub(super) struct MessageMetadata {
 
 /// Records what an event says about its message. Events without metadata are ignored.
 pub(super) fn record_metadata(metadata: &mut BTreeMap<MessageId, MessageMetadata>, event: &ChatEvent) {
-    let fields: Vec<&str> = event.value.splitn(4, '|').collect();
-    let Ok(id) = fields[0].parse().map(MessageId) else { return };
-    match (event.what.as_str(), &fields[1..]) {
-        ("replied", [to]) => metadata.entry(id).or_default().replies_to = Some((*to).to_owned()),
-        ("mentioned", []) => metadata.entry(id).or_default().mentions_me = true,
-        ("file", [bytes, _, name]) => {
-            metadata.entry(id).or_default().file = Some((bytes.parse().unwrap_or(0), (*name).to_owned()));
-        }
-        ("acknowledged" | "resolved", []) => {
-            let incident = metadata.entry(id).or_default();
-            incident.is_answered = true;
-            incident.unanswered_page = None;
-        }
-        ("page_result", _) => {
+    if let ("acknowledged" | "resolved", Some(id)) = (event.what.as_str(), event.incident()) {
+        let incident = metadata.entry(id).or_default();
+        incident.is_answered = true;
+        incident.unanswered_page = None;
+    }
+    let Some(MessageEvent { id, detail }) = event.about_message() else { return };
+    match detail {
+        EventDetail::Replied { to } => metadata.entry(id).or_default().replies_to = Some(to.to_string()),
+        EventDetail::Mentioned => metadata.entry(id).or_default().mentions_me = true,
+        EventDetail::File { bytes, name, .. } => metadata.entry(id).or_default().file = Some((bytes, name.to_owned())),
+        EventDetail::PageResult(_) => {
             let incident = metadata.entry(id).or_default();
             incident.unanswered_page = event.page_result().filter(|_| !incident.is_answered).map(Box::new);
         }

@@ -160,6 +160,15 @@ fn the_bell_follows_the_notification_level() {
 }
 
 #[test]
+fn asking_for_the_level_of_a_room_keeps_it() {
+    let mut alice = TestUser::logged_in();
+    alice.receives(&event("notify", "alice", "nothing"));
+    assert_eq!(alice.types("notify|#ops\r"), ["notify|#ops"]);
+    alice.is_answered(Done::Later("notify|#ops|nothing|mentioned"));
+    assert!(!alice.is_mentioned("#ops", 64, "@alice!").contains('\x07'));
+}
+
+#[test]
 fn notify_applies_to_the_open_chat() {
     let mut alice = in_ops();
     assert_eq!(alice.types("/notify all\r"), ["notify|#ops|all"]);
