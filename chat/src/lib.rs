@@ -16,7 +16,7 @@
 //!   Reply / ServerLine -> bytes  <--------------------------+
 //! ```
 //!
-//! `docs/GLOSSARY.md` defines the words.
+//! `docs/reference/glossary.md` defines the words.
 
 mod credentials;
 mod fnv;
