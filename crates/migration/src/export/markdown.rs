@@ -3,16 +3,15 @@
 use std::io::Write;
 
 use chat::{Fact, HistoryPage, Message, MessageId, Millis, Name, Storage};
-use plainsong_server::text::LINE_SEPARATOR;
-use plainsong_server::text::code::rewrite_outside_code;
 
+use super::incidents::describe_event;
+use super::literal::{after_label, inline};
 use crate::error::{MigrationError, Result};
 
 /// How many messages are read at a time.
 const PAGE_MESSAGES: usize = 1_000;
 
-/// The period whose messages are written when a room is exported as Markdown. Both ends are included, and `None` means
-/// no limit.
+/// The period whose messages are written. Both ends are included, and `None` means no limit.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Period {
     /// The earliest time.
@@ -27,7 +26,10 @@ where
     MigrationError: From<S::Error>,
 {
     let id = state.account_id(room)?.ok_or_else(|| MigrationError::Refused(format!("there is no room {room}")))?;
-    writeln!(out, "# {}", as_text(room.as_str()))?;
+    writeln!(out, "# {}", inline(room.as_str()))?;
+    if let Some(topic) = state.room(id)?.and_then(|room| room.topic) {
+        write!(out, "\nTopic:{}", after_label(topic.as_str(), ""))?;
+    }
     let is_wanted = |message: &Message| {
         period.since.is_none_or(|since| since <= message.time) && period.until.is_none_or(|until| message.time <= until)
     };
@@ -45,48 +47,38 @@ where
                 writeln!(out, "\n## {date}\n")?;
                 day = date.to_owned();
             }
-            let mut lines = message.text.as_str().replace([LINE_SEPARATOR, '\u{2029}'], "\n");
-            for detail in details(state, message.id)? {
-                lines.extend(["\n", &detail.replace(LINE_SEPARATOR, " ")]);
-            }
             let clock = &clock[.."09:50:05".len()];
-            let author = as_text(message.from.as_str());
-            writeln!(out, "- {clock} **{author}** ({}): {}", message.id, as_text(&lines).replace('\n', "\n  "))?;
+            let author = inline(message.from.as_str());
+            write!(out, "- {clock} **{author}** ({}):{}", message.id, after_label(message.text.as_str(), "  "))?;
+            for detail in details(state, message.id)? {
+                writeln!(out, "  ({detail})")?;
+            }
         }
     }
 }
 
-/// Describes what a message replies to, its file and its reactions, in one line each.
+/// Describes the facts of a message, in one line of Markdown each.
 fn details<S: Storage>(state: &S, id: MessageId) -> std::result::Result<Vec<String>, S::Error> {
+    let name = |account| state.paged_name(account).map(|name| name.map(|name| inline(name.as_str())));
     let facts = state.facts(id)?;
     let mut lines = Vec::new();
     for fact in facts.non_reactions() {
         match fact {
-            Fact::Replied(original) => lines.push(format!("(reply to {original})")),
-            Fact::File(file) => lines.push(format!("(file: {})", file.name.as_str())),
-            _ => {}
+            Fact::Replied(original) => lines.push(format!("reply to {original}")),
+            Fact::File(file) => lines.push(format!("file: {}", inline(file.name.as_str()))),
+            Fact::Incident { what, by, time, result, .. } => {
+                lines.extend(name(*by)?.map(|who| describe_event(*what, &who, *time, *result)));
+            }
+            Fact::Pinned { by, time, .. } => lines.extend(name(*by)?.map(|who| format!("pinned by {who} at {time}"))),
+            Fact::Mentioned(_) | Fact::Edited(_) | Fact::Reacted { .. } => {}
         }
     }
     for (reaction, accounts) in facts.reactions() {
         let mut names = Vec::new();
         for account in accounts {
-            names.extend(state.name_of(account)?);
+            names.extend(name(account)?);
         }
-        lines.push(format!("({reaction} {})", names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")));
+        lines.push(format!("{} {}", inline(reaction.as_str()), names.join(", ")));
     }
     Ok(lines)
-}
-
-/// Escapes whatever a Markdown viewer would take for HTML. Code stays as it is, because viewers show it literally.
-fn as_text(text: &str) -> String {
-    rewrite_outside_code(text, |prose| {
-        let mut pieces = prose.split('<');
-        let mut escaped = pieces.next().unwrap_or_default().to_owned();
-        for piece in pieces {
-            let is_tag = piece.starts_with(|next: char| next.is_ascii_alphabetic() || matches!(next, '/' | '!' | '?'));
-            let backslashes = escaped.len() - escaped.trim_end_matches('\\').len();
-            escaped.extend([if is_tag && backslashes % 2 == 0 { "\\<" } else { "<" }, piece]);
-        }
-        escaped
-    })
 }

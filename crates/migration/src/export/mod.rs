@@ -1,6 +1,8 @@
 //! Writes a cluster's history: all of it or one person's part in Mattermost's bulk format, or one room as Markdown.
 
 mod bulk;
+mod incidents;
+mod literal;
 mod markdown;
 mod names;
 mod survey;

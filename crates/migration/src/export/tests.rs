@@ -1,9 +1,11 @@
 //! Exports of states in memory, and what an import makes of them.
 
+mod markdown;
+
 use std::fs::File;
 use std::io::{Cursor, Read};
 
-use chat::{Command, FileHash, IMPORT_FORMAT, ImportSettings, MapStorage, Millis, Name, Outcome, Quota};
+use chat::{Command, FileHash, ImportSettings, MapStorage, Millis, Name, Outcome, PAGE_RESULTS_FORMAT, Quota};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
@@ -16,6 +18,8 @@ use super::*;
 use crate::import::tests::{Described, SETTINGS, apply, describe, plan};
 
 const CONTENT: &[u8] = b"the bytes of every file";
+/// The time at which each [`Chat`] begins.
+const START: Millis = Millis(1_795_254_605_000);
 const ACCOUNTS: [&str; 5] = ["ann", "j-rgen", "jürgen", "system", "o'b"];
 const ROOMS: [&str; 4] = ["#ops", "#v1.2", "#v1-2", "#日本"];
 
@@ -31,12 +35,33 @@ struct Chat {
 impl Chat {
     /// Creates [`ACCOUNTS`], with the ids 1 to 5.
     fn new() -> Self {
-        let mut chat = Self { state: MapStorage::new(), index: 0, time: 1_795_254_605_000, messages: Vec::new() };
-        chat.state.set_format(IMPORT_FORMAT);
+        let mut chat = Self { state: MapStorage::new(), index: 0, time: START.0, messages: Vec::new() };
+        chat.state.set_format(PAGE_RESULTS_FORMAT);
         for name in ACCOUNTS {
             chat.apply(&format!("|1|{name}"));
         }
         chat
+    }
+
+    /// Creates the room 6 with the resolved incident 9, whose responder is then deleted. Also returns the incident's events in words.
+    fn with_incident() -> (Self, [String; 4]) {
+        let mut chat = Self::new();
+        for (who, request) in
+            [(0, "14|#ops"), (1, "14|#ops"), (0, "20|#ops|rotation|j-rgen"), (0, "35|#ops||k||disk full")]
+        {
+            chat.by(who, request);
+        }
+        chat.apply("|page-result|6|2|exited:1|listed|online|2|9:9");
+        for request in ["36|9", "38|9", "4"] {
+            chat.by(1, request);
+        }
+        let events = [
+            format!("triggered by ann at {START}"),
+            format!("could not page j-rgen at {START}: the command exited with status 1"),
+            format!("acknowledged by j-rgen at {START}"),
+            format!("resolved by j-rgen at {START}"),
+        ];
+        (chat, events)
     }
 
     fn apply(&mut self, line: &str) {
@@ -54,10 +79,14 @@ impl Chat {
     }
 
     fn export(&self, selection: &Selection) -> NamedTempFile {
+        self.export_with_summary(selection).0
+    }
+
+    fn export_with_summary(&self, selection: &Selection) -> (NamedTempFile, ExportSummary) {
         let zip = NamedTempFile::new().expect("a temporary file");
         let mut open = |_| Ok(Some(Box::new(Cursor::new(CONTENT)) as Box<dyn Read>));
-        write_zip_of(&self.state, selection, Millis(9), &mut open, zip.as_file(), &mut |_, _| {}).expect("written");
-        zip
+        let summary = write_zip_of(&self.state, selection, Millis(9), &mut open, zip.as_file(), &mut |_, _| {});
+        (zip, summary.expect("written"))
     }
 
     fn after_round_trip(&self, selection: &Selection) -> Described {
@@ -166,25 +195,4 @@ fn the_export_of_an_account_has_only_what_it_wrote() {
     );
     let time = chat.time;
     assert_eq!(imported.messages, [format!("{time} ann>#ops: hers <a.txt 23>"), format!("{time} ann>system: private")]);
-}
-
-#[test]
-fn a_room_is_written_as_markdown() {
-    let mut chat = Chat::new();
-    chat.by(0, "14|#ops");
-    chat.by(1, "14|#ops");
-    chat.by(0, "5|#ops|1 < 2 <b> `<b>`\u{2028}# more");
-    chat.time += 86_400_000;
-    chat.by(1, &format!("{}|26|#ops|8|on it", file_field("a.txt")));
-    chat.by(0, "24|9|👍");
-    let markdown = |since| {
-        let mut out = Vec::new();
-        write_markdown(&chat.state, &Name::from_stored("#ops"), Period { since, until: None }, &mut out)
-            .expect("written");
-        String::from_utf8(out).expect("UTF-8")
-    };
-    let first = "\n## 2026-11-21\n\n- 09:50:05 **ann** (8): 1 < 2 \\<b> `<b>`\n  # more\n";
-    let second = "\n## 2026-11-22\n\n- 09:50:05 **j-rgen** (9): on it\n  (reply to 8)\n  (file: a.txt)\n  (👍 ann)\n";
-    assert_eq!(markdown(None), format!("# #ops\n{first}{second}"));
-    assert_eq!(markdown(Some(Millis(chat.time))), format!("# #ops\n{second}"));
 }
