@@ -23,7 +23,11 @@ use crate::{Exit, Failure};
 
 pub const HELP: &str = "Examples:\n  plainsong export -i 1 --to team.zip\n  plainsong export -i 1 --account bob --to bob.zip\n  \
     plainsong export -i 1 --room '#ops' --since 2026-11-21 > ops.md\n\n\
-    The ZIP is in Mattermost's bulk format, which `plainsong import` and Zulip can also read.";
+    The ZIP is in Mattermost's bulk format, which `plainsong import` can also read.";
+
+/// What no ZIP contains. The manual has the complete list.
+const LEFT_OUT: &str = "an export is not a backup: it leaves out passwords, tickets, links, push subscriptions, read marks, blocks, quiet \
+    hours, on-call settings and job heartbeats; see docs/hosting/export.md";
 
 /// How long to wait for a serving replica to write its state, before the rest of its log is applied to a copy.
 const WRITTEN_WITHIN: Duration = Duration::from_secs(5);
@@ -73,7 +77,7 @@ pub fn run(args: &ExportArgs, config: &Path) -> Result<(), Failure> {
     };
     let selection = args.account.clone().map_or(Selection::Everything, Selection::Account);
     let patience = if serves { FETCHED_WITHIN } else { Duration::ZERO };
-    let ExportSummary { accounts, rooms, messages, files, missing } =
+    let ExportSummary { accounts, rooms, messages, files, missing, cut_texts } =
         write_file(&state, &selection, &dir, patience, to)?;
     if !missing.is_empty() {
         output::print_stderr(&format!(
@@ -82,6 +86,12 @@ pub fn run(args: &ExportArgs, config: &Path) -> Result<(), Failure> {
             missing::ADVICE
         ));
     }
+    if cut_texts > 0 {
+        output::print_stderr(&format!(
+            "texts that are too long for Mattermost: {cut_texts}; it gets their beginning, and `plainsong import` all of them"
+        ));
+    }
+    output::print_stderr(LEFT_OUT);
     let to = to.display();
     Ok(output::print(&format!("{to}: accounts: {accounts}, rooms: {rooms}, messages: {messages}, files: {files}\n"))?)
 }

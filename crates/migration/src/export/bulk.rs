@@ -4,10 +4,14 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
-use chat::{AccountId, Envelope, Fact, FileHash, FileName, Message, MessageId, Millis, Storage};
+use chat::{
+    AccountId, Choice, Envelope, Fact, FileHash, FileName, Level, Message, MessageId, Millis, Profile, Room, Storage,
+};
 use plainsong_server::text::{LINE_SEPARATOR, one_line};
 use serde_json::{Map, Value, json};
 
+use super::incidents::describe_event;
+use super::names::mail_address;
 use super::survey::{Survey, parties};
 use crate::archive::paths;
 use crate::error::{MigrationError, Result};
@@ -19,6 +23,18 @@ const TEAM: &str = "plainsong";
 const THREAD_BYTES_MAX: usize = 4 << 20;
 /// The most characters that Mattermost accepts in a first or last name.
 const NAME_PART_CHARS_MAX: usize = 64;
+/// The most characters that Mattermost accepts in a message.
+const TEXT_CHARS_MAX: usize = 16_383;
+
+/// What a [`BulkWriter`] has written.
+#[derive(Default)]
+pub(super) struct Written {
+    /// The attached files, by their paths below `data/`.
+    pub files: BTreeMap<String, FileHash>,
+    pub bytes: u64,
+    /// The number of texts that were longer than [`TEXT_CHARS_MAX`].
+    pub cut_texts: u64,
+}
 
 /// Writes the JSONL file of an export.
 pub(super) struct BulkWriter<'a, S> {
@@ -26,10 +42,7 @@ pub(super) struct BulkWriter<'a, S> {
     out: &'a mut dyn Write,
     /// The time of the export.
     now: Millis,
-    /// The attached files, by their paths below `data/`.
-    pub files: BTreeMap<String, FileHash>,
-    /// The number of bytes written so far.
-    pub bytes: u64,
+    written: Written,
 }
 
 impl<'a, S: Storage> BulkWriter<'a, S>
@@ -37,12 +50,11 @@ where
     MigrationError: From<S::Error>,
 {
     pub fn new(survey: &'a Survey<'a, S>, now: Millis, out: &'a mut dyn Write) -> Self {
-        Self { survey, out, now, files: BTreeMap::new(), bytes: 0 }
+        Self { survey, out, now, written: Written::default() }
     }
 
-    /// Exports chat history as the JSON lines of Mattermost's bulk format: writes all channels, users and messages, in
-    /// the order that Mattermost requires. `on_progress` gets the number of messages done, and their total.
-    pub fn write_all(&mut self, on_progress: OnProgress<'_>) -> Result<()> {
+    /// Writes all lines, in the order that Mattermost requires. `on_progress` counts messages.
+    pub fn write_all(mut self, on_progress: OnProgress<'_>) -> Result<Written> {
         let survey = self.survey;
         self.write_line("version", &json!(1))?;
         self.write_line("team", &json!({ "name": TEAM, "display_name": "Plainsong", "type": "I" }))?;
@@ -65,12 +77,13 @@ where
                 }
             })?;
         }
-        Ok(self.out.flush()?)
+        self.out.flush()?;
+        Ok(self.written)
     }
 
     fn write_line(&mut self, kind: &str, value: &Value) -> Result<()> {
         let line = format!("{{\"type\":\"{kind}\",\"{kind}\":{value}}}\n");
-        self.bytes += line.len() as u64;
+        self.written.bytes += line.len() as u64;
         Ok(self.out.write_all(line.as_bytes())?)
     }
 
@@ -98,34 +111,50 @@ where
     }
 
     fn write_users(&mut self) -> Result<()> {
-        let Survey { state, users, existing, rooms, channels, .. } = self.survey;
+        let Survey { state, users, existing, rooms, .. } = self.survey;
         // An import assigns names in the order of the lines, and an existing account must not lose its name to a deleted one.
         let mut ordered: Vec<_> = users.iter().collect();
         ordered.sort_by_key(|(id, _)| !existing.contains(id));
         for (id, exported) in ordered {
             let memberships = if self.survey.includes(*id) { state.rooms_of(*id, usize::MAX)? } else { Vec::new() };
-            let membership = |(room, _): &(AccountId, _)| {
-                let roles =
-                    if rooms.get(room)?.owner == Some(*id) { "channel_admin channel_user" } else { "channel_user" };
-                Some(json!({ "name": channels[room].name, "roles": roles }))
-            };
-            let channels: Vec<Value> = memberships.iter().filter_map(membership).collect();
+            let joined = memberships.iter().filter_map(|(room, _)| rooms.get(room));
+            let channels = joined.map(|room| self.membership(*id, room)).collect::<Result<Vec<_>>>()?;
+            let profile = if self.survey.includes(*id) { state.profile(*id)? } else { Profile::default() };
+            let roles = if profile.is_admin { "team_admin team_user" } else { "team_user" };
+            // Without system roles, an existing user of this name keeps theirs. Mattermost stops rather than demote its only admin.
             let mut user = json!({
                 "username": exported.name,
-                "email": format!("{}@plainsong.invalid", exported.name),
-                "roles": "system_user",
-                "teams": [{ "name": TEAM, "roles": "team_user", "channels": channels }],
+                "email": mail_address(&exported.name),
+                "teams": [{ "name": TEAM, "roles": roles, "channels": channels }],
             });
             if !existing.contains(id) || state.is_suspended(*id)? {
                 user["delete_at"] = self.now.0.into();
             }
-            let display_name = if self.survey.includes(*id) { state.profile(*id)?.display_name } else { None };
-            let exact = display_name.as_ref().and_then(|name| add_full_name(&mut user, name.as_str()));
+            let exact = profile.display_name.as_ref().and_then(|name| add_full_name(&mut user, name.as_str()));
             let name = exported.original.as_ref().map(|name| name.as_str());
             add_own(&mut user, [("name", name.into()), ("display_name", exact.into())]);
             self.write_line("user", &user)?;
         }
         Ok(())
+    }
+
+    /// Returns an account's role and notification level in a room.
+    fn membership(&self, account: AccountId, room: &Room) -> Result<Value> {
+        let Survey { state, channels, .. } = self.survey;
+        let roles = if room.owner == Some(account) { "channel_admin channel_user" } else { "channel_user" };
+        let mut membership = json!({ "name": channels[&room.id].name, "roles": roles });
+        // A room's choice about itself is the default for its members.
+        let choices = [state.choices_about(account, room.id)?, state.choices_about(room.id, room.id)?].concat();
+        let level = choices.into_iter().find_map(|choice| match choice {
+            Choice::Level(Level::All) => Some("all"),
+            Choice::Level(Level::Mentioned) => Some("mention"),
+            Choice::Level(Level::Nothing) => Some("none"),
+            _ => None,
+        });
+        if let Some(level) = level {
+            membership["notify_props"] = json!({ "desktop": level, "mobile": level });
+        }
+        Ok(membership)
     }
 
     /// Writes a message with its replies, and the replies to those.
@@ -167,17 +196,35 @@ where
 
     /// Returns the fields that posts and replies share. `nested_in` is the post whose `replies` will contain the message.
     fn post(&mut self, envelope: Envelope, message: &Message, nested_in: Option<MessageId>) -> Result<Value> {
-        let (text, exact) = with_line_feeds(message.text.as_str());
+        let (mut text, mut exact) = with_line_feeds(message.text.as_str());
+        if text.chars().count() > TEXT_CHARS_MAX {
+            text = text.chars().take(TEXT_CHARS_MAX - 1).chain(['…']).collect();
+            exact = Some(message.text.as_str());
+            self.written.cut_texts += 1;
+        }
         let mut post = json!({ "user": self.user(envelope.from), "message": text, "create_at": message.time.0 });
         let facts = self.survey.state.facts(envelope.id)?;
         let mut replies_to = None;
+        let mut events = Vec::new();
         for fact in facts.non_reactions() {
             match fact {
                 Fact::Replied(original) if Some(*original) != nested_in => replies_to = Some(original.0),
                 Fact::Edited(time) => post["edit_at"] = time.0.into(),
                 Fact::File(file) => post["attachments"] = json!([self.attachment(file.hash, &file.name)]),
-                _ => {}
+                Fact::Pinned { .. } => post["is_pinned"] = true.into(),
+                Fact::Incident { what, by, time, result, .. } => {
+                    let who = self.survey.state.paged_name(*by)?.filter(|_| self.survey.includes(*by));
+                    events.extend(who.map(|who| describe_event(*what, who.as_str(), *time, *result)));
+                }
+                Fact::Replied(_) | Fact::Mentioned(_) | Fact::Reacted { .. } => {}
             }
+        }
+        let mut exact = exact.map(str::to_owned);
+        if !events.is_empty() {
+            // Mattermost shows an attachment below the message. An import creates no incidents, so it gets the events as text.
+            let events = events.join("\n");
+            exact = Some(format!("{}{LINE_SEPARATOR}{}", message.text, one_line(&events)));
+            post["props"] = json!({ "attachments": [{ "text": events }] });
         }
         let mut all = Vec::new();
         for (reaction, accounts) in facts.reactions() {
@@ -204,7 +251,7 @@ where
         let path = format!("{hash}/{safe}");
         let mut attachment = json!({ "path": path });
         add_own(&mut attachment, [("name", (safe != name.as_str()).then_some(name.as_str()).into())]);
-        self.files.insert(path, hash);
+        self.written.files.insert(path, hash);
         attachment
     }
 }

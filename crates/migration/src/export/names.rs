@@ -47,6 +47,21 @@ fn substitute(name: &Name) -> String {
         "" if name.is_room() => "room".to_owned(),
         "" => "user".to_owned(),
         reserved if RESERVED.contains(&reserved) && !name.is_room() => format!("{reserved}-user"),
+        reserved if name.is_room() && is_name_of_chat(reserved) => format!("{reserved}-room"),
         kept => kept.to_owned(),
     }
+}
+
+/// Returns whether Mattermost reserves a channel name for its group chats, which are named by a hash, or its direct chats, by two ids.
+fn is_name_of_chat(name: &str) -> bool {
+    let is_id = |part: &str| part.len() == 26 && part.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    let is_hash = name.len() == 40 && name.bytes().all(|byte| byte.is_ascii_hexdigit());
+    is_hash || name.split_once("__").is_some_and(|(first, second)| is_id(first) && is_id(second))
+}
+
+/// Returns a valid mail address for an exported user name. Different names get different addresses, because no such name has a `+`.
+pub(super) fn mail_address(name: &str) -> String {
+    let has_stray_dot = name.split('.').any(str::is_empty);
+    let local = if has_stray_dot { &name.replace('.', "+") } else { name };
+    format!("{local}@plainsong.invalid")
 }

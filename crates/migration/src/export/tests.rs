@@ -1,6 +1,7 @@
 //! Exports of states in memory, and what an import makes of them.
 
 mod markdown;
+mod mattermost;
 
 use std::fs::File;
 use std::io::{Cursor, Read};

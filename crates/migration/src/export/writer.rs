@@ -1,6 +1,5 @@
 //! Packs an export into a ZIP: `import.jsonl`, and the attached files under `data/`.
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufWriter, Read, Seek as _};
 
@@ -9,7 +8,7 @@ use plainsong_storage::StateStore;
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
 
-use super::bulk::BulkWriter;
+use super::bulk::{BulkWriter, Written};
 use super::survey::{Selection, Survey};
 use crate::OnProgress;
 use crate::archive::zip::expands_too_much;
@@ -33,6 +32,8 @@ pub struct ExportSummary {
     pub files: usize,
     /// The attached files that could not be read. Their messages are exported without them.
     pub missing: Vec<FileHash>,
+    /// The number of texts that are too long for Mattermost, which gets only their beginning.
+    pub cut_texts: u64,
 }
 
 /// Exports chat history as a ZIP in Mattermost's bulk format to the empty file `out`. `now` is the time at which
@@ -62,7 +63,8 @@ where
 {
     let survey = Survey::of(state, selection)?;
     let mut zip = ZipWriter::new(BufWriter::new(out));
-    let (bytes, files) = write_lines(&survey, now, &mut zip, CompressionMethod::Deflated, on_progress)?;
+    let Written { files, bytes, cut_texts } =
+        write_lines(&survey, now, &mut zip, CompressionMethod::Deflated, on_progress)?;
     // An import would take very repetitive texts for an attack. The length of the file lacks what is still buffered, which errs safely.
     if expands_too_much(out.metadata()?.len().saturating_sub(HEADER_BYTES_MAX), bytes) {
         drop(zip);
@@ -76,6 +78,7 @@ where
         accounts: survey.users.len(),
         rooms: survey.rooms.len(),
         messages: survey.messages,
+        cut_texts,
         ..ExportSummary::default()
     };
     zip.add_directory("data", SimpleFileOptions::default().unix_permissions(0o700)).map_err(io::Error::from)?;
@@ -97,22 +100,20 @@ where
 /// The header of the first entry has at most this length.
 const HEADER_BYTES_MAX: u64 = 256;
 
-/// Writes `import.jsonl`. Returns its length, and the attached files by their paths.
+/// Writes `import.jsonl`.
 fn write_lines<S: Storage>(
     survey: &Survey<'_, S>,
     now: Millis,
     zip: &mut ZipWriter<BufWriter<&File>>,
     method: CompressionMethod,
     on_progress: OnProgress<'_>,
-) -> Result<(u64, BTreeMap<String, FileHash>)>
+) -> Result<Written>
 where
     MigrationError: From<S::Error>,
 {
     zip.start_file("import.jsonl", options(method)).map_err(io::Error::from)?;
     let mut buffered = BufWriter::with_capacity(64 << 10, zip);
-    let mut lines = BulkWriter::new(survey, now, &mut buffered);
-    lines.write_all(on_progress)?;
-    Ok((lines.bytes, lines.files))
+    BulkWriter::new(survey, now, &mut buffered).write_all(on_progress)
 }
 
 fn options(method: CompressionMethod) -> SimpleFileOptions {
