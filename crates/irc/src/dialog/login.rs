@@ -220,9 +220,10 @@ impl Dialog {
         if registration.sasl.take().is_some() {
             self.out.numeric(ERR_SASLABORTED, &[], "the login was aborted");
         }
+        let is_by_pass = self.me.is_empty() && pass.is_some();
         let entered = match (&pass, refused_password) {
             _ if !self.me.is_empty() => Ok(()),
-            (Some(pass), _) => self.log_in_by_pass(&nick, pass).await.map(|()| self.send_logged_in()),
+            (Some(pass), _) => self.log_in_by_pass(&nick, pass).await,
             (None, Some(why)) => {
                 self.refuse_login(&why);
                 return;
@@ -230,7 +231,7 @@ impl Dialog {
             (None, None) => self.log_in_by_nick(&nick).await,
         };
         match (entered, Name::fold(&nick).and_then(|name| name.check_reserved_characters())) {
-            (Ok(()), _) => self.welcome(user).await,
+            (Ok(()), _) => self.welcome(user, is_by_pass).await,
             (Err(_), Err(bad)) if pass.is_none() => {
                 if let Some(registration) = &mut self.registration {
                     registration.nick = None;
@@ -248,7 +249,7 @@ impl Dialog {
         self.end(&text);
     }
 
-    async fn welcome(&mut self, user: String) {
+    async fn welcome(&mut self, user: String, is_by_pass: bool) {
         self.registration = None;
         self.exchange.borrow_mut().identity = Some((self.me.clone(), user.clone()));
         // Fetch the chats before sending 001, so that a client is not welcomed by a replica without a majority.
@@ -269,6 +270,10 @@ impl Dialog {
         self.out.numeric(RPL_CREATED, &[], "This server keeps your rooms and messages while you are offline");
         self.out.addressed(RPL_MYINFO, &[&server, VERSION, "i", "binotv"], None);
         self.send_isupport();
+        // After `PASS`, clients expect 001 first. Halloy still needs a 900, at which it asks for the direct messages that it has missed.
+        if is_by_pass {
+            self.send_logged_in();
+        }
         self.motd();
         if let Err(last) = self.resume(chats, &user).await {
             self.end(&refusal_text(&last));
