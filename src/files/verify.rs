@@ -9,6 +9,8 @@
 //! the end, and the states are compared there. Later entries are checked, but not applied.
 //!
 //! If the log and the state are sound, it also checks the search index, and that each attached file is there and matches its hash.
+//!
+//! A backup is first compared with the checksums in its `backup.txt`, because `restore` refuses one that differs in any byte.
 
 use std::error::Error;
 use std::path::{Path, PathBuf};
@@ -54,7 +56,12 @@ pub fn run(args: &VerifyArgs, config: &Path) -> Result<(), Failure> {
     let from = ReplaySources { log: &dir, archive: archive.as_deref() };
     let scratch = args.scratch.as_deref().unwrap_or(beside(&dir));
     let advise = |error| with_rebuild_advice(error, &dir);
-    let mut report = verify(from, scratch).map_err(advise)?;
+    let mut report = String::new();
+    if plainsong_storage::is_backup(&dir) {
+        plainsong_storage::check_backup(&dir)?;
+        report += "backup  the checksums in backup.txt: sound\n";
+    }
+    report += &verify(from, scratch).map_err(advise)?;
     let index = check_index(&dir).map_err(advise)?;
     let may_fetch = || is_serving(&args.files.source, config).is_ok_and(|serves| serves);
     let files = check_files(&dir, scratch, may_fetch).map_err(advise)?;
@@ -89,6 +96,9 @@ fn with_rebuild_advice(error: Box<dyn Error>, dir: &Path) -> Failure {
         Ok(error) => error,
         Err(other) => return cannot_proceed(other.to_string()),
     };
+    if plainsong_storage::is_backup(dir) {
+        return Failure::new(Exit::Data, format!("{error}\nnext: take a new backup from another replica"));
+    }
     let next = if error.is_state_unusable() {
         format!("plainsong rebuild --state {}", dir.display())
     } else {
@@ -283,5 +293,55 @@ fn beside(dir: &Path) -> &Path {
     match dir.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,
         Some(_) | None => Path::new("."),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use plainsong_consensus::ReplicaId;
+
+    use super::*;
+    use crate::files::ReplicaDirArgs;
+
+    fn verify_folder(folder: &Path) -> Result<(), (Exit, String)> {
+        let source = ReplicaDirArgs { folder: Some(folder.to_owned()), ..ReplicaDirArgs::default() };
+        let args = VerifyArgs { files: LogSourceArgs { source, archive: None }, scratch: None };
+        run(&args, Path::new("unused.yaml")).map_err(|failure| (failure.exit(), failure.to_string()))
+    }
+
+    fn new_backup(parent: &Path) -> PathBuf {
+        let [data, backup] = ["data", "backup"].map(|name| parent.join(name));
+        drop(plainsong_storage::open(&data, ReplicaId(1), "choir").expect("a new directory"));
+        plainsong_storage::backup(&data, &backup, Duration::ZERO, &mut |_, _| {}).expect("copied");
+        backup
+    }
+
+    #[test]
+    fn a_backup_that_restore_would_refuse_is_damaged() {
+        let parent = tempfile::tempdir().expect("a directory");
+        let backup = new_backup(parent.path());
+        // SQLite ignores byte 80 of its header, so only the checksum shows the change.
+        for (name, at) in [("log.db", 80), ("state.db", 80), ("backup.txt", 0)] {
+            assert_eq!(verify_folder(&backup), Ok(()));
+            let file = backup.join(name);
+            let intact = fs::read(&file).expect("readable");
+            let mut changed = intact.clone();
+            changed[at] ^= 0x80;
+            fs::write(&file, changed).expect("written");
+            let why = format!("{} does not match the backup's record: use another backup", file.display());
+            assert_eq!(verify_folder(&backup), Err((Exit::Data, why)));
+            fs::write(&file, intact).expect("written");
+        }
+    }
+
+    #[test]
+    fn a_backup_in_which_a_replica_has_run_is_checked_as_a_data_directory() {
+        let parent = tempfile::tempdir().expect("a directory");
+        let backup = new_backup(parent.path());
+        drop(plainsong_storage::open(&backup, ReplicaId(1), "choir").expect("it opens"));
+        assert!(plainsong_storage::check_backup(&backup).is_err());
+        assert_eq!(verify_folder(&backup), Ok(()));
     }
 }

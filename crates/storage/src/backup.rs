@@ -29,7 +29,7 @@ use plainsong_consensus::{Body, Index, Member, ReplicaId};
 use plainsong_replica::machine::{MachineStorage as _, payload};
 use rusqlite::Connection;
 
-use super::dir::{DataDir, remove, rename, sync_dir, sync_file};
+use super::dir::{DataDir, LOCK, remove, rename, sync_dir, sync_file};
 use super::error::StorageError;
 use super::files::FileStore;
 use super::log::{self, LogReader};
@@ -219,9 +219,10 @@ pub fn files_of(dir: &Path) -> Result<Vec<(FileHash, u64)>, StorageError> {
     StateView::open(dir)?.map_or_else(|| Ok(Vec::new()), |view| view.store().files(None, usize::MAX))
 }
 
-/// Returns whether `dir` is a backup, rather than the data directory of a replica.
+/// Returns whether `dir` is a backup, rather than the data directory of a replica. A backup in which a replica has run is no longer
+/// one, although it still has its manifest.
 pub fn is_backup(dir: &Path) -> bool {
-    dir.join(MANIFEST).exists()
+    dir.join(MANIFEST).exists() && !dir.join(LOCK).exists()
 }
 
 /// Returns the hashes and sizes of the files that a restore looks for in the backup in `dir`. They include the files of the newest
@@ -292,10 +293,11 @@ fn assign_new_incarnation(folder: &Path, id: ReplicaId) -> Result<(), StorageErr
 }
 
 /// Verifies a backup's databases against the lengths and checksums in its manifest, and returns a description of the backup.
-pub fn check(from: &Path) -> Result<Backup, StorageError> {
+pub fn check_backup(from: &Path) -> Result<Backup, StorageError> {
     let path = from.join(MANIFEST);
     let text = fs::read_to_string(&path).map_err(|error| match error.kind() {
         ErrorKind::NotFound => StorageError::NoBackup(from.to_owned()),
+        ErrorKind::InvalidData => StorageError::BadBackup(path.clone()),
         _ => StorageError::io("read", &path)(error),
     })?;
     let (mut backup, files) = parse(&text).ok_or_else(|| StorageError::BadBackup(path.clone()))?;
@@ -347,7 +349,7 @@ pub fn restore(
     id: ReplicaId,
     on_copied: OnCopied<'_>,
 ) -> Result<(Backup, Vec<FileHash>), StorageError> {
-    let backup = check(from)?;
+    let backup = check_backup(from)?;
     if let Some(there) = FILES.map(|name| data.join(name)).into_iter().find(|path| path.exists()) {
         return Err(StorageError::Occupied(there));
     }
@@ -421,7 +423,7 @@ mod tests {
             ),
             "never over another"
         );
-        assert_eq!(check(&folder).expect("sound"), created);
+        assert_eq!(check_backup(&folder).expect("sound"), created);
         let mut incarnations = vec![opened.recovered.me.incarnation];
         for (name, id) in [("1", 1), ("2", 2)] {
             let back = to.path().join(name);
@@ -464,7 +466,7 @@ mod tests {
             fs::write(folder.join(name), bytes).expect("written");
         }
         fs::write(folder.join(MANIFEST), "plainsong-backup|1|choir|1|9\n").expect("written");
-        assert!(matches!(check(&folder), Err(StorageError::BadBackup(_))));
-        assert!(matches!(check(to.path()), Err(StorageError::NoBackup(_))));
+        assert!(matches!(check_backup(&folder), Err(StorageError::BadBackup(_))));
+        assert!(matches!(check_backup(to.path()), Err(StorageError::NoBackup(_))));
     }
 }

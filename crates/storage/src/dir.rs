@@ -49,6 +49,9 @@ const FOR_OTHERS: u32 = 0o077;
 /// How much of a reason becomes part of the name of a set-aside folder.
 const REASON_BYTES_MAX: usize = 40;
 
+/// The file that is locked. It stays when the lock is released.
+pub(super) const LOCK: &str = "lock";
+
 /// A replica's data directory, locked against other processes. The lock is held until this value is dropped, or the
 /// process ends in any way.
 #[derive(Debug)]
@@ -155,7 +158,7 @@ pub(super) fn delete_set_aside(path: &Path) -> Result<(), StorageError> {
 }
 
 fn lock(path: &Path) -> Result<File, StorageError> {
-    let name = path.join("lock");
+    let name = path.join(LOCK);
     let mut options = db::no_follow_options();
     let file = options.read(true).write(true).create(true).truncate(false).open(&name);
     let mut file = file.map_err(StorageError::io("open", &name))?;
