@@ -10,6 +10,7 @@
 #![cfg_attr(not(test), warn(clippy::print_stdout))]
 
 mod access;
+mod action_help;
 mod bench;
 mod check_config;
 mod client;
@@ -36,6 +37,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Once;
 use std::time::Duration;
 
+use clap::error::ErrorKind;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueHint};
 
 pub use exit::Exit;
@@ -229,10 +231,8 @@ pub struct DataArg {
 /// Runs a command line and returns its exit code. If the command fails, prints the reason to standard error.
 pub fn run(arguments: impl IntoIterator<Item: Into<OsString> + Clone>) -> Exit {
     let arguments: Vec<OsString> = arguments.into_iter().map(Into::into).collect();
-    // Formatting the grouped help takes time, so it is prepared only when clap has something to print.
-    let given = Cli::command()
-        .try_get_matches_from(&arguments)
-        .unwrap_or_else(|_| command_groups::with_headings(Cli::command()).get_matches_from(&arguments));
+    let given =
+        Cli::command().try_get_matches_from(&arguments).unwrap_or_else(|error| explain(error, &arguments).exit());
     let cli = Cli::from_arg_matches(&given).unwrap_or_else(|error| error.exit());
     terminal::follow_up::keep(&given);
     let Err(failure) = execute(cli) else { return Exit::Done };
@@ -241,6 +241,15 @@ pub fn run(arguments: impl IntoIterator<Item: Into<OsString> + Clone>) -> Exit {
         terminal::output::print_failure(&failure.within(given.subcommand_name().unwrap_or_default()).to_string());
     }
     exit
+}
+
+/// Returns what to print for a command line that is not run. The full help is prepared only now, because formatting it takes time.
+fn explain(error: clap::Error, arguments: &[OsString]) -> clap::Error {
+    let is_help = |error: &clap::Error| {
+        matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand)
+    };
+    let with_help = command_groups::with_headings(action_help::with_pages(Cli::command()));
+    with_help.try_get_matches_from(arguments).err().filter(is_help).unwrap_or(error)
 }
 
 fn execute(cli: Cli) -> Result<(), Failure> {

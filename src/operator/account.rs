@@ -32,7 +32,7 @@ use plainsong_server::hash_password;
 
 pub(crate) const HELP: &str = "\
 This command needs the cluster's secret, so run it as the user that runs the replicas. Any member of the cluster can carry out the \
-change.
+change. `plainsong account ACTION --help` describes one action.
 
 Examples:
   plainsong account create bob            (prompts for the password)

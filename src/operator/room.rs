@@ -32,8 +32,10 @@ pub struct RoomArgs {
 #[derive(Debug, Subcommand)]
 enum RoomAction {
     /// List all rooms, including closed ones: name, number of members, `open` or `closed`, creator, time of the newest message, and topic
+    #[command(after_help = "Example:\n  plainsong room list | grep '^#test'")]
     List(OperatorArgs),
     /// Give a room to another of its members, for example because its owner is suspended
+    #[command(after_help = "Example:\n  plainsong room owner '#ops' carol")]
     Owner {
         /// The name of the room, quoted for the shell: '#ops'
         #[arg(value_parser = Name::fold_known_room)]
@@ -45,6 +47,7 @@ enum RoomAction {
         operator: OperatorArgs,
     },
     /// Delete a room and its messages
+    #[command(after_help = "Example:\n  plainsong room end '#test-1'")]
     End {
         /// The name of the room, quoted for the shell: '#ops'
         #[arg(value_parser = Name::fold_known_room)]
