@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Claim:   no input from a client, a peer, a log, a config file, a server or an export makes its parser panic, hang,
-#          grow or contradict itself.
+# Claim:   no input from a client, a peer, a log, a config file, a server, an export or a webhook makes its parser
+#          panic, hang, grow or contradict itself.
 # Method:  libFuzzer runs each target of fuzz/src, one after the other, on one core, from the inputs in fuzz/corpus. New
 #          inputs go to fuzz/found; the corpus does not change.
 # Pass:    no target ends before its time. An input that breaks a target is stored in fuzz/artifacts, with the command
@@ -22,7 +22,7 @@ cargo +nightly fuzz --version >/dev/null 2>&1 || missing 'cargo-fuzz: cargo inst
 # The versions that the program is built with.
 cp Cargo.lock fuzz/
 failed=0
-for target in client_line peer_line log_row config server_line irc_line export; do
+for target in client_line peer_line log_row config server_line irc_line export webhook; do
   mkdir -p "fuzz/found/$target"
   if cargo +nightly fuzz run "$target" "fuzz/found/$target" "fuzz/corpus/$target" -- -max_total_time="$seconds" \
     -rss_limit_mb=1024 -timeout=10 -print_final_stats=1; then

@@ -13,3 +13,4 @@ pub mod irc_line;
 pub mod log_row;
 pub mod peer_line;
 pub mod server_line;
+pub mod webhook;

@@ -62,6 +62,11 @@ fn irc_lines() {
 }
 
 #[test]
+fn webhooks() {
+    run("webhook", bodies::webhook::run);
+}
+
+#[test]
 fn exports() {
     run("export", bodies::export::run);
 }
