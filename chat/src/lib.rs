@@ -57,6 +57,7 @@ pub use reads::answer;
 pub use reads::answers::{Answer, LoggedIn, RenderedMessage};
 pub use reads::away::{RecentMessage, UnreadSummary};
 pub use reads::erasable::{ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget};
+pub use reads::import_survey::{Fingerprint, HolderState, ImportSurvey, NameHolder, SurveyList, SurveyPage, SurveyRow};
 pub use reads::imports::{ImportInquiry, ImportStatus};
 pub use reads::paging::{ConfirmedPage, DueWork, PagingAnswer, PagingQuery, Schedule};
 pub use reads::paging_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};
@@ -129,6 +130,7 @@ pub use types::file::{File, FileHash, FileKind, FileName};
 pub use types::import::{
     IMPORT_FORMAT, ImportId, ImportProgress, ImportRecord, ImportSettings, ImportStep, ImportedMessage,
 };
+pub use types::import_trace::{ImportOrigin, ImportTrace};
 pub use types::key::{BadKey, Key};
 pub use types::link::{Link, LinkId, LinkKind, LinkPurpose, LinkState, LinkToken};
 pub use types::mention::Mentions;

@@ -4,24 +4,25 @@
 //! remembers how far the import has come, so the same command continues one that was interrupted.
 
 mod cluster;
+mod conflicts;
 mod passwords;
 mod sending;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use chat::{ImportProgress, ImportSettings, Millis, Name};
 use clap::{Args, ValueHint};
-use plainsong_migration::import::{Plan, Rename, Source};
+use plainsong_migration::import::{Choices, Inventory, Plan, Rename, Source};
 use plainsong_replica::replica::files::FileStats;
 use plainsong_server::config::Config;
 use plainsong_server::text::size;
 
 use super::members::OperatorArgs;
-use super::quoted;
 use crate::terminal::output;
 use crate::terminal::progress::ProgressLine;
+use crate::terminal::time::utc;
 use crate::{Exit, Failure};
 use cluster::Cluster;
 use passwords::Passwords;
@@ -29,10 +30,7 @@ use passwords::Passwords;
 pub const HELP: &str = "Examples:\n  plainsong import slack.zip --dry-run\n  plainsong import slack.zip --passwords passwords.tsv\n  \
     plainsong import mattermost.zip --merge-accounts --rename '#general=#old'\n\n\
     The report on standard output lists what is renamed and left out. If the command is interrupted, repeat it: it continues where it \
-    stopped, and imports nothing twice.";
-
-/// How many taken names an error lists.
-const CONFLICTS_SHOWN: usize = 20;
+    stopped, and imports nothing twice. A later export of the same workspace adds only what is new.";
 
 /// The arguments of `plainsong import`.
 #[derive(Args, Debug)]
@@ -52,6 +50,14 @@ pub struct ImportArgs {
     /// Declare that accounts of the export and of the cluster with the same name belong to the same people. They keep their passwords
     #[arg(long)]
     pub merge_accounts: bool,
+    /// Give the export's messages to this account, or to this room of an earlier import, although the command has warned of it; may be
+    /// repeated
+    #[arg(long, value_name = "NAME", value_parser = Name::fold_either)]
+    pub merge: Vec<Name>,
+    /// When the export was made that release 0.5.0 has imported, if the command asks for it. TIME is RFC 3339 or a date, in UTC unless it
+    /// has an offset
+    #[arg(long, value_name = "TIME", value_parser = utc)]
+    pub imported_until: Option<Millis>,
     #[command(flatten)]
     pub operator: OperatorArgs,
 }
@@ -60,25 +66,35 @@ pub struct ImportArgs {
 pub fn run(args: &ImportArgs, config: &Config) -> Result<(), Failure> {
     let source = Source::read(&args.path, &args.rename, &mut ProgressLine::callback("reading the export", "MiB", 20))?;
     let cluster = Cluster::new(&args.operator, config)?;
-    let progress = cluster.progress(source.id())?;
-    let settings = if progress.applied > 0 { progress.settings } else { current_settings(config) };
-    let mut plan = source.plan(settings, &mut ProgressLine::callback("converting", "messages", 0))?;
-    if plan.report.messages == 0 {
+    let inventory = Inventory::read(&cluster, source.id())?;
+    let choices = Choices {
+        merges_accounts: args.merge_accounts,
+        merged: args.merge.iter().cloned().collect(),
+        imported_until: args.imported_until,
+    };
+    let mut plan = source.plan_for(
+        &inventory,
+        &choices,
+        current_settings(config),
+        &mut ProgressLine::callback("converting", "messages", 0),
+    )?;
+    let progress = plan.progress;
+    if plan.report.messages == 0 && !plan.is_later {
         let left_out = plan.report.left_out.iter().map(|(what, count)| format!("\n  left out: {count} × {what:?}"));
         let message = format!("the export has no messages to import{}", left_out.collect::<String>());
         return Err(Failure::new(Exit::Failed, message));
     }
 
-    if progress.applied > 0 && progress.applied == progress.records {
+    if plan.adds_nothing() {
         output::print_stderr("this export has already been imported: nothing is added");
     } else {
         check_same_records(&plan, progress)?;
-        let merged = check_names(&cluster, &plan, progress.applied, args.merge_accounts)?;
+        conflicts::check(&plan.conflicts, progress.applied > 0)?;
         check_room_for_files(&cluster, &plan, progress.applied, config.limits.files_total)?;
-        let passwords = Passwords::prepare(args.passwords.as_deref(), &plan, progress.applied, &merged)?;
+        let passwords = Passwords::prepare(args.passwords.as_deref(), &plan, progress.applied, &plan.report.merged)?;
         if !args.dry_run {
             passwords.store()?;
-            sending::send(&cluster, &mut plan, progress.applied, &merged, &passwords)?;
+            sending::send(&cluster, &mut plan, &inventory, &passwords)?;
             output::print_stderr(&passwords.advice());
         }
     }
@@ -104,39 +120,6 @@ fn check_same_records(plan: &Plan, progress: ImportProgress) -> Result<(), Failu
         return Err(Failure::new(Exit::Failed, message));
     }
     Ok(())
-}
-
-/// Refuses the import if a name that it has yet to create is taken. Returns the accounts that are merged instead.
-fn check_names(cluster: &Cluster, plan: &Plan, applied: u64, may_merge: bool) -> Result<BTreeSet<Name>, Failure> {
-    let pending: Vec<Name> =
-        plan.names().filter(|(record, _)| *record > applied).map(|(_, name)| name.clone()).collect();
-    let taken = cluster.taken_names(plan.id, &pending)?;
-    let (merged, conflicts): (Vec<Name>, Vec<Name>) = taken.into_iter().partition(|name| may_merge && !name.is_room());
-    if conflicts.is_empty() {
-        return Ok(merged.into_iter().collect());
-    }
-    let mut message = "the cluster already has names that the export uses:\n".to_owned();
-    for name in conflicts.iter().take(CONFLICTS_SHOWN) {
-        let rename = quoted(&format!("{name}={name}-imported"));
-        message += &match name.is_room() {
-            true => format!("  the room {name}: use --rename {rename}\n"),
-            false => {
-                format!("  the account {name}: use --rename {rename}, or --merge-accounts if it is the same person\n")
-            }
-        };
-    }
-    if conflicts.len() > CONFLICTS_SHOWN {
-        let rooms = conflicts[CONFLICTS_SHOWN..].iter().filter(|name| name.is_room()).count();
-        message +=
-            &format!("  and {} more accounts and {rooms} more rooms\n", conflicts.len() - CONFLICTS_SHOWN - rooms);
-    }
-    message += match applied {
-        0 => "nothing was imported",
-        _ => {
-            "the import has begun, and --rename would begin another: to continue it, merge these accounts and end these rooms"
-        }
-    };
-    Err(Failure::new(Exit::Failed, message))
 }
 
 /// Refuses the import if its remaining files would exceed `limits.files_total`. A limit of 0 means none.

@@ -182,17 +182,21 @@ fn taken_names_refuse_the_import_until_they_are_renamed_or_merged() {
     anna.sends("bob", "still unread");
     bob.hears();
     let refusal = says(&cluster, 1, &["import", &export]);
-    assert!(refusal.contains("the account anna") && refusal.contains("--merge-accounts"), "{refusal}");
+    assert!(refusal.contains("the account anna: it has no password"), "{refusal}");
+    anna.expect("passwd|correct horse", "ok|passwd|anna");
+    assert!(says(&cluster, 1, &["import", &export]).contains("or --merge-accounts"));
+    assert!(says(&cluster, 1, &["import", &export, "--merge-accounts"]).contains("--merge 'bob'"));
     assert!(
         says(&cluster, 1, &["import", &export, "--merge-accounts", "--dry-run"])
             .contains("--rename '#ops=#ops-imported'")
     );
     let foreign = text_of(&cluster.dir().join("notes.txt"));
     fs::write(&foreign, "mine").expect("written");
-    let accepted = ["import", &export, "--merge-accounts", "--rename", "#ops=#old"];
+    let accepted = ["import", &export, "--merge-accounts", "--merge", "bob", "--rename", "#ops=#old"];
     says(&cluster, 1, &[&accepted[..], &["--passwords", &foreign]].concat());
     assert!(!says(&cluster, 0, &["log", "-i", "1"]).contains("import"));
 
+    assert!(printed(&cluster, &[&accepted[..], &["--dry-run"]].concat()).contains("merged\tanna\nmerged\tbob\n"));
     assert!(printed(&cluster, &accepted).contains("renamed\t#ops\t#old\n"));
     let unread =
         |chat: &String| chat.split('|').nth(1).zip(chat.split('|').nth(5)).map(|(name, n)| format!("{name}={n}"));
@@ -305,4 +309,32 @@ fn killing_the_command_and_the_leader_duplicates_nothing() {
         assert!(printed(&cluster, &["export", "-i", &id.to_string(), "--to", &zip]).ends_with("files: 12\n"));
         says(&cluster, 0, &["verify", "-i", &id.to_string()]);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_later_export_adds_only_its_new_messages() {
+    const MESSAGES: u64 = 400;
+    let _turn = together();
+    let cluster = three();
+    let message =
+        |n: u64| json!({ "ts": LONG_AGO + n, "thread_ts": LONG_AGO, "user": "U1", "text": format!("text {n}") });
+    let export = |count| text_of(&slack_export(&cluster, &(0..count).map(message).collect::<Vec<_>>()));
+    let passwords = text_of(&cluster.dir().join("passwords.tsv"));
+    printed(&cluster, &["import", &export(MESSAGES), "--passwords", &passwords]);
+    let mut bob = log_in(&cluster, 2, &passwords, "bob");
+    let last = bob.reply_to("history|#ops||1").data.remove(0);
+    printed(&cluster, &["message", "erase", last.split('|').nth(1).expect("an id"), "--yes"]);
+    bob.sends("#ops", "during the trial");
+
+    let later = export(MESSAGES + 2);
+    let report = "left-out\talready-imported\t401\naccounts\t0\nrooms\t0\nmessages\t2\nfiles\t0\n";
+    assert!(printed(&cluster, &["import", &later]).ends_with(report));
+    assert!(says(&cluster, 0, &["import", &later]).contains("nothing is added"));
+    let mut bob = log_in(&cluster, 3, &passwords, "bob");
+    assert_eq!(texts(&mut bob, "history|anna"), ["an old secret"]);
+    assert_eq!(texts(&mut bob, "history|#ops||4"), ["text 398", "during the trial", "text 400", "text 401"]);
+    assert_eq!(texts(&mut bob, "history|#ops|>2020-01-01"), ["during the trial"]);
+    assert!(markdown(&cluster, 1, "#ops").trim_end().ends_with("(reply to #0)"));
+    says(&cluster, 0, &["verify", "-i", "1"]);
 }

@@ -1,7 +1,9 @@
 //! Conformance checks for what imports store.
 
 use super::{Check, enter, ok, range};
-use crate::{AccountId, ImportId, ImportProgress, ImportSettings, MessageId, Millis, Storage, Text};
+use crate::{
+    AccountId, ImportId, ImportOrigin, ImportProgress, ImportSettings, ImportTrace, MessageId, Millis, Storage, Text,
+};
 
 const ONE: ImportId = ImportId(u64::MAX);
 const OTHER: ImportId = ImportId(1);
@@ -11,7 +13,32 @@ pub(super) fn checks<S: Storage>() -> Vec<(&'static str, Check<S>)> {
         ("each import has its own progress and ids", each_import_has_its_own_progress_and_ids),
         ("an imported message is no clock regression", an_imported_message_is_no_clock_regression),
         ("the newest backdated messages and quiet ranges are returned", the_newest_marks_are_returned),
+        ("imports, traces and deleted names are listed", imports_traces_and_deleted_names_are_listed),
     ]
+}
+
+fn imports_traces_and_deleted_names_are_listed<S: Storage>(storage: &mut S) {
+    let ann = enter(storage, 1, "ann").id;
+    let bob = enter(storage, 2, "bob");
+    let traces = [
+        (MessageId(3), ImportTrace::Begun),
+        (MessageId(4), ImportTrace::Identity { origin: ImportOrigin(u64::MAX), id: bob.id }),
+        (MessageId(5), ImportTrace::Message { time: Millis(7), from: bob.id, to: ann }),
+        (MessageId(6), ImportTrace::Member { room: AccountId(9), account: bob.id }),
+    ];
+    for (at, trace) in traces {
+        ok(storage.insert_import_trace(ONE, at, trace));
+    }
+    for import in [ONE, OTHER, ONE] {
+        ok(storage.set_import_progress(import, &ImportProgress::default(), MessageId(0)));
+    }
+    ok(storage.remove_account(&bob));
+    assert_eq!(ok(storage.imports()), [OTHER, ONE]);
+    assert_eq!(ok(storage.import_traces(ONE, MessageId(0), 9)), traces);
+    assert_eq!(ok(storage.import_traces(ONE, MessageId(3), 2)), traces[1..3]);
+    assert_eq!(ok(storage.import_traces(OTHER, MessageId(0), 9)), []);
+    assert_eq!(ok(storage.named_ids(AccountId(0), 1)), [ann]);
+    assert_eq!(ok(storage.named_ids(ann, 9)), [bob.id]);
 }
 
 fn each_import_has_its_own_progress_and_ids<S: Storage>(storage: &mut S) {

@@ -74,6 +74,8 @@ pub(super) fn alerts<S: Storage>(
         if level == Level::All {
             let others = newest(storage, (chat, None), unread_after, &mut left)?;
             let others = others.iter().filter(|entry| Some(entry.other) != mine).map(|entry| entry.id);
+            let quiet = QuietMessages::of(storage, chat)?;
+            let others = others.filter(|id| !quiet.contains(chat, *id));
             ids.extend(without_senders(storage, others.collect(), &blocked)?);
             ids.sort_unstable();
             ids.dedup();

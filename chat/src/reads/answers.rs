@@ -4,6 +4,7 @@ use bytes::Bytes;
 
 use super::away::{RecentMessage, UnreadSummary};
 use super::erasable::ErasurePage;
+use super::import_survey::SurveyPage;
 use super::imports::ImportStatus;
 use super::paging::PagingAnswer;
 use super::paging_impact::PagingImpacts;
@@ -91,6 +92,8 @@ pub enum Answer {
     PagingImpact(PagingImpacts),
     /// The answer to a [`Query::ImportStatus`].
     ImportStatus(ImportStatus),
+    /// The answer to a [`Query::ImportSurvey`].
+    ImportSurvey(SurveyPage),
     /// The summary for [`Query::UnreadSummary`], or `None` if there is nothing to notify the account of.
     UnreadSummary(Option<UnreadSummary>),
     /// The recent messages for [`Query::Recent`], each with the accounts that may need to be notified of it, in the order of the query.

@@ -1,7 +1,7 @@
 //! Finds messages by their time.
 //!
 //! Times usually ascend with ids, which allows a binary search. They go back at two kinds of places: at a clock regression, which concerns
-//! all mailboxes, and where an import has put an old direct message after newer ones. The latter divide a mailbox into *segments*.
+//! all mailboxes, and where an import has put an old message after newer ones. The latter divide a mailbox into *segments*.
 
 use std::ops::Range;
 

@@ -148,12 +148,13 @@ fn unread_of<S: Storage>(
 
 /// Counts the messages from others after the read mark `read`, among the newest `UNREAD_MAX` of a room.
 fn unread<S: Storage>(storage: &S, room: AccountId, mine: Option<AccountId>, read: MessageId) -> Result<u64, S::Error> {
+    let quiet = QuietMessages::of(storage, room)?;
     let mut seen = 0;
     let mut unread = 0;
     storage.entries(room, None, &mut |entry| {
         let is_newer = entry.id > read;
         seen += 1;
-        unread += u64::from(is_newer && Some(entry.other) != mine);
+        unread += u64::from(is_newer && Some(entry.other) != mine && !quiet.contains(room, entry.id));
         is_newer && seen < UNREAD_MAX
     })?;
     Ok(unread)

@@ -75,6 +75,7 @@ impl fmt::Display for ImportStatus {
 }
 
 /// The imported direct messages of an account that follow its read marks, and still do not count as unread. Most accounts have none.
+/// A room has such messages if a later import has added to it, and is then its own partner.
 pub(super) struct QuietMessages(Vec<(AccountId, IdRange)>);
 
 impl QuietMessages {

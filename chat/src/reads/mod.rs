@@ -14,6 +14,7 @@ mod chats;
 mod choices;
 pub(super) mod erasable;
 mod history;
+pub(super) mod import_survey;
 pub(super) mod imports;
 mod incidents;
 mod login;
@@ -115,6 +116,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
         }
         Query::Erasable(search) => Answer::Erasable(erasable::search(storage, search)?),
         Query::PagingImpact(search) => Answer::PagingImpact(paging_impact::search(storage, search)?),
+        Query::ImportSurvey(survey) => Answer::ImportSurvey(survey.answer(storage)?),
         Query::ImportStatus(inquiry) => Answer::ImportStatus(inquiry.answer(storage)?),
         Query::UnreadSummary(account) => Answer::UnreadSummary(away::summarize_unread(storage, *account)?),
         Query::Recent(ids) => Answer::Recent(away::recent(storage, ids)?),

@@ -3,6 +3,7 @@
 use regex_lite::Regex;
 
 use super::erasable::ErasureSearch;
+use super::import_survey::ImportSurvey;
 use super::imports::ImportInquiry;
 use super::paging::PagingQuery;
 use super::paging_impact::ImpactSearch;
@@ -79,6 +80,8 @@ pub enum Query {
     PagingImpact(ImpactSearch),
     /// For an operator: reads the progress of an import, and looks up names.
     ImportStatus(ImportInquiry),
+    /// Lists what an import must not add again.
+    ImportSurvey(ImportSurvey),
     /// Summarizes the unread direct messages and mentions of an account that is away.
     UnreadSummary(AccountId),
     /// Looks up the messages with these ids, with the accounts that may need to be notified of each.
@@ -145,7 +148,7 @@ impl Query {
             Query::Rooms { .. } | Query::AllRooms { .. } => "rooms",
             Query::AllAccounts { .. } | Query::Admins { .. } | Query::Count { .. } => "accounts",
             Query::Erasable(_) | Query::PagingImpact(_) => "erase",
-            Query::ImportStatus(_) => "import",
+            Query::ImportStatus(_) | Query::ImportSurvey(_) => "import",
             Query::UnreadSummary(_) | Query::Recent(_) | Query::AccountActivity(_) => "away",
             Query::Subscription(_) | Query::Subscriptions { .. } | Query::Listeners { .. } | Query::Unpushed(..) => {
                 "push"

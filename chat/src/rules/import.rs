@@ -13,11 +13,15 @@ use crate::limits::{IMPORT_CLEAN_IDS_MAX, QUIET_RANGES_MAX, UNREAD_MAX};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::types::room::access_word;
 use crate::{
-    Account, AccountId, Effect, ErrCode, EventKind, Fact, HistoryPage, IdRange, ImportId, ImportRecord, ImportStep,
-    ImportedMessage, MessageId, Millis, Name, Outcome, PasswordHash, Principal, Profile, Room, Storage,
+    Account, AccountId, Departure, Effect, ErrCode, EventKind, Fact, HistoryPage, IdRange, ImportId, ImportRecord,
+    ImportStep, ImportTrace, ImportedMessage, MessageId, Millis, Name, Outcome, PAGE_RESULTS_FORMAT, PasswordHash,
+    Principal, Profile, Room, Storage,
 };
 
-/// Applies a record if it is the next one of its import. Refuses it only if it would create a name that is taken.
+/// The key under which an import that leaves traces remembers the index of its first entry. No name contains a `>`.
+const BEGIN_KEY: &str = ">begin";
+
+/// Applies a record if it is the next one of its import. Refuses it only if it would create a name that is taken or reserved.
 pub(crate) fn apply<S: Storage>(
     storage: &mut S,
     record: &ImportRecord,
@@ -25,19 +29,41 @@ pub(crate) fn apply<S: Storage>(
 ) -> OrRefused<Outcome, S> {
     let import = record.import;
     let (mut progress, mut last_message) = storage.import_progress(import)?;
-    let is_begin = matches!(record.step, ImportStep::Begin { .. });
+    let is_begin = matches!(record.step, ImportStep::Begin { .. } | ImportStep::BeginTraced { .. });
     if record.number != progress.applied + 1 || is_begin != (record.number == 1) {
         return Ok(Outcome::Counted(progress.applied));
     }
     match &record.step {
-        ImportStep::Begin { records, settings } => {
+        ImportStep::Begin { records, settings } | ImportStep::BeginTraced { records, settings } => {
             progress.records = *records;
             progress.settings = *settings;
+            if record.step.needs_traces() {
+                storage.set_imported_id(import, BEGIN_KEY, entry.index)?;
+                storage.insert_import_trace(import, MessageId(entry.index), ImportTrace::Begun)?;
+            }
+        }
+        ImportStep::Identify { name, origin, earlier } => {
+            if let Some(earlier) = earlier {
+                storage.set_imported_id(import, name.as_str(), earlier.0)?;
+            }
+            if let Some(id) = storage.imported_id(import, name.as_str())?.map(AccountId) {
+                leave_trace(storage, import, entry, ImportTrace::Identity { origin: *origin, id })?;
+            }
+        }
+        ImportStep::Thread { thread, to, message } => {
+            if let Some(to) = resolve(storage, import, to)?
+                && storage.message_in_mailbox(to, *message)?.is_some()
+            {
+                storage.set_imported_id(import, &thread_key(*thread), message.0)?;
+            }
         }
         ImportStep::Account { name, is_suspended, may_merge, display_name, password } => {
             let id = match storage.account_id(name)? {
                 Some(existing) if *may_merge => existing,
                 Some(_) => return Err(Refused(ErrCode::NameTaken)),
+                None if storage.format_version() >= PAGE_RESULTS_FORMAT && storage.is_name_reserved(name)? => {
+                    return Err(Refused(ErrCode::NameTaken));
+                }
                 None => {
                     let id = AccountId(entry.index);
                     let password =
@@ -82,11 +108,15 @@ pub(crate) fn apply<S: Storage>(
             }
         }
         ImportStep::Member { room, account } => {
-            if let (Some(room), Some(id)) = (resolve_room(storage, import, room)?, resolve(storage, import, account)?)
-                && storage.member(room.id, id)?.is_none()
-            {
-                let member = Principal { name: account.clone(), id };
-                entry.enter(storage, &member, room, &member)?;
+            if let (Some(room), Some(id)) = (resolve_room(storage, import, room)?, resolve(storage, import, account)?) {
+                let is_traced =
+                    leave_trace(storage, import, entry, ImportTrace::Member { room: room.id, account: id })?.is_some();
+                let was_removed =
+                    is_traced && storage.has_departure(&Departure { room: room.id, account: id, added_by: None })?;
+                if !was_removed && storage.member(room.id, id)?.is_none() {
+                    let member = Principal { name: account.clone(), id };
+                    entry.enter(storage, &member, room, &member)?;
+                }
             }
         }
         ImportStep::Open(name) => {
@@ -101,6 +131,20 @@ pub(crate) fn apply<S: Storage>(
     progress.applied = record.number;
     storage.set_import_progress(import, &progress, last_message)?;
     Ok(Outcome::Counted(progress.applied))
+}
+
+/// If the import leaves traces, stores this one, and returns the index of the import's first entry.
+fn leave_trace<S: Storage>(
+    storage: &mut S,
+    import: ImportId,
+    entry: &ApplyContext<'_>,
+    trace: ImportTrace,
+) -> Result<Option<u64>, S::Error> {
+    let begin = storage.imported_id(import, BEGIN_KEY)?;
+    if begin.is_some() {
+        storage.insert_import_trace(import, MessageId(entry.index), trace)?;
+    }
+    Ok(begin)
 }
 
 /// Returns the account or room that the import has created or merged under this name, if it still exists.
@@ -130,7 +174,14 @@ fn store_message<S: Storage>(
     };
     let id = MessageId(entry.index);
     let only_this = IdRange::new(id, id);
+    let begin = leave_trace(storage, import, entry, ImportTrace::Message { time: message.time, from, to })?;
     if let Some(room) = storage.room(to)? {
+        // The room of an earlier import has members already, and may have newer messages.
+        if begin.is_some_and(|begin| room.id.0 < begin) {
+            note_if_backdated(storage, to, id, message.time)?;
+            let continued = storage.quiet_ranges(to, 1)?.pop().filter(|(_, range)| range.to == room.newest);
+            storage.set_quiet_range(to, to, IdRange::new(continued.map_or(id, |(_, range)| range.from), id))?;
+        }
         storage.insert_imported_message(id, from, to, message.time, &message.text)?;
         storage.set_room(&Room { newest: id, ..room })?;
     } else {

@@ -1,7 +1,7 @@
 //! The storage of imports: their progress, the ids that they have assigned, and what sets imported direct messages apart from others.
 
 use super::base::StorageBase;
-use crate::{AccountId, IdRange, ImportId, ImportProgress, MessageId, Millis, Text};
+use crate::{AccountId, IdRange, ImportId, ImportProgress, ImportTrace, MessageId, Millis, Text};
 
 /// Stores the progress of chat history imports, and the messages that they import. Before log format 14, the methods
 /// that read find nothing, and the others must not be called.
@@ -20,6 +20,23 @@ pub trait ImportStorage: StorageBase {
     /// Returns whether any import has begun. If none has, message times ascend with their ids, except where the
     /// leader's clock went backwards.
     fn has_imports(&self) -> Result<bool, Self::Error>;
+
+    /// Returns the imports that have begun, in ascending order.
+    fn imports(&self) -> Result<Vec<ImportId>, Self::Error>;
+
+    /// Returns the first `limit` ids above `after` of accounts and rooms, including deleted ones.
+    fn named_ids(&self, after: AccountId, limit: usize) -> Result<Vec<AccountId>, Self::Error>;
+
+    /// Returns an import's first `limit` traces after the log index `after`, each with its index.
+    fn import_traces(
+        &self,
+        import: ImportId,
+        after: MessageId,
+        limit: usize,
+    ) -> Result<Vec<(MessageId, ImportTrace)>, Self::Error>;
+
+    /// Stores the trace of the log entry `at`. Requires log format 16.
+    fn insert_import_trace(&mut self, import: ImportId, at: MessageId, trace: ImportTrace) -> Result<(), Self::Error>;
 
     /// Returns the id of the account, room or message that an import has stored under `key` with `set_imported_id`, or
     /// `None` if there is none.

@@ -126,6 +126,11 @@ impl Facts {
         self.reactions.iter().map(|(reaction, by)| (reaction, by.iter().map(|(_, by)| *by)))
     }
 
+    /// Returns the indexes of the log entries that added the reactions.
+    pub(crate) fn reaction_entries(&self) -> impl Iterator<Item = MessageId> {
+        self.reactions.iter().flat_map(|(_, by)| by).map(|(at, _)| *at)
+    }
+
     fn add(&mut self, fact: Fact) {
         let Fact::Reacted { at, by, reaction } = fact else {
             self.facts.push(fact);

@@ -11,12 +11,21 @@
 //! operator|import|<import>|7|open|#ops
 //! operator|import|<import>|8|clean                                 drops some of the ids that the import has remembered
 //! ```
+//!
+//! Log format 16 adds these steps, with which one import builds on another:
+//!
+//! ```text
+//! begin-traced|5234|0|8192|10485760
+//! identify|bob|<origin>|<id, if an earlier import created it>
+//! thread|<thread>|#ops|<id of its first message>
+//! ```
 
 use std::fmt;
 
+use super::import_trace::ImportOrigin;
 use crate::grammar::number;
 use crate::limits::{IMPORT_CLEAN_IDS_MAX, TOPIC_BYTES_MAX};
-use crate::{DisplayName, File, Millis, Name, PasswordHash, Reaction, Text, split_field};
+use crate::{AccountId, DisplayName, File, MessageId, Millis, Name, PasswordHash, Reaction, Text, split_field};
 
 /// The first log format in which exported chat history, such as that of Slack, can be imported.
 pub const IMPORT_FORMAT: u64 = 14;
@@ -84,6 +93,12 @@ pub struct ImportRecord {
 pub enum ImportStep {
     /// Begins an import that consists of `records` records in total.
     Begin { records: u64, settings: ImportSettings },
+    /// Like `Begin`, for an import whose records each leave an [`ImportTrace`](crate::ImportTrace).
+    BeginTraced { records: u64, settings: ImportSettings },
+    /// Records the `origin` of an account or a room. With `earlier`, the name stands for that existing one from now on.
+    Identify { name: Name, origin: ImportOrigin, earlier: Option<AccountId> },
+    /// Lets the number `thread` stand for a `message` of an earlier import, if the account or room `to` still has it.
+    Thread { thread: u64, to: Name, message: MessageId },
     /// Creates an account. If the name is taken, `may_merge` says whether to use the existing account, unchanged, or to refuse.
     /// A `display_name` requires log format 15.
     Account {
@@ -162,11 +177,32 @@ impl ImportStep {
         let flag = |words: [&str; 2], word| words.iter().position(|known| *known == word).map(|at| at == 1);
         let (kind, args) = split_field(printed)?;
         Some(match kind {
-            "begin" => {
+            "begin" | "begin-traced" => {
                 let [records, oldest, text_bytes, file_bytes] = fields(args)?.map(number::parse);
                 let settings =
                     ImportSettings { oldest: Millis(oldest?), text_bytes: text_bytes?, file_bytes: file_bytes? };
-                Self::Begin { records: records?, settings }
+                let records = records?;
+                if kind == "begin" {
+                    Self::Begin { records, settings }
+                } else {
+                    Self::BeginTraced { records, settings }
+                }
+            }
+            "identify" => {
+                let [name, origin, earlier] = fields(args)?;
+                Self::Identify {
+                    name: Name::either_from_log(name).ok()?,
+                    origin: ImportOrigin(number::parse(origin)?),
+                    earlier: optional(earlier, number::parse)?.map(AccountId),
+                }
+            }
+            "thread" => {
+                let [thread, to, message] = fields(args)?;
+                Self::Thread {
+                    thread: number::parse(thread)?,
+                    to: Name::either_from_log(to).ok()?,
+                    message: MessageId(number::parse(message)?),
+                }
             }
             "account" => {
                 let [name, state, origin, rest] = fields(args)?;
@@ -207,6 +243,11 @@ impl ImportStep {
         if let Self::Message(message) = self { message.file.as_ref() } else { None }
     }
 
+    /// Returns whether this step requires log format 16.
+    pub fn needs_traces(&self) -> bool {
+        matches!(self, Self::BeginTraced { .. } | Self::Identify { .. } | Self::Thread { .. })
+    }
+
     /// Returns an estimate of the number of database rows that this step reads or writes.
     pub fn rows(&self) -> u32 {
         match self {
@@ -220,7 +261,8 @@ impl ImportStep {
     /// Returns whether this step names the account or room `name`.
     pub fn concerns(&self, name: &Name) -> bool {
         match self {
-            Self::Begin { .. } | Self::Clean => false,
+            Self::Begin { .. } | Self::BeginTraced { .. } | Self::Clean => false,
+            Self::Identify { name: one, .. } | Self::Thread { to: one, .. } => one == name,
             Self::Account { name: one, .. } | Self::Room { name: one, .. } | Self::Open(one) => one == name,
             Self::Message(message) => message.from == *name || message.to == *name,
             Self::React { by: one, to: other, .. } | Self::Member { room: one, account: other } => {
@@ -233,9 +275,15 @@ impl ImportStep {
 impl fmt::Display for ImportStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Begin { records, settings: ImportSettings { oldest, text_bytes, file_bytes } } => {
-                write!(f, "begin|{records}|{}|{text_bytes}|{file_bytes}", oldest.0)
+            Self::Begin { records, settings } | Self::BeginTraced { records, settings } => {
+                let ImportSettings { oldest, text_bytes, file_bytes } = settings;
+                let kind = if self.needs_traces() { "begin-traced" } else { "begin" };
+                write!(f, "{kind}|{records}|{}|{text_bytes}|{file_bytes}", oldest.0)
             }
+            Self::Identify { name, origin, earlier } => {
+                write!(f, "identify|{name}|{}|{}", origin.0, OrEmpty(&earlier.map(|id| id.0)))
+            }
+            Self::Thread { thread, to, message } => write!(f, "thread|{thread}|{to}|{}", message.0),
             Self::Account { name, is_suspended, may_merge, display_name, password } => {
                 let state = STATES[usize::from(*is_suspended)];
                 let origin = ORIGINS[usize::from(*may_merge)];

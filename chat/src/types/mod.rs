@@ -3,6 +3,7 @@
 pub(super) mod fact;
 pub(super) mod file;
 pub(super) mod import;
+pub(super) mod import_trace;
 pub(super) mod key;
 pub(super) mod link;
 pub(super) mod mention;

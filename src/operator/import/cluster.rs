@@ -3,7 +3,8 @@
 use std::fs::File;
 use std::time::Duration;
 
-use chat::{FileHash, ImportId, ImportInquiry, ImportProgress, ImportStatus, Name, RetryCode};
+use chat::{FileHash, ImportId, ImportInquiry, ImportProgress, ImportSurvey, RetryCode, SurveyPage};
+use plainsong_migration::import::Destination;
 use plainsong_replica::wire::admin::AdminRequest;
 use plainsong_replica::wire::admin_reply::AdminReply;
 use plainsong_server::PeerAccess;
@@ -34,33 +35,11 @@ impl<'a> Cluster<'a> {
         Ok(Self { operator, config, contacts: operator.contacts(config), access: access(config)? })
     }
 
-    pub fn progress(&self, import: ImportId) -> Result<ImportProgress, Failure> {
-        Ok(self.status(import, &[])?.progress)
-    }
-
-    /// For an import of chat history, asks the cluster which of `names` are already in use by an account or a room, and
-    /// returns those.
-    pub fn taken_names(&self, import: ImportId, names: &[Name]) -> Result<Vec<Name>, Failure> {
-        let mut taken = Vec::new();
-        for some in names.chunks(ImportInquiry::NAMES_MAX) {
-            let answers = some.iter().zip(self.status(import, some)?.taken);
-            taken.extend(answers.filter(|(_, is_taken)| *is_taken).map(|(name, _)| name.clone()));
-        }
-        Ok(taken)
-    }
-
     /// Asks the cluster how many bytes of attached files count towards its storage quota, the setting
     /// `limits.files_total`.
     pub fn file_usage(&self) -> Result<u64, Failure> {
         match self.read(&AdminRequest::FileUsage)? {
             Some(AdminReply::FileUsage(bytes)) => Ok(bytes),
-            other => Err(unfinished(other)),
-        }
-    }
-
-    fn status(&self, import: ImportId, names: &[Name]) -> Result<ImportStatus, Failure> {
-        match self.read(&AdminRequest::ImportStatus(ImportInquiry { import, names: names.to_vec() }))? {
-            Some(AdminReply::ImportStatus(status)) if status.taken.len() == names.len() => Ok(status),
             other => Err(unfinished(other)),
         }
     }
@@ -95,6 +74,24 @@ impl<'a> Cluster<'a> {
         let send = async || Ok(upload(&self.contacts, &self.access, file, hash, bytes).await?.answered.answer.reply);
         match repeat(WRITE_PATIENCE, send).await? {
             Some(AdminReply::FileKept) => Ok(()),
+            other => Err(unfinished(other)),
+        }
+    }
+}
+
+impl Destination for Cluster<'_> {
+    type Error = Failure;
+
+    fn progress(&self, import: ImportId) -> Result<ImportProgress, Failure> {
+        match self.read(&AdminRequest::ImportStatus(ImportInquiry { import, names: Vec::new() }))? {
+            Some(AdminReply::ImportStatus(status)) => Ok(status.progress),
+            other => Err(unfinished(other)),
+        }
+    }
+
+    fn survey(&self, survey: ImportSurvey) -> Result<SurveyPage, Failure> {
+        match self.read(&AdminRequest::ImportSurvey(survey))? {
+            Some(AdminReply::ImportSurvey(page)) => Ok(page),
             other => Err(unfinished(other)),
         }
     }

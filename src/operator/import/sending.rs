@@ -3,13 +3,12 @@
 //! A file is on a majority before its message is sent. Once the message is applied, the majority confirms the file again, because a replica
 //! deletes one that has had no message for a minute.
 
-use std::collections::BTreeSet;
 use std::iter::Peekable;
 use std::time::{Duration, Instant};
 
-use chat::{ErrCode, ImportRecord, ImportStep, Name};
+use chat::{ErrCode, ImportRecord, ImportStep};
 use futures_util::future::{join_all, try_join_all};
-use plainsong_migration::import::{Plan, PlannedFile, Records};
+use plainsong_migration::import::{Destination as _, Inventory, Plan, PlannedFile, Records};
 use plainsong_replica::wire::admin::{AdminRequest, ImportBatch};
 use plainsong_replica::wire::admin_reply::AdminReply;
 use plainsong_replica::wire::limits::IMPORT_BATCH_RECORDS_MAX;
@@ -35,20 +34,23 @@ const UPLOADS_MAX: usize = 4;
 /// How often a batch is sent while the cluster answers but applies none of it.
 const FRUITLESS_TRIES_MAX: u32 = 5;
 
-/// Sends the import's remaining records to the cluster. `applied` is the number of the last record that the cluster has
-/// applied. The accounts in `merged` exist already.
+/// Sends the import's remaining records to the cluster. `inventory` is the one for which the plan was made.
 pub(super) fn send(
     cluster: &Cluster,
     plan: &mut Plan,
-    applied: u64,
-    merged: &BTreeSet<Name>,
+    inventory: &Inventory,
     passwords: &Passwords,
 ) -> Result<(), Failure> {
+    let applied = plan.progress.applied;
     let mut records = plan.records_after(applied).peekable();
     let mut progress = ProgressLine::of("importing", plan.record_count(), "records").starting_at(applied);
     let mut sender = Sender { cluster, plan, applied, batch_records: BATCH_RECORDS_MIN };
     if applied == 0 {
         sender.begin(records.next().expect("an import has a first record")?)?;
+    }
+    // This follows the first record, so that of two commands that begin together, at least one notices the other.
+    if !inventory.is_current(cluster, sender.plan.id)? {
+        return Err(Failure::new(Exit::Temporary, "another import is running: repeat this command when it has ended"));
     }
     block_on(async {
         // An earlier run may have ended before it confirmed the files of its last batch.
@@ -58,8 +60,7 @@ pub(super) fn send(
         while records.peek().is_some() {
             let mut batch = next_batch(&mut records, sender.batch_records)?;
             for record in &mut batch {
-                if let ImportStep::Account { name, may_merge, password, .. } = &mut record.step {
-                    *may_merge = merged.contains(name);
+                if let ImportStep::Account { name, password, .. } = &mut record.step {
                     *password = passwords.hash_for(name)?;
                 }
             }

@@ -63,6 +63,10 @@ fn records_are_printed_as_they_are_read() {
         "member|#ops|ann",
         "open|#ops",
         "clean",
+        "begin-traced|9|5|8192|0",
+        "identify|ann|18446744073709551615|",
+        "identify|#ops|0|7",
+        "thread|1|#ops|9",
     ] {
         let line = format!("operator|import|{IMPORT}|7|{step}");
         assert_eq!(Command::parse(&line).map(|command| command.to_string()), Some(line));
@@ -231,5 +235,19 @@ proptest! {
     #[test]
     fn history_and_find_go_by_each_message_s_own_time(kinds in vec(0..4_u8, 1..40), asked: u64, limit in 1..9_usize) {
         check_reads_by_time(&kinds, asked, limit);
+    }
+}
+
+#[test]
+fn a_reserved_name_is_refused_from_format_16() {
+    for (format, is_created) in [(IMPORT_FORMAT, true), (crate::PAGE_RESULTS_FORMAT, false)] {
+        let mut world = two();
+        world.state.set_format(format);
+        let Ok(Some(closed)) = world.state.account(&ann().name) else { panic!("ann exists") };
+        let Ok(()) = world.state.remove_account(&closed);
+        let Ok(()) = world.state.reserve_name(&closed);
+        world.import("begin|9|0|8192|0");
+        world.say(&format!("operator|import|{IMPORT}|2|account|ann|active|merge|$new"));
+        assert_eq!(world.state.account_id(&ann().name).map(|id| id.is_some()), Ok(is_created));
     }
 }

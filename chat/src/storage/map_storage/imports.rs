@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{MapResult, MapStorage};
-use crate::{AccountId, IdRange, ImportId, ImportProgress, ImportStorage, MessageId, Millis, Text};
+use crate::{AccountId, IdRange, ImportId, ImportProgress, ImportStorage, ImportTrace, MessageId, Millis, Text};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Imports {
     progress: BTreeMap<ImportId, (ImportProgress, MessageId)>,
     ids: BTreeMap<(ImportId, String), u64>,
+    traces: BTreeMap<(ImportId, MessageId), ImportTrace>,
     backdated: BTreeSet<(AccountId, MessageId)>,
     /// The partner and the end of each quiet range, by its account and its first id.
     quiet: BTreeMap<(AccountId, MessageId), (AccountId, MessageId)>,
@@ -26,6 +27,29 @@ impl ImportStorage for MapStorage {
 
     fn has_imports(&self) -> MapResult<bool> {
         Ok(!self.imports.progress.is_empty())
+    }
+
+    fn imports(&self) -> MapResult<Vec<ImportId>> {
+        Ok(self.imports.progress.keys().copied().collect())
+    }
+
+    fn named_ids(&self, after: AccountId, limit: usize) -> MapResult<Vec<AccountId>> {
+        Ok(self.accounts.names.keys().copied().filter(|id| *id > after).take(limit).collect())
+    }
+
+    fn import_traces(
+        &self,
+        import: ImportId,
+        after: MessageId,
+        limit: usize,
+    ) -> MapResult<Vec<(MessageId, ImportTrace)>> {
+        let later = self.imports.traces.range((import, after.next())..).take_while(|((of, _), _)| *of == import);
+        Ok(later.take(limit).map(|((_, at), trace)| (*at, *trace)).collect())
+    }
+
+    fn insert_import_trace(&mut self, import: ImportId, at: MessageId, trace: ImportTrace) -> MapResult<()> {
+        self.imports.traces.insert((import, at), trace);
+        Ok(())
     }
 
     fn imported_id(&self, import: ImportId, key: &str) -> MapResult<Option<u64>> {

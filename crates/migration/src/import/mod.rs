@@ -1,9 +1,11 @@
 //! Turns an export of Slack or Mattermost into the numbered records of an import, in two steps.
 //!
-//! [`Source::read`] reads the export into a form that is the same for both products. Its hash identifies the import, so the command can ask
-//! the cluster whether an earlier run has begun it, and under which limits. [`Source::plan`] then assigns the names, converts the messages,
-//! and puts them in order.
+//! [`Source::read`] reads the export into a form that is the same for both products. [`Source::plan_for`] compares it with the cluster's
+//! [`Inventory`], assigns the names, converts the messages that are new, and puts them in order.
 
+mod choices;
+mod conflicts;
+mod earlier;
 mod json;
 mod mattermost;
 mod messages;
@@ -11,6 +13,7 @@ mod names;
 mod plan;
 mod records;
 mod report;
+mod roster;
 mod scratch;
 mod slack;
 mod source;
@@ -19,8 +22,12 @@ mod team;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use choices::Choices;
+pub use conflicts::{Conflict, ConflictKind};
+pub use earlier::inventory::{Destination, Inventory};
 pub use names::Rename;
-pub use plan::{Plan, PlannedAccount, PlannedFile};
+pub use plan::{Plan, PlannedFile};
 pub use records::Records;
 pub use report::Report;
+pub use roster::PlannedAccount;
 pub use source::Source;

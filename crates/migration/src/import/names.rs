@@ -1,6 +1,6 @@
 //! Assigns the names of accounts and rooms. Pure.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt;
 use std::str::FromStr;
 
@@ -8,7 +8,7 @@ use chat::Name;
 use chat::limits::NAME_BYTES_MAX;
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::team::{ChatKind, Team};
+use super::team::{ChatKind, Party, Team};
 use crate::error::{MigrationError, Result};
 
 /// The ASCII characters that no new name contains, besides spaces and control characters.
@@ -47,7 +47,20 @@ pub(super) struct Assigned {
     pub original: String,
     /// The name that a room would have by its [slug](super::team::Chat::slug).
     pub by_slug: Option<String>,
+    /// The name before `--rename` or an earlier import has changed it.
+    pub derived: Name,
     pub name: Name,
+}
+
+impl Assigned {
+    pub fn is_renamed(&self) -> bool {
+        self.name != self.derived
+    }
+
+    /// Returns the names that an earlier import may have chosen, the most likely one first.
+    pub fn spellings(&self) -> impl Iterator<Item = &str> {
+        [Some(self.name.as_str()), self.by_slug.as_deref(), Some(self.derived.as_str())].into_iter().flatten()
+    }
 }
 
 /// The names of an import, in the order of [`Team::people`] and [`Team::chats`]. People who never appear, and direct chats, have none.
@@ -91,10 +104,40 @@ impl Names {
             members.sort_unstable();
             members.dedup();
             let name = used.assign("#", &format!("group-{}", members.join("-"))).name;
-            chats[id] = Some(Assigned { original: name.to_string(), by_slug: None, name });
+            chats[id] = Some(Assigned { original: name.to_string(), by_slug: None, derived: name.clone(), name });
         }
         rename(&mut chats, renames.iter().filter(|rename| rename.new.is_room()))?;
         Ok(Self { people, chats })
+    }
+
+    pub fn of(&self, party: Party) -> Option<&Assigned> {
+        match party {
+            Party::Person(id) => self.people[id].as_ref(),
+            Party::Chat(id) => self.chats[id].as_ref(),
+        }
+    }
+
+    /// Gives parties the names that they got from `earlier` imports. Another party that would have one of those gets a number.
+    pub fn keep(&mut self, earlier: &BTreeMap<Party, Name>) -> Result<()> {
+        let kept: HashSet<&Name> = earlier.values().collect();
+        let present = self.people.iter().chain(&self.chats).flatten().map(|assigned| &assigned.name);
+        let mut used = UsedNames { used: present.chain(earlier.values()).cloned().collect(), ..UsedNames::default() };
+        let people = (0..).map(Party::Person).zip(&mut self.people);
+        for (party, assigned) in people.chain((0..).map(Party::Chat).zip(&mut self.chats)) {
+            let Some(Assigned { name, derived, .. }) = assigned else { continue };
+            if let Some(earlier) = earlier.get(&party) {
+                *name = earlier.clone();
+            } else if kept.contains(&*name) {
+                if name != derived {
+                    return Err(MigrationError::Refused(format!(
+                        "--rename '{derived}={name}': an earlier import uses {name}"
+                    )));
+                }
+                let (sign, base) = derived.as_str().split_at(usize::from(derived.is_room()));
+                *name = used.assign(sign, base).name;
+            }
+        }
+        Ok(())
     }
 }
 
@@ -144,7 +187,7 @@ impl UsedNames {
             }
         };
         self.used.insert(name.clone());
-        Assigned { original: format!("{sign}{original}"), by_slug: None, name }
+        Assigned { original: format!("{sign}{original}"), by_slug: None, derived: name.clone(), name }
     }
 }
 

@@ -1,31 +1,42 @@
 //! Decides what an import does: its accounts, rooms and messages under their final names, and its report.
 
-use std::collections::HashSet;
 use std::fs::File;
 use std::io::{Read as _, Write};
 use std::sync::Arc;
 
-use chat::limits::{IMPORT_CLEAN_IDS_MAX, TOPIC_BYTES_MAX};
-use chat::{FileHash, FileKind, ImportId, ImportSettings, ImportStep, ImportedMessage, Millis, Name, Reaction, Text};
+use chat::limits::IMPORT_CLEAN_IDS_MAX;
+use chat::{
+    FileHash, FileKind, ImportId, ImportProgress, ImportSettings, ImportStep, ImportedMessage, Millis, Name, Reaction,
+};
 use sha2::{Digest as _, Sha256};
 
+use super::choices::Choices;
+use super::conflicts::Conflict;
+use super::earlier::inventory::Inventory;
 use super::messages::{self, Part};
-use super::names::{Assigned, Names};
-use super::report::{self, Report};
+use super::names::Names;
+use super::report::Report;
+use super::roster::{PlannedAccount, PlannedRoom, Roster, RosterBuilder, without_repeats};
 use super::scratch::{ScratchFile, ScratchWriter, temporary_file};
 use super::source::Source;
 use super::spool::Spooled;
-use super::team::{Attachment, Chat, ChatKind, PersonId, Team};
+use super::team::{Attachment, Party, PersonId};
 use crate::OnProgress;
 use crate::archive::Archive;
 use crate::error::{MigrationError, Result};
 
 /// Everything that an import of a Slack or Mattermost export will do. It is sent to the cluster as numbered records, in
-/// this order: the beginning, the accounts, the rooms, the messages with their reactions, the members of each room, and
+/// this order: the beginning, the accounts, the rooms, their origins, the messages with their reactions, the members of each room, and
 /// the clean-up of the import's temporary data.
 pub struct Plan {
     /// The hash that identifies the import.
     pub id: ImportId,
+    /// How far an earlier run has come with it.
+    pub progress: ImportProgress,
+    /// Whether the workspace was imported before.
+    pub is_later: bool,
+    /// What the operator must resolve before any record is sent.
+    pub conflicts: Vec<Conflict>,
     /// The limits under which the messages were converted.
     pub settings: ImportSettings,
     /// What is renamed and left out, and the totals.
@@ -35,24 +46,12 @@ pub struct Plan {
     /// The attached files, in the order of their records. A file that several messages have is listed for each.
     pub files: Vec<PlannedFile>,
     pub(super) rooms: Vec<PlannedRoom>,
+    pub(super) identities: Vec<ImportStep>,
     /// The printed steps of all messages and reactions, one in each line.
     pub(super) messages: Arc<ScratchFile>,
     pub(super) message_steps: u64,
     pub(super) clean_steps: u64,
     archive: Archive,
-}
-
-/// An account that an import creates or merges.
-#[derive(Clone, Debug)]
-pub struct PlannedAccount {
-    /// The account's name here.
-    pub name: Name,
-    /// The person's name in the export, if it has one.
-    pub display_name: Option<chat::DisplayName>,
-    /// The mail address from the export, without control characters. It may be empty.
-    pub mail: String,
-    /// Whether the account is not suspended.
-    pub is_active: bool,
 }
 
 /// A file that an import attaches to a message.
@@ -67,30 +66,31 @@ pub struct PlannedFile {
     path: String,
 }
 
-pub(super) struct PlannedRoom {
-    pub name: Name,
-    pub topic: Option<Text>,
-    pub is_open: bool,
-    /// The owner, followed by the other members.
-    pub members: Vec<Name>,
-}
-
 impl Source {
-    /// Prepares the import of this Slack or Mattermost export: chooses the names of accounts and rooms, and converts
-    /// all messages, which includes reading the attached files. `on_progress` gets the number of messages done, and
-    /// their total.
+    /// Prepares the import into a cluster that has no accounts or rooms.
     pub fn plan(self, settings: ImportSettings, on_progress: OnProgress<'_>) -> Result<Plan> {
-        let id = self.id();
-        let Self { mut archive, mut team, spool, renames } = self;
-        let names = Names::assign(&team, &renames)?;
+        self.plan_for(&Inventory::empty()?, &Choices::default(), settings, on_progress)
+    }
+
+    /// Prepares the import of what the cluster lacks, which includes reading the attached files. An inventory serves for one plan, and an
+    /// import that has begun keeps its own `settings`. `on_progress` gets the number of messages done, and their total.
+    pub fn plan_for(
+        mut self,
+        inventory: &Inventory,
+        choices: &Choices,
+        settings: ImportSettings,
+        on_progress: OnProgress<'_>,
+    ) -> Result<Plan> {
+        let mut names = Names::assign(&self.team, &self.renames)?;
+        let (id, known) = self.compare(&names, inventory, choices)?;
+        names.keep(&known.names())?;
+        let begun = inventory.imports.iter().find(|import| import.id == id);
+        let progress = begun.map_or(ImportProgress { settings, ..ImportProgress::default() }, |import| import.progress);
+        let Self { mut archive, mut team, mut spool, .. } = self;
         let report = Report { left_out: std::mem::take(&mut team.left_out), ..Report::default() };
         let mut planner = Planner {
-            members: team.chats.iter().map(|chat| members_of(chat, &team)).collect(),
-            needs_account: team.people.iter().map(|person| person.is_listed).collect(),
-            has_messages: vec![false; team.chats.len()],
-            team: &team,
-            names: &names,
-            settings,
+            roster: RosterBuilder::new(&team, &names, &known, inventory),
+            settings: progress.settings,
             archive: &mut archive,
             out: ScratchWriter::new()?,
             steps: 0,
@@ -98,41 +98,50 @@ impl Source {
             files: Vec::new(),
             report,
         };
-        let mut done = 0;
         let count = spool.count;
         spool.visit(|message| {
-            done += 1;
-            on_progress(done, count);
+            on_progress(message.position, count);
             planner.add_message(message)
         })?;
-        let rooms = planner.rooms();
-        let accounts = planner.accounts();
-        let Planner { out, steps, threads, mut files, report, .. } = planner;
-        let created = (accounts.len() + rooms.len()) as u64;
+        let Planner { roster, mut out, steps, threads, mut files, mut report, .. } = planner;
+        let Roster { accounts, rooms, identities, conflicts } = roster.finish(choices, progress.applied, &mut report);
+        let identified = identities.len() as u64;
         for file in &mut files {
-            file.record += 1 + created;
+            file.record += 1 + report.accounts + report.rooms + identified;
         }
         Ok(Plan {
             id,
-            settings,
+            progress,
+            is_later: known.is_later,
+            conflicts,
+            settings: progress.settings,
             report,
             accounts,
             files,
             rooms,
-            messages: out.finish()?,
+            identities,
+            messages: out.share()?,
             message_steps: steps,
-            clean_steps: (created + threads).div_ceil(IMPORT_CLEAN_IDS_MAX as u64),
+            // The first record also stores an id.
+            clean_steps: (1 + identified + threads).div_ceil(IMPORT_CLEAN_IDS_MAX as u64),
             archive,
         })
     }
 }
 
 impl Plan {
+    /// Returns whether the cluster has everything already.
+    pub fn adds_nothing(&self) -> bool {
+        let changes_rooms = self.rooms.iter().any(|room| room.is_new || room.is_open || !room.members.is_empty());
+        let is_finished = self.progress.applied > 0 && self.progress.applied == self.progress.records;
+        is_finished || self.accounts.is_empty() && !changes_rooms && self.message_steps == 0
+    }
+
     /// Returns the name of each account and room that an import of chat history creates, with the number of the record
     /// (one of the import's numbered steps) that creates it.
     pub fn names(&self) -> impl Iterator<Item = (u64, &Name)> {
         let accounts = self.accounts.iter().map(|account| &account.name);
-        (2..).zip(accounts.chain(self.rooms.iter().map(|room| &room.name)))
+        (2..).zip(accounts.chain(self.rooms.iter().filter(|room| room.is_new).map(|room| &room.name)))
     }
 
     /// Copies an attached file from the export to a temporary file.
@@ -146,52 +155,64 @@ impl Plan {
 }
 
 struct Planner<'a> {
-    team: &'a Team,
-    names: &'a Names,
+    roster: RosterBuilder<'a>,
     settings: ImportSettings,
     archive: &'a mut Archive,
-    /// The members of each chat.
-    members: Vec<Vec<PersonId>>,
-    /// For each person, whether a record refers to it.
-    needs_account: Vec<bool>,
-    /// For each chat, whether one of its messages is imported.
-    has_messages: Vec<bool>,
     out: ScratchWriter,
     /// The number of lines in `out`.
     steps: u64,
-    /// The number of messages that begin a thread.
+    /// The number of steps that remember the first message of a thread.
     threads: u64,
     files: Vec<PlannedFile>,
     report: Report,
 }
 
-impl Planner<'_> {
+impl<'a> Planner<'a> {
+    fn reason_to_leave_out(&self, Spooled { position, chat, micros, post, .. }: &Spooled) -> Result<Option<&'a str>> {
+        let RosterBuilder { team, names, known, inventory, .. } = self.roster;
+        let to = team.recipient(*chat, post.webhook_owner.unwrap_or(post.author));
+        Ok(
+            if known.is_later
+                && let Some(reason) = inventory.stamps.why_old(*position)?
+            {
+                Some(reason)
+            } else if known.is_gone(Party::Chat(*chat)) {
+                Some("message-of-deleted-room")
+            } else if known.is_gone(Party::Person(post.author)) || known.is_gone(to) {
+                Some("message-of-deleted-account")
+            } else if !self.roster.can_import(*chat) {
+                Some(names.chats[*chat].as_ref().map_or("message-without-recipient", |room| &room.original))
+            } else {
+                (Millis(micros / 1_000) < self.settings.oldest).then_some("older-than-retention")
+            },
+        )
+    }
+
     fn add_message(&mut self, message: Spooled) -> Result<()> {
-        let Spooled { chat, micros, mut thread, replies_to, post } = message;
+        if let Some(reason) = self.reason_to_leave_out(&message)? {
+            self.report.leave_out(reason);
+            return Ok(());
+        }
+        let RosterBuilder { team, names, known, inventory, .. } = self.roster;
+        let Spooled { chat, micros, mut thread, replies_to, post, .. } = message;
         let time = Millis(micros / 1_000);
-        if !self.can_import(chat) {
-            // A room is reported with the number of its messages when the rooms are listed.
-            if self.names.chats[chat].is_none() {
-                self.leave_out("message-without-recipient", 1);
-            }
-            return Ok(());
-        }
-        if time < self.settings.oldest {
-            self.leave_out("older-than-retention", 1);
-            return Ok(());
-        }
         let (files, paths, missing) = self.read_files(&post.files)?;
-        let text = messages::text_of(&post.body, self.team, self.names);
+        let text = messages::text_of(&post.body, team, names);
         let text_bytes = usize::try_from(self.settings.text_bytes).unwrap_or(usize::MAX);
         let parts = messages::parts(text, files, &missing, text_bytes, post.is_own);
         if parts.is_empty() {
-            self.leave_out("empty-message", 1);
+            self.report.leave_out("empty-message");
             return Ok(());
         }
-        self.has_messages[chat] = true;
         self.threads += u64::from(thread.is_some());
-        let from = self.account(post.author);
-        let to = self.recipient(chat, post.webhook_owner.unwrap_or(post.author));
+        let from = self.roster.use_name(Party::Person(post.author));
+        let to = self.roster.use_name(team.recipient(chat, post.webhook_owner.unwrap_or(post.author)));
+        if let Some(thread) = replies_to.filter(|_| known.is_later)
+            && let Some(message) = inventory.stamps.start_of(thread)?
+        {
+            self.threads += 1;
+            self.write(&ImportStep::Thread { thread, to: to.clone(), message })?;
+        }
         let mut paths = paths.into_iter();
         for (at, Part { text, file, has_original_text }) in parts.into_iter().enumerate() {
             self.report.messages += 1;
@@ -215,7 +236,11 @@ impl Planner<'_> {
     fn add_reactions(&mut self, reactions: &[(String, Vec<PersonId>)], to: &Name) -> Result<()> {
         for (reaction, people) in reactions {
             for person in without_repeats(people.iter().copied()) {
-                let by = self.account(person);
+                if self.roster.known.is_gone(Party::Person(person)) {
+                    self.report.leave_out("reaction");
+                    continue;
+                }
+                let by = self.roster.use_name(Party::Person(person));
                 self.write(&ImportStep::React { by, to: to.clone(), reaction: Reaction::from_stored(reaction) })?;
             }
         }
@@ -235,7 +260,7 @@ impl Planner<'_> {
                     paths.push(path.clone());
                 }
                 None => {
-                    self.leave_out("file", 1);
+                    self.report.leave_out("file");
                     missing.push(name.clone());
                 }
             }
@@ -243,103 +268,10 @@ impl Planner<'_> {
         Ok((files, paths, missing))
     }
 
-    /// Returns whether anybody could read the chat.
-    fn can_import(&self, chat: usize) -> bool {
-        self.team.chats[chat].kind == ChatKind::Public || !self.members[chat].is_empty()
-    }
-
-    /// Returns the chat's room, or the other party of a direct chat. What a bot posts there goes to the first of the two.
-    fn recipient(&mut self, chat: usize, author: PersonId) -> Name {
-        match &self.names.chats[chat] {
-            Some(room) => room.name.clone(),
-            None => {
-                let members = &self.members[chat];
-                self.account(members.iter().copied().find(|member| *member != author).unwrap_or(members[0]))
-            }
-        }
-    }
-
-    /// Returns a person's account name, and notes that the account is needed.
-    fn account(&mut self, person: PersonId) -> Name {
-        self.needs_account[person] = true;
-        self.names.people[person].as_ref().expect("whoever appears in a message has a name").name.clone()
-    }
-
     fn write(&mut self, step: &ImportStep) -> Result<()> {
         self.steps += 1;
         Ok(writeln!(self.out, "{step}")?)
     }
-
-    fn leave_out(&mut self, what: &str, count: u64) {
-        let total = self.report.left_out.entry(what.to_owned()).or_default();
-        *total = total.saturating_add(count);
-    }
-
-    fn rooms(&mut self) -> Vec<PlannedRoom> {
-        let mut rooms = Vec::new();
-        for (id, (chat, assigned)) in self.team.chats.iter().zip(&self.names.chats).enumerate() {
-            let Some(assigned) = assigned else { continue };
-            if !self.can_import(id) {
-                self.leave_out(&assigned.original, chat.messages);
-            } else if chat.is_listed || self.has_messages[id] {
-                let topic = messages::text_of(&chat.topic, self.team, self.names);
-                if topic.len() > TOPIC_BYTES_MAX {
-                    self.leave_out("end-of-topic", 1);
-                }
-                let topic = Text::new(&topic[..topic.floor_char_boundary(TOPIC_BYTES_MAX)]).ok();
-                let members = with_owner_first(chat, &self.members[id], self.team);
-                let members = members.into_iter().map(|member| self.account(member)).collect();
-                let is_open = chat.kind == ChatKind::Public;
-                rooms.push(PlannedRoom { name: assigned.name.clone(), topic, is_open, members });
-                self.report_name(assigned);
-            }
-        }
-        self.report.rooms = rooms.len() as u64;
-        rooms
-    }
-
-    fn accounts(&mut self) -> Vec<PlannedAccount> {
-        let renamed_rooms = std::mem::take(&mut self.report.renamed);
-        let mut accounts = Vec::new();
-        for id in without_repeats(self.team.listed.iter().copied().chain(0..self.team.people.len())) {
-            let Some(assigned) = self.names.people[id].as_ref().filter(|_| self.needs_account[id]) else { continue };
-            let person = &self.team.people[id];
-            let mail = report::field(&person.mail);
-            accounts.push(PlannedAccount {
-                name: assigned.name.clone(),
-                display_name: person.display_name.clone(),
-                mail,
-                is_active: person.is_active,
-            });
-            self.report_name(assigned);
-        }
-        self.report.renamed.extend(renamed_rooms);
-        self.report.accounts = accounts.len() as u64;
-        accounts
-    }
-
-    fn report_name(&mut self, Assigned { original, name, .. }: &Assigned) {
-        if original != name.as_str() {
-            self.report.renamed.push((original.clone(), name.to_string()));
-        }
-    }
-}
-
-/// Returns the members of a chat who can have an account, each once.
-fn members_of(chat: &Chat, team: &Team) -> Vec<PersonId> {
-    without_repeats(chat.members.iter().copied().filter(|member| team.people[*member].is_known()))
-}
-
-/// Moves the owner to the front: the creator or an admin who is an active member, or else the first active member, or else the first one.
-fn with_owner_first(chat: &Chat, members: &[PersonId], team: &Team) -> Vec<PersonId> {
-    let active = chat.admins.iter().chain(members).copied().filter(|person| team.people[*person].is_active);
-    let owner = chat.owner.into_iter().chain(active).find(|person| members.contains(person));
-    without_repeats(owner.into_iter().chain(members.iter().copied()))
-}
-
-fn without_repeats(people: impl Iterator<Item = PersonId>) -> Vec<PersonId> {
-    let mut seen = HashSet::new();
-    people.filter(|person| seen.insert(*person)).collect()
 }
 
 /// Copies a file of the export to `out`, and returns its hash and its kind.

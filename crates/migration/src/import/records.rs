@@ -8,8 +8,7 @@ use super::plan::Plan;
 use crate::error::{MigrationError, Result};
 
 /// An iterator over the records of an import of chat history: the numbered steps to send to the cluster, in order. A
-/// step that creates an account does not allow using an existing one of that name, and sets a password that nobody
-/// knows.
+/// step that creates an account sets a password that nobody knows.
 pub struct Records {
     import: ImportId,
     /// The number of the last record that was produced or skipped.
@@ -22,23 +21,27 @@ impl Plan {
     /// creating an account or a message.
     pub fn record_count(&self) -> u64 {
         let members: usize = self.rooms.iter().map(|room| room.members.len() + usize::from(room.is_open)).sum();
-        1 + (self.accounts.len() + self.rooms.len() + members) as u64 + self.message_steps + self.clean_steps
+        1 + (self.names().count() + self.identities.len() + members) as u64 + self.message_steps + self.clean_steps
     }
 
     /// Returns the records (numbered steps) of this import of chat history that follow the one with the number
     /// `applied`, so that an interrupted import can continue. With 0, it returns all of them.
     pub fn records_after(&self, applied: u64) -> Records {
-        let mut head = vec![ImportStep::Begin { records: self.record_count(), settings: self.settings }];
+        let mut head = vec![ImportStep::BeginTraced { records: self.record_count(), settings: self.settings }];
         head.extend(self.accounts.iter().map(|account| ImportStep::Account {
             name: account.name.clone(),
             is_suspended: !account.is_active,
-            may_merge: false,
+            may_merge: self.report.merged.contains(&account.name),
             display_name: account.display_name.clone(),
             password: PasswordHash::unmatchable(),
         }));
         head.extend(
-            self.rooms.iter().map(|room| ImportStep::Room { name: room.name.clone(), topic: room.topic.clone() }),
+            self.rooms
+                .iter()
+                .filter(|room| room.is_new)
+                .map(|room| ImportStep::Room { name: room.name.clone(), topic: room.topic.clone() }),
         );
+        head.extend(self.identities.iter().cloned());
 
         let parse = |line: io::Result<String>| {
             ImportStep::parse(&line?).ok_or_else(|| io::Error::other("the temporary file of the messages is damaged"))

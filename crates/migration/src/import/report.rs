@@ -1,29 +1,48 @@
 //! The report of an import: what is renamed, what is left out, and the totals.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+
+use chat::Name;
 
 /// What an import does with an export. `Display` prints it as lines with fields that are separated by tabs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
     /// Each name that changes: as the export has it, and as it is here.
     pub renamed: Vec<(String, String)>,
+    /// The existing accounts into which people of the export are merged.
+    pub merged: BTreeSet<Name>,
+    /// Each room of an earlier import with each account that stays out of it, although the export lists it as a member.
+    pub not_added: Vec<(Name, Name)>,
     /// How many things of each kind are not imported.
     pub left_out: BTreeMap<String, u64>,
-    /// The number of accounts, including merged ones.
+    /// The number of new accounts, including merged ones.
     pub accounts: u64,
-    /// The number of rooms, including those made of group chats.
+    /// The number of new rooms, including those made of group chats.
     pub rooms: u64,
-    /// The number of messages, after long texts were split.
+    /// The number of new messages, after long texts were split.
     pub messages: u64,
     /// The number of messages that have a file.
     pub files: u64,
+}
+
+impl Report {
+    pub(super) fn leave_out(&mut self, what: &str) {
+        let total = self.left_out.entry(what.to_owned()).or_default();
+        *total = total.saturating_add(1);
+    }
 }
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (old, new) in &self.renamed {
             writeln!(f, "renamed\t{}\t{new}", field(old))?;
+        }
+        for name in &self.merged {
+            writeln!(f, "merged\t{name}")?;
+        }
+        for (room, account) in &self.not_added {
+            writeln!(f, "not-added\t{room}\t{account}")?;
         }
         for (what, count) in &self.left_out {
             writeln!(f, "left-out\t{}\t{count}", field(what))?;

@@ -24,7 +24,7 @@ pub(super) fn temporary_file() -> io::Result<File> {
 /// Writes a large temporary file, and flushes it to the disk in steps.
 pub(super) struct ScratchWriter {
     out: BufWriter<File>,
-    file: ScratchFile,
+    file: Arc<ScratchFile>,
     length: u64,
     flushed: u64,
 }
@@ -32,7 +32,7 @@ pub(super) struct ScratchWriter {
 impl ScratchWriter {
     pub fn new() -> io::Result<Self> {
         let file = temporary_file()?;
-        Ok(Self { out: BufWriter::new(file.try_clone()?), file: ScratchFile(file), length: 0, flushed: 0 })
+        Ok(Self { out: BufWriter::new(file.try_clone()?), file: Arc::new(ScratchFile(file)), length: 0, flushed: 0 })
     }
 
     /// Returns the number of bytes that have been written to this temporary file so far.
@@ -41,9 +41,9 @@ impl ScratchWriter {
     }
 
     /// Flushes what was written to this temporary file of an import, and returns the file for reading.
-    pub fn finish(mut self) -> io::Result<Arc<ScratchFile>> {
+    pub fn share(&mut self) -> io::Result<Arc<ScratchFile>> {
         self.flush()?;
-        Ok(Arc::new(self.file))
+        Ok(Arc::clone(&self.file))
     }
 }
 
@@ -111,7 +111,8 @@ mod tests {
         let written: Vec<u8> = (0..=250).collect::<Vec<u8>>().repeat(2 * WRITE_STEP_BYTES as usize / 250);
         written.chunks(100_000).try_for_each(|chunk| writer.write_all(chunk)).expect("written");
         assert_eq!(writer.length(), written.len() as u64);
-        let file = writer.finish().expect("flushed");
+        let file = writer.share().expect("flushed");
+        drop(writer);
         let readers = [file.reader(), file.reader()];
         drop(file);
         for mut reader in readers {

@@ -114,6 +114,7 @@ pub(super) fn read(
     spool: &mut Spool,
     on_progress: OnProgress<'_>,
 ) -> Result<()> {
+    team.has_ids = true;
     read_list(archive, "users.json", |user| add_user(team, &user))?;
     // Most exports do not list Slackbot.
     let slackbot = team.person(SLACKBOT);

@@ -2,13 +2,17 @@
 
 use std::path::Path;
 
-use chat::ImportId;
+use chat::{Fingerprint, ImportId, Millis};
 use sha2::Digest as _;
 
-use super::names::Rename;
+use super::choices::Choices;
+use super::earlier::inventory::Inventory;
+use super::earlier::known::Known;
+use super::earlier::stamps::PostStamp;
+use super::names::{Names, Rename};
 use super::spool::Spool;
 use super::team::Team;
-use super::{mattermost, slack};
+use super::{mattermost, messages, slack};
 use crate::OnProgress;
 use crate::archive::{Archive, Product};
 use crate::error::Result;
@@ -40,7 +44,7 @@ impl Source {
         Ok(Self { archive, team, spool, renames })
     }
 
-    /// Returns the id of this import of chat history: a hash of the contents of the Slack or Mattermost export, and of
+    /// Returns the id of a first import of this export: a hash of the contents of the Slack or Mattermost export, and of
     /// the names that the operator has chosen to change. It does not depend on how the export was packed.
     pub fn id(&self) -> ImportId {
         let mut hasher = self.spool.hasher.clone();
@@ -49,5 +53,51 @@ impl Source {
             hasher.update(format!("\n{rename}"));
         }
         ImportId(u64::from_be_bytes(*hasher.finalize().first_chunk().expect("SHA-256 has 32 bytes")))
+    }
+
+    /// Finds what the cluster has of this export, and the id of the import that adds the rest.
+    pub(super) fn compare(
+        &mut self,
+        names: &Names,
+        inventory: &Inventory,
+        choices: &Choices,
+    ) -> Result<(ImportId, Known)> {
+        let export = self.id();
+        let imports = &inventory.imports;
+        if imports.iter().all(|import| import.id == export) {
+            return Ok((export, Known::default()));
+        }
+        self.stamp_posts(names, inventory)?;
+        let without = |ignored| -> Result<(ImportId, Known)> {
+            let known = Known::find(&self.team, names, inventory, choices, ignored)?;
+            Ok((known.import_id(export, inventory)?, known))
+        };
+        for interrupted in imports.iter().filter(|import| import.is_traced() && !import.is_finished()) {
+            let (id, known) = without(Some(interrupted.id))?;
+            if id == interrupted.id {
+                return Ok((id, known));
+            }
+        }
+        without(None)
+    }
+
+    fn stamp_posts(&mut self, names: &Names, inventory: &Inventory) -> Result<()> {
+        self.spool.visit(|spooled| {
+            let post = &spooled.post;
+            let text = messages::text_of(&post.body, &self.team, names);
+            if text.is_empty() && post.files.is_empty() {
+                return Ok(());
+            }
+            inventory.stamps.add_post(PostStamp {
+                number: spooled.position,
+                time: Millis(spooled.micros / 1_000),
+                chat: spooled.chat,
+                author: post.author,
+                user: post.webhook_owner.unwrap_or(post.author),
+                text: Fingerprint::of(&text),
+                thread: spooled.thread.unwrap_or(0),
+                reactions: post.reactions.iter().map(|(_, by)| by.len() as u64).sum(),
+            })
+        })
     }
 }

@@ -36,6 +36,8 @@ pub(super) struct Place {
 
 /// A message as it comes out of the spool.
 pub(super) struct Spooled {
+    /// Its position in the order of time, counted from 1.
+    pub position: u64,
     pub chat: ChatId,
     pub micros: u64,
     /// The number of the thread that the message begins.
@@ -90,19 +92,22 @@ impl Spool {
 
     /// Passes all messages in the spool, the temporary store that sorts the messages to import, to `visit`, oldest
     /// first.
-    pub fn visit(self, mut visit: impl FnMut(Spooled) -> Result<()>) -> Result<()> {
+    pub fn visit(&mut self, mut visit: impl FnMut(Spooled) -> Result<()>) -> Result<()> {
         let sql =
             "SELECT posts.chat, micros, number, replies_to, start, bytes FROM posts LEFT JOIN threads USING (chat, key)
                    ORDER BY micros, rank, posts.rowid";
         let mut statement = self.conn.prepare(sql)?;
-        let posts = self.posts.finish()?;
+        let posts = self.posts.share()?;
         let mut post = Vec::new();
         let mut rows = statement.query([])?;
+        let mut position = 0;
         while let Some(row) = rows.next()? {
+            position += 1;
             let number = |column| row.get::<_, Option<i64>>(column).map(|number| number.map(i64::cast_unsigned));
             post.resize(number(5)?.unwrap_or_default() as usize, 0);
             posts.read_exact_at(&mut post, number(4)?.unwrap_or_default())?;
             visit(Spooled {
+                position,
                 chat: number(0)?.unwrap_or_default() as ChatId,
                 micros: number(1)?.unwrap_or_default(),
                 thread: number(2)?,

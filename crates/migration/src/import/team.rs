@@ -1,21 +1,31 @@
 //! What an export says about people, chats and messages, in a form that is the same for Slack and Mattermost.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chat::limits::REACTIONS_MAX;
-use chat::{DisplayName, Reaction};
+use chat::{DisplayName, ImportOrigin, Reaction};
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 
 /// A position in [`Team::people`].
 pub(super) type PersonId = usize;
 /// A position in [`Team::chats`].
 pub(super) type ChatId = usize;
 
+/// What becomes an account or a room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) enum Party {
+    Person(PersonId),
+    Chat(ChatId),
+}
+
 /// The people and chats of an export. Its messages are in the spool.
 #[derive(Default, Serialize)]
 pub(super) struct Team {
     pub people: Vec<Person>,
     pub chats: Vec<Chat>,
+    /// Whether the keys of people and channels are ids that never change, as in Slack.
+    pub has_ids: bool,
     /// The people whom the export lists as users or bots, in its order.
     pub listed: Vec<PersonId>,
     /// How many things of each kind are not imported.
@@ -59,6 +69,8 @@ impl Person {
 #[derive(Default, Serialize)]
 pub(super) struct Chat {
     pub kind: ChatKind,
+    /// What the export calls a channel in references.
+    pub key: String,
     /// A channel's name, without `#`.
     pub name: String,
     /// The name in the address of a Mattermost channel, if `name` is its title instead.
@@ -123,6 +135,36 @@ pub(super) struct Attachment {
 }
 
 impl Team {
+    pub fn parties(&self) -> impl Iterator<Item = Party> {
+        (0..self.people.len()).map(Party::Person).chain((0..self.chats.len()).map(Party::Chat))
+    }
+
+    /// Returns what identifies a party in other exports of this workspace. Without ids, a mail address outlasts a user name.
+    pub fn origin(&self, party: Party) -> ImportOrigin {
+        let identity = match party {
+            Party::Person(id) if self.has_ids || self.people[id].mail.is_empty() => {
+                format!("person {}", self.people[id].key)
+            }
+            Party::Person(id) => format!("mail {}", self.people[id].mail.to_lowercase()),
+            Party::Chat(id) => match self.chats[id].kind {
+                ChatKind::Public | ChatKind::Private => format!("channel {}", self.chats[id].key),
+                kind @ (ChatKind::Direct | ChatKind::Group) => {
+                    let members =
+                        self.chats[id].members.iter().map(|member| self.origin(Party::Person(*member)).0.to_string());
+                    let members = Vec::from_iter(members.collect::<BTreeSet<_>>()).join(" ");
+                    format!("{} {members}", if kind == ChatKind::Group { "group" } else { "direct" })
+                }
+            },
+        };
+        ImportOrigin(u64::from_be_bytes(*Sha256::digest(identity).first_chunk().expect("SHA-256 has 32 bytes")))
+    }
+
+    /// Returns the chat itself, or the other party of a direct chat. What a bot posts there goes to the first of the two.
+    pub fn recipient(&self, chat: ChatId, sender: PersonId) -> Party {
+        let Chat { kind: ChatKind::Direct, members, .. } = &self.chats[chat] else { return Party::Chat(chat) };
+        Party::Person(members.iter().copied().find(|member| *member != sender).unwrap_or(sender))
+    }
+
     /// Returns the id of the person whom a Slack or Mattermost export refers to as `key` (a user id or user name). A
     /// person who is not known yet is added.
     pub fn person(&mut self, key: &str) -> PersonId {
@@ -153,7 +195,9 @@ impl Team {
     /// Returns the id of the channel that `key` identifies in a Slack or Mattermost export. A channel that is not known
     /// yet is added as a private one.
     pub fn channel(&mut self, key: &str) -> ChatId {
-        self.chat(format!("#{key}"))
+        let id = self.chat(format!("#{key}"));
+        key.clone_into(&mut self.chats[id].key);
+        id
     }
 
     /// Returns the id of the channel that `key` identifies in a Slack or Mattermost export, or `None` if the export has

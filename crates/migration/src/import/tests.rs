@@ -1,6 +1,7 @@
 //! Whole exports, converted and applied to a state in memory.
 
 mod archives;
+mod later;
 mod mattermost;
 mod slack;
 

@@ -184,6 +184,9 @@ const STEPS: [&str; 16] = [
         CREATE TABLE paging_conditions (
             room INTEGER PRIMARY KEY, failed_at INTEGER NOT NULL, overflow INTEGER NOT NULL, omitted INTEGER NOT NULL,
             failure TEXT NOT NULL, monitors TEXT NOT NULL, lines TEXT NOT NULL, mentions TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE TABLE import_traces (
+            import INTEGER NOT NULL, entry INTEGER NOT NULL, kind INTEGER NOT NULL, subject INTEGER NOT NULL, object INTEGER NOT NULL,
+            value INTEGER NOT NULL, crc INTEGER NOT NULL, PRIMARY KEY (import, entry)) STRICT, WITHOUT ROWID;
     ",
 ];
 
@@ -197,6 +200,7 @@ fn needs(command: &Command) -> Format {
         Command::RevokeLinks => SAFEGUARDS,
         Command::Import(record) if matches!(record.step, ImportStep::Account { display_name: Some(_), .. }) => PEOPLE,
         Command::Redeem(_) | Command::Operator { change: AccountChange::Admin(_), .. } => PEOPLE,
+        Command::Import(record) if record.step.needs_traces() => PAGE_RESULTS,
         Command::Import(_) => IMPORT,
         Command::Paging(entry) if entry.needs_page_results() => PAGE_RESULTS,
         Command::Paging(_) => PAGING,

@@ -37,6 +37,9 @@
 //! caller:  importing|<import>|bob|#ops|<proof>              how far has this import come, and are these names taken?
 //! member:  ok|<applied>|<records>|<oldest>|<text bytes>|<file bytes>|01
 //!
+//! caller:  survey|names 0 <cursor>|<proof>                  a page of what an import must not add again
+//! member:  ok|<cursor>|<row>|<row>
+//!
 //! caller:  body|records|<bytes>|<SHA-256>|<proof>           after the member's proof, these bytes follow: import|<record>…
 //! member:  ok|<applied>
 //!
@@ -52,7 +55,8 @@
 use std::fmt::{self, Write as _};
 
 use chat::{
-    AccountChange, Command, Erasure, ErasureSearch, FileHash, ImpactSearch, ImportInquiry, ImportRecord, Millis,
+    AccountChange, Command, Erasure, ErasureSearch, FileHash, ImpactSearch, ImportInquiry, ImportRecord, ImportSurvey,
+    Millis,
 };
 use plainsong_consensus::{Address, ClusterId, Index, MemberChange, ReplicaId, Term};
 
@@ -112,6 +116,8 @@ pub enum AdminRequest {
     ForgetStatus,
     /// Asks how far an import of chat history has come, and whether some account or room names are already taken.
     ImportStatus(ImportInquiry),
+    /// Asks for a page of what an import must not add again.
+    ImportSurvey(ImportSurvey),
     /// Asks to append the next records of an import. It is sent as an [`AdminBody`].
     Import(ImportBatch),
     /// Asks to be answered once enough replicas store the file with this hash and length.
@@ -139,6 +145,16 @@ impl PeerField for ImportBatch {
         let records = from.rest()?.strip_suffix(RECORD_SEPARATOR)?.split(RECORD_SEPARATOR);
         let records: Vec<_> = records.map(ImportRecord::parse).collect::<Option<_>>()?;
         (records.len() <= IMPORT_BATCH_RECORDS_MAX).then_some(Self(records))
+    }
+}
+
+impl PeerField for ImportSurvey {
+    fn write(&self, out: &mut BytesMut) {
+        put(out, &self.to_string());
+    }
+
+    fn read(from: &mut PeerFields<'_>) -> Option<Self> {
+        Self::parse(from.rest()?)
     }
 }
 
@@ -208,6 +224,7 @@ variants!(AdminRequest {
     "lead" Lead(id),
     "forgetting" ForgetStatus {},
     "importing" ImportStatus(inquiry),
+    "survey" ImportSurvey(survey),
     "import" Import(batch),
     "keep" KeepFile(hash, bytes),
     "usage" FileUsage {},
@@ -287,6 +304,7 @@ impl AdminRequest {
             | Self::Leaders
             | Self::ForgetStatus
             | Self::ImportStatus(_)
+            | Self::ImportSurvey(_)
             | Self::KeepFile(..)
             | Self::FileUsage => true,
             _ => false,

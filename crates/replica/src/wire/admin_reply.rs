@@ -4,7 +4,7 @@ use std::fmt;
 
 use chat::{
     AccountId, AccountOverview, Code, ErasurePage, ImportStatus, MessageId, PagingImpact, PagingImpacts, Reply,
-    RetryCode, RoomOverview,
+    RetryCode, RoomOverview, SurveyPage,
 };
 
 use super::admin::{AdminRequest, LeaderChange};
@@ -56,6 +56,8 @@ pub enum AdminReply {
     Forgetting(ForgetStatus),
     /// How far an import of chat history has come, and which of the queried names are already taken.
     ImportStatus(ImportStatus),
+    /// A page of what an import must not add again.
+    ImportSurvey(SurveyPage),
     /// The number of the last record of an import that has been applied.
     Imported(u64),
     /// Enough replicas store the file.
@@ -114,6 +116,7 @@ impl AdminReply {
             (AdminRequest::Lead(_), "retry") => Some(Self::NotLeader),
             (AdminRequest::ForgetStatus, "ok") => fields::parse(rest).map(Self::Forgetting),
             (AdminRequest::ImportStatus(_), "ok") => ImportStatus::parse(rest).map(Self::ImportStatus),
+            (AdminRequest::ImportSurvey(_), "ok") => SurveyPage::parse(rest).map(Self::ImportSurvey),
             (AdminRequest::Import(_), "ok") => rest.parse().ok().map(Self::Imported),
             (AdminRequest::KeepFile(..), "ok") => Some(Self::FileKept),
             (AdminRequest::FileUsage, "ok") => rest.parse().ok().map(Self::FileUsage),
@@ -171,6 +174,7 @@ impl fmt::Display for AdminReply {
             }
             Self::Forgetting(status) => f.write_str(&fields::print("ok", status)),
             Self::ImportStatus(status) => write!(f, "ok|{status}"),
+            Self::ImportSurvey(page) => write!(f, "ok|{page}"),
             Self::Imported(number) | Self::FileUsage(number) => write!(f, "ok|{number}"),
             Self::LeaderMoves | Self::FileKept => f.write_str("ok"),
             Self::NotLeader => f.write_str("retry"),

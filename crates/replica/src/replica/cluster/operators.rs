@@ -52,6 +52,7 @@ pub(crate) fn on_request(
             unreachable!("it is routed to the part that owns its subject")
         }
         AdminRequest::Import(batch) => import(cx, requests, number, batch),
+        AdminRequest::ImportSurvey(survey) => read(cx, requests, number, Query::ImportSurvey(survey)),
         AdminRequest::ImportStatus(inquiry) => read(cx, requests, number, Query::ImportStatus(inquiry)),
         AdminRequest::Account(Command::Forget) if cx.node.mode() == Mode::PrimaryBackup => {
             let code = chat::ErrCode::Forbidden.as_str().to_owned();
@@ -157,6 +158,7 @@ pub(crate) fn on_listed(cx: &mut Context, number: u64, found: Answer, applied: I
         Answer::Count { messages, last } => AdminReply::Count { messages: messages as u64, last },
         Answer::Erasable(page) => AdminReply::Erasable(page),
         Answer::PagingImpact(found) => AdminReply::PagingImpact(found),
+        Answer::ImportSurvey(page) => AdminReply::ImportSurvey(page),
         Answer::ImportStatus(status) => AdminReply::ImportStatus(status),
         Answer::Refused(code) => Reply::from(Refusal::of(code)).into(),
         _ => unreachable!("operators ask for nothing else"),

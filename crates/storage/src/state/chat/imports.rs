@@ -1,16 +1,16 @@
 //! Stores in SQLite the progress of imports, and what they record about accounts.
 
 use chat::{
-    AccountId, IMPORT_FORMAT, IdRange, ImportId, ImportProgress, ImportSettings, ImportStorage, MessageId, Millis,
-    StorageBase as _, Text,
+    AccountId, IMPORT_FORMAT, IdRange, ImportId, ImportProgress, ImportSettings, ImportStorage, ImportTrace, MessageId,
+    Millis, PAGE_RESULTS_FORMAT, StorageBase as _, Text,
 };
 use rusqlite::{Params, params};
 
 use crate::db;
 use crate::error::StorageError;
-use crate::number::{Bits, Num};
+use crate::number::{Bits, Num, numbers};
 use crate::state::StateStore;
-use crate::state::tables::rows::{BACKDATED, IMPORTED_IDS, IMPORTS, QUIET_RANGES, Table};
+use crate::state::tables::rows::{BACKDATED, IMPORT_TRACES, IMPORTED_IDS, IMPORTS, QUIET_RANGES, Table, damaged};
 
 impl StateStore {
     /// Returns the numbers of the selected rows of a table for imports, or none if the state has no such tables yet.
@@ -50,6 +50,45 @@ impl ImportStorage for StateStore {
 
     fn has_imports(&self) -> Result<bool, StorageError> {
         Ok(!self.import_cache.borrow().is_empty() || !self.import_rows(&IMPORTS, "LIMIT 1", [])?.is_empty())
+    }
+
+    fn imports(&self) -> Result<Vec<ImportId>, StorageError> {
+        let stored = self.import_rows(&IMPORTS, "", [])?.into_iter().map(|[id, ..]| ImportId(id));
+        let mut all: Vec<ImportId> = stored.chain(self.import_cache.borrow().running_id()).collect();
+        all.sort_unstable();
+        all.dedup();
+        Ok(all)
+    }
+
+    fn named_ids(&self, after: AccountId, limit: usize) -> Result<Vec<AccountId>, StorageError> {
+        let sql = "SELECT id FROM accounts WHERE id > ?1 ORDER BY id LIMIT ?2";
+        let found = numbers(&self.conn, sql, [after.0, limit as u64].map(Num::bound))?;
+        Ok(found.into_iter().map(|[id]| AccountId(id)).collect())
+    }
+
+    fn import_traces(
+        &self,
+        import: ImportId,
+        after: MessageId,
+        limit: usize,
+    ) -> Result<Vec<(MessageId, ImportTrace)>, StorageError> {
+        if self.format_version() < PAGE_RESULTS_FORMAT {
+            return Ok(Vec::new());
+        }
+        let which = "WHERE import = ?1 AND entry > ?2 ORDER BY entry LIMIT ?3";
+        let rows = self.import_rows(
+            &IMPORT_TRACES,
+            which,
+            params![Bits(import.0), Num::bound(after.0), Num::bound(limit as u64)],
+        )?;
+        let traces =
+            rows.into_iter().map(|[_, at, trace @ ..]| Some((MessageId(at), ImportTrace::from_numbers(trace)?)));
+        traces.collect::<Option<_>>().ok_or_else(|| damaged("an import has a trace of an unknown kind"))
+    }
+
+    fn insert_import_trace(&mut self, import: ImportId, at: MessageId, trace: ImportTrace) -> Result<(), StorageError> {
+        let [kind, subject, object, value] = trace.to_numbers();
+        IMPORT_TRACES.put(self.writer(), [import.0, at.0, kind, subject, object, value], [])
     }
 
     fn imported_id(&self, import: ImportId, key: &str) -> Result<Option<u64>, StorageError> {

@@ -31,6 +31,10 @@ impl ImportCache {
         self.0.is_none()
     }
 
+    pub fn running_id(&self) -> Option<ImportId> {
+        self.0.as_ref().map(|running| running.id)
+    }
+
     /// Returns the cached state of this import, if it is the running one.
     pub fn get(&mut self, import: ImportId) -> Option<&mut RunningImport> {
         self.0.as_mut().filter(|running| running.id == import)

@@ -92,6 +92,9 @@ pub(crate) const INCIDENT_RECORDS: Table<12, 4> = Table {
     columns: "id, room, owner, hash, is_resolved, resolved, named, last_step, failures, failed_round, unanswered, newest, turn, round,
               triggers, resolves",
 };
+/// Requires log format 16.
+pub(crate) const IMPORT_TRACES: Table<6, 0> =
+    Table { name: "import_traces", columns: "import, entry, kind, subject, object, value" };
 pub(crate) const PAGING_CONDITIONS: Table<4, 4> = Table {
     name: "paging_conditions",
     columns: "room, failed_at, overflow, omitted, failure, monitors, lines, mentions",

@@ -1,0 +1,16 @@
+//! Finds out what earlier imports have already brought in from the workspace of an export.
+//!
+//! Neither product's export names its workspace, and Mattermost's has no ids at all. So the evidence is the messages themselves:
+//!
+//! 1. [`inventory`] reads the cluster's names, and the time, sender and recipient of each imported message. It has them from the
+//!    [traces](chat::ImportTrace) of an import. An *untraced* import, by release 0.5.0, has only the messages that were not erased.
+//! 2. [`stamps`] puts those next to the export's *posts*, which are its messages before they are split.
+//! 3. [`matching`] decides for each import whether it is of the same workspace, and which person and chat became which account and room.
+//! 4. [`gaps`] finds the posts that an untraced import may have stored, and that were erased since.
+//! 5. [`known`] combines the results of all imports.
+
+mod gaps;
+pub(super) mod inventory;
+pub(super) mod known;
+mod matching;
+pub(super) mod stamps;
