@@ -13,6 +13,9 @@ const BROADCASTS: [&str; 3] = ["all", "channel", "here"];
 
 /// Rewrites the mentions of people, and those of channels, which begin with `channel_sign`. Code and addresses stay as they are.
 pub(in crate::import) fn convert(text: &str, channel_sign: char, find: FindName<'_>) -> String {
+    if !text.contains('@') && !text.contains(channel_sign) {
+        return text.to_owned();
+    }
     rewrite_outside_code(text, |prose| {
         prose.split_inclusive(char::is_whitespace).map(|word| convert_word(word, channel_sign, find)).collect()
     })
