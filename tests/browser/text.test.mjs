@@ -290,9 +290,10 @@ test('8 KB of any sign take some milliseconds', () => {
   for (const text of signs.flatMap((sign) => [sign.repeat(8192 / sign.length), `http://a.example/${sign.repeat(8192 / sign.length)}x`])) {
     // The best of some: the machine may be busy.
     const times = Array.from({ length: 5 }, () => {
-      const from = performance.now();
+      const from = process.cpuUsage();
       shape(text);
-      return performance.now() - from;
+      const { user, system } = process.cpuUsage(from);
+      return (user + system) / 1000;
     });
     assert.ok(Math.min(...times) < 50, `${text.slice(0, 30)}: ${times}`);
   }
