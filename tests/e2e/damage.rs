@@ -39,7 +39,6 @@ fn states_set_aside(cluster: &Cluster, id: u16) -> usize {
 /// 1. A bit of a text flips in a stopped replica's state. 2. It starts, and once showed the text as if it had been sent.
 /// 3. Another one flips while a replica serves. In the same process it derives its state again.
 #[test]
-#[ignore = "slow"]
 fn a_flipped_bit_in_the_state_is_never_shown_and_heals_by_itself() {
     let _turn = together();
     for replicas in [3, 1] {

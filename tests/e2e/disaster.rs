@@ -145,7 +145,6 @@ fn a_recovered_replica_serves_alone_refuses_old_members_and_fills_empty_ones() {
 /// A backup is made under load. First, one disk is lost, and restored from it: the replica is a new member, without the vote of the
 /// old one. Then all three disks are lost, and the backup becomes the cluster.
 #[test]
-#[ignore = "slow"]
 fn one_backup_restores_a_replica_and_then_a_cluster_with_all_acknowledged_messages() {
     let _turn = together();
     let mut cluster = three();

@@ -170,7 +170,6 @@ fn file_of(cluster: &Cluster, id: u16, hash: &str) -> PathBuf {
 }
 
 #[test]
-#[ignore = "slow"]
 fn a_flipped_bit_is_never_shown_and_the_file_comes_from_another_replica() {
     let _turn = together();
     let cluster = team();

@@ -19,7 +19,6 @@ const RACES_BEFORE_KILL: usize = 40;
 /// Two connections at different replicas send the same line under the same key at the same moment, again and again; in
 /// the middle the leader dies. Each is answered, both are told the same id, and the mailbox holds one of each.
 #[test]
-#[ignore = "slow"]
 fn two_connections_race_with_one_key_while_the_leader_dies() {
     let _turn = together();
     let mut cluster = five();

@@ -150,7 +150,6 @@ impl Watch {
 }
 
 #[test]
-#[ignore = "slow"]
 fn a_cluster_is_restarted_while_a_client_writes_and_a_second_upgrade_stops() {
     let _turn = together();
     let supervised = Supervised::start("");

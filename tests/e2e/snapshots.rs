@@ -54,7 +54,6 @@ fn is_whole_at(cluster: &Cluster, id: u16, count: usize) {
 
 /// 1. A follower stops. 2. What it lacks is cut away. 3. It comes back; so it does with an empty disk, and without its state.
 #[test]
-#[ignore = "slow"]
 fn a_replica_that_was_away_for_longer_than_the_log_reaches_comes_back_with_everything() {
     let _turn = together();
     let mut cluster = start(3, "log: { keep_entries: 1000 }");

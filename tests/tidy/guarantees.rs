@@ -9,8 +9,18 @@ pub const PAGE: &str = "docs/reference/guarantees.md";
 const SECTION: &str = "\n## Promises\n";
 
 /// The files that test the central guarantees on real replicas. A plain `cargo test` must run a test of each.
-pub const CENTRAL_TESTS: [&str; 4] =
-    ["tests/e2e/disaster.rs", "tests/e2e/failover.rs", "tests/e2e/members.rs", "tests/e2e/outages.rs"];
+pub const CENTRAL_TESTS: [&str; 10] = [
+    "tests/e2e/damage.rs",
+    "tests/e2e/disaster.rs",
+    "tests/e2e/failover.rs",
+    "tests/e2e/files.rs",
+    "tests/e2e/keys.rs",
+    "tests/e2e/members.rs",
+    "tests/e2e/oncall/visibility.rs",
+    "tests/e2e/outages.rs",
+    "tests/e2e/rolling.rs",
+    "tests/e2e/snapshots.rs",
+];
 
 /// A `Holds:` line.
 struct Claim<'s> {
