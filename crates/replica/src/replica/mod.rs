@@ -49,6 +49,7 @@ pub mod requests;
 mod routing;
 mod settings;
 mod state;
+pub mod state_writer;
 mod tasks;
 #[cfg(test)]
 mod testkit;

@@ -1,17 +1,16 @@
 //! The writers of `log.db` and `state.db`, each on its own thread.
 //!
-//! [`log_thread`] stores entries durably. [`state_thread`] passes committed entries to the [`applier`], and answers [`queries`] in between.
+//! [`log_thread`] stores entries durably. [`state_thread`] passes committed entries and queries to the [`applier`].
 //! While it is idle, its caller applies small batches itself ([`inline`]).
 
 mod applier;
-mod commit_schedule;
 mod inline;
 mod log_thread;
-mod queries;
 mod state_thread;
 
 use std::time::Duration;
 
+use plainsong_replica::replica::state_writer::DISK_FULL_PAUSE;
 use plainsong_storage::StorageError;
 
 pub use self::log_thread::start_log;
@@ -19,8 +18,6 @@ pub use self::state_thread::{StateAccess, start_state};
 
 /// The maximum number of queued jobs that join the first one in a group, and so in one transaction.
 const GROUP_MAX: usize = 1024;
-/// The pause before a write that found the disk full is tried again.
-const DISK_FULL_PAUSE: Duration = Duration::from_millis(250);
 /// How long a store is idle before it frees most of the memory that a burst has filled.
 const REST_AFTER: Duration = Duration::from_secs(10);
 

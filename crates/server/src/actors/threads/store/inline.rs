@@ -37,31 +37,19 @@ impl Applier {
     /// thread handles next.
     pub(super) fn apply_inline(&mut self, entries: &[Entry]) -> Option<StateEvent> {
         let begun = Instant::now();
-        if begun < self.inline_allowed_at
-            || self.has_given_up
-            || self.schedule.is_postponed()
-            || self.failed.is_some()
-            || !self.affects_few_messages(entries)
-        {
+        if begun < self.inline_allowed_at || !self.writer.can_apply_inline() || !self.affects_few_messages(entries) {
             return None;
         }
-        match self.open_transaction().and_then(|()| self.apply(entries)) {
-            Ok(updates) => {
-                self.record_applied(entries.to_vec());
-                self.record_applied_inline(begun.elapsed());
-                Some(updates)
-            }
-            Err(error) => {
-                self.failed = Some(error);
-                None
-            }
-        }
+        let updates = self.writer.apply_inline(&mut self.backend, entries)?;
+        self.record_applied_inline(begun.elapsed());
+        Some(updates)
     }
 
     /// Returns whether the entries change few enough messages to be applied inline (on the caller's thread). On an
     /// error it returns `false`, and leaves the error to the state's own thread.
     pub(super) fn affects_few_messages(&self, entries: &[Entry]) -> bool {
-        let counts = entries.iter().map(|entry| machine::affected_messages_max(&self.store, entry).unwrap_or(u64::MAX));
+        let counts =
+            entries.iter().map(|entry| machine::affected_messages_max(&self.backend.store, entry).unwrap_or(u64::MAX));
         counts.fold(0, u64::saturating_add) <= INLINE_MESSAGES_MAX
     }
 

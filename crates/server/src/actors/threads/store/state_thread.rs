@@ -5,14 +5,14 @@ use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use plainsong_consensus::{Boot, Entry, Member};
 use plainsong_replica::replica::events::{Event, StateEvent, StateJob};
-use plainsong_replica::replica::fair_use::query_queue::QueryQueue;
+use plainsong_replica::replica::state_writer::StateWriter;
 use plainsong_storage::StateStore;
 
-use super::applier::Applier;
+use super::applier::{Applier, SqliteBackend};
 use super::{GROUP_MAX, REST_AFTER, inline};
 use crate::actors::envelope::ActorSender;
 use crate::actors::threads::checkpoint::CheckpointThread;
@@ -20,6 +20,7 @@ use crate::actors::threads::disk_reads::DiskReads;
 use crate::actors::threads::disk_space::DiskSpace;
 use crate::actors::threads::matcher::Matcher;
 use crate::actors::threads::worker::{Worker, next_job};
+use crate::memory;
 
 /// A handle for applying entries to the state and querying it. Dropping it ends the state's thread once its queue is empty.
 pub struct StateAccess {
@@ -54,7 +55,7 @@ impl StateAccess {
             return None;
         }
         let mut applier = self.applier.try_lock().ok()?;
-        let was_clean = applier.schedule.due_at().is_none();
+        let was_clean = applier.writer.is_committed();
         let updates = applier.apply_inline(entries)?;
         if was_clean {
             // The thread cannot have ended, because it holds the queue until this handle is dropped.
@@ -75,7 +76,9 @@ pub fn start_state(
     to: ActorSender<Event>,
 ) -> io::Result<(StateAccess, JoinHandle<()>)> {
     let copier = CheckpointThread::start(store.wal_copier().map_err(io::Error::other)?, to.clone())?;
-    let applier = Arc::new(Mutex::new(Applier::new(store, me, boot, space, matcher, copier, to)));
+    let backend = SqliteBackend { matcher, copier, store, me, boot, space, to };
+    let applier =
+        Arc::new(Mutex::new(Applier { writer: StateWriter::default(), backend, inline_allowed_at: Instant::now() }));
     let threads = Arc::clone(&applier);
     let Worker { jobs, thread } = Worker::start("state-store", move |queue| run_state(&threads, &queue))?;
     Ok((StateAccess { applier, jobs }, thread))
@@ -83,60 +86,39 @@ pub fn start_state(
 
 fn run_state(applier: &Mutex<Applier>, queue: &Receiver<Option<StateJob>>) {
     let lock = || applier.lock().expect("no thread panics while it holds this: a panic aborts");
-    let mut queries = QueryQueue::default();
     let mut disk_reads = DiskReads::default();
     let mut is_resting = false;
     loop {
-        let commit_at = lock().schedule.due_at();
-        let first = match (queries.due_in(Instant::now()), commit_at) {
-            (Some(wait), _) => Ok(queue.recv_timeout(wait).ok().flatten()),
-            (None, None) if !is_resting => queue.recv_timeout(REST_AFTER),
-            (None, _) => next_job(queue, commit_at),
+        let turn_at = lock().writer.next_turn_at(Instant::now());
+        let first = match turn_at {
+            None if !is_resting => queue.recv_timeout(REST_AFTER),
+            _ => next_job(queue, turn_at),
         };
-        let mut applier = lock();
-        is_resting = matches!(first, Err(RecvTimeoutError::Timeout)) && commit_at.is_none();
-        let should_continue = match first {
+        let Applier { writer, backend, .. } = &mut *lock();
+        is_resting = matches!(first, Err(RecvTimeoutError::Timeout)) && turn_at.is_none();
+        let result = match first {
             Ok(first) => {
-                let arrived = std::iter::once(first).chain(queue.try_iter().take(GROUP_MAX)).flatten();
-                run_turn(&mut applier, &mut queries, arrived)
+                writer.run_turn(backend, std::iter::once(first).chain(queue.try_iter().take(GROUP_MAX)).flatten())
             }
-            Err(RecvTimeoutError::Timeout) if is_resting => applier.release_memory(),
-            Err(RecvTimeoutError::Timeout) => applier.commit_if_due(),
+            Err(RecvTimeoutError::Timeout) if is_resting => {
+                let released = writer.retry_while_disk_full(backend, |_, backend| backend.store.release_memory());
+                memory::release_to_os();
+                released
+            }
+            Err(RecvTimeoutError::Timeout) => writer.run_turn(backend, queue.try_iter().take(GROUP_MAX).flatten()),
             Err(RecvTimeoutError::Disconnected) => {
-                applier.commit();
+                // What cannot be committed now is derived from the log at the next start.
+                let _ = writer.commit(backend);
                 return;
             }
         };
-        if !should_continue {
+        if result.is_err() {
             break;
         }
         if disk_reads.any() {
-            applier.to.do_send(Event::StateNeededDisk);
+            backend.to.do_send(Event::StateNeededDisk);
         }
     }
     // The Replicator may not know yet that this thread has given up, so its jobs are discarded.
     while queue.recv().is_ok() {}
-}
-
-/// Applies the entries that have arrived, answers some queries, and commits if that is due. Returns whether the thread should continue.
-fn run_turn(applier: &mut Applier, queries: &mut QueryQueue, arrived: impl Iterator<Item = StateJob>) -> bool {
-    let mut jobs = Vec::new();
-    for job in arrived {
-        match job {
-            StateJob::Query(query) => queries.push(query),
-            job => jobs.push(job),
-        }
-    }
-    if !jobs.is_empty() {
-        let began_at = Instant::now();
-        if !applier.group(jobs) {
-            return false;
-        }
-        queries.record_applying(began_at, Instant::now());
-    }
-    let is_query_due = queries.due_in(Instant::now()) == Some(Duration::ZERO);
-    if is_query_due && !applier.answer(queries) {
-        return false;
-    }
-    applier.commit_if_due()
 }

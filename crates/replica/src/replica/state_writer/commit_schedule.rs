@@ -33,10 +33,16 @@ pub(super) struct CommitSchedule {
     percent: u8,
 }
 
+impl Default for CommitSchedule {
+    fn default() -> Self {
+        Self::with_percent(100)
+    }
+}
+
 impl CommitSchedule {
-    /// Creates the schedule of an empty transaction, with random limits.
-    pub(super) fn new() -> Self {
-        Self::with_percent(fastrand::u8(50..=100))
+    /// Creates the schedule of an empty transaction, whose limits depend on a random number.
+    pub(super) fn new(random: u64) -> Self {
+        Self::with_percent(50 + (random % 51) as u8)
     }
 
     fn with_percent(percent: u8) -> Self {
@@ -88,7 +94,7 @@ mod tests {
     #[test]
     fn a_quiet_transaction_is_committed_soon_after_its_first_entry() {
         let start = Instant::now();
-        let mut schedule = CommitSchedule::new();
+        let mut schedule = CommitSchedule::default();
         assert!(!schedule.is_due(start + 1_000 * QUIET_INTERVAL), "there is nothing to commit");
         schedule.record_applied(100, start);
         schedule.record_applied(BUSY_BYTES - 101, start + 150 * MS);
@@ -114,7 +120,7 @@ mod tests {
     #[test]
     fn a_postponed_commit_keeps_its_time_until_too_many_entries_are_uncommitted() {
         let start = Instant::now();
-        let mut schedule = CommitSchedule::new();
+        let mut schedule = CommitSchedule::default();
         schedule.record_applied(100, start);
         assert!(schedule.try_postpone(start + 10 * MS));
         schedule.record_applied(BYTES_MAX, start);
