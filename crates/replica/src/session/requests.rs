@@ -50,6 +50,15 @@ fn parse_proxy_header(line: &str, proxy: IpAddr) -> Option<IpAddr> {
     }
 }
 
+/// Returns what is needed to refuse a line without parsing it: its key, and whether it tries to log in.
+fn inspect(item: &LineItem) -> (Option<Key>, bool) {
+    match item {
+        LineItem::Line(line) => (requests::key(line), requests::is_login_attempt(line.as_bytes())),
+        LineItem::TooLong { is_login_attempt } | LineItem::NotUtf8 { is_login_attempt } => (None, *is_login_attempt),
+        LineItem::Http => (None, false),
+    }
+}
+
 impl SessionCore {
     /// Starts as many of the buffered requests as the limits allow.
     pub(super) fn begin_requests(&mut self) {
@@ -234,13 +243,7 @@ impl SessionCore {
 
     /// Refuses a line with `reply`. Returns `false` if there is no room to queue the reply, like [`SessionCore::answer_now`].
     pub(super) fn refuse(&mut self, item: &LineItem, reply: &Reply<'_>) -> bool {
-        let (key, is_login_attempt) = match item {
-            LineItem::Line(line) => (requests::key(line), requests::is_login_attempt(line.as_bytes())),
-            LineItem::TooLong { is_login_attempt } | LineItem::NotUtf8 { is_login_attempt } => {
-                (None, *is_login_attempt)
-            }
-            LineItem::Http => (None, false),
-        };
+        let (key, is_login_attempt) = inspect(item);
         if is_login_attempt && self.principal.is_some() {
             self.refuse_login(key.as_ref(), reply);
             return true;
@@ -279,10 +282,11 @@ impl SessionCore {
     pub(super) fn refuse_lines(&mut self) -> bool {
         while self.has_room_for_request() {
             let Some((_, item)) = self.input.next(self.now) else { return true };
-            let key = match &item {
-                LineItem::Line(line) => requests::key(line),
-                _ => None,
-            };
+            let (key, is_login_attempt) = inspect(&item);
+            if is_login_attempt {
+                // The reply does not wait for the replica to confirm this, because no later request is started.
+                self.leave();
+            }
             let reply = Reply::retry(RetryCode::Draining, "this replica is shutting down; try another one");
             self.answer_now(key.as_ref(), &reply, &[]);
         }
