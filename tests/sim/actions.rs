@@ -49,6 +49,7 @@ impl World {
                 }
             }
             Action::Answer(number, answer) => {
+                self.on_operator_answer(number, &answer);
                 let asked = self.admin_requests.extract_if(.., |request| request.number == number).next()?;
                 if let ChangeVerdict::Done(at) = answer.verdict {
                     self.checkers.ledger.check_change_done(&asked.change, at);

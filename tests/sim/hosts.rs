@@ -8,7 +8,7 @@ use std::time::Duration;
 use chat::Quota;
 use fastrand::Rng;
 use plainsong_consensus::mode::Core;
-use plainsong_consensus::{Address, Boot, ClusterId, Incarnation, Index, Member, ReplicaId, Run, Settings, Snapshot};
+use plainsong_consensus::{Address, ClusterId, Incarnation, Index, Member, ReplicaId, Run, Settings, Snapshot};
 use plainsong_replica::machine::{self, MachineStorage, MapMachine};
 use plainsong_replica::replica::events::{Event as ReplicaEvent, LogJob};
 use plainsong_replica::wire::admin::Addresses;
@@ -87,7 +87,11 @@ impl Host {
             disk: Disk::blank(member(host, rng.u64(1..))),
             saved: MapMachine::new(),
             base_state: None,
-            quota: if scenario.on_call.is_some() { draw_on_call_quota(rng) } else { draw_quota(rng) },
+            quota: match scenario.on_call {
+                Some(_) => draw_on_call_quota(rng),
+                None if scenario.team => Quota { accounts: rng.bool().then(|| rng.u64(12..30)), ..draw_quota(rng) },
+                None => draw_quota(rng),
+            },
             snapshot: None,
             outgoing: None,
             fetching: None,
@@ -246,8 +250,9 @@ impl World {
         }
     }
 
-    /// Ends the process after writing all its queued log jobs.
+    /// Ends the process after writing all its queued log jobs, and committing its state.
     pub fn end_process_cleanly(&mut self, host: usize) {
+        self.commit_state(host);
         self.end_process(host, self.hosts[host].stores.log.len());
     }
 
@@ -258,8 +263,11 @@ impl World {
         let under_way = stores.log_group.min(stores.log.len());
         let text = format!("{} dies; {kept} of the {under_way} jobs under way reached its disk", replica.me);
         self.note(|| text);
+        let committed = stores.thread.committed.0;
+        let synced = self.hosts[host].saved.applied().0;
+        let surviving = if self.rng.bool() { committed } else { self.rng.u64(synced..=committed.max(synced)) };
         // This must precede the writes below, which may remove entries that the state has applied.
-        self.save_state(host, stores.state.applied());
+        self.save_state(host, Index(surviving));
         for job in stores.log.iter().take(kept) {
             if let LogJob::Persist(batch) = job {
                 self.hosts[host].disk.write(batch);
@@ -290,16 +298,11 @@ impl World {
         self.disconnect_terminals_of(host);
     }
 
-    /// Advances the durable state to a random index up to `applied`, using the entries on the disk.
-    fn save_state(&mut self, host: usize, applied: Index) {
+    /// Advances the durable state to an index, using the entries on the disk.
+    pub fn save_state(&mut self, host: usize, until: Index) {
         let Host { disk, saved, .. } = &mut self.hosts[host];
-        let until = if self.rng.bool() {
-            applied.0
-        } else {
-            self.rng.u64(saved.applied().0..=applied.0.max(saved.applied().0))
-        };
         let mut effects = Vec::new();
-        while saved.applied().0 < until {
+        while saved.applied() < until {
             let Some(entry) = disk.entry(saved.applied().next()) else { break };
             let Ok(_) = machine::apply(saved, entry, &mut effects);
             effects.clear();
@@ -483,6 +486,3 @@ impl World {
 fn member(host: usize, incarnation: u64) -> Member {
     Member { id: id(host), incarnation: Incarnation(incarnation) }
 }
-
-/// A boot of a member.
-pub type MemberBoot = (Member, Boot);

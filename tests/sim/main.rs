@@ -14,7 +14,7 @@ mod tier;
 use plainsong_consensus::Mode;
 use sim::faults::Fault;
 use sim::run::{Summary, add, run, run_scenario};
-use sim::scenario::{FORGET_FROM, ON_CALL_FROM, PRIMARY_BACKUP_FROM, Scenario};
+use sim::scenario::{FORGET_FROM, ON_CALL_FROM, PRIMARY_BACKUP_FROM, Scenario, TEAM_INTERVAL};
 use sim::seeds::{capture_panics, regression_seeds, replay_command, try_seed};
 use sim::sites::Sites;
 use sim::trace::Trace;
@@ -26,7 +26,7 @@ const SEEDS: u64 = 300;
 const SEEDS_QUICK: u64 = 4;
 /// Number of seeds in the mode `primary-backup`.
 const SEEDS_WITH_VIEWS: u64 = 150;
-const SEEDS_WITH_VIEWS_QUICK: u64 = 4;
+const SEEDS_WITH_VIEWS_QUICK: u64 = 8;
 /// Number of seeds in which all hosts get new addresses.
 const SEEDS_WITH_MOVES: u64 = 50;
 /// Number of additional seeds with Web Push.
@@ -37,6 +37,8 @@ const SEEDS_WITH_SITES: u64 = 40;
 const SEEDS_WITH_LEADER_MOVES: u64 = 12;
 /// Number of seeds with on-call paging. A quarter of them are in the mode `primary-backup`.
 const SEEDS_WITH_ON_CALL: u64 = 48;
+/// Number of seeds with a team.
+const SEEDS_WITH_TEAMS: u64 = 24;
 /// Number of seeds with `plainsong forget`.
 const SEEDS_WITH_FORGETTING: u64 = 48;
 
@@ -66,7 +68,7 @@ fn first_seed() -> u64 {
 }
 
 /// The minimum average of each count per world. Without it, worlds in which nothing happens would pass.
-const MINIMUM_ACTIVITY: [(&str, f64); 9] = [
+const MINIMUM_ACTIVITY: [(&str, f64); 11] = [
     ("simulated", 10.0 * SECOND as f64),
     ("events", 1_000.0),
     ("committed", 100.0),
@@ -78,6 +80,9 @@ const MINIMUM_ACTIVITY: [(&str, f64); 9] = [
     // One world in eight has files.
     ("files", 0.25),
     ("histories", 0.001),
+    // Only a full disk causes these.
+    ("rollbacks", 0.05),
+    ("postponed_commits", 0.01),
 ];
 
 fn check_seeds(seeds: std::ops::Range<u64>) {
@@ -86,7 +91,9 @@ fn check_seeds(seeds: std::ops::Range<u64>) {
     let all = run_all(seeds);
     println!("{all:?}");
     // The quick tier runs too few worlds to require the rare events.
-    let is_too_low = |(name, least): &&(&str, f64)| (all[*name] as f64) < least * count && runs(*least > 1.0, true);
+    let is_too_low = |(name, least): &&(&str, f64)| {
+        (all.get(*name).copied().unwrap_or(0) as f64) < least * count && runs(*least > 1.0, true)
+    };
     let too_low: Vec<_> = MINIMUM_ACTIVITY.iter().filter(is_too_low).collect();
     assert!(too_low.is_empty(), "too little activity: {too_low:?}");
 }
@@ -112,6 +119,53 @@ fn invariants_hold_while_replicas_forget() {
     let all = run_all(first..first + count);
     println!("{all:?}");
     assert!(all["turns"] >= 3 * count, "too few turns: {all:?}");
+}
+
+/// The minimum average of each case per world with a team.
+const MINIMUM_TEAM_ACTIVITY: [(&str, f64); 12] = [
+    ("pinned", 0.5),
+    ("unpinned", 0.04),
+    ("used_invitations", 0.5),
+    ("used_resets", 0.1),
+    ("revoked_links", 0.5),
+    ("erased_by_admins", 0.25),
+    ("appointed_owners", 0.5),
+    ("closed_accounts", 0.04),
+    ("erased_by_the_operator", 3.0),
+    ("imported_messages", 5.0),
+    ("skipped_import_records", 5.0),
+    ("finished_imports", 0.5),
+];
+
+fn team_seeds(first: u64, count: u64) -> impl Iterator<Item = u64> {
+    (first..).filter(|seed| seed.is_multiple_of(TEAM_INTERVAL)).take(count as usize)
+}
+
+#[test]
+#[ignore = "slow"]
+fn invariants_hold_with_admins_links_imports_and_erasures() {
+    let all = run_all(team_seeds(first_seed() + SEEDS, SEEDS_WITH_TEAMS));
+    let seen = |name: &str| all.get(name).copied().unwrap_or(0) as f64 / SEEDS_WITH_TEAMS as f64;
+    let too_low: Vec<_> = MINIMUM_TEAM_ACTIVITY.iter().filter(|(name, least)| seen(name) < *least).collect();
+    println!("{all:?}\ntoo little activity: {too_low:?}");
+    assert!(too_low.is_empty());
+}
+
+/// A request that is always refused would test nothing, so each must be answered with `ok`.
+#[test]
+#[ignore = "slow"]
+fn terminals_send_every_request_of_the_table() {
+    let name_of = |help: String| help.split('|').nth(1).expect("a name follows the number").to_owned();
+    let mut missing: Vec<String> = chat::requests::help_lines().map(name_of).collect();
+    for seed in on_call_seeds(1, 3).chain(team_seeds(1, 2 * SEEDS_WITH_TEAMS)) {
+        let summary = run_all(std::iter::once(seed));
+        missing.retain(|name| !summary.contains_key(&format!("ok_{name}")));
+        if missing.is_empty() {
+            break;
+        }
+    }
+    println!("requests that no terminal has sent with success: {missing:?}; see tests/sim/terminals");
+    assert!(missing.is_empty());
 }
 
 /// The minimum average of each on-call case per world.

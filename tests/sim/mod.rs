@@ -1,8 +1,8 @@
 //! A deterministic simulation of a whole cluster in one thread. One seed drives the time, the network, the disks and the clients.
 //!
 //! The run of one seed is called a *world*. It runs the production code of [`plainsong_replica::replica`], the consensus core, the
-//! election timers, the heartbeats, the state machine and the chat's rules. Some worlds also encode and decode the lines between
-//! replicas. Time, sockets, disks, processes and clients are simulated.
+//! election timers, the heartbeats, the state's commits and queries, the state machine and the chat's rules. Some worlds also encode and
+//! decode the lines between replicas. Time, sockets, disks, processes and clients are simulated.
 //!
 //! To study the simulator, read [`run`] (the phases of a run), then [`world`] (the event queue), [`faults`] and [`checkers`].
 //!
@@ -15,6 +15,9 @@
 //!
 //! There are two kinds of clients. [`clients`] send what a session would send. [`terminals`] type lines into real session cores, over
 //! sockets whose kernels accept and acknowledge bytes at random.
+//!
+//! A third of the worlds without on-call paging have a *team*: terminals also use profiles, pins, admins and links, and an [`operator`]
+//! manages accounts, erases messages and imports history.
 //!
 //! In some worlds the hosts are at distant [`sites`], with thin links and cuts that last.
 //!
@@ -43,6 +46,7 @@ mod net;
 #[cfg(test)]
 mod networks;
 mod oncall;
+mod operator;
 mod process;
 mod push;
 pub mod run;
@@ -50,6 +54,7 @@ pub mod scenario;
 pub mod seeds;
 pub mod sites;
 mod snapshots;
+mod state_thread;
 mod stores;
 #[cfg(test)]
 mod survives;

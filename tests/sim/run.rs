@@ -115,6 +115,8 @@ pub fn run_scenario(seed: u64, scenario: Option<Scenario>, trace: Trace) -> (Sum
     ];
     let mut summary: Summary = counts.map(|(name, count)| (name.to_owned(), count)).into();
     add(&mut summary, world.checkers.paging.counts.clone());
+    summary.extend(model.counts.iter().map(|(case, count)| ((*case).to_owned(), *count)));
+    summary.extend(world.checkers.deliveries.succeeded.iter().map(|(op, count)| (format!("ok_{op}"), *count)));
     world.note(|| format!("{summary:?}"));
     (summary, world.trace)
 }
@@ -185,6 +187,9 @@ fn check_each_replica_serves(world: &mut World) {
 fn check_redelivery(world: &mut World) {
     let at = world.checkers.ledger.committed();
     for (name, account) in world.terminal_accounts() {
+        if world.checkers.model.rooms.is_suspended(account) {
+            continue;
+        }
         let waiting: Vec<u64> = world.checkers.model.undelivered(account, at).map(|mail| mail.id).collect();
         let host = world.rng.usize(0..world.scenario.hosts);
         world.read_undelivered(host, &name);

@@ -66,6 +66,8 @@ pub struct Scenario {
     pub pushes: bool,
     /// The parameters of on-call paging, if terminals use it.
     pub on_call: Option<OnCall>,
+    /// Whether terminals use profiles, pins, admins and links, while an operator manages accounts, erases and imports.
+    pub team: bool,
     /// Whether an operator sometimes runs `plainsong forget`.
     pub forgets: bool,
     /// The value of `log.forget_days`.
@@ -79,6 +81,9 @@ pub struct Scenario {
     /// The cluster's replication mode.
     pub mode: Mode,
 }
+
+/// The worlds of the multiples of this number have a team.
+pub const TEAM_INTERVAL: u64 = 3;
 
 /// The first seed whose world has `plainsong forget`. The range ends at [`PRIMARY_BACKUP_FROM`].
 pub const FORGET_FROM: u64 = 1 << 40;
@@ -128,6 +133,7 @@ impl Scenario {
             files: false,
             pushes: false,
             on_call: None,
+            team: false,
             forgets: false,
             forget_interval: None,
             leader_moves: false,
@@ -164,6 +170,14 @@ impl Scenario {
             leader_moves: rng.u8(..8) == 0,
             ..self
         }
+    }
+
+    /// Adds a team to every third world without on-call paging. Its older release has admins and imports, but the earlier rules for rooms.
+    pub fn with_team_of(self, seed: u64) -> Self {
+        if seed >= ON_CALL_FROM || !seed.is_multiple_of(TEAM_INTERVAL) {
+            return self;
+        }
+        Self { team: true, older_format: Format(15), ..self }
     }
 
     /// Adds `plainsong forget` if the seed is in that range. A round of turns takes some seconds, so the world lasts longer.
@@ -213,6 +227,7 @@ impl Scenario {
             files: false,
             pushes: false,
             on_call: None,
+            team: false,
             forgets: false,
             forget_interval: None,
             leader_moves: false,

@@ -1,25 +1,18 @@
-//! Simulates the two storage threads. The log's thread commits groups of jobs with one fsync each, and the state's thread applies
-//! entries and answers queries.
+//! Simulates the log's thread, which commits groups of jobs with one fsync each.
 
 use std::collections::VecDeque;
-use std::time::Duration;
 
-use plainsong_consensus::Entry;
 use plainsong_replica::machine::{MachineStorage, MapMachine};
-use plainsong_replica::replica::applying;
-use plainsong_replica::replica::events::{Event as ReplicaEvent, LogJob, StateEvent, StateJob};
-use plainsong_replica::replica::fair_use::fair_queue::{FairQueue, micros};
+use plainsong_replica::replica::events::{Event as ReplicaEvent, LogJob};
 
-use super::checkers::check_incident_events;
-use super::hosts::Host;
-use super::upgrades::check_formats;
-use super::world::{Event, MS, Time, World, id};
+use super::state_thread::StateThread;
+use super::world::{Event, MS, World, id};
 
 const DISK_FULL_PAUSE: u64 = 250 * MS;
 const SPACE_CHECK_INTERVAL: u64 = 1_000 * MS;
 /// The maximum number of transactions that fit in the reserve of a full disk.
 const RESERVE_MAX: u64 = 40;
-const HANG_CHECK_INTERVAL: u64 = 50 * MS;
+pub const HANG_CHECK_INTERVAL: u64 = 50 * MS;
 
 /// The job queues of the storage threads, and the state in memory.
 #[derive(Default)]
@@ -30,14 +23,16 @@ pub struct Stores {
     full: bool,
     /// The number of transactions that still fit in the reserve of a full disk.
     reserve: u64,
+    /// The state with all applied entries, whether or not they are committed.
     pub state: MapMachine,
-    pub state_jobs: VecDeque<StateJob>,
-    pub state_busy: bool,
+    pub thread: StateThread,
 }
 
 impl Stores {
     pub fn new(state: MapMachine) -> Self {
-        Self { state, ..Self::default() }
+        let mut thread = StateThread::default();
+        thread.committed = state.applied();
+        Self { state, thread, ..Self::default() }
     }
 }
 
@@ -148,124 +143,4 @@ impl World {
             }
         }
     }
-
-    // --- the state -------------------------------------------------------------------------------------------
-
-    pub fn submit_state_job(&mut self, host: usize, life: u64, job: StateJob) {
-        if let StateJob::Apply(entries) = &job {
-            self.checkers.ledger.check_applied(&self.hosts[host].disk, entries);
-        }
-        let stores = &mut self.hosts[host].stores;
-        stores.state_jobs.push_back(job);
-        if !stores.state_busy {
-            stores.state_busy = true;
-            let latency = self.rng.u64(20..self.scenario.apply_max);
-            self.after(latency, Event::StateDone { host, life });
-        }
-    }
-
-    /// Applies entries on the serving thread, or at random hands them to the state's thread. That thread must be idle.
-    pub fn apply_at_once(&mut self, host: usize, life: u64, entries: Vec<Entry>) -> Option<StateEvent> {
-        let is_quick = self.rng.bool();
-        let formats = self.formats(host);
-        let Host { stores, disk, replica, .. } = &mut self.hosts[host];
-        assert!(stores.state_jobs.is_empty() && !stores.state_busy, "the state has not answered all that it was asked");
-        if !is_quick {
-            self.submit_state_job(host, life, StateJob::Apply(entries));
-            return None;
-        }
-        let process = replica.as_ref().expect("it runs");
-        let me = (process.me, process.run.boot);
-        self.checkers.ledger.check_applied(disk, &entries);
-        check_formats(formats, stores.state.format(), &entries);
-        Some(apply(&mut self.checkers, &mut stores.state, host, me, &entries))
-    }
-
-    /// Returns how much longer a read of the state must wait for a hung disk.
-    pub fn state_read_delay(&self, host: usize) -> Time {
-        let until = if self.scenario.large_state { self.hosts[host].hung_disk_until } else { 0 };
-        until.saturating_sub(self.now).min(HANG_CHECK_INTERVAL)
-    }
-
-    pub fn state_done(&mut self, host: usize, life: u64) {
-        let hangs = self.state_read_delay(host);
-        if hangs > 0 {
-            self.after(hangs, Event::StateDone { host, life });
-            return;
-        }
-        let Some(replica) = self.replica(host, life) else { return };
-        let me = (replica.me, replica.run.boot);
-        let count = self.hosts[host].stores.state_jobs.len();
-        let count = self.rng.usize(1..=count);
-        let jobs: Vec<StateJob> = self.hosts[host].stores.state_jobs.drain(..count).collect();
-        let is_large = self.scenario.large_state;
-        let is_full = is_large && self.hosts[host].full_disk_until > self.now;
-        let mut events = Vec::with_capacity(jobs.len());
-        let mut queries = FairQueue::default();
-        for job in jobs {
-            if let StateJob::Sync = job {
-                let machine = &mut self.hosts[host];
-                if is_full {
-                    machine.stores.state_jobs.push_back(job);
-                    continue;
-                }
-                // What is synced outlasts every crash from here on.
-                machine.saved = machine.stores.state.clone();
-                events.push(StateEvent::Synced(machine.saved.applied()));
-                continue;
-            }
-            let formats = self.formats(host);
-            let stores = &mut self.hosts[host].stores;
-            if let StateJob::Apply(entries) = &job {
-                check_formats(formats, stores.state.format(), entries);
-            }
-            match job {
-                StateJob::Apply(entries) => {
-                    events.push(apply(&mut self.checkers, &mut stores.state, host, me, &entries))
-                }
-                StateJob::Query(asked) => queries.push(asked.user, 1, asked),
-                StateJob::Sync => unreachable!("done above"),
-            }
-        }
-        let stores = &mut self.hosts[host].stores;
-        while let Some((user, asked)) = queries.pop() {
-            let Ok(answer) = chat::answer(stores.state.chat(), &asked.query);
-            queries.charge(user, micros(time_of(asked.number)));
-            events.push(StateEvent::Answer(asked.number, answer, stores.state.applied()));
-        }
-        stores.state_busy = !stores.state_jobs.is_empty();
-        if stores.state_busy {
-            let is_put_off = stores.state_jobs.iter().all(|job| matches!(job, StateJob::Sync));
-            let latency = if is_put_off { DISK_FULL_PAUSE } else { self.rng.u64(20..self.scenario.apply_max) };
-            self.after(latency, Event::StateDone { host, life });
-        }
-        let has_read = is_large && events.iter().any(|one| matches!(one, StateEvent::Answer(..)));
-        self.post(host, life, ReplicaEvent::State(events));
-        if has_read && self.rng.bool() {
-            self.post(host, life, ReplicaEvent::StateNeededDisk);
-        }
-    }
-}
-
-fn apply(
-    checkers: &mut super::checkers::Checkers,
-    state: &mut MapMachine,
-    host: usize,
-    me: super::hosts::MemberBoot,
-    entries: &[Entry],
-) -> StateEvent {
-    let Ok(event) = applying::apply(state, me, entries, |state, entry, applied| {
-        checkers.on_applied(host, entry.index, applied, state.digest());
-        time_of(entry.index.0)
-    });
-    if let (StateEvent::Applied { effects, .. }, Some(first), Some(last)) = (&event, entries.first(), entries.last()) {
-        let model = &checkers.model;
-        check_incident_events(model, model.id_at(first.index), model.id_at(last.index), effects);
-    }
-    event
-}
-
-/// Returns the simulated duration of the entry or query with this number. A few take very long.
-fn time_of(number: u64) -> Duration {
-    Duration::from_micros(if number.is_multiple_of(97) { 30_000 } else { number % 13 })
 }

@@ -5,7 +5,10 @@
 //! reading, and disconnect at any time. [`Conversation`] checks what each connection receives.
 
 mod paging;
+#[cfg(test)]
+mod scenarios;
 mod script;
+mod team;
 mod typing;
 
 use std::collections::VecDeque;
@@ -27,6 +30,8 @@ use super::world::{Event, MS, SECOND, Time, World};
 const SESSIONS_FROM: u64 = 1 << 40;
 /// The accounts of terminals. Clients never log in to them. Only worlds with on-call paging use more than the first three.
 const ACCOUNTS: [&str; 5] = ["pat", "pim", "poe", "pru", "pax"];
+/// The first letter of those accounts and of invited and imported ones, and of no account of a client.
+const ACCOUNT_PREFIX: char = 'p';
 /// The rooms of terminals. Most worlds use only the first two.
 const ROOMS: [&str; 6] = ["#ops", "#dev", "#lab", "#pub", "#hq", "#zoo"];
 const TERMINALS: usize = 5;
@@ -135,7 +140,7 @@ pub fn is_terminal_session(session: SessionId) -> bool {
 
 /// Returns whether terminals use the account with this name.
 pub fn is_terminal_account(name: &Name) -> bool {
-    ACCOUNTS.contains(&name.as_str())
+    name.as_str().starts_with(ACCOUNT_PREFIX)
 }
 
 fn session_config() -> SessionConfig {
@@ -339,6 +344,9 @@ impl World {
             {
                 *ticket = Some((account, given.to_owned()));
             }
+            if text.starts_with("ok|admin|invite|") || text.starts_with("ok|admin|reset|") {
+                self.link_tokens.extend(text.rsplit('|').next().map(str::to_owned));
+            }
             connection.checked += length + 1;
             connection.since = self.now;
         }
@@ -528,7 +536,7 @@ impl World {
 
     /// Returns the existing accounts of terminals.
     pub fn terminal_accounts(&self) -> Vec<(String, u64)> {
-        let living = self.checkers.model.living().filter(|(name, _)| ACCOUNTS.contains(name));
+        let living = self.checkers.model.living().filter(|(name, _)| name.starts_with(ACCOUNT_PREFIX));
         living.map(|(name, account)| (name.to_owned(), account)).collect()
     }
 

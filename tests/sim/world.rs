@@ -17,11 +17,13 @@ use plainsong_replica::session::messages::{SessionId, SessionUpdate};
 
 use super::checkers::{Checkers, ensure};
 use super::clients::Client;
+use super::faults::Fault;
 use super::forgetting::Turn;
 use super::hosts::Host;
 use super::members::AdminRequest;
 use super::net::{Net, Wire};
 use super::oncall::ChannelEnd;
+use super::operator::Operator;
 use super::push::PushService;
 use super::scenario::Scenario;
 use super::sites::{Sites, Traffic};
@@ -50,7 +52,7 @@ pub enum Event {
     Post { host: usize, life: u64, mail: Box<events::Event> },
     LogDone { host: usize, life: u64 },
     CheckDiskSpace { host: usize, life: u64 },
-    StateDone { host: usize, life: u64 },
+    StateTurn { host: usize, life: u64 },
     FileJob { host: usize, life: u64, job: Box<events::FileJob> },
     PageEnded { host: usize, life: u64, page: PageId, result: ChannelEnd },
     SnapshotReady { host: usize, life: u64 },
@@ -74,6 +76,7 @@ pub enum Event {
     PagingFault,
     Removal,
     Forget,
+    Operator,
     AskToJoin { host: usize, life: u64 },
     Watch,
 }
@@ -128,6 +131,9 @@ pub struct World {
     pub sessions: u64,
     /// Membership changes that were requested and are not answered yet.
     pub admin_requests: Vec<AdminRequest>,
+    pub operator: Operator,
+    /// The tokens of all links that terminals were given.
+    pub link_tokens: Vec<String>,
     /// The turns to forget that have begun.
     pub turns: Vec<Turn>,
     /// How often all replicas were given new addresses.
@@ -168,11 +174,13 @@ impl World {
             ..drawn
         }
         .with_on_call_of(seed)
+        .with_team_of(seed)
         .with_forgetting_of(seed)
         .in_mode_of(seed);
         let scenario = scenario.unwrap_or(drawn);
         let mut checkers = Checkers::default();
         checkers.mode = scenario.mode;
+        checkers.model.has_wrong_clocks = scenario.faults.contains(&Fault::ClockJump) || scenario.clock_off != 0;
         checkers.paging.has_pushes = scenario.pushes;
         checkers.service.fsync_max = scenario.fsync.end;
         checkers.service.round_trip_max = scenario.sites.as_ref().map_or(0, Sites::longest_round_trip);
@@ -193,6 +201,8 @@ impl World {
             terminals: create_terminals(),
             sessions: 0,
             admin_requests: Vec::new(),
+            operator: Operator::default(),
+            link_tokens: Vec::new(),
             turns: Vec::new(),
             moved: 0,
             last_wipe_at: 0,
@@ -233,6 +243,9 @@ impl World {
         if scenario.on_call.is_some_and(|on_call| on_call.has_faults) {
             self.after(2 * SECOND, Event::PagingFault);
         }
+        if scenario.team {
+            self.after(500 * MS, Event::Operator);
+        }
         if scenario.forgets {
             self.after(2 * SECOND, Event::Forget);
         }
@@ -253,6 +266,11 @@ impl World {
     /// Adds a line to the trace. `what` is called only if tracing is on.
     pub fn note(&mut self, what: impl FnOnce() -> String) {
         self.trace.note(self.now, what);
+    }
+
+    /// Counts a case for the summary of the run.
+    pub fn count(&mut self, case: &'static str) {
+        self.checkers.model.tally(case);
     }
 
     /// Returns the simulated time as an `Instant`.
@@ -287,7 +305,7 @@ impl World {
             | Event::Post { host, .. }
             | Event::LogDone { host, .. }
             | Event::CheckDiskSpace { host, .. }
-            | Event::StateDone { host, .. }
+            | Event::StateTurn { host, .. }
             | Event::FileJob { host, .. }
             | Event::PageEnded { host, .. }
             | Event::SnapshotReady { host, .. }
@@ -318,6 +336,7 @@ impl World {
             | Event::PagingFault
             | Event::Removal
             | Event::Forget
+            | Event::Operator
             | Event::AskToJoin { .. }
             | Event::Watch => return None,
         };
@@ -331,7 +350,7 @@ impl World {
             Event::Post { host, life, mail } => self.post(host, life, *mail),
             Event::LogDone { host, life } => self.log_done(host, life),
             Event::CheckDiskSpace { host, life } => self.check_disk_space(host, life),
-            Event::StateDone { host, life } => self.state_done(host, life),
+            Event::StateTurn { host, life } => self.run_state_turn(host, life),
             Event::FileJob { host, life, job } => self.file_job_done(host, life, *job),
             Event::PageEnded { host, life, page, result } => self.on_page_ended(host, life, page, result),
             Event::SnapshotReady { host, life } => self.on_snapshot_ready(host, life),
@@ -371,6 +390,7 @@ impl World {
             Event::Fault => self.inject_random_fault(),
             Event::PagingFault => self.inject_paging_fault(),
             Event::Forget => self.request_random_forget(),
+            Event::Operator => self.run_operator(),
             Event::Removal => self.request_random_removal(),
             Event::AskToJoin { host, life } => self.ask_to_join(host, life),
             Event::Watch => {

@@ -13,9 +13,23 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 
 use plainsong_consensus::Index;
 
+use super::listings::check_listing;
 use super::model::{Chat, OVERFLOW};
 use super::paging::check_incident_list;
+use super::tickets::sha256;
 use super::{Invariant, Model, ensure, fail};
+
+/// The requests whose arguments appear unchanged in the log, each with its number.
+const LOGGED_AS_TYPED: [(&str, u8); 8] = [
+    ("end", 21),
+    ("notify", 28),
+    ("block", 29),
+    ("unblock", 30),
+    ("profile", 43),
+    ("pin", 44),
+    ("unpin", 45),
+    ("admin", 48),
+];
 
 /// A request line that a terminal has typed.
 #[derive(Clone, Debug)]
@@ -120,13 +134,15 @@ pub struct DeliveryTracker {
     /// What the last `deliver` printed.
     delivered: Vec<u64>,
     pub shown: u64,
+    /// How often each kind of request was answered with `ok`.
+    pub succeeded: BTreeMap<String, u64>,
 }
 
 impl DeliveryTracker {
     /// Checks that a message that was marked as delivered had reached its recipient. This applies only to the accounts of
     /// terminals.
     pub fn check_mark(&self, model: &Model, id: u64) {
-        let Some((account, _)) = model.mail(id) else { return };
+        let Some((account, _)) = model.mail(id).filter(|_| !model.is_imported(id)) else { return };
         let name = model.name_of(account);
         let acked = |number: &u64| self.acked_to.get(number).is_some_and(|to| *to >= id);
         let is_correct =
@@ -266,9 +282,10 @@ impl Conversation {
                     self.principal = Principal::Nobody;
                 }
             }
-            "help" | "user" | "rotation" | "override" | "oncall" | "heartbeat" => {}
+            "help" | "replica" | "door" | "detail" | "rotation" | "override" | "oncall" | "heartbeat" => {}
             "event" => self.on_event(line, model),
-            "past" | "chat" | "incident" => self.data.push(line.to_owned()),
+            "past" | "chat" | "incident" | "user" | "room" | "member" | "person" | "profile" | "reset" | "link"
+            | "unmatched" => self.data.push(line.to_owned()),
             "bye" => self.is_closed = true,
             _ => return self.on_final_line(line, model, committed, deliveries),
         }
@@ -339,7 +356,7 @@ impl Conversation {
     fn check_no_gap(&self, account: u64, id: u64, model: &Model) {
         let after = self.pushed.get(&account).copied().unwrap_or(0).max(self.since);
         // What came before a `deliver` that was refused was shown, though it does not count as the newest push.
-        let has = |id: u64| self.is_own(id, model) || self.shown.contains(&(account, id));
+        let has = |id: u64| self.needs_no_push(id, model) || self.shown.contains(&(account, id));
         let missed = model.rooms.between(account, after, id).find(|message| !has(message.id));
         ensure!(Rooms, missed.is_none(), "{missed:?} is not pushed to {account} before {id}");
     }
@@ -365,16 +382,18 @@ impl Conversation {
         if model.is_deleted(account) || self.is_monitor {
             return None;
         }
-        let has =
-            |id: &u64| self.is_own(*id, model) || self.shown.contains(&(account, *id)) || self.is_unclassified(*id);
+        let has = |id: &u64| {
+            self.needs_no_push(*id, model) || self.shown.contains(&(account, *id)) || self.is_unclassified(*id)
+        };
         let in_rooms = model.rooms.between(account, self.since, u64::MAX).map(|message| message.id);
         let direct = model.past(account, committed).map(|past| past.id).filter(|id| *id > self.since);
         in_rooms.chain(direct).find(|id| !has(id))
     }
 
-    /// Returns whether a request of this connection may have stored the message, which is then not pushed to it.
-    fn is_own(&self, id: u64, model: &Model) -> bool {
+    /// Returns whether a message is not pushed, because it was imported, or a request of this connection may have stored it.
+    fn needs_no_push(&self, id: u64, model: &Model) -> bool {
         self.own.contains(&id)
+            || model.is_imported(id)
             || model
                 .rooms
                 .message(id)
@@ -406,6 +425,9 @@ impl Conversation {
         let second = words.next().unwrap_or_default();
         let rest: Vec<&str> = words.collect();
         let request = asked.words();
+        if first == "ok" {
+            *deliveries.succeeded.entry(request[0].to_owned()).or_default() += 1;
+        }
         if (first, second, request[0]) == ("ok", "deliver", "deliver") {
             self.on_deliver_done(&asked, &rest, model, deliveries);
             return None;
@@ -414,6 +436,8 @@ impl Conversation {
             self.forget_order();
         }
         self.settle_pushes(model);
+        self.check_listing(&asked, answer, model, committed);
+        let changed_at = if first == "ok" { self.check_change(&asked, answer, model) } else { None };
         match (first, second, &request[..]) {
             ("ok", "sent" | "queued", ["send", to, text]) => {
                 return Some(self.on_sent(to, text, &rest, model, deliveries));
@@ -441,7 +465,7 @@ impl Conversation {
                 self.principal = Principal::Nobody;
                 self.login_failed = true;
             }
-            ("ok", "delete" | "passwd", _) if self.by_ticket => {
+            ("ok", "delete" | "passwd", _) | ("ok", "admin", [_, "invite" | "reset", ..]) if self.by_ticket => {
                 fail(Invariant::Refusals, format!("{asked:?} is done for a ticket"));
             }
             ("ok", "history", ["history", room]) if room.starts_with('#') => {
@@ -458,7 +482,13 @@ impl Conversation {
                     self.left.insert((*room).to_owned(), model.id_at(asked.floor));
                 }
             }
-            ("ok", "create", ["create", name, _]) => {
+            ("ok", "login", ["redeem", ..]) => {
+                self.by_ticket = false;
+                self.on_login(rest[0], &rest, &asked, model, committed);
+            }
+            ("ok", "create", ["create" | "redeem", ..]) => {
+                let name = rest[0];
+                ensure!(Order, asked.line.contains(&format!("|{name}|")), "{asked:?} is answered with {line:?}");
                 self.by_ticket = false;
                 let found = model.accounts_between(name, asked.floor, committed);
                 ensure!(Linearizable, !found.is_empty(), "{name} is created, and nobody committed it");
@@ -470,9 +500,7 @@ impl Conversation {
             ("retry", _, ["ack", ..]) => self.mode = Mode::Manual,
             ("err", _, ["ack", ..]) if self.mode == Mode::Automatic => self.mode = Mode::Unsure,
             ("ok", word, [op, ..]) => ensure!(Order, word == *op, "{asked:?} is answered with {line:?}"),
-            // A replica that stops refuses requests without looking at them, so the previous login stays.
-            ("retry", "DRAINING", ["login" | "create", ..]) => self.login_failed = true,
-            ("err" | "retry", _, ["login" | "create", ..]) => {
+            ("err" | "retry", _, ["login" | "create" | "redeem", ..]) => {
                 self.principal = Principal::Nobody;
                 self.login_failed = true;
             }
@@ -480,7 +508,39 @@ impl Conversation {
             _ => fail(Invariant::Order, format!("{asked:?} is answered with {line:?}")),
         }
         self.data.clear();
-        None
+        changed_at
+    }
+
+    fn check_listing(&self, asked: &TypedRequest, answer: &str, model: &Model, committed: Index) {
+        let me = match self.principal {
+            Principal::Account(account) if !model.is_deleted(account) => account,
+            _ if asked.line.starts_with("link|") => 0,
+            _ => return,
+        };
+        let final_line = [answer.to_owned()];
+        let actual = match answer.splitn(3, '|').collect::<Vec<_>>()[..] {
+            ["ok", "link", _] => Ok(&final_line[..]),
+            ["ok", ..] => Ok(&self.data[..]),
+            ["err", code, ..] if code != "NOT_LOGGED_IN" => Err(code),
+            _ => return,
+        };
+        check_listing(model, me, &asked.line, actual, asked.floor.0..=committed.0);
+    }
+
+    /// Checks that a change that was answered with `ok` has been committed since its request. Returns the first entry that fits.
+    fn check_change(&self, asked: &TypedRequest, answer: &str, model: &Model) -> Option<Index> {
+        let (op, args) = asked.line.split_once('|')?;
+        let logged = match (op, &args.split('|').collect::<Vec<_>>()[..]) {
+            ("admin", ["links"]) => return None,
+            ("admin", ["invite" | "reset", ..]) => sha256(answer.rsplit('|').next()?),
+            ("redeem", [token, name, _]) => {
+                format!("50|{}|{name}|$sim$x", model.link_of(token).map_or(0, |link| link.id))
+            }
+            _ => format!("{}|{args}", LOGGED_AS_TYPED.iter().find(|(name, _)| *name == op)?.1),
+        };
+        let index = model.find_command(&logged, asked.floor);
+        ensure!(ExactlyOnce, index.is_some(), "{asked:?} is answered with {answer:?}, and had no effect");
+        index
     }
 
     fn on_sent(

@@ -7,6 +7,9 @@
 //! - [`conversation`]: what a connection is sent, line by line, and what is marked because of it;
 //! - [`history`]: a search for a linearization of a few requests at a time;
 //! - [`rooms`]: the members of a room, and what they see;
+//! - [`listings`]: the lists of people, rooms, pins and links;
+//! - [`notifications`]: the events that announce changes to them;
+//! - [`state_jobs`]: the commits and queries of the state's thread;
 //! - [`tickets`]: which login tickets are valid;
 //! - [`retention`]: that no message is deleted too early;
 //! - [`paging`]: who is paged for an incident, when, and with which result;
@@ -18,13 +21,17 @@ mod conversation;
 mod frames;
 mod history;
 mod ledger;
+mod listings;
 mod model;
+mod notifications;
 mod paging;
 mod requests;
 mod retention;
 mod rooms;
 mod service;
+mod state_jobs;
 mod tickets;
+mod timeline;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -35,11 +42,13 @@ use plainsong_replica::machine::Applied;
 pub use conversation::{Conversation, DeliveryTracker, Principal, TypedRequest};
 pub use history::{History, Token};
 pub use ledger::Ledger;
-pub use model::{EntryResult, HistoryMessage, Model, Problem, Timer};
+pub use model::{EntryResult, Expected, HistoryMessage, Model, Problem, Timer};
+pub use notifications::check_notifications;
 pub use paging::{Channel, Pager, Paging, Untried, check_incident_events};
 pub use requests::Requests;
 pub use retention::Retention;
 pub use service::Service;
+pub use state_jobs::StateJobs;
 
 use super::hosts::Host;
 
@@ -62,6 +71,10 @@ pub enum Invariant {
     Mailbox,
     Delivery,
     Rooms,
+    Listings,
+    Notifications,
+    Commits,
+    StateJobs,
     Presence,
     Retention,
     Formats,
@@ -102,6 +115,10 @@ impl fmt::Display for Invariant {
             Invariant::Mailbox => "mailboxes hold what was acknowledged",
             Invariant::Delivery => "what a connection is shown, and what is marked because of it",
             Invariant::Rooms => "a room's messages reach each member once and in order, and no other account",
+            Invariant::Listings => "a list shows what was true during its request",
+            Invariant::Notifications => "pins, profiles and erasures are announced, and imported messages are not",
+            Invariant::Commits => "the state is committed in time, and a rollback loses nothing that was reported",
+            Invariant::StateJobs => "the state answers each job once, and the queries of a user in turn",
             Invariant::Presence => "each replica lists the accounts that are online, and no others",
             Invariant::Retention => "no message goes before its retention is over",
             Invariant::Formats => "newer entries follow what allows them, and no replica gets one that it cannot read",

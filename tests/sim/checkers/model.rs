@@ -4,30 +4,42 @@
 //! must return. Each request of a client carries its number (`m17` as a text, `a17` as an ack's key, `e17` as an erase's key,
 //! `$sim$17` as a password's hash), which links each effect to its request.
 
+mod admins;
 mod alerts;
 mod chats;
 mod edits;
+mod imports;
 mod incidents;
+mod links;
+mod listings;
 mod notices;
+mod operator;
 mod paging;
+mod pins;
+mod profiles;
 mod reads;
 mod retention;
 mod roster;
 mod steps;
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use super::rooms::Rooms;
 use super::tickets::{Tickets, password_fingerprint};
+use super::timeline::Timeline;
 
 pub use chats::Chat;
 use edits::Edits;
+use imports::Import;
 pub use incidents::{Incident, Incidents, LoggedStep, Step, Target, Timer, Transition};
+use links::Link;
 use notices::Loss;
 pub use notices::PAGER;
+pub use operator::OPERATOR;
 pub use paging::OVERFLOW;
 use paging::{Applying, LEADER_ENTRIES};
 use plainsong_consensus::{Body, Entry, Format, Index, Mode};
+use profiles::Profile;
 pub use steps::{Problem, Report};
 
 /// The expected result of applying an entry.
@@ -56,6 +68,10 @@ pub enum Expected {
     Joined(u64),
     Left,
     RoomSet,
+    RoomEnded,
+    DeletionPending,
+    Level(String),
+    LinkCreated(u64),
     Triggered(u64, &'static str),
     Counted(u64),
     Expired { messages: u64, more: bool },
@@ -78,7 +94,10 @@ impl Expected {
             (Expected::Expired { messages: mine, more: on }, chat::Outcome::Expired { messages, more }) => {
                 (*mine, *on) == (*messages, *more)
             }
-            (Expected::RoomSet, chat::Outcome::RoomSet) => true,
+            (Expected::RoomSet, chat::Outcome::RoomSet) | (Expected::RoomEnded, chat::Outcome::RoomEnded) => true,
+            (Expected::DeletionPending, chat::Outcome::DeletionPending) => true,
+            (Expected::Level(mine), chat::Outcome::Level(level)) => mine == level.as_str(),
+            (Expected::LinkCreated(mine), chat::Outcome::LinkCreated(id)) => *mine == id.0,
             (Expected::Triggered(mine, word), chat::Outcome::Triggered { id, result, .. }) => {
                 (*mine, *word) == (id.0, result.as_str())
             }
@@ -131,6 +150,7 @@ struct Account {
     /// Each password, as the id from which it applies and the number of the request that set it.
     passwords: Vec<(u64, String)>,
     keys: HashMap<String, (String, Expected)>,
+    profile: Timeline<Profile>,
 }
 
 const NEVER: u64 = u64::MAX;
@@ -141,6 +161,18 @@ const INDEX_BITS: u32 = 40;
 fn limit(stamp: &str, letter: char) -> Option<usize> {
     let digits = stamp.split_once(letter)?.1.split(|c: char| !c.is_ascii_digit()).next();
     Some(digits.and_then(|digits| digits.parse().ok()).expect("a number"))
+}
+
+/// A value, or the code of a refusal.
+type OrRefused<T> = Result<T, &'static str>;
+
+fn number(text: &str) -> u64 {
+    text.parse().expect("a number")
+}
+
+/// Returns what follows `$sim$` in a password's hash.
+fn tag_of(password: &str) -> &str {
+    password.strip_prefix("$sim$").expect("a tag")
 }
 
 /// The origin of a proposal: its member, boot and number.
@@ -176,6 +208,27 @@ pub struct Model {
     pub expired: u64,
     /// Messages that were removed since the last [`Model::take_expired`], and their retention in seconds.
     gone: Vec<(u64, u64)>,
+
+    // What a team adds.
+    /// Whether each message is pinned.
+    pins: BTreeMap<u64, Timeline<bool>>,
+    pub links: Vec<Link>,
+    imports: BTreeMap<String, Import>,
+    /// The ids of the imported messages.
+    imported: BTreeSet<u64>,
+    /// The names of the accounts that the operator has closed.
+    reserved_names: BTreeSet<String>,
+    operator_keys: Vec<(String, Expected)>,
+
+    // For the checkers.
+    /// The commands that were not refused.
+    commands: BTreeMap<Index, String>,
+    /// The events that each entry must cause, as `chat|what|by|value`.
+    pub notifications: BTreeMap<u64, Vec<String>>,
+    /// Whether a clock may be wrong by more than the lifetime of a link or a pause.
+    pub has_wrong_clocks: bool,
+    /// How often each case of interest has occurred.
+    pub counts: BTreeMap<&'static str, u64>,
 }
 
 impl Model {
@@ -207,6 +260,20 @@ impl Model {
         self.by_origin.get(&(member.to_owned(), boot, n)).copied()
     }
 
+    /// Returns the first entry after `after` whose command ends with these fields, and was not refused.
+    pub fn find_command(&self, fields: &str, after: Index) -> Option<Index> {
+        let end = format!("|{fields}");
+        self.commands.range(after.next()..).find(|(_, command)| command.ends_with(&end)).map(|(index, _)| *index)
+    }
+
+    pub fn tally(&mut self, case: &'static str) {
+        *self.counts.entry(case).or_default() += 1;
+    }
+
+    fn notify(&mut self, id: u64, event: String) {
+        self.notifications.entry(id).or_default().push(event);
+    }
+
     /// Applies the next committed entry. Returns the number of the request that took effect through it, and the entry's index.
     pub fn apply_committed(&mut self, entry: &Entry) -> Option<(usize, Index)> {
         let mut effect = None;
@@ -221,6 +288,7 @@ impl Model {
             self.rooms.exact_retention_since.get_or_insert(id);
         }
         self.paging.has_results |= entry.body.allows().is_some_and(|format| format >= Format(16));
+        self.rooms.has_safeguards = self.paging.has_results;
         let result = match &entry.body {
             Body::Noop | Body::Founding(_) | Body::Membership(_) => EntryResult::Nothing,
             Body::Allow(_) => {
@@ -255,7 +323,10 @@ impl Model {
         self.streams.insert(member.to_owned(), (boot, n));
         self.by_origin.insert((member.to_owned(), boot, n), index);
         let entry = Applying { id: self.id_at(index), time, limits, origin: &format!("{member}.{boot}") };
-        let expected = self.execute(entry, online, command, effect);
+        let expected = self.execute(entry, online, command, effect).unwrap_or_else(Expected::Refused);
+        if !matches!(expected, Expected::Refused(_)) {
+            self.commands.insert(index, command.to_owned());
+        }
         let principal = command.split('|').next().and_then(|principal| principal.rsplit_once('#')?.1.parse().ok());
         for account in self.tickets.take_unsubscribed() {
             self.report_loss(entry, account, Loss::Device);
@@ -265,12 +336,24 @@ impl Model {
         EntryResult::Done(expected)
     }
 
-    fn execute(&mut self, entry: Applying, online: bool, command: &str, effect: &mut Option<usize>) -> Expected {
+    fn execute(
+        &mut self,
+        entry: Applying,
+        online: bool,
+        command: &str,
+        effect: &mut Option<usize>,
+    ) -> OrRefused<Expected> {
         let Applying { id: index, limits, .. } = entry;
         let stamp = (online, limits);
         if let Some(create) = command.strip_prefix("|1|") {
-            let (name, hash) = create.split_once("|$sim$").expect("a name and a tag");
-            return self.create(index, limits, (name, hash), effect);
+            let (name, password) = create.split_once('|').expect("a name and a password");
+            self.check_new_account(name, limits)?;
+            *effect = tag_of(password).parse().ok();
+            self.add_account(index, name, password);
+            return Ok(Expected::Created(index));
+        }
+        if let Some(args) = command.strip_prefix("|50|") {
+            return self.redeem(entry, args);
         }
         if let Some(marks) = command.strip_prefix("|mark|") {
             let (marks, reads) = marks.split_once('|').unwrap_or((marks, ""));
@@ -282,26 +365,26 @@ impl Model {
                 let (account, ranges) = mark.split_once(':').expect("an account and ranges");
                 self.mark(account.parse().expect("a number"), ranges, index - 1, (index, limits));
             }
-            return Expected::Marked;
+            return Ok(Expected::Marked);
         }
         if let Some(pairs) = command.strip_prefix("|pushed|") {
             for gone in pairs.split([',', ';']).filter_map(|pair| pair.strip_suffix(":0")) {
                 self.tickets.remove_subscription(gone.parse().expect("a number"));
             }
-            return Expected::Noted;
+            return Ok(Expected::Noted);
         }
         if let Some(request) = command.strip_prefix("operator|") {
-            return self.change_suspension(entry, request);
+            return self.operator_request(entry, request);
         }
         if ["|login|", "|called|", "|back|", "|forget"].iter().any(|begin| command.starts_with(begin)) {
-            return Expected::Noted;
+            return Ok(Expected::Noted);
         }
         if let Some(now) = command.strip_prefix("|expire|") {
-            return self.expire(index, limits, now);
+            return Ok(self.expire(index, limits, now));
         }
         let (principal, request) = command.split_once('|').expect("a principal");
         if principal.is_empty() && LEADER_ENTRIES.iter().any(|op| request.starts_with(op)) {
-            return self.leader_entry(entry, request);
+            return Ok(self.leader_entry(entry, request));
         }
         let (name, id) = principal.rsplit_once('#').expect("name#id");
         let id: u64 = id.parse().expect("a number");
@@ -312,17 +395,17 @@ impl Model {
             None => (None, request),
         };
         if exists && mark.is_some_and(|mark| mark != password_fingerprint(self.accounts[&id].passwords.last())) {
-            return Expected::Refused("NOT_LOGGED_IN");
+            return Err("NOT_LOGGED_IN");
         }
         // A suspension changes the password's fingerprint, too.
         if self.rooms.is_suspended(id) && (mark.is_some() || !request.starts_with("22|end|")) {
-            return Expected::Refused("NOT_LOGGED_IN");
+            return Err("NOT_LOGGED_IN");
         }
         if request == "4" {
-            return if exists { self.delete(entry, name, id) } else { Expected::Refused("NO_SUCH_USER") };
+            return Ok(if exists { self.delete(entry, name, id) } else { Expected::Refused("NO_SUCH_USER") });
         }
         if !exists {
-            return Expected::Refused("NOT_LOGGED_IN");
+            return Err("NOT_LOGGED_IN");
         }
         let (key, words) = match request.strip_prefix('@') {
             Some(keyed) => keyed.split_once('|').map(|(key, words)| (Some(key), words)).expect("a key"),
@@ -335,15 +418,22 @@ impl Model {
         // The ranges of an ack are no part of the request.
         let same = if words.starts_with("9|") { words.rsplit_once('|').expect("ranges").0 } else { words };
         if let Some((before, res)) = key.and_then(|k| self.accounts[&id].keys.get(k)) {
-            return if before == same { res.clone() } else { Expected::Refused("KEY_REUSED") };
+            return Ok(if before == same { res.clone() } else { Expected::Refused("KEY_REUSED") });
         }
         let res = match words.split_once('|') {
             Some(("5", send)) => self.send((index, id), stamp, send, effect),
             Some(("26", reply)) => self.reply((index, id), stamp, reply, effect),
             Some((op @ ("23" | "24" | "25"), args)) => self.edit_or_react(id, op, args),
             Some(("32", message)) => self.unsend(index, id, message),
-            // A `find` starts with this command. The simulation never blocks an account.
-            Some(("30", _)) => Expected::Noted,
+            Some(("21", room)) => self.rooms.end(index, self.owned_room(id, room)?),
+            Some(("28", args)) => self.set_level(id, args)?,
+            Some((op @ ("29" | "30"), name)) => self.set_blocked(index, id, name, op == "29")?,
+            Some(("tidy", request)) => {
+                self.unblock_deleted(index, id, request.strip_prefix("30|").expect("unblock"))?
+            }
+            Some(("43", args)) => self.set_profile(index, id, args),
+            Some((op @ ("44" | "45"), message)) => self.set_pinned(index, id, message, op == "44")?,
+            Some(("48", args)) => self.admin_request(entry, id, args)?,
             Some(("14", room)) => self.rooms.join(index, id, room),
             Some(("15", room)) => {
                 if let Some(room) = self.rooms.living(room) {
@@ -357,12 +447,13 @@ impl Model {
             }
             Some(("8", ids)) => self.erase(index, id, key, ids, effect),
             Some(("13", hash)) => {
-                let tag = hash.strip_prefix("$sim$").expect("a tag");
-                *effect = tag.parse().ok();
-                self.accounts.get_mut(&id).expect("it lives").passwords.push((index, tag.to_owned()));
-                self.tickets.revoke_all(index, id);
-                self.report_loss(entry, id, Loss::Password);
-                Expected::PasswordSet
+                *effect = tag_of(hash).parse().ok();
+                if self.rooms.has_safeguards {
+                    self.revoke_links_of(index, id);
+                } else {
+                    self.revoke_resets_of(index, id);
+                }
+                self.set_password(entry, id, hash)
             }
             Some(("22", ticket)) => {
                 if self.tickets.change(index, id, ticket, self.paging.has_results) {
@@ -383,35 +474,42 @@ impl Model {
             let owner = self.accounts.get_mut(&id).expect("it lives");
             owner.keys.insert(key.to_owned(), (same.to_owned(), res.clone()));
         }
-        res
+        Ok(res)
     }
 
-    fn create(&mut self, index: u64, limits: &str, (name, tag): (&str, &str), effect: &mut Option<usize>) -> Expected {
-        if self.living.contains_key(name) {
-            return Expected::Refused("NAME_TAKEN");
+    fn living_account(&self, name: &str) -> OrRefused<u64> {
+        self.living.get(name).copied().ok_or("NO_SUCH_USER")
+    }
+
+    fn check_new_account(&self, name: &str, limits: &str) -> OrRefused<()> {
+        if self.living.contains_key(name) || self.reserved_names.contains(name) {
+            return Err("NAME_TAKEN");
         }
-        if limit(limits, 'a').is_some_and(|max| self.living.len() >= max) {
-            return Expected::Refused("FORBIDDEN");
-        }
-        *effect = tag.parse().ok();
-        self.living.insert(name.to_owned(), index);
-        let owner = Account {
-            name: name.to_owned(),
-            deleted: NEVER,
-            mail: Vec::new(),
-            past: Vec::new(),
-            passwords: vec![(index, tag.to_owned())],
-            keys: HashMap::new(),
-        };
-        self.accounts.insert(index, owner);
-        Expected::Created(index)
+        if limit(limits, 'a').is_some_and(|max| self.living.len() >= max) { Err("FORBIDDEN") } else { Ok(()) }
+    }
+
+    fn add_account(&mut self, id: u64, name: &str, password: &str) {
+        self.living.insert(name.to_owned(), id);
+        self.reserved_names.remove(name);
+        let passwords = vec![(id, tag_of(password).to_owned())];
+        self.accounts.insert(id, Account { name: name.to_owned(), deleted: NEVER, passwords, ..Account::default() });
+    }
+
+    fn set_password(&mut self, entry: Applying, account: u64, password: &str) -> Expected {
+        self.accounts.get_mut(&account).expect("it lives").passwords.push((entry.id, tag_of(password).to_owned()));
+        self.tickets.revoke_all(entry.id, account);
+        self.report_loss(entry, account, Loss::Password);
+        Expected::PasswordSet
     }
 
     fn delete(&mut self, entry: Applying, name: &str, id: u64) -> Expected {
         let index = entry.id;
         self.report_loss(entry, id, Loss::Membership);
+        self.revoke_links_of(index, id);
+        if !self.rooms.remove_account(index, id) {
+            return Expected::DeletionPending;
+        }
         self.living.remove(name);
-        self.rooms.remove_account(index, id);
         self.tickets.revoke_all(index, id);
         if let Some(owner) = self.accounts.get_mut(&id) {
             owner.deleted = index;
@@ -439,22 +537,27 @@ impl Model {
         let Some(recipient) = self.living.get(to).copied() else {
             return Expected::Refused("NO_SUCH_USER");
         };
-        if self.rooms.is_suspended(recipient) {
+        if !self.accepts_from(recipient, from) {
             return Expected::Refused("FORBIDDEN");
         }
         if self.is_full(recipient, text, limits) {
             return Expected::Refused("MAILBOX_FULL");
         }
-        let sender = self.accounts[&from].name.clone();
-        for (owner, with) in [(from, to), (recipient, &sender)].into_iter().skip(usize::from(from == recipient)) {
-            let past = HistoryMessage { id: index, text: text.to_owned(), with: with.to_owned(), erased: NEVER };
+        *effect = text.strip_prefix('m').and_then(|n| n.parse().ok());
+        self.store_mail(index, from, recipient, text);
+        Expected::Sent { id: index, online }
+    }
+
+    fn store_mail(&mut self, id: u64, from: u64, to: u64, text: &str) -> &mut InboxMessage {
+        for (owner, other) in [(from, to), (to, from)].into_iter().skip(usize::from(from == to)) {
+            let past =
+                HistoryMessage { id, text: text.to_owned(), with: self.name_of(other).to_owned(), erased: NEVER };
             self.accounts.get_mut(&owner).expect("it lives").past.push(past);
         }
-        let owner = self.accounts.get_mut(&recipient).expect("it lives");
-        *effect = text.strip_prefix('m').and_then(|n| n.parse().ok());
-        self.recipients.insert(index, recipient);
-        owner.mail.push(InboxMessage { id: index, text: text.to_owned(), from, delivered: NEVER, erased: NEVER });
-        Expected::Sent { id: index, online }
+        self.recipients.insert(id, to);
+        let mail = &mut self.accounts.get_mut(&to).expect("it lives").mail;
+        mail.push(InboxMessage { id, text: text.to_owned(), from, delivered: NEVER, erased: NEVER });
+        mail.last_mut().expect("it was just added")
     }
 
     fn erase(&mut self, index: u64, id: u64, key: Option<&str>, ids: &str, effect: &mut Option<usize>) -> Expected {

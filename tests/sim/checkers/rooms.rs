@@ -1,16 +1,17 @@
 //! Rooms, their members and messages over time, interpreted from the log's text without the product's code.
-//!
-//! The simulated users join, leave, send, read and erase. All rooms are open, and are owned by the member who joined first.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::model::{Chat, Expected};
+use super::timeline::Timeline;
 
 const NEVER: u64 = u64::MAX;
+/// The number of messages that the deletion of an account examines in one entry.
+const EXAMINED_MAX: usize = 1_000;
 
 /// A room, which the model keeps even after its deletion.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct Room {
     name: String,
     ended: u64,
@@ -18,6 +19,8 @@ struct Room {
     oldest: u64,
     /// The account whose quota the room counts against while it is empty, or 0 if that is unknown.
     creator: u64,
+    owner: Timeline<Option<u64>>,
+    is_open: Timeline<bool>,
 }
 
 /// One period during which an account is a member of a room.
@@ -56,6 +59,8 @@ pub struct Rooms {
     messages: Vec<RoomMessage>,
     /// Whether the log has allowed format 1, from which rooms record their creator.
     pub tracks_creators: bool,
+    /// Whether the log has allowed format 16, from which a room outlives an account if it holds other people's messages.
+    pub has_safeguards: bool,
     /// The id of the entry that allowed format 9.
     pub exact_retention_since: Option<u64>,
     /// The deleted accounts.
@@ -156,10 +161,38 @@ impl Rooms {
             .find(|membership| (membership.room, membership.account, membership.to) == (room, account, NEVER))
     }
 
-    /// No client changes the owner here, so the owner is the member that joined first.
+    fn room_mut(&mut self, room: u64) -> &mut Room {
+        self.rooms.get_mut(&room).expect("it was created")
+    }
+
     pub fn owner(&self, room: u64) -> Option<u64> {
-        let members = self.memberships.iter().filter(|membership| membership.room == room && membership.to == NEVER);
-        members.min_by_key(|membership| membership.from).map(|membership| membership.account)
+        self.owner_at(room, NEVER)
+    }
+
+    pub fn owner_at(&self, room: u64, at: u64) -> Option<u64> {
+        self.rooms[&room].owner.at(at)
+    }
+
+    pub fn set_owner(&mut self, index: u64, room: u64, owner: Option<u64>) {
+        *self.room_mut(room).owner.change(index) = owner;
+    }
+
+    pub fn is_open(&self, room: u64, at: u64) -> bool {
+        self.rooms[&room].is_open.at(at)
+    }
+
+    pub fn set_open(&mut self, index: u64, room: u64, is_open: bool) {
+        *self.room_mut(room).is_open.change(index) = is_open;
+    }
+
+    /// Returns whether a room exists as of the id `at`, and is open or has the account as a member.
+    pub fn can_see(&self, account: u64, room: u64, at: u64) -> bool {
+        at < self.rooms[&room].ended && (self.is_open(room, at) || self.members_at(room, at).any(|one| one == account))
+    }
+
+    /// Returns the room that had this name as of the id `at`.
+    pub fn named_at(&self, name: &str, at: u64) -> Option<u64> {
+        self.rooms.range(..=at).find(|(_, room)| room.name == name && at < room.ended).map(|(id, _)| *id)
     }
 
     fn newest(&self, room: u64) -> u64 {
@@ -169,57 +202,109 @@ impl Rooms {
             .map_or(0, |message| message.id)
     }
 
-    /// Adds an account to a room, and creates the room if needed.
+    /// Creates a closed room without members.
+    pub fn create(&mut self, id: u64, name: &str, creator: u64) {
+        self.rooms.insert(id, Room { name: name.to_owned(), ended: NEVER, creator, ..Room::default() });
+    }
+
+    /// Applies a `join`, which creates the room if needed.
     pub fn join(&mut self, index: u64, account: u64, name: &str) -> Expected {
         let room = self.living(name).unwrap_or_else(|| {
-            let creator = if self.tracks_creators { account } else { 0 };
-            self.rooms.insert(index, Room { name: name.to_owned(), ended: NEVER, oldest: 0, creator });
+            self.create(index, name, if self.tracks_creators { account } else { 0 });
+            self.set_open(index, index, true);
             index
         });
-        if self.membership_mut(room, account).is_none() {
-            let marks = vec![(index, self.newest(room))];
-            self.memberships.push(Membership { room, account, from: index, to: NEVER, marks });
+        if !self.can_see(account, room, index) {
+            return Expected::Refused("FORBIDDEN");
         }
+        self.enter(index, account, room);
         Expected::Joined(self.members(room) as u64)
     }
 
-    /// Removes an account from a room.
+    /// Makes an account a member, unless it is one.
+    pub fn enter(&mut self, index: u64, account: u64, room: u64) {
+        if self.membership_mut(room, account).is_some() {
+            return;
+        }
+        let marks = vec![(index, self.newest(room))];
+        self.memberships.push(Membership { room, account, from: index, to: NEVER, marks });
+        let awaits_appointment = self.has_safeguards && self.rooms[&room].creator == 0 && self.is_open(room, index);
+        if self.owner(room).is_none() && self.can_inherit(account) && !awaits_appointment {
+            self.set_owner(index, room, Some(account));
+        }
+    }
+
+    fn can_inherit(&self, account: u64) -> bool {
+        !(self.has_safeguards && self.is_suspended(account))
+    }
+
+    /// Applies a `leave`.
     pub fn leave(&mut self, index: u64, account: u64, name: &str) -> Expected {
         let Some(room) = self.living(name) else { return Expected::Refused("NO_SUCH_ROOM") };
-        let Some(membership) = self.membership_mut(room, account) else { return Expected::Refused("NOT_A_MEMBER") };
-        membership.to = index;
-        self.on_member_left(index, room, account);
+        if !self.is_member(account, name) {
+            return Expected::Refused("NOT_A_MEMBER");
+        }
+        if self.members(room) == 1 && !self.is_open(room, index) {
+            return Expected::Refused("FORBIDDEN");
+        }
+        self.remove_member(index, room, account);
         Expected::Left
     }
 
-    /// Removes a deleted account from all its rooms.
-    pub fn remove_account(&mut self, index: u64, account: u64) {
-        let left: Vec<u64> = self
-            .memberships
-            .iter()
-            .filter(|membership| membership.account == account && membership.to == NEVER)
-            .map(|membership| membership.room)
-            .collect();
-        for room in left {
-            self.membership_mut(room, account).expect("it is there").to = index;
-            self.on_member_left(index, room, account);
+    /// Deletes a room with its messages.
+    pub fn end(&mut self, index: u64, room: u64) -> Expected {
+        self.room_mut(room).ended = index;
+        for membership in self.memberships.iter_mut().filter(|membership| membership.room == room) {
+            membership.to = membership.to.min(index);
         }
-        // Empty rooms are deleted with their creator, because they would count against no quota.
-        let ids: Vec<u64> = self.rooms.iter().filter(|(_, room)| room.creator == account).map(|(id, _)| *id).collect();
-        for id in ids.into_iter().filter(|_| self.tracks_creators) {
-            if self.members(id) == 0 && self.rooms[&id].ended == NEVER {
-                self.rooms.get_mut(&id).expect("it lives").ended = index;
+        Expected::RoomEnded
+    }
+
+    /// Removes an account that is being deleted from its rooms, and releases the empty ones that it created. Returns whether one entry was
+    /// enough for that.
+    pub fn remove_account(&mut self, index: u64, account: u64) -> bool {
+        let rooms: Vec<u64> = self.rooms.keys().copied().collect();
+        for room in &rooms {
+            self.remove_member(index, *room, account);
+        }
+        let mut examined = 0;
+        for room in rooms {
+            if self.rooms[&room].creator != account || self.has_ended(room) || self.members(room) > 0 {
+                continue;
+            }
+            let senders: Vec<u64> = self.past(self.name(room), index).map(|message| message.from).collect();
+            let is_all_its_own = senders.iter().all(|from| *from == account || Some(*from) == self.pager);
+            if !self.has_safeguards || is_all_its_own && senders.len() <= EXAMINED_MAX {
+                self.end(index, room);
+            } else {
+                self.room_mut(room).creator = 0;
+            }
+            examined += senders.len();
+            if self.has_safeguards && examined >= EXAMINED_MAX {
+                return false;
             }
         }
         self.gone.insert(account);
+        true
     }
 
-    fn on_member_left(&mut self, index: u64, room: u64, account: u64) {
-        self.end_if_empty(index, room);
-        let is_empty = self.members(room) == 0 && self.tracks_creators;
-        let room = self.rooms.get_mut(&room).expect("it was there");
-        if is_empty && (room.creator == 0 || self.gone.contains(&room.creator)) {
-            room.creator = account;
+    fn remove_member(&mut self, index: u64, room: u64, account: u64) {
+        let Some(membership) = self.membership_mut(room, account) else { return };
+        membership.to = index;
+        if self.owner(room) == Some(account) {
+            let heir = self.member_ids(room).find(|member| self.can_inherit(*member));
+            self.set_owner(index, room, heir);
+        }
+        if self.members(room) > 0 {
+            return;
+        }
+        let is_closed = !self.is_open(room, index);
+        let creator = self.rooms[&room].creator;
+        let lacks_creator = self.gone.contains(&creator) || creator == 0 && !self.has_safeguards;
+        if self.newest(room) == 0 || is_closed && !self.has_safeguards {
+            self.end(index, room);
+        } else if self.tracks_creators && (is_closed || lacks_creator) {
+            self.room_mut(room).creator = account;
         }
     }
 
@@ -235,12 +320,16 @@ impl Rooms {
         if self.membership_mut(room, from).is_none() && self.pager != Some(from) {
             return Expected::Refused("NOT_A_MEMBER");
         }
+        self.store_message(id, from, room, text);
+        Expected::Sent { id, online: true }
+    }
+
+    pub fn store_message(&mut self, id: u64, from: u64, room: u64, text: &str) {
         self.messages.push(RoomMessage { id, room, from, text: text.to_owned(), gone: NEVER });
         let room = self.rooms.get_mut(&room).expect("it lives");
         if room.oldest == 0 && self.exact_retention_since.is_none() {
             room.oldest = id;
         }
-        Expected::Sent { id, online: true }
     }
 
     /// Whether the account is a member.
@@ -290,7 +379,7 @@ impl Rooms {
         }
     }
 
-    /// Deletes an expired message. Returns whether it still existed.
+    /// Deletes a message, and its room if that is left without messages and members. Returns whether the message still existed.
     pub fn expire(&mut self, index: u64, id: u64) -> bool {
         let message =
             self.message(id).filter(|message| message.gone == NEVER && self.rooms[&message.room].ended == NEVER);
@@ -369,8 +458,7 @@ impl Rooms {
 
     /// Returns a room's messages as of the id `at`, as `history` shows them.
     pub fn past(&self, name: &str, at: u64) -> impl DoubleEndedIterator<Item = &RoomMessage> {
-        let lives = |(_, room): &(&u64, &Room)| room.name == name && at < room.ended;
-        let room = self.rooms.range(..=at).find(lives).map(|(id, _)| *id);
+        let room = self.named_at(name, at);
         self.messages.iter().filter(move |message| Some(message.room) == room && message.id <= at && at < message.gone)
     }
 

@@ -101,11 +101,16 @@ impl Tickets {
 
     /// Returns whether one of the accounts had the ticket at some id in the range, and whether it had it at all of them.
     pub fn validity(&self, accounts: &[u64], ticket: &str, (from, to): (u64, u64)) -> (bool, bool) {
-        let hash: String = Sha256::digest(ticket).iter().map(|byte| format!("{byte:02x}")).collect();
+        let hash = sha256(ticket);
         let mut known = self.all.iter().filter(|ticket| ticket.hash == hash && accounts.contains(&ticket.account));
         let Some(ticket) = known.next() else { return (false, false) };
         (ticket.from <= to && ticket.to > from, ticket.from <= from && ticket.to > to)
     }
+}
+
+/// Returns the hash of a token, as the log prints it.
+pub fn sha256(token: &str) -> String {
+    Sha256::digest(token).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Returns the fingerprint of a password as commands carry it: the FNV-1a hash of the stored value.

@@ -63,7 +63,7 @@ impl World {
     }
 
     /// Asks a replica to resume all suspended accounts, and returns their number.
-    pub(super) fn resume_accounts(&mut self, contact: usize) -> usize {
+    pub fn resume_accounts(&mut self, contact: usize) -> usize {
         let mut accounts = self.terminal_accounts();
         accounts.retain(|(_, id)| self.checkers.model.rooms.is_suspended(*id));
         for (account, _) in &accounts {

@@ -37,6 +37,14 @@ impl World {
             self.type_lines(terminal, lines);
             return;
         }
+        if self.scenario.team && self.rng.u8(..100) < 45 {
+            let lines = match account {
+                Some(account) => self.draw_team_request(account),
+                None => self.draw_entry(),
+            };
+            self.type_lines(terminal, lines);
+            return;
+        }
         let accounts = self.accounts();
         let is_restless = self.scenario.restless_terminals;
         let is_other = self.rng.u8(..) < 40 || is_restless;

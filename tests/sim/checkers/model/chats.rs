@@ -27,7 +27,7 @@ impl Model {
         }
     }
 
-    fn read_of(&self, account: u64, name: &str, at: Index) -> u64 {
+    pub(super) fn read_of(&self, account: u64, name: &str, at: Index) -> u64 {
         let now = self.id_at(at);
         let first = self.accounts_named(name).first().copied();
         let marks = first.and_then(|first| self.reads.get(&(account, first))).into_iter().flatten();
@@ -47,7 +47,7 @@ impl Model {
             // Messages to oneself never count as unread.
             let is_unread = |mail: &&InboxMessage| {
                 let from = self.name_of(mail.from);
-                mail.id > read && from == past.with && from != me
+                mail.id > read && from == past.with && from != me && !self.is_imported(mail.id)
             };
             let unread = self.received(account, at).filter(is_unread).count() as u64;
             chats.push(Chat { newest: past.id, name: past.with.clone(), read, unread });

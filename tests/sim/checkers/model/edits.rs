@@ -15,7 +15,7 @@ pub struct Edits {
 
 impl Model {
     /// Whether `history` shows the message to the account now.
-    fn is_visible_to(&self, account: u64, id: u64) -> bool {
+    pub(super) fn is_visible_to(&self, account: u64, id: u64) -> bool {
         let is_past = self.accounts[&account].past.iter().any(|past| past.id == id && past.erased == NEVER);
         is_past || self.rooms.may_erase(account, id) != Err("NO_SUCH_MESSAGE")
     }
@@ -58,17 +58,21 @@ impl Model {
             None => return Expected::Refused("FORBIDDEN"),
             Some(recipient) => {
                 for side in [account, recipient] {
-                    let owner = self.accounts.get_mut(&side).expect("an account");
-                    for past in owner.past.iter_mut().filter(|past| past.id == id) {
-                        past.erased = past.erased.min(index);
-                    }
-                    for mail in owner.mail.iter_mut().filter(|mail| mail.id == id) {
-                        mail.erased = mail.erased.min(index);
-                    }
+                    self.erase_from_mailbox(index, side, id);
                 }
             }
         }
         Expected::Noted
+    }
+
+    pub(super) fn erase_from_mailbox(&mut self, index: u64, account: u64, id: u64) {
+        let owner = self.accounts.get_mut(&account).expect("an account");
+        for past in owner.past.iter_mut().filter(|past| past.id == id) {
+            past.erased = past.erased.min(index);
+        }
+        for mail in owner.mail.iter_mut().filter(|mail| mail.id == id) {
+            mail.erased = mail.erased.min(index);
+        }
     }
 
     /// Applies a `send` that replies to another message.
@@ -89,7 +93,7 @@ impl Model {
         let is_open = match to.starts_with('#') {
             true => self.rooms.is_member(at.1, to),
             false => self.living.get(to).is_some_and(|recipient| {
-                !self.rooms.is_suspended(*recipient) && !self.is_full(*recipient, text, stamp.1)
+                self.accepts_from(*recipient, at.1) && !self.is_full(*recipient, text, stamp.1)
             }),
         };
         if is_open && !self.is_visible_to(at.1, id) {

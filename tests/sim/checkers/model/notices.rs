@@ -1,7 +1,7 @@
 //! What a room must be told when its paging breaks, and the changes of accounts that break it.
 
 use super::paging::Applying;
-use super::{Account, Expected, Model};
+use super::{Account, Model};
 
 /// The sender of notices.
 pub const PAGER: &str = "@pager";
@@ -108,17 +108,12 @@ impl Model {
         self.count("losses_of_monitors");
     }
 
-    /// Applies an operator's `@key|suspend|name` or `@key|resume|name`.
-    pub(super) fn change_suspension(&mut self, entry: Applying, request: &str) -> Expected {
-        let [_key, change, name] = request.split('|').collect::<Vec<_>>()[..] else { panic!("{request} is unknown") };
-        let Some(account) = self.living.get(name).copied() else { return Expected::Refused("NO_SUCH_USER") };
-        if change == "resume" {
-            self.rooms.resume(entry.id, account);
-        } else if !self.rooms.is_suspended(account) {
+    pub(super) fn suspend(&mut self, entry: Applying, account: u64) {
+        if !self.rooms.is_suspended(account) {
             self.rooms.suspend(entry.id, account);
+            self.revoke_links_of(entry.id, account);
             self.report_loss(entry, account, Loss::Access);
             self.count("suspensions");
         }
-        Expected::Noted
     }
 }

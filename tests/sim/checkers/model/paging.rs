@@ -3,7 +3,7 @@
 use super::incidents::{Acknowledgement, Incident, JobHeartbeat, Target, Transition};
 use super::roster::{Override, Roster, parse_duration, parse_start};
 use super::steps::Report;
-use super::{Expected, Model, NEVER};
+use super::{Expected, Model, NEVER, OrRefused, number};
 
 const INCIDENTS_MAX: usize = 1_000;
 /// What precedes the text of an alert in a full room.
@@ -24,13 +24,6 @@ pub struct Applying<'a> {
     pub limits: &'a str,
     /// The member and the boot of the process that proposed it.
     pub origin: &'a str,
-}
-
-/// A value, or the code of a refusal.
-type OrRefused<T> = Result<T, &'static str>;
-
-fn number(text: &str) -> u64 {
-    text.parse().expect("a number")
 }
 
 impl Model {
@@ -92,9 +85,10 @@ impl Model {
     }
 
     fn set(&mut self, entry: Applying, me: u64, fields: &[&str]) -> OrRefused<Expected> {
-        let room = self.room_of_member(me, fields[0])?;
-        if self.rooms.owner(room) != Some(me) {
-            return Err("FORBIDDEN");
+        let room = self.owned_room(me, fields[0])?;
+        if let ["access", access] = fields[1..] {
+            self.rooms.set_open(entry.id, room, access == "open");
+            return Ok(Expected::RoomSet);
         }
         let mut roster = self.paging.roster(room).clone();
         match fields[1..] {

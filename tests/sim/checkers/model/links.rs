@@ -1,0 +1,109 @@
+//! Invitations and reset links. Terminals create too few of them to reach the limits on their number.
+
+use super::roster::parse_duration;
+use super::{Applying, Expected, Model, NEVER, OrRefused, Timeline, number};
+use crate::sim::checkers::tickets::sha256;
+
+/// The lifetime of a reset link, in milliseconds.
+const RESET_LIFETIME: u64 = 24 * 60 * 60 * 1_000;
+
+/// A link, which the model keeps even after it has ended.
+#[derive(Debug, Default)]
+pub struct Link {
+    pub id: u64,
+    hash: String,
+    pub creator: u64,
+    /// The account whose password it sets, or `None` for an invitation.
+    pub resets: Option<u64>,
+    pub rooms: Vec<u64>,
+    pub lifetime: u64,
+    expires: u64,
+    pub uses_left: Timeline<u64>,
+    pub is_revoked: Timeline<bool>,
+}
+
+impl Link {
+    /// Returns whether the link can be used as of an id, unless it has expired.
+    pub fn is_open(&self, at: u64) -> bool {
+        self.uses_left.at(at) > 0 && !self.is_revoked.at(at)
+    }
+}
+
+impl Model {
+    pub fn link_of(&self, token: &str) -> Option<&Link> {
+        let hash = sha256(token);
+        self.links.iter().find(|link| link.hash == hash)
+    }
+
+    pub(super) fn invite(&mut self, entry: Applying, creator: u64, fields: [&str; 4]) -> OrRefused<Expected> {
+        let [lifetime, uses, rooms, hash] = fields;
+        let rooms = rooms.split_whitespace().map(|room| self.visible_room(creator, room)).collect::<OrRefused<_>>()?;
+        let link = Link { creator, rooms, lifetime: parse_duration(lifetime), ..Link::default() };
+        Ok(self.add_link(entry, link, number(uses), hash))
+    }
+
+    pub(super) fn offer_reset(&mut self, entry: Applying, creator: u64, name: &str, hash: &str) -> OrRefused<Expected> {
+        let account = self.managed_account(name)?;
+        if self.rooms.is_suspended(account) {
+            return Err("FORBIDDEN");
+        }
+        self.revoke_resets_of(entry.id, account);
+        let link = Link { creator, resets: Some(account), lifetime: RESET_LIFETIME, ..Link::default() };
+        Ok(self.add_link(entry, link, 1, hash))
+    }
+
+    fn add_link(&mut self, entry: Applying, mut link: Link, uses: u64, hash: &str) -> Expected {
+        *link.uses_left.change(entry.id) = uses;
+        self.links.push(Link { id: entry.id, hash: hash.to_owned(), expires: entry.time + link.lifetime, ..link });
+        Expected::LinkCreated(entry.id)
+    }
+
+    pub(super) fn revoke_link(&mut self, index: u64, id: u64) -> OrRefused<()> {
+        self.links.iter().find(|link| link.id == id).ok_or("BAD_REQUEST")?;
+        self.revoke_links(index, |link| link.id == id);
+        Ok(())
+    }
+
+    pub(super) fn revoke_resets_of(&mut self, index: u64, account: u64) {
+        self.revoke_links(index, |link| link.resets == Some(account));
+    }
+
+    /// Revokes the links that an account has created, and those that would reset its password.
+    pub(super) fn revoke_links_of(&mut self, index: u64, account: u64) {
+        self.revoke_links(index, |link| link.creator == account || link.resets == Some(account));
+    }
+
+    fn revoke_links(&mut self, index: u64, is_meant: impl Fn(&Link) -> bool) {
+        while let Some(link) = self.links.iter_mut().find(|link| link.is_open(NEVER) && is_meant(link)) {
+            *link.is_revoked.change(index) = true;
+            self.tally("revoked_links");
+        }
+    }
+
+    /// Applies `link|name|password`.
+    pub(super) fn redeem(&mut self, entry: Applying, args: &str) -> OrRefused<Expected> {
+        let [id, name, password] = args.split('|').collect::<Vec<_>>()[..] else { panic!("{args} is no redemption") };
+        let at = self.links.iter().position(|link| link.id == number(id) && link.is_open(NEVER)).ok_or("FORBIDDEN")?;
+        let Link { creator, resets, expires, .. } = self.links[at];
+        if resets.is_none() {
+            self.check_new_account(name, entry.limits)?;
+        }
+        if entry.time >= expires {
+            return Err("FORBIDDEN");
+        }
+        *self.links[at].uses_left.change(entry.id) -= 1;
+        if let Some(account) = resets {
+            self.record_reset(entry.id, account, self.name_of(creator).to_owned());
+            self.tally("used_resets");
+            return Ok(self.set_password(entry, account, password));
+        }
+        self.add_account(entry.id, name, password);
+        for room in self.links[at].rooms.clone() {
+            if self.rooms.can_see(creator, room, NEVER - 1) {
+                self.rooms.enter(entry.id, entry.id, room);
+            }
+        }
+        self.tally("used_invitations");
+        Ok(Expected::Created(entry.id))
+    }
+}

@@ -1,0 +1,81 @@
+//! What an account chooses for itself: its profile, its blocks and its notification levels.
+
+use std::collections::BTreeSet;
+
+use super::{Expected, Model, OrRefused};
+
+const RESETS_MAX: usize = 10;
+
+/// The settings of an account.
+#[derive(Clone, Debug, Default)]
+pub struct Profile {
+    pub display_name: String,
+    pub is_admin: bool,
+    /// Whether a pause is set. Terminals pause for longer than a world lasts.
+    pub is_paused: bool,
+    pub quiet_hours: String,
+    /// The names of those who have reset the password, oldest first.
+    pub resets: Vec<String>,
+    pub blocked: BTreeSet<u64>,
+}
+
+impl Model {
+    pub fn is_admin(&self, account: u64) -> bool {
+        self.accounts[&account].profile.now().is_admin
+    }
+
+    pub(super) fn profile_mut(&mut self, index: u64, account: u64) -> &mut Profile {
+        self.accounts.get_mut(&account).expect("an account").profile.change(index)
+    }
+
+    pub(super) fn set_profile(&mut self, index: u64, me: u64, args: &str) -> Expected {
+        let (setting, value) = args.split_once('|').expect("a setting and a value");
+        let profile = self.profile_mut(index, me);
+        match setting {
+            "name" => value.clone_into(&mut profile.display_name),
+            "pause" => profile.is_paused = !value.is_empty(),
+            "quiet" => value.clone_into(&mut profile.quiet_hours),
+            _ => panic!("terminals do not set {setting}"),
+        }
+        let name = self.name_of(me);
+        self.notify(index, format!("{name}|profile|{name}|{setting}"));
+        Expected::Noted
+    }
+
+    pub(super) fn record_reset(&mut self, index: u64, account: u64, by: String) {
+        let resets = &mut self.profile_mut(index, account).resets;
+        resets.push(by);
+        if resets.len() > RESETS_MAX {
+            resets.remove(0);
+        }
+    }
+
+    /// Returns whether an account takes direct messages from a sender.
+    pub(super) fn accepts_from(&self, recipient: u64, sender: u64) -> bool {
+        !self.rooms.is_suspended(recipient) && !self.accounts[&recipient].profile.now().blocked.contains(&sender)
+    }
+
+    pub(super) fn set_blocked(&mut self, index: u64, me: u64, name: &str, blocks: bool) -> OrRefused<Expected> {
+        let other = self.living_account(name)?;
+        let blocked = &mut self.profile_mut(index, me).blocked;
+        blocked.remove(&other);
+        blocked.extend(blocks.then_some(other));
+        Ok(Expected::Noted)
+    }
+
+    /// Applies the form of `unblock` that also covers the deleted accounts of that name.
+    pub(super) fn unblock_deleted(&mut self, index: u64, me: u64, name: &str) -> OrRefused<Expected> {
+        let named = self.accounts_named(name);
+        let removed = self.profile_mut(index, me).blocked.extract_if(.., |other| named.contains(other)).count();
+        if removed == 0 {
+            self.living_account(name)?;
+        }
+        Ok(Expected::Noted)
+    }
+
+    pub(super) fn set_level(&self, me: u64, args: &str) -> OrRefused<Expected> {
+        let (room, level) = args.split_once('|').expect("a room and a level");
+        self.room_of_member(me, room)?;
+        Ok(Expected::Level(if level == "default" { "mentioned" } else { level }.to_owned()))
+    }
+}

@@ -1,0 +1,42 @@
+//! Directed tests of what a connection receives.
+
+use crate::sim::scenario::Scenario;
+use crate::sim::trace::Trace;
+use crate::sim::world::{MS, SECOND, World};
+
+/// A replica that was stopping refused a `login`, and went on to show the messages of the previous account.
+#[test]
+fn a_login_that_a_stopping_replica_refuses_ends_the_previous_login() {
+    let mut world = World::new(7, Some(Scenario::plain(SECOND)), Trace::off());
+    world.clients_enabled = false;
+    world.run_for(3 * SECOND);
+    let leader = world.leader().expect("there is a leader");
+    let follower = (leader + 1) % 3;
+    for (terminal, host, name) in [(0, follower, "pat"), (1, leader, "pim")] {
+        world.log_terminal_in(terminal, host, name);
+        assert!(world.ask(terminal, "join|#ops").starts_with("ok|"));
+    }
+
+    // The replica begins to stop while the first request waits for its disk. The refusals of the others fill the output, which keeps the
+    // session open.
+    world.hosts[follower].hung_disk_until = world.now + 200 * MS;
+    let connection = world.terminals[0].connection.as_mut().expect("it is connected");
+    connection.send_buffer_bytes = 16 << 10;
+    connection.not_reading_until = world.now + SECOND;
+    let lines = ["passwd|pw", "login|pim|pw"].into_iter().chain(["ping"; 1_500]);
+    world.type_lines(0, lines.map(str::to_owned).collect());
+    world.run_for(MS / 2);
+    world.stop(follower, chat::ByeCode::Draining);
+    world.run_for(400 * MS);
+    assert!(world.ask(1, "send|#ops|x1").starts_with("ok|sent|"));
+    world.run_for(10 * MS);
+    let connection = world.terminals[0].connection.as_ref().expect("it is still connected");
+    assert!(
+        !connection.ended && String::from_utf8_lossy(&connection.output).contains("ok|passwd|pat\nretry|DRAINING|")
+    );
+
+    world.resume_reading();
+    world.run_for(SECOND);
+    assert!(!world.terminals[0].is_connected());
+    assert_eq!(world.checkers.deliveries.shown, 0);
+}
