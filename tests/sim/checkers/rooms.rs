@@ -67,6 +67,8 @@ pub struct Rooms {
     gone: BTreeSet<u64>,
     /// Each suspension of an account, with the ids during which it lasts.
     suspensions: Vec<(u64, Range<u64>)>,
+    /// The messages that a later import has added to a room.
+    pub never_unread: BTreeSet<u64>,
     /// The sender of notices, which needs no membership.
     pub pager: Option<u64>,
 }
@@ -470,8 +472,8 @@ impl Rooms {
             let read = membership.mark(at);
             let name = &self.rooms[&membership.room].name;
             let newest = self.past(name, at).next_back().map_or(0, |message| message.id);
-            let unread =
-                self.past(name, at).filter(|message| message.id > read && !mine.contains(&message.from)).count();
+            let newer = self.past(name, at).filter(|message| message.id > read && !mine.contains(&message.from));
+            let unread = newer.filter(|message| !self.never_unread.contains(&message.id)).count();
             Chat { newest, name: name.clone(), read, unread: unread as u64 }
         };
         self.memberships.iter().filter(is_in).map(chat).collect()

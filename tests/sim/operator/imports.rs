@@ -48,15 +48,24 @@ impl World {
         }
     }
 
-    /// Draws an export with one room and three people, of whom two may have an account already.
+    /// Draws an export with one room and three people, of whom two may have an account already. The room may be that of the
+    /// previous import.
     fn draw_import(&mut self, id: u64) -> RunningImport {
-        let room = format!("#old{id}");
+        let is_traced = self.rng.u8(..4) > 0 && !self.scenario.upgrades;
+        let previous = format!("#old{}", id - 1);
+        let earlier = self.checkers.model.rooms.living(&previous).filter(|_| is_traced);
+        let room = if earlier.is_some() { previous } else { format!("#old{id}") };
         let guest = self.draw_guest();
         let mut people = [guest.as_str(), "pat", self.pick(&["pim", "poe"])];
         let state = self.pick(&["active", "active", "suspended"]);
         let mut steps = vec![format!("account|{guest}|{state}|new|Guest {id}|$sim$x")];
         steps.extend(people[1..].iter().map(|name| format!("account|{name}|active|merge|Old {name}|$sim$x")));
-        steps.push(format!("room|{room}|"));
+        if earlier.is_none() {
+            steps.push(format!("room|{room}|"));
+        }
+        if is_traced {
+            steps.push(format!("identify|{room}|{id}|{}", earlier.map(|id| id.to_string()).unwrap_or_default()));
+        }
         for second in 0..self.rng.u8(4..14) {
             self.rng.shuffle(&mut people);
             let [from, other, _] = people;
@@ -73,7 +82,8 @@ impl World {
             steps.push(format!("open|{room}"));
         }
         steps.push("clean".to_owned());
-        steps.insert(0, format!("begin|{}|0|8192|0", steps.len() + 1));
+        let begin = if is_traced { "begin-traced" } else { "begin" };
+        steps.insert(0, format!("{begin}|{}|0|8192|0", steps.len() + 1));
         let record = |(step, number): (&String, u64)| {
             ImportRecord::parse(&format!("{id:016x}|{number}|{step}")).expect("a record")
         };

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::{Applying, Expected, Model, OrRefused, limit};
+use super::{Applying, Expected, Model, OrRefused, limit, number};
 
 /// The progress of one import.
 #[derive(Default)]
 pub struct Import {
     applied: u64,
+    /// The id of its first entry.
+    began: u64,
     /// The accounts and rooms that it has created or merged.
     ids: BTreeMap<String, u64>,
 }
@@ -18,14 +20,16 @@ impl Model {
     }
 
     pub(super) fn import(&mut self, entry: Applying, import: &str, record: u64, step: &[&str]) -> OrRefused<Expected> {
-        let applied = self.imports.entry(import.to_owned()).or_default().applied;
+        let Import { applied, began, .. } = *self.imports.entry(import.to_owned()).or_default();
         if record != applied + 1 {
             self.tally("skipped_import_records");
             return Ok(Expected::Counted(applied));
         }
         let mut created = None;
         match *step {
-            ["begin" | "react", ..] => {}
+            ["begin" | "begin-traced", ..] => self.imports.entry(import.to_owned()).or_default().began = entry.id,
+            ["react", ..] | ["identify", _, _, ""] => {}
+            ["identify", name, _origin, earlier] => created = Some((name.to_owned(), number(earlier))),
             ["account", name, state, origin, display_name, password] => {
                 let merged = self.living.get(name).copied().filter(|_| origin == "merge");
                 if merged.is_none() {
@@ -43,6 +47,10 @@ impl Model {
             ["message", from, to, .., text] => {
                 if let (Some(from), Some(to)) = (self.imported_id(import, from), self.imported_id(import, to)) {
                     self.import_message(entry, from, to, text);
+                    if self.rooms.is_room(to) && to < began {
+                        self.rooms.never_unread.insert(entry.id);
+                        self.tally("imported_into_earlier_rooms");
+                    }
                 }
             }
             ["member", room, name] => {
