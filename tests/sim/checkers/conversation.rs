@@ -1,6 +1,6 @@
 //! Checks what a connection receives, line by line, and which messages are marked as delivered.
 //!
-//! The rules are those of docs/PROTOCOL.md:
+//! The rules are those of docs/reference/protocol.md:
 //! - each request has one final line, in order, with its data directly before it;
 //! - a connection receives only messages of its account, each pushed once, in the order of ids;
 //! - a `deliver` shows everything that was acknowledged to any client before, and marks it when it is answered;
