@@ -33,10 +33,15 @@ fn a_phone_gets_number_and_senders() {
         phone.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n").expect("it listens");
         heard
     });
-    let output = example("away-ntfy.sh").env("TOPICS", &topics).env("NTFY", format!("http://{at}")).output();
+    let settings = folder.path().join("oncall.env");
+    fs::write(&settings, format!("\u{feff}NTFY=http://{at}/\r\nNTFY_TOKEN=tk_1\r\n")).expect("written");
+    // If the script ignored its settings, it would fail here instead of using the public server.
+    let output =
+        example("away-ntfy.sh").env("TOPICS", &topics).env("NTFY", "nothing://").env("ONCALL_ENV", settings).output();
     let output = output.expect("it runs");
     assert!(output.status.success(), "{output:?}");
     let heard = heard.join().expect("it has heard all");
+    assert!(heard.contains("\r\nAuthorization: Bearer tk_1\r\n"), "{heard}");
     assert!(heard.starts_with("POST /topic-2 ") && heard.ends_with("\r\n\r\n3 unread, from ann cyd"), "{heard}");
 }
 
@@ -49,6 +54,7 @@ fn a_name_is_not_taken_for_another_one_that_awk_finds_equal() {
     for example in ["away-mail.sh", "away-ntfy.sh"] {
         for (name, is_called) in [("10", true), ("bob", true), ("1e1", false), ("010", false), (r"bo\142", false)] {
             let mut command = Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("examples").join(example));
+            command.env("ONCALL_ENV", "/dev/null");
             // Both fail if they call.
             command.env("SMTP", "nothing://").env("NTFY", "nothing://").env("MAILS", &list).env("TOPICS", &list);
             let output = command.args([name, "1", "ann"]).output().expect("it runs");
