@@ -29,11 +29,16 @@ pub(super) fn run(args: &AccountArgs, name: &Name, password: &str, file: &Path) 
         let ended = |error: RequestError| Failure::of(Exit::Unavailable, &error);
         let entered = client.login(name, Some(password)).await.map_err(ended)?;
         judge(&entered, &format!("{name} cannot log in"), "")?;
+        // Only the ticket can log in to some accounts, so a room that refuses must not keep it from being printed.
+        let mut refusals = Vec::new();
         for room in &args.rooms {
             let before = client.request(format!("members|{room}")).await.map_err(ended)?.final_line;
             let is_new = before.verdict() == Verdict::Err(Some(ErrCode::NoSuchRoom));
             let joined = client.request(format!("join|{room}")).await.map_err(ended)?.final_line;
-            judge(&joined, &format!("{name} could not join {room}"), "")?;
+            if let Err(refusal) = judge(&joined, &format!("{name} could not join {room}"), "") {
+                refusals.push(refusal);
+                continue;
+            }
             output::print_stderr(&format!("{name} has joined {room}"));
             if is_new {
                 set(&client, room, "notify|all", "every message there alerts its members").await.map_err(ended)?;
@@ -53,7 +58,13 @@ pub(super) fn run(args: &AccountArgs, name: &Name, password: &str, file: &Path) 
                 output::print(&format!("{}\n", ticket.0))?;
             }
         }
-        Ok::<_, Failure>(())
+        let Some(first) = refusals.first() else { return Ok(()) };
+        let reasons: Vec<String> = refusals.iter().map(Failure::to_string).collect();
+        let ticket = if args.ticket { "; the ticket that was printed is valid" } else { "" };
+        Err(Failure::new(
+            first.exit(),
+            format!("{}\nnext: have a member add {name} to the room{ticket}", reasons.join("\n")),
+        ))
     };
     block_on(starting)?.map_err(|failure| failure.within("the account exists"))
 }
