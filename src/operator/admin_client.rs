@@ -151,7 +151,7 @@ async fn ask_in_turn(
                 }
                 later = Some(change);
             }
-            Err(error) => failures.push(format!("{member}: {error}")),
+            Err(error) => failures.push((member, error)),
         }
         is_repeat = true;
     }
@@ -166,7 +166,7 @@ pub(super) fn is_being_enabled(answer: &AdminAnswer) -> bool {
 async fn open_any(
     left: &mut Vec<String>,
     access: &PeerAccess,
-    failures: &mut Vec<String>,
+    failures: &mut Vec<(String, LinkError)>,
 ) -> Option<(String, AdminConnection)> {
     let open = async |member: String| (AdminConnection::open(&member, access).await, member);
     let mut opening: FuturesUnordered<_> = left.iter().cloned().map(open).collect();
@@ -174,16 +174,20 @@ async fn open_any(
         left.retain(|other| *other != member);
         match opened {
             Ok(connection) => return Some((member, connection)),
-            Err(error) => failures.push(format!("{member}: {error}")),
+            Err(error) => failures.push((member, error)),
         }
     }
     None
 }
 
-async fn ask_one(member: String, access: &PeerAccess, request: &AdminRequest) -> Result<MemberAnswer, String> {
+async fn ask_one(
+    member: String,
+    access: &PeerAccess,
+    request: &AdminRequest,
+) -> Result<MemberAnswer, (String, LinkError)> {
     match admin::ask(&member, access, request).await {
         Ok(answer) => Ok(MemberAnswer { member, answer }),
-        Err(error) => Err(format!("{member}: {error}")),
+        Err(error) => Err((member, error)),
     }
 }
 
@@ -195,13 +199,21 @@ async fn until<T>(deadline: Option<Instant>, future: impl Future<Output = T>) ->
     }
 }
 
-fn no_member_answers(mut failures: Vec<String>) -> Failure {
+fn no_member_answers(failures: Vec<(String, LinkError)>) -> Failure {
+    let (what, next) = if failures.iter().any(|(_, error)| error.needs_operator()) {
+        (
+            "accepts this command",
+            "use the config and the secret with which the replicas run, and a member's internal port",
+        )
+    } else {
+        ("answers", "start the replicas, or name a member's internal port with --member HOST:PORT")
+    };
+    let mut failures: Vec<String> = failures.iter().map(|(member, error)| format!("{member}: {error}")).collect();
     failures.sort_unstable();
     failures.dedup();
-    let mut text = "no member answers:\n".to_owned();
+    let mut text = format!("no member {what}:\n");
     for failure in failures {
         writeln!(text, "  {failure}").expect("a String takes any text");
     }
-    let next = "start the replicas, or name a member's internal port with --member HOST:PORT";
     Failure::new(Exit::Unavailable, text + next)
 }
