@@ -1,6 +1,7 @@
 //! Runs one replica until it must stop: opens its ports and data directory, starts its threads and actors, connects them, and ends
 //! them in order.
 
+mod backup_age;
 mod data_dir;
 mod error;
 pub mod forget;
@@ -122,7 +123,7 @@ pub fn run(
     let mut is_disk_full = false;
     loop {
         // Ports first, because a process that cannot serve must not count a boot.
-        let clients = Listeners::bind(replica)?;
+        let clients = Listeners::bind(replica, acme.as_ref().is_some_and(|acme| acme.certificates.is_missing()))?;
         let peers = bind(replica, replica.internal_port)?;
         let opened = match open(&dir, ReplicaId(id), &config.cluster) {
             Err(ServerError::DiskFull) => {
@@ -268,12 +269,14 @@ impl OpenReplica<'_> {
         let Opened { dir, log, state, recovered } = opened;
         let system = System::new();
         let file = self.file;
+        let acme = self.acme;
         let ended = system.block_on(async {
             // Before the replica starts, so that no signal is lost meanwhile.
             let mut signals = signals::Signals::new()?;
             let mut running = self.start(log, state, &recovered)?;
             // The runtime polls this future after every message. What is in `FuturesUnordered` is polled only when it was woken.
-            let ending = FuturesUnordered::from_iter([signals::wait(&mut signals, &mut running, file)]).next().await;
+            let ending =
+                FuturesUnordered::from_iter([signals::wait(&mut signals, &mut running, file, acme)]).next().await;
             let ending = ending.expect("one future, one result")?;
             running.client_ports.close();
             if matches!(ending, StopReason::Stopped | StopReason::Forget | StopReason::Install(_)) {
@@ -365,6 +368,8 @@ impl OpenReplica<'_> {
         )
         .start();
         let events = || ActorSender::to(&replicator);
+        events().do_send(self.file.status_detail());
+        actix_rt::spawn(backup_age::report(config.replica_dir(me.id.0), events()));
         let no_thread = system("cannot start a thread");
         let no_reader = |error: StorageError| ServerError::Storage(error.to_string());
         let index = state.index().map_err(no_reader)?;

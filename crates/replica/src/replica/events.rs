@@ -12,7 +12,6 @@ use plainsong_consensus::{
 };
 
 use crate::replica::cluster::admin;
-use crate::replica::cluster::certificate::CertificateStatus;
 use crate::replica::cluster::members::MemberDirectory;
 use crate::replica::fair_use::user::User;
 use crate::replica::maintenance::log_retention::CompactionRange;
@@ -36,8 +35,8 @@ pub enum Event {
     LinkDown(ReplicaId),
     /// A replica has dialed this one, and has the name and the secret of this cluster, but the data of another one.
     ForeignReplica(ReplicaId, ClusterId),
-    /// The ports for clients now present a TLS certificate with these dates.
-    Certificate(CertificateStatus),
+    /// A detail of `status` that only the I/O layer knows, such as the dates of the certificate, has this value now, or none.
+    HostDetail(&'static str, Option<String>),
     /// Lines have arrived from this peer over one of the connections to it. They are in order.
     Lines(Member, Vec<PeerLine>),
     /// A round of heartbeats is due. This event overtakes all others.

@@ -1,13 +1,16 @@
 //! The thread that gets a replica's certificate and renews it. It outlives the restarts of the replica within its process.
 
+use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, SystemTime};
 
 use chat::{Millis, comma_separated};
 use rustls::pki_types::CertificateDer;
+use tokio::sync::Notify;
+use tokio::time::timeout;
 
 use super::AccountKey;
-use super::order::PlacedOrder;
+use super::order::{OrderError, PlacedOrder};
 use super::schedule::{Failures, Schedule, renewal_time};
 use super::self_check::check_names;
 use super::store::Store;
@@ -21,6 +24,8 @@ use crate::server::ServerError;
 const PAUSE_MAX: u64 = 60;
 /// The pause between two checks of the hosts while there is no certificate. An operator is probably waiting for it.
 const PAUSE_WITHOUT_CERTIFICATE: u64 = 2;
+/// The number of characters of a failure's reason that are logged and reported.
+const REASON_CHARS_MAX: usize = 600;
 
 /// What the ports of a replica need for automatic certificates.
 pub(crate) struct AutomaticCertificate {
@@ -28,6 +33,14 @@ pub(crate) struct AutomaticCertificate {
     pub certificates: Certificates,
     /// The thumbprint of the account key, with which the replica answers challenges.
     pub thumbprint: String,
+    retry: Arc<Notify>,
+}
+
+impl AutomaticCertificate {
+    /// Ends the wait before the next order, if a certificate is due.
+    pub fn retry_now(&self) {
+        self.retry.notify_one();
+    }
 }
 
 /// Starts the thread that keeps a certificate for `replica`. The thread ends after the result is dropped.
@@ -40,12 +53,15 @@ pub(crate) fn start(
     let thumbprint = key.thumbprint().to_owned();
     let (sender, certificates) = Certificates::automatic();
     let store = Store::new(config.certificates_dir(), replica.id);
+    let authorities = config.own_authorities().map_err(|error| ServerError::Config(error.to_string()))?;
+    let retry = Arc::new(Notify::new());
     let mut renewal = Renewal {
         request: CertificateRequest {
             directory: acme.directory.clone(),
             key,
+            transport: Transport::new(HttpsConnector::from_env(authorities.clone())),
+            authorities,
             names: config.certificate_names(replica),
-            authorities: config.own_authorities().map_err(|error| ServerError::Config(error.to_string()))?,
         },
         http_port: replica.http_port.expect("a config with `acme` has it"),
         schedule: Schedule { retry_seconds: acme.retry_seconds.into(), replicas: config.replicas.len() as u64 },
@@ -54,20 +70,20 @@ pub(crate) fn start(
         sender,
         renew_at: 0,
         unsaved: None,
-        due_since: None,
-        logged_obstacle: None,
+        due: Due::default(),
     };
     renewal.load();
     // A replica with none of the ports that use TLS only answers the challenges of the others.
     if !config.secure_hosts(replica).is_empty() {
         let no_thread = |source| ServerError::System { what: "cannot start a thread", source };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(no_thread)?;
+        let retry = Arc::clone(&retry);
         thread::Builder::new()
             .name("acme".to_owned())
-            .spawn(move || runtime.block_on(renewal.run()))
+            .spawn(move || runtime.block_on(renewal.run(&retry)))
             .map_err(no_thread)?;
     }
-    Ok(AutomaticCertificate { certificates, thumbprint })
+    Ok(AutomaticCertificate { certificates, thumbprint, retry })
 }
 
 /// What a replica orders, and from whom.
@@ -77,6 +93,8 @@ struct CertificateRequest {
     names: Vec<String>,
     /// The authorities in `tls.ca`, which may have signed the certificate of the ACME server.
     authorities: Vec<CertificateDer<'static>>,
+    /// The client of the current order. Each has a new one, because it caches addresses and the system's authorities.
+    transport: Transport,
 }
 
 impl CertificateRequest {
@@ -103,10 +121,20 @@ struct Renewal {
     renew_at: u64,
     /// The certificate in use, while it cannot be written to the disk.
     unsaved: Option<String>,
-    /// When this process found that a certificate is due.
-    due_since: Option<u64>,
-    /// Why the hosts do not all answer challenges, as it was logged last.
-    logged_obstacle: Option<String>,
+    due: Due,
+}
+
+/// The progress towards a certificate that is due.
+#[derive(Default)]
+struct Due {
+    /// When this process found that it is due.
+    since: Option<u64>,
+    /// Why the hosts do not all answer challenges.
+    obstacle: Option<String>,
+    /// Why the last attempt has failed.
+    failure: Option<String>,
+    /// An order that an outage has interrupted. Its certificate may be issued already.
+    order: Option<PlacedOrder>,
 }
 
 impl Renewal {
@@ -119,7 +147,7 @@ impl Renewal {
                 self.store.certificate_file().display()
             );
         }
-        self.failures = self.store.read_failures(&self.request.description());
+        (self.failures, self.due.failure) = self.store.read_failures(&self.request.description());
         self.sender.set_failures(self.failures.count());
         if self.failures.count() > 0 {
             let now = unix_seconds();
@@ -139,33 +167,44 @@ impl Renewal {
         Ok(())
     }
 
-    async fn run(mut self) {
+    async fn run(mut self, retry: &Notify) {
+        let mut is_forced = false;
         while !self.sender.is_closed() {
-            let pause = self.step().await;
-            tokio::time::sleep(Duration::from_secs(pause.clamp(1, PAUSE_MAX))).await;
+            let pause = self.step(is_forced).await;
+            is_forced = timeout(Duration::from_secs(pause.clamp(1, PAUSE_MAX)), retry.notified()).await.is_ok();
         }
     }
 
-    /// Orders a certificate if that is due and allowed. Returns the seconds until there may be something to do again.
-    async fn step(&mut self) -> u64 {
+    /// Orders a certificate if that is due, and either allowed by the schedule or forced by the operator. Returns the seconds until
+    /// there may be something to do again.
+    async fn step(&mut self, is_forced: bool) -> u64 {
         self.unsaved.take_if(|pem| self.store.write_certificate(pem).is_ok());
         let now = unix_seconds();
         if now < self.renew_at {
-            self.due_since = None;
+            self.due = Due::default();
             return self.renew_at - now;
         }
-        let due_since = now.min(self.due_since.unwrap_or(now));
-        self.due_since = Some(due_since);
+        if self.due.since.is_none() {
+            self.sender.set_order_status("it is checking whether all hosts answer challenges".to_owned());
+        }
+        let due_since = now.min(self.due.since.unwrap_or(now));
+        self.due.since = Some(due_since);
         self.failures = self.failures.as_of(now);
-        let earliest = self.schedule.next_order(&self.failures, due_since, true);
-        if now < earliest {
-            return earliest - now;
+        let (schedule, failures) = (self.schedule, self.failures);
+        let next_order = |hosts_answer| {
+            if is_forced { failures.not_before() } else { schedule.next_order(&failures, due_since, hosts_answer) }
+        };
+        if now < next_order(true) {
+            self.report_wait(next_order(true));
+            return next_order(true) - now;
         }
         let hosts_answer = self.check_hosts().await;
-        if unix_seconds() < self.schedule.next_order(&self.failures, due_since, hosts_answer) {
+        if self.due.order.is_none() && unix_seconds() < next_order(hosts_answer) {
+            self.report_wait(next_order(hosts_answer));
             return if self.renew_at == 0 { PAUSE_WITHOUT_CERTIFICATE } else { self.schedule.retry_seconds };
         }
-        match self.order(hosts_answer).await {
+        self.sender.set_order_status("it is waiting for the authority".to_owned());
+        match self.attempt(hosts_answer).await {
             Ok(()) => {
                 let names = comma_separated(&self.request.names);
                 log::info!(
@@ -174,7 +213,9 @@ impl Renewal {
                 );
             }
             Err(why) => {
-                let next = time(self.schedule.next_order(&self.failures, due_since, hosts_answer));
+                let next = self.schedule.next_order(&self.failures, due_since, hosts_answer);
+                self.report_wait(next);
+                let next = time(next);
                 log::warn!("no new certificate from {}: {why}; the next attempt is at {next}", self.request.directory);
             }
         }
@@ -182,34 +223,56 @@ impl Renewal {
         0
     }
 
+    /// Makes `status` say why the next attempt is only at the time `next`.
+    fn report_wait(&self, next: u64) {
+        let reasons: String =
+            self.due.failure.iter().chain(&self.due.obstacle).map(|why| one_line(why) + "; ").collect();
+        self.sender.set_order_status(format!("{reasons}the next attempt is at {}", time(next)));
+    }
+
     /// Returns whether all hosts behind the certificate's names answer challenges, and logs it if the reason why not is new.
     async fn check_hosts(&mut self) -> bool {
         let obstacle = check_names(&self.request.names, self.http_port, self.request.key.thumbprint()).await.err();
-        if let Some(why) = obstacle.as_ref().filter(|_| obstacle != self.logged_obstacle) {
+        if let Some(why) = obstacle.as_ref().filter(|_| obstacle != self.due.obstacle) {
             log::info!("a certificate is due, but its validation may fail: {why}");
         }
-        self.logged_obstacle = obstacle;
-        self.logged_obstacle.is_none()
+        self.due.obstacle = obstacle;
+        self.due.obstacle.is_none()
     }
 
-    /// Makes one attempt to get a certificate. Each half is recorded as failed before it begins, so that a crash counts as a failure.
-    async fn order(&mut self, hosts_answer: bool) -> Result<(), String> {
+    /// Makes one attempt to get a certificate. It is recorded as failed before it begins, so that repeated crashes slow the orders down.
+    async fn attempt(&mut self, hosts_answer: bool) -> Result<(), String> {
         let before = self.failures;
-        let transport = Transport::new(HttpsConnector::from_env(self.request.authorities.clone()));
-        let failed = |failures: Failures| match transport.retry_after() {
-            Some(wait) => failures.with_retry_after(unix_seconds(), wait.as_secs()),
-            None => failures,
-        };
+        self.due.failure = None;
         self.record(before.with_outage(unix_seconds()));
-        let CertificateRequest { directory, key, names, .. } = &self.request;
-        let placed = PlacedOrder::place(transport.clone(), directory, key, names).await;
-        let placed = placed.inspect_err(|_| self.record(failed(before.with_outage(unix_seconds()))))?;
+        let Err(error) = self.order().await else {
+            self.record(Failures::default());
+            return Ok(());
+        };
+        let now = unix_seconds();
+        let failures =
+            if error.is_rationed() { before.with_validation(now, hosts_answer) } else { before.with_outage(now) };
+        let why = one_line(&error.to_string());
+        self.due.failure = Some(why.clone());
+        self.record(failures.with_retry_after(now, self.request.transport.retry_after().unwrap_or_default().as_secs()));
+        Err(why)
+    }
 
-        self.record(before.with_validation(unix_seconds(), hosts_answer));
-        let accepted = placed.complete().await.and_then(|pem| self.adopt(self.request.heading() + &pem));
-        accepted.inspect_err(|_| self.record(failed(before.with_validation(unix_seconds(), hosts_answer))))?;
-        self.record(Failures::default());
-        Ok(())
+    /// Completes the interrupted order, or a new one.
+    async fn order(&mut self) -> Result<(), OrderError> {
+        let CertificateRequest { directory, key, names, authorities, transport } = &mut self.request;
+        let mut order = match self.due.order.take().filter(|order| !order.is_stale()) {
+            Some(order) => order,
+            None => {
+                *transport = Transport::new(HttpsConnector::from_env(authorities.clone()));
+                PlacedOrder::place(transport.clone(), directory, key, names).await?
+            }
+        };
+        let completed = order.complete().await;
+        if matches!(completed, Err(OrderError::Unavailable(_))) {
+            self.due.order = Some(order);
+        }
+        self.adopt(self.request.heading() + &completed?).map_err(OrderError::Unusable)
     }
 
     /// Uses and stores a new certificate. It is an error if that one is already due, because ordering again at once would not help.
@@ -224,9 +287,7 @@ impl Renewal {
             self.unsaved = Some(pem);
         }
         if self.renew_at <= unix_seconds() {
-            return Err(
-                "the one that it has issued is already due for renewal; check the clock of this machine".to_owned()
-            );
+            return Err("it is already due for renewal; check the clock of this machine".to_owned());
         }
         Ok(())
     }
@@ -234,10 +295,15 @@ impl Renewal {
     fn record(&mut self, failures: Failures) {
         self.failures = failures;
         // On a full disk, the limits still hold for as long as this process runs.
-        if let Err(error) = self.store.write_failures(self.request.description(), failures) {
+        if let Err(error) = self.store.write_failures(self.request.description(), failures, self.due.failure.clone()) {
             log::debug!("the failed orders of certificates cannot be recorded: {error}");
         }
     }
+}
+
+/// Makes a text from the authority fit for a line of the log, and for a field of the protocol.
+fn one_line(text: &str) -> String {
+    text.chars().take(REASON_CHARS_MAX).map(|char| if char.is_control() || char == '|' { ' ' } else { char }).collect()
 }
 
 fn unix_seconds() -> u64 {

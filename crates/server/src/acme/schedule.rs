@@ -13,9 +13,9 @@ use crate::config::Validity;
 const FAILURES_PER_DOUBLING: u32 = 4;
 /// The longest wait after a failed validation.
 const VALIDATION_WAIT_MAX: u64 = 12 * 60 * 60;
-/// The first wait after a failure in which nothing was validated. It doubles each time.
+/// The first wait after a failure that is not one of a validation. It doubles each time.
 const OUTAGE_WAIT_MIN: u64 = 5;
-/// The longest wait after a failure in which nothing was validated.
+/// The longest wait after such a failure.
 const OUTAGE_WAIT_MAX: u64 = 60 * 60;
 /// The longest `Retry-After` that is honoured. It is the longest period of any of the rate limits.
 const RETRY_AFTER_MAX: u64 = 7 * 24 * 60 * 60;
@@ -31,9 +31,9 @@ pub(super) fn renewal_time(validity: Validity) -> u64 {
 pub(super) struct Failures {
     /// The time of the last failure.
     last: u64,
-    /// The number of orders that failed after the authority was asked to validate a name.
+    /// The number of orders in which a validation failed, or whose certificate was unusable.
     validations: u32,
-    /// The number of orders since then that failed earlier, for example because the authority did not answer.
+    /// The number of orders since then that failed otherwise, for example because the authority did not answer.
     outages: u32,
     /// Whether all hosts answered challenges just before the last failed validation.
     hosts_answered: bool,
@@ -42,21 +42,22 @@ pub(super) struct Failures {
 }
 
 impl Failures {
-    /// Returns the number of failed ACME certificate orders that this record counts: those that failed in the
-    /// validation of a name, and those since then that failed before it.
+    /// Returns the time before which the authority wants no request. Not even the operator overrides it.
+    pub fn not_before(&self) -> u64 {
+        self.not_before
+    }
+
+    /// Returns the number of failures of both kinds.
     pub fn count(&self) -> u32 {
         self.validations.saturating_add(self.outages)
     }
 
-    /// Returns this record of failed ACME certificate orders with one more, which failed at `now` after the certificate
-    /// authority was asked to validate a DNS name. `hosts_answered` says whether all hosts behind the certificate's
-    /// names answered this replica's own test of the challenge.
+    /// Adds a failed validation. `hosts_answered` says whether all hosts passed this replica's own test of the challenge.
     pub fn with_validation(self, now: u64, hosts_answered: bool) -> Self {
         Self { last: now, validations: self.validations.saturating_add(1), outages: 0, hosts_answered, ..self }
     }
 
-    /// Returns this record of failed ACME certificate orders with one more, which failed at `now` before the
-    /// certificate authority was asked to validate a DNS name, for example because it was unreachable.
+    /// Adds a failure that is not one of a validation.
     pub fn with_outage(self, now: u64) -> Self {
         Self { last: now, outages: self.outages.saturating_add(1), ..self }
     }

@@ -15,6 +15,9 @@ struct FailedOrders {
     /// What was ordered, and from whom.
     order: String,
     failures: Failures,
+    /// Why the last attempt has failed.
+    #[serde(default)]
+    reason: Option<String>,
 }
 
 /// The files of one replica in the folder for automatic certificates.
@@ -51,14 +54,14 @@ impl Store {
 
     /// Reads the record of this replica's failed attempts to get the TLS certificate that `order` describes. A missing or damaged
     /// file counts as no failures, and so does one about other names or another certificate authority.
-    pub fn read_failures(&self, order: &str) -> Failures {
+    pub fn read_failures(&self, order: &str) -> (Failures, Option<String>) {
         let stored =
             fs::read(self.failures_file()).ok().and_then(|json| serde_json::from_slice::<FailedOrders>(&json).ok());
-        stored.filter(|stored| stored.order == order).map(|stored| stored.failures).unwrap_or_default()
+        stored.filter(|stored| stored.order == order).map(|stored| (stored.failures, stored.reason)).unwrap_or_default()
     }
 
-    pub fn write_failures(&self, order: String, failures: Failures) -> io::Result<()> {
-        self.replace(&self.failures_file(), &serde_json::to_vec(&FailedOrders { order, failures })?)
+    pub fn write_failures(&self, order: String, failures: Failures, reason: Option<String>) -> io::Result<()> {
+        self.replace(&self.failures_file(), &serde_json::to_vec(&FailedOrders { order, failures, reason })?)
     }
 
     /// Replaces a file atomically and durably.
@@ -84,10 +87,16 @@ mod tests {
         let data = tempfile::tempdir().expect("a temporary folder");
         let [one, two] = [1, 2].map(|id| Store::new(data.path().join("certificates"), id));
         let failures = Failures::default().with_validation(7, true);
-        one.write_failures("a".to_owned(), failures).and_then(|()| one.write_certificate("pem")).expect("written");
-        assert_eq!((one.read_failures("a"), one.read_certificate().expect("read")), (failures, Some("pem".to_owned())));
-        assert_eq!((two.read_failures("a"), two.read_certificate().expect("read")), (Failures::default(), None));
-        assert_eq!(one.read_failures("b"), Failures::default(), "they were those of another order");
+        one.write_failures("a".to_owned(), failures, Some("why".to_owned()))
+            .and_then(|()| one.write_certificate("pem"))
+            .expect("written");
+        assert_eq!(
+            (one.read_failures("a").0, one.read_certificate().expect("read")),
+            (failures, Some("pem".to_owned()))
+        );
+        assert_eq!((two.read_failures("a").0, two.read_certificate().expect("read")), (Failures::default(), None));
+        assert_eq!(one.read_failures("a").1.as_deref(), Some("why"));
+        assert_eq!(one.read_failures("b").0, Failures::default(), "they were those of another order");
         let mode = |path: &Path| fs::metadata(path).expect("it exists").mode() & 0o777;
         assert_eq!((mode(&one.folder), mode(&one.certificate_file())), (0o700, 0o600));
     }

@@ -22,7 +22,7 @@ const REQUEST_MAX: Duration = Duration::from_secs(30);
 pub(super) struct Transport {
     connector: Arc<HttpsConnector>,
     resolver: HostResolver,
-    /// The `Retry-After` of the last refusal that had one. The library does not pass it on.
+    /// The `Retry-After` of the answer to the last request. The library does not pass it on.
     retry_after: Arc<Mutex<Option<Duration>>>,
 }
 
@@ -36,7 +36,12 @@ impl Transport {
         *self.retry_after.lock().expect("a panic aborts the process")
     }
 
+    fn set_retry_after(&self, wait: Option<Duration>) {
+        *self.retry_after.lock().expect("a panic aborts the process") = wait;
+    }
+
     async fn send(&self, request: Request<BodyWrapper<Bytes>>) -> Result<Response<Bytes>, AnyError> {
+        self.set_retry_after(None);
         let (mut head, body) = request.into_parts();
         let authority = head.uri.authority().filter(|_| head.uri.scheme_str() == Some("https")).cloned();
         let authority = authority.ok_or("the authority has named a URL without HTTPS")?;
@@ -47,12 +52,9 @@ impl Transport {
         let stream = self.connector.connect(self.resolver.clone(), authority.host(), port).await?;
         let response = exchange(stream, request).await?;
         let status = response.status();
-        if !status.is_success()
-            && let Some(wait) =
-                response.headers().get(RETRY_AFTER).and_then(|value| parse_wait(value, SystemTime::now()))
-        {
-            *self.retry_after.lock().expect("a panic aborts the process") = Some(wait);
-        }
+        self.set_retry_after(
+            response.headers().get(RETRY_AFTER).and_then(|value| parse_wait(value, SystemTime::now())),
+        );
         // The library would report the error page of a gateway as broken JSON.
         if !status.is_success() && !response.body().trim_ascii_start().starts_with(b"{") {
             return Err(format!("the authority answers {status}").into());

@@ -10,6 +10,7 @@ mod acme;
 mod addresses;
 mod built_in;
 mod check;
+mod digest;
 mod error;
 mod host_names;
 mod hosts;
@@ -50,6 +51,9 @@ pub use tls::chain::Validity;
 pub use tls::pem::{BadPem, Item};
 pub use tls::{Pem, TlsConfig, TlsError, authorities, provider, read_pem, system_authorities};
 pub use web::{MetricsFor, WebConfig};
+
+/// The file with the firewall rules, next to the config. `plainsong-firewall.service` loads it.
+pub const FIREWALL_FILE: &str = "firewall.nft";
 
 /// The highest id that the config may give to a replica. An id must fit ten bits, so that numbers which have a replica
 /// id packed into them stay small.

@@ -1,9 +1,14 @@
 //! Opens the ports for clients: `port`, `tls_port`, `web_port`, `irc_port` and `http_port`.
+//!
+//! The ports with TLS do not listen before the first automatic certificate. A browser tries the next address of a name if a connection is
+//! refused, but not if a handshake fails.
 
-use std::io;
 use std::net::TcpListener;
+use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
+use std::{fs, io};
 
 use actix::Addr;
 use plainsong_consensus::ReplicaId;
@@ -24,10 +29,14 @@ use crate::actors::threads::matcher::Matcher;
 use crate::actors::web::HttpListener;
 use crate::actors::web::certificates::Certificates;
 use crate::actors::web::relay::Relay;
-use crate::config::{Audience, ReplicaConfig, TlsConfig};
+use crate::config::{Audience, FIREWALL_FILE, ReplicaConfig, TlsConfig};
 
 /// Connections that wait in the kernel to be accepted.
 const BACKLOG: i32 = 1024;
+/// The pause between two attempts to listen at a port that another program has taken meanwhile.
+const LISTEN_PAUSE: Duration = Duration::from_secs(10);
+/// The runtime directory of `plainsong-firewall.service`, which exists once the rules are loaded. A replica may not ask nftables itself.
+const FIREWALL_MARK: &str = "/run/plainsong-firewall";
 
 pub(super) struct Listeners {
     lines: TcpListener,
@@ -35,23 +44,30 @@ pub(super) struct Listeners {
     web: Option<TcpListener>,
     irc: Option<TcpListener>,
     http: Option<TcpListener>,
+    /// Whether the ports with TLS are bound, but do not listen yet.
+    lacks_certificate: bool,
 }
 
 impl Listeners {
-    pub(super) fn bind(replica: &ReplicaConfig) -> Result<Self, ServerError> {
-        let optional = |port: Option<u16>| port.map(|port| bind(replica, port)).transpose();
+    pub(super) fn bind(replica: &ReplicaConfig, lacks_certificate: bool) -> Result<Self, ServerError> {
+        let secure = |port: Option<u16>| port.map(|port| open_socket(replica, port, !lacks_certificate)).transpose();
         Ok(Self {
+            lacks_certificate,
             lines: bind(replica, replica.port)?,
-            secure_lines: optional(replica.tls_port)?,
-            web: optional(replica.web_port)?,
-            irc: optional(replica.irc_port)?,
-            http: optional(replica.http_port)?,
+            secure_lines: secure(replica.tls_port)?,
+            web: secure(replica.web_port)?,
+            irc: secure(replica.irc_port)?,
+            http: replica.http_port.map(|port| bind(replica, port)).transpose()?,
         })
     }
 }
 
 /// Opens one of the replica's ports.
 pub(super) fn bind(replica: &ReplicaConfig, port: u16) -> Result<TcpListener, ServerError> {
+    open_socket(replica, port, true)
+}
+
+fn open_socket(replica: &ReplicaConfig, port: u16, listens: bool) -> Result<TcpListener, ServerError> {
     let address = replica.listening(port).map_err(|error| {
         ServerError::Config(format!("host {:?} has no address: {error}; correct it, or set `bind`", replica.host))
     })?;
@@ -62,7 +78,9 @@ pub(super) fn bind(replica: &ReplicaConfig, port: u16) -> Result<TcpListener, Se
         socket.set_reuse_address(true)?;
         socket.set_nonblocking(true)?;
         socket.bind(&address.into())?;
-        socket.listen(BACKLOG)?;
+        if listens {
+            socket.listen(BACKLOG)?;
+        }
         Ok(socket.into())
     };
     listening().map_err(|source| match source.kind() {
@@ -73,6 +91,35 @@ pub(super) fn bind(replica: &ReplicaConfig, port: u16) -> Result<TcpListener, Se
         io::ErrorKind::PermissionDenied => ServerError::PortClosed(address.to_string()),
         _ => ServerError::System { what: "cannot listen", source },
     })
+}
+
+/// Begins to listen at a bound socket when the first certificate has arrived.
+async fn listen_with_certificate(
+    socket: TcpListener,
+    certificates: Certificates,
+    address: String,
+) -> tokio::net::TcpListener {
+    log::info!("{address} stays closed until this replica has a certificate");
+    certificates.wait_for_first().await;
+    loop {
+        let listening = socket2::SockRef::from(&socket).listen(BACKLOG).and_then(|()| socket.try_clone());
+        match listening.and_then(tokio::net::TcpListener::from_std) {
+            Ok(listener) => {
+                log::info!("serving clients on {address}");
+                return listener;
+            }
+            Err(error) => log::error!("cannot listen on {address}: {error}; trying again in {LISTEN_PAUSE:?}"),
+        }
+        tokio::time::sleep(LISTEN_PAUSE).await;
+    }
+}
+
+/// Returns whether the firewall rules next to the config `file` are loaded, and close `port`.
+fn is_behind_firewall(file: &Path, port: u16) -> bool {
+    let closes = |rule: &str| rule.ends_with(" drop") && rule.split([' ', ',']).any(|word| word.parse() == Ok(port));
+    let rules = fs::read_to_string(file.with_file_name(FIREWALL_FILE)).unwrap_or_default();
+    Path::new(FIREWALL_MARK).exists()
+        && rules.lines().filter_map(|line| line.split('#').next()).map(str::trim).any(closes)
 }
 
 impl OpenReplica<'_> {
@@ -117,10 +164,20 @@ impl OpenReplica<'_> {
         let certificates = certificates.or_else(|| self.acme.map(|acme| acme.certificates.clone()));
         if let Some(certificates) = certificates.clone() {
             let events = ActorSender::to(replicator);
-            actix_rt::spawn(certificates.report_dates(move |dates| events.do_send(Event::Certificate(dates))));
+            actix_rt::spawn(
+                certificates.report_details(move |what, value| events.do_send(Event::HostDetail(what, value))),
+            );
         }
         let mut client_ports = ClientPorts::new(Rc::clone(&session_factory));
-        let mut open = |listener: &TcpListener, port, address: &str| {
+        let awaited = certificates.clone().filter(|_| self.clients.lacks_certificate);
+        let mut open = |listener: &TcpListener, port: PortProtocol, address: &str| {
+            if let Some(awaited) = &awaited
+                && !matches!(port, PortProtocol::Lines | PortProtocol::PlainHttp(_))
+            {
+                let socket = listener.try_clone().map_err(system("cannot listen"))?;
+                client_ports.open_later(listen_with_certificate(socket, awaited.clone(), address.to_owned()), port);
+                return Ok(());
+            }
             let listener = listener.try_clone().and_then(tokio::net::TcpListener::from_std);
             client_ports.open(listener.map_err(system("cannot listen"))?, port);
             log::info!("serving clients on {address}");
@@ -154,7 +211,9 @@ impl OpenReplica<'_> {
             let plain_http = from_config::plain_http(config, me, self.acme.map(|acme| acme.thumbprint.clone()));
             open(listener, PortProtocol::PlainHttp(Rc::new(plain_http)), &format!("http://{}", me.address(port)))?;
         }
-        if let Some((key, address)) = me.exposed() {
+        if let Some((key, address)) = me.exposed()
+            && !is_behind_firewall(self.file.path, me.port)
+        {
             let advice = if me.tls_port.is_some() { "close it in the firewall" } else { "use `tls_port`" };
             log::warn!(
                 "other machines can reach {}, which is not encrypted (`{key}` is {address}): on a network that you do not trust, \

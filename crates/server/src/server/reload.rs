@@ -3,12 +3,14 @@
 //! The limits of accounts and mailboxes need a restart, because the leader stamps them on entries, and open sessions use them to
 //! predict refusals.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::num::NonZeroU32;
 use std::path::Path;
 use std::sync::Arc;
 
 use plainsong_replica::replica::cluster::handshakes::HANDSHAKES_MAX;
+use plainsong_replica::replica::cluster::health::CONFIG_DETAIL;
+use plainsong_replica::replica::events::Event;
 use plainsong_replica::session::SessionConfig;
 use tokio::sync::watch;
 
@@ -47,15 +49,27 @@ fn transient_connections_max(config: &Config) -> usize {
 
 /// The config file that a replica was started with, and the limits that were last loaded from it.
 pub(super) struct ConfigFile<'a> {
-    path: &'a Path,
+    pub path: &'a Path,
     started_with: &'a Config,
     /// The limits that were applied last. They stay when the replica restarts within its process.
     limits: Cell<Limits>,
+    /// The digest of the last config that took effect completely.
+    digest: RefCell<String>,
 }
 
 impl<'a> ConfigFile<'a> {
     pub(super) fn new(path: &'a Path, started_with: &'a Config) -> Self {
-        Self { path, started_with, limits: Cell::new(started_with.limits) }
+        Self {
+            path,
+            started_with,
+            limits: Cell::new(started_with.limits),
+            digest: RefCell::new(started_with.digest(path)),
+        }
+    }
+
+    /// Returns the event that makes `status` show which settings are in force.
+    pub(super) fn status_detail(&self) -> Event {
+        Event::HostDetail(CONFIG_DETAIL, Some(self.digest.borrow().clone()))
     }
 
     /// Returns the limits for new connections, with `session` as the base of their settings.
@@ -82,7 +96,9 @@ impl<'a> ConfigFile<'a> {
             new_values => log::info!("SIGHUP: new connections have {}", new_values.join(", ")),
         }
         let waiting = needs_restart(self.started_with, &read);
-        if !waiting.is_empty() {
+        if waiting.is_empty() {
+            self.digest.replace(read.digest(self.path));
+        } else {
             log::warn!("SIGHUP: these changes in the config need a restart: {}", waiting.join(", "));
         }
     }

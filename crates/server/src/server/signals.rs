@@ -1,5 +1,5 @@
-//! The effect of each signal on a running replica. SIGTERM and SIGINT end it. SIGHUP reads `limits` again. SIGUSR1 and SIGUSR2 have no
-//! effect, because tools that rotate logs may send them.
+//! The effect of each signal on a running replica. SIGTERM and SIGINT end it. SIGHUP reads `limits` again, and retries the order
+//! of a certificate. SIGUSR1 and SIGUSR2 have no effect, because tools that rotate logs may send them.
 
 use std::io;
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::reload::ConfigFile;
 use super::{Running, ServerError, ready};
+use crate::acme::AutomaticCertificate;
 use crate::actors::envelope::Envelope;
 
 /// Installs handlers so that SIGHUP, SIGUSR1 and SIGUSR2 do not end this process, even while it opens its files or asks to join. The
@@ -62,6 +63,7 @@ pub(super) async fn wait(
     signals: &mut Signals,
     running: &mut Running,
     file: &ConfigFile<'_>,
+    acme: Option<&AutomaticCertificate>,
 ) -> Result<StopReason, ServerError> {
     let had_terminal = has_terminal();
     let shared = Arc::clone(&running.shared);
@@ -85,6 +87,10 @@ pub(super) async fn wait(
                 // A replica that was started in a terminal ends when that is closed.
                 if !had_terminal || has_terminal() {
                     file.reload(&running.connection_settings);
+                    running.replicator.do_send(Envelope(file.status_detail()));
+                    if let Some(acme) = acme {
+                        acme.retry_now();
+                    }
                     continue;
                 }
                 if signals.asked_to_stop {

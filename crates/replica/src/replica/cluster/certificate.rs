@@ -5,6 +5,8 @@ use std::fmt;
 /// The name of the detail (an extra name and value in the reply to the `status` request) that describes the answering
 /// replica's TLS certificate. Its value is a [`CertificateStatus`].
 pub const CERTIFICATE_DETAIL: &str = "certificate";
+/// The detail that says why an automatic certificate that is due has not arrived yet.
+pub const ORDER_DETAIL: &str = "certificate_order";
 
 /// The longest notice of the expiry of a certificate that the operator renews.
 const NOTICE_SECONDS_MAX: u64 = 14 * 24 * 60 * 60;

@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use plainsong_consensus::{Index, ReplicaId};
 
-use super::certificate::CERTIFICATE_DETAIL;
 use super::condition;
 use super::peers::Peers;
 use crate::replica::context::Context;
@@ -15,6 +14,10 @@ use crate::replica::network::monitor::{LINKING_TIME, PINGS};
 use crate::replica::requests::metrics::{DurationHistogram, RequestMetrics};
 use crate::session::messages::{ClusterStatus, DetailStatus, ReplicaStatus};
 
+/// The detail of `status` with a digest of the settings with which the answering replica runs.
+pub const CONFIG_DETAIL: &str = "config";
+/// The detail of `status` with the age in seconds of the answering replica's newest backup.
+pub const BACKUP_DETAIL: &str = "backup";
 /// The number of election timeouts without a leader after which a starting replica counts as waiting for other replicas or the operator. An
 /// election takes one or two.
 const ELECTIONS_MAX: u32 = 10;
@@ -127,9 +130,10 @@ impl HealthCheck<'_> {
         }
         status.details.extend(self.peers.foreign.details(now));
         status.details.extend(self.forgetting.details(self.cx));
-        if let Some(dates) = self.cx.cluster.certificate {
-            let value = dates.to_string().into();
-            status.details.push(DetailStatus { id: self.cx.id().0, what: CERTIFICATE_DETAIL, value });
+        for (what, value) in &self.cx.cluster.host_details {
+            if let Some(value) = value {
+                status.details.push(DetailStatus { id: self.cx.id().0, what, value: value.clone().into() });
+            }
         }
         let links = self.links();
         let is_alone = !links.is_empty() && links.iter().all(|(_, health)| *health == LinkHealth::Down);

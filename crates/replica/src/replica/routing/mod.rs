@@ -24,7 +24,7 @@ impl Replica {
             Event::LinkUp(peer) => self.on_link_up(peer),
             Event::LinkDown(id) => self.on_link_down(id),
             Event::ForeignReplica(id, cluster) => self.peers.foreign.record(id, cluster, now),
-            Event::Certificate(dates) => cx.cluster.certificate = Some(dates),
+            Event::HostDetail(what, value) => drop(cx.cluster.host_details.insert(what, value)),
             Event::Lines(from, lines) => self.on_peer_lines(from, lines),
             Event::RoundDue => {
                 self.leadership.hand_over_if_disk_unfit(cx);

@@ -204,8 +204,14 @@ impl ClientPorts {
 
     /// Starts accepting connections from `listener` on the current thread, which must run a `LocalSet`.
     pub fn open(&mut self, listener: TcpListener, port: PortProtocol) {
+        self.open_later(std::future::ready(listener), port);
+    }
+
+    /// Like [`Self::open`], for a port that does not listen yet.
+    pub fn open_later(&mut self, listener: impl Future<Output = TcpListener> + 'static, port: PortProtocol) {
         let is_web = matches!(port, PortProtocol::Web(_));
-        let task = tokio::task::spawn_local(receive(listener, port, Rc::clone(&self.session_factory)));
+        let session_factory = Rc::clone(&self.session_factory);
+        let task = tokio::task::spawn_local(async move { receive(listener.await, port, session_factory).await });
         if is_web { self.web = Some(task) } else { self.ports.push(task) }
     }
 

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use plainsong_replica::replica::cluster::certificate::CertificateStatus;
+use plainsong_replica::replica::cluster::certificate::{CERTIFICATE_DETAIL, CertificateStatus, ORDER_DETAIL};
 use rustls::ServerConfig;
 use rustls::server::ResolvesServerCertUsingSni;
 use tokio::net::TcpStream;
@@ -37,11 +37,18 @@ struct LoadedCertificate {
     validity: Option<Validity>,
     /// The failed attempts to renew an automatic certificate since the last success. It is `None` for a certificate from files.
     renewal_failures: Option<u32>,
+    /// Why an automatic certificate that is due has not arrived yet.
+    order_status: Option<String>,
 }
 
 impl LoadedCertificate {
     fn new(files: &TlsConfig, pem: &Pem) -> Result<Self, TlsError> {
-        Ok(Self { config: files.server_config(pem)?, validity: pem.validity(), renewal_failures: None })
+        Ok(Self {
+            config: files.server_config(pem)?,
+            validity: pem.validity(),
+            renewal_failures: None,
+            order_status: None,
+        })
     }
 }
 
@@ -61,6 +68,11 @@ impl CertificateSender {
     /// Sets the number of failed attempts to renew the certificate, for the metrics.
     pub(crate) fn set_failures(&self, count: u32) {
         self.0.send_modify(|current| current.renewal_failures = Some(count));
+    }
+
+    /// Sets what `status` says about the certificate that is due. The next certificate clears it.
+    pub(crate) fn set_order_status(&self, text: String) {
+        self.0.send_modify(|current| current.order_status = Some(text));
     }
 
     /// Returns whether no port uses the certificate any more.
@@ -105,23 +117,36 @@ impl Certificates {
         self.0.borrow().renewal_failures
     }
 
-    /// Creates the holder of an automatic certificate. Until the sender supplies one, each handshake ends with the alert `access_denied`.
+    /// Creates the holder of an automatic certificate. It is empty until the sender supplies one.
     pub(crate) fn automatic() -> (CertificateSender, Self) {
         let builder = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
         let builder = builder.expect("the provider has suites for both versions").with_no_client_auth();
         let config = Arc::new(builder.with_cert_resolver(Arc::new(ResolvesServerCertUsingSni::new())));
         let (sender, receiver) =
-            watch::channel(LoadedCertificate { config, validity: None, renewal_failures: Some(0) });
+            watch::channel(LoadedCertificate { config, validity: None, renewal_failures: Some(0), order_status: None });
         (CertificateSender(sender), Self(receiver))
     }
 
-    /// Calls `report` with the dates of the certificate, now and after each replacement.
-    pub(crate) async fn report_dates(mut self, report: impl Fn(CertificateStatus)) {
+    /// Returns whether the first automatic certificate has yet to arrive.
+    pub(crate) fn is_missing(&self) -> bool {
+        let current = self.0.borrow();
+        current.renewal_failures.is_some() && current.validity.is_none()
+    }
+
+    /// Waits until there is a certificate.
+    pub(crate) async fn wait_for_first(mut self) {
+        while self.is_missing() && self.0.changed().await.is_ok() {}
+    }
+
+    /// Calls `report` with each detail of `status` about the certificate, now and after each change.
+    pub(crate) async fn report_details(mut self, report: impl Fn(&'static str, Option<String>)) {
         loop {
-            let LoadedCertificate { validity, renewal_failures, .. } = *self.0.borrow_and_update();
-            if let Some(Validity { end, lifetime }) = validity {
-                report(CertificateStatus { expires: end, lifetime, is_automatic: renewal_failures.is_some() });
-            }
+            let LoadedCertificate { validity, renewal_failures, order_status, .. } = self.0.borrow_and_update().clone();
+            let is_automatic = renewal_failures.is_some();
+            let dates =
+                validity.map(|Validity { end, lifetime }| CertificateStatus { expires: end, lifetime, is_automatic });
+            report(CERTIFICATE_DETAIL, dates.map(|dates| dates.to_string()));
+            report(ORDER_DETAIL, order_status);
             if self.0.changed().await.is_err() {
                 return;
             }

@@ -7,7 +7,6 @@ use plainsong_consensus::{Address, Checkpoint, Index, Member, Mode, NodeStatus, 
 
 use super::links::PeerLinks;
 use crate::machine::audit::{Comparison, DigestAudit};
-use crate::replica::cluster::certificate::CertificateStatus;
 use crate::replica::network::lag::LagTracker;
 use crate::replica::network::map::LinkMap;
 use crate::wire::ReplicaReport;
@@ -29,8 +28,8 @@ pub struct Cluster {
     /// Whether this process has ever had a leader to send requests to.
     pub was_in_contact: bool,
     pub disks: DiskConditions,
-    /// The dates of the TLS certificate that this replica presents to clients, if it has one.
-    pub certificate: Option<CertificateStatus>,
+    /// The details of `status` that the I/O layer has reported, by name. They are not sent to peers.
+    pub host_details: BTreeMap<&'static str, Option<String>>,
     /// The state of the links between all replicas.
     pub network: LinkMap,
     pub(super) lag: LagTracker,
@@ -87,7 +86,7 @@ impl Cluster {
             reports: BTreeMap::new(),
             contact_lost: Some(now),
             was_in_contact: false,
-            certificate: None,
+            host_details: BTreeMap::new(),
             disks: DiskConditions::default(),
             network: LinkMap::default(),
             lag: LagTracker::default(),
