@@ -125,7 +125,7 @@ fn an_installation_keeps_its_files_until_it_is_purged() {
     keeps("upgrade");
 
     root.run("dpkg --remove plainsong");
-    assert_eq!(root.asked(), "stop plainsong@*.service\ndaemon-reload\n");
+    assert_eq!(root.asked(), "stop plainsong@*.service plainsong-backup@*.timer\ndaemon-reload\n");
     keeps("remove");
 
     // A replica that was not started by the package still runs.
