@@ -59,31 +59,25 @@ impl Servers {
         match variable(SERVERS_VARIABLE) {
             _ if !named.is_empty() => Self::named(&named.join(",")),
             Some(list) => Self::named(&list).map_err(|failure| failure.within(SERVERS_VARIABLE)),
-            None => {
-                if is_built_in(file) {
-                    output::print_note(BUILT_IN);
-                }
-                let unknown = format!(
-                    "no replica is configured; set {SERVERS_VARIABLE}=host:port,host:port, or correct the config"
-                );
-                let found = Config::client_addresses(file).map_err(|error| Failure::from(error).within(&unknown))?;
-                let ClientAddresses { servers, plain, are_secure, cert, ca, has_acme, replication } = found;
-                if servers.iter().any(|server| server.parse::<SocketAddr>().is_err()) {
-                    known_addresses::load_by_config_file(file);
-                }
-                let trusted = || ClientTls::trusting(cert.as_deref(), ca.as_deref());
-                let tls = are_secure.then(trusted).transpose()?;
-                Ok(Servers {
-                    addresses: servers,
-                    is_complete: true,
-                    replication,
-                    tls,
-                    plain,
-                    trusted: [cert, ca],
-                    has_acme,
-                })
-            }
+            None => Self::of_config(file),
         }
+    }
+
+    /// Returns the replicas in the config `file`, whatever the environment says.
+    pub(super) fn of_config(file: &Path) -> Result<Servers, Failure> {
+        if is_built_in(file) {
+            output::print_note(BUILT_IN);
+        }
+        let unknown =
+            format!("no replica is configured; set {SERVERS_VARIABLE}=host:port,host:port, or correct the config");
+        let found = Config::client_addresses(file).map_err(|error| Failure::from(error).within(&unknown))?;
+        let ClientAddresses { servers, plain, are_secure, cert, ca, has_acme, replication } = found;
+        if servers.iter().any(|server| server.parse::<SocketAddr>().is_err()) {
+            known_addresses::load_by_config_file(file);
+        }
+        let trusted = || ClientTls::trusting(cert.as_deref(), ca.as_deref());
+        let tls = are_secure.then(trusted).transpose()?;
+        Ok(Servers { addresses: servers, is_complete: true, replication, tls, plain, trusted: [cert, ca], has_acme })
     }
 
     /// Parses a comma-separated list of addresses. Either all or none of them must begin with `tls://`.

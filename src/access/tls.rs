@@ -31,7 +31,7 @@ const FILE_VARIABLE: &str = "SSL_CERT_FILE";
 /// The environment variable that names folders of such authority files, separated by colons.
 const FOLDERS_VARIABLE: &str = "SSL_CERT_DIR";
 
-/// The error of a handshake with a replica that has yet to get its first automatic certificate.
+/// The error of a handshake with a replica of release 0.5 that has yet to get its first automatic certificate.
 pub(crate) const NO_CERTIFICATE: &str = "it has no certificate yet; its diagnostic log says what it is waiting for";
 
 /// The TLS connector with which commands connect to replicas as clients.

@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use chat::comma_separated;
 
+use crate::status::Report;
+
 /// The longest round trip between replicas for which the default timeouts are made.
 const ROUND_TRIP_MAX: Duration = Duration::from_millis(400);
 /// The difference between two clocks from which messages get the time of the other replicas.
@@ -106,13 +108,40 @@ pub(super) fn clock(who: &str, ahead: f64, error: f64) -> Finding {
     Finding(Level::Problem, format!("{who}: its clock is {:.0} s {direction} this machine's: {advice}", ahead.abs()))
 }
 
-/// Judges the link from replica `id` to a peer, from the value of a `link` detail in the reply to `status`.
-pub(super) fn link(id: u64, detail: &str) -> Option<Finding> {
+/// Judges the links and the membership of the replicas that have answered. `has_secret` says that their secrets were checked.
+pub(super) fn cluster(reports: &[Report], has_secret: bool) -> Vec<Finding> {
+    let advice = |peer| {
+        if reports.iter().all(|report| report.answered_by != peer) {
+            "this machine has no answer from it either"
+        } else if has_secret {
+            "both run, so check `internal_port` in the firewalls between their hosts, and any problem above"
+        } else {
+            "both run, so check `internal_port` in the firewalls between their hosts, and that both have the same secret"
+        }
+    };
+    let best = reports.iter().filter(|report| report.leader.is_some()).max_by_key(|report| report.rank());
+    let mut found = Vec::new();
+    for report in reports {
+        found.extend(report.details("link").filter_map(|(id, detail)| link(id, detail, advice)));
+        let id = report.answered_by;
+        let why = if best.is_some_and(|best| !best.is_voter(id)) {
+            "runs, but does not vote: unless it is still catching up, `plainsong apply` makes it join"
+        } else if report.leader.is_none() {
+            "has no leader: a majority of the hosts must reach each other, and in a new cluster all of them"
+        } else {
+            continue;
+        };
+        found.push(Finding(Level::Pending, format!("replica {id} {why}")));
+    }
+    found
+}
+
+/// Judges the link from replica `id` to a peer, from the value of a `link` detail. `advice` is for a peer that it cannot reach.
+fn link(id: u64, detail: &str, advice: impl Fn(u64) -> &'static str) -> Option<Finding> {
     let (peer, state) = detail.split_once(' ')?;
     let peer: u64 = peer.parse().ok()?;
     if state == "down" {
-        let advice =
-            "check `internal_port` in the firewalls between their hosts, and that both have the same config and secret";
+        let advice = advice(peer);
         return Some(Finding(Level::Pending, format!("replica {id} cannot reach replica {peer}: {advice}")));
     }
     // Both ends report each link.
@@ -217,8 +246,22 @@ mod tests {
     }
 
     #[test]
+    fn a_dark_host_is_not_blamed_on_the_secret_and_a_replica_that_does_not_vote_is_a_problem() {
+        let report = |lines: &[&str]| {
+            Report::parse("00ff", &Vec::from_iter(lines.iter().map(ToString::to_string))).expect("well-formed")
+        };
+        let reports = [
+            report(&["replica|1|leader|h:1|up|9|0", "detail|1|link|3 down", "ok|status|1|1|7|0"]),
+            report(&["ok|status|2|1|7|0"]),
+        ];
+        let found: Vec<_> = cluster(&reports, true).iter().map(Finding::to_string).collect();
+        assert_eq!(found[0], "problem: replica 1 cannot reach replica 3: this machine has no answer from it either");
+        assert!(found.len() == 2 && found[1].starts_with("problem: replica 2 runs, but does not vote"), "{found:?}");
+    }
+
+    #[test]
     fn a_link_is_reported_once_while_it_is_up_and_by_each_end_while_it_is_down() {
-        let level = |id, detail| link(id, detail).map(|finding| finding.0);
+        let level = |id, detail| link(id, detail, |_| "").map(|finding| finding.0);
         assert_eq!(
             [level(1, "2 35"), level(2, "1 35"), level(1, "2 up")],
             [Some(Level::Good), None, Some(Level::Good)]

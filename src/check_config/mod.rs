@@ -1,6 +1,7 @@
 //! `plainsong check-config`: validates a config and summarises it, or prints all its settings.
 
 mod findings;
+mod firewall;
 mod online;
 mod replica;
 
@@ -26,9 +27,13 @@ pub struct CheckConfigArgs {
     /// Print all settings except the secret, in the form of a config file
     #[arg(long)]
     pub print: bool,
-    /// Also test the running cluster from this machine: DNS names, blocked ports, round trips, clocks, certificates and push services
+    /// Also test the running cluster from this machine: DNS names, blocked ports, round trips, clocks, certificates, members,
+    /// firewall rules and push services
     #[arg(long, conflicts_with = "print")]
     pub online: bool,
+    /// With --online, also look for the firewall rules on the other hosts, through a prefix such as 'ssh {host}'
+    #[arg(long, value_name = "COMMAND", requires = "online")]
+    pub via: Option<String>,
 }
 
 /// Runs `plainsong check-config`. `named` is the value of `--config`, if it was given.
@@ -49,7 +54,7 @@ pub fn run(args: &CheckConfigArgs, named: Option<PathBuf>) -> Result<(), Failure
         return Ok(());
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let checked = runtime.block_on(online::run(&config));
+    let checked = runtime.block_on(online::run(&file, &config, args.via.as_deref()));
     // A DNS lookup that has timed out may still block a thread.
     runtime.shutdown_background();
     checked

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
+use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -17,10 +18,11 @@ use tokio::net::lookup_host;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::findings::{self, Finding, Level};
+use super::firewall;
 use super::replica::Checker;
 use crate::access::tls::ClientTls;
 use crate::terminal::output;
-use crate::{Exit, Failure};
+use crate::{Exit, Failure, status};
 
 /// The time limit for a DNS lookup, and for a connection to an outside service.
 const STEP_MAX: Duration = Duration::from_secs(10);
@@ -30,17 +32,19 @@ const PENDING_WAIT_MAX: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs the online checks and prints their findings. Fails if one of them is a problem.
-pub(super) async fn run(config: &Config) -> Result<(), Failure> {
+pub(super) async fn run(file: &Path, config: &Config, via: Option<&str>) -> Result<(), Failure> {
     let key = config.acme.as_ref().map(|acme| AccountKey::read(&acme.account_key)).transpose()?;
     let cert = config.certificate().map(|tls| &*tls.cert);
     let ca = config.tls.as_ref().map(|tls| &*tls.ca).filter(|ca| !ca.as_os_str().is_empty());
     let checker = Checker {
+        file,
         config,
         access: PeerAccess::of(config).ok(),
         thumbprint: key.map(|key| key.thumbprint().to_owned()),
         tls: ClientTls::trusting(cert, ca)?,
     };
     let (mut found, services) = tokio::join!(check_cluster_until_settled(&checker), check_services(config));
+    found.extend(firewall::check(file, config, via).await?);
     found.extend(services?);
     output::print(&found.iter().map(|finding| output::column(&finding.to_string()) + "\n").collect::<String>())?;
     match found.iter().filter(|finding| matches!(finding.0, Level::Pending | Level::Problem)).count() {
@@ -82,7 +86,16 @@ async fn check_cluster(checker: &Checker<'_>) -> Vec<Finding> {
             shared.hosts.iter().map(|host| (*host, &addresses[host])).filter(|(_, found)| !found.is_empty()).collect();
         findings::shared_name(name, &addresses[name.as_str()], &hosts, shared.severity)
     };
-    shared.iter().map(judge).chain(replicas.into_iter().flatten()).collect()
+    let mut found: Vec<Finding> = shared.iter().map(judge).collect();
+    let mut reports = Vec::new();
+    for (of_replica, report) in replicas {
+        found.extend(of_replica);
+        reports.extend(report);
+    }
+    found.extend(findings::cluster(&reports, checker.access.is_some()));
+    let outdated = status::outdated_config(&reports, &config.digest(checker.file), checker.file);
+    found.extend(outdated.map(|line| Finding(Level::Warning, line)));
+    found
 }
 
 /// A name for browsers that is not the `host` of a replica.

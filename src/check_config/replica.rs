@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -19,13 +20,16 @@ use tokio::time::timeout;
 use super::findings::{self, Finding, Level, Port, PortState};
 use crate::access::tls::NO_CERTIFICATE;
 use crate::access::wire::ReplicaConnection;
-use crate::status;
+use crate::status::{self, Report};
 
 /// The time limit for connecting, and for each exchange after that.
 const STEP_MAX: Duration = Duration::from_secs(4);
+/// The ports that stay closed until a replica has its first automatic certificate.
+const SECURE_PORTS: [&str; 3] = ["tls_port", "web_port", "irc_port"];
 
 /// What the checks of all replicas share.
 pub(super) struct Checker<'a> {
+    pub file: &'a Path,
     pub config: &'a Config,
     /// The means to prove the secret, if this machine has it.
     pub access: Option<PeerAccess>,
@@ -37,8 +41,8 @@ pub(super) struct Checker<'a> {
 impl Checker<'_> {
     /// For `plainsong check-config --online`, examines one replica over the network: its ports, identity, cluster
     /// secret, certificate and clock. `addresses` are the IP addresses of its host. Returns the findings to show to the
-    /// operator.
-    pub async fn check(&self, replica: &ReplicaConfig, addresses: &BTreeSet<IpAddr>) -> Vec<Finding> {
+    /// operator, and the replica's answer to `status`.
+    pub async fn check(&self, replica: &ReplicaConfig, addresses: &BTreeSet<IpAddr>) -> (Vec<Finding>, Option<Report>) {
         let who = format!("replica {} ({})", replica.id, replica.host);
         let probes = join_all(addresses.iter().map(async |ip| Some((*ip, probe_ports(replica, *ip).await?)))).await;
         let mut probes: Vec<_> = probes.into_iter().flatten().collect();
@@ -48,25 +52,43 @@ impl Checker<'_> {
             // `localhost` is also ::1, where a replica does not listen.
             probes.retain(|(ip, _)| ip == open || !ip.is_loopback());
         }
+        let at = |key| {
+            let (ip, ports) = reached.as_ref()?;
+            ports.iter().find(|port| port.key == key && is_open(port)).map(|port| SocketAddr::new(*ip, port.number))
+        };
+        let examined = Reached { checker: self, replica, who: who.clone() };
+        let (report, wrong_identity) = match examined.ask_status(at("port")).await {
+            Ok(report) => (report, None),
+            Err(finding) => (None, Some(finding)),
+        };
+        let lacks_certificate = report.as_ref().is_some_and(Report::lacks_certificate);
+        let is_closed = |port: &Port| SECURE_PORTS.contains(&port.key) && port.state == PortState::Refused;
+        for (ip, ports) in &mut probes {
+            if lacks_certificate {
+                ports.retain(|port| !is_closed(port));
+            } else if self.config.acme.is_some() && ports.iter().any(is_closed) {
+                // The certificate may have arrived since the probe.
+                *ports = probe_ports(replica, *ip).await.unwrap_or_default();
+            }
+        }
         let mut found: Vec<_> = probes.iter().flat_map(|(ip, ports)| findings::ports(&who, *ip, ports)).collect();
         if probes.is_empty() {
             let why = "its name has no address that this machine can use: create its DNS record, or correct `host`";
             found.push(Finding(Level::Problem, format!("{who}: {why}")));
         }
-        let Some((ip, ports)) = reached else { return found };
-        let at = |key| {
-            ports.iter().find(|port| port.key == key && is_open(port)).map(|port| SocketAddr::new(ip, port.number))
-        };
-        let reached = Reached { checker: self, replica, who };
-        let (identity, secret, challenge, certificate, clock) = tokio::join!(
-            reached.identity_and_links(at("port")),
-            reached.secret(at("internal_port")),
-            reached.challenge(at("http_port")),
-            reached.certificate(at("tls_port").or(at("web_port")).or(at("irc_port"))),
-            reached.clock(at("http_port"), at("web_port")),
+        let Some((ip, _)) = reached else { return (found, None) };
+        let mut current = probes.iter().filter(|(probed, _)| *probed == ip).flat_map(|(_, ports)| ports);
+        let secure_port = current.find(|port| SECURE_PORTS.contains(&port.key) && is_open(port));
+        let (secret, challenge, certificate, clock) = tokio::join!(
+            examined.secret(at("internal_port")),
+            examined.challenge(at("http_port")),
+            examined.certificate(at("tls_port").or(secure_port.map(|port| SocketAddr::new(ip, port.number)))),
+            examined.clock(at("http_port"), at("web_port")),
         );
-        found.extend([secret, challenge, certificate, clock].into_iter().flatten().chain(identity));
-        found
+        let level = if lacks_certificate { Level::Pending } else { Level::Warning };
+        let delay = report.as_ref().and_then(Report::certificate_delay).map(|why| examined.finding(level, &why));
+        found.extend([secret, challenge, certificate, delay, clock, wrong_identity].into_iter().flatten());
+        (found, report)
     }
 }
 
@@ -102,30 +124,24 @@ impl Reached<'_> {
         Finding(level, format!("{}: {text}", self.who))
     }
 
-    /// Checks that the right replica answers at `port`, and asks it about its links to the others.
-    async fn identity_and_links(&self, port: Option<SocketAddr>) -> Vec<Finding> {
-        let Some(address) = port else { return Vec::new() };
+    /// Asks for the status at `port`. Fails unless the right replica answers.
+    async fn ask_status(&self, port: Option<SocketAddr>) -> Result<Option<Report>, Finding> {
+        let Some(address) = port else { return Ok(None) };
         let asking = async { status::ask(&mut ReplicaConnection::open(&address.to_string(), None).await?).await };
-        match asking.await {
-            Err(error) => vec![self.finding(Level::Problem, &format!("`port` does not answer as a replica: {error}"))],
-            Ok(report) if report.answered_by != u64::from(self.replica.id) => {
-                let why = format!("replica {} answers there: correct the DNS record, or `host`", report.answered_by);
-                vec![self.finding(Level::Problem, &why)]
-            }
-            Ok(report) if report.leader.is_none() => {
-                let why = "it has no leader: a new cluster needs all replicas, and their hosts must reach each other";
-                let links = report.details("link").filter_map(|(id, detail)| findings::link(id, detail));
-                links.chain([self.finding(Level::Pending, why)]).collect()
-            }
-            Ok(report) => report.details("link").filter_map(|(id, detail)| findings::link(id, detail)).collect(),
-        }
+        let why = match asking.await {
+            Ok(report) if report.answered_by == u64::from(self.replica.id) => return Ok(Some(report)),
+            Ok(report) => format!("replica {} answers there: correct the DNS record, or `host`", report.answered_by),
+            Err(error) => format!("`port` does not answer as a replica: {error}"),
+        };
+        Err(self.finding(Level::Problem, &why))
     }
 
     /// Checks that the replica has this machine's cluster name and secret.
     async fn secret(&self, internal_port: Option<SocketAddr>) -> Option<Finding> {
         let access = self.checker.access.as_ref()?;
         let error = admin::ask(&internal_port?.to_string(), access, &AdminRequest::MemberDirectory).await.err()?;
-        Some(self.finding(Level::Problem, &format!("`internal_port` refuses this machine's config or secret: {error}")))
+        let what = if error.needs_operator() { "refuses this machine's config or secret" } else { "does not answer" };
+        Some(self.finding(Level::Problem, &format!("`internal_port` {what}: {error}")))
     }
 
     /// Checks that the replica answers ACME challenges with this machine's account key.

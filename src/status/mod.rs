@@ -4,6 +4,7 @@
 //! replica that is cut off may also answer, but with outdated information.
 
 mod certificates;
+mod hosts;
 mod links;
 mod paging;
 mod report;
@@ -11,19 +12,21 @@ mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::path::Path;
+use std::path::{self, Path};
 use std::time::{Duration, SystemTime};
 
 use chat::{Millis, comma_separated};
 use clap::Args;
 use futures_util::future::join_all;
 use plainsong_replica::replica::cluster::foreign::FOREIGN_REPLICA_DETAIL;
+use plainsong_server::config::{Config, PACKAGED_FILE};
 use tokio::time::{Instant, interval};
 
 use super::access::Servers;
 use super::{Exit, Failure, block_on};
 use crate::files::missing;
 use crate::terminal::output;
+pub(crate) use hosts::outdated_config;
 pub(crate) use report::{Report, ask};
 
 /// How long to keep asking before the cluster is reported as not serving. An election and its first heartbeats take less time.
@@ -58,7 +61,7 @@ pub fn run(args: &StatusArgs, file: &Path) -> Result<(), Failure> {
     let [silent, stopped] = if args.check { [Exit::CRITICAL; 2] } else { [Exit::Unavailable, Exit::Temporary] };
     let (report, all) =
         block_on(wait_for_report(&servers, file))?.map_err(|response| Failure::new(silent, response))?;
-    output::print(&(report.table(replication) + &warnings(&all)))?;
+    output::print(&(report.table(replication) + &host_lines(&servers, file, &all) + &warnings(&all)))?;
     if report.health(replication).is_err() {
         let next = if report.broken_links.is_empty() {
             "start the replicas that are down, and free space on full disks; if they all look healthy, try again in a second"
@@ -102,7 +105,7 @@ pub(super) async fn for_report(file: &Path) -> Result<String, Failure> {
     let (report, all) =
         wait_for_report(&servers, file).await.map_err(|response| Failure::new(Exit::Unavailable, response))?;
     let equal = report.release_line(1..2);
-    Ok(report.table(servers.replication) + &equal + &warnings(&all))
+    Ok(report.table(servers.replication) + &equal + &host_lines(&servers, file, &all) + &warnings(&all))
 }
 
 /// Returns the best report and those of all replicas, as soon as the best says that the cluster serves, or else after
@@ -155,6 +158,16 @@ fn warnings(reports: &[Report]) -> String {
         .collect()
 }
 
+/// Returns the lines about backups and outdated settings. They never affect the exit code.
+fn host_lines(servers: &Servers, file: &Path, reports: &[Report]) -> String {
+    // Only a host's config is compared, because a client's need not have all settings.
+    let config = (servers.is_complete && file.is_file()).then(|| Config::load(file).ok()).flatten();
+    let config = config.filter(|config| config.replicas.iter().any(|replica| config.replica_dir(replica.id).exists()));
+    let is_installed = config.is_some() && path::absolute(file).is_ok_and(|file| file == Path::new(PACKAGED_FILE));
+    let outdated = config.and_then(|config| outdated_config(reports, &config.digest(file), file));
+    hosts::backups(reports, is_installed).into_iter().chain(outdated).map(|line| line + "\n").collect()
+}
+
 fn certificate_warnings(reports: &[Report]) -> Vec<certificates::CertificateWarning> {
     certificates::warnings(reports, Millis::from_system_time(SystemTime::now()))
 }
@@ -186,7 +199,11 @@ fn second_cluster(reports: &[Report]) -> Option<String> {
 
 async fn report_from(servers: &Servers, server: &str) -> io::Result<Report> {
     let (mut connection, tls_error) = servers.open_for_status(server).await?;
+    let report = ask(&mut connection).await?;
+    if tls_error.is_some() && report.lacks_certificate() {
+        return Ok(Report { tls_failure: report.certificate_delay(), ..report });
+    }
     let lacks_tls = tls_error.as_ref().is_some_and(|error| error.kind() == io::ErrorKind::ConnectionRefused);
     let tls_failure = tls_error.filter(|_| !lacks_tls).map(|error| error.to_string());
-    Ok(Report { lacks_tls, tls_failure, ..ask(&mut connection).await? })
+    Ok(Report { lacks_tls, tls_failure, ..report })
 }

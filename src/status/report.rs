@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::io;
 
 use chat::{Done, ReplicaLine, Reply, Role, ServerLine};
+use plainsong_replica::replica::cluster::certificate::{CERTIFICATE_DETAIL, ORDER_DETAIL};
 use plainsong_replica::replica::files::LOST_FILES_DETAIL;
 
 use crate::access::wire::ReplicaConnection;
+use crate::terminal::output;
 
 /// A replica's answer to `status`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,6 +87,31 @@ impl Report {
     /// Returns one detail about a replica, such as its `release`.
     pub(crate) fn detail(&self, id: u64, of: &'static str) -> Option<&str> {
         self.details(of).find(|(replica, _)| *replica == id).map(|(_, value)| value)
+    }
+
+    /// Returns one detail about the replica that answered.
+    pub(crate) fn own_detail(&self, of: &'static str) -> Option<&str> {
+        self.detail(self.answered_by, of)
+    }
+
+    pub(crate) fn is_voter(&self, id: u64) -> bool {
+        self.voters().any(|(voter, _)| voter == id)
+    }
+
+    /// Returns whether the replica that answered keeps its TLS ports closed until its first automatic certificate arrives.
+    pub(crate) fn lacks_certificate(&self) -> bool {
+        self.own_detail(ORDER_DETAIL).is_some() && self.own_detail(CERTIFICATE_DETAIL).is_none()
+    }
+
+    /// Says why an automatic certificate of that replica is due and has not arrived, and how to retry.
+    pub(crate) fn certificate_delay(&self) -> Option<String> {
+        let why = output::column(self.own_detail(ORDER_DETAIL)?);
+        let state =
+            if self.lacks_certificate() { "it has no certificate yet" } else { "its certificate is not renewed yet" };
+        Some(format!(
+            "{state}: {why}; to try again now, run `systemctl reload plainsong@{}` on its host",
+            self.answered_by
+        ))
     }
 
     /// Returns a sort key that is greatest for the best-informed report. It prefers a report that names a leader, then

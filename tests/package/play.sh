@@ -1,5 +1,6 @@
 #!/bin/sh
 # Stands in for `apt`, `ssh` and `systemctl` on the hosts of tests/package/hosts.rs, which does what is asked.
+while [ "${1#-o}" != "$1" ]; do shift; done
 answer=/run/answer.$$
 mkfifo "$answer"
 case "$*" in *--from-stdin*) cat >"$answer.in" ;; esac

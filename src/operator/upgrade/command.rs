@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
+use plainsong_server::config::ReplicaConfig;
 use rustix::process::{Pid, Signal, kill_process_group, setsid};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::process::{Child, Command};
@@ -31,6 +32,10 @@ pub(crate) struct ReplicaLocation {
 }
 
 impl ReplicaLocation {
+    pub(crate) fn of(replica: &ReplicaConfig) -> Self {
+        Self { id: replica.id.into(), address: replica.client_address() }
+    }
+
     /// Returns the address's host, without the port and brackets.
     pub(in crate::operator) fn host(&self) -> &str {
         let host = self.address.rsplit_once(':').map_or(&*self.address, |(host, _)| host);
@@ -85,7 +90,7 @@ pub(in crate::operator) async fn run(id: u64, command: String, end: Arc<Notify>)
 
 /// Runs a shell command until it exits, or until `give_up` completes with a reason. Returns its standard output and its
 /// standard error. If it failed, the reason is appended to the latter.
-pub(in crate::operator) async fn capture(command: &str, give_up: impl Future<Output = String>) -> (String, String) {
+pub(crate) async fn capture(command: &str, give_up: impl Future<Output = String>) -> (String, String) {
     async fn read(pipe: Option<impl AsyncRead + Unpin>, into: &mut Vec<u8>) {
         // A read error is treated as the end of the pipe.
         let _ = pipe.expect("it is a pipe").take(CAPTURED_BYTES_MAX).read_to_end(into).await;

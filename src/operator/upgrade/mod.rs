@@ -1,4 +1,4 @@
-//! `plainsong upgrade`: restarts the replicas one at a time with a shell command that the operator gives, while the cluster keeps serving.
+//! `plainsong upgrade`: restarts the replicas one at a time, while the cluster keeps serving.
 //!
 //! It uses only requests that any client may send, so it works with all releases and without the secret. [`plan`] makes the decisions,
 //! [`view`] assesses the cluster's health, [`links`] watches the replicas, and [`command`] runs the shell command. This module connects
@@ -7,6 +7,7 @@
 pub(crate) mod command;
 mod links;
 mod plan;
+pub(crate) mod shell;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -19,13 +20,16 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use futures_util::future::join_all;
+use plainsong_server::config::Config;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::interval;
 
 use self::command::ReplicaLocation;
+pub(crate) use self::plan::Purpose;
 use self::plan::{UpgradePlan, UpgradeStep, UpgradeTimes};
+use self::shell::Shell;
 use self::view::{ClusterView, StatusLinkEvent};
 use crate::access::Servers;
 use crate::files::confirm;
@@ -37,9 +41,9 @@ use crate::{Exit, Failure, block_on, seconds};
 /// The examples and advice in the help of `plainsong upgrade`.
 pub const HELP: &str = "\
 Examples:
-  plainsong upgrade --run 'ssh {host} sudo systemctl restart plainsong@{id}'
-  plainsong upgrade --run 'ssh {host} sudo systemctl restart plainsong@{id}' \\
-                    --only 2,3
+  plainsong upgrade
+  plainsong upgrade --via 'ssh admin@{host} sudo' --only 2,3
+  plainsong upgrade --run 'ssh {host} podman restart plainsong-{id}'
 
 Install the new release on all hosts first. The leader is restarted last. The upgrade stops at the first problem and reports how far \
 it got, and it is safe to run it again. The restart command runs without a terminal, so `ssh` and `sudo` must not prompt for a \
@@ -54,9 +58,12 @@ const EVENTS_MAX: usize = 256;
 #[derive(Args, Debug)]
 pub struct UpgradeArgs {
     /// The shell command that restarts one replica. The placeholders {id}, {host} and {address} (host:port) are replaced with that
-    /// replica's values
+    /// replica's values [default: restart the service plainsong@ID]
     #[arg(long, value_name = "COMMAND")]
-    pub run: String,
+    pub run: Option<String>,
+    /// The prefix that runs a command as root on another host; {host} stands for its name [default: ssh {host}]
+    #[arg(long, value_name = "COMMAND", conflicts_with = "run")]
+    pub via: Option<String>,
     /// Restart only these replicas
     #[arg(long, value_name = "ID,…", value_delimiter = ',')]
     pub only: Vec<u64>,
@@ -83,15 +90,57 @@ enum UpgradeEvent {
 
 /// Runs `plainsong upgrade`: restarts the replicas one at a time, the leader last.
 pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
-    if !command::has_placeholder(&args.run) {
-        let next = "include {id} or {host} in it";
-        return Err(Failure::new(Exit::Usage, format!("--run would run the same command for all replicas: {next}")));
+    if let Some(run) = &args.run {
+        if !command::has_placeholder(run) {
+            let next = "include {id} or {host} in it";
+            return Err(Failure::new(
+                Exit::Usage,
+                format!("--run would run the same command for all replicas: {next}"),
+            ));
+        }
+        let servers = Servers::find(&args.servers, file)?;
+        return restart_in_turn(args, &servers, file, Purpose::Release, |place| Ok(place.fill_in(run)));
     }
-    let servers = Servers::find(&args.servers, file)?;
+    let config = Config::load(file)?;
+    if !args.servers.is_empty()
+        || !file.starts_with("/etc") && config.replicas.iter().all(|replica| replica.exposed().is_none())
+    {
+        return Err(Failure::new(
+            Exit::Usage,
+            "without the config of an installed cluster, --run must say how to restart a replica",
+        ));
+    }
+    restart_services(args, &config, file, Purpose::Release)
+}
+
+/// Restarts the services of the replicas in `config` one at a time.
+pub(crate) fn restart_services(
+    args: &UpgradeArgs,
+    config: &Config,
+    file: &Path,
+    purpose: Purpose,
+) -> Result<(), Failure> {
+    restart_in_turn(args, &Servers::of_config(file)?, file, purpose, |place| {
+        // The cluster learns a new host name only from this restart.
+        let configured = config.replicas.iter().map(ReplicaLocation::of).find(|other| other.id == place.id);
+        let shell = Shell::find(config, configured.as_ref().unwrap_or(place), args.via.as_deref())?;
+        Ok(shell.line(&format!("systemctl restart plainsong@{}", place.id)))
+    })
+}
+
+fn restart_in_turn(
+    args: &UpgradeArgs,
+    servers: &Servers,
+    file: &Path,
+    purpose: Purpose,
+    command_for: impl Fn(&ReplicaLocation) -> Result<String, Failure>,
+) -> Result<(), Failure> {
     block_on(async {
-        let (queried, silent) = tokio::join!(query_replicas(&servers, file), silent_addresses(&servers));
+        let (queried, silent) = tokio::join!(query_replicas(servers, file), silent_addresses(servers));
         let (report, asked) = queried?;
         let locations = locations(&report, args)?;
+        let commands = locations.iter().map(|place| Ok((place.id, command_for(place)?)));
+        let commands = commands.collect::<Result<BTreeMap<_, _>, Failure>>()?;
         refuse_if_a_site_is_down(&report, &silent)?;
         let is_small = report.survives == 0 && report.replicas().count() < 3;
         if is_small {
@@ -103,7 +152,9 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
         let ids = report.replicas().map(|replica| replica.id);
         let left = locations.iter().map(|location| (location.id, location.host().to_owned())).collect();
         let times = UpgradeTimes { pause: args.pause, timeout: args.timeout };
-        let plan = UpgradePlan::new(ClusterView::new(ids, is_small), left, times, fastrand::u64(..), Instant::now());
+        let mut plan =
+            UpgradePlan::new(ClusterView::new(ids, is_small), left, times, fastrand::u64(..), Instant::now());
+        plan.purpose = purpose;
         let (events_in, events) = mpsc::channel(EVENTS_MAX);
         // Dropped at the end, with all tasks.
         let mut tasks = JoinSet::new();
@@ -115,7 +166,7 @@ pub fn run(args: &UpgradeArgs, file: &Path) -> Result<(), Failure> {
             };
             tasks.spawn(links::watch(servers, replica.id, address.to_owned(), events_in.clone()));
         }
-        execute(plan, &locations, &args.run, events, &events_in, &mut tasks).await
+        execute(plan, &commands, events, &events_in, &mut tasks).await
     })?
 }
 
@@ -175,8 +226,7 @@ fn locations(report: &Report, args: &UpgradeArgs) -> Result<Vec<ReplicaLocation>
 
 async fn execute(
     mut plan: UpgradePlan,
-    locations: &[ReplicaLocation],
-    run: &str,
+    commands: &BTreeMap<u64, String>,
     mut events: mpsc::Receiver<UpgradeEvent>,
     events_in: &mpsc::Sender<UpgradeEvent>,
     tasks: &mut JoinSet<()>,
@@ -190,9 +240,7 @@ async fn execute(
         for step in plan.steps(Instant::now()) {
             match step {
                 UpgradeStep::Restart(id) => {
-                    let location =
-                        locations.iter().find(|location| location.id == id).expect("the plan has these replicas");
-                    let command = location.fill_in(run);
+                    let command = commands[&id].clone();
                     let end = Arc::clone(&end);
                     let events = events_in.clone();
                     tasks.spawn(async move {

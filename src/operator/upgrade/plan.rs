@@ -62,10 +62,19 @@ impl UpgradeTimes {
     }
 }
 
+/// Why the replicas are restarted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Release,
+    /// A changed config. The command that applies it finds out by itself which replicas are left.
+    Config,
+}
+
 /// The state machine of a rolling restart. It decides which replica is restarted next, when, and when to stop.
 #[derive(Debug)]
 pub(super) struct UpgradePlan {
     pub view: ClusterView,
+    pub purpose: Purpose,
     times: UpgradeTimes,
     random: fastrand::Rng,
     /// The replicas that are left, by id, with their hosts.
@@ -128,7 +137,18 @@ impl UpgradePlan {
         let why =
             format!("watching the cluster for {:.0} s, in case another upgrade is running", pause.as_secs_f64().ceil());
         let steps = vec![UpgradeStep::Inform(why)];
-        Self { view, times, random, left: replicas, done: vec![], has_begun: false, phase, stop_reason: None, steps }
+        Self {
+            view,
+            purpose: Purpose::Release,
+            times,
+            random,
+            left: replicas,
+            done: vec![],
+            has_begun: false,
+            phase,
+            stop_reason: None,
+            steps,
+        }
     }
 
     /// Handles an event of the connection to replica `id`. Stops the upgrade if a replica goes down unexpectedly.
@@ -326,7 +346,7 @@ impl UpgradePlan {
             return;
         };
         let stays_other = release.as_deref() == self.view.release(id) && release.as_deref() != Some(RELEASE);
-        let warning = stays_other.then(|| {
+        let warning = (stays_other && self.purpose == Purpose::Release).then(|| {
             let runs = release.as_ref().map_or_else(|| "an earlier release".to_owned(), |own| format!("release {own}"));
             format!(
                 "warning: replica {id} is NOT upgraded: it still runs {runs}, and this program is {RELEASE}. Install the release on \
@@ -366,6 +386,7 @@ impl UpgradePlan {
         }
         let next = REPEAT_ADVICE;
         message += &match &self.done[..] {
+            _ if self.purpose == Purpose::Config => format!("\nnot restarted yet: {}\n{next}", list(&left)),
             [] => format!("\nno replica has been upgraded\n{next}"),
             done => {
                 format!("\ndone: {}; not done: {}\n{next}, with `--only {1}` for the rest", list(done), list(&left))
