@@ -3,7 +3,11 @@
 //! A backup is taken while the replica runs. If the replica is serving, the backup contains everything that any replica had acknowledged
 //! before the backup began: the command first sends a read, which the replica answers only once it has applied all of that.
 
+mod series;
+pub(crate) mod settings;
+
 use std::collections::BTreeSet;
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -17,16 +21,19 @@ use crate::access::wire::ReplicaConnection;
 use crate::terminal::output;
 use crate::terminal::progress::ProgressLine;
 use crate::{DataArg, Failure, block_on, load};
-use plainsong_server::config::Config;
+use plainsong_server::config::{Config, is_built_in};
 
 /// The arguments of `plainsong backup`.
 #[derive(Args, Debug)]
 pub struct BackupArgs {
     #[command(flatten)]
     pub source: ReplicaDirArgs,
-    /// The directory to create for the backup; it must not exist yet
+    /// The directory to create for the backup; without --keep, it must not exist yet
     #[arg(long, value_name = "FOLDER", value_hint = ValueHint::DirPath)]
     pub to: PathBuf,
+    /// Create the backup inside FOLDER, named after the time, and then delete all but the newest COUNT such backups there
+    #[arg(long, value_name = "COUNT")]
+    pub keep: Option<NonZeroUsize>,
 }
 
 /// The arguments of `plainsong restore`.
@@ -51,9 +58,11 @@ pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
             "this replica is not serving: the backup has only what is on its disk, and may lack newer acknowledged messages",
         );
     }
+    let name = series::new_name();
+    let to = if args.keep.is_some() { args.to.join(&name) } else { args.to.clone() };
     let patience = if serves { FETCHED_WITHIN } else { Duration::ZERO };
     let (Backup { last, applied, bytes, files, .. }, missing) =
-        plainsong_storage::backup(&dir, &args.to, patience, &mut copy_progress())?;
+        plainsong_storage::backup(&dir, &to, patience, &mut copy_progress())?;
     if !missing.is_empty() {
         output::print_stderr(&format!(
             "the backup has all messages, but not these files, which are missing or damaged on this replica:\n{}\nnext: {}",
@@ -61,7 +70,15 @@ pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
             missing::ADVICE
         ));
     }
-    let to = args.to.display();
+    if args.source.id.is_some() && !is_built_in(config) {
+        settings::save(config, &load(config, &args.source.data)?, &to)
+            .map_err(|error| Failure::from(error).within("the backup has all messages, but not the config"))?;
+    }
+    if let Some(keep) = args.keep {
+        series::prune(&args.to, &name, keep)
+            .map_err(|error| Failure::from(error).within("the backup is complete, but an old one cannot be deleted"))?;
+    }
+    let to = to.display();
     let mib = bytes >> 20;
     let files = match files.0 {
         0 => String::new(),
@@ -109,6 +126,9 @@ pub fn restore(args: &RestoreArgs, config: &Path) -> Result<(), Failure> {
             "the backup is of cluster {cluster:?}, but the config names {:?}: correct the config",
             config.cluster
         ));
+    }
+    for loss in settings::find_losses(&args.from, &config) {
+        output::print_stderr(&format!("warning: {loss}"));
     }
     // The cluster of the backup may have had more replicas than the config has.
     let memberships = plainsong_storage::open(&dir, ReplicaId(id), &cluster)?.recovered.memberships;

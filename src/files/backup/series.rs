@@ -1,0 +1,50 @@
+//! A series of backups in one folder, each named after its time, of which the newest are kept.
+
+use std::num::NonZeroUsize;
+use std::path::Path;
+use std::{fs, io};
+
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+
+/// The format of the names, in UTC. They sort by time.
+const NAME_FORMAT: &str = "%Y-%m-%d-%H%M%S";
+
+pub(super) fn new_name() -> String {
+    Timestamp::now().strftime(NAME_FORMAT).to_string()
+}
+
+/// Deletes the oldest backups of the series in `folder`, after the backup `newest` is complete.
+pub(super) fn prune(folder: &Path, newest: &str, keep: NonZeroUsize) -> io::Result<()> {
+    let mut names = Vec::new();
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        if plainsong_storage::is_backup(&entry.path()) {
+            names.extend(entry.file_name().into_string());
+        }
+    }
+    expired(names, newest, keep).iter().try_for_each(|name| fs::remove_dir_all(folder.join(name)))
+}
+
+/// Chooses the backups to delete. `newest` stays even if the clock was set back, and so does a backup that the operator has named.
+fn expired(mut names: Vec<String>, newest: &str, keep: NonZeroUsize) -> Vec<String> {
+    names.retain(|name| name != newest && DateTime::strptime(NAME_FORMAT, name).is_ok());
+    names.sort_unstable();
+    names.truncate(names.len().saturating_sub(keep.get() - 1));
+    names
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_oldest_backups_of_the_series_expire() {
+        let names = ["2030-01-03-000000", "2030-01-01-000000", "2030-01-02-000000", "2029-01-01-000000-keep", "monday"];
+        let expire =
+            |newest, keep| expired(names.map(str::to_owned).into(), newest, NonZeroUsize::new(keep).expect("not 0"));
+        assert_eq!(expire(names[0], 2), [names[1]]);
+        assert!(expire(names[0], 3).is_empty());
+        assert_eq!(expire(names[1], 1), [names[2], names[0]]);
+    }
+}

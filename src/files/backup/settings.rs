@@ -1,0 +1,110 @@
+//! The folder `config` of a backup: the settings without their secrets, and a list of what the operator must keep elsewhere.
+
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{self, Path};
+
+use plainsong_server::config::{Config, FIREWALL_FILE};
+
+use crate::files::program_files;
+
+/// The settings of `plainsong-backup@.service`, next to the config.
+pub(crate) const BACKUP_FILE: &str = "backup.env";
+const FOLDER: &str = "config";
+const CONFIG_FILE: &str = "config.yaml";
+const LIST_FILE: &str = "not-included.txt";
+
+/// Adds `config`, which was read from `file`, to a backup.
+pub(super) fn save(file: &Path, config: &Config, backup: &Path) -> io::Result<()> {
+    let write = |path: &Path, content: &[u8]| {
+        let mut created = File::create_new(path)?;
+        created.write_all(content)?;
+        created.sync_all()
+    };
+    let folder = backup.join(FOLDER);
+    DirBuilder::new().mode(0o700).create(&folder)?;
+    // The file itself is not copied, because even its comments may contain secrets.
+    write(&folder.join(CONFIG_FILE), config.to_yaml(file)?.as_bytes())?;
+    let mut left_out = secret_files(file, config)?;
+    for name in [FIREWALL_FILE, BACKUP_FILE] {
+        match fs::read(file.with_file_name(name)) {
+            Ok(content) => write(&folder.join(name), &content)?,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(_) => left_out += &format!("{}\n", path::absolute(file.with_file_name(name))?.display()),
+        }
+    }
+    write(&backup.join(LIST_FILE), left_out.as_bytes())?;
+    File::open(&folder)?.sync_all()?;
+    File::open(backup)?.sync_all()
+}
+
+/// Lists the files that a restored cluster needs and that may contain secrets, one on each line.
+fn secret_files(file: &Path, config: &Config) -> io::Result<String> {
+    let mut files = program_files::find(file, config);
+    files.insert(config.secret_file.clone());
+    files.extend(config.acme.iter().map(|acme| acme.account_key.clone()));
+    files.extend(config.tls.iter().flat_map(|tls| [&tls.cert, &tls.key, &tls.ca]).cloned());
+    if !config.secret.is_empty() || !config.oncall.watchdog_url.is_empty() {
+        files.insert(file.to_owned());
+    }
+    let named = files.iter().filter(|path| !path.as_os_str().is_empty());
+    named.map(|path| Ok(format!("{}\n", path::absolute(path)?.display()))).collect()
+}
+
+/// Returns warnings about what the cluster of a backup had, and what this host and its `config` lack.
+pub(super) fn find_losses(backup: &Path, config: &Config) -> Vec<String> {
+    let file = backup.join(FOLDER).join(CONFIG_FILE);
+    // Backups of earlier releases have no settings.
+    let text = fs::read_to_string(&file).unwrap_or_default();
+    let saved: Config = serde_yaml::from_str(&text).unwrap_or_default();
+    let mut losses = Vec::new();
+    for (key, then, now) in [
+        ("oncall.command", &saved.oncall.command, &config.oncall.command),
+        ("away.command", &saved.away.command, &config.away.command),
+    ] {
+        if !then.as_os_str().is_empty() && now.as_os_str().is_empty() {
+            losses.push(format!(
+                "the cluster had `{key}`, and this config has none: its settings are in {}",
+                file.display()
+            ));
+        }
+    }
+    if text.contains("`watchdog_url` is a secret") && config.oncall.watchdog_url.is_empty() {
+        losses.push("the cluster had `oncall.watchdog_url`, which no backup contains: set it again".to_owned());
+    }
+    let list = fs::read_to_string(backup.join(LIST_FILE)).unwrap_or_default();
+    let missing = chat::comma_separated(list.lines().filter(|path| !Path::new(path).exists()));
+    if !missing.is_empty() {
+        losses
+            .push(format!("the cluster had these files, which are neither in the backup nor on this host: {missing}"));
+    }
+    losses
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_backup_has_the_settings_without_secrets_and_a_restore_names_what_is_missing() {
+        let [host, backup] = [(); 2].map(|()| tempfile::tempdir().expect("a temporary folder"));
+        let [file, script] = ["config.yaml", "page.sh"].map(|name| host.path().join(name));
+        let text = "replicas: [{id: 1, host: localhost, port: 1, internal_port: 2}]\nsecret: hush-0123456789abcdef # was hush\n\
+                    oncall: { command: page.sh, rooms: ['#ops'], watchdog_url: 'https://a.example/hush' }\n";
+        fs::write(&file, text).and_then(|()| fs::write(&script, "hush")).expect("written");
+        let config = Config::load(&file).expect("it is valid");
+        save(&file, &config, backup.path()).expect("saved");
+        let read = |name: &str| fs::read_to_string(backup.path().join(name)).expect(name);
+        assert!(read("config/config.yaml").contains("#ops") && !read("config/config.yaml").contains("hush"));
+        assert_eq!(read(LIST_FILE), format!("{}\n{}\n", file.display(), script.display()));
+        assert!(find_losses(backup.path(), &config).is_empty());
+
+        fs::remove_file(script).expect("removed");
+        let losses = find_losses(backup.path(), &Config::default());
+        let [command, watchdog, files] = &losses[..] else { panic!("{losses:?}") };
+        assert!(
+            command.contains("`oncall.command`") && watchdog.contains("watchdog_url") && files.ends_with("page.sh")
+        );
+    }
+}
