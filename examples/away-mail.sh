@@ -1,7 +1,7 @@
 #!/bin/sh
 # Calls people who are away, by mail. Plainsong runs it with the name of an account, the number of messages, and their senders.
 #
-# Setup:   away: { command: /etc/plainsong/away-mail.sh, after_minutes: 60 }       in config.yaml, and this file on all hosts, executable.
+# Setup:   away: { command: /etc/plainsong/away-mail.sh, after_minutes: 60 }       in config.yaml, and then `plainsong apply`.
 #          /etc/plainsong/mails has a line for each person: the name, and the address. Whoever is not in it gets no mail.
 #          SMTP: the mail server, by default Postfix or Exim on this host. Their `sendmail` needs rights that the service does not have.
 #          For a server with a login, use smtps://mail.example:465, and write `machine mail.example login NAME password WORD` to

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Pages an account through ntfy, with the highest priority. docs/using/on-call.md lists the settings that a muted phone needs.
 #
-# Setup:   oncall: { command: /etc/plainsong/page-ntfy.sh, rooms: ["#ops"] }      in config.yaml, and this file on all hosts, executable.
+# Setup:   oncall: { command: /etc/plainsong/page-ntfy.sh, rooms: ["#ops"] }      in config.yaml, and then `plainsong apply`.
 #          /etc/plainsong/topics has a line for each account: its name, and a topic that nobody can guess, to which its phone subscribes.
 #          /etc/plainsong/oncall.env can set the shell variables NTFY (your own server) and NTFY_TOKEN (an access token).
 #          Both files contain secrets, so let only root and the group `plainsong` read them.

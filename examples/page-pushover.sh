@@ -2,7 +2,7 @@
 # Pages an account through Pushover, with the emergency priority 2: the phone rings repeatedly until its owner confirms the notification.
 # Confirming in Pushover does not acknowledge the incident, and acknowledging the incident does not stop the ringing.
 #
-# Setup:   oncall: { command: /etc/plainsong/page-pushover.sh, rooms: ["#ops"] }   in config.yaml, and this file on all hosts, executable.
+# Setup:   oncall: { command: /etc/plainsong/page-pushover.sh, rooms: ["#ops"] }   in config.yaml, and then `plainsong apply`.
 #          /etc/plainsong/pushover-users has a line for each account: its name, and its Pushover user key.
 #          /etc/plainsong/oncall.env sets the shell variable PUSHOVER_TOKEN to the API token of your Pushover application. It can also set
 #          PUSHOVER_RETRY (the seconds between rings, 30 or more) and PUSHOVER_EXPIRE (the seconds until they stop, at most 10800).

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Pages an account with a phone call through Twilio, which reads the incident aloud three times. It succeeds once Twilio has queued the
 # call. Answering does not acknowledge the incident. On each phone, let calls from your Twilio number ring during Do Not Disturb.
-# Setup:   oncall: { command: /etc/plainsong/page-twilio.sh, rooms: ["#ops"] }     in config.yaml, and this file on all hosts, executable.
+# Setup:   oncall: { command: /etc/plainsong/page-twilio.sh, rooms: ["#ops"] }     in config.yaml, and then `plainsong apply`.
 #          /etc/plainsong/phones has a line for each account: its name, and its phone number with the country code, as in +15555550100.
 #          /etc/plainsong/oncall.env sets the shell variables TWILIO_ACCOUNT_SID, TWILIO_AUTH_TOKEN and TWILIO_FROM (your Twilio number).
 #          Let only root and the group `plainsong` read these files.

@@ -11,7 +11,7 @@ const GROUPS: [(&str, &[&str]); 10] = [
     ("Chat", &["client", "send"]),
     ("Accounts and rooms", &["account", "room", "message", "forget"]),
     ("Move in and out", &["import", "export"]),
-    ("Manage the cluster", &["status", "leader", "upgrade", "found", "leave", "remove"]),
+    ("Manage the cluster", &["status", "apply", "host", "leader", "upgrade", "found", "leave", "remove"]),
     ("Back up and repair", &["backup", "restore", "verify", "rebuild", "recover"]),
     ("Investigate", &["log", "replay", "report"]),
     ("Test", &["bench", "drill"]),

@@ -85,6 +85,12 @@ enum CliCommand {
     /// Install the config on this host or another one, and start its replica as a service
     #[command(after_help = setup::install::HELP)]
     Setup(setup::install::SetupArgs),
+    /// Copy a changed config to all hosts, and restart their replicas one at a time
+    #[command(after_help = setup::apply::HELP)]
+    Apply(setup::apply::ApplyArgs),
+    /// Add a host to the cluster, or replace a lost one
+    #[command(after_help = setup::host::HELP)]
+    Host(setup::host::HostArgs),
     /// Chat from the terminal, with automatic failover to another replica
     #[command(after_help = client::HELP)]
     Client(client::ClientArgs),
@@ -128,7 +134,10 @@ enum CliCommand {
                             Choose the replica with the longest log. `plainsong log -i 1 --tail 1` prints the last entry of replica 1.")]
     Recover(files::recover::RecoverArgs),
     /// Back up the files of a running replica, in case all disks are lost
-    #[command(after_help = "Example:\n  plainsong backup -i 1 --to /backups/monday")]
+    #[command(
+        after_help = "Examples:\n  plainsong backup -i 1 --to /backups/monday\n  plainsong backup -i 1 --to /backups --keep 14\n\n\
+                            `plainsong apply --backups 14` takes a daily backup on every host."
+    )]
     Backup(files::backup::BackupArgs),
     /// Restore a backup into the data directory of a replica
     #[command(
@@ -254,8 +263,15 @@ fn explain(error: clap::Error, arguments: &[OsString]) -> clap::Error {
 
 fn execute(cli: Cli) -> Result<(), Failure> {
     let file = cli.config.clone().unwrap_or_else(default_config_path);
-    // A replica has its own cache of addresses, and `check-config` must report what DNS currently answers.
-    if !matches!(cli.command, CliCommand::Server(_) | CliCommand::CheckConfig(_) | CliCommand::Setup(_)) {
+    // A replica has its own cache of addresses, and the commands that check and set up hosts need what DNS currently answers.
+    if !matches!(
+        cli.command,
+        CliCommand::Server(_)
+            | CliCommand::CheckConfig(_)
+            | CliCommand::Setup(_)
+            | CliCommand::Apply(_)
+            | CliCommand::Host(_)
+    ) {
         access::known_addresses::use_cache();
     }
     match cli.command {
@@ -279,6 +295,8 @@ fn execute(cli: Cli) -> Result<(), Failure> {
         CliCommand::Cluster(args) => cluster::run(&file, &load(&file, &args.data)?),
         CliCommand::Init(args) => setup::init::run(&args, cli.config),
         CliCommand::Setup(args) => setup::install::run(&args, cli.config.as_deref()),
+        CliCommand::Apply(args) => setup::apply::run(&args, cli.config.as_deref()),
+        CliCommand::Host(args) => setup::host::run(&args, cli.config.as_deref()),
         CliCommand::Client(args) => client::run(&args, &file),
         CliCommand::Send(args) => send::run(&args, &file),
         CliCommand::Irc(args) => irc::run(&args, &file),

@@ -6,9 +6,10 @@ use std::io::{self, Read, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::{self, Path};
 
-use plainsong_server::config::{Config, ReplicaConfig, utf8};
+use plainsong_server::config::{Config, FIREWALL_FILE, ReplicaConfig, utf8};
 
-use super::FIREWALL_FILE;
+use crate::files::backup::settings::BACKUP_FILE;
+use crate::files::program_files::{self, sibling_name};
 use crate::{Exit, Failure};
 
 /// The name of the config in a bundle.
@@ -17,19 +18,18 @@ pub(super) const CONFIG_FILE: &str = "config.yaml";
 const BYTES_MAX: u64 = 4 << 20;
 
 /// The texts of a config and of the files next to it, by file name. It contains secrets, so it has no `Debug` output.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Bundle(BTreeMap<String, String>);
 
 impl Bundle {
-    /// For `plainsong setup`, reads the files to install on the host of `replica`: the config `file`, and the files of
-    /// the cluster's secret, keys, certificates and firewall rules that are in the same folder. A certificate for
-    /// another host is left out.
+    /// Reads the files to install on the host of `replica`: the config `file`, and the secret, keys, certificates, firewall rules and
+    /// scripts that are in the same folder. A certificate for another host is left out.
     pub fn collect(file: &Path, config: &Config, replica: &ReplicaConfig) -> Result<Self, Failure> {
         let mut bundle = Self::default();
         bundle.insert(CONFIG_FILE, read(file)?);
-        let firewall = file.with_file_name(FIREWALL_FILE);
+        let optional = [FIREWALL_FILE, BACKUP_FILE].map(|name| file.with_file_name(name));
         let mut needed = vec![&config.secret_file];
-        needed.extend(Some(&firewall).filter(|rules| rules.exists()));
+        needed.extend(optional.iter().filter(|path| path.exists()));
         needed.extend(config.acme.iter().map(|acme| &acme.account_key));
         needed.extend(config.tls.iter().map(|tls| &tls.ca));
         if let Some(tls) = config.certificate()
@@ -41,6 +41,17 @@ impl Bundle {
         for path in needed.into_iter().filter(|path| folder_of(path) == folder_of(file)) {
             if let Some(name) = path.file_name() {
                 bundle.insert(&name.to_string_lossy(), read(path)?);
+            }
+        }
+        let is_certificate = |path: &Path| config.certificate().is_some_and(|tls| tls.cert == path || tls.key == path);
+        for path in program_files::find(file, config) {
+            // A compiled program may not suit the other host, and is installed there by the operator.
+            let is_binary = fs::read(&path).is_ok_and(|bytes| str::from_utf8(&utf8(bytes)).is_err());
+            if let Some(name) = sibling_name(file, &path).filter(|name| bundle.get(name).is_none())
+                && !is_binary
+                && !is_certificate(&path)
+            {
+                bundle.insert(name, read(&path)?);
             }
         }
         Ok(bundle)
@@ -69,20 +80,50 @@ impl Bundle {
         self.0.get(name).map(String::as_str)
     }
 
+    /// Adds the files of `other`, in place of those with the same names.
+    pub fn overlay(&mut self, other: &Self) {
+        self.0.extend(other.0.clone());
+    }
+
+    /// Returns the names of the files that must be executable.
+    pub fn scripts(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().filter(|(_, text)| is_script(text.as_bytes())).map(|(name, _)| name.as_str())
+    }
+
+    /// Sets how many daily backups each host keeps. Other settings in that file, which is next to the config `file`, stay.
+    pub fn set_backups(&mut self, file: &Path, count: u16) -> Result<(), Failure> {
+        let path = file.with_file_name(BACKUP_FILE);
+        let before = if path.exists() { read(&path)? } else { String::new() };
+        let others: String =
+            before.lines().filter(|line| kept_count(line).is_none()).flat_map(|line| [line, "\n"]).collect();
+        self.insert(BACKUP_FILE, format!("{others}KEEP={count}\n"));
+        Ok(())
+    }
+
+    /// Returns whether daily backups are on, or `None` if the operator has not said.
+    pub fn has_backups(&self) -> Option<bool> {
+        Some(self.get(BACKUP_FILE)?.lines().rev().find_map(kept_count) != Some("0"))
+    }
+
     /// Writes the config to `file`, and the other files next to it. Returns the names of the files that have changed.
     ///
-    /// The config comes last, so that it never names a file that is missing. An earlier config and earlier firewall rules
-    /// are kept with the suffix `.old`.
+    /// The config comes last, so that it never names a file that is missing. Earlier versions are kept with the suffix
+    /// `.old`, except those of keys and of the secret.
     pub fn write(&self, file: &Path) -> Result<Vec<String>, Failure> {
         let others = self.0.iter().filter(|(name, _)| *name != CONFIG_FILE);
         let others = others.map(|(name, text)| (file.with_file_name(name), text.as_str()));
         let mut changed = Vec::new();
+        let secret_file =
+            Config::load(file).map_or_else(|_| file.with_file_name("secret"), |config| config.secret_file);
         for (path, text) in others.chain(self.get(CONFIG_FILE).map(|text| (file.to_owned(), text))) {
             let before = fs::read(&path).ok();
             if before.as_deref() == Some(text.as_bytes()) {
+                if lacks_permissions(&path, text.as_bytes()) {
+                    write_private(&path, text.as_bytes())?;
+                }
                 continue;
             }
-            let is_edited_by_hand = path == file || path.ends_with(FIREWALL_FILE);
+            let is_edited_by_hand = path != secret_file && !text.contains("-----BEGIN ");
             if let Some(before) = before.filter(|before| is_edited_by_hand && !is_packaged_default(before)) {
                 write_private(&path.with_added_extension("old"), &before)?;
             }
@@ -91,6 +132,30 @@ impl Bundle {
         }
         Ok(changed)
     }
+}
+
+fn kept_count(line: &str) -> Option<&str> {
+    Some(line.trim().strip_prefix("KEEP=")?.trim_matches(['"', '\'']))
+}
+
+fn is_script(content: &[u8]) -> bool {
+    content.starts_with(b"#!")
+}
+
+/// Returns the group of a folder that root has given to the service, if this process is root.
+fn service_group(folder: &Path) -> Option<u32> {
+    let owner = fs::metadata(folder).ok()?;
+    (rustix::process::geteuid().is_root() && owner.uid() == 0 && owner.gid() != 0).then(|| owner.gid())
+}
+
+/// Returns whether the service cannot use a file, for example one that root has copied back from a backup.
+fn lacks_permissions(path: &Path, content: &[u8]) -> bool {
+    let (Some(group), Ok(found)) = (path.parent().and_then(service_group), fs::symlink_metadata(path)) else {
+        return false;
+    };
+    let granted = if found.gid() == group { found.mode() >> 3 } else { found.mode() };
+    let needed = if is_script(content) { 0o5 } else { 0o4 };
+    found.is_file() && granted & needed != needed
 }
 
 /// Returns whether a config is the one that the Debian package has installed, so that nothing is lost if it is replaced.
@@ -113,11 +178,12 @@ fn write_private(path: &Path, content: &[u8]) -> Result<(), Failure> {
         fs::create_dir_all(folder)?;
         // `tempfile` creates the file with mode 0600.
         let mut file = tempfile::Builder::new().prefix(".plainsong-").tempfile_in(folder)?;
-        let owner = fs::metadata(folder)?;
-        if rustix::process::geteuid().is_root() && owner.uid() == 0 && owner.gid() != 0 {
-            fchown(file.as_file(), None, Some(owner.gid()))?;
-            file.as_file().set_permissions(Permissions::from_mode(0o640))?;
+        let mut mode = if is_script(content) { 0o750 } else { 0o640 };
+        match service_group(folder) {
+            Some(group) => fchown(file.as_file(), None, Some(group))?,
+            None => mode &= 0o700,
         }
+        file.as_file().set_permissions(Permissions::from_mode(mode))?;
         file.write_all(content)?;
         file.as_file().sync_all()?;
         file.persist(&path).map_err(|failed| failed.error)?;
@@ -143,6 +209,19 @@ mod tests {
         );
         let error = Bundle::from_json(&br#""the secret""#[..]).err().expect("it is not a bundle").to_string();
         assert!(!error.contains("the secret"), "{error}");
+    }
+
+    #[test]
+    fn the_number_of_backups_changes_and_their_folder_stays() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        fs::write(folder.path().join(BACKUP_FILE), "KEEP=3\r\nFOLDER=/srv").expect("written");
+        let mut bundle = Bundle::default();
+        assert_eq!(bundle.has_backups(), None);
+        for count in [14, 0] {
+            bundle.set_backups(&folder.path().join(CONFIG_FILE), count).expect("read");
+            assert_eq!(bundle.get(BACKUP_FILE), Some(&*format!("FOLDER=/srv\nKEEP={count}\n")));
+            assert_eq!(bundle.has_backups(), Some(count > 0));
+        }
     }
 
     #[test]

@@ -1,16 +1,21 @@
-//! Reads the common name and the hosts on the command line of `plainsong init`.
+//! Reads the common name and the hosts on the command line of `plainsong init` and `plainsong host`.
 
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, ToSocketAddrs as _};
 
 use plainsong_server::config::{is_dns_name, without_brackets, without_password};
 
-/// A host of a new cluster.
+/// A host on the command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Host {
     /// The host's own DNS name.
     pub name: String,
     pub addresses: Vec<IpAddr>,
+}
+
+/// Returns the addresses that the system's resolver gives for a name now.
+pub(super) fn look_up(name: &str) -> io::Result<Vec<IpAddr>> {
+    Ok((name, 0).to_socket_addrs()?.map(|address| address.ip()).collect())
 }
 
 /// Parses a DNS name, which may be pasted from a browser's address bar. Returns it in lower case.
@@ -69,7 +74,8 @@ pub(super) fn parse_hosts(
     Ok(hosts)
 }
 
-fn parse_addresses(list: &str) -> Result<Vec<IpAddr>, String> {
+/// Parses the addresses of one host.
+pub(super) fn parse_addresses(list: &str) -> Result<Vec<IpAddr>, String> {
     let mut addresses: Vec<IpAddr> = Vec::new();
     for text in list.split(',').map(str::trim) {
         let address = without_brackets(text).parse().map_err(|_| format!("{text:?} is not an IP address"))?;

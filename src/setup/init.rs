@@ -2,19 +2,22 @@
 
 use std::fs;
 use std::io;
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use chat::comma_separated;
 use clap::{Args, ValueHint};
 use plainsong_server::acme::AccountKey;
-use plainsong_server::config::{Config, ConfigError, LETS_ENCRYPT, PACKAGED_FILE, TlsConfig, generate_secret};
+use plainsong_server::config::{
+    Config, ConfigError, FIREWALL_FILE, LETS_ENCRYPT, PACKAGED_FILE, TlsConfig, generate_secret,
+};
 
-use super::FIREWALL_FILE;
 use super::bundle::{self, Bundle, CONFIG_FILE, is_packaged_default};
-use super::hosts::{Host, parse_hosts, parse_name};
-use super::plan::{ACCOUNT_KEY_FILE, CERT_FILE, CertificateSource, KEY_FILE, Plan, SECRET_FILE};
+use super::hosts::{Host, look_up, parse_hosts, parse_name};
+use super::merge::merge;
+use super::plan::{CERT_FILE, CertificateSource, KEY_FILE, Plan};
 use crate::access::{is_public, variable};
+use crate::files::program_files::sibling_name;
 use crate::terminal::output;
 use crate::{Exit, Failure};
 
@@ -57,7 +60,8 @@ pub struct InitArgs {
     /// The PEM file with the private key for --cert
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "cert")]
     pub key: Option<PathBuf>,
-    /// Replace a config and firewall rules that exist; they are kept with the suffix .old
+    /// Replace the hosts, the common name and the certificates in an existing config, and its firewall rules. The cluster keeps its name
+    /// and its other settings, and the earlier files get the suffix .old
     #[arg(long)]
     pub force: bool,
 }
@@ -66,18 +70,22 @@ pub struct InitArgs {
 /// next. `named` is the value of `--config`, if it was given.
 pub fn run(args: &InitArgs, named: Option<PathBuf>) -> Result<(), Failure> {
     let file = named.unwrap_or_else(|| PACKAGED_FILE.into());
-    let look_up = |name: &str| Ok((name, 0).to_socket_addrs()?.map(|address: SocketAddr| address.ip()).collect());
+    let existing = if args.force { read_existing(&file)? } else { None };
+    let old = existing.as_ref().map(|(_, config)| config);
     let hosts = parse_hosts(&args.name, &args.hosts, look_up).map_err(|why| Failure::new(Exit::Usage, why))?;
-    let plan = Plan { common_name: args.name.clone(), hosts, certificates: certificate_source(args)? };
-    let text = plan.config();
-    Config::parse(text.as_bytes())
+    let plan = Plan { common_name: args.name.clone(), hosts, certificates: certificate_source(args, old)? };
+    let text = match &existing {
+        Some((text, old)) => merge(text, old, &plan).map_err(|error| Failure::of(Exit::Config, &error))?,
+        None => plan.config(),
+    };
+    let config = Config::parse(text.as_bytes())
         .map_err(|problems| Failure::new(Exit::Usage, format!("{}: {}", problems[0].what, problems[0].advice)))?;
     if !args.force {
         check_nothing_is_lost(&file, &text)?;
-        check_rules_are_kept(&file.with_file_name(FIREWALL_FILE), &plan.firewall())?;
+        check_rules_are_kept(&file.with_file_name(FIREWALL_FILE), &plan.firewall(&config))?;
     }
-    let mut bundle = secrets(args, &plan, &file)?;
-    bundle.insert(FIREWALL_FILE, plan.firewall());
+    let mut bundle = secrets(args, &plan, &file, &config)?;
+    bundle.insert(FIREWALL_FILE, plan.firewall(&config));
     bundle.insert(CONFIG_FILE, text);
     let written = bundle.write(&file)?;
     for warning in warnings(&plan) {
@@ -88,14 +96,39 @@ pub fn run(args: &InitArgs, named: Option<PathBuf>) -> Result<(), Failure> {
         [] => format!("The files in {folder} are up to date.\n"),
         _ => format!("Wrote {} in {folder}.\n", comma_separated(written)),
     };
-    Ok(output::print_advice(&(done + &plan.next_steps()))?)
+    let kept = old.map(|old| {
+        let except = if old.accounts == config.accounts {
+            ""
+        } else {
+            ", except that sign-up is closed and passwords are required"
+        };
+        format!("The cluster keeps its name, {}, and its other settings{except}.\n", config.cluster)
+    });
+    Ok(output::print_advice(&(done + &kept.unwrap_or_default() + &plan.next_steps(&config, old.is_none())))?)
 }
 
-fn certificate_source(args: &InitArgs) -> Result<CertificateSource, Failure> {
+/// Returns the text and the settings of `file`, unless it has nothing to keep. They need not be valid: a backup's lack the secret.
+fn read_existing(file: &Path) -> Result<Option<(String, Config)>, Failure> {
+    if !file.exists() {
+        return Ok(None);
+    }
+    let text = bundle::read(file)?.trim_start_matches('\u{feff}').to_owned();
+    // The parser's error is dropped, because it could quote a secret.
+    let config: Config = serde_yaml::from_str(&text).map_err(|_| {
+        let next = "correct what `plainsong check-config` reports, or move the file aside";
+        Failure::new(Exit::Config, format!("the settings in {} cannot be kept: {next}", file.display()))
+    })?;
+    let has_run = config.replicas.iter().any(|replica| config.replica_dir(replica.id).exists());
+    let is_unused = config == Config::default() || is_packaged_default(text.as_bytes()) && !has_run;
+    Ok((!is_unused).then_some((text, config)))
+}
+
+fn certificate_source(args: &InitArgs, old: Option<&Config>) -> Result<CertificateSource, Failure> {
     if args.cert.is_some() {
         return Ok(CertificateSource::Files);
     }
     let directory = args.acme_directory.clone().or_else(|| variable(DIRECTORY_VARIABLE));
+    let directory = directory.or_else(|| Some(old?.acme.as_ref()?.directory.clone()));
     let directory = directory.unwrap_or_else(|| LETS_ENCRYPT.to_owned());
     if args.accept_terms {
         return Ok(CertificateSource::Acme(directory));
@@ -115,15 +148,18 @@ fn certificate_source(args: &InitArgs) -> Result<CertificateSource, Failure> {
 fn check_nothing_is_lost(file: &Path, new: &str) -> Result<(), Failure> {
     let Some(old) = fs::read(file).ok().filter(|old| old != new.as_bytes()) else { return Ok(()) };
     if !is_packaged_default(&old) {
-        let why =
-            format!("{} exists already: add --force to replace it, or name another file with --config", file.display());
+        let why = format!(
+            "{} exists already: add --force to change its hosts and certificates, or name another file with --config",
+            file.display()
+        );
         return Err(Failure::new(Exit::Failed, why));
     }
     let Ok(old) = Config::load(file) else { return Ok(()) };
     match old.replicas.iter().map(|replica| old.replica_dir(replica.id)).find(|dir| dir.exists()) {
         None => Ok(()),
         Some(dir) => {
-            let why = "has the data of an earlier cluster: stop its replica, and move that directory aside";
+            let why =
+                "has the data of a cluster: add --force to keep it, or stop its replica and move that directory aside";
             Err(Failure::new(Exit::Failed, format!("{} {why}", dir.display())))
         }
     }
@@ -139,19 +175,25 @@ fn check_rules_are_kept(file: &Path, new: &str) -> Result<(), Failure> {
 }
 
 /// Returns the secret, keys and certificate that the config names, except for a secret and an account key that are already next to `file`.
-fn secrets(args: &InitArgs, plan: &Plan, file: &Path) -> Result<Bundle, Failure> {
+fn secrets(args: &InitArgs, plan: &Plan, file: &Path, config: &Config) -> Result<Bundle, Failure> {
     let is_missing = |name: &str| !fs::metadata(file.with_file_name(name)).is_ok_and(|found| found.len() > 0);
     let mut bundle = Bundle::default();
-    if is_missing(SECRET_FILE) {
-        bundle.insert(SECRET_FILE, generate_secret()? + "\n");
+    let to_create = |path: &Path| {
+        let whole = file.with_file_name("").join(path);
+        sibling_name(file, &whole).filter(|name| !path.as_os_str().is_empty() && is_missing(name)).map(str::to_owned)
+    };
+    if let Some(name) = to_create(&config.secret_file) {
+        // The replicas of a trial have generated one in `data_dir`.
+        let in_use = Config::load(file).and_then(|old| old.read_secret()).map(|secret| secret.trim().to_owned());
+        bundle.insert(&name, in_use.or_else(|_| generate_secret())? + "\n");
     }
     if let Some((cert, key)) = args.cert.clone().zip(args.key.clone()) {
         let files = TlsConfig { cert, key, ..TlsConfig::default() };
         check_certificate(&files, plan)?;
         bundle.insert(CERT_FILE, bundle::read(&files.cert)?);
         bundle.insert(KEY_FILE, bundle::read(&files.key)?);
-    } else if is_missing(ACCOUNT_KEY_FILE) {
-        bundle.insert(ACCOUNT_KEY_FILE, AccountKey::generate_pem().map_err(io::Error::other)?);
+    } else if let Some(name) = config.acme.as_ref().and_then(|acme| to_create(&acme.account_key)) {
+        bundle.insert(&name, AccountKey::generate_pem().map_err(io::Error::other)?);
     }
     Ok(bundle)
 }

@@ -5,32 +5,30 @@
 
 use std::io::{self, Write as _};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
-use chat::comma_separated;
-use clap::Args;
-use plainsong_server::config::{Config, PACKAGED_FILE, ReplicaConfig, without_padding};
+use clap::{Args, ValueEnum as _};
+use plainsong_server::config::{Config, PACKAGED_FILE, ReplicaConfig};
 
-use super::FIREWALL_FILE;
-use super::bundle::{Bundle, CONFIG_FILE};
+use super::bundle::Bundle;
+use super::local::{self, Step, find_replica};
 use crate::operator::upgrade::command::ReplicaLocation;
+use crate::operator::upgrade::shell::Shell;
 use crate::terminal::output;
-use crate::{Exit, Failure, check_config};
+use crate::{Exit, Failure};
 
 pub(crate) const HELP: &str = "\
-The command copies the config to /etc/plainsong on the host, together with the secret, keys, certificates and firewall.nft that are in the \
-same directory. It checks the config there, and enables and starts the services plainsong-firewall and plainsong@ID. The package must be \
+The command copies the config to /etc/plainsong on the host, together with the secret, keys, certificates, paging scripts and \
+firewall.nft that are in the same directory. It checks the config there, and enables and starts the services plainsong-firewall and plainsong@ID. The package must be \
 installed on that host, and the command must run as root there.
 
-Run it again to copy a changed config. A replica that is running is not restarted; `plainsong upgrade` restarts them one at a time.
+A new replica joins the cluster, and one that is running is not restarted. `plainsong apply` does the same for all hosts, and also \
+restarts the replicas whose config has changed.
 
 Examples:
   plainsong setup -i 1
   plainsong setup -i 2 --via 'ssh {host}'
   plainsong setup -i 3 --via 'ssh admin@{host} sudo'";
-
-/// The service that loads the firewall rules, now and at each boot.
-const FIREWALL_UNIT: &str = "plainsong-firewall";
 
 /// The arguments of `plainsong setup`.
 #[derive(Debug, Args)]
@@ -41,20 +39,47 @@ pub struct SetupArgs {
     /// The prefix that runs a command as root on that host; {host} stands for its name [default: set up this machine]
     #[arg(long, value_name = "COMMAND")]
     pub via: Option<String>,
-    /// Do not load firewall.nft, because another firewall closes `port` and `internal_port`
-    #[arg(long)]
-    pub no_firewall: bool,
+    #[command(flatten)]
+    pub services: ServiceArgs,
     /// Read the files from standard input. --via sets this on the other host
     #[arg(long, hide = true, conflicts_with = "via")]
     pub from_stdin: bool,
+    /// Take only this step. `plainsong apply` sets this on the other host
+    #[arg(long, hide = true, requires = "from_stdin")]
+    pub step: Option<Step>,
 }
 
-/// Runs `plainsong setup`: installs the cluster's files on one host, loads its firewall rules, and starts its replica
-/// as a service. `named` is the value of `--config`; the default is the file that `plainsong init` writes.
+/// The options for the services that run beside a replica.
+#[derive(Debug, Args)]
+pub struct ServiceArgs {
+    /// Do not load firewall.nft, because another firewall closes `port` and `internal_port`
+    #[arg(long)]
+    pub no_firewall: bool,
+    /// Take a daily backup in /var/backups/plainsong, and keep this many; 0 turns that off. The choice is stored next to the config, and
+    /// applies to every host that is set up from then on
+    #[arg(long, value_name = "COUNT")]
+    pub backups: Option<u16>,
+}
+
+/// Runs `plainsong setup`. `named` is the value of `--config`.
 pub fn run(args: &SetupArgs, named: Option<&Path>) -> Result<(), Failure> {
+    let no_firewall = args.services.no_firewall;
     if args.from_stdin {
-        return install(args, &Bundle::from_json(io::stdin().lock())?);
+        return local::install(args.id, &Bundle::from_json(io::stdin().lock())?, args.step, no_firewall);
     }
+    let (file, config) = load_cluster(named)?;
+    let replica = find_replica(&config, args.id)?;
+    let shell = args.via.as_ref().map_or(Ok(Shell::LOCAL), |via| Shell::remote(&ReplicaLocation::of(replica), via))?;
+    if let Some(count) = args.services.backups {
+        let mut edits = Bundle::default();
+        edits.set_backups(file, count)?;
+        edits.write(file)?;
+    }
+    Target::reach(replica, shell, Bundle::collect(file, &config, replica)?, no_firewall)?.install(None)
+}
+
+/// Loads the config that `--config` names, or else the one that `plainsong init` writes.
+pub(super) fn load_cluster(named: Option<&Path>) -> Result<(&Path, Config), Failure> {
     let file = named.unwrap_or(Path::new(PACKAGED_FILE));
     let config = file.try_exists().unwrap_or(true).then(|| Config::load(file)).transpose()?;
     let Some(config) = config.filter(|config| config.replicas.iter().any(|replica| replica.exposed().is_some())) else {
@@ -62,143 +87,88 @@ pub fn run(args: &SetupArgs, named: Option<&Path>) -> Result<(), Failure> {
             format!("{} is not the config of a cluster of hosts: write one with `plainsong init`", file.display());
         return Err(Failure::new(Exit::Config, why));
     };
-    let replica = find_replica(&config, args.id)?;
-    let bundle = Bundle::collect(file, &config, replica)?;
-    match &args.via {
-        Some(via) => send(args, via, replica, &bundle),
-        None => install(args, &bundle),
-    }
+    Ok((file, config))
 }
 
-fn find_replica(config: &Config, id: u16) -> Result<&ReplicaConfig, Failure> {
-    config.replica(id).ok_or_else(|| {
-        let known = comma_separated(config.replicas.iter().map(|replica| replica.id));
-        Failure::new(Exit::Usage, format!("the config has no replica {id}; it has {known}"))
-    })
+/// A host that can be reached, with the files that it gets.
+pub(super) struct Target<'a> {
+    pub replica: &'a ReplicaConfig,
+    pub shell: Shell,
+    bundle: Bundle,
+    no_firewall: bool,
+    /// Whether the package there is of release 0.5, whose `setup` has no steps, and knows nothing of scripts, backups and joining.
+    pub is_outdated: bool,
 }
 
-/// Runs `plainsong setup` on the replica's host. The command keeps the terminal, so `ssh` can ask about a host key or for a password.
-fn send(args: &SetupArgs, via: &str, replica: &ReplicaConfig, bundle: &Bundle) -> Result<(), Failure> {
-    let place = ReplicaLocation { id: replica.id.into(), address: replica.client_address() };
-    if !place.is_shell_safe() {
-        return Err(Failure::new(
-            Exit::Config,
-            format!("the `host` of replica {} is not safe in a shell command", args.id),
-        ));
-    }
-    if let Some(flag) = via.split_whitespace().find(|word| ["-t", "-tt", "-it", "-ti"].contains(word)) {
-        let why = format!(
-            "remove {flag} from --via: a terminal would show the secrets that are sent, so `sudo` must work without a password"
-        );
-        return Err(Failure::new(Exit::Usage, why));
-    }
-    let option = if args.no_firewall { " --no-firewall" } else { "" };
-    let prefix = place.fill_in(via);
-    let command = format!("{prefix} plainsong setup -i {}{option} --from-stdin", args.id);
-    let mut child = Command::new("sh").args(["-c", &command]).stdin(Stdio::piped()).spawn()?;
-    // If the command has ended without reading, its exit code says more than the broken pipe.
-    let sent = child.stdin.take().expect("it is a pipe").write_all(&bundle.to_json());
-    let advice = match child.wait()?.code() {
-        Some(0) => return Ok(sent?),
-        Some(127) => "install the package there first".to_owned(),
-        _ => format!("correct what it has printed, or check that `{prefix} true` works"),
-    };
-    Err(Failure::new(Exit::Failed, format!("{} is not set up: {advice}", replica.host)))
-}
-
-/// Sets up this machine.
-fn install(args: &SetupArgs, bundle: &Bundle) -> Result<(), Failure> {
-    if !rustix::process::geteuid().is_root() {
-        return Err(Failure::new(Exit::Failed, "only root can set up a host: use `sudo`, also at the end of --via"));
-    }
-    let file = Path::new(PACKAGED_FILE);
-    let config = Config::parse(bundle.get(CONFIG_FILE).unwrap_or_default().as_bytes()).map_err(|problems| {
-        Failure::new(Exit::Config, format!("{}: install the same release on all hosts", problems[0].what))
-    })?;
-    let replica = find_replica(&config, args.id)?;
-    check_host(&config, replica)?;
-    check_no_other_cluster(file, &config, bundle)?;
-    let changed = bundle.write(file)?;
-    for warning in check_config::warnings(file, &Config::load(file)?)? {
-        output::print_stderr(&format!("warning: {warning}"));
-    }
-    if !args.no_firewall && bundle.get(FIREWALL_FILE).is_some() {
-        let advice = "install the package nftables, or add --no-firewall if another firewall closes the ports";
-        systemctl(&["enable", FIREWALL_UNIT], advice)?;
-        systemctl(&["restart", FIREWALL_UNIT], advice)?;
-    }
-    let unit = format!("plainsong@{}", args.id);
-    let was_running = config.replica_dir(args.id).exists() && is_active(&unit);
-    systemctl(&["enable", "--now", &unit], &format!("`journalctl -u {unit}` says why"))?;
-    let ReplicaConfig { id, host, .. } = replica;
-    if was_running && changed.iter().any(|name| name == CONFIG_FILE) {
-        return Ok(output::print(&format!(
-            "{host}: replica {id} keeps running, and uses the new config after its restart\n"
-        ))?);
-    }
-    Ok(output::print(&format!("{host}: replica {id} is running\n"))?)
-}
-
-/// Fails if this machine is evidently the host of another replica, as after a mistake in `-i` or `--via`.
-fn check_host(config: &Config, replica: &ReplicaConfig) -> Result<(), Failure> {
-    let here: Vec<_> = config.replicas.iter().filter(|other| config.runs_here(other)).collect();
-    match here.first() {
-        Some(other) if here.iter().all(|other| other.host != replica.host) => {
-            let why = format!(
-                "this machine is {}, the host of replica {}: to set up {}, add --via 'ssh {{host}}'",
-                other.host, other.id, replica.host
-            );
-            Err(Failure::new(Exit::Usage, why))
+impl<'a> Target<'a> {
+    /// Fails unless the host answers and has the package.
+    pub fn reach(replica: &'a ReplicaConfig, shell: Shell, bundle: Bundle, no_firewall: bool) -> Result<Self, Failure> {
+        let mut target = Self { replica, shell, bundle, no_firewall, is_outdated: false };
+        if !target.shell.is_local() {
+            let answer = target.shell.command("plainsong --version").output()?;
+            target.judge(answer.status.code())?;
+            target.is_outdated = String::from_utf8_lossy(&answer.stdout).contains("plainsong 0.5.");
         }
-        _ => Ok(()),
+        if target.is_outdated && target.bundle.has_backups() == Some(true) {
+            let next = "install this release there, and repeat the command";
+            output::print_stderr(&format!(
+                "warning: {} has release 0.5, and takes no daily backups: {next}",
+                replica.host
+            ));
+        }
+        Ok(target)
     }
-}
 
-/// Fails if a replica has run on this machine with another cluster name or secret. Overwriting them would lock it out of its cluster.
-fn check_no_other_cluster(file: &Path, new: &Config, bundle: &Bundle) -> Result<(), Failure> {
-    let Ok(old) = Config::load(file) else { return Ok(()) };
-    let Some(dir) = old.replicas.iter().map(|replica| old.replica_dir(replica.id)).find(|dir| dir.exists()) else {
-        return Ok(());
-    };
-    let new_secret = new.secret_file.file_name().and_then(|name| bundle.get(name.to_str()?));
-    let has_other_secret =
-        old.read_secret().ok().zip(new_secret).is_some_and(|(old, new)| without_padding(&old) != without_padding(new));
-    if old.cluster == new.cluster && !has_other_secret {
-        return Ok(());
+    pub fn takes_backups(&self) -> bool {
+        !self.is_outdated && self.bundle.has_backups() == Some(true)
     }
-    let dir = dir.display();
-    let why = if old.cluster == new.cluster {
-        format!(
-            "{dir} has the data of a cluster with another secret, so nothing was changed\nto change the cluster's secret, stop all \
-             replicas, and copy the new one to {} on every host\nif that data is from an earlier cluster, stop its replica, and move \
-             the directory aside",
-            old.secret_file.display()
-        )
-    } else {
-        format!(
-            "{dir} has the data of another cluster ({}), so nothing was changed: stop its replica, and move that directory aside",
-            old.cluster
-        )
-    };
-    Err(Failure::new(Exit::Failed, why))
-}
 
-fn is_active(unit: &str) -> bool {
-    Command::new("systemctl")
-        .args(["is-active", "--quiet", unit])
-        .stdin(Stdio::null())
-        .status()
-        .is_ok_and(|status| status.success())
-}
+    /// Takes one step on the host, or else copies the files and starts the replica.
+    pub fn install(&self, step: Option<Step>) -> Result<(), Failure> {
+        if self.shell.is_local() {
+            return local::install(self.replica.id, &self.bundle, step, self.no_firewall);
+        }
+        if !self.is_outdated {
+            return self.send(step);
+        }
+        if matches!(step, None | Some(Step::Copy)) {
+            self.send(None)?;
+            for name in self.bundle.scripts() {
+                if !name.chars().all(|char| char.is_alphanumeric() || "._-".contains(char)) {
+                    return Err(Failure::new(
+                        Exit::Failed,
+                        format!("make {name:?} executable on {}", self.replica.host),
+                    ));
+                }
+                self.judge(self.shell.command(&format!("chmod ug+x /etc/plainsong/{name}")).status()?.code())?;
+            }
+        }
+        Ok(())
+    }
 
-fn systemctl(arguments: &[&str], advice: &str) -> Result<(), Failure> {
-    let command = format!("systemctl {}", arguments.join(" "));
-    let why = match Command::new("systemctl").args(arguments).stdin(Stdio::null()).status() {
-        Ok(status) if status.success() => return Ok(()),
-        Ok(_) => format!("`{command}` has failed: {advice}"),
-        Err(error) => format!(
-            "cannot run `{command}` ({error}): the files are installed, so start `plainsong server` in another way"
-        ),
-    };
-    Err(Failure::new(Exit::Failed, why))
+    fn send(&self, step: Option<Step>) -> Result<(), Failure> {
+        let mut words = format!("plainsong setup -i {}", self.replica.id);
+        if self.no_firewall {
+            words += " --no-firewall";
+        }
+        if let Some(step) = step.and_then(|step| step.to_possible_value()) {
+            words += &format!(" --step {}", step.get_name());
+        }
+        let mut child = self.shell.command(&(words + " --from-stdin")).stdin(Stdio::piped()).spawn()?;
+        // If the command has ended without reading, its exit code says more than the broken pipe.
+        let sent = child.stdin.take().expect("it is a pipe").write_all(&self.bundle.to_json());
+        self.judge(child.wait()?.code())?;
+        sent.map_err(|error| Failure::of(Exit::Failed, &error).within("--via does not pass on its standard input"))
+    }
+
+    /// Turns the exit code of a command on the host into advice.
+    fn judge(&self, code: Option<i32>) -> Result<(), Failure> {
+        let advice = match code {
+            Some(0) => return Ok(()),
+            Some(127) => "install the package there first".to_owned(),
+            Some(255) | None => format!("check that `{}` works", self.shell.line("true")),
+            Some(_) => "correct what it has printed".to_owned(),
+        };
+        Err(Failure::new(Exit::Failed, format!("{} is not set up: {advice}", self.replica.host)))
+    }
 }

@@ -1,9 +1,10 @@
 //! The texts that `plainsong init` writes and prints for a new cluster: its config, firewall rules and DNS records. Pure.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use chat::comma_separated;
-use plainsong_server::config::{CLUSTER_NAME_BYTES_MAX, LETS_ENCRYPT};
+use plainsong_server::config::{CLUSTER_NAME_BYTES_MAX, Config, LETS_ENCRYPT};
 
 use super::hosts::Host;
 
@@ -15,7 +16,7 @@ const HTTP_PORT: u16 = 80;
 
 /// The names of the files next to the config.
 pub(super) const SECRET_FILE: &str = "secret";
-pub(super) const ACCOUNT_KEY_FILE: &str = "acme-account.key";
+const ACCOUNT_KEY_FILE: &str = "acme-account.key";
 pub(super) const CERT_FILE: &str = "fullchain.pem";
 pub(super) const KEY_FILE: &str = "privkey.pem";
 /// The data directory of the package's service.
@@ -64,7 +65,7 @@ impl Plan {
             }
         };
         format!(
-            "# The config of {name}. All hosts have the same one: `plainsong setup` copies it. Check changes with `plainsong check-config`.
+            "# The config of {name}. All hosts have the same one: after a change, run `plainsong apply`.
 # /usr/share/doc/plainsong/config.yaml explains every setting.
 cluster: {cluster}
 secret_file: {SECRET_FILE}
@@ -88,7 +89,8 @@ limits: {{ connections_per_address: 2000 }}
 
     /// Returns the nftables rules that `plainsong init` writes for a new cluster. They let only the cluster's own hosts
     /// reach the unencrypted client port and the port for traffic between replicas.
-    pub fn firewall(&self) -> String {
+    pub fn firewall(&self, config: &Config) -> String {
+        let private = ports(config, true);
         let mut allowed = String::new();
         for (family, is_ipv4) in [("ip", true), ("ip6", false)] {
             let addresses = comma_separated(self.addresses().filter(|address| address.is_ipv4() == is_ipv4));
@@ -103,7 +105,7 @@ delete table inet plainsong
 table inet plainsong {{
   chain input {{
     type filter hook input priority 0;
-{allowed}    tcp dport {{ {PORT}, {INTERNAL_PORT} }} iif != lo drop
+{allowed}    tcp dport {{ {private} }} iif != lo drop
   }}
 }}
 "
@@ -111,8 +113,8 @@ table inet plainsong {{
     }
 
     /// Returns the instructions that `plainsong init` prints for a new cluster: the DNS records to create, the firewall
-    /// rules, and the commands that the operator runs next.
-    pub fn next_steps(&self) -> String {
+    /// rules, and the commands that the operator runs next. `is_new` is false if an existing config was changed.
+    pub fn next_steps(&self, config: &Config, is_new: bool) -> String {
         let name = &self.common_name;
         let shared = self.addresses().map(|address| (name, address));
         let own = self.hosts.iter().filter(|host| host.name != *name);
@@ -124,9 +126,16 @@ table inet plainsong {{
         };
         let records: String = shared.chain(own).map(record).collect();
         let hosts = comma_separated(self.addresses());
-        let rules: String = self.firewall().lines().map(|line| format!("  {line}\n")).collect();
+        let rules: String = self.firewall(config).lines().map(|line| format!("  {line}\n")).collect();
         let further: String =
             (2..=self.hosts.len()).map(|id| format!("  plainsong setup -i {id} --via 'ssh {{host}}'\n")).collect();
+        let check = "  plainsong check-config --online";
+        let commands = if is_new {
+            format!("  plainsong setup -i 1\n{further}{check}\n  plainsong account create NAME --generate")
+        } else {
+            format!("  plainsong apply\n{check}")
+        };
+        let [public, private] = [false, true].map(|is_private| ports(config, is_private));
         let first = &self.hosts[0].name;
         format!(
             "
@@ -135,17 +144,15 @@ table inet plainsong {{
 {records}
 2. If a provider has a firewall of its own, open these TCP ports in it:
 
-  {HTTP_PORT}, {WEB_PORT}, {TLS_PORT}  to everyone
-  {PORT}, {INTERNAL_PORT}     only to {hosts}
+  {public:13}  to everyone
+  {private:13}  only to {hosts}
 
    On each host, the next step loads these rules into nftables:
 
 {rules}
 3. When the names resolve, run these commands as root on {first}:
 
-  plainsong setup -i 1
-{further}  plainsong check-config --online
-  plainsong account create NAME --generate
+{commands}
 
 The chat is then at https://{name}
 "
@@ -156,6 +163,13 @@ The chat is then at https://{name}
     pub fn addresses(&self) -> impl Iterator<Item = IpAddr> {
         self.hosts.iter().flat_map(|host| host.addresses.iter().copied())
     }
+}
+
+/// Lists the ports that only the hosts may reach, or the others.
+fn ports(config: &Config, is_private: bool) -> String {
+    let all = config.replicas.iter().flat_map(|replica| replica.ports());
+    let chosen = all.filter(|(key, _)| ["port", "internal_port"].contains(key) == is_private);
+    comma_separated(chosen.map(|(_, port)| port).collect::<BTreeSet<_>>())
 }
 
 /// Formats a replica for the config. It listens on all addresses, because behind a provider's NAT the public one is not the host's own.
@@ -170,7 +184,7 @@ fn replica(host: &Host, id: u16) -> String {
 
 #[cfg(test)]
 mod tests {
-    use plainsong_server::config::{Config, Signup};
+    use plainsong_server::config::Signup;
 
     use super::super::hosts::parse_hosts;
     use super::*;
@@ -212,7 +226,8 @@ mod tests {
 
     #[test]
     fn the_steps_have_every_record_and_rule() {
-        let steps = plan(CertificateSource::Files).next_steps();
+        let plan = plan(CertificateSource::Files);
+        let steps = plan.next_steps(&Config::parse(plan.config().as_bytes()).expect("it is valid"), true);
         let lines: Vec<String> =
             steps.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
         for expected in [

@@ -3,12 +3,15 @@
 use crate::hosts::Hosts;
 
 const INSTALL: &str = include_str!("../../docs/hosting/install.md");
-const PAGES: [&str; 7] = [
+const PAGES: [&str; 10] = [
     INSTALL,
     include_str!("../../docs/hosting/accounts.md"),
     include_str!("../../docs/hosting/backups.md"),
     include_str!("../../docs/hosting/certificates.md"),
+    include_str!("../../docs/hosting/paging.md"),
     include_str!("../../docs/hosting/replicas.md"),
+    include_str!("../../docs/hosting/running.md"),
+    include_str!("../../docs/hosting/securing.md"),
     include_str!("../../docs/hosting/troubleshooting.md"),
     include_str!("../../docs/hosting/upgrades.md"),
 ];
@@ -30,7 +33,6 @@ pub fn follow(hosts: &Hosts, below: &str) -> String {
         for host in hosts.all().filter(|host| match place {
             _ if place.starts_with("each host") => true,
             "any host" | "the first host" => host.id == 1,
-            "the new host" => host.id == 3,
             _ => panic!("where is {place}?"),
         }) {
             printed += &host.run(script);

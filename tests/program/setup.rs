@@ -152,6 +152,11 @@ fn the_online_check_passes_a_healthy_cluster_and_names_what_is_wrong_with_anothe
     fs::write(&other, lines.map(|line| format!("{line}\n")).collect::<String>() + "secret: " + SECRET)
         .expect("written");
     check(&other, 1, &["problem: replica 1 (127.0.0.1): `internal_port` refuses this machine's config or secret"]);
+    let (code, printed) = plainsong(&other, &["account", "list"]);
+    assert!(
+        code == Some(69) && printed.contains("use the config and the secret") && !printed.contains("start the"),
+        "{printed}"
+    );
     fs::write(&other, text.replace("id: 1,", "id: 0,").replace("id: 2,", "id: 1,").replace("id: 0,", "id: 2,"))
         .expect("written");
     check(&other, 1, &["problem: replica 1 (127.0.0.1): replica 2 answers there"]);
@@ -171,4 +176,48 @@ fn the_online_check_passes_a_healthy_cluster_and_names_what_is_wrong_with_anothe
     });
     check(&config, 1, &["problem: replica 3 (127.0.0.1): its clock is 36", "s ahead of this machine's"]);
     server.join().expect("it has answered");
+}
+
+fn one_replica() -> Cluster {
+    Cluster::start(Path::new(BINARY), &ClusterOptions { replicas: 1, extra: String::new() }).expect("it starts")
+}
+
+#[test]
+#[ignore = "slow"]
+fn status_shows_the_last_backup_and_an_outdated_config() {
+    let cluster = one_replica();
+    let config = cluster.config();
+    let status = || plainsong(&config, &["status"]);
+    assert!(!status().1.contains("other settings"), "{:?}", status());
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let series = folder.path().to_str().expect("UTF-8");
+    let old = format!("{series}/2020-01-01-000000");
+    assert_eq!(plainsong(&config, &["backup", "-i", "1", "--to", &old]).0, Some(0));
+    assert_eq!(plainsong(&config, &["backup", "-i", "1", "--to", series, "--keep", "1"]).0, Some(0));
+    assert!(!Path::new(&old).exists() && fs::read_dir(series).expect("a folder").count() == 1);
+    fs::write(&config, fs::read_to_string(&config).expect("it exists") + "\naway: { after_minutes: 7 }\n")
+        .expect("written");
+    let has_backup = || Some(status()).filter(|(_, printed)| printed.contains("last backup: 0 min ago on replica 1"));
+    let (code, printed) =
+        drill::wait_until("the backup is shown", Duration::from_secs(50), has_backup).expect("in time");
+    assert!(code == Some(0) && printed.contains("are in force on replica 1:"), "{printed}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_new_account_gets_its_ticket_even_if_a_private_room_refuses_it() {
+    let cluster = one_replica();
+    let connect = || cluster.connect(1, Duration::from_secs(60)).expect("it serves");
+    let mut ann = connect();
+    for request in ["create|ann", "join|#ops", "set|#ops|access|closed"] {
+        assert!(ann.request(request).expect("an answer").is_ok(), "{request}");
+    }
+    let (code, printed) =
+        plainsong(&cluster.config(), &["account", "create", "cron", "--ticket", "--join", "#ops", "--join", "#log"]);
+    assert!(
+        code == Some(1) && printed.contains("cron has joined #log") && printed.contains("have a member add cron"),
+        "{printed}"
+    );
+    let ticket = printed.lines().next().expect("the first line");
+    assert!(connect().request(&format!("login|cron|{ticket}")).expect("an answer").is_ok(), "{printed}");
 }
