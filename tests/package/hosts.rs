@@ -216,9 +216,13 @@ impl Host {
                 let unit = fs::read_to_string(self.root.at(FIREWALL_UNIT)).expect("it is installed");
                 self.tries(&crate::unit::start_command(&unit, self.id)).status.success()
             }
+            ["reload", _] if has_unit => {
+                let replica = self.replica.lock().expect("nobody panics");
+                replica.as_ref().is_some_and(|replica| kill_process(Pid::from_child(replica), Signal::HUP).is_ok())
+            }
             ["is-active", "--quiet", _] => has_unit && self.is_running(),
             ["start", _] | ["enable", "--now", _] if has_unit => self.is_running() || self.start(),
-            ["stop", _] => self.stop(),
+            ["stop", ..] => self.stop(),
             ["restart", _] if has_unit => self.stop() && self.start(),
             _ => false,
         }

@@ -7,11 +7,14 @@ mod debian;
 mod hosts;
 mod https;
 mod image;
+mod machines;
 mod manual;
 mod names;
 mod neighbours;
 mod network;
+mod orders;
 mod program;
+mod second_day;
 mod unit;
 mod year;
 

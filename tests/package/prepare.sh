@@ -1,13 +1,16 @@
 #!/bin/sh
 # Prepares what takes long: the archive $1 of a root directory with the essential packages of Debian, in which tests/package/debian.rs
-# installs the package. It also has the programs that the package must work with.
+# installs the package. It also has the programs that the package must work with. With `systemd` as $2, the root can boot instead.
 set -eu
-packages=adduser,curl,exim4-daemon-light,iproute2,needrestart,nftables
+packages=adduser,curl,exim4-daemon-light,iproute2,needrestart,nftables variant=essential
+if [ "${2-}" = systemd ]; then
+  packages=adduser,curl,dbus,iproute2,nftables,openssh-client,openssh-server,systemd-container,systemd-sysv variant=apt
+fi
 if [ ! -e "$1" ] || [ "$(cat "$1.packages" 2>/dev/null)" != $packages ]; then
   # In memory, because dpkg waits for the disk after each file.
   if [ -w /dev/shm ]; then export TMPDIR=/dev/shm; fi
   mkdir -p "$(dirname "$1")"
-  mmdebstrap --quiet --format=tar --variant=essential --include=$packages bookworm "$1.new"
+  mmdebstrap --quiet --format=tar --variant=$variant --include=$packages bookworm "$1.new"
   mv "$1.new" "$1"
   echo $packages >"$1.packages"
 fi
