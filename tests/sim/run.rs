@@ -272,13 +272,18 @@ impl World {
         }
         for (name, account) in self.checkers.model.living() {
             let account = AccountId(account);
-            let limit = usize::MAX;
-            let bytes_max = usize::MAX;
-            let query = Query::Feed { account, after: MessageId(0), limit, bytes_max };
-            let Ok(Answer::Received { messages, .. }) = chat::answer(first.chat(), &query) else {
-                fail(Invariant::Mailbox, format!("{name} cannot be read"));
-            };
-            let actual: Vec<u64> = messages.iter().filter(|m| m.received).map(|m| m.id.0).collect();
+            let mut actual = Vec::new();
+            let mut next = Some(MessageId(0));
+            // Even without these limits, a page ends after a certain number of edits, reactions and mentions.
+            while let Some(after) = next {
+                let query = Query::Feed { account, after, limit: usize::MAX, bytes_max: usize::MAX };
+                let Ok(Answer::Received { messages, rest }) = chat::answer(first.chat(), &query) else {
+                    fail(Invariant::Mailbox, format!("{name} cannot be read"));
+                };
+                actual.extend(messages.iter().filter(|m| m.received).map(|m| m.id.0));
+                next = rest.map(|rest| MessageId(rest.from.0 - 1));
+                ensure!(Mailbox, next.is_none_or(|next| next > after), "the feed of {name} stays at {after}");
+            }
             let all: Vec<u64> = self.checkers.model.received(account.0, at).map(|m| m.id).collect();
             ensure!(Mailbox, actual == all, "{name} holds {actual:?}, and was sent {all:?}");
         }
