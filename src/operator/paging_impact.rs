@@ -11,7 +11,7 @@ use plainsong_server::text::LINE_SEPARATOR;
 use super::admin_client::ask_any;
 use super::members::{OperatorArgs, access};
 use crate::terminal::output;
-use crate::{Failure, block_on};
+use crate::{Exit, Failure, block_on};
 
 /// The maximum number of impacts of one kind that are listed. The others are counted.
 const LISTED_MAX: usize = 20;
@@ -103,6 +103,7 @@ fn heading(kind: ImpactKind, count: usize) -> String {
         }
         ImpactKind::RotationLosesMember => format!("the account drops out of {count} on-call rotation{plural}:"),
         ImpactKind::RoomLosesLastMember => format!("{count} room{plural} will have no member left to page:"),
+        ImpactKind::HistoryEnds => "this would delete a room that may hold other people's messages:".to_owned(),
     }
 }
 
@@ -115,6 +116,11 @@ pub(super) fn confirm(
 ) -> Result<(), Failure> {
     let shown = ImpactReport::fetch(operator, config, removal)?;
     shown.print();
+    if shown.groups.contains_key(&ImpactKind::HistoryEnds) {
+        let why = "nothing was deleted: to keep that room, all replicas must be up with release 0.6.0 or later\n\
+            repeat the command then; meanwhile, `plainsong account suspend` locks the account";
+        return Err(Failure::new(Exit::Temporary, why));
+    }
     operator.confirm_with(question)?;
     if operator.is_asked() && shown.is_complete {
         let current = ImpactReport::fetch(operator, config, removal)?;

@@ -49,15 +49,18 @@ pub enum ImpactKind {
     RotationLosesMember,
     /// The room stays, but has no members left to page.
     RoomLosesLastMember,
+    /// The room may hold other people's messages, and is deleted with the account because format 16 is not enabled.
+    HistoryEnds,
 }
 
-const KIND_WORDS: [(ImpactKind, &str); 6] = [
+const KIND_WORDS: [(ImpactKind, &str); 7] = [
     (ImpactKind::IncidentEnds, "incident"),
     (ImpactKind::HeartbeatEnds, "heartbeat"),
     (ImpactKind::IncidentLosesSender, "sender"),
     (ImpactKind::HeartbeatLosesReporter, "reporter"),
     (ImpactKind::RotationLosesMember, "rotation"),
     (ImpactKind::RoomLosesLastMember, "empty"),
+    (ImpactKind::HistoryEnds, "history"),
 ];
 
 /// One consequence of a removal.
@@ -89,6 +92,15 @@ pub(super) fn search<S: Storage>(storage: &S, search: &ImpactSearch) -> Result<P
         }
     };
     let mut impacts = Vec::new();
+    if let Some(account) = deleted.filter(|_| search.after == AccountId(0))
+        && let Some(room) = abandoned::find_endangered(storage, account)?
+    {
+        impacts.push(PagingImpact {
+            kind: ImpactKind::HistoryEnds,
+            room: room.name.to_string(),
+            subject: String::new(),
+        });
+    }
     let mut examined = 0;
     for (id, rooms) in storage.paging_rooms(search.after, ROOMS_MAX)?.into_iter().zip(1..) {
         if let Some(room) = storage.room(id)? {

@@ -24,6 +24,22 @@ fn invitations_obey_the_limits() {
     }
 }
 
+/// Starts a cluster whose other release, which `install(id, true)` chooses, is the earlier one.
+fn founded_with_format_15(replicas: u16) -> Installed {
+    let earlier = shell_line_of("oncall::upgrade::a_release_with_format_15");
+    let options = ClusterOptions { replicas, ..ClusterOptions::default() };
+    let mut installed = Installed::start(binary(), &earlier, &options, |_| ());
+    let ids = installed.cluster.ids();
+    installed.cluster.kill_all(&ids).expect("they ran");
+    for id in ids {
+        installed.cluster.empty(id).expect("it had a directory");
+        installed.choose(id, true);
+        installed.cluster.restart(id).expect("it starts");
+    }
+    installed.cluster.await_whole().expect("all vote");
+    installed
+}
+
 fn import_archived_channel(cluster: &Cluster) {
     let export = cluster.dir().join("slack");
     fs::create_dir_all(export.join("old")).expect("the directory is ours");
@@ -64,14 +80,7 @@ fn an_upgrade_enables_the_safeguards_for_earlier_data() {
         |cluster| drop(says(cluster, 0, &["account", "suspend", "bob"])),
     ];
     for prepare in preparations {
-        // Here the other release is the earlier one, and it founds the cluster.
-        let earlier = shell_line_of("oncall::upgrade::a_release_with_format_15");
-        let options = ClusterOptions { replicas: 1, ..ClusterOptions::default() };
-        let mut installed = Installed::start(binary(), &earlier, &options, |_| ());
-        installed.cluster.kill(1).expect("it ran");
-        installed.cluster.empty(1).expect("it had a directory");
-        installed.choose(1, true);
-        installed.cluster.restart(1).expect("it starts");
+        let mut installed = founded_with_format_15(1);
         Person::new(&installed.cluster, 1, "bob").expect("join|#ops", "ok|join|#ops|1");
 
         // Ordinary use leaves the rollback possible.
@@ -90,4 +99,23 @@ fn an_upgrade_enables_the_safeguards_for_earlier_data() {
         wait_until("format 16 is enabled", PATIENCE, || is_enabled(&installed.cluster).then_some(()))
             .expect("no request is needed");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn closing_an_account_waits_for_the_format_that_keeps_its_room() {
+    let _turn = together();
+    let mut installed = founded_with_format_15(2);
+    installed.install(1, false);
+    let mut people = ["ann", "bob"].map(|name| Person::new(&installed.cluster, 1, name));
+    for person in &mut people {
+        person.expect("join|#ops", "ok|join|*");
+        person.sends("#ops", "hello");
+        person.expect("leave|#ops", "ok|leave|#ops");
+    }
+    assert!(says(&installed.cluster, 75, &["account", "close", "ann", "--yes"]).contains("#ops"));
+    says(&installed.cluster, 0, &["account", "close", "bob", "--yes"]);
+    installed.install(2, false);
+    says(&installed.cluster, 0, &["account", "close", "ann", "--yes"]);
+    assert!(says(&installed.cluster, 0, &["room", "list"]).contains("#ops"));
 }

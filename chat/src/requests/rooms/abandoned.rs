@@ -37,9 +37,15 @@ fn ends_with_creator<S: Storage>(
     creator: AccountId,
     examined: &mut usize,
 ) -> Result<bool, S::Error> {
-    if storage.format_version() < SAFEGUARDS_FORMAT {
-        return Ok(true);
-    }
+    Ok(storage.format_version() < SAFEGUARDS_FORMAT || is_only_author(storage, room, creator, examined)?)
+}
+
+fn is_only_author<S: Storage>(
+    storage: &S,
+    room: AccountId,
+    account: AccountId,
+    examined: &mut usize,
+) -> Result<bool, S::Error> {
     let ids = storage.history(room, None, HistoryPage::After(MessageId(0)), EXAMINED_MESSAGES_MAX + 1)?;
     *examined += ids.len();
     if ids.len() > EXAMINED_MESSAGES_MAX {
@@ -47,7 +53,7 @@ fn ends_with_creator<S: Storage>(
     }
     let pager = storage.first_account_named(&Name::pager())?;
     for id in ids {
-        if storage.sender_and_recipient(id)?.is_some_and(|(from, _)| from != creator && Some(from) != pager) {
+        if storage.sender_and_recipient(id)?.is_some_and(|(from, _)| from != account && Some(from) != pager) {
             return Ok(false);
         }
     }
@@ -72,6 +78,27 @@ pub(crate) fn ends_with<S: Storage>(
         _ => None,
     };
     Ok(creator == Some(account) && ends_with_creator(storage, room.id, account, examined)?)
+}
+
+/// Returns a room that may hold other people's messages, and that the rules before format 16 would delete with the account.
+pub(crate) fn find_endangered<S: Storage>(storage: &S, account: AccountId) -> Result<Option<Room>, S::Error> {
+    if storage.format_version() >= SAFEGUARDS_FORMAT {
+        return Ok(None);
+    }
+    let mut rooms: Vec<_> = storage.rooms_of(account, usize::MAX)?.into_iter().map(|(room, _)| room).collect();
+    if storage.format_version() >= ROOM_ORIGINS_FORMAT {
+        rooms.extend(storage.empty_rooms_of(account, usize::MAX)?);
+    }
+    let mut examined = 0;
+    for id in rooms {
+        if let Some(room) = storage.room(id)?
+            && ends_with(storage, &room, account, &mut examined)?
+            && (examined > EXAMINED_MESSAGES_MAX || !is_only_author(storage, id, account, &mut examined)?)
+        {
+            return Ok(Some(room));
+        }
+    }
+    Ok(None)
 }
 
 impl ApplyContext<'_> {

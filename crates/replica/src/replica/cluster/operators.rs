@@ -1,13 +1,13 @@
 //! Handles administrative requests from operators and other replicas: for the members' addresses, to change the membership or an account,
 //! and to found the cluster. Each request has a number, which its answer carries.
 
-use chat::{Answer, Command, MessageId, Name, Outcome, Query, Refusal, Reply};
+use chat::{Answer, Command, ImpactKind, MessageId, Name, Outcome, Query, Refusal, Reply};
 use plainsong_consensus::{ChangeVerdict, Index, Input, Mode};
 
 use super::admin::AdminAnswer;
 use super::members;
 use super::membership::Members;
-use crate::machine::formats::NOTICES;
+use crate::machine::formats::{NOTICES, SAFEGUARDS};
 use crate::replica::context::Context;
 use crate::replica::events::Action;
 use crate::replica::fair_use::user::User;
@@ -157,7 +157,13 @@ pub(crate) fn on_listed(cx: &mut Context, number: u64, found: Answer, applied: I
         Answer::AllAccounts(accounts) => AdminReply::Accounts(accounts),
         Answer::Count { messages, last } => AdminReply::Count { messages: messages as u64, last },
         Answer::Erasable(page) => AdminReply::Erasable(page),
-        Answer::PagingImpact(found) => AdminReply::PagingImpact(found),
+        Answer::PagingImpact(mut found) => {
+            if cx.voters_without(SAFEGUARDS).is_empty() {
+                // The deletion will enable the format first.
+                found.impacts.retain(|impact| impact.kind != ImpactKind::HistoryEnds);
+            }
+            AdminReply::PagingImpact(found)
+        }
         Answer::ImportSurvey(page) => AdminReply::ImportSurvey(page),
         Answer::ImportStatus(status) => AdminReply::ImportStatus(status),
         Answer::Refused(code) => Reply::from(Refusal::of(code)).into(),
