@@ -79,6 +79,9 @@ impl Comparison<'_> {
         let likely = by_origin.into_iter().filter(|(party, id)| {
             !used.contains(id) || matches!(party, Party::Person(person) if !self.team.people[*person].mail.is_empty())
         });
+        // This import may have no message in a room whose messages in an earlier one show that it was renamed.
+        let earlier: BTreeMap<AccountId, Party> = before.iter().map(|(party, id)| (*id, *party)).collect();
+        let likely = likely.filter(|(party, id)| earlier.get(id).is_none_or(|known| known == party));
         let mut identities = Identities::new();
         let mut taken = BTreeSet::new();
         for (party, id) in certain.chain(votes.into_iter().map(|(vote, _)| vote)).chain(likely).chain(by_name) {

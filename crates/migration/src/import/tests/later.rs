@@ -302,6 +302,20 @@ fn a_new_channel_with_the_name_of_a_deleted_one_does_not_get_its_room() {
 }
 
 #[test]
+fn a_new_channel_does_not_get_the_room_of_a_renamed_one_after_two_imports() {
+    let export = |name: &str, more: &[(&'static str, Value)]| {
+        let mut secret = post(1, "secret", &Value::Null);
+        secret.1["channel"] = name.into();
+        with_lines(&[&[channel(name, ""), secret, post(2, "hello", &Value::Null)], more].concat())
+    };
+    let mut cluster = Cluster::new();
+    cluster.import(&export("pay", &[]));
+    cluster.import(&export("pay", &[post(3, "again", &Value::Null)]));
+    let third = export("pay-old", &[post(3, "again", &Value::Null), channel("pay", "")]);
+    assert_eq!(cluster.conflicts(&third), ["#pay Taken"]);
+}
+
+#[test]
 fn a_silent_person_whom_an_untraced_import_renamed_gets_no_second_account() {
     let before = Cluster { renames: vec!["cy=cy2"], ..Cluster::new() };
     let [_, mut cluster] = before.after_trial(&trial());
