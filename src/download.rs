@@ -23,7 +23,7 @@ const SAME_NAME_MAX: u32 = 1_000;
 pub(super) struct Download {
     pub id: MessageId,
     pub account: String,
-    /// The account's password, or a login token.
+    /// The account's password, or a ticket.
     pub secret: String,
 }
 

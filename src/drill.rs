@@ -54,7 +54,7 @@ fn names() -> PossibleValuesParser {
     PossibleValuesParser::new(DRILLS.iter().map(value))
 }
 
-/// Runs `plainsong drill`: one fault-injection test on a temporary cluster. It is not a failure if this machine cannot run the test.
+/// Runs one drill on a temporary cluster. It is not a failure if this machine cannot run the drill.
 pub fn run(args: &DrillArgs) -> Result<(), Failure> {
     let drill = DRILLS.iter().find(|drill| drill.name == args.name);
     let drill = drill.expect("the parser accepts only names from the table");

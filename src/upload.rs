@@ -39,7 +39,7 @@ pub(super) struct Upload {
     pub to: Name,
     pub key: Key,
     pub sender: String,
-    /// The sender's password, or a login token.
+    /// The sender's password, or a ticket.
     pub secret: String,
 }
 

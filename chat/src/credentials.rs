@@ -8,9 +8,8 @@ const COMMANDS: [&str; 8] = ["login", "create", "passwd", "password", "register"
 /// Requests that take a password.
 const REQUESTS: [&str; 4] = ["login", "create", "passwd", "redeem"];
 
-/// Detects a login that a user has typed as a chat message by mistake. If `text` begins with a slash command or a
-/// protocol request that takes a password, returns `text` from the start of that command or request. Such a text must
-/// not be sent as a message, because it may hold the password.
+/// Returns `text` from the start of a command or request that takes a password, if it begins with one. Such a text must not be sent as a
+/// message, because it may hold the password.
 ///
 /// - Everything in front that is no letter, digit or `/` is skipped: spaces, quotes, `>`, invisible characters. So are the key of a request
 ///   (`@k1|`) and a prompt of the client (`[1] alice> `).

@@ -6,29 +6,26 @@
 /// The default of `limits.line_bytes`: the maximum length of a request line, including its LF.
 pub const LINE_BYTES_DEFAULT: usize = 8192;
 
-/// The lowest allowed value of the setting `limits.line_bytes`, the maximum length of a client's request line. The
-/// server's own lines may exceed that setting only by a fixed allowance, which might not be enough with a lower value.
+/// The minimum of `limits.line_bytes`. With less, a server line could exceed that setting by more than the protocol allows.
 pub const LINE_BYTES_MIN: usize = 256;
 
-/// The number of bytes by which a line from the server may exceed the length limit of a request line.
+/// The number of bytes by which a server line may be longer than a request.
 pub const SERVER_LINE_EXTRA_BYTES: usize = 256;
 
 /// The maximum length of an account or room name, after case folding.
 pub const NAME_BYTES_MAX: usize = 64;
 
-/// The time that must pass before the owner of a closed (invitation-only) room can once more add back an account that
-/// has left it: one day.
+/// The time that must pass before the owner of a private room can add the same former member again: one day.
 pub const READD_INTERVAL_MILLIS: u64 = 24 * 60 * 60 * 1000;
 
 /// The maximum number of `@` signs in one text for which names are looked up.
 pub const MENTIONS_MAX: usize = 50;
 
-/// The maximum number of names that are tried for one `@` mention in a message, where it is unclear where the name
-/// ends. For example, `@anna.` means `anna`, or an account whose name ends with the dot.
+/// The maximum number of candidate names for one `@`. For example, `@anna.` means `anna`, or an account whose name ends with the dot.
 pub const MENTION_NAMES_MAX: usize = 4;
 
-/// The maximum number of extra candidate names for one `@` mention in a script without spaces, such as Chinese, where a
-/// name can end after any letter. A longer name needs a space or punctuation after it.
+/// The maximum number of further candidate names for one `@` in a script without spaces, where a name can end after any letter. A longer
+/// name needs a space or punctuation after it.
 pub const MENTION_UNSPACED_NAMES_MAX: usize = 12;
 
 /// The maximum length of a reaction to a message.
@@ -55,11 +52,11 @@ pub const KEY_BYTES_MAX: usize = 64;
 /// The number of idempotency keys that are remembered for one account. The oldest are removed first.
 pub const KEYS_PER_ACCOUNT_MAX: usize = 1024;
 
-/// The maximum number of tickets (login tokens) of one account. The oldest are revoked first.
+/// The maximum number of tickets of one account. The oldest are revoked first.
 pub const TICKETS_PER_ACCOUNT_MAX: usize = 20;
 
-/// The number of idempotency keys that the cluster remembers for the administrative commands of its operators, so that
-/// a retried command takes effect only once. The oldest are removed first. A command retries for half a minute at most.
+/// The number of idempotency keys of operator commands that are remembered. The oldest are removed first. A command retries with its key
+/// for half a minute at most.
 pub const OPERATOR_KEYS_MAX: usize = 64;
 
 /// The maximum length of a password hash in PHC form. Argon2id with 16 bytes of salt and 32 of output takes 97.
@@ -80,19 +77,17 @@ pub const HISTORY_MESSAGES_DEFAULT: u32 = 20;
 /// The maximum number of messages that one `history` request can ask for.
 pub const HISTORY_MESSAGES_MAX: u32 = 1000;
 
-/// The maximum number of message ids in one `erase` request, which is as many as one `history` request can return.
-/// Every replica erases them all at once.
+/// The maximum number of ids in one `erase`: as many as one `history` shows. Every replica erases them all at once.
 pub const ERASE_IDS_MAX: usize = HISTORY_MESSAGES_MAX as usize;
 
-/// When an operator searches for everything that one account has sent, in order to erase it, this is the maximum number
-/// of stored messages that one query examines.
+/// The maximum number of stored messages that one query examines to find those that an account has sent.
 pub const SENDER_SCAN_MAX: usize = 8192;
 
 /// The longest topic of a room.
 pub const TOPIC_BYTES_MAX: usize = 512;
 
-/// The maximum number of rooms in which an account can be because one particular other account has added it. Before log
-/// format 1 (a version of the replicated log's rules), the limit applies to all rooms to which it was added, by anyone.
+/// The maximum number of rooms in which an account can be because one particular other account has added it. Before log format 1, the limit
+/// applies to all rooms to which it was added, by anyone.
 pub const ADDED_ROOMS_MAX: usize = 100;
 
 /// The maximum number of rooms that an account leaves in one log entry while it is being deleted.
@@ -107,12 +102,10 @@ pub const CHATS_DEFAULT: u32 = 100;
 /// The maximum number of chats that one `chats` request can ask for.
 pub const CHATS_MAX: u32 = 1000;
 
-/// How many of an account's newest direct messages are scanned to answer a `chats` request, which lists the account's
-/// conversations.
+/// How many of an account's newest direct messages `chats` scans to find its conversations.
 pub const CHATS_MESSAGES_MAX: usize = 10_000;
 
-/// The maximum number of an account's conversation partners that are checked one by one for older unread direct
-/// messages, which a scan of its newest messages has missed. The `chats` request, which lists conversations, does this.
+/// The maximum number of conversation partners that `chats` checks one by one for unread messages that its scan has missed.
 pub const CHATS_PEOPLE_MAX: usize = 4096;
 
 /// How many of the newest messages of a chat are scanned to count the unread ones.
@@ -127,8 +120,8 @@ pub const PATTERN_COMPILED_BYTES_MAX: usize = 64 << 10;
 /// How deeply a regex may be nested: its parser is recursive.
 pub const PATTERN_NEST_LEVELS_MAX: u32 = 50;
 
-/// The maximum length of the human-readable explanation in a line such as `err|CODE|text`; longer texts are truncated.
-/// This keeps every error reply within the allowance of [`SERVER_LINE_EXTRA_BYTES`].
+/// The maximum length of the human-readable text after a code; longer texts are cut. This keeps every refusal within
+/// [`SERVER_LINE_EXTRA_BYTES`].
 pub const HUMAN_TEXT_BYTES_MAX: usize = 320;
 
 /// The maximum number of bytes of a client's input that an error reply quotes.
@@ -137,45 +130,39 @@ pub const QUOTE_BYTES_MAX: usize = 80;
 /// The maximum number of messages that a query reads from storage at a time, so that a byte limit on the answer also limits what is read.
 pub const QUERY_PAGE_MESSAGES: usize = 64;
 
-/// A limit on the work of one query for messages: once it has read this many metadata records of those messages (edits,
-/// mentions and, above all, reactions), it stops and returns the messages that it has collected so far.
+/// A query ends its page once it has read this many records of message metadata (edits, mentions and so on), most of which are usually
+/// reactions.
 pub const QUERY_FACTS_MAX: usize = 2_000;
 
 /// The number of messages that a query reads at first, before it knows how long they are.
 pub const QUERY_FIRST_MESSAGES: usize = 4;
 
-/// The maximum number of an account's stored messages, sent or received, that one call of `MailboxStorage::received`
-/// scans. That method finds the messages that the account has received, so that expired ones can be deleted.
+/// The maximum number of an account's stored messages, sent or received, that one call of `MailboxStorage::received` scans.
 pub const MAILBOX_SCAN_MAX: usize = 4096;
 
-/// The maximum number of messages that one `expire` command removes. That is the log entry which deletes messages whose
-/// retention period has ended. Removing this many takes about 1 ms on the thread that applies the log.
+/// The maximum number of messages that one `expire` command removes. That takes about 1 ms on the thread that applies the log.
 pub const EXPIRE_MESSAGES_MAX: usize = 32;
 
-/// For finding messages by their time, the storage remembers each place where the clock went back, so that a message
-/// has an earlier time than its predecessor. This is the number of such places that it keeps, preferring the newest.
+/// The number of clock regressions that are remembered: messages with an earlier time than their predecessor. The newest are kept.
 pub const CLOCK_REGRESSIONS_MAX: usize = 1024;
 
-/// The maximum number of backdated messages of one account that a search by time takes into account; the newest are
-/// used. A backdated message is an imported one that is older than the message stored before it.
+/// The maximum number of backdated messages in one mailbox that a search by time allows for; the newest are used. A backdated message is an
+/// imported one that is older than its predecessor.
 pub const BACKDATED_MESSAGES_MAX: usize = 256;
 
-/// Direct messages that were imported from another chat system do not count as unread, and are recorded as ranges of
-/// message ids. This is the maximum number of such ranges that are read for one account; the newest are used.
+/// The maximum number of ranges of imported direct messages, which do not count as unread, that are read for one account. The newest are
+/// used.
 pub const QUIET_RANGES_MAX: usize = 256;
 
-/// An import of chat history stores temporary mappings from the export's accounts, rooms and threads to their new ids.
-/// This is the maximum number of those mappings that one log entry deletes when the import cleans up at its end.
+/// The maximum number of temporary id mappings that one log entry deletes at the end of an import.
 pub const IMPORT_CLEAN_IDS_MAX: usize = 256;
 
-/// The precision with which the age of messages is tracked, to delete them when the configured retention period ends:
-/// the period is divided into this many equal parts. A delivered message is deleted at most one part late, and a wrong
-/// clock can add at most one part to its age.
+/// The retention period, after which delivered messages are deleted, is divided into this many parts. A message is deleted at most one part
+/// late, and a wrong clock can add at most one part to its age.
 pub const RETENTION_PARTS: u64 = 30;
 
-/// Messages are deleted at the end of their retention period by recurring `expire` log entries, which also measure the
-/// passing of time. A gap of up to this many milliseconds between two of them always counts in full towards the age of
-/// messages. A longer gap may count less, because a wrong clock may have caused it.
+/// A gap of up to this length between two `expire` commands always counts in full towards the age of messages. A longer gap may count less,
+/// because a wrong clock may have caused it.
 pub const RETENTION_PAUSE_MS: u64 = 60 * 60 * 1_000;
 
 /// The longest duration in an on-call request: 366 days.
@@ -184,45 +171,37 @@ pub const PAGING_DURATION_MILLIS_MAX: u64 = 366 * 24 * 60 * 60 * 1_000;
 /// The maximum number of accounts in a room's on-call rotation.
 pub const ROTATION_NAMES_MAX: usize = 100;
 
-/// The maximum number of current and future on-call overrides (temporary changes of who is on call) in one room. At
-/// least as many past ones are kept.
+/// The maximum number of current and future on-call overrides in one room. At least as many past ones are kept.
 pub const OVERRIDES_MAX: usize = 100;
 
-/// The maximum number of job heartbeats (timers that open an incident unless a job reports in time) in a room.
+/// The maximum number of job heartbeats in a room.
 pub const JOB_HEARTBEATS_MAX: usize = 100;
 
-/// For on-call paging, the maximum length of the name of a monitored job: a scheduled job that must report in time with
-/// `heartbeat` requests, or else an incident opens.
+/// The maximum length of the name of a job heartbeat.
 pub const JOB_NAME_BYTES_MAX: usize = 64;
 
-/// The maximum number of unresolved incidents that requests can open in a room. It is also the most that the reply to
-/// an `incidents` request lists.
+/// The maximum number of unresolved incidents that requests can open in a room, and of those that `incidents` lists.
 pub const INCIDENTS_MAX: usize = 1_000;
 
 /// The maximum length of an incident's deduplication key.
 pub const DEDUP_BYTES_MAX: usize = 255;
 
-/// For on-call paging, the maximum number of attempts to page someone (escalation steps) for one incident, after which
-/// it stops paging. The count restarts when someone escalates the incident, or when an acknowledgement of it expires.
+/// The number of steps after which an incident stops paging. The count restarts when someone escalates it, or an acknowledgement expires.
 pub const INCIDENT_STEPS_MAX: u64 = 300;
 
 /// The number of an incident's newest events that are kept, besides its first one.
 pub const INCIDENT_EVENTS_MAX: usize = 20;
 
-/// An on-call incident pages the accounts on call one after another, and remembers which it has paged until all have
-/// had their turn. This is the maximum number that it remembers. It can be reached only if the room's on-call rotation
-/// changes meanwhile.
+/// The maximum number of accounts that one round of an incident remembers. Only a rotation that changes meanwhile can reach it.
 pub const ROUND_ACCOUNTS_MAX: usize = ROTATION_NAMES_MAX + OVERRIDES_MAX;
 
 /// The maximum number of room members that an incident pages when nobody is on call.
 pub const PAGED_ALL_MAX: usize = 100;
 
-/// For on-call paging, the maximum number of accounts for which a room remembers when it last paged (alerted) them.
-/// These times are used to combine several incidents into one notification.
+/// The maximum number of accounts whose last page a room remembers, in order to bundle several incidents into one page.
 pub const RECENT_PAGES_MAX: usize = 1_024;
 
-/// For on-call paging, the maximum number of escalation steps (attempts to page someone about an incident) that one log
-/// entry records. Each sends an event to every member of the room, and a connection's output buffer is limited.
+/// The maximum number of steps in one log entry. Each sends an event to every member, and a connection's output buffer is limited.
 pub const STEPS_PER_ENTRY_MAX: usize = 100;
 
 /// The number of resolved incidents whose records a room keeps.
@@ -237,7 +216,7 @@ pub const MONITORS_MAX: usize = 100;
 /// The maximum number of lines in a message from `@pager`. Further ones are only counted.
 pub const NOTICE_LINES_MAX: usize = 20;
 
-/// The maximum number of characters of an incident's text that an on-call notification or a list of incidents shows.
+/// The maximum number of characters of an incident's text in a page or a list.
 pub const PAGE_TEXT_CHARS_MAX: usize = 300;
 
 /// The maximum length of a display name.

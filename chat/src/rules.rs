@@ -115,17 +115,15 @@ pub enum Effect {
     AccountActivity { at: MessageId, activity_kind: ActivityKind, accounts: Vec<AccountId> },
     /// The account has a new Web Push subscription. `all` lists all of its subscriptions, including the new one.
     Subscribed { at: MessageId, account: AccountId, all: Vec<SubscriptionId> },
-    /// An on-call timer was started in the room, so the leader must check the room's incidents and job heartbeats when
-    /// it is due.
+    /// The entry has started an on-call timer in the room, so the leader must look at the room when that is due.
     PagingTimer { at: MessageId, room: AccountId, timer: Timer },
-    /// A `forget` entry with this time was applied, so each replica must rewrite its files to purge deleted content.
+    /// A `forget` entry with this time was applied, so each replica must rewrite its files without the removed content.
     Forget { at: MessageId, time: Millis },
     /// An imported message has the file with this hash and length, so each replica must store it.
     FileImported { at: MessageId, hash: FileHash, bytes: u64 },
     /// The account has set another password: log out its connections, except the one that asked.
     PasswordChanged { at: MessageId, account: AccountId },
-    /// The next message is the first between `reader` and a new account that reuses the name of a deleted one, with
-    /// which `reader` had exchanged messages: send `event` to `reader` before it.
+    /// The next message is the first between `reader` and a new account that has the name of an earlier partner: send `event` before it.
     NameReused { reader: AccountId, event: ConversationEvent },
     /// The account joined the room: notify all members, including this one.
     Joined { account: AccountId, event: ConversationEvent },
@@ -169,13 +167,11 @@ impl Effect {
     }
 }
 
-/// Applies one committed command of the replicated log, such as sending a message, to the stored accounts, rooms and
-/// messages, and returns its outcome.
+/// Applies one committed command to the storage.
 ///
-/// `index` is the index of its log entry, and the id of what it creates. Indexes ascend from call to call. The leader
-/// has added `time`, `online` (whether the recipient of a `send` was online) and `quota` (the configured limits) to the
-/// entry. What connected clients must be told is appended to `effects`, in order. An error comes from the storage: the
-/// caller then rolls back the whole transaction.
+/// `index` is the index of its log entry, and the id of what it creates. Indexes ascend from call to call. The leader has added `time`,
+/// `online` (whether the recipient of a `send` was online) and `quota` to the entry. What connected clients must be told is appended to
+/// `effects`, in order. An error comes from the storage: the caller then rolls back the whole transaction.
 pub fn apply<S: Storage>(
     storage: &mut S,
     index: u64,

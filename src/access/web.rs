@@ -104,8 +104,7 @@ impl WebClient {
         Ok(Self { sender, host })
     }
 
-    /// Starts building an HTTP request that is authenticated as `account`. `secret` is the account's password or a
-    /// ticket (login token).
+    /// Starts a request that is authenticated as `account`. `secret` is the account's password or a ticket.
     pub(crate) fn request(&self, path: &str, account: &str, secret: &str) -> Builder {
         let login = Base64::encode_string(format!("{account}:{secret}").as_bytes());
         Request::builder().uri(path).header(HOST, &self.host).header(AUTHORIZATION, format!("Basic {login}"))

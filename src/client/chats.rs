@@ -77,8 +77,7 @@ impl ChatStates {
         self.chats.entry(name.to_owned()).or_default()
     }
 
-    /// Updates topics, unread counts and read marks (the last message read in each chat) from the replica's list of
-    /// chats.
+    /// Updates topics, unread counts and read marks from the replica's list of chats.
     pub(super) fn listed(&mut self, chats: &[Chat]) {
         for listed in chats {
             let chat = self.chat(&listed.name);
@@ -209,7 +208,7 @@ impl ChatStates {
         self.chats.contains_key(name)
     }
 
-    /// Returns a chat's number of unread messages, and the id up to which it has been read.
+    /// Returns a chat's number of unread messages, and its read mark.
     pub(super) fn unread(&self, name: &str) -> (u64, MessageId) {
         self.chats.get(name).map_or((0, MessageId(0)), |chat| (chat.unread(), chat.read_to))
     }

@@ -9,7 +9,7 @@ use super::render::{INDENT, MessageFormatter, counted};
 /// The name under which a page for all members of a room is logged.
 const EVERYONE: &str = "@all";
 
-/// Returns whether an on-call page that is addressed to `name` is meant for the account `me`. A page to everyone is.
+/// Returns whether a page that is addressed to `name` is meant for the account `me`. A page to everyone is.
 pub(super) fn is_page_for(name: &str, me: &str) -> bool {
     name == me || name == EVERYONE
 }

@@ -28,7 +28,7 @@ pub(super) struct SearchContext<'a> {
     pub me: &'a str,
     /// The current local time.
     pub now: ZonedDateTime,
-    /// Returns whether the account has a conversation (a room, or direct messages with someone) with this exact name.
+    /// Returns whether the account has a chat with this exact name.
     pub has_chat: &'a dyn Fn(&str) -> bool,
 }
 

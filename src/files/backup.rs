@@ -49,7 +49,7 @@ pub struct RestoreArgs {
     pub data: DataArg,
 }
 
-/// Runs `plainsong backup`: writes a backup of a replica's data.
+/// Runs `plainsong backup`.
 pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
     let dir = args.source.locate(config)?;
     let serves = is_serving(&args.source, config)?;

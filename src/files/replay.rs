@@ -45,7 +45,7 @@ pub struct ReplayArgs {
     pub mailbox: Option<Name>,
 }
 
-/// Runs `plainsong replay`: reconstructs the state in a separate directory by applying the replicated log, and shows the result.
+/// Runs `plainsong replay`: reconstructs the state in a separate directory by applying the log, and shows the result.
 pub fn run(args: &ReplayArgs, config: &Path) -> Result<(), Failure> {
     let (dir, archive) = args.files.locate(config)?;
     let from = ReplaySources { log: &dir, archive: archive.as_deref() };

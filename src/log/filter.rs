@@ -82,16 +82,14 @@ pub struct Filter {
 }
 
 impl Filter {
-    /// Returns whether this filter of `plainsong log` selects entries only by log index and time, and not by account or
-    /// kind, so that every entry in the range is printed.
+    /// Returns whether the filter selects only by position and time, so that every entry in the range is printed.
     pub fn is_range(&self) -> bool {
         self.account.is_none() && self.kind.is_empty()
     }
 
-    /// Returns this filter of `plainsong log` with its `--since` and `--until` times converted to log indexes.
-    /// `last_at` returns the index of the last entry whose time is at most the given one. Times can go backwards where
-    /// a clock was corrected, so a time stands for the latest such entry. That way `--until` prints exactly the entries
-    /// that a replay of the log up to that time applies.
+    /// Returns the filter with its `--since` and `--until` times converted to log indexes. `last_at` returns the index of the last entry
+    /// whose time is at most the given one. Times can go backwards where a clock was corrected, so a time stands for the latest such entry.
+    /// That way `--until` prints exactly the entries that a replay of the log up to that time applies.
     pub fn resolve_times<E>(&self, last_at: impl Fn(Millis) -> Result<Index, E>) -> Result<Self, E> {
         let before =
             self.since.and_then(|since| since.0.checked_sub(1)).map(|time| last_at(Millis(time))).transpose()?;

@@ -53,7 +53,7 @@ pub struct LogArgs {
     pub follow: bool,
 }
 
-/// Runs `plainsong log`: prints the selected entries of a replica's replicated log.
+/// Runs `plainsong log`: prints the selected entries of a replica's log.
 pub fn run(args: &LogArgs, config: &Path) -> Result<(), Failure> {
     let (dir, archive) = args.files.locate(config)?;
     let reader = History::open(&dir, archive.as_deref())?;

@@ -12,8 +12,7 @@ use super::filter::command;
 /// The placeholder for a hidden field, so that a line keeps its number of fields.
 const HIDDEN: &[u8] = b"(hidden)";
 
-/// Formats the content of a replicated log entry as one line for `plainsong log`, without a line feed. Secrets, such as
-/// password hashes and Web Push keys, are hidden.
+/// Formats an entry's body as one line, without a line feed and with its secrets hidden.
 pub fn line(of: &Body) -> Cow<'_, [u8]> {
     let stored = body::line(of);
     match (of, command(of)) {
@@ -88,7 +87,7 @@ mod tests {
         line.strip_prefix("+1.a0.7.41;a9|").expect("the origin is shown").to_owned()
     }
 
-    /// `plainsong log --kind operator` once printed password hashes, and its output gets shared with others.
+    /// The output of `plainsong log` gets shared with others, so it must not contain password hashes.
     #[test]
     fn no_hash_is_printed_and_each_line_keeps_its_fields() {
         let phc = "$argon2id$v=19$m=19456,t=2,p=1$c2FsdA$aGFzaA";

@@ -17,19 +17,18 @@ use crate::{Exit, Failure};
 use plainsong_server::PeerAccess;
 use plainsong_server::admin::{self, AdminAnswer, AdminConnection, LinkError};
 
-/// How long to wait for the other cluster members after one has answered an admin request. A request takes four round
-/// trips, of up to 400 ms each.
+/// How long to wait for the other members after one has answered. A request takes four round trips, of up to 400 ms each.
 pub(super) const STRAGGLERS_WAIT: Duration = Duration::from_millis(1_800);
 
-/// One cluster member's answer to an admin request.
+/// The answer of one member.
 pub(super) struct MemberAnswer {
-    /// The internal (replica-to-replica) address of the replica that answered.
+    /// The internal address of the replica that answered.
     pub member: String,
     pub answer: AdminAnswer,
 }
 
-/// Sends a read-only admin request to all addresses in `contacts`. Returns the first answer whose verdict is not
-/// `Later` (try again), or else any answer.
+/// Sends a read-only admin request to all addresses in `contacts`. Returns the first answer whose verdict is not `Later`, or else any
+/// answer.
 pub(super) async fn ask_any(
     contacts: &[String],
     access: &PeerAccess,

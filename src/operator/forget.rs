@@ -52,7 +52,7 @@ pub struct ForgetArgs {
     pub operator: OperatorArgs,
 }
 
-/// Runs `plainsong forget`: has all replicas rewrite their files to purge deleted content, and reports their progress.
+/// Runs `plainsong forget`.
 pub fn run(ForgetArgs { operator }: &ForgetArgs, config: &Config) -> Result<(), Failure> {
     if config.replication == Replication::PrimaryBackup {
         return Err(Failure::new(Exit::Failed, NO_CUT_IN_PRIMARY_BACKUP));

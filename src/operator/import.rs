@@ -62,7 +62,7 @@ pub struct ImportArgs {
     pub operator: OperatorArgs,
 }
 
-/// Runs `plainsong import`: loads an export of Slack or Mattermost into the cluster.
+/// Runs `plainsong import`.
 pub fn run(args: &ImportArgs, config: &Config) -> Result<(), Failure> {
     let source = Source::read(&args.path, &args.rename, &mut ProgressLine::callback("reading the export", "MiB", 20))?;
     let cluster = Cluster::new(&args.operator, config)?;

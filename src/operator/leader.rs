@@ -44,7 +44,7 @@ pub struct LeaderArgs {
     pub data: DataArg,
 }
 
-/// Runs `plainsong leader`: prints when and why the leader changed, or transfers leadership to another replica.
+/// Runs `plainsong leader`.
 pub fn run(args: &LeaderArgs, config: &Config) -> Result<(), Failure> {
     let response = match args.to {
         None => block_on(history(config))??,

@@ -59,7 +59,7 @@ impl MessageArgs {
     }
 }
 
-/// Runs `plainsong message`, with which an operator erases messages.
+/// Runs `plainsong message`.
 pub fn run(args: &MessageArgs, config: &Config) -> Result<(), Failure> {
     let MessageAction::Erase(EraseArgs { ids, room, before, operator }) = &args.action;
     match (MessageIds::new(ids.iter().copied().map(MessageId).collect()), room, before) {

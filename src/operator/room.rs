@@ -67,7 +67,7 @@ impl RoomArgs {
     }
 }
 
-/// Runs `plainsong room`, with which an operator manages rooms.
+/// Runs `plainsong room`.
 pub fn run(args: &RoomArgs, config: &Config) -> Result<(), Failure> {
     match &args.action {
         RoomAction::List(operator) => list(operator, config),

@@ -57,8 +57,7 @@ impl Bundle {
         Ok(bundle)
     }
 
-    /// Reads the config and the other files to install on this host, which `plainsong setup --via` on another host has
-    /// encoded with [`Bundle::to_json`].
+    /// Reads a bundle that [`Bundle::to_json`] has encoded on another host, for `plainsong setup --via`.
     pub fn from_json(input: impl Read) -> Result<Self, Failure> {
         let invalid =
             || Failure::new(Exit::Data, "standard input is not from `plainsong setup --via`, or it is incomplete");

@@ -66,8 +66,7 @@ pub struct InitArgs {
     pub force: bool,
 }
 
-/// Runs `plainsong init`: writes the config, the secret and the keys of a new production cluster, and prints what to do
-/// next. `named` is the value of `--config`, if it was given.
+/// Runs `plainsong init`. `named` is the value of `--config`, if it was given.
 pub fn run(args: &InitArgs, named: Option<PathBuf>) -> Result<(), Failure> {
     let file = named.unwrap_or_else(|| PACKAGED_FILE.into());
     let existing = if args.force { read_existing(&file)? } else { None };

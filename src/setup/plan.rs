@@ -41,7 +41,7 @@ pub(super) struct Plan {
 }
 
 impl Plan {
-    /// Returns the text of the config file that `plainsong init` writes for a new cluster.
+    /// Returns the text of the config file.
     pub fn config(&self) -> String {
         let name = &self.common_name;
         let cluster = &name[..name.len().min(CLUSTER_NAME_BYTES_MAX)];
@@ -87,8 +87,7 @@ limits: {{ connections_per_address: 2000 }}
         )
     }
 
-    /// Returns the nftables rules that `plainsong init` writes for a new cluster. They let only the cluster's own hosts
-    /// reach the unencrypted client port and the port for traffic between replicas.
+    /// Returns the nftables rules that let only the cluster's hosts reach the unencrypted client port and the internal port.
     pub fn firewall(&self, config: &Config) -> String {
         let private = ports(config, true);
         let mut allowed = String::new();
@@ -112,8 +111,7 @@ table inet plainsong {{
         )
     }
 
-    /// Returns the instructions that `plainsong init` prints for a new cluster: the DNS records to create, the firewall
-    /// rules, and the commands that the operator runs next. `is_new` is false if an existing config was changed.
+    /// Returns the operator's next steps: the DNS records to create, the firewall rules, and the commands to run. `is_new` is false if an existing config was changed.
     pub fn next_steps(&self, config: &Config, is_new: bool) -> String {
         let name = &self.common_name;
         let shared = self.addresses().map(|address| (name, address));
@@ -159,7 +157,7 @@ The chat is then at https://{name}
         )
     }
 
-    /// Returns the IP addresses of all hosts of the new cluster that `plainsong init` configures.
+    /// Returns the addresses of all hosts.
     pub fn addresses(&self) -> impl Iterator<Item = IpAddr> {
         self.hosts.iter().flat_map(|host| host.addresses.iter().copied())
     }

@@ -1,14 +1,14 @@
-//! Finds the broken links between running replicas in their answers to `status`.
+//! Finds broken links in the replicas' answers to `status`. A link is *broken* if two running replicas cannot reach each other.
 
 use std::collections::BTreeSet;
 
 use super::report::Report;
 
-/// The advice to an operator about two running replicas that cannot reach each other.
+/// The advice to an operator about a broken link.
 pub(super) const ADVICE: &str = "check the network, the firewalls and the host names between these replicas";
 
 impl Report {
-    /// Returns the pairs of running replicas that cannot reach each other, as far as the answering replica knows.
+    /// Returns the broken links that the answering replica knows of.
     pub(super) fn known_broken_links(&self) -> impl Iterator<Item = (u64, u64)> {
         self.details("cut").filter_map(|(one, other)| Some((one, other.parse().ok()?)))
     }
@@ -18,20 +18,19 @@ impl Report {
         self.has_detail(self.answered_by, "link", &format!("{peer} down"))
     }
 
-    /// Returns whether replica `id` is running, but it and another running replica cannot reach each other.
+    /// Returns whether replica `id` is at one end of a broken link.
     pub(super) fn has_broken_link(&self, id: u64) -> bool {
         self.broken_links.iter().any(|(one, other)| id == *one || id == *other)
     }
 
-    /// Formats one line for each pair of running replicas that cannot reach each other.
+    /// Formats one line for each broken link.
     pub(super) fn broken_link_lines(&self) -> String {
         let line = |(one, other): &(u64, u64)| format!("the link between replicas {one} and {other} is broken\n");
         self.broken_links.iter().map(line).collect()
     }
 }
 
-/// Returns the pairs of running replicas that cannot reach each other, according to all `reports`. `best` is the report
-/// that is shown.
+/// Returns the broken links according to all `reports`. `best` is the report that is shown.
 ///
 /// A replica that is cut off from all others cannot tell them that it runs, but it may still answer this command.
 pub(super) fn broken(best: &Report, reports: &[Report]) -> BTreeSet<(u64, u64)> {

@@ -62,7 +62,7 @@ fn a_ticket_logs_in_at_another_replica_after_the_leader_died() {
     assert!(!logged.windows(secret.len()).any(|some| some == secret), "a ticket stands in the log");
 }
 
-/// `--generate > FILE` made a file that every user could read, and that was empty if the account was refused.
+/// Redirecting the output instead would create a world-readable file, and leave it empty if the account is refused.
 #[test]
 #[ignore = "slow"]
 fn a_generated_password_is_in_a_file_of_its_own_before_the_account_has_it_or_nowhere() {

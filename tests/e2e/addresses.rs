@@ -159,7 +159,7 @@ fn elsewhere(id: u16) -> Ipv4Addr {
     Ipv4Addr::new(127, 0, 13, u8::try_from(id).expect("few replicas"))
 }
 
-/// The log outranked the corrected files: there was never a leader.
+/// The corrected configs must take precedence over the addresses in the log, or no leader is elected.
 #[test]
 #[ignore = "slow"]
 fn corrected_files_move_a_whole_cluster_after_a_disk_was_replaced_and_an_outdated_one_moves_nobody_back() {
@@ -222,7 +222,7 @@ fn in_primary_backup_one_replica_and_the_whole_cluster_move_by_corrected_files()
     story.goes_on(&cluster, &[3], STEADY);
 }
 
-/// Replica 2 of one cluster has the address of a replica of another where its own replica 1 should stand.
+/// In the config of replica 2, the address of replica 1 leads to a replica of another cluster.
 #[test]
 #[ignore = "slow"]
 fn two_clusters_that_meet_by_a_wrong_address_refuse_each_other_and_serve_on() {

@@ -240,7 +240,7 @@ fn a_notification_is_one_message_at_whichever_replica_it_arrives() {
     reader.has_heard_nothing();
 }
 
-/// The forms are those of the programs' public documentation.
+/// The payloads follow the programs' public documentation.
 #[test]
 fn other_programs_are_understood() {
     let cluster = shared();

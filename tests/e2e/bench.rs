@@ -1,4 +1,4 @@
-//! `plainsong bench`: what it reports is what happened, and it leaves no account behind.
+//! `plainsong bench` reports accurate results, and leaves no account behind.
 
 use std::collections::HashMap;
 use std::process::{Command, Output, Stdio};

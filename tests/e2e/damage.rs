@@ -1,4 +1,4 @@
-//! A state that is no longer what was written is never shown, and derived again from the log.
+//! A damaged state is never shown to clients, and is rebuilt from the log.
 //!
 //! Holds: Damage on disk is found, never shown to a client, and never copied to other replicas.
 //! Holds: A replica whose state differs from that of a majority derives it again from the log.
@@ -36,8 +36,8 @@ fn states_set_aside(cluster: &Cluster, id: u16) -> usize {
     files.filter(|file| file.file_name().to_string_lossy().ends_with("-damaged")).count()
 }
 
-/// 1. A bit of a text flips in a stopped replica's state. 2. It starts, and once showed the text as if it had been sent.
-/// 3. Another one flips while a replica serves. In the same process it derives its state again.
+/// A bit of a text is flipped in the state of a stopped replica, and then in that of a running one, which rebuilds its state without a
+/// restart.
 #[test]
 fn a_flipped_bit_in_the_state_is_never_shown_and_heals_by_itself() {
     let _turn = together();
@@ -85,9 +85,7 @@ fn diverge(cluster: &Cluster, id: u16) {
     state.commit().expect("it is written");
 }
 
-/// 1. A replica's state comes out otherwise than the others': a bug, or memory that lies.
-/// 2. Every row of it is as it was written: no checksum tells.
-/// 3. It goes on showing what the others do not have.
+/// A bug or faulty memory can make a state diverge while all its checksums stay valid.
 #[test]
 #[ignore = "slow"]
 fn a_state_that_differs_from_the_majority_is_rebuilt() {

@@ -1,5 +1,4 @@
-//! The operator's way back: files are damaged on purpose, named by `verify`, and made again; backups are restored; a lost
-//! majority is left behind.
+//! Tests of disaster recovery: finding damage with `verify` and repairing it, restoring backups, and recovering from a lost majority.
 //!
 //! Holds: `plainsong verify` checks a replica's files, and `plainsong replay` shows the state at any earlier time that the log still covers.
 //! Holds: A backup holds every message that was acknowledged before it began.
@@ -88,7 +87,7 @@ fn replay_shows_an_earlier_mailbox_and_damage_is_reported_and_repaired() {
     assert!(!cluster.data_dir(victim).join("log.db").exists());
 }
 
-/// 1. Two of three disks are taken for lost, and the third is recovered. 2. The two come back after all.
+/// Two of three disks are presumed lost, and the third is recovered. Then the other two return.
 #[test]
 #[ignore = "slow"]
 fn a_recovered_replica_serves_alone_refuses_old_members_and_fills_empty_ones() {
@@ -205,7 +204,7 @@ fn one_backup_restores_a_replica_and_then_a_cluster_with_all_acknowledged_messag
     assert!(says(&cluster, 0, &["verify", "-i", "3"]).contains("it matches the log"));
 }
 
-/// `recover` wanted the address of another replica, which such a cluster never had. With `primary-backup` it refused every disk.
+/// `recover` must work without the address of another replica, and also in `primary-backup` mode.
 #[test]
 #[ignore = "slow"]
 fn the_backup_of_a_cluster_of_one_replica_becomes_a_cluster_again_also_at_another_address() {
@@ -234,7 +233,7 @@ fn the_backup_of_a_cluster_of_one_replica_becomes_a_cluster_again_also_at_anothe
     }
 }
 
-/// 1. Three replicas are lost. 2. The backup is restored under a config of one replica, which knows no address of the others.
+/// All three replicas are lost. The backup is restored with a config of one replica, which has no address of the others.
 #[test]
 #[ignore = "slow"]
 fn the_backup_of_three_replicas_becomes_a_cluster_of_one() {
@@ -282,7 +281,7 @@ fn write_wrong_ports(cluster: &Cluster) {
     fs::write(cluster.config(), text).expect("written");
 }
 
-/// A cluster that serves, or would with this replica, is not lost: to recover one of its disks would make two clusters.
+/// Recovering a disk of such a cluster would create a second cluster.
 #[test]
 #[ignore = "slow"]
 fn a_replica_is_not_recovered_while_the_others_serve_or_would_with_it_whatever_the_config_says() {

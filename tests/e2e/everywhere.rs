@@ -127,7 +127,7 @@ fn presence_is_there_with_the_login_and_gone_soon_after_logout_or_close() {
     }
 }
 
-/// The login is two questions to the leader; a connection that breaks between them once left its account online for good.
+/// A login takes two requests to the leader, and the connection may break between them.
 #[test]
 #[ignore = "slow"]
 fn logins_that_are_cut_off_leave_nobody_online() {

@@ -26,7 +26,7 @@ const GAP_HANDOVER_MAX: Duration = Duration::from_millis(250);
 /// Acknowledgements before and after the end of a leader.
 const STEADY: usize = 20;
 
-/// There is no release to go back to, so nothing waits for the third one.
+/// A new cluster has no earlier release to roll back to, so no format waits for the third replica.
 #[test]
 #[ignore = "slow"]
 fn a_new_cluster_without_one_of_its_replicas_knows_all_requests() {
@@ -170,7 +170,7 @@ fn no_page_is_missed_while_leaders_are_killed_during_escalations() {
     assert!(verdict.starts_with("drill|paging_failover|pass|") && verdict.contains("|missed=0|"), "{verdict}");
 }
 
-/// On hosts of their own, without a word in the config.
+/// The replicas run on separate hosts, and their config does not mention encryption.
 #[test]
 #[ignore = "needs root"]
 fn whoever_records_the_network_between_two_hosts_learns_nothing() {

@@ -1,4 +1,4 @@
-//! Files that go with messages: sent while replicas die, shown by each replica, repaired where a disk has lost bits.
+//! Tests of attached files: uploads while replicas die, downloads from each replica, and the repair of damaged copies.
 //!
 //! Holds: An acknowledged file is whole on a majority of the replicas.
 
@@ -327,7 +327,7 @@ fn a_file_is_sent_from_a_shell() {
     assert_eq!(send(&["#none"]).status.code(), Some(1));
 }
 
-/// Each was compared with the files that were there before any of them.
+/// The limit must also count uploads that are still in progress.
 #[test]
 #[ignore = "slow"]
 fn uploads_that_come_at_once_do_not_exceed_the_total() {
@@ -406,7 +406,7 @@ fn a_file_that_disappears_is_fetched_and_one_that_no_replica_has_ends_no_backup(
     .expect("the replica finds it");
 }
 
-/// `status --check` once exited with 0, and `verify` called a backup sound if the message was too new to be in its state.
+/// `status --check` must fail. So must `verify` on a backup, even if the message is too new to be in the backup's state.
 #[test]
 #[ignore = "slow"]
 fn a_lost_file_is_reported_until_it_is_put_back_or_its_message_is_erased() {

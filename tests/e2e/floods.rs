@@ -1,4 +1,4 @@
-//! Floods of connections that say nothing, at both ports: they cost a replica neither its links nor its files.
+//! A replica can still open links and files while silent connections flood its client port and its internal port.
 //!
 //! Holds: One client cannot stop the others.
 
@@ -44,8 +44,8 @@ fn flood(to: &[SocketAddr], opened: &AtomicUsize, stop: &AtomicBool) {
     }
 }
 
-/// Handshakes had 64 places, and each silent connection kept one for a second: a replica that started again waited behind them.
-/// Clients that were turned away took the last descriptors: the replica could accept no link, and open no file.
+/// Silent connections must not occupy all handshake slots, or a restarted replica could not link. Refused clients must not use up the
+/// descriptors that links and files need.
 #[test]
 #[ignore = "slow"]
 fn floods_of_silent_connections_keep_no_replica_out_and_leave_descriptors_for_links_and_files() {

@@ -42,7 +42,7 @@ fn five_replicas_found_one_cluster_in_any_order() {
     }
 }
 
-/// One of three will not come for a while. Its operator says so; it joins later.
+/// The operator founds the cluster without one of its three replicas, which can join later.
 #[test]
 fn two_of_three_found_when_they_are_told_to_and_one_does_not() {
     let _turn = together();
@@ -90,7 +90,7 @@ fn two_of_three_that_were_started_say_that_they_wait_for_the_third_and_for_its_c
     cluster.await_whole().expect("it was the last one, and the files are equal");
 }
 
-/// What a disk holds that is the only one is as safe as that disk.
+/// A cluster of one replica has no other copy of its data.
 #[test]
 fn one_replica_alone_that_loses_its_disk_has_lost_all_and_founds_another_cluster() {
     let _turn = together();

@@ -1,4 +1,4 @@
-//! Keys of requests while a leader dies, and after a copy of the state and a restart of all.
+//! Request keys stay valid across the death of a leader, a snapshot, and a restart of all replicas.
 //!
 //! Holds: A request with a key is done once, also when it is repeated on another replica or after a restart.
 
@@ -62,8 +62,8 @@ fn two_connections_race_with_one_key_while_the_leader_dies() {
     assert_eq!(shown, sent);
 }
 
-/// 1. A key is used, and the log is cut behind it. 2. A replica whose disk was emptied is filled with a copy of the state.
-/// 3. All are killed and come back. Each time the key is answered as at first, at that replica and as leader.
+/// A key is used, and its entry is compacted. A wiped replica is refilled from a snapshot, and then all replicas are killed and restarted.
+/// Each time, that replica gives the key's first answer, also as the leader.
 #[test]
 #[ignore = "slow"]
 fn a_key_is_remembered_by_a_copy_of_the_state_and_after_a_restart_of_all() {

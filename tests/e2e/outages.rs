@@ -1,4 +1,4 @@
-//! Some replicas die, hang or lose their disks: which of the others serve, how the rest refuses, and what is there afterwards.
+//! Tests of availability, refusals and durability while some replicas die, hang or lose their disks.
 //!
 //! Holds: `ok` means that a majority of the replicas has the message on stable storage.
 //! Holds: Any majority serves.
@@ -54,7 +54,7 @@ fn any_three_of_five_serve_also_beside_two_that_hang() {
     story.goes_on(&cluster, &[leader], 1);
 }
 
-/// With three of five it is acknowledged, with two it is not, and with three again it is.
+/// A write is acknowledged while three of five replicas run, but not while only two do.
 #[test]
 fn nothing_is_acknowledged_while_a_majority_hangs_until_one_resumes() {
     let _turn = together();

@@ -1,4 +1,4 @@
-//! Who inherits a room, and whom the owner of a closed room can add again.
+//! Tests of who inherits a room, and whom the owner of a private room can add again.
 
 use crate::accounts::{done, operator};
 use crate::harness::{three, together};

@@ -1,4 +1,4 @@
-//! Passwords under attack: an honest login gets in, whatever others have hashed at the same replica.
+//! A legitimate login succeeds while other clients flood the same replica with password checks.
 //!
 //! Holds: One client cannot stop the others.
 

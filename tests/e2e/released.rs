@@ -116,7 +116,7 @@ fn check(kept: &Kept, from: Source) {
     assert!(played > 0, "no release has recorded {}", kept.name);
 }
 
-/// No test: keeps the files of a release, and what it answers.
+/// Not a test: records the files of a release, and its answers.
 #[test]
 #[ignore = "helper: scripts/record_release.sh runs it"]
 fn record() {

@@ -1,4 +1,4 @@
-//! Noise and crowds: a replica survives them, and does not grow.
+//! A replica survives random input, bursts and too many connections, and its memory stays bounded.
 //!
 //! Holds: No input crashes a replica or makes its memory grow without a bound.
 
@@ -93,7 +93,7 @@ fn a_hundred_megabytes_of_noise_on_both_ports_neither_crash_nor_grow_a_replica()
     cluster.await_whole().expect("nobody was driven out");
 }
 
-/// Page caches, the end of the log and the newest messages once stayed in memory for good: 44 MB after 24 MB of messages.
+/// This covers the page caches, the tail of the log and the newest messages.
 #[test]
 #[ignore = "slow"]
 fn after_a_burst_of_long_messages_a_replica_gives_the_memory_back() {
@@ -119,7 +119,7 @@ fn after_a_burst_of_long_messages_a_replica_gives_the_memory_back() {
     ann.sends("bob", "it goes on");
 }
 
-/// Beyond the first few, which are given time to hear it, connections over the limit were once closed without a word.
+/// Only the first few refused connections are given time to read the `bye`, but all must be sent one.
 #[test]
 fn every_connection_over_the_limit_gets_a_bye() {
     const TOO_MANY: usize = 150;

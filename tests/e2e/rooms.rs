@@ -1,4 +1,4 @@
-//! Rooms, read marks and several devices of one account, as their people see them.
+//! Tests of rooms, read marks and several devices of one account, as clients see them.
 
 use std::net::SocketAddr;
 use std::thread;

@@ -7,7 +7,7 @@ use drill::wait_until;
 use crate::harness::{PATIENCE, await_log, says, start, together};
 use crate::person::Person;
 
-/// One flipped bit in the table `parts` once hid messages from `find`, and neither the log nor `verify` noticed.
+/// The bit is in the table `parts`. Both the diagnostic log and `verify` must report the damage.
 #[test]
 #[ignore = "slow"]
 fn a_flipped_bit_in_the_index_is_reported_and_hides_no_message() {

@@ -1,4 +1,4 @@
-//! Logs that are cut, and replicas that were away for longer than the log reaches back.
+//! Tests of log compaction, and of replicas that need a snapshot to catch up.
 //!
 //! Holds: With `log.archive`, entries are archived before they leave the log.
 
@@ -52,7 +52,7 @@ fn is_whole_at(cluster: &Cluster, id: u16, count: usize) {
     assert!(shown == sent, "replica {id} shows {} messages of {count}", shown.len());
 }
 
-/// 1. A follower stops. 2. What it lacks is cut away. 3. It comes back; so it does with an empty disk, and without its state.
+/// A follower stops, and the entries that it lacks are compacted. It returns with its data, with an empty disk, and without its state.
 #[test]
 fn a_replica_that_was_away_for_longer_than_the_log_reaches_comes_back_with_everything() {
     let _turn = together();
@@ -95,8 +95,8 @@ fn a_replica_that_was_away_for_longer_than_the_log_reaches_comes_back_with_every
     is_whole_at(&cluster, away, 200 + MESSAGES);
 }
 
-/// A replica cuts its log while it is written, and is killed again and again: archive and log together are all that there ever
-/// was. An archive that cannot be written stops the cutting, and nothing else.
+/// A replica compacts its log under load and is killed repeatedly, yet archive and log together hold every entry. An unwritable archive
+/// stops only the compaction.
 #[test]
 #[ignore = "slow"]
 fn compacted_entries_are_archived_first_and_read_as_part_of_the_log() {

@@ -1,4 +1,4 @@
-//! What other users of the machine get: no file that they can read, and no secret to join with.
+//! Other users of the machine can read neither a replica's files nor the cluster's secret.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
@@ -29,7 +29,7 @@ fn assert_private(path: &Path, files_min: usize) {
     assert!(open.is_empty(), "{open:#?}");
 }
 
-/// Log, state, archive, a copy of the state that was sent and fetched, a backup, and what was made of them.
+/// Checks the log, the state, the archive, a transferred snapshot, a backup, and the files derived from them.
 #[test]
 #[ignore = "slow"]
 fn other_users_can_read_no_file_and_loose_permissions_are_fixed_at_the_next_start() {

@@ -135,8 +135,8 @@ fn a_client_that_cannot_trust_a_replica_says_what_to_do() {
     assert!(sent.status.success() && sent.stderr.is_empty(), "{sent:?}");
 }
 
-/// Each host of a cluster has a certificate of its own, from one authority. `status --check` trusted only that of its own host, and so
-/// reported an outage when that replica was down.
+/// Each host has its own certificate from one authority. `status --check` must trust them all, or it would report an outage whenever the
+/// local replica is down.
 #[test]
 #[ignore = "slow"]
 fn a_command_trusts_every_replica_of_the_authority_in_the_config() {
@@ -256,7 +256,7 @@ fn a_renewed_certificate_counts_without_a_restart_and_one_without_its_key_does_n
     await_log(&cluster, 1, "cert.pem: it does not name 127.0.0.1, so clients refuse that replica");
 }
 
-/// Without the header, a browser that was here before follows a link to `http://`, and whoever is in between can answer.
+/// Without HSTS, a returning browser would follow a link to `http://`, which anyone on the path can answer.
 #[test]
 #[ignore = "slow"]
 fn browsers_are_told_to_stay_with_tls_and_a_full_replica_answers_load_balancers_there_too() {

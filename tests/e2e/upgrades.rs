@@ -1,7 +1,7 @@
-//! A later release is installed on one replica at a time, under load, and removed again as long as nothing new in it was used.
+//! A later release is installed on one replica at a time, under load, and can be rolled back until one of its new features is used.
 //!
-//! The later release is this very test program ([`a_later_release`]): the product, which was told that `erase` came with one
-//! more kind of entry, and with a table. A script in front of each replica starts the one or the other.
+//! This test program acts as the later release ([`a_later_release`]): it runs the product as if `erase` needed a new kind of entry and a
+//! new table. A wrapper script chooses which release each replica starts.
 //!
 //! Holds: A new release can be installed on one replica at a time.
 
@@ -33,7 +33,7 @@ fn needs(command: &Command) -> Format {
 /// What the script gives to [`a_later_release`].
 const ARGUMENTS: &str = "PLAINSONG_ARGUMENTS";
 
-/// No test: a replica of the later release.
+/// Not a test: runs a replica of the later release.
 #[test]
 #[ignore = "helper: another test starts it as a replica"]
 fn a_later_release() {

@@ -251,7 +251,7 @@ fn posts_are_stored_once_while_a_leader_dies_and_status_and_health_report_it() {
     wait_until("a load balancer is told", PATIENCE, says_so).expect("the port is open to the end");
 }
 
-/// A load balancer took a healthy replica for dead, because all connections of its address were in use.
+/// Otherwise a load balancer would consider the replica dead when its own address reaches the connection limit.
 #[test]
 fn a_replica_without_a_free_connection_still_reports_that_it_is_healthy() {
     let _turn = together();

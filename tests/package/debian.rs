@@ -1,4 +1,4 @@
-//! The Debian package, through the life of an installation: in a clean root, where a script plays `systemctl`.
+//! Tests the Debian package from installation to purge, in a clean root with a mock `systemctl`.
 
 use std::fs::{self, File};
 use std::os::unix::fs::{PermissionsExt as _, symlink};

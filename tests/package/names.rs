@@ -1,4 +1,4 @@
-//! A program with the C library in it resolves names as any other, also where there are no files of that library.
+//! The statically linked program resolves host names even where the C library's files are missing.
 
 use std::net::{Ipv4Addr, UdpSocket};
 use std::process::Command;

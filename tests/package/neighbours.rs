@@ -48,7 +48,7 @@ END
     assert!(said.contains("asked: restart other.service\n"), "{said}");
 }
 
-/// The script has the rights of the service. Exim plays a server that takes nothing but ASCII.
+/// The script has the permissions of the service. Exim acts as a server that accepts only ASCII.
 #[test]
 #[ignore = "needs root and mmdebstrap"]
 fn a_mail_about_a_name_with_an_umlaut_arrives_by_exim() {

@@ -1,4 +1,4 @@
-//! The systemd unit, and what a replica tells the service manager, which this test plays.
+//! Tests of the systemd unit, and of a replica's notifications to a mock service manager.
 
 use std::fs::File;
 use std::os::unix::fs::MetadataExt as _;

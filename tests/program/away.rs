@@ -1,4 +1,4 @@
-//! The examples for `away.command`, with a phone's server that this test plays. tests/package sends a mail through Exim.
+//! Tests the examples for `away.command` against a mock ntfy server. tests/package sends a mail through Exim.
 
 use std::fs;
 use std::io::{Read as _, Write as _};

@@ -148,7 +148,7 @@ async fn a_delete_whose_account_is_gone_was_done() {
     assert_eq!(reply(asked).await, "ok|delete|alice");
 }
 
-/// The replica speaks for no account after a login that it refused.
+/// A refused login leaves the connection logged out at the replica.
 #[tokio::test]
 async fn after_a_refused_login_the_account_before_is_logged_in_again() {
     let one = Fake::listen(1).await;

@@ -164,7 +164,7 @@ fn a_cluster_starts_survives_a_kill_and_ends_on_request() {
     assert_ended(&replicas);
 }
 
-/// 80 lines of the replicas' logs buried the addresses.
+/// The replicas' logs must not push the addresses off the screen.
 #[test]
 fn the_first_screen_is_for_a_person() {
     const SCREEN_LINES: usize = 24;

@@ -246,7 +246,7 @@ fn a_bad_config_is_refused_with_its_place_and_advice() {
     assert!(misses.is_empty(), "{misses}");
 }
 
-/// The folder `~` was made, and the replica did not start on `[::1]`.
+/// `~` must mean the home folder, and `[::1]` must work as a host.
 #[test]
 fn ordinary_spellings_of_a_host_and_a_path_are_read_right() {
     let replica = "replicas: [{ id: 1, host: '[::1]', port: 5001, internal_port: 7001 }]\n";
@@ -284,7 +284,7 @@ fn a_binary_config_is_reported_with_its_first_bad_byte() {
     assert!(problems[0].advice.contains("UTF-8"));
 }
 
-/// Found by the fuzzer: a key in quotes may hold anything, and the refusal quoted it as it was.
+/// A quoted YAML key may contain any character, so the error must escape it.
 #[test]
 fn what_is_quoted_of_a_file_stays_on_one_line_and_moves_no_cursor() {
     let problems = Config::parse(b"\"a\\nb\\e[2J\": 1\n").expect_err("an unknown key");
@@ -296,7 +296,7 @@ fn what_is_quoted_of_a_file_stays_on_one_line_and_moves_no_cursor() {
     assert!(problems.iter().all(|problem| !problem.to_string().contains(char::is_control)), "{problems:?}");
 }
 
-/// `plainsong check-config key.pem` printed the key, and a secret in the wrong place was quoted.
+/// The secret may be in the wrong setting, or be the file itself, as in `plainsong check-config key.pem`.
 #[test]
 fn no_refusal_of_a_config_quotes_a_secret() {
     const SECRET: &str = "0f1e2d3c4b5a69788796";
@@ -371,7 +371,7 @@ fn every_subcommand_that_reads_a_bad_config_ends_with_78() {
     }
 }
 
-/// `echo $KEY > key.pem` puts the key on one line. The refusal contained all of it, as numbers.
+/// `echo $KEY > key.pem` puts the key on one line. The error must not contain it, even as byte values.
 #[test]
 fn a_private_key_without_its_line_breaks_is_named_and_not_printed() {
     let (folder, _) = folder_with(&(TWO_REPLICAS.to_owned() + "tls: { cert: cert.pem, key: key.pem }\n"));
@@ -434,7 +434,7 @@ fn a_good_config_is_summed_up() {
     }
 }
 
-/// A config of the first day: the internal port would be open to the network, without a secret.
+/// Otherwise the internal port would be open to the network without authentication.
 #[test]
 fn a_replica_that_others_reach_does_not_start_without_a_secret() {
     for (from, to) in
@@ -494,7 +494,7 @@ fn a_replica_warns_of_a_secret_that_every_user_can_read() {
     }
 }
 
-/// `secret: openssl rand -hex 32` is a secret that everybody knows who has read the manual.
+/// With `secret: openssl rand -hex 32`, everyone who has read the manual knows the secret.
 #[test]
 fn no_cluster_begins_with_a_command_for_a_secret_and_one_that_has_it_goes_on() {
     for (line, place) in [
@@ -529,7 +529,7 @@ fn stranger(folder: &Path, args: &[&str]) -> Output {
     command.args(args).current_dir(folder).env_remove("RUST_LOG").output().expect("the program starts")
 }
 
-/// `plainsong log` said that the log does not exist, to a user who may not read it.
+/// `plainsong log` must not tell a user without permission that the log does not exist.
 #[test]
 fn an_unreadable_file_is_not_reported_as_missing() {
     let (folder, _) = folder_with(&(TWO_REPLICAS.to_owned() + "tls: { ca: data/1/ca.pem }\n"));
@@ -586,7 +586,7 @@ fn a_wrong_command_line_is_2() {
     assert_eq!(plainsong(folder.path(), &["account", "suspend", "#ops"]).status.code(), Some(2));
 }
 
-/// Where one of two is needed, both are named.
+/// If either of two arguments would do, the error names both.
 #[test]
 fn the_usage_of_a_tool_says_what_it_lacks() {
     let folder = tempfile::tempdir().expect("a temporary folder");

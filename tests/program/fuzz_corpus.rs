@@ -1,5 +1,4 @@
-//! The fuzzer's bodies over the inputs that are kept: what was found once is found again, on any toolchain, and the bodies
-//! are compiled in every build.
+//! Runs the fuzz targets on the saved corpus, so that they keep compiling and regressions are caught on any toolchain.
 //!
 //! Holds: No input crashes a replica or makes its memory grow without a bound.
 
@@ -71,7 +70,7 @@ fn exports() {
     run("export", bodies::export::run);
 }
 
-/// Needs no fuzzer: it cuts each kept export, and overwrites bytes and whole values in it.
+/// Truncates each export of the corpus, and overwrites bytes and whole values in it, without a fuzzer.
 #[test]
 fn exports_with_random_damage() {
     const VALUES: [&[u8]; 10] =

@@ -86,7 +86,7 @@ fn a_printed_config_begins_a_file_of_ones_own() {
     assert_eq!(Config::load(&newcomer.folder.path().join("again.yaml")).expect("sound"), own);
 }
 
-/// Each looked like a cluster that is down, for 30 s.
+/// Otherwise the command would wait, and then report that the cluster is down.
 #[test]
 fn a_mistyped_address_is_wrong_usage_in_every_command() {
     let newcomer = Newcomer::new();

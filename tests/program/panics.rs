@@ -1,4 +1,4 @@
-//! A panic in any thread ends the process, and says what the process was.
+//! A panic in any thread aborts the process and logs its context.
 
 use std::os::unix::process::ExitStatusExt;
 use std::process::Command;

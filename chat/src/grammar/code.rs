@@ -11,16 +11,16 @@ macro_rules! tokens {
         pub enum $name { $($(#[$variant_doc])* $variant,)+ }
 
         impl $name {
-            /// Every variant of this enum, in the order of the declaration.
+            /// Every variant, in the order of the declaration.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
 
-            /// Returns the word that represents this variant in the protocol or in the log.
+            /// The exact token on the wire.
             #[inline]
             pub const fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $token,)+ }
             }
 
-            /// Returns the variant that is written as `token`, or `None` if this version does not know that word.
+            /// Returns the variant with this token, or `None` if this version does not know the token.
             pub fn from_token(token: &str) -> Option<Self> {
                 match token { $($token => Some(Self::$variant),)+ _ => None }
             }
@@ -47,13 +47,12 @@ macro_rules! codes {
         }
 
         impl<'a> Code<'a, $name> {
-            /// Converts a word of a protocol line, such as the error code in `err|CODE|text`, into the code that it
-            /// stands for. A word that this version does not know is kept as text, in `Code::Later`.
+            /// Converts a token into a code. A token that this version does not know becomes `Code::Later`.
             pub fn from_token(token: &'a str) -> Self {
                 $name::from_token(token).map_or(Code::Later(token), Code::Known)
             }
 
-            /// Returns the code as it is written in a protocol line.
+            /// The exact token on the wire.
             #[inline]
             pub fn as_str(&self) -> &'a str {
                 match self {
@@ -66,8 +65,7 @@ macro_rules! codes {
 }
 pub(crate) use codes;
 
-/// A keyword that was read from a protocol line, such as the error code in `err|CODE|text`. It is either a variant of
-/// the enum `C`, or the plain word if this version does not know it.
+/// A protocol code that was read from a line, and that this version may not know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Code<'a, C> {
     /// A code that this version knows.
@@ -100,14 +98,14 @@ codes! {
         WrongPassword = "WRONG_PASSWORD",
         /// The connection is not logged in.
         NotLoggedIn = "NOT_LOGGED_IN",
-        /// The account's message history has no message with this id.
+        /// The account's mailbox has no message with this id.
         NoSuchMessage = "NO_SUCH_MESSAGE",
         /// The recipient has reached the limit on undelivered messages.
         MailboxFull = "MAILBOX_FULL",
         /// The idempotency key was already used for a different request.
         KeyReused = "KEY_REUSED",
-        /// The request is not allowed: only a room's owner may do it, the room is closed, a password is required,
-        /// sign-up is closed, or the connection logged in with a login token instead of the password.
+        /// The request is not allowed: only a room's owner may do it, the room is private, a password is required, sign-up is closed, or
+        /// the connection logged in with a ticket.
         Forbidden = "FORBIDDEN",
         /// No room has this name.
         NoSuchRoom = "NO_SUCH_ROOM",

@@ -33,7 +33,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Takes the next of the `|`-separated fields of a line, or returns `None` if none is left.
+    /// Takes the next field, or returns `None` if none is left.
     pub fn word(&mut self) -> Option<&'a str> {
         let text = self.0.take()?;
         let Some((word, rest)) = split_field(text) else { return Some(text) };

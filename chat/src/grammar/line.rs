@@ -62,9 +62,8 @@ impl Framer {
         Self { line_bytes_max, searched: 0, skipping: None, first: true, is_telnet: false }
     }
 
-    /// Takes the next line from `buffer`, which holds the bytes read from a connection, or reports input that is not a
-    /// valid line. Returns `None` if more bytes are needed. Call this until it returns `None`; the buffer then holds
-    /// less than one line.
+    /// Takes the next item from `buffer`, or returns `None` if more bytes are needed. Call this until it returns `None`; the buffer then
+    /// holds less than one line.
     pub fn next(&mut self, buffer: &mut BytesMut) -> Option<LineItem> {
         while let Some(end) = self.find_end(buffer) {
             self.searched = 0;

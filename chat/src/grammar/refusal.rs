@@ -30,9 +30,8 @@ impl Refusal {
         Self { code, text: Cow::Borrowed(sentence(code)) }
     }
 
-    /// Creates the error reply with `code` for a request about the account or room `name`. Where possible, its text
-    /// suggests the name that was probably meant, such as the room `#dev` for an unknown account `dev`. That is only a
-    /// hint: the server never looks up a room in place of an account.
+    /// Creates a refusal of a request about the account or room `name`. Where possible, the sentence suggests the name that was probably
+    /// meant. It is only a hint: the server never looks up a room in place of an account.
     pub fn about(code: ErrCode, name: &str) -> Self {
         let bare = trim_forbidden_suffix(name);
         let text = match (code, bare) {
@@ -63,8 +62,8 @@ impl Refusal {
         Self { code: ErrCode::Forbidden, text: Cow::Borrowed(text) }
     }
 
-    /// Returns the refusal of a login to a suspended account with the right password or login token. The account's open connections are
-    /// closed with the same error text.
+    /// Returns the refusal of a login to a suspended account with the right password or ticket. The account's open connections are closed
+    /// with the same error text.
     pub const fn suspended() -> Self {
         Self { code: ErrCode::Forbidden, text: Cow::Borrowed(Self::SUSPENDED) }
     }
@@ -77,9 +76,7 @@ impl Refusal {
         Self { code: ErrCode::WrongPassword, text: Cow::Borrowed(text) }
     }
 
-    /// Returns the refusal, with `code`, of a request to create an account. `Forbidden` means that the server has as
-    /// many accounts as the setting `limits.accounts` allows, or that the setting `accounts.signup` lets no user create
-    /// one.
+    /// Returns the refusal of a `create`. `Forbidden` means that `limits.accounts` is reached, or that `accounts.signup` is closed.
     pub fn create_failed(code: ErrCode) -> Self {
         match code {
             ErrCode::Forbidden => {
@@ -89,14 +86,13 @@ impl Refusal {
         }
     }
 
-    /// Returns the refusal of a request to change the password (`passwd`) or to delete the account (`delete`), on a
-    /// connection that logged in with a ticket (a login token) instead of the password.
+    /// Returns the refusal of a `passwd` or a `delete` on a connection that logged in with a ticket.
     pub const fn by_ticket() -> Self {
         let text = "a connection that logged in with a ticket may not do that; log in with the password first";
         Self { code: ErrCode::Forbidden, text: Cow::Borrowed(text) }
     }
 
-    /// Returns the refusal of `ticket|end`, the request to revoke the connection's login token, on a connection that has none.
+    /// Returns the refusal of `ticket|end` on a connection that has no ticket.
     pub const fn no_ticket() -> Self {
         let text = "this connection has no ticket: it did not log in with one, and did not create one";
         Self { code: ErrCode::Forbidden, text: Cow::Borrowed(text) }
@@ -140,7 +136,7 @@ const fn sentence(code: ErrCode) -> &'static str {
 mod tests {
     use super::*;
 
-    /// `plainsong send ops` told only that there is no such account.
+    /// For example, `plainsong send ops` probably means the room `#ops`.
     #[test]
     fn a_name_that_is_not_found_is_answered_with_the_one_that_was_probably_meant() {
         for (code, name, cause, meant) in [

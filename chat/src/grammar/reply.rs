@@ -35,7 +35,7 @@ pub enum Reply<'a> {
     },
 }
 
-/// The result of a successful request, as the server reports it to the client in the `ok|…` line that ends the reply.
+/// The result in an `ok` line.
 #[expect(missing_docs, reason = "each variant shows its line, and so the order of its fields")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Done<'a> {
@@ -85,7 +85,7 @@ pub enum Done<'a> {
     Set { room: &'a str },
     /// `ok|end|<#room>`: the room was deleted.
     End { room: &'a str },
-    /// `ok|ticket|<ticket>`, where the ticket is a login token that the client can use instead of its password.
+    /// `ok|ticket|<ticket>`
     Ticket { ticket: TicketText<'a> },
     /// `ok|help`: ends the help text.
     Help,

@@ -89,7 +89,7 @@ impl<'a> ServerLine<'a> {
         ServerLine::Bye { code: code.into(), text: text.into() }
     }
 
-    /// Appends this line to `out` in its wire format, including the LF.
+    /// Appends the line with its LF.
     pub fn write(&self, out: &mut BytesMut) {
         // The most frequent line: the same text, without the slower `fmt`.
         if let ServerLine::Msg { id, from, to, time, text } = self {

@@ -28,7 +28,7 @@ pub enum Answer {
     List { names: Vec<Name>, matching: u64 },
     /// The account that [`Query::Account`] asked for, or `None` if there is none.
     Account(Option<Account>),
-    /// The account to which the login token of a [`Query::Ticket`] belongs.
+    /// The account to which the ticket of a [`Query::Ticket`] belongs.
     Principal(Principal),
     /// The result of a successful [`Query::Login`].
     Login(LoggedIn),
@@ -51,7 +51,7 @@ pub enum Answer {
         noted: usize,
         mailbox: Option<AccountId>,
     },
-    /// The name of the account or room to which a reply goes, in answer to [`Query::Partner`].
+    /// The name of the chat that [`Query::Partner`] asked for.
     Partner(Name),
     /// The attached file that [`Query::File`] asked for.
     File(File),
@@ -76,7 +76,7 @@ pub enum Answer {
     Paging(PagingAnswer),
     /// The answer to a [`Query::People`].
     People(PeopleAnswer),
-    /// The query is refused with this code, for example because its room or login token does not exist.
+    /// The query is refused with this code, for example because its room or ticket does not exist.
     Refused(ErrCode),
     /// The rooms for [`Query::Rooms`], sorted by name. `next` is the last name that was examined, or `None` if there are no more.
     Rooms { rooms: Vec<Room>, next: Option<Name> },
@@ -86,7 +86,7 @@ pub enum Answer {
     AllAccounts(Vec<AccountOverview>),
     /// The number of messages that a [`Query::Count`] has counted, and the id after which to continue.
     Count { messages: usize, last: MessageId },
-    /// One page of the messages that an operator wants to erase, in answer to [`Query::Erasable`].
+    /// The page that [`Query::Erasable`] asked for.
     Erasable(ErasurePage),
     /// The answer to a [`Query::PagingImpact`].
     PagingImpact(PagingImpacts),
@@ -98,11 +98,11 @@ pub enum Answer {
     UnreadSummary(Option<UnreadSummary>),
     /// The recent messages for [`Query::Recent`], each with the accounts that may need to be notified of it, in the order of the query.
     Recent(Vec<RecentMessage>),
-    /// The accounts that have the kind of activity record that [`Query::AccountActivity`] asked for.
+    /// The accounts that have the record which [`Query::AccountActivity`] asked for.
     AccountActivity(Vec<AccountId>),
     /// The cluster's Web Push key and the login's subscription, in answer to [`Query::Subscription`].
     Subscription { key: Option<PushKey>, subscription: Option<Box<Subscription>> },
-    /// One page of Web Push subscription ids in ascending order, each with its account, for [`Query::Subscriptions`].
+    /// The page that [`Query::Subscriptions`] asked for, in ascending order.
     Subscriptions(Vec<(AccountId, SubscriptionId)>),
     /// The members of a room who are notified of a message that does not name them, in answer to [`Query::Listeners`].
     Listeners(Vec<AccountId>),

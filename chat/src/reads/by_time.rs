@@ -16,8 +16,7 @@ pub(super) struct Timeline<'a, S> {
 }
 
 impl<S: Storage> Timeline<'_, S> {
-    /// Returns the id of the last message in this history (that of an account, a room or one direct chat) that was sent
-    /// at or before `time`, or 0 if there is none.
+    /// Returns the id of the last message that was sent at or before `time`, or 0 if there is none.
     pub fn last_until(&self, time: Millis) -> Result<MessageId, S::Error> {
         for segment in self.segments()?.into_iter().rev() {
             if let Some(found) = self.last_in_segment(time, segment)? {
@@ -27,10 +26,8 @@ impl<S: Storage> Timeline<'_, S> {
         Ok(MessageId(0))
     }
 
-    /// Selects messages from the history of an account or a room by time: `page` says whether before or after which
-    /// time. Returns the same selection expressed by a message id, and up to `limit` ids of the messages, in ascending
-    /// order. The selection by id finds the same messages unless an import of chat history has stored some out of time
-    /// order.
+    /// Returns `page` expressed by a message id, and up to `limit` ids of its messages, in ascending order. The page by id has the same
+    /// messages unless the mailbox has several segments.
     pub fn page(&self, page: HistoryPage<Millis>, limit: usize) -> Result<(HistoryPage, Vec<MessageId>), S::Error> {
         let mut ids = Vec::new();
         let mut by_id = None;
@@ -62,9 +59,7 @@ impl<S: Storage> Timeline<'_, S> {
         Ok((by_id.unwrap_or(HistoryPage::Before(MessageId(0))), ids))
     }
 
-    /// Converts the time limits of a search into message ids. Returns a range of ids that contains every message of
-    /// this account's or room's history that was sent later than `after` and earlier than `before`. `None` means no
-    /// limit.
+    /// Returns a range of ids that contains every message later than `after` and earlier than `before`.
     pub fn bounds(&self, after: Option<Millis>, before: Option<Millis>) -> Result<IdRange, S::Error> {
         let mut bounds = IdRange::new(MessageId(0), MessageId::MAX);
         if let Some(time) = before {

@@ -29,8 +29,7 @@ pub enum ErasureTarget {
 /// The position from which a search for messages to erase continues. The default is the start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ErasureCursor {
-    /// The id of the room or sender being searched, or 0 before the first page of results has resolved its name. This
-    /// keeps the search from switching to a later room or account of the same name.
+    /// The id of the room or sender, or 0 until the first page has resolved its name. A later one of the same name is never searched.
     pub subject: AccountId,
     /// The id up to which messages have been examined.
     pub after: MessageId,
@@ -150,7 +149,7 @@ impl fmt::Display for ErasureSearch {
 }
 
 impl ErasureSearch {
-    /// Parses a search from the text that its `Display` implementation prints. Returns `None` if it is malformed.
+    /// Parses the fields that `Display` prints.
     pub fn parse(fields: &str) -> Option<Self> {
         let (cursor, target) = split_field(fields)?;
         let target = match split_field(target)? {
@@ -175,7 +174,7 @@ impl fmt::Display for ErasurePage {
 }
 
 impl ErasurePage {
-    /// Parses a page from the text that its `Display` implementation prints. Returns `None` if it is malformed.
+    /// Parses the fields that `Display` prints.
     pub fn parse(fields: &str) -> Option<Self> {
         let mut fields = fields.splitn(4, '|');
         let mut field = || fields.next();

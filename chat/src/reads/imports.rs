@@ -6,7 +6,7 @@ use crate::grammar::number;
 use crate::limits::QUIET_RANGES_MAX;
 use crate::{AccountId, IdRange, ImportId, ImportProgress, ImportSettings, MessageId, Millis, Name, Storage};
 
-/// An operator's query for the progress of a chat history import, and for whether some account or room names are taken.
+/// Asks how far an import has come, and whether some names are taken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImportInquiry {
     /// The import whose progress is wanted.
@@ -16,12 +16,10 @@ pub struct ImportInquiry {
 }
 
 impl ImportInquiry {
-    /// The maximum number of account and room names for which an import of chat history can ask in one query whether
-    /// they are taken.
+    /// The maximum number of names in one inquiry.
     pub const NAMES_MAX: usize = 256;
 
-    /// Parses an operator's query about a chat history import (the import's id, and the names to check for being taken)
-    /// from the text that its `Display` implementation prints. Returns `None` if it is malformed.
+    /// Parses what `Display` prints.
     pub fn parse(printed: &str) -> Option<Self> {
         let mut fields = printed.split('|');
         let import = ImportId::parse(fields.next()?)?;
@@ -42,7 +40,7 @@ impl fmt::Display for ImportInquiry {
     }
 }
 
-/// The answer to an [`ImportInquiry`]: the progress of an import, and which of the requested names are taken.
+/// The answer to an [`ImportInquiry`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImportStatus {
     /// How far the import has come.
@@ -52,8 +50,7 @@ pub struct ImportStatus {
 }
 
 impl ImportStatus {
-    /// Parses the status of a chat history import (its progress, and which of the requested names are taken) from the
-    /// text that its `Display` implementation prints. Returns `None` if it is malformed.
+    /// Parses what `Display` prints.
     pub fn parse(printed: &str) -> Option<Self> {
         let mut fields = printed.split('|');
         let mut number = || number::parse(fields.next()?);
@@ -83,9 +80,7 @@ impl QuietMessages {
         storage.quiet_ranges(account, QUIET_RANGES_MAX).map(Self)
     }
 
-    /// Returns whether the direct message `id` was imported from another chat system, and must not count as unread.
-    /// `partner` identifies its sender. A name can be reused after a deletion, so this is the id of the first account
-    /// that ever had the sender's name.
+    /// Returns whether the direct message `id` was imported. `partner` is the first account that had the sender's name.
     pub fn contains(&self, partner: AccountId, id: MessageId) -> bool {
         self.0.iter().any(|(with, range)| *with == partner && range.contains(id))
     }

@@ -102,10 +102,8 @@ fn render<S: Storage>(
 }
 
 impl Message {
-    /// Renders the message for one client: an `event` line for each piece of its metadata (`facts`, such as a mention
-    /// or a file), followed by the `msg` line with its text. `chat` is the name of the chat as that client's user sees
-    /// it. `is_reader` says whether a mention of the given account or room is meant for that user; other mentions are
-    /// left out.
+    /// Renders `facts` as `event` lines, followed by the `msg` line. `chat` is the name of the chat as the reader sees it. `is_reader` says
+    /// whether a mention of an account or room is meant for the reader; other mentions are left out.
     pub fn line_with_facts(&self, chat: &Name, facts: &[Fact], is_reader: impl Fn(AccountId) -> bool) -> Bytes {
         let mut about = BytesMut::new();
         let mut is_mentioned = false;

@@ -22,18 +22,16 @@ pub enum PagingQuery {
     Schedule { account: AccountId, room: Name },
     /// The first step of `incidents`: lists the oldest unresolved incidents.
     IncidentIds { account: AccountId, scope: IncidentScope },
-    /// The second step of the `incidents` request: formats the incidents in `ids` as protocol lines, in order, until
-    /// the lines reach `bytes_max` bytes.
+    /// For `incidents`: prints these incidents in order, until the lines reach `bytes_max`.
     IncidentLines { account: AccountId, ids: Vec<MessageId>, with_details: bool, bytes_max: usize },
     /// For `heartbeat` with only a room: lists its job heartbeats.
     JobHeartbeats { account: AccountId, room: Name },
-    /// For a new leader: lists up to `limit` rooms with an id after `after` that may have on-call timers, and looks up
-    /// the ids of the rooms in `names`.
+    /// For a new leader: lists up to `limit` rooms after `after` that may have timers, and looks up the rooms with these `names`.
     Rooms { after: AccountId, limit: usize, names: Vec<Name> },
-    /// For the leader: finds the incidents and job heartbeats of a room whose timers are due at `now`.
+    /// For the leader: finds the timers of a room that are due at `now`.
     DueWork { room: AccountId, now: Millis },
-    /// For the leader, immediately before it pages `account`: checks which of these escalation steps are still pending,
-    /// because an incident may have been acknowledged or resolved meanwhile.
+    /// For the leader, immediately before it pages `account`: checks which of these steps are still pending, because an incident may have
+    /// been acknowledged or resolved meanwhile.
     ConfirmPage { room: AccountId, account: AccountId, steps: Vec<Step> },
     /// For `status` and the watchdog: finds what is wrong with paging in `rooms` at the time `now`.
     Problems { rooms: Vec<Name>, now: Millis },
@@ -51,7 +49,7 @@ impl PagingQuery {
     }
 }
 
-/// The answer to a query about on-call paging. Each variant answers the [`PagingQuery`] variant of the same name.
+/// The answer to the [`PagingQuery`] of the same name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PagingAnswer {
     /// The room's on-call schedule, and the number of Web Push subscriptions of each account in it that can be paged.
@@ -62,22 +60,20 @@ pub enum PagingAnswer {
     IncidentLines(bytes::Bytes, u64, Vec<MessageId>),
     /// The job heartbeats, ordered by name.
     JobHeartbeats(Vec<JobHeartbeat>),
-    /// The ids of the rooms that may have on-call timers, in ascending order, and the ids of the rooms that the query
-    /// named, as far as they exist.
+    /// The ids of the listed rooms in ascending order, and those of the named rooms that exist.
     Rooms(Vec<AccountId>, Vec<AccountId>),
-    /// The room's on-call timers that are due, or `None` if the room does not exist any more.
+    /// The timers that are due, or `None` if the room does not exist any more.
     DueWork(Option<Box<DueWork>>),
-    /// The on-call notification to send, or `None` if none of its escalation steps is still pending, or its account
-    /// cannot be paged any more.
+    /// The page to send, or `None` if none of its steps is left, or its account cannot be paged any more.
     ConfirmPage(Option<Box<ConfirmedPage>>),
     /// The problems, in the order of the rooms.
     Problems(Vec<PagingProblem>),
 }
 
-/// The data needed to compute who is on call in a room, and in which order, at any given time.
+/// Everything from which a room's on-call order follows at any time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schedule {
-    /// The room's on-call settings, including its rotation and overrides.
+    /// The room's settings.
     pub paging: RoomPaging,
     /// The name of each account in the rotation and the overrides.
     pub names: BTreeMap<AccountId, Name>,
@@ -85,18 +81,16 @@ pub struct Schedule {
     pub available: BTreeSet<AccountId>,
 }
 
-/// For on-call paging, what the leader must handle in a room now: the incidents whose deadline has passed, and the
-/// monitored jobs that have not reported in time. It includes the on-call schedule, which says whom to page.
+/// The timers of a room that are due, and what the leader needs to act on them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DueWork {
     /// The name of the room.
     pub room: Name,
-    /// The room's on-call schedule, which is read only if an escalation step is due. Its `available` set also covers
-    /// the accounts that the due incidents page by name.
+    /// The room's schedule, which is read only if a step is due. Its available accounts include those that the incidents name.
     pub schedule: Schedule,
     /// The members to page if nobody is on call (`@all`). They are read only if a step can need them.
     pub everyone: Vec<AccountId>,
-    /// The incidents whose next escalation step is due, or whose acknowledgement has expired, oldest first.
+    /// The incidents whose next step is due, or whose acknowledgement has ended, oldest first.
     pub incidents: Vec<Incident>,
     /// The incidents whose step follows a failed page, and must not wait long for bundling.
     pub urgent: BTreeSet<MessageId>,
@@ -112,19 +106,18 @@ pub struct DueWork {
     pub latest_start: Option<Millis>,
 }
 
-/// The content and the recipient of an on-call page (a notification about an incident). It is read just before the page
-/// is sent, by a query which confirms that the page is still needed.
+/// The content and the recipient of a page that is still needed. It is read just before the page is sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfirmedPage {
     /// The name of the account to page.
     pub account: Name,
-    /// The id of the oldest incident that this notification is about.
+    /// The oldest of the incidents whose steps are still to be taken.
     pub incident: MessageId,
-    /// The account that triggered the oldest incident of this notification.
+    /// The account that triggered `incident`.
     pub from: Name,
-    /// The beginning of the text of the oldest incident of this notification.
+    /// The beginning of the text of `incident`.
     pub text: String,
-    /// The number of incidents that this notification is about.
+    /// The number of incidents whose steps are still to be taken.
     pub count: usize,
     /// The account's Web Push subscriptions.
     pub subscriptions: Vec<Subscription>,

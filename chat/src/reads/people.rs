@@ -79,7 +79,7 @@ pub struct AccountProfile {
     pub name: Name,
     /// Whether the account is suspended.
     pub is_suspended: bool,
-    /// The account's profile. The password resets are left out, because other accounts may not see them.
+    /// The profile without the password resets, which only its owner may see.
     pub profile: Profile,
 }
 

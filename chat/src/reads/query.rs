@@ -28,7 +28,7 @@ pub enum Query {
     List { regex: Option<Regex>, after: Option<Name>, limit: usize },
     /// The first half of a login: looks up the account with this name, and its password hash.
     Account(Name),
-    /// The first half of a login with a ticket (a login token): looks up the account with this name, and checks the token at once.
+    /// The first half of a login with a ticket: looks up the account with this name, and checks the ticket at once.
     Ticket(Name, TicketHash),
     /// The second half of a login: checks that the account still exists and the credential is still valid, and counts the undelivered
     /// messages.
@@ -88,7 +88,7 @@ pub enum Query {
     Recent(Vec<MessageId>),
     /// Lists the accounts that have an activity record of this kind.
     AccountActivity(ActivityRecord),
-    /// For `push`: reads the cluster's Web Push key, and the subscription of the login with this login token.
+    /// For `push`: reads the cluster's Web Push key, and the subscription of the login with this ticket.
     Subscription(Option<(AccountId, TicketHash)>),
     /// Lists a page of all Web Push subscriptions.
     Subscriptions { after: SubscriptionId, limit: usize },
@@ -101,7 +101,7 @@ pub enum Query {
     Members { account: AccountId, room: Name, after: Option<Name>, limit: usize },
     /// For `chats`: lists a page of the account's chats.
     Chats { principal: Principal, after: Option<Name>, limit: usize },
-    /// The first half of the `reply` request: finds the account or room to which a reply to the message `id` goes.
+    /// The first half of `reply`: finds the account or the room to which the reply goes.
     Partner { account: AccountId, id: MessageId, key: Option<Key> },
     /// Looks up the file attached to a message that the account can see.
     File { account: AccountId, id: MessageId },
@@ -174,6 +174,6 @@ impl Query {
 pub enum Credential {
     /// The password with this fingerprint.
     Password(PasswordFingerprint),
-    /// The ticket (login token) with this hash.
+    /// The ticket with this hash.
     Ticket(TicketHash),
 }

@@ -2,9 +2,8 @@
 
 use crate::{IdRange, MessageId};
 
-/// Records which of an account's incoming messages the server has sent to one connection, so that the client's
-/// acknowledgement marks only those as delivered. They are the undelivered ones from before the login, up to one id,
-/// and the new ones that were sent unasked (pushed) since.
+/// Which of an account's messages one connection has been sent, so that an `ack` marks only those as delivered: the undelivered ones from
+/// before its login up to one id, and the new ones that were pushed to it since.
 ///
 /// Two ranges describe this exactly, because both grow in the order of ids. Everything undelivered up to `backlog_to`
 /// was sent in reply to `deliver`, the request for waiting messages, and everything after `pushes_after` was pushed.
@@ -19,9 +18,8 @@ pub struct ShownRanges {
 }
 
 impl ShownRanges {
-    /// Returns the id ranges of the incoming messages that the server has sent to this connection, up to and including
-    /// `id`. They are marked as delivered when the client acknowledges `id` with an `ack` request. The ranges ascend,
-    /// and are not adjacent.
+    /// Returns the ranges of messages that the connection was sent, up to and including `id`: an `ack` of `id` marks them as delivered. The
+    /// ranges ascend, and are not adjacent.
     pub fn ranges_up_to(&self, id: MessageId) -> Vec<IdRange> {
         let backlog = IdRange::new(MessageId(1), self.backlog_to.min(id));
         let pushed = IdRange::new(self.pushes_after.next(), self.pushed_to.min(id));
@@ -31,7 +29,7 @@ impl ShownRanges {
         vec![IdRange::new(backlog.from, backlog.to.max(pushed.to))]
     }
 
-    /// Returns whether the server has already sent the account's incoming message `id` to this client connection.
+    /// Whether the message was sent to the connection.
     #[inline]
     pub fn covers(&self, id: MessageId) -> bool {
         id <= self.backlog_to || (self.pushes_after < id && id <= self.pushed_to)

@@ -16,7 +16,7 @@ pub struct PushProgress {
     pub all: MessageId,
     /// For each chat, the id of the last message for which a Web Push notification was sent.
     pub chats: BTreeMap<AccountId, MessageId>,
-    /// The messages that were removed after a Web Push notification had shown them, each mapped to the id of its chat.
+    /// Messages that were removed after a Web Push notification had shown them, each with its chat.
     pub taken_back: BTreeMap<MessageId, AccountId>,
     /// Whether to fill in [`Unpushed::earlier`], which a leader needs when it first handles this subscription.
     pub wants_earlier: bool,
@@ -66,9 +66,8 @@ pub struct UnpushedChat {
     pub is_urgent: bool,
 }
 
-/// A message that an earlier leader may have shown in its last Web Push notification about a chat. A new leader reads
-/// these to learn what a browser may be displaying. The log records only the id up to which a browser needs no more
-/// notifications, so there are two candidates: the newest mention and the newest message up to that id.
+/// A message that an earlier leader's last notification about a chat may have shown. The log records only the id up to which a subscription
+/// needs no more notifications, so there are two candidates: the newest mention and the newest message up to that id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EarlierPush {
     /// The chat's id: that of the room, or for a direct chat that of the first account that ever had the other person's name.

@@ -75,8 +75,7 @@ macro_rules! changes {
                 match self { $(Self::$variant(change) => change.apply(storage, me, entry),)* }
             }
 
-            /// Builds the error reply with `code` for this request to change a room, a message or a setting. Its
-            /// human-readable text is chosen to fit the request.
+            /// Builds the refusal for `code`, with an error text that fits this change.
             pub fn refusal(&self, code: ErrCode) -> Refusal {
                 match self { $(Self::$variant(change) => change.refusal(code),)* }
             }
@@ -91,7 +90,7 @@ macro_rules! changes {
                 match self { $(Self::$variant(change) => change.concerns(name),)* }
             }
 
-            /// Returns an upper bound on the number of database rows that the change reads or writes.
+            /// Returns an upper bound on the rows that the change reads or writes.
             pub fn rows(&self) -> u32 {
                 match self { $(Self::$variant(change) => change.rows(),)* }
             }
@@ -125,12 +124,10 @@ changes! {
 }
 
 impl Change {
-    /// Returns a variant of this request for the server to try after the request was refused with `code`, or `None` if
-    /// there is none. For example, a `block` that exceeds the account's limit is retried in a form that first drops the
-    /// blocks of deleted accounts. Such variants were added by later log formats (versions of the log's rules).
+    /// Returns a variant of this request, added by a later log format, to try after a refusal with `code`. For example, a `block` that
+    /// exceeds the limit is retried in a form that first drops the blocks of deleted accounts.
     ///
-    /// The variant is also returned for `KEY_REUSED`, the error for an idempotency key that belongs to another request,
-    /// because a key is stored with the form that was applied.
+    /// The variant is also returned for `KEY_REUSED`, because a key is stored with the form that was applied.
     pub fn fallback_for(&self, code: ErrCode) -> Option<Self> {
         let (cured, other) = match self {
             Self::Choice(request) => {

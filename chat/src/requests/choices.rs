@@ -69,8 +69,7 @@ pub struct ChoiceRequest {
     pub action: ChoiceAction,
 }
 
-/// What a [`ChoiceRequest`], an account's request to change its preferences, does: it sets the notification level of a
-/// chat, or blocks or unblocks another account.
+/// The setting that a [`ChoiceRequest`] changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChoiceAction {
     /// `notify`: sets the notification level, or with `None` returns to the default.

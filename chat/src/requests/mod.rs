@@ -56,7 +56,7 @@ pub(crate) mod visible;
 pub struct Parsed {
     /// The idempotency key, which the last line of the reply echoes. `None` if the line has none, or a malformed one.
     pub key: Option<Key>,
-    /// The request type (op) that the line names, as a set that is empty if the op is unknown.
+    /// The op that the line names, as a set that is empty if the op is unknown.
     pub op: Ops,
     /// The request, or why it is refused.
     pub request: Result<Request, Refusal>,
@@ -90,8 +90,8 @@ pub enum Request {
     /// `list` (op 0): lists the account names that match the pattern, or all names if there is none. It becomes
     /// [`crate::Query::List`].
     List { pattern: Option<Pattern>, after: Option<Name> },
-    /// `create` (op 1): creates an account and logs in to it. The connection's handler checks whether a password is
-    /// required; see [`Refusal::password_required`].
+    /// `create` (op 1): creates an account and logs in to it. The session checks whether a password is required; see
+    /// [`Refusal::password_required`].
     Create { name: Name, password: Option<Password> },
     /// `login` (op 2): logs the connection in to an account.
     Login { name: Name, password: Option<Password> },
@@ -114,8 +114,7 @@ pub enum Request {
     /// `ack` (op 9) with an id other than 0: marks the messages up to `id` that the connection was sent as delivered.
     /// It switches the connection to manual acknowledgement, and becomes [`crate::Command::Ack`].
     Ack { id: MessageId },
-    /// `who` (op 10): lists the accounts that are online. The connection's handler answers it, because the replicated
-    /// state does not know who is online.
+    /// `who` (op 10): lists the accounts that are online. The session answers it, because the replicated state does not know who is online.
     Who { pattern: Option<Pattern> },
     /// `status` (op 11): lists the replicas of the cluster, with their roles and health.
     Status,
@@ -148,11 +147,11 @@ pub enum Request {
     /// `read` (op 19): marks a direct chat or a room as read up to a position. It becomes [`crate::Query::Read`], and
     /// then [`crate::Command::Mark`].
     Read { chat: Name, up_to: HistoryPosition },
-    /// `ticket` (op 22), which becomes [`crate::Command::Ticket`]. It creates a login token, or revokes the connection's own token if
-    /// `ends` is set.
+    /// `ticket` (op 22), which becomes [`crate::Command::Ticket`]. It creates a ticket, or revokes the connection's own ticket if `ends` is
+    /// set.
     Ticket { ends: bool },
-    /// `ticket|end|name|sha256` (op 22), which becomes [`crate::Query::Ticket`], and then [`crate::Command::Ticket`]. It revokes the login
-    /// token with this hash, and needs no login.
+    /// `ticket|end|name|sha256` (op 22), which becomes [`crate::Query::Ticket`], and then [`crate::Command::Ticket`]. It revokes the ticket
+    /// with this hash, and needs no login.
     Revoke { name: Name, ticket: TicketHash },
     /// `push` (op 31): manages Web Push notifications. It becomes [`crate::Query::Subscription`], and then perhaps
     /// [`crate::Command::Change`].
@@ -234,8 +233,8 @@ impl Op {
 /// Declares the table of ops: the number of each, and the module that defines it. An op without a number has its name in that place.
 macro_rules! ops {
     ($($number:literal $op:ident: $subject:ident,)*) => {
-        /// The numbers of all ops (request types). The log contains them, so they never change. A client can send the number instead of the
-        /// name, which is shorter, and leaves the most room in the line for a message's text.
+        /// The numbers of all ops. The log contains them, so they never change. A client can send the number instead of the name, which is
+        /// shorter, and leaves the most room in the line for a message's text.
         #[expect(missing_docs, reason = "each has the name of its op")]
         pub mod numbers {
             $(pub const $op: &str = $number;)*
@@ -310,7 +309,7 @@ fn op(word: &str) -> Option<&'static Op> {
     OPS.iter().find(|row| matches_word(row, word.as_bytes())).map(|(_, op)| op)
 }
 
-/// Returns the name of the op (request type) that a client typed by name or by number, or `None` if there is no such op.
+/// Returns the name of the op that a client typed by name or by number, or `None` if there is no such op.
 pub fn name_of(word: &str) -> Option<&'static str> {
     op(word).map(|op| op.name)
 }
@@ -321,9 +320,8 @@ pub fn classify(word: &str, args: &str) -> Option<(&'static str, OpKind)> {
     Some((number, (op.kind)(args)))
 }
 
-/// A placeholder that the server gives to the request parser in place of a WebSocket message that is not exactly one
-/// line of text. The parser recognizes it as a request's name, or as the argument of `create` or `login`, and answers
-/// with an error that tells the client to send each line as a message of its own.
+/// A placeholder for a WebSocket message that is not one line of text. As an op, or as the argument of `create` or `login`, it is refused
+/// with an explanation.
 pub const NOT_A_LINE: &str = "one message is one line";
 
 /// Parses one line without its terminator. This never fails: a line that is not a request yields a refusal to answer it with.

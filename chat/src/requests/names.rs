@@ -20,7 +20,7 @@ pub(super) const WHO: Op = Op {
     read: |args| Ok(Request::Who { pattern: given(args).map(Pattern::new).transpose()? }),
 };
 
-/// Builds the reply to a `list` request: it is fed account names in ascending order, and keeps the first that match.
+/// Collects the answer to a `list` from names in ascending order.
 #[derive(Debug)]
 pub struct NameCollector {
     regex: Option<Regex>,
@@ -37,8 +37,7 @@ impl NameCollector {
         Self { regex, limit, names: Vec::new(), matching: 0 }
     }
 
-    /// Considers the next account name for the reply to a `list` request. If it matches the request's regex, it is
-    /// counted, and also added to the reply unless that already has its maximum number of names.
+    /// Counts the next name if it matches, and collects it unless the answer is full.
     pub fn add_name(&mut self, name: &str) {
         if self.regex.as_ref().is_none_or(|regex| regex.is_match(name)) {
             self.matching += 1;
@@ -48,8 +47,7 @@ impl NameCollector {
         }
     }
 
-    /// Returns whether the reply to a `list` request already has its maximum number of account names, so that further
-    /// matching names are only counted.
+    /// Whether `limit` names have been collected, so that further matches are only counted.
     pub fn is_full(&self) -> bool {
         self.names.len() >= self.limit
     }

@@ -13,9 +13,7 @@ use crate::{AccountId, Choice, ErrCode, Name, OkLine, Outcome, Principal, Quota,
 /// The word that precedes the wrapped request in the log.
 const TIDY: &str = "tidy";
 
-/// A request to set a notification level (`notify`), or to `block` or `unblock` an account, that first removes the
-/// requester's leftover blocks of deleted accounts. The server retries a request in this form if such blocks may have
-/// made it fail. Requires log format 6 (a version of the replicated log's rules).
+/// A `notify`, `block` or `unblock` request that first removes the account's blocks of deleted accounts. Requires log format 6.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PruneBlocks(pub(super) ChoiceRequest);
 

@@ -66,7 +66,7 @@ const FILE: char = '%';
 /// applied, it is refused, so a new account with the same name is not affected.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Principal {
-    /// The account's normalized (case-folded) name.
+    /// The account's normalized name.
     pub name: Name,
     /// The account's id, which distinguishes it from other accounts that have had this name.
     pub id: AccountId,
@@ -94,7 +94,7 @@ pub enum Command {
     Ack { principal: Principal, key: Option<Key>, id: MessageId, ranges: Vec<IdRange> },
     /// A change to a room, a message, an incident or the account's settings; see [`Change`].
     Change { principal: Principal, key: Option<Key>, change: Change },
-    /// `ticket` (op 22): adds a login token, or revokes it if `ends` is set.
+    /// `ticket` (op 22): adds a ticket, or revokes it if `ends` is set.
     Ticket { principal: Principal, password_fingerprint: Option<PasswordFingerprint>, ticket: TicketHash, ends: bool },
     /// `redeem` (op 50): creates an account by an invitation, or sets a password by a reset link.
     Redeem(Redemption),
@@ -103,7 +103,7 @@ pub enum Command {
     Operator { key: Key, name: Name, change: AccountChange },
     /// An operator erases messages for everybody.
     OperatorErase(Erasure),
-    /// One step of an operator's import of chat history, such as creating an account or storing a message.
+    /// One record of an export that an operator imports.
     Import(Box<ImportRecord>),
     /// A batch of delivery receipts that a replica collected (`marks`), and of the `read` requests of many accounts (`reads`), at most one
     /// for each account and chat. Items of deleted accounts, and read positions before the current one, have no effect.
@@ -112,7 +112,7 @@ pub enum Command {
     ActivityRecord { activity_kind: ActivityKind, accounts: Vec<(AccountId, u64)> },
     /// Records up to which message the leader has sent Web Push notifications to each subscription.
     Pushed(Pushed),
-    /// Records how the leader handled a room's on-call timers, for example by paging an account.
+    /// Records what the leader's pager has done, such as paging an account.
     Paging(LeaderEntry),
     /// Tells every replica to rewrite its files without the content that was removed before this entry.
     Forget,
@@ -296,8 +296,7 @@ impl Command {
         }
     }
 
-    /// Returns a short name for this command of the replicated log, for an operator to read: that of the client request
-    /// behind it, such as `send`, or `import` for an import of chat history, or `upkeep` if no request causes it.
+    /// Returns a name for an operator to read: that of the request behind this command, `import`, or `upkeep` if no request causes it.
     pub fn name(&self) -> &'static str {
         if matches!(self, Command::Import(_)) {
             return IMPORT;
@@ -332,7 +331,7 @@ impl Command {
         }
     }
 
-    /// Returns the file that this command attaches to a message, or `None` if it attaches none.
+    /// Returns the file that this command attaches to a message.
     pub fn file(&self) -> Option<&File> {
         match self {
             Command::Send { context, .. } => context.file.as_deref(),
@@ -341,9 +340,7 @@ impl Command {
         }
     }
 
-    /// A command that deletes an account, changes its password or issues a login token can be valid only while the
-    /// password is unchanged. Returns the requesting account and the fingerprint of the password hash that it must
-    /// still have when the command is applied, or `None` if the command has no such condition.
+    /// Returns the principal and the fingerprint of the password that it must still have, if the command has such a condition.
     #[inline]
     pub fn password_fingerprint(&self) -> Option<(&Principal, PasswordFingerprint)> {
         match self {
@@ -356,9 +353,8 @@ impl Command {
         }
     }
 
-    /// For use during a rolling upgrade, returns this log command without the optional parts that an earlier release
-    /// cannot read: the `@` mentions of a new message, the fingerprint that checks that the account's password is
-    /// unchanged, and the details of a monitor's request.
+    /// For use during a rolling upgrade, returns this command without the optional parts that an earlier release cannot read: the `@`
+    /// mentions of a new message, the password fingerprint, and the details of a monitor's request.
     #[must_use]
     pub fn downgraded(mut self) -> Self {
         if let Command::Change { change, .. } = &mut self
@@ -378,9 +374,8 @@ impl Command {
         self
     }
 
-    /// Returns a digest of the client request behind this command, to tell a true retry from another request with the
-    /// same idempotency key; the latter is refused with `KEY_REUSED`. It covers the request's type and arguments, but
-    /// not the account, the key, or the values that the replica added.
+    /// Returns a digest of the request's type and arguments, without the account, the idempotency key and the values that the replica
+    /// added. A request that repeats a key with another digest is refused with `KEY_REUSED`.
     ///
     /// It is FNV-1a with 64 bits, written out below: it is stored with each key, so it must never change. It does not resist attacks. A
     /// client that constructs a collision only confuses two requests of its own.

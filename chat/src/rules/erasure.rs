@@ -22,8 +22,7 @@ pub const MODERATION_FORMAT: u64 = 12;
 /// The log's word for an [`Erasure::Batch`]. It has no op number, because clients have no such request.
 const BATCH: &str = "erase";
 
-/// An operator's order to erase messages, as one log entry holds it: at most [`ERASE_IDS_MAX`] of them. Requires log
-/// format 12 (a version of the replicated log's rules).
+/// The messages that an operator erases in one log entry, at most [`ERASE_IDS_MAX`]. Requires log format 12.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Erasure {
     /// Erases all of these messages, or none if one of them does not exist.

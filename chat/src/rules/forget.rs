@@ -6,10 +6,10 @@
 use crate::rules::{ApplyContext, Effect};
 use crate::{ActivityRecord, MessageId, Millis, OPERATOR, Outcome, Storage};
 
-/// The first log format that has the `forget` entry, which makes every replica purge deleted content from its files.
+/// The first log format that has the `forget` entry.
 pub const FORGET_FORMAT: u64 = 13;
 
-/// The log index and the time of a `forget` entry, which makes every replica purge deleted content from its files.
+/// The position and the time of a `forget` entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ForgetRecord {
     /// The index of the log entry.
@@ -19,8 +19,7 @@ pub struct ForgetRecord {
 }
 
 impl ForgetRecord {
-    /// Returns the index and time of the last applied `forget` entry (an order to purge deleted content from disk), or
-    /// `None` if there has been none.
+    /// Reads the record of the newest `forget` entry that the state has applied, if there is one.
     pub fn newest<S: Storage>(storage: &S) -> Result<Option<Self>, S::Error> {
         let index = storage.activity_record(OPERATOR, ActivityRecord::ForgetIndex)?;
         let time = storage.activity_record(OPERATOR, ActivityRecord::ForgetTime)?;

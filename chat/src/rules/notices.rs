@@ -5,16 +5,14 @@ use crate::rules::{ApplyContext, Effect};
 use crate::{AccountId, ActivityRecord, MessageId, Storage};
 
 tokens! {
-    /// A kind of account activity that a replica records in the log. Such an entry holds the kind, and a list of
-    /// accounts with one number each, whose meaning depends on the kind.
+    /// A kind of account activity that a replica records. The log entry holds the kind, and a number for each account.
     ActivityKind {
-        /// The account logged in. The number recorded with it is the time of the login, in Unix milliseconds.
+        /// A login. The number is its time, in Unix milliseconds.
         Login = "login",
-        /// The operator's notification program was run because the account is away; see `reads/away.rs`. The number
-        /// recorded with the account is the id of the newest message that the program was given.
+        /// The notification program was run for the account because it is away; see `reads/away.rs`. The number is the id of the newest
+        /// message that the program was given.
         Called = "called",
-        /// The account has read or written something since the operator's notification program was run for it. The
-        /// number recorded with the account is unused.
+        /// The account has read or written something since the notification program was run. The number is unused.
         Back = "back",
     }
 }

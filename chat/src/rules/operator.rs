@@ -9,7 +9,7 @@ use crate::rules::ACTIVITY_FORMAT;
 use crate::types::room::{access_word, parse_access};
 use crate::{AccountId, ActivityRecord, Millis, Name, PasswordHash, Storage, role_word, split_field};
 
-/// A summary of one room, as it appears when an operator lists all rooms.
+/// A room in the list that an operator gets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoomOverview {
     /// The room's name.
@@ -58,7 +58,7 @@ impl RoomOverview {
     }
 }
 
-/// Lists up to `limit` rooms whose names follow `after`, both open and closed ones.
+/// Lists up to `limit` rooms whose names follow `after`, both public and private ones.
 pub(crate) fn rooms<S: Storage>(
     storage: &S,
     after: Option<&Name>,
@@ -84,8 +84,7 @@ pub(crate) fn rooms<S: Storage>(
     Ok(listed)
 }
 
-/// A summary of one account, as it appears when an operator lists all accounts. An account in many rooms appears
-/// several times, each time with some of its rooms.
+/// An account in the list that an operator gets. An account in many rooms appears several times, each time with some of its rooms.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AccountOverview {
     /// The account's name.

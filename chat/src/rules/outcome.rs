@@ -57,7 +57,7 @@ pub enum Outcome {
     Counted(u64),
     /// The account has the new password.
     PasswordSet,
-    /// The login token was created or revoked.
+    /// The ticket was created or revoked.
     Ticket,
     /// An invitation or a reset link was created.
     LinkCreated(LinkId),
@@ -82,9 +82,7 @@ impl Outcome {
         Outcome::Refused(Refusal::of(code))
     }
 
-    /// Parses the result of an applied log command from the text that `Display` prints, which is stored with an
-    /// idempotency key. `time` is the time of the command's log entry, which that text leaves out. Returns `None` if it
-    /// is malformed.
+    /// Parses the form that `Display` prints. `time` is the time of the log entry, which that form leaves out.
     pub fn parse(printed: &str, time: Millis) -> Option<Self> {
         let (word, rest) = printed.split_once('|')?;
         if word == "err" {
@@ -126,10 +124,9 @@ impl Outcome {
         })
     }
 
-    /// Builds the `ok` or `err` line that tells a client this outcome of its `command`. Returns `None` in four cases:
-    /// for a record that messages were delivered, for which no client waits; for a new login token, whose text only the
-    /// client's connection knows; for a [`crate::Change`] (to a room, a message or a setting), which builds its own
-    /// line; and for an outcome that this command cannot have.
+    /// Builds the final line of the reply to `command`. Returns `None` for delivery receipts, for which no client waits; for a ticket,
+    /// which only its connection knows; for a [`crate::Change`], which builds its own line; and for an outcome that this command cannot
+    /// have.
     pub fn reply<'a>(&'a self, command: &'a Command) -> Option<Reply<'a>> {
         let done = match (self, command) {
             (Outcome::Refused(Refusal { code, .. }), Command::Send { to, .. }) => {

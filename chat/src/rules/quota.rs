@@ -18,8 +18,7 @@ use crate::requests::numbers::{
 use crate::requests::paging::{self, leader_entries::LeaderEntry, monitors::MONITOR};
 use crate::types::import::IMPORT;
 
-/// The configured limits, such as the maximum number of accounts or of members in a room, that the leader writes into a
-/// log entry, so that every replica applies its command under the same ones. A field that is `None` is unlimited.
+/// The limits under which a command is applied. A field that is `None` is unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Quota {
     /// The maximum number of undelivered messages of one account.
@@ -43,8 +42,7 @@ pub struct Quota {
 }
 
 impl Quota {
-    /// The maximum length of the text that `Display` prints for a quota: the configured limits, such as the maximum
-    /// number of accounts, that the leader writes into a log entry.
+    /// The maximum length of a quota's text form, which `Display` prints.
     pub const TEXT_BYTES_MAX: usize = 8 * "m18446744073709551615".len();
 
     /// The quota that limits nothing.
@@ -60,16 +58,13 @@ impl Quota {
         paging_min_seconds: None,
     };
 
-    /// Returns the maximum number of bytes by which a log entry grows when the leader writes these configured limits
-    /// (such as the maximum number of accounts) into it, including the `;` separator. It is 0 if nothing is limited.
+    /// Returns the most bytes that this quota adds to the payload of a log entry, including the `;` before it.
     #[inline]
     pub fn text_bytes(self) -> usize {
         if self == Self::NONE { 0 } else { 1 + Self::TEXT_BYTES_MAX }
     }
 
-    /// Returns only those of these configured limits that affect one command, such as the maximum number of accounts
-    /// for a `create`; the others are `None`. `command_line` is that command in the text form that the replicated log
-    /// stores.
+    /// Returns only the limits that are needed to apply a command, which is given in its text form in the log.
     #[inline]
     pub fn for_command(self, command_line: &str) -> Self {
         if self == Self::NONE {
@@ -105,8 +100,7 @@ impl Quota {
         }
     }
 
-    /// Parses the configured limits that a log entry carries, in the form that `Display` prints: a letter and a number
-    /// for each, as in `m1000a50`. Returns `None` if the text is malformed, or a limit is repeated or out of order.
+    /// Parses the form that `Display` prints, such as `m1000a50`: each limit at most once, and in the same order.
     pub fn parse(printed: &str) -> Option<Self> {
         let mut rest = printed;
         let mut field = |letter: char| -> Option<Option<u64>> {

@@ -40,13 +40,11 @@ use crate::{
     AccountId, AgreedTime, Delivery, HistoryPage, IdRange, Message, MessageId, Millis, Outcome, Room, Storage,
 };
 
-/// The first log format (version of the replicated log's rules) that records exactly which messages are to be deleted
-/// after the retention period: those that were delivered, or sent to a room, while such a period was configured.
+/// The first log format that records exactly which messages were delivered, or sent to a room, while a retention period was configured.
 pub const EXACT_RETENTION_FORMAT: u64 = 9;
 
 impl ApplyContext<'_> {
-    /// Records that the log entry being applied has delivered the messages in `range` to `account`, which may also be a
-    /// room. This starts their retention period, the configured time after which they are deleted.
+    /// Records that this log entry has delivered the messages of an account or a room in the range, which starts their retention period.
     pub fn record_delivery<S: Storage>(
         &mut self,
         storage: &mut S,

@@ -372,7 +372,7 @@ let mut other = World::default();
         }
     }
 
-    /// A command that is foreseen to change nothing changes nothing, and is answered as foreseen; and every refusal is.
+    /// A command that is predicted to change nothing changes nothing and has the predicted outcome. Every refusal is predicted.
     #[test]
     fn the_predicted_outcome_is_the_applied_one(lines in prop::collection::vec(any_line(), 0..60)) {
         let mut world = World::default();

@@ -8,7 +8,7 @@ use crate::{AccountId, Name, NameChanges, NamesSnapshot, PasswordHash};
 pub struct Account {
     /// The index of the log entry that created it. It distinguishes the account from earlier ones of the same name.
     pub id: AccountId,
-    /// The account's normalized (case-folded) name.
+    /// The account's normalized name.
     pub name: Name,
     /// Argon2id in PHC form; `None` for an account without a password.
     pub password: Option<PasswordHash>,
@@ -51,8 +51,8 @@ pub trait AccountStorage: StorageBase {
     /// Adds an account. The caller has checked that the name is free.
     fn insert_account(&mut self, account: &Account) -> Result<(), Self::Error>;
 
-    /// Deletes an account with its stored messages, its list of undelivered ones, its idempotency keys and its login tokens. Its name
-    /// becomes free. Recipients keep the messages that it sent, under its name.
+    /// Deletes an account with its stored messages, its list of undelivered ones, its idempotency keys and its tickets. Its name becomes
+    /// free. Recipients keep the messages that it sent, under its name.
     fn remove_account(&mut self, account: &Account) -> Result<(), Self::Error>;
 
     /// Reserves the name of an account that has just been deleted, until another account is inserted with it. Requires log format 1.

@@ -3,8 +3,7 @@
 use super::base::StorageBase;
 use crate::AccountId;
 
-/// Selects one of the values that are stored about an account's activity, such as the time of its last login, or
-/// whether its user is away. Requires log format 5 (a version of the replicated log's rules).
+/// A kind of activity record that the state keeps for an account. Requires log format 5.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ActivityRecord {
     /// The time of the account's last login, in Unix milliseconds. A login within an hour of the recorded one may not
@@ -14,11 +13,9 @@ pub enum ActivityRecord {
     Called,
     /// Present if the account has neither read nor written anything since the operator's notification command was run for it.
     Away,
-    /// The log index of the newest `forget` entry, which makes replicas purge deleted content from disk. Only the
-    /// pseudo-account [`OPERATOR`](crate::OPERATOR) has this record.
+    /// The index of the newest `forget` entry. Only [`OPERATOR`](crate::OPERATOR) has this record.
     ForgetIndex,
-    /// The time, in Unix milliseconds, of the newest `forget` entry, which makes replicas purge deleted content from
-    /// disk. Only the pseudo-account [`OPERATOR`](crate::OPERATOR) has this record.
+    /// The time of the newest `forget` entry, in Unix milliseconds. Only [`OPERATOR`](crate::OPERATOR) has this record.
     ForgetTime,
     /// Present if the account was created with a name, such as `here`, that already meant `@all`. Requires log format 16.
     NewerThanAlias,

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-/// The base of every storage trait. It supplies the storage's error type, and the format version of its data.
+/// The error type and the format of a storage. Every storage trait extends this one.
 pub trait StorageBase {
     /// An I/O or data error, such as a full disk or a damaged database page. It is `Infallible` for in-memory storage.
     type Error: Debug;

@@ -3,8 +3,8 @@
 use super::base::StorageBase;
 use crate::{AccountId, IdRange, ImportId, ImportProgress, ImportTrace, MessageId, Millis, Text};
 
-/// Stores the progress of chat history imports, and the messages that they import. Before log format 14, the methods
-/// that read find nothing, and the others must not be called.
+/// Stores the progress of imports, and their messages. Before log format 14, the methods that read find nothing, and the others must not be
+/// called.
 pub trait ImportStorage: StorageBase {
     /// Returns the progress of an import, and the id of the message that it stored last. Both are the default if it has not begun.
     fn import_progress(&self, import: ImportId) -> Result<(ImportProgress, MessageId), Self::Error>;
@@ -17,8 +17,7 @@ pub trait ImportStorage: StorageBase {
         last_message: MessageId,
     ) -> Result<(), Self::Error>;
 
-    /// Returns whether any import has begun. If none has, message times ascend with their ids, except where the
-    /// leader's clock went backwards.
+    /// Returns whether any import has begun. If none has, the times of messages go back only at clock regressions.
     fn has_imports(&self) -> Result<bool, Self::Error>;
 
     /// Returns the imports that have begun, in ascending order.
@@ -49,9 +48,8 @@ pub trait ImportStorage: StorageBase {
     /// Deletes up to `limit` of the key-to-id mappings that `set_imported_id` has stored, smallest keys first.
     fn remove_imported_ids(&mut self, import: ImportId, limit: usize) -> Result<(), Self::Error>;
 
-    /// Stores an imported message like [`MessageStorage::insert_message`](crate::MessageStorage::insert_message), but
-    /// does not record an old `time` as the clock going backwards. A later ordinary message with an even earlier time
-    /// is still recorded as such.
+    /// Stores a message like [`MessageStorage::insert_message`](crate::MessageStorage::insert_message), but its time is never a clock
+    /// regression. A later ordinary message with an earlier time is one.
     fn insert_imported_message(
         &mut self,
         id: MessageId,
@@ -65,7 +63,7 @@ pub trait ImportStorage: StorageBase {
     /// imported one that is older than the message stored before it for this account.
     fn backdated_messages(&self, account: AccountId, limit: usize) -> Result<Vec<MessageId>, Self::Error>;
 
-    /// Records that the imported message `id` is older than the message stored before it for this account.
+    /// Records that the message `id` is backdated in the account's mailbox.
     fn insert_backdated_message(&mut self, account: AccountId, id: MessageId) -> Result<(), Self::Error>;
 
     /// Returns the account's newest `limit` quiet ranges, newest first, each with its sender. A quiet range holds
@@ -73,7 +71,6 @@ pub trait ImportStorage: StorageBase {
     /// far. A sender is identified by the first account that ever had its name.
     fn quiet_ranges(&self, account: AccountId, limit: usize) -> Result<Vec<(AccountId, IdRange)>, Self::Error>;
 
-    /// Records that the direct messages from `partner` in `range` were imported, and do not count as unread for
-    /// `account`. It replaces a stored range that begins with the same id.
+    /// Stores a quiet range of an account, and replaces the one that begins with the same id.
     fn set_quiet_range(&mut self, account: AccountId, partner: AccountId, range: IdRange) -> Result<(), Self::Error>;
 }

@@ -1,4 +1,4 @@
-//! The storage of the message history of each account and room, and the read marks of direct chats.
+//! The storage of mailboxes, and of the read marks of direct chats. A *mailbox* is the message history of one account or room.
 
 use super::base::StorageBase;
 use crate::{AccountId, Message, MessageId, Millis, Name};
@@ -30,12 +30,12 @@ impl From<HistoryPage> for HistoryPage<HistoryPosition> {
     }
 }
 
-/// One batch of the messages that an account has received, as [`MailboxStorage::received`] returns it.
+/// The answer of [`MailboxStorage::received`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Received {
     /// Messages to the account, oldest first.
     pub messages: Vec<Message>,
-    /// The id up to which the account's stored messages were scanned; continue after it. `None` if all were scanned.
+    /// The id up to which the mailbox was scanned; continue after it. `None` if it was scanned to its end.
     pub read_to: Option<MessageId>,
 }
 
@@ -46,7 +46,7 @@ pub struct MailboxItem {
     pub id: MessageId,
     /// Whether this account received the message; otherwise it sent it.
     pub received: bool,
-    /// The other party of the message, identified by the first account that ever had its name; see
+    /// The other party, identified by the first account that had its name; see
     /// [`AccountStorage::first_account_named`](crate::AccountStorage::first_account_named).
     pub other: AccountId,
 }

@@ -60,8 +60,7 @@ impl MapStorage {
         Self::default()
     }
 
-    /// Sets the log format of this in-memory storage: the version number of the rules by which later commands of the
-    /// replicated log are applied to it. Newer features need a higher number.
+    /// Sets the log format under which later commands are applied.
     pub fn set_format(&mut self, format: u64) {
         self.format = format;
     }

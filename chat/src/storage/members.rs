@@ -18,12 +18,10 @@ pub trait MemberStorage: StorageBase {
     /// Requires log format 10.
     fn first_heir(&self, room: AccountId) -> Result<Option<RoomMember>, Self::Error>;
 
-    /// Returns the room's `MemberRecord` for a present or former member, or the default value if none is stored.
-    /// Requires log format 10.
+    /// Returns what the room records about an account, or the default record. Requires log format 10.
     fn member_record(&self, room: AccountId, account: AccountId) -> Result<MemberRecord, Self::Error>;
 
-    /// Stores the room's `MemberRecord` for a present or former member. It is deleted with the room. Requires log
-    /// format 10.
+    /// Stores what the room records about an account. It is deleted with the room. Requires log format 10.
     fn set_member_record(
         &mut self,
         room: AccountId,

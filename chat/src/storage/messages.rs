@@ -16,8 +16,8 @@ pub struct Envelope {
 
 /// Stores messages as they are sent, edited and erased.
 pub trait MessageStorage: StorageBase {
-    /// Stores one message in the mailboxes (message histories) of sender and recipient, and as undelivered for the recipient. A message to
-    /// oneself is stored once. One to a room is only in the room's mailbox, and is never undelivered.
+    /// Stores one message in the mailboxes of sender and recipient, and as undelivered for the recipient. A message to oneself is stored
+    /// once. One to a room is only in the room's mailbox, and is never undelivered.
     fn insert_message(
         &mut self,
         id: MessageId,
@@ -30,12 +30,10 @@ pub trait MessageStorage: StorageBase {
     /// Returns the sender of a message, and the account or room that received it. `None` if the message is not stored.
     fn sender_and_recipient(&self, id: MessageId) -> Result<Option<(AccountId, AccountId)>, Self::Error>;
 
-    /// Returns the id, sender and recipient of the messages after `after`, across all accounts and rooms, oldest first.
-    /// It returns at most `limit`, and fewer if their texts are long, so only an empty result means that there are no
-    /// more.
+    /// Returns the envelopes of the next messages after `after`, whichever mailboxes they are in, oldest first. It returns at most `limit`,
+    /// and fewer if their texts are long, so only an empty result means that there are no more.
     ///
-    /// The result may include messages that only deleted accounts and rooms had. Replicas differ in that, so code that
-    /// applies log entries must not use this.
+    /// The result may include messages that only deleted accounts and rooms had. Replicas differ in that, so no rule may use this.
     fn envelopes(&self, after: MessageId, limit: usize) -> Result<Vec<Envelope>, Self::Error>;
 
     /// Replaces the text of a message for each account or room that stores it. The caller has checked that the message exists. Requires

@@ -124,9 +124,8 @@ impl NetNameChanges<'_> {
         self.0.contains_key(name)
     }
 
-    /// Lists the account names that exist after these creations and deletions, by merging them with the names in
-    /// storage. Calls `visit` with each name greater than `after`, in ascending order, until `visit` returns `false`.
-    /// `seen` must supply the stored names to its callback in the same way.
+    /// Calls `visit` with the stored names as they are after these changes: those greater than `after`, in ascending order, until `visit`
+    /// returns `false`. `seen` must supply the stored names to its callback in the same way.
     ///
     /// # Errors
     /// Returns any error of `seen`.
@@ -166,7 +165,7 @@ mod tests {
     use super::*;
 
     proptest! {
-            /// Whatever part of the changes a reader has seen already, the result is the moment after all of them.
+            /// The result is the same however many of the changes the reader has already seen.
             #[test]
             fn changes_over_any_moment_since_the_commit_give_the_last_one(
                 before in proptest::collection::btree_set(0..20_u8, 0..20),

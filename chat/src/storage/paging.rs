@@ -3,8 +3,7 @@
 use super::base::StorageBase;
 use crate::{AccountId, Dedup, Incident, JobHeartbeat, JobName, MessageId, Millis, RoomPaging};
 
-/// For on-call paging, a summary of the running timers of a room's incidents, each of which waits to page someone or to
-/// end an acknowledgement. It has the earliest deadline and the latest start among those that are not due yet.
+/// A summary of the timers of a room's incidents.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TimerSummary {
     /// The earliest deadline among the timers that are not due yet, or `None` if there are none.

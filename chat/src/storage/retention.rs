@@ -3,9 +3,8 @@
 use super::base::StorageBase;
 use crate::{AccountId, IdRange, Millis};
 
-/// A record of when messages were delivered, from which their retention period (the configured time until they are
-/// deleted) counts. It covers the messages that one delivery receipt confirmed for an account, or one message that was
-/// sent to a room. It is kept only if a retention period is configured, and until that has passed.
+/// A record of when messages were delivered, from which their retention period counts. It covers the messages that one receipt delivered to
+/// an account, or one message that was sent to a room. It is kept only if a retention period is configured, and until that has passed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delivery {
     /// The index of the log entry with the receipt or the room message.
@@ -21,9 +20,8 @@ pub struct Delivery {
     pub range: IdRange,
 }
 
-/// A reference point for the age of messages, which are deleted a configured time after their delivery. It is a time on
-/// which the clocks of a majority of the voting replicas agreed, with the index of the last log entry that was applied
-/// then. So every delivery of a message that is logged up to that index happened by that time.
+/// A time on which the clocks of a majority of the voting replicas agreed, and the index of the last log entry that was applied then. Every
+/// delivery up to that index happened by that time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct AgreedTime {
     /// The time on which the clocks agreed.

@@ -15,8 +15,7 @@ pub trait RoomStorage: MessageStorage {
     /// Returns the number of rooms, in constant time.
     fn rooms_count(&self) -> Result<u64, Self::Error>;
 
-    /// Returns the room in which the deletion of expired messages from before log format 9 continues: the one with the
-    /// smallest `Room::oldest` other than 0. Of several, it returns the one with the smallest id.
+    /// Returns the room with the smallest `Room::oldest` other than 0. Of several, it returns the one with the smallest id.
     fn oldest_room(&self) -> Result<Option<Room>, Self::Error>;
 
     /// Returns up to `limit` rooms without members whose `Room::creator` is this account, ordered by id. Requires log format 1.

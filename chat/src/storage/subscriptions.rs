@@ -12,7 +12,7 @@ pub enum Subscribed<'a> {
     Account(AccountId),
     /// The subscription of this account's login whose token has this hash.
     Login(AccountId, TicketHash),
-    /// The subscriptions of this account whose login tokens do not exist any more.
+    /// The subscriptions of this account whose tickets do not exist any more.
     Orphans(AccountId),
     /// The subscription with this endpoint URL.
     Endpoint(&'a str),
@@ -20,7 +20,7 @@ pub enum Subscribed<'a> {
     After(SubscriptionId, usize),
 }
 
-/// Stores the Web Push subscriptions of browsers, and the key pair with which the cluster signs its notifications.
+/// Stores Web Push subscriptions and the cluster's push key.
 pub trait SubscriptionStorage: StorageBase {
     /// Returns the Web Push subscriptions that `which` selects, in ascending order. There are none before log format 7.
     fn subscriptions(&self, which: Subscribed<'_>) -> Result<Vec<Subscription>, Self::Error>;

@@ -52,8 +52,7 @@ pub enum Fact {
     },
 }
 
-/// All metadata of one message: what it replies to, its mentions, its file, its last edit and its reactions. If the
-/// message opened an on-call incident, this includes the incident's events, such as who acknowledged it.
+/// All metadata of one message: what it replies to, its mentions, its file, its last edit, its events as an incident, and its reactions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Facts {
     /// All facts except reactions, sorted.
@@ -99,8 +98,7 @@ impl Facts {
         self.sort();
     }
 
-    /// Returns the message's metadata other than reactions, such as its mentions, its file and its last edit, in the
-    /// order of the variants of [`Fact`].
+    /// Returns all facts except reactions, in the order of the variants of [`Fact`].
     pub fn non_reactions(&self) -> &[Fact] {
         &self.facts
     }

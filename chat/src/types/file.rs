@@ -53,8 +53,7 @@ tokens! {
 }
 
 impl FileKind {
-    /// The number of bytes at the start of an attached file that are enough to detect its media type, such as a PNG
-    /// image.
+    /// The number of bytes at the start of a file that are enough to detect its kind.
     pub const BYTES_NEEDED: usize = 64;
 
     /// Detects the kind of a file from its first bytes.
@@ -114,7 +113,7 @@ pub struct File {
 }
 
 impl File {
-    /// Parses a file's metadata from the text that `Display` prints. Returns `None` if it is malformed.
+    /// Parses the field that `Display` prints.
     pub fn parse(printed: &str) -> Option<Self> {
         let mut words = printed.splitn(4, ' ');
         let mut word = || words.next();

@@ -4,7 +4,7 @@
 //! operator|import|<import>|1|begin|5234|0|8192|10485760            the number of records, and the settings
 //! operator|import|<import>|2|account|bob|active|new|$argon2id$…     or `suspended`, or `merge`
 //! operator|import|<import>|2|account|bob|active|new|Bob Ek|$argon2id$…   the same with a display name
-//! operator|import|<import>|3|room|#ops|the topic                   closed, and without members
+//! operator|import|<import>|3|room|#ops|the topic                   private, and without members
 //! operator|import|<import>|4|message|bob|#ops|<time>|<thread>|<replies to>|<edited>|<file>|the text
 //! operator|import|<import>|5|react|bob|#ops|👍                     to the message before it
 //! operator|import|<import>|6|member|#ops|bob                       the first one owns the room
@@ -27,11 +27,10 @@ use crate::grammar::number;
 use crate::limits::{IMPORT_CLEAN_IDS_MAX, TOPIC_BYTES_MAX};
 use crate::{AccountId, DisplayName, File, MessageId, Millis, Name, PasswordHash, Reaction, Text, split_field};
 
-/// The first log format in which exported chat history, such as that of Slack, can be imported.
+/// The first log format in which exports can be imported.
 pub const IMPORT_FORMAT: u64 = 14;
 
-/// Identifies an import of chat history, so that a repeated import command resumes it. It is a hash of the export and
-/// of the names chosen for its accounts and rooms.
+/// A hash of an export and of the names chosen for it. It identifies an import when the command is repeated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ImportId(pub u64);
 
@@ -50,9 +49,7 @@ impl fmt::Display for ImportId {
     }
 }
 
-/// The limits on age and size that decide which messages and files are imported from exported chat history, such as
-/// that of Slack. They are stored with the import, so that a run that resumes it after an interruption divides the
-/// export into the same numbered steps.
+/// The limits under which an export was turned into records. The state keeps them, so that a later run numbers its records in the same way.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ImportSettings {
     /// Messages from before this time are left out.
@@ -63,7 +60,7 @@ pub struct ImportSettings {
     pub file_bytes: u64,
 }
 
-/// The progress of a chat history import, counted in its numbered records.
+/// How far an import has come.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ImportProgress {
     /// The number of the last record that was applied, or 0 if the import has not begun.
@@ -74,8 +71,8 @@ pub struct ImportProgress {
     pub settings: ImportSettings,
 }
 
-/// One numbered step of an import of chat history, such as creating an account or storing a message. It is applied only
-/// directly after the step with the previous number, so that an interrupted import can resume without duplicates.
+/// One numbered step of an import. It is applied only directly after the record with the previous number, so that an interrupted import can
+/// resume without duplicates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImportRecord {
     /// The import to which the record belongs.
@@ -86,12 +83,11 @@ pub struct ImportRecord {
     pub step: ImportStep,
 }
 
-/// What one step of an import of chat history does, such as creating an account or storing a message. A name in it
-/// means the account or room that this import has created under that name, or the existing account that it has reused.
+/// The change that one record of an import makes. A name means the account or room that this import created or merged under that name.
 #[expect(missing_docs, reason = "the comment of each variant names its fields")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ImportStep {
-    /// Begins an import that consists of `records` records in total.
+    /// Begins an import of this many `records`.
     Begin { records: u64, settings: ImportSettings },
     /// Like `Begin`, for an import whose records each leave an [`ImportTrace`](crate::ImportTrace).
     BeginTraced { records: u64, settings: ImportSettings },
@@ -108,7 +104,7 @@ pub enum ImportStep {
         display_name: Option<DisplayName>,
         password: PasswordHash,
     },
-    /// Creates a closed room without members.
+    /// Creates a private room without members.
     Room { name: Name, topic: Option<Text> },
     /// Stores a message as delivered and read.
     Message(Box<ImportedMessage>),
@@ -123,7 +119,7 @@ pub enum ImportStep {
     Clean,
 }
 
-/// A message from exported chat history, such as that of Slack, that is to be imported.
+/// A message from an export.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImportedMessage {
     /// The author, who need not be a member of the room.
@@ -140,7 +136,7 @@ pub struct ImportedMessage {
     pub edited: Option<Millis>,
     /// The attached file.
     pub file: Option<File>,
-    /// The text of the message.
+    /// The text.
     pub text: Text,
 }
 
@@ -152,8 +148,7 @@ const STATES: [&str; 2] = ["active", "suspended"];
 const ORIGINS: [&str; 2] = ["new", "merge"];
 
 impl ImportRecord {
-    /// Parses one numbered step of a chat history import (the import's id, the step's number, and what it does) from
-    /// the text that `Display` prints. Returns `None` if it is malformed.
+    /// Parses what `Display` prints.
     pub fn parse(printed: &str) -> Option<Self> {
         let [import, number, step] = fields(printed)?;
         Some(Self { import: ImportId::parse(import)?, number: number::parse(number)?, step: ImportStep::parse(step)? })
@@ -167,7 +162,7 @@ impl fmt::Display for ImportRecord {
 }
 
 impl ImportStep {
-    /// Parses an import step from the text that `Display` prints. Returns `None` if it is malformed.
+    /// Parses what `Display` prints.
     pub fn parse(printed: &str) -> Option<Self> {
         if printed == "clean" {
             return Some(Self::Clean);
@@ -237,8 +232,7 @@ impl ImportStep {
         })
     }
 
-    /// Returns the attached file if this step of a chat history import stores a message that has one, and otherwise
-    /// `None`.
+    /// Returns the file that this step attaches to a message.
     pub fn file(&self) -> Option<&File> {
         if let Self::Message(message) = self { message.file.as_ref() } else { None }
     }
@@ -248,7 +242,7 @@ impl ImportStep {
         matches!(self, Self::BeginTraced { .. } | Self::Identify { .. } | Self::Thread { .. })
     }
 
-    /// Returns an estimate of the number of database rows that this step reads or writes.
+    /// Returns an estimate of the rows that this step reads or writes.
     pub fn rows(&self) -> u32 {
         match self {
             Self::Clean => IMPORT_CLEAN_IDS_MAX as u32,

@@ -78,8 +78,7 @@ impl Mentions {
         self.0.is_empty()
     }
 
-    /// Returns the total number of names that the `@` mentions of a text could mean, each of which must be looked up.
-    /// One mention can have several, because it may be unclear where the name ends.
+    /// Returns the total number of candidate names, each of which must be looked up.
     #[inline]
     pub fn names(&self) -> usize {
         self.0.iter().map(Vec::len).sum()

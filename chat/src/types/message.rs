@@ -89,7 +89,7 @@ pub struct Message {
     pub to: Name,
     /// The leader's clock when it accepted the message.
     pub time: Millis,
-    /// The text of the message.
+    /// The text.
     pub text: Text,
 }
 

@@ -160,9 +160,8 @@ impl Name {
         self.0.starts_with(ROOM)
     }
 
-    /// Checks that a new account or room may be given this name: it must not be reserved, have reserved punctuation, or
-    /// mix alphabets that look alike. Call it before a request enters the replicated log, because which alphabet a
-    /// letter belongs to depends on the Unicode version of the build, and replicas could disagree.
+    /// Checks that a new account or room may be given this name: it must not be reserved, have reserved punctuation, or mix alphabets that
+    /// look alike. Call it before a request enters the log, because the tables of scripts depend on the Unicode version of the build.
     pub fn check_new_name(&self) -> Result<(), BadName> {
         self.check_reserved_characters()?;
         match &*self.0 {
@@ -275,7 +274,7 @@ impl Name {
         Self("@all".into())
     }
 
-    /// Returns the normalized (case-folded) name as text.
+    /// Returns the normalized name as text.
     #[inline]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -453,7 +452,7 @@ mod tests {
         }
     }
 
-    /// `аlice` with a Cyrillic `а` was another account than `alice`, and looked the same.
+    /// `аlice` with a Cyrillic `а` would look like `alice`, but be another account.
     #[test]
     fn a_new_name_does_not_mix_letters_that_look_alike() {
         for typed in ["аlice", "aliсe", "ольга-ops", "αlice", "ΟЛЬГА", "#оps", "田中-aа", "e\u{301}а", "bօb"]
@@ -472,7 +471,7 @@ mod tests {
         assert_eq!(Name::fold("a:b").expect("a name").check_new_name(), Err(BadName::New));
     }
 
-    /// What an account called `you` wrote looked like the reader's own messages.
+    /// Its messages would look like the reader's own.
     #[test]
     fn no_new_account_is_called_what_clients_call_the_reader() {
         assert_eq!(Name::fold("You").expect("a name").check_new_name(), Err(BadName::Reader));
@@ -500,8 +499,7 @@ mod tests {
         assert_eq!(Name::fold(&"é".repeat(NAME_BYTES_MAX / 2 + 1)), Err(BadName::TooLong));
     }
 
-    /// Every character there is, alone and beside a letter of either direction: no panic in PRECIS, and what it folds
-    /// to folds to itself.
+    /// Tries every character, alone and beside a letter of either direction. PRECIS must not panic on any of them.
     #[test]
     #[ignore = "slow"]
     fn every_character_folds_to_itself_or_not_at_all() {

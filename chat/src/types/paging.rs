@@ -1,5 +1,7 @@
 //! What the state stores for on-call paging: the settings of a room, its unresolved incidents, and its job heartbeats.
 //!
+//! An incident escalates in *steps*, each of which is one attempt to page someone. A *round* is one pass through the on-call order.
+//!
 //! Where a step pages `@all`, the id of the room stands for the account, as it does in a mention.
 
 use crate::grammar::code::{codes, tokens};
@@ -11,7 +13,7 @@ pub const PAGING_FORMAT: u64 = 11;
 /// The on-call settings of a room.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoomPaging {
-    /// The accounts that take turns on call, in the order in which they were set. Some may have left the room.
+    /// The accounts of the rotation, in the order in which they were set. Some may have left the room.
     pub rotation: Vec<AccountId>,
     /// When the rotation advances, or `None` if its order is fixed.
     pub shifts: Option<Shifts>,
@@ -19,8 +21,7 @@ pub struct RoomPaging {
     pub escalate: PagingDuration,
     /// How long acknowledging an incident pauses its paging, or `None` if an acknowledgement never expires.
     pub ack_timeout: Option<PagingDuration>,
-    /// The periods in which a chosen member is on call regardless of the rotation, in the order of their creation. Some
-    /// that have ended are kept, to show who was on call in the past.
+    /// The overrides, in the order of their creation. Some that have ended are kept, to show who was on call in the past.
     pub overrides: Vec<Override>,
     /// The accounts that were paged recently, each with the time at which that was logged. An account is not paged
     /// again until `bundling_millis` after that time.
@@ -41,19 +42,16 @@ impl Default for RoomPaging {
 }
 
 impl RoomPaging {
-    /// The value of a room's on-call setting `ack_timeout` (how long acknowledging an incident pauses its paging) which
-    /// means that the pause never ends.
+    /// The text of an `ack_timeout` that never expires.
     pub const NEVER: &'static str = "0";
 
-    /// Returns the minimum time between two on-call pages (alerts) from this room to one account, in milliseconds. It
-    /// is a fifth of the setting `escalate`, the time that an unacknowledged incident waits before it pages the next
-    /// account. Incidents that become due meanwhile are combined into one page.
+    /// Returns the minimum time between two pages from this room to one account: a fifth of `escalate`. Incidents that become due meanwhile
+    /// are bundled into one page.
     pub fn bundling_millis(&self) -> u64 {
         self.escalate.millis() / 5
     }
 
-    /// Returns the room's on-call setting `ack_timeout` (how long acknowledging an incident pauses its paging) as the
-    /// user typed it, such as `1h`. Returns `NEVER`, which is `0`, if the pause never ends.
+    /// Returns `ack_timeout` as it was set.
     pub fn ack_timeout_text(&self) -> &str {
         self.ack_timeout.as_ref().map_or(Self::NEVER, PagingDuration::as_str)
     }
@@ -79,8 +77,7 @@ pub struct Override {
     pub until: Millis,
 }
 
-/// A stored deadline for on-call paging: when an incident next pages someone or loses its acknowledgement, or by when a
-/// monitored job must report. It keeps its start time, so that a leader can tell when the clocks were set back.
+/// A deadline in the replicated state. It keeps its start, so that a leader can tell when the clocks were set back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timer {
     /// The time of the log entry that started the timer.
@@ -90,8 +87,8 @@ pub struct Timer {
 }
 
 impl Timer {
-    /// Returns the time at which this on-call timer runs out: its start plus its duration. For a duration of 0 it is
-    /// the Unix epoch, so that the timer is due at once, whatever the clock says.
+    /// Returns when the timer runs out. For a duration of 0 it is the Unix epoch, so that the timer is due at once, whatever the clock
+    /// says.
     pub fn due(self) -> Millis {
         if self.millis == 0 { Millis(0) } else { Millis(self.since.0.saturating_add(self.millis)) }
     }
@@ -109,42 +106,38 @@ pub struct Incident {
     pub sender: AccountId,
     /// The sender's deduplication key, if it gave one.
     pub dedup: Option<Dedup>,
-    /// The name of the monitored job whose failure or silence opened this incident, if any. The job counts as down
-    /// until the incident is resolved.
+    /// The job heartbeat that is down while this incident is unresolved, if any.
     pub job: Option<JobName>,
     /// The only account that the incident pages, if the trigger named one.
     pub only: Option<AccountId>,
     /// The message with the newest text: the incident's own, or the reply that a repeated trigger stored.
     pub last_message: MessageId,
-    /// The account whose acknowledgement is in force, or `None` while the incident is unacknowledged.
+    /// The account whose acknowledgement is in force, or `None` while the incident is triggered.
     pub acknowledged_by: Option<AccountId>,
     /// The account that was last logged as paged.
     pub last_paged: Option<AccountId>,
-    /// The accounts that have been paged in the current pass through the on-call order.
+    /// The accounts that the current round has paged.
     pub round: Vec<AccountId>,
-    /// The number of escalation steps (attempts to page someone) since the incident was triggered or escalated, or an
-    /// acknowledgement expired.
+    /// The number of steps since the incident was triggered or escalated, or an acknowledgement expired.
     pub steps: u64,
-    /// Whether someone escalated the incident while a page was already due. The page after that one is then due
-    /// immediately, too.
+    /// Whether someone escalated while a step was already due. Then the step after that one is due at once, too.
     pub is_escalation_pending: bool,
     /// The timer until the acknowledgement expires or, if there is none, until the next page. `None` if neither is
     /// scheduled.
     pub timer: Option<Timer>,
-    /// The index of the log entry that began the current escalation step or acknowledgement. The leader includes it
-    /// when it logs a page or an expiry, so that a duplicate or outdated entry has no effect.
+    /// The index of the log entry that began the current step or acknowledgement. The leader's entries name it, so that a duplicate or
+    /// outdated one has no effect.
     pub version: u64,
 }
 
 impl Incident {
-    /// Returns an identifier for what this on-call incident is waiting for: its next attempt to page someone, or the
-    /// expiry of its acknowledgement. It consists of the incident's id and its current version.
+    /// Identifies what the incident is waiting for: its next step, or the expiry of its acknowledgement.
     pub fn step(&self) -> Step {
         Step { incident: self.id, version: self.version }
     }
 }
 
-/// Identifies one escalation step of an incident (one attempt to page someone), or the expiry of one acknowledgement.
+/// Identifies one step of an incident, or the expiry of one acknowledgement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Step {
     /// The id of the incident, which is that of its message.
@@ -164,7 +157,7 @@ tokens! {
         PageResult = "page_result",
         /// A member acknowledged the incident.
         Acknowledged = "acknowledged",
-        /// A member asked for the next account to be paged immediately.
+        /// A member asked for the next step.
         Escalated = "escalated",
         /// The incident was resolved, which ends its paging.
         Resolved = "resolved",
@@ -174,7 +167,7 @@ tokens! {
 }
 
 codes! {
-    /// What a `trigger` request did: it opened an incident, added to an unresolved one, or changed nothing.
+    /// What a `trigger` has stored.
     TriggerResult {
         /// The trigger opened an incident.
         New = "new",
@@ -192,7 +185,7 @@ pub struct JobHeartbeat {
     pub room: AccountId,
     /// The heartbeat's name, which is unique in its room.
     pub name: JobName,
-    /// How long the job may go without reporting before an incident is opened.
+    /// How long the job may stay silent.
     pub timeout: PagingDuration,
     /// The account that reported last.
     pub reporter: AccountId,
@@ -200,16 +193,14 @@ pub struct JobHeartbeat {
     pub reported: Millis,
     /// When the timeout last began: at a report, or when an incident was resolved.
     pub since: Millis,
-    /// The index of the log entry that last restarted the timeout. The leader includes it when it logs a missed report,
-    /// so that a duplicate or outdated entry has no effect.
+    /// The index of the log entry that last restarted the timeout. The leader names it when it logs a miss, so each counts only once.
     pub version: u64,
-    /// The id of the unresolved incident that the job's failure or silence has opened, or `None` if there is none.
+    /// The unresolved incident, while the heartbeat is down.
     pub incident: Option<MessageId>,
 }
 
 impl JobHeartbeat {
-    /// For a scheduled job that a room monitors, returns the timer within which the job must report, or else an on-call
-    /// incident opens. Returns `None` while the job already has an unresolved incident.
+    /// Returns the running timeout, or `None` while the heartbeat is down.
     pub fn timer(&self) -> Option<Timer> {
         self.incident.is_none().then(|| Timer { since: self.since, millis: self.timeout.millis() })
     }

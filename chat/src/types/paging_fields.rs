@@ -65,8 +65,7 @@ pub(crate) fn is_zone_name(zone: &str) -> bool {
     (1..=ZONE_BYTES_MAX).contains(&zone.len()) && zone.chars().all(is_zone_char)
 }
 
-/// The start of an on-call rotation: a local time and a time zone, such as `2027-01-04T09:00[Europe/Berlin]`. It prints
-/// exactly as it was typed.
+/// The start of a rotation: a local time and a time zone, such as `2027-01-04T09:00[Europe/Berlin]`. It prints exactly as it was typed.
 ///
 /// This crate has no time zone database, so only the form of the zone's name is checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,7 +98,7 @@ impl LocalStart {
         zone.trim_end_matches(']')
     }
 
-    /// Returns the start time of the on-call rotation as the user typed it, such as `2027-01-04T09:00[Europe/Berlin]`.
+    /// Returns the start as it was typed.
     pub fn as_str(&self) -> &str {
         &self.text
     }
@@ -126,7 +125,7 @@ impl Dedup {
     }
 }
 
-/// The name of a scheduled job that a room monitors with `heartbeat` requests.
+/// The name of a job heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct JobName(SmolStr);
 

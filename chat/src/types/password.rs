@@ -34,7 +34,7 @@ impl Password {
         if text.is_empty() { None } else { Some(Self(text.into())) }
     }
 
-    /// Wraps a password that a user has newly chosen, and refuses one that looks like a login token. Returns `None` if `typed` is empty.
+    /// Wraps a password that a user has newly chosen, and refuses one that looks like a ticket. Returns `None` if `typed` is empty.
     pub fn chosen(typed: &str) -> Result<Option<Self>, Refusal> {
         let password = Self::new(typed);
         if password.as_ref().is_some_and(Self::is_ticket) {
@@ -45,12 +45,12 @@ impl Password {
         Ok(password)
     }
 
-    /// Creates a ticket from random bits: a login token that is used in place of a password.
+    /// Creates a ticket from random bits.
     pub fn ticket(bits: u128) -> Self {
         Self(format!("{TICKET_PREFIX}{bits:032x}").into())
     }
 
-    /// Returns whether this is a ticket (a login token) rather than a password.
+    /// Returns whether this is a ticket rather than a password.
     pub fn is_ticket(&self) -> bool {
         self.0.starts_with(TICKET_PREFIX)
     }
@@ -97,7 +97,7 @@ impl fmt::Debug for Password {
     }
 }
 
-/// A ticket (a login token) in a reply to a client. `Debug` does not print it.
+/// A ticket in a reply to a client. `Debug` does not print it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct TicketText<'a>(pub &'a str);
 
@@ -135,15 +135,13 @@ impl PasswordHash {
         Self(format!("{SUSPENDED}{}", hash.map_or("", Self::as_str)).into())
     }
 
-    /// Returns whether the account with this password hash is suspended, so that it cannot log in. A suspension is
-    /// stored as a prefix of the hash, like `!` in `/etc/shadow`.
+    /// Returns whether the account is suspended. A suspension is stored as a prefix of the hash, like `!` in `/etc/shadow`.
     #[inline]
     pub fn is_suspended(&self) -> bool {
         self.0.starts_with(SUSPENDED)
     }
 
-    /// Returns the password hash without the prefix that marks its account as suspended (barred from logging in), if it
-    /// has one. Returns `None` if nothing is left, which means that the account has no password.
+    /// Returns the hash without any suspension mark, or `None` if the account has no password.
     pub fn without_suspension(&self) -> Option<Self> {
         match self.0.strip_prefix(SUSPENDED) {
             None => Some(self.clone()),
@@ -226,7 +224,7 @@ mod tests {
         }
     }
 
-    /// The same password from a keyboard, a file name and an editor was three.
+    /// A keyboard, a file name and an editor may each encode the same password differently.
     #[test]
     fn one_password_has_one_usual_form() {
         for (typed, normalized) in [

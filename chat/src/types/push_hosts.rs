@@ -5,8 +5,7 @@ use std::sync::Arc;
 use super::subscription::{Endpoint, host_and_port};
 use crate::{ErrCode, Refusal};
 
-/// The hosts and ports of the Web Push services that the server may contact (the setting `push.hosts`). An entry
-/// `*.name` is stored as `.name`, and matches all subdomains of that name.
+/// The allowed hosts and ports of push services (`push.hosts`). An entry `*.name` is stored as `.name`, and matches all subdomains.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PushHosts(Arc<[(String, u16)]>);
 
@@ -21,8 +20,7 @@ impl PushHosts {
         entries.iter().enumerate().map(|(at, entry)| read(entry).ok_or(at)).collect::<Result<_, _>>().map(Self)
     }
 
-    /// Checks that the server may send Web Push notifications to `endpoint`, the URL of a browser's subscription.
-    /// Returns a refusal unless the operator has allowed its host and port in the setting `push.hosts`.
+    /// Checks that the endpoint's host and port are allowed, and refuses it otherwise.
     pub fn allow(&self, endpoint: &Endpoint<'_>) -> Result<(), Refusal> {
         let host = &endpoint.host;
         // Resolvers also read `127.1` and `0x7f.0.0.0x1` as addresses. No top-level domain begins with a digit.

@@ -42,13 +42,12 @@ pub struct RoomMember {
     pub joined: u64,
     /// The member that added this one, or [`UNKNOWN_ADDER`] if that is unknown. `None` if the account joined by itself.
     pub added_by: Option<AccountId>,
-    /// The id up to which the member has read the room's messages.
+    /// The read mark: messages up to here are read.
     pub read: MessageId,
 }
 
-/// The placeholder for "unknown" in `RoomMember::added_by`, the account that added a member to a room. It is used for
-/// members added before log format 1 (a version of the replicated log's rules), when that was not recorded. No account
-/// has this id, because ids are log indexes, and the entry with this index records the creation of the cluster.
+/// A placeholder for the unknown member that added another one before format 1. The log entry with this index records the creation of the
+/// cluster, so no account has this id.
 pub const UNKNOWN_ADDER: AccountId = AccountId(1);
 
 /// The record that an account has left a room, or was removed. It outlasts the membership, and decides who may add the account again.
@@ -62,9 +61,7 @@ pub struct Departure {
     pub added_by: Option<AccountId>,
 }
 
-/// Data that a room keeps about a present or former member: whether it declines to become the owner when the owner
-/// leaves, and when the owner last added it back after it had left. Requires log format 10 (a version of the replicated
-/// log's rules).
+/// What a room records about a present or former member. Requires log format 10.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MemberRecord {
     /// Whether the member has declined to become the owner when the present owner leaves.
@@ -78,7 +75,7 @@ pub struct MemberRecord {
 pub enum RoomChange {
     /// `join`: adds the named account, or the requesting one if there is no name.
     Join(Option<Name>),
-    /// A `join` by which the owner of a closed room adds an account that has left it, which `Join` would refuse.
+    /// A `join` by which the owner of a private room adds an account that has left it, which `Join` would refuse.
     Readd(Name),
     /// `leave`: removes the named account, or the requesting one if there is no name.
     Leave(Option<Name>),
@@ -131,17 +128,17 @@ pub struct ConversationEvent {
 tokens! {
     /// The kind of an event, as the `what` field of an `event` line names it.
     EventKind {
-        /// The event's `by` joined the room, or added the account in `value` to it.
+        /// `by` joined, or added `value`.
         Joined = "joined",
-        /// The event's `by` left the room.
+        /// `by` left.
         Left = "left",
-        /// The event's `by` removed the account in `value` from the room.
+        /// `by` removed `value`.
         Removed = "removed",
-        /// The room's topic was changed to the event's `value`.
+        /// `value` is the topic.
         Topic = "topic",
-        /// The room was opened or closed to anybody who wants to join. The event's `value` is `open` or `closed`.
+        /// The room became public or private. `value` is `open` or `closed`.
         Access = "access",
-        /// The room has a new owner, whose name is the event's `value`.
+        /// `value` is the new owner.
         Owner = "owner",
         /// Messages were erased. `value` lists their ids.
         Erased = "erased",
@@ -164,7 +161,7 @@ tokens! {
         Reacted = "reacted",
         /// A reaction was taken back. `value` is the message's id, the reaction, and the number of accounts that still use it.
         Unreacted = "unreacted",
-        /// The notification level has changed. The event's `value` says which of the chat's messages alert the account.
+        /// `value` says which messages of the chat alert the account from now on.
         Notify = "notify",
         /// `by` changed the room's rotation, overrides or other on-call settings.
         OnCall = "oncall",

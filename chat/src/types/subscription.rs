@@ -28,7 +28,7 @@ pub struct Subscription {
     pub id: SubscriptionId,
     /// The account that gets the notifications.
     pub account: AccountId,
-    /// The hash of the login token to which the subscription belongs. The subscription is removed with that token.
+    /// The hash of the ticket to which the subscription belongs. The subscription is removed with that ticket.
     pub ticket: TicketHash,
     /// The browser's endpoint and keys.
     pub device: Device,
@@ -89,7 +89,7 @@ impl Device {
     }
 }
 
-/// The host, port and path of the URL to which the notifications of a Web Push subscription are sent.
+/// The parts of the URL of a subscription.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Endpoint<'a> {
     /// The host name or address in lower case. An IPv6 address includes its brackets.

@@ -96,8 +96,7 @@ pub(crate) fn terms(text: &str) -> Vec<String> {
     terms
 }
 
-/// Calls `visit` with each word of `text`, normalized for full-text search. `buffer` is working space, so that a call
-/// need not allocate.
+/// Visits the words of a text, as `find` compares them. `buffer` is working space, so that a call need not allocate.
 pub fn each_term(text: &str, buffer: &mut String, mut visit: impl FnMut(&str)) {
     buffer.clear();
     if text.is_ascii() {

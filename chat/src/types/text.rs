@@ -47,7 +47,7 @@ impl Text {
         Self(stored.into())
     }
 
-    /// Returns the message text as a string slice.
+    /// The text.
     #[inline]
     pub fn as_str(&self) -> &str {
         &self.0

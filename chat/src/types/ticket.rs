@@ -1,4 +1,4 @@
-//! The hashes of tickets. A ticket replaces a password, so that no client has to store one
+//! The hashes of tickets. A *ticket* is a login token that replaces a password, so that no client has to store one
 //! ([`crate::Password::ticket`]).
 //!
 //! The state contains only the SHA-256 of each, so a copy of the state reveals no ticket. A ticket has 128 random bits.
@@ -8,7 +8,7 @@ use std::fmt;
 
 use crate::grammar::hex;
 
-/// The prefix of every ticket (login token). No password may begin with it.
+/// The prefix of every ticket. No password may begin with it.
 pub const TICKET_PREFIX: &str = "ticket-";
 
 /// The SHA-256 of a ticket: a random token with which a client can log in instead of the password.

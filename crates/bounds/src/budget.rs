@@ -20,9 +20,7 @@ impl TurnBudget {
         Self { left: Self::BYTES }
     }
 
-    /// Counts one step of work (a read, a write, a command or a line) that has handled `bytes` bytes against the amount
-    /// that a connection may do in one poll of its task, before it must yield. A small step counts as `STEP_BYTES_MIN`
-    /// bytes.
+    /// Subtracts one step (a read, a write, a command or a line) that has handled `bytes` bytes. It counts as at least `STEP_BYTES_MIN`.
     #[inline]
     pub fn spend(&mut self, bytes: usize) {
         self.left = self.left.saturating_sub(bytes.max(Self::STEP_BYTES_MIN));

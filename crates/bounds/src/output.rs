@@ -34,8 +34,7 @@ impl OutputBuffer {
         Self::with_limit(Self::BYTES_MAX)
     }
 
-    /// Creates an empty buffer that holds at most `limit` unsent bytes, for a protocol whose maximum line length is
-    /// configurable.
+    /// Creates an empty buffer with another limit, for a protocol whose longest line is configured.
     pub fn with_limit(limit: usize) -> Self {
         Self { unsent: BytesMut::new(), allocated: 0, written: 0, limit }
     }
@@ -111,9 +110,8 @@ impl OutputBuffer {
         Ok(())
     }
 
-    /// Adds lines to the connection's unsent output as [`Self::append`] does, but the longest line in the buffer does
-    /// not count towards the buffer's size limit. That lets a stored chat message through which exceeds the present
-    /// limit on line length, because that limit was lowered after the message was sent.
+    /// Adds lines as [`Self::append`] does, but the longest line in the buffer does not count towards the limit. A stored message can
+    /// exceed the present limit on line length, if that was lowered after it was sent.
     ///
     /// # Errors
     /// The other lines exceed the limit.

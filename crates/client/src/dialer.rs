@@ -98,7 +98,7 @@ pub(crate) enum LinkState {
 
 /// The result of waiting for network activity with `LinkState::next`.
 pub(crate) enum WireEvent {
-    /// An attempt to connect to the replica at this position in the list of servers has ended.
+    /// An attempt to connect to this replica has ended.
     Dialed(usize, io::Result<LineStream>),
     /// The open connection has read or written, or has failed.
     Advanced(io::Result<()>),

@@ -18,10 +18,9 @@ pub struct ClientExtras {
 }
 
 impl ClientExtras {
-    /// For a gateway, makes the client tell the server that it acts for a user at the address `from`, who has connected
-    /// to the gateway at `to`. Each connection begins with a PROXY protocol header, so limits and wrong passwords count
-    /// for that user's address. A replica that does not list this machine among its trusted proxies (the setting
-    /// `web.proxies`) still serves the client, after a `PROXY_REFUSED` warning.
+    /// Makes the client tell the server that it acts for a user at the address `from`, who has connected to a gateway at `to`. Each
+    /// connection begins with a PROXY protocol header, so limits and wrong passwords count for that user's address. A replica that does not
+    /// list this machine in `web.proxies` still serves the client, after a `PROXY_REFUSED` warning.
     #[must_use]
     pub fn on_behalf_of(mut self, from: SocketAddr, to: SocketAddr) -> Self {
         let long = |ip| if let IpAddr::V4(short) = ip { short.to_ipv6_mapped().into() } else { ip };
@@ -40,32 +39,30 @@ impl ClientExtras {
         self
     }
 
-    /// Lets the program tell the metadata of old messages, such as edits and reactions, from live changes. The metadata
-    /// of the messages that a `history`, `pins` or `find` (search) request returns is then part of the reply, in
-    /// [`Reply::known`](super::Reply::known). It is not reported as a live [`Event::Happened`](super::Event::Happened),
-    /// and neither are old reactions and pins of messages that the client fetches by itself. This also turns on
-    /// [`ClientExtras::incident_events_with_replies`], which does the same for the events of on-call incidents.
+    /// Lets the program tell the metadata of old messages, such as edits and reactions, from live changes. The metadata of the messages
+    /// that a `history`, `pins` or `find` returns is then part of the reply, in [`Reply::known`](super::Reply::known). It is not reported
+    /// as a live [`Event::Happened`](super::Event::Happened), and neither are old reactions and pins of messages that the client fetches by
+    /// itself. This also turns on [`ClientExtras::incident_events_with_replies`], which does the same for the events of incidents.
     #[must_use]
     pub fn known_with_replies(mut self) -> Self {
         self.keeps_known = true;
         self.incident_events_with_replies()
     }
 
-    /// Keeps an old on-call page from being reported like a new one. The past events (such as paged or resolved) of the
-    /// incidents that a `history` or `find` (search) request returns are then part of the reply, in
-    /// [`Reply::known`](super::Reply::known). For an incident that was triggered while the client was disconnected, it
-    /// reports only the first event, the newest `page_result`, and the newest other event. With the memory limits of
-    /// [`ClientExtras::bounded_in_bytes`], replies also have only those.
+    /// Keeps an old page from being reported like a new one. The past events of the incidents that a `history` or `find` returns are then
+    /// part of the reply, in [`Reply::known`](super::Reply::known). For an incident that was triggered while the client was disconnected,
+    /// it reports only the first event, the newest `page_result`, and the newest other event. With [`ClientExtras::bounded_in_bytes`],
+    /// replies also have only those.
     #[must_use]
     pub fn incident_events_with_replies(mut self) -> Self {
         self.keeps_incident_events = true;
         self
     }
 
-    /// Makes the client give up on a request that the cluster cannot serve until all replicas run a newer release,
-    /// because such a request holds up all later ones. Use it for interactive clients. After about a second, each
-    /// further attempt is reported as an [`Event::Note`](super::Event::Note) with the code `UPGRADING`. After five to
-    /// ten seconds, the request ends with the server's `retry` (try again later) line as its reply.
+    /// Makes the client give up on a request that the cluster cannot serve until all replicas run a newer release, because such a request
+    /// holds up all later ones. Use it for interactive clients. After about a second, each further attempt is reported as an
+    /// [`Event::Note`](super::Event::Note) with the code `UPGRADING`. After five to ten seconds, the request ends with its `retry` line as
+    /// its reply.
     #[must_use]
     pub fn giving_up_on_upgrades(mut self) -> Self {
         self.gives_up_on_upgrades = true;
@@ -81,10 +78,9 @@ impl ClientExtras {
         self
     }
 
-    /// Limits the memory of the client's queues, for a program with thousands of clients. The queue of events for the
-    /// program holds at most 6 KiB plus one event, and the client fetches missed messages in pages of about 24 KiB. The
-    /// list of the account's chats ([`Event::Chats`](super::Event::Chats)) is not reported after a login. To limit the
-    /// size of replies, too, use [`Client::submit_truncated`](super::Client::submit_truncated).
+    /// Limits the memory of the client's queues, for a program with thousands of clients. The queue of events for the program holds at most
+    /// 6 KiB plus one event, and the client fetches missed messages in pages of about 24 KiB. [`Event::Chats`](super::Event::Chats) is not
+    /// reported after a login. To limit the size of replies, too, use [`Client::submit_truncated`](super::Client::submit_truncated).
     #[must_use]
     pub fn bounded_in_bytes(mut self) -> Self {
         self.is_bounded = true;

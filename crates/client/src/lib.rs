@@ -112,8 +112,7 @@ pub enum Event {
     Happened(ChatEvent),
     /// The account's rooms and conversations, the newest first. It is reported after each login.
     Chats(Vec<Chat>),
-    /// The reply to a [`Client::submit`]. Replies come in the order of the requests. The messages that a `deliver`
-    /// request fetches come before its reply, as separate events.
+    /// The reply to a [`Client::submit`], in the order of the requests. The messages of a `deliver` come before it.
     Reply(Reply),
     /// Information that the replica sends unasked, in a `note` line, such as a warning that it has lost its quorum.
     Note(Remark),
@@ -146,8 +145,7 @@ pub enum Event {
     Ended(End),
 }
 
-/// Why a chat client has stopped for good: the program closed it or sent `quit`, or no replica could be reached in
-/// time.
+/// Why a client has stopped for good.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
     /// The program called [`Client::close`].
@@ -171,8 +169,7 @@ pub struct Client {
     abort: Arc<Notify>,
 }
 
-/// The stream from which a program reads what its chat client reports: incoming messages, replies, and changes of the
-/// connection. If it is dropped, incoming messages are not acknowledged, so the server keeps them as undelivered.
+/// The stream of a client's events. If it is dropped, incoming messages are not acknowledged, and stay undelivered.
 #[derive(Debug)]
 pub struct Events {
     events: mpsc::Receiver<Event>,
@@ -234,10 +231,8 @@ impl Client {
         self.calls.send(ClientCall::Fetch).await.map_err(|_| RequestError::Ended)
     }
 
-    /// Stops fetching the messages that were waiting at the login, which [`Client::fetch_undelivered`] has started.
-    /// Messages that the program has not acknowledged yet stay undelivered on the server, whatever it acknowledges
-    /// later. To achieve that, the client logs out and in again, and reports that it is logged in with an
-    /// [`Event::LoginKept`]. Do not fetch again afterwards.
+    /// Stops [`Client::fetch_undelivered`]. Messages that are not acknowledged yet stay undelivered, whatever the program acknowledges
+    /// later. The client logs out and in again for that, which ends with an [`Event::LoginKept`]. Do not fetch again afterwards.
     pub async fn leave_undelivered(&self) -> Result<(), RequestError> {
         self.calls.send(ClientCall::LeaveUndelivered).await.map_err(|_| RequestError::Ended)
     }
@@ -261,9 +256,8 @@ impl Client {
         self.call(line.as_ref(), None, KeptData::First { bytes_max }).await
     }
 
-    /// Sends a `history` or a `find` (search) request like [`Client::submit`], so that its reply arrives as an event,
-    /// but keeps less of the reply. Its messages have empty texts, and their metadata, such as edits and reactions
-    /// ([`Reply::known`]), is left out.
+    /// Sends a `history` or a `find` like [`Client::submit`], but the messages of the reply have empty texts, and [`Reply::known`] is
+    /// empty.
     pub async fn submit_without_texts(&self, line: impl AsRef<[u8]>) -> Result<(), RequestError> {
         self.call(line.as_ref(), None, KeptData::WithoutTexts).await
     }
@@ -339,8 +333,8 @@ impl Client {
         self.final_line(format!("read|{chat}|{id}")).await
     }
 
-    /// Shuts the client down once every earlier request is answered, and the server has been told that the messages
-    /// which the program has read are delivered. Keep reading the client's events until the last one, [`Event::Ended`].
+    /// Shuts the client down once every earlier request is answered, and every message that was read is acknowledged. Keep reading the
+    /// events until the last one, [`Event::Ended`].
     pub async fn close(&self) {
         // The client may have ended already.
         let _ = self.calls.send(ClientCall::Close).await;
@@ -368,8 +362,7 @@ fn account_line(op: &str, name: &str, password: Option<&str>) -> String {
 }
 
 impl Events {
-    /// Waits for the client's next event, and returns `None` after the last one, [`Event::Ended`]. Calling it
-    /// acknowledges all chat messages that it returned earlier, so the server marks the direct ones as delivered.
+    /// Waits for the next event, and returns `None` after [`Event::Ended`]. Calling it acknowledges all messages that it returned earlier.
     /// Cancel-safe.
     pub async fn next(&mut self) -> Option<Event> {
         self.acknowledge(self.given);

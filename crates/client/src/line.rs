@@ -13,7 +13,7 @@ pub(crate) struct ReplicaHello {
     pub(crate) cluster_id: String,
 }
 
-/// A chat message, whether it has just arrived or was fetched with `deliver` or `history`. `Display` prints its protocol line.
+/// A message, whether it has just arrived or was fetched with `deliver` or `history`. `Display` prints its protocol line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
     /// The message's id, which is unique in the cluster and ascends within the history of an account or a room.

@@ -100,8 +100,8 @@ pub(crate) struct Inbox {
 }
 
 impl Inbox {
-    /// Starts a new era, which is a period with one connection and one account (`owner`). Call it when either changes,
-    /// because the messages of an earlier era cannot be acknowledged any more.
+    /// Starts a new *era*, a period with one connection and one account. Call it when either changes, because the messages of an earlier
+    /// era cannot be acknowledged any more.
     pub(crate) fn new_era(&mut self, owner: &str) {
         self.era += 1;
         self.ack = None;
@@ -168,7 +168,7 @@ impl Inbox {
         self.handed.is_empty()
     }
 
-    /// Returns whether there is nothing to fetch, and nothing to acknowledge for the current connection and account.
+    /// Returns whether there is nothing to fetch, and nothing to acknowledge in this era.
     pub(crate) fn is_quiescent(&self) -> bool {
         self.catch_up == CatchUp::Done && self.is_clear()
     }
@@ -191,8 +191,7 @@ impl Inbox {
         }
     }
 
-    /// Records that the pending `ack` was refused. With `for_good`, nothing more can be acknowledged until the
-    /// connection or the account changes.
+    /// Records that the pending `ack` was refused. With `for_good`, nothing more can be acknowledged in this era.
     pub(crate) fn ack_failed(&mut self, for_good: bool) {
         self.ack = None;
         if for_good {
@@ -200,8 +199,7 @@ impl Inbox {
         }
     }
 
-    /// Returns whether all messages received with the current connection and account are acknowledged. The next page of
-    /// undelivered messages then begins after them.
+    /// Returns whether all messages of this era are acknowledged. The next page then begins after them.
     pub(crate) fn is_clear(&self) -> bool {
         self.ack.is_none() && !self.handed.values().any(|handed| handed.era == self.era)
     }
@@ -236,8 +234,8 @@ impl Inbox {
         page
     }
 
-    /// Forgets the account's messages that came only on earlier connections or logins. Call it once the replica has
-    /// resent all undelivered messages: the `ack` for the others must have taken effect, although its reply was lost.
+    /// Forgets the account's messages from earlier eras, once all undelivered ones were sent again in this era. Their `ack` must have taken
+    /// effect, although its reply was lost.
     pub(crate) fn forget_marked(&mut self) {
         let era = self.era;
         let owner = Arc::clone(&self.owner);

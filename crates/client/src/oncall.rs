@@ -25,8 +25,7 @@ pub struct Incident {
     pub text: String,
 }
 
-/// The result of a successful `trigger` request, which opens an on-call incident to page someone: the incident's id,
-/// and whether it is new or was already open.
+/// The result of a successful `trigger`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Triggered {
@@ -55,7 +54,7 @@ impl Incident {
 }
 
 impl Reply {
-    /// Returns the unresolved on-call incidents that this reply lists, if it answers an `incidents` request.
+    /// Returns the incidents in the reply to an `incidents`.
     pub fn incidents(&self) -> impl Iterator<Item = Incident> {
         self.data.iter().filter_map(|line| Incident::parse(line))
     }
@@ -74,8 +73,7 @@ impl ChatEvent {
 }
 
 impl FinalLine {
-    /// If this line reports the success of a `trigger` request, which opens an on-call incident, returns the incident's
-    /// id and whether it is new. Returns `None` for any other line.
+    /// Returns the result of an `ok|trigger` line, or `None` for any other line.
     pub fn triggered(&self) -> Option<Triggered> {
         let OkLine::Trigger { id, result, time } = self.ok_line()? else { return None };
         Some(Triggered { id, is_new: result == TriggerResult::New.into(), time })
@@ -185,20 +183,17 @@ impl Client {
         self.change_checked(trigger_line(room, account, dedup, text)).await
     }
 
-    /// Acknowledges an incident, which stops it from paging for `duration`, such as `2h`, or else for the room's
-    /// `ack_timeout`.
+    /// Acknowledges an incident, which stops its pages for `duration`, such as `2h`, or else for the room's `ack_timeout`.
     pub async fn acknowledge(&self, incident: MessageId, duration: Option<&str>) -> Result<FinalLine, RequestError> {
         self.change_checked(with_duration(Ok(format!("acknowledge|{incident}")), duration)).await
     }
 
-    /// Acknowledges an on-call incident, which pauses its paging. The incident is the one that this account has
-    /// triggered in `room` with the deduplication key `dedup`, its own name for the problem.
+    /// Acknowledges the incident that this account has triggered in a room with the key `dedup`.
     pub async fn acknowledge_by_dedup(&self, room: &str, dedup: &str) -> Result<FinalLine, RequestError> {
         self.change_checked(dedup_line("acknowledge", room, dedup)).await
     }
 
-    /// Acknowledges all on-call incidents of a room that are neither acknowledged nor resolved, which pauses their
-    /// paging. [`FinalLine::incidents_matched`] returns their number.
+    /// Acknowledges all triggered incidents of a room. [`FinalLine::incidents_matched`] returns their number.
     pub async fn acknowledge_all(&self, room: &str) -> Result<FinalLine, RequestError> {
         self.change_checked(room_line("acknowledge", room)).await
     }
@@ -231,8 +226,7 @@ impl Client {
         if matches!(reply.final_line.verdict(), Verdict::Err(_)) { self.incidents(room).await } else { Ok(reply) }
     }
 
-    /// Asks who is on call in a room. The lines of [`Reply::data`] give its rotation (the accounts that take turns),
-    /// its overrides (temporary on-call assignments), and the order in which an incident would page accounts now.
+    /// Requests a room's rotation, its overrides and its present on-call order, which are the lines of [`Reply::data`].
     pub async fn oncall(&self, room: &str) -> Result<Reply, RequestError> {
         self.request_checked(room_line("oncall", room)).await
     }
@@ -251,7 +245,7 @@ impl Client {
         self.change_checked(line).await
     }
 
-    /// Removes all overrides (temporary on-call assignments) of an account in a room.
+    /// Removes all overrides of an account in a room.
     pub async fn remove_overrides(&self, room: &str, account: &str) -> Result<FinalLine, RequestError> {
         self.change_checked(override_line(room, account)).await
     }
@@ -278,7 +272,7 @@ impl Client {
         self.change_checked(heartbeat_line(room, job).map(|line| format!("{line}|0"))).await
     }
 
-    /// Lists the scheduled jobs that a room monitors by their heartbeats, which are the lines of [`Reply::data`].
+    /// Lists the heartbeats of a room, which are the lines of [`Reply::data`].
     pub async fn heartbeats(&self, room: &str) -> Result<Reply, RequestError> {
         self.request_checked(room_line("heartbeat", room)).await
     }

@@ -27,12 +27,12 @@ pub enum Fetch {
 /// a login token that the server issues. Using one spares the replica a password check, which takes 25 ms.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Remember {
-    /// Keeps only the password. This suits a short-lived client, because an account has at most 20 login tokens.
+    /// Keeps only the password. This suits a short-lived client, because an account has at most 20 tickets.
     Password,
-    /// Keeps a login token, and the password in case the token is revoked.
+    /// Keeps a ticket, and the password in case the ticket is revoked.
     #[default]
     Both,
-    /// Keeps only a login token, and drops the password as soon as there is one.
+    /// Keeps only a ticket, and drops the password as soon as there is one.
     Ticket,
 }
 

@@ -10,7 +10,7 @@ use crate::Event;
 /// The link stops reading from the replica while this many bytes of events wait.
 const QUEUED_BYTES_MAX: usize = 6 * 1024;
 
-/// Counts the bytes of the events that the client's background task has queued and the program has not read yet.
+/// Counts the bytes of the events that the link has queued and the program has not read yet.
 #[derive(Debug, Default)]
 pub(crate) struct QueuedBytes {
     bytes: AtomicUsize,
@@ -19,7 +19,7 @@ pub(crate) struct QueuedBytes {
     has_room: Notify,
 }
 
-/// The handle to [`QueuedBytes`] on the side of the program, which reads the events.
+/// The program's side of [`QueuedBytes`].
 #[derive(Debug)]
 pub(crate) struct QueueReader(pub(crate) Arc<QueuedBytes>);
 

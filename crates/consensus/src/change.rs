@@ -27,7 +27,7 @@ pub enum ChangeVerdict {
     Refused(ChangeRefusal),
 }
 
-/// The reason why a membership change, or an operator's request to found (create) the cluster, is refused.
+/// The reason why a membership change, or an operator's request to found the cluster, is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeRefusal {
     /// Another change is not committed yet.
@@ -38,7 +38,7 @@ pub enum ChangeRefusal {
     AddressInUse(ReplicaId),
     /// The replica does not answer at the address that it has moved to.
     NotFoundAt(ReplicaId),
-    /// The replica's incarnation (its present data directory) was removed from the cluster.
+    /// The replica's incarnation was removed from the cluster.
     Removed,
     /// No member has this id.
     Unknown(ReplicaId),
@@ -46,8 +46,7 @@ pub enum ChangeRefusal {
     NoAddress(ReplicaId),
     /// The request to create the cluster is refused because the cluster already exists.
     Founded,
-    /// The request to create the cluster is refused because its first log entry (the founding record) already exists, and is waiting for
-    /// its members to copy it.
+    /// The founding record already exists, and is waiting for its members to copy it.
     FoundingInProgress,
     /// The request to create the cluster is refused because the named replica belongs, or once belonged, to a cluster.
     NotBlank(ReplicaId),

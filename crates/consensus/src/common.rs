@@ -33,9 +33,9 @@ pub(crate) struct CommonState {
     /// The index up to which this log is known to match the current leader's: the end of the last accepted append.
     pub(crate) verified: Index,
     pub(crate) founding: Founder,
-    /// The peers that are connected, each with what it has reported about itself.
+    /// The linked peers.
     pub(crate) peers: Peers,
-    /// The newest known process of each peer, per data directory.
+    /// The newest known run of each peer's incarnation.
     pub(crate) runs: BTreeMap<Member, Run>,
     /// The configured addresses of the replicas. They apply until the log contains addresses.
     pub(crate) addresses: Vec<Address>,
@@ -104,7 +104,7 @@ impl CommonState {
         }
     }
 
-    /// Returns the replicas that the creation of a new cluster is still waiting for, each with the reason.
+    /// The replicas that the founding of the cluster waits for.
     pub(crate) fn awaited_founders(&self) -> Vec<(ReplicaId, FoundingObstacle)> {
         self.founding.awaited(&self.peers)
     }
@@ -116,8 +116,7 @@ impl CommonState {
 
     // --- sending ----------------------------------------------------------------------------------------------
 
-    /// Sends a frame, or defers it while a change to the term and vote (in `primary-backup` mode, to the views) is not
-    /// durable yet.
+    /// Sends a frame, but not before term and vote, or the views, are durable.
     pub(crate) fn send_frame(&mut self, to: ReplicaId, frame: Frame) {
         if self.is_hard_state_pending() {
             self.deferred.push((to, frame));
@@ -133,13 +132,12 @@ impl CommonState {
         }
     }
 
-    /// Returns whether a change to the term and vote (in `primary-backup` mode, to the views) is not durable yet.
+    /// Returns whether a change to term and vote, or to the views, is not durable yet.
     pub(crate) fn is_hard_state_pending(&self) -> bool {
         self.batch.writes_hard_state() || !self.tickets.hard_state_is_durable()
     }
 
-    /// Sends the frames that waited for the term and vote (in `primary-backup` mode, the views) to become durable.
-    /// Returns `false` if they must still wait.
+    /// Releases the frames that waited for term and vote, or the views, to become durable. Returns `false` if they must still wait.
     pub(crate) fn flush_deferred(&mut self) -> bool {
         let may = !self.is_hard_state_pending();
         if may {
@@ -148,7 +146,7 @@ impl CommonState {
         may
     }
 
-    /// Outputs this replica's role, leader and term, if they have changed since they were last reported.
+    /// Announces role, leader and term, if they changed.
     pub(crate) fn announce(&mut self, status: NodeStatus) {
         if self.announced != Some(status) {
             self.announced = Some(status);
@@ -217,8 +215,7 @@ impl CommonState {
         }
     }
 
-    /// Drops old entries from the in-memory tail of the log, provided that they are durable and were handed to the
-    /// state machine.
+    /// Drops old entries from the window, provided that they are durable and were handed to the state.
     pub(crate) fn trim(&mut self) {
         let unneeded = self.applying.handed.min(self.tickets.durable().index());
         self.log.trim(unneeded, limits::WINDOW_BYTES);
@@ -227,8 +224,7 @@ impl CommonState {
 
     // --- links -----------------------------------------------------------------------------------------------
 
-    /// Records a new link to a peer that was not refused, and tells the peer how far the creation of the cluster has
-    /// come.
+    /// Records a new link to a peer that was not refused, and tells the peer how far the founding is.
     pub(crate) fn link_up(&mut self, peer: Introduction) {
         let id = peer.member.id;
         let member = peer.member;
@@ -251,10 +247,9 @@ impl CommonState {
         self.peers.get(&from.id).filter(|peer| peer.member == from && !self.is_foreign_peer(peer))
     }
 
-    /// Returns whether a connected peer belongs to another cluster. Links between two clusters are refused, but a link
-    /// that came up while this replica had no data remains after it has joined a cluster. Without this check:
-    ///   1. replica 3 has no data, and is linked to 1, whose cluster was created again, and to 2, of the earlier
-    ///      cluster;
+    /// Returns whether a linked peer belongs to another cluster. Links between two clusters are refused, but a link that came up while this
+    /// replica was blank remains after it has joined a cluster. Without this check:
+    ///   1. replica 3 is blank, and is linked to 1, whose cluster was founded again, and to 2, of the earlier cluster;
     ///   2. 1 sends 3 its log; 3 acknowledges it, and becomes a voter;
     ///   3. 2 leads what is left of the old cluster, in a higher term: 3 would drop what it has acknowledged to 1.
     pub(crate) fn is_foreign_peer(&self, peer: &Introduction) -> bool {

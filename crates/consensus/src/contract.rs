@@ -38,7 +38,7 @@ pub enum Input {
     /// Requests a membership change. [`Output::ChangeAnswered`] answers with the same number. If the leader or the link to it changes, the
     /// answer may never come, and the caller must repeat the request with the same number.
     Change(u64, MemberChange),
-    /// An operator asks to found (create) the cluster with the connected replicas, without waiting for the missing ones. Ignored if
+    /// An operator asks to found the cluster with the connected replicas, without waiting for the missing ones. Ignored if
     /// [`super::Node::may_found`] refuses it.
     Found,
     /// The log's storage has made the batch of writes with this sequence number durable, and all earlier batches.
@@ -67,8 +67,7 @@ pub enum Input {
     Dead(Member, Run),
 }
 
-/// Says for whom the consensus node wants log entries read from disk, because they are no longer in memory: a follower
-/// that is far behind, or this replica's own state machine.
+/// The recipient of entries that must be read from disk because they are not in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Reader {
     /// A follower that is far behind.

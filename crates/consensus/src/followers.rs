@@ -18,8 +18,7 @@ use super::types::{Entry, Index, Member, ReplicaId, Round, Run, Term};
 pub(crate) enum CommitQuorum {
     /// A majority of the voters in the log's newest membership.
     Majority,
-    /// Every member of the view (the agreed set of running replicas in `primary-backup` mode), in exactly the process
-    /// that the view names.
+    /// Every member of the view, in exactly the run that the view names.
     All(Vec<(Member, Run)>),
 }
 
@@ -48,21 +47,18 @@ impl Followers {
         self.progress.insert(peer.member.id, Progress::new(peer.member, peer.run, last));
     }
 
-    /// Forgets a peer whose link is down, and its pending reads, because the peer may reuse their numbers after a
-    /// restart.
+    /// Forgets a peer whose link is down, and its pending reads, because a new run of it may reuse their numbers.
     pub(crate) fn on_link_down(&mut self, id: ReplicaId) {
         self.progress.remove(&id);
         self.rounds.on_link_down(id);
     }
 
-    /// Returns the replication progress of `member`, or `None` if that replica is not tracked with exactly that data
-    /// directory.
+    /// Returns the progress of `member`, or `None` if that exact incarnation is not tracked.
     pub(crate) fn of(&self, member: Member) -> Option<&Progress> {
         self.progress.get(&member.id).filter(|p| p.member == member)
     }
 
-    /// Returns the replication progress of `member` mutably, or `None` if that replica is not tracked with exactly that
-    /// data directory.
+    /// Returns the progress of `member` mutably, or `None` if that exact incarnation is not tracked.
     pub(crate) fn of_mut(&mut self, member: Member) -> Option<&mut Progress> {
         self.progress.get_mut(&member.id).filter(|p| p.member == member)
     }

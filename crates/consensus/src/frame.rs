@@ -151,7 +151,7 @@ pub enum Frame {
         /// How far the follower has received this leader's log, durable or not: shows the leader whether it makes progress.
         received: Index,
     },
-    /// Offers a replica without data the log entry that creates the cluster (the founding record), for it to copy.
+    /// Offers a blank replica the founding record to copy.
     Found(Founding),
     /// Reports how far the creation of the cluster has come on the sender, after that has changed or a link has come up.
     FoundingStatus {
@@ -160,6 +160,6 @@ pub enum Frame {
         /// How far the creation of the cluster has come on the sender, as stored on its disk.
         state: FoundingState,
     },
-    /// A message about views, the sets of replicas that must all store an entry. Only the `primary-backup` mode uses it.
+    /// A message about views. Only the `primary-backup` mode uses it.
     View(ViewFrame),
 }

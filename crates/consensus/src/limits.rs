@@ -2,10 +2,9 @@
 
 /// The size in bytes of the log's tail that is kept in memory (the *window*), for followers that are only slightly behind.
 pub const WINDOW_BYTES: usize = 8 << 20;
-/// A replica keeps the newest log entries in memory, for followers that are slightly behind. Once the oldest of them
-/// has this age, in milliseconds, they are cut down to [`OLD_WINDOW_BYTES`], because a follower that still needs it is
-/// not close behind. The age compares the entry's timestamp with this replica's clock. If the clocks differ, more or
-/// fewer entries stay in memory, and nothing else changes.
+/// Once the oldest entry in the log's in-memory tail has this age, in milliseconds, the tail shrinks to [`OLD_WINDOW_BYTES`]: a follower
+/// that still needs it is not close behind. The age compares the clock that stamped the entry with this replica's. If they differ, the tail
+/// is shorter or longer, and nothing else changes.
 pub const WINDOW_AGE_MS: u64 = 250;
 /// The size in bytes to which the in-memory tail of the log shrinks once its entries are older than [`WINDOW_AGE_MS`].
 pub const OLD_WINDOW_BYTES: usize = 1 << 20;
@@ -15,8 +14,8 @@ pub const APPEND_BYTES_MAX: usize = 1 << 20;
 pub const INFLIGHT_BYTES_MAX: usize = 4 << 20;
 /// The number of bytes that may be in flight to a follower that has acknowledged nothing recently.
 pub const INFLIGHT_BYTES_MIN: usize = 256 << 10;
-/// For flow control, the leader may have more unacknowledged bytes in flight to a follower the more that follower has
-/// acknowledged in the current and the previous period. This is the length of such a period, in heartbeats.
+/// The length, in heartbeats, of the periods in which a follower's acknowledged bytes are counted. Those bytes raise the limit on the bytes
+/// in flight to that follower for one or two periods.
 pub const WINDOW_PERIOD_HEARTBEATS: u32 = 20;
 /// The maximum number of unacknowledged appends to one follower.
 pub const INFLIGHT_APPENDS_MAX: usize = 128;
@@ -26,8 +25,7 @@ pub const APPLY_BATCH_BYTES: usize = 1 << 20;
 pub const APPLYING_BYTES_MAX: usize = 4 << 20;
 /// A follower is sent an empty append after this many heartbeat replies in a row show that it has received nothing new.
 pub const HEARTBEATS_WITHOUT_PROGRESS_MAX: u32 = 3;
-/// Before the leader removes a voter, it checks that a majority of the remaining voters is alive. A voter counts as
-/// alive only if it has left at most this many heartbeats in a row unanswered.
+/// When a voter is to be removed, another voter counts as alive only if it has missed at most this many heartbeats in a row.
 pub const HEARTBEATS_UNANSWERED_MAX: u32 = 3;
 /// A learner counts as caught up when it lacks at most this many entries of the leader's log.
 pub const LEARNER_LAG_MAX: u64 = 1_000;

@@ -46,7 +46,7 @@ impl Core {
         }
     }
 
-    /// Passes one event to the node. `clock` is the wall-clock time in Unix milliseconds; see [`crate::Node::step`].
+    /// Passes one input to the core; see [`crate::Node::step`].
     #[inline]
     pub fn step(&mut self, clock: u64, input: Input) {
         either!(self, node => node.step(clock, input));
@@ -78,7 +78,7 @@ impl Core {
         either!(self, node => node.followers())
     }
 
-    /// Returns this replica's id and incarnation (the random id of its data directory).
+    /// Returns this replica's id and incarnation.
     #[inline]
     pub fn me(&self) -> Member {
         self.common().me
@@ -131,7 +131,7 @@ impl Core {
         !self.common().tickets.is_idle()
     }
 
-    /// Returns the replicas that the creation of a new cluster is still waiting for, each with the reason.
+    /// The replicas that the founding of the cluster waits for.
     pub fn awaited_founders(&self) -> Vec<(ReplicaId, FoundingObstacle)> {
         self.common().awaited_founders()
     }
@@ -147,25 +147,22 @@ impl Core {
         self.followers()?.progress.get(&id).map(|p| p.matched)
     }
 
-    /// Returns whether this replica leads and has a linearizable read that waits for followers to answer a round of
-    /// heartbeats, which confirms that it is still the leader.
+    /// Whether a read waits for the answers to a round of heartbeats.
     #[inline]
     pub fn awaits_heartbeat_round(&self) -> bool {
         self.followers().is_some_and(|followers| followers.rounds.are_awaited())
     }
 
-    /// Returns the id that a message, an account or anything else gets if the log entry at `index` creates it. That is
-    /// the index itself, with the entry's term in the high bits in `primary-backup` mode. No earlier entry has a higher
-    /// id.
+    /// Returns the id of whatever the entry at `index` creates: the index, with the entry's term in the high bits in `primary-backup` mode.
+    /// No earlier entry has a higher id.
     #[inline]
     pub fn id_at(&self, index: Index) -> u64 {
         let term = self.log().term_at(index).unwrap_or_default();
         self.mode().id(term, index)
     }
 
-    /// Returns whether an operator's request to create the cluster now, without waiting for the configured replicas
-    /// that are missing ([`Input::Found`]), would be accepted, or else why not. The `primary-backup` replication mode
-    /// always refuses, because its members are fixed at creation, so a missing replica could never join.
+    /// Returns the answer that [`Input::Found`] would get. The `primary-backup` mode always refuses, because its members are fixed at the
+    /// founding, so a missing replica could never join.
     pub fn may_found(&self) -> ChangeVerdict {
         self.quorum().map_or(ChangeVerdict::Refused(ChangeRefusal::FixedMembers), crate::Node::may_found)
     }
@@ -176,9 +173,8 @@ impl Core {
         self.followers().is_some_and(|followers| followers.needing_snapshot().next().is_some())
     }
 
-    /// Returns the index up to which the slowest follower's log is known to match the leader's, so that log compaction
-    /// can keep the entries that it still needs. Followers that need a snapshot do not count. Returns `None` unless
-    /// this replica is the leader in `quorum` (Raft) mode and has a follower that counts.
+    /// Returns the matched index of the slowest follower that is sent entries rather than a snapshot, so that compaction can spare what it
+    /// needs. Returns `None` unless this replica is a `quorum` leader with such a follower.
     pub fn slowest_follower_index(&self) -> Option<Index> {
         self.quorum()?.slowest_follower_index()
     }
@@ -188,9 +184,7 @@ impl Core {
         self.quorum().is_some_and(|node| node.wants(snapshot))
     }
 
-    /// Returns the replicas that count for committing an entry. In Raft mode these are the voters. In `primary-backup`
-    /// mode they are the members of the installed view: the newest set of replicas known to have all agreed to store
-    /// each entry.
+    /// Returns the replicas that count for a commit: the voters, or in `primary-backup` mode the members of the installed view.
     pub fn voters(&self) -> Vec<Member> {
         match self {
             Self::Quorum(node) => node.voters().to_vec(),
@@ -198,9 +192,8 @@ impl Core {
         }
     }
 
-    /// In `primary-backup` mode every replica of an agreed set must store each entry, so it matters whether a silent
-    /// peer has exited. Returns the peer processes that the replica's heartbeat actor should probe while they are
-    /// silent, to prove such an exit. The list is empty in `quorum` (Raft) mode.
+    /// Returns the peer processes that the heartbeat actor should probe while they are silent, to prove that they have exited. Empty in
+    /// `quorum` mode.
     pub fn watched(&self) -> Vec<(Member, Run)> {
         match self {
             Self::Quorum(_) => Vec::new(),

@@ -226,7 +226,7 @@ impl Progress {
         awaits_answer && self.stuck >= limits::HEARTBEATS_WITHOUT_PROGRESS_MAX
     }
 
-    /// Sends this follower one append request, if one is due. Returns whether there may be more to send.
+    /// Sends one append, if one is due. Returns whether there may be more to send.
     pub(super) fn send(&mut self, own: &mut CommonState, term: Term, last: Index) -> bool {
         let is_due = self.is_due(last, own.commit);
         if !is_due && !self.needs_empty_append() {

@@ -73,11 +73,9 @@ impl Rounds {
         self.newest
     }
 
-    /// Queues a linearizable read at the commit index `index`, which is `None` if the leader does not know it yet.
-    /// `confirmed` is the newest round of heartbeats that a quorum has answered.
-    ///
-    /// Returns whether a new round should begin at once, which is not the case while other reads wait for the running
-    /// round. A round that no read waits for does not delay the next one.
+    /// Queues a read at the commit index `index`, which is `None` if the leader does not know it yet. Returns whether a round should begin
+    /// at once, which is not the case while other reads wait for the running round. A round that no read waits for does not delay the next
+    /// one.
     pub fn queue(&mut self, requester: Requester, id: u64, index: Option<Index>, confirmed: Option<Round>) -> bool {
         let newest = Some(self.newest);
         let is_awaited = self.reads.back().is_some_and(|last| last.needs == newest) && confirmed != newest;
@@ -87,10 +85,9 @@ impl Rounds {
         begins
     }
 
-    /// Removes and returns the reads that may be answered because a quorum has replied to the round of heartbeats
-    /// `confirmed`. Also returns whether the next round should begin.
+    /// Removes and returns the reads that the round `confirmed` covers, and whether the next round should begin.
     ///
-    /// A read that was queued before the commit index was known gets the index `commit`, which is at least as new.
+    /// A read that was queued before the commit index was known gets `commit`, which is at least as new.
     pub fn answer(&mut self, confirmed: Option<Round>, commit: Index) -> (Vec<ConfirmedRead>, bool) {
         if self.reads.is_empty() {
             return (Vec::new(), false);

@@ -169,7 +169,7 @@ impl Address {
 pub struct Membership {
     /// The voters, sorted by id. No id appears twice, even with different data directories.
     pub voters: Vec<Member>,
-    /// The members (replica id and data directory) that were removed from the voters. They are refused for ever.
+    /// The members that were removed from the voters. They are refused for ever.
     pub removed: Vec<Member>,
     /// The members' addresses, sorted by id. Empty until the first membership change; until then the config's addresses apply.
     pub addresses: Vec<Address>,
@@ -219,13 +219,11 @@ pub struct Founding {
 }
 
 impl Founding {
-    /// The first log format (version of the log's contents) in which the log's first entry, which creates the cluster,
-    /// can state the format that the cluster starts with. Releases that know only older formats cannot read such an
-    /// entry.
+    /// The first log format in which the founding record names a format. Builds with an older format cannot read such a record.
     pub const WITH_FORMAT: Format = Format(3);
 }
 
-/// The content of a log entry. The consensus code treats a command as opaque bytes.
+/// The content of an entry. To the core a command is opaque bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Body {
     /// The no-op that opens a term. Committing it also commits the entries of earlier terms.
@@ -241,8 +239,7 @@ pub enum Body {
 }
 
 impl Body {
-    /// If this entry permits a new log format (a version of the log's contents, which newer features need) for the
-    /// entries after it, returns that format. Returns `None` for all other entries.
+    /// Returns the format that this entry allows in the rest of the log, or `None` if it allows no new one.
     #[inline]
     pub fn allows(&self) -> Option<Format> {
         match self {
@@ -298,8 +295,7 @@ pub struct HardState {
     pub vote: Option<Member>,
 }
 
-/// How far a replica has got in creating a new cluster together with its peers at their first start. It votes or leads
-/// only in the last state, `Sealed`, in which it knows that all of them have stored the cluster's first log entry.
+/// A replica's progress in founding its cluster. It votes or leads only once it is `Sealed`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum FoundingState {
     /// The replica holds no data. It cannot know whether it is new or was wiped.

@@ -13,10 +13,9 @@ pub const VIEW_NUMBER_MAX: u64 = (1 << 23) - 1;
 const INDEX_BITS: u32 = 40;
 
 impl Mode {
-    /// Returns the id of whatever the log entry at `term` and `index` creates, such as a message. Ids ascend along the
-    /// log. In `primary-backup` replication mode the high bits hold `term`, which there numbers the views (successive
-    /// sets of replicas that must all store an entry). So two entries with the same index never share an id, even if
-    /// one of them was never acknowledged, or should not have been.
+    /// Returns the id of whatever the entry at `term` and `index` creates. Ids ascend along the log. In `primary-backup` mode the high bits
+    /// hold the view number, so two entries with the same index never share an id, even if one of them was never acknowledged, or should
+    /// not have been.
     #[inline]
     pub fn id(self, term: Term, index: Index) -> u64 {
         match self {
@@ -26,7 +25,7 @@ impl Mode {
     }
 }
 
-/// The unique id of a view, the set of replicas that must all store an entry in `primary-backup` mode. Ids are ordered by number first.
+/// The unique id of a view. Ids are ordered by number first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ViewId {
     /// The view's number, which is higher than that of any view that its proposer had accepted.
@@ -38,8 +37,7 @@ pub struct ViewId {
 }
 
 impl ViewId {
-    /// In `primary-backup` mode, the id of a new cluster's initial view (set of replicas that must all store an entry).
-    /// That view precedes all others, and no replica has proposed it or leads it.
+    /// The id of the initial view of a new cluster, which precedes all others and has no proposer or leader.
     pub const NONE: Self =
         Self { number: 0, proposer: Member { id: ReplicaId(0), incarnation: Incarnation(0) }, boot: Boot(0) };
 }
@@ -68,21 +66,17 @@ pub struct View {
 }
 
 impl View {
-    /// Returns whether exactly this process (`run`) of the replica `member` is in the view, the set of replicas that
-    /// must all store an entry in `primary-backup` mode. After a restart, a replica is a different process.
+    /// Returns whether exactly this run of `member` is in the view.
     pub fn names(&self, member: Member, run: Run) -> bool {
         self.members.contains(&(member, run))
     }
 
-    /// Returns whether the replica `member` is in the view (the set of replicas that must all store an entry in
-    /// `primary-backup` mode), even if it has restarted since the view was formed.
+    /// Returns whether `member` is in the view, even if it has restarted since.
     pub fn has(&self, member: Member) -> bool {
         self.members.iter().any(|(m, _)| *m == member)
     }
 
-    /// Returns the leader of this view (a set of replicas that must all store an entry in `primary-backup` mode): the
-    /// replica that proposed it, and which process of that replica leads. It is `None` for a new cluster's initial
-    /// view.
+    /// Returns the view's proposer and its run, or `None` for the initial view of a new cluster.
     pub fn leader(&self) -> Option<(Member, Run)> {
         self.members.iter().copied().find(|(m, run)| *m == self.id.proposer && run.boot == self.id.boot)
     }
@@ -99,8 +93,8 @@ impl fmt::Display for View {
     }
 }
 
-/// A replica's persistent state in `primary-backup` mode: which views (sets of replicas that must all store an entry) it has agreed to. It
-/// must be durable before any frame that depends on it is sent.
+/// A replica's persistent state in `primary-backup` mode: which views it has agreed to. It must be durable before any frame that depends on
+/// it is sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Views {
     /// The newest view that the replica has accepted. It accepts nothing from an older view.
@@ -109,8 +103,8 @@ pub struct Views {
     pub installed: View,
 }
 
-/// A message with which replicas in `primary-backup` mode agree on a view, the set of replicas that must all store an entry. The log itself
-/// is replicated with the frames of the `quorum` mode, with the view's number as the term.
+/// A message with which replicas in `primary-backup` mode agree on a view. The log itself is replicated with the frames of the `quorum`
+/// mode, with the view's number as the term.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ViewFrame {
     /// Asks the receiver to accept this view, which the sender is to lead.

@@ -47,7 +47,7 @@ impl Cleanup {
         Ok(Self { shell })
     }
 
-    /// Registers a process to be killed when the fault-injection test ends.
+    /// Registers a process to be killed when the drill ends.
     pub fn register(&mut self, pid: u32) {
         self.send_command(&format!("born {pid}\n"));
     }

@@ -46,7 +46,7 @@ const DATA_LINES: [&str; 21] = [
     "unmatched",
 ];
 
-/// A chat message as a test client receives it from the server, in a line `msg|<id>|<from>|<to>|<time>|<text>`.
+/// A parsed line `msg|<id>|<from>|<to>|<time>|<text>`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Msg {
     /// The message's id.
@@ -102,7 +102,7 @@ impl Reply {
         }
     }
 
-    /// Parses the data lines as messages. Use it on the reply to `deliver`, the request that fetches an account's undelivered messages.
+    /// Parses the data lines as messages. Use it on the reply to `deliver`.
     ///
     /// # Errors
     /// [`DrillError::Protocol`] if a line is not a message.
@@ -215,8 +215,7 @@ impl LineClient {
         .accepted(line)
     }
 
-    /// Sends many requests without waiting for each reply, and returns the replies. Fails unless all are answered with
-    /// `ok`.
+    /// Pipelines many requests, and returns the replies. Fails unless all are answered with `ok`.
     pub fn request_all(&mut self, requests: impl IntoIterator<Item = String>) -> Result<Vec<Reply>, DrillError> {
         let requests = Vec::from_iter(requests);
         let mut replies = Vec::new();
@@ -257,7 +256,7 @@ impl LineClient {
         }
     }
 
-    /// Waits for the next chat message that the server sends unasked, in the order of arrival.
+    /// Waits for the next pushed message, in the order of arrival.
     ///
     /// # Errors
     /// As [`LineClient::reply`]; [`DrillError::Protocol`] when a reply comes instead.
@@ -275,12 +274,12 @@ impl LineClient {
         self.next_unsolicited(|client| client.events.pop_front())
     }
 
-    /// Takes the chat messages that the server has sent unasked and that have been queued so far, without waiting.
+    /// Takes the pushed messages that have been queued so far, without waiting.
     pub fn pushes_so_far(&mut self) -> Vec<Msg> {
         self.pushes.drain(..).collect()
     }
 
-    /// Takes the `event` lines (changes to rooms or read positions) that have been queued so far, without waiting.
+    /// Takes the `event` lines that have been queued so far, without waiting.
     pub fn events_so_far(&mut self) -> Vec<String> {
         self.events.drain(..).collect()
     }

@@ -10,14 +10,13 @@ use std::process::{Command, Stdio};
 
 use super::DrillError;
 
-/// The hidden option of `plainsong drill` (the fault-injection tests) that says that the process is already in its own Linux namespaces.
+/// The hidden option of `plainsong drill` that says that the process is already in its enclosure.
 pub const INSIDE: &str = "--enclosed";
 /// The purpose of the btrfs commands, for the message of a skipped drill.
 const QUOTAS: &str = "create a disk with quotas";
 
-/// Isolates a fault-injection test: replaces this process by the same program in new Linux namespaces, with the option
-/// [`INSIDE`] added so that it knows that it is isolated. Returns only if that fails. With `network`, it gets an empty
-/// network namespace, in which even the loopback is down.
+/// Replaces this process with the same program in a new enclosure, with [`INSIDE`] added to its options. Returns only if that fails. With
+/// `network`, it gets an empty network namespace, in which even the loopback is down.
 pub fn enter(network: bool) -> DrillError {
     let mut namespaces = vec!["--mount"];
     if network {
@@ -51,13 +50,13 @@ pub fn succeed(command: &mut Command) -> Result<(), String> {
     Err(format!("{name}: {}", printed.lines().next().unwrap_or("failed without a message")))
 }
 
-/// Runs a command that the test cannot do without. If it fails, returns `DrillError::Skip` with a text that says
-/// "cannot", then `what`, then the reason.
+/// Runs a command that the drill cannot do without. If it fails, returns `DrillError::Skip` with a text that says "cannot", then `what`,
+/// then the reason.
 pub(crate) fn need(what: &str, command: &mut Command) -> Result<(), DrillError> {
     succeed(command).map_err(|why| DrillError::Skip(format!("cannot {what} ({why})")))
 }
 
-/// Mounts an empty tmpfs of this size at `dir`. Call it only inside the test's private Linux namespaces.
+/// Mounts an empty tmpfs of this size at `dir`. Call it only inside the enclosure.
 ///
 /// # Errors
 /// [`DrillError::Skip`] where that is not permitted.
@@ -67,8 +66,8 @@ pub fn mount_small_disk(dir: &Path, megabytes: u64) -> Result<(), DrillError> {
     need("mount a small disk", Command::new("mount").args(["-t", "tmpfs", "-o", &size, "plainsong-drill"]).arg(dir))
 }
 
-/// Mounts a btrfs disk at `data` in the test's directory, `drill`, and creates these folders on it, each with a quota of `bytes`. Call it
-/// only inside the test's private Linux namespaces.
+/// Mounts a btrfs disk at `data` in the drill's directory, `drill`, and creates these folders on it, each with a quota of `bytes`. Call it
+/// only inside the enclosure.
 ///
 /// # Errors
 /// [`DrillError::Skip`] where that is not possible.

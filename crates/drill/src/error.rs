@@ -4,7 +4,7 @@ use std::io;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-/// Why a fault-injection test, or a step of one, could not be carried out.
+/// Why a drill, or a step of one, could not be carried out.
 #[derive(Debug, thiserror::Error)]
 pub enum DrillError {
     /// The operating system refused something.
@@ -18,7 +18,7 @@ pub enum DrillError {
     /// A condition did not come true within its deadline.
     #[error("timed out after {waited:?} while waiting for: {what}")]
     Timeout {
-        /// A description of the condition that the test waited for.
+        /// The condition that the drill waited for.
         what: String,
         /// How long the test waited for the condition.
         waited: Duration,
@@ -37,7 +37,7 @@ pub enum DrillError {
         /// The offending line.
         line: String,
     },
-    /// A request did not get the answer that the fault-injection test needs to continue.
+    /// A request did not get the answer that the drill needs to continue.
     #[error("{request:?} was answered {answer:?}")]
     Refused {
         /// The request that was sent.
@@ -61,7 +61,7 @@ pub enum DrillError {
         /// The state that the replica is in.
         state: &'static str,
     },
-    /// This machine lacks something that the fault-injection test needs, so nothing was tested. The text says what.
+    /// This machine lacks something that the drill needs, so nothing was tested. The text says what.
     #[error("{0}")]
     Skip(String),
     /// There are too few free ports below the ephemeral range. Free some, or widen the range.

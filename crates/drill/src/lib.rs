@@ -51,19 +51,18 @@ use report::Report;
 use sites::RoundTrips;
 use stage::{DrillRun, Options};
 
-/// The special environment that a fault-injection test needs, such as a virtual network or disks that it can fill.
-/// Every test may start processes and use the loopback interface.
+/// What a drill needs of the machine, apart from processes and the loopback interface.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Needs {
-    /// The fault-injection test needs nothing special.
+    /// The drill needs nothing special.
     Nothing,
-    /// A private virtual network, whose links the test cuts.
+    /// A private virtual network, whose links the drill cuts.
     Network,
-    /// A private virtual network, if the machine permits one. Otherwise the test runs without cutting links, and says so.
+    /// A private virtual network, if the machine permits one. Otherwise the drill runs without cutting links, and says so.
     NetworkIfPermitted,
-    /// A private virtual network that simulates three data centres (sites) with these round-trip times between them.
+    /// A private virtual network that simulates three sites with these round-trip times between them.
     Sites(RoundTrips),
-    /// A small disk for each replica, which the test can fill.
+    /// A small disk for each replica, which the drill can fill.
     SmallDisks,
     /// One disk for all replicas, with a disk quota for each.
     Quotas,
@@ -71,14 +70,14 @@ pub enum Needs {
     ThinDisk,
 }
 
-/// The definition of one fault-injection test (a *drill*): its cluster, its load and its faults.
+/// The definition of a drill: its cluster, its load and its faults.
 #[derive(Debug)]
 pub struct Drill {
-    /// The fault-injection test's name on the command line.
+    /// The drill's name on the command line.
     pub name: &'static str,
-    /// One sentence that describes the fault-injection test.
+    /// One sentence that describes the drill.
     pub claim: &'static str,
-    /// What the fault-injection test needs of the machine.
+    /// What the drill needs of the machine.
     pub needs: Needs,
     /// The number of replicas. Their ids are 1 to this number.
     pub replicas: u16,
@@ -86,21 +85,21 @@ pub struct Drill {
     pub config: &'static str,
     /// The function that creates the files that `config` names, before the replicas start.
     pub prepare: fn(&Cluster) -> Result<(), DrillError>,
-    /// The rate and size of the messages that a background client sends throughout the test.
+    /// The rate and size of the messages that the background writer sends throughout the drill.
     pub pace: Pace,
-    /// The minimum number of messages that the background client sends, unless `--messages` says otherwise.
+    /// The minimum number of messages that the background writer sends, unless `--messages` says otherwise.
     pub messages: usize,
-    /// The duration of the fault-injection test, or of a process pause or network partition in it, unless `--seconds` says otherwise.
+    /// The duration of the drill, or of a process pause or network partition in it, unless `--seconds` says otherwise.
     pub lasting: Duration,
-    /// The function that injects the faults while a background client sends messages.
+    /// The function that injects the faults while the background writer sends messages.
     pub play: fn(&mut DrillRun) -> Result<(), DrillError>,
 }
 
-/// Runs a fault-injection test on a cluster whose replicas run `binary`.
+/// Runs a drill on a cluster whose replicas run `binary`.
 ///
 /// # Errors
 /// When the cluster cannot be started or read, or a fault cannot be injected: then there is no result. [`DrillError::Skip`] when this
-/// machine lacks what the test needs.
+/// machine lacks what the drill needs.
 pub fn run(drill: &Drill, binary: &Path, options: &Options) -> Result<(Report, Timeline), DrillError> {
     let mut stage = DrillRun::open(binary, drill, options)?;
     if let Err(error) = (drill.play)(&mut stage) {

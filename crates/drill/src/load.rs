@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use super::{DrillError, KeyedWriter, wait_until};
 
-/// The time limit for a message to be acknowledged. After that the sending client gives up, and the fault-injection test fails.
+/// The time limit for a message to be acknowledged. After that the sending client gives up, and the drill fails.
 pub const ACK_WAIT: Duration = Duration::from_secs(60);
 /// How long to wait for the writer's next acknowledgement. It exceeds `ACK_WAIT`, so that a writer that gives up is seen to do so.
 const PROGRESS_WAIT: Duration = Duration::from_secs(70);
@@ -20,7 +20,7 @@ const MESSAGES_MAX: usize = 200_000;
 /// What each text begins with, before its number.
 const NUMBERED: &str = "message";
 
-/// The rate and size of the messages that a test's background client sends.
+/// The rate and size of the messages that the background writer sends.
 #[derive(Clone, Copy, Debug)]
 pub struct Pace {
     /// The pause after each acknowledgement.
@@ -30,8 +30,7 @@ pub struct Pace {
 }
 
 impl Pace {
-    /// A fast rate of messages for the client that sends in the background during a fault-injection test. It still
-    /// leaves processor time for others on a shared machine.
+    /// A fast pace that still leaves processor time for others on a shared machine.
     pub const STEADY: Self = Self { between: Duration::from_millis(4), text_bytes: 0 };
 }
 
@@ -46,22 +45,21 @@ pub struct Sent {
     pub was_repeated: bool,
 }
 
-/// The record of what a test's background client has sent.
+/// The record of what the background writer has sent.
 #[derive(Debug, Default)]
 pub struct Written {
-    /// Every text that the background client tried to send, in order. All differ.
+    /// Every text that the background writer tried to send, in order. All differ.
     pub attempted: Vec<String>,
     /// The timing of each acknowledged message. These are the first messages of `attempted`.
     pub sent: Vec<Sent>,
-    /// How often the background client got a `retry` reply, or lost its connection.
+    /// How often the background writer got a `retry` reply, or lost its connection.
     pub refusals: usize,
-    /// The error with which the background client gave up, if it did.
+    /// The error with which the background writer gave up, if it did.
     pub gave_up: Option<DrillError>,
 }
 
 impl Written {
-    /// Returns the texts of the messages that a test's background client has sent and that the cluster has
-    /// acknowledged.
+    /// Returns the texts that were acknowledged.
     pub fn acknowledged(&self) -> &[String] {
         &self.attempted[..self.sent.len()]
     }
@@ -75,7 +73,7 @@ struct Shared {
     route: Mutex<Option<Vec<SocketAddr>>>,
 }
 
-/// A handle to the thread that sends messages in the background during a test. Dropping it tells the thread to stop, without waiting for
+/// A handle to the thread that sends messages in the background during a drill. Dropping it tells the thread to stop, without waiting for
 /// it.
 #[derive(Debug)]
 pub struct Load {
@@ -86,8 +84,8 @@ pub struct Load {
 }
 
 impl Load {
-    /// Starts the background client of a fault-injection test: a thread that sends numbered messages through `writer`,
-    /// at the rate and size of `pace`. When told to finish, it continues until it has sent at least `least` in all.
+    /// Starts a thread that sends numbered messages through `writer`. When told to finish, it continues until it has sent at least `least`
+    /// in all.
     pub fn start(writer: KeyedWriter, pace: Pace, least: usize) -> Self {
         let shared = Arc::new(Shared::default());
         let (go_on, ending) = mpsc::channel();
@@ -103,12 +101,12 @@ impl Load {
         self.shared.acked.load(Ordering::Acquire)
     }
 
-    /// Returns how often the background client got a `retry` reply, or lost its connection.
+    /// Returns how often the background writer got a `retry` reply, or lost its connection.
     pub fn refusals(&self) -> usize {
         self.shared.refusals.load(Ordering::Acquire)
     }
 
-    /// Makes the background client use these addresses from its next message on. It keeps its connection if that leads to one of them.
+    /// Makes the background writer use these addresses from its next message on. It keeps its connection if that leads to one of them.
     pub fn redirect(&self, addresses: Vec<SocketAddr>) {
         *self.shared.route.lock().expect("no holder panics") = Some(addresses);
     }
@@ -116,7 +114,7 @@ impl Load {
     /// Waits until `more` further messages have been acknowledged.
     ///
     /// # Errors
-    /// [`DrillError::Timeout`] when the background client has given up, or makes no such progress.
+    /// [`DrillError::Timeout`] when the background writer has given up, or makes no such progress.
     pub fn await_acks(&self, more: usize) -> Result<(), DrillError> {
         let mut seen = self.acked();
         let goal = seen + more;
@@ -134,7 +132,7 @@ impl Load {
         Ok(())
     }
 
-    /// Stops the background client after at least one further message, and returns the record of what it sent.
+    /// Stops the background writer after at least one further message, and returns the record of what it sent.
     pub fn finish(self) -> Written {
         drop(self.go_on);
         self.thread.join().expect("the writer returns what it has, it does not panic")
@@ -171,7 +169,7 @@ fn write(mut writer: KeyedWriter, pace: Pace, least: usize, shared: &Shared, end
     Written { refusals: writer.refusals(), ..written }
 }
 
-/// Extracts the sequence number, counted from 1, from the text of a message that the background client sent. Returns `None` for any other
+/// Extracts the sequence number, counted from 1, from the text of a message that the background writer sent. Returns `None` for any other
 /// text.
 pub fn number(text: &str) -> Option<usize> {
     text.strip_prefix(NUMBERED)?.split_whitespace().next()?.parse().ok()

@@ -19,7 +19,7 @@ use super::{DrillError, Host};
 
 /// The first three bytes of all addresses. Replica `n` has `.n`, and the guest host the number after the last replica.
 const PREFIX: [u8; 3] = [10, 77, 0];
-/// The address of the virtual network's router, on which the test's clients also run.
+/// The address of the router, where the clients also run.
 pub(crate) const ROUTER_ADDRESS: Ipv4Addr = Ipv4Addr::new(PREFIX[0], PREFIX[1], PREFIX[2], 254);
 /// Where iproute2 keeps the names of namespaces.
 const NAMESPACES: &str = "/run/netns";
@@ -32,7 +32,7 @@ pub struct Network {
 }
 
 impl Network {
-    /// Creates the virtual hosts and links. The kernel removes them together with the test's private Linux namespaces.
+    /// Creates the virtual hosts and links. The kernel removes them together with the enclosure.
     ///
     /// # Errors
     /// [`DrillError::Skip`] where iproute2 is missing or the kernel refuses.
@@ -163,7 +163,7 @@ fn name(id: u16) -> String {
     format!("host{id}")
 }
 
-/// Returns the IP address of the virtual host with this id.
+/// Returns the address of a host.
 pub(crate) fn address(id: u16) -> Ipv4Addr {
     let last = u8::try_from(id).expect("a drill has few replicas");
     Ipv4Addr::new(PREFIX[0], PREFIX[1], PREFIX[2], last)

@@ -16,10 +16,10 @@ pub enum MarkKind {
     Heal,
 }
 
-/// A fault or a repair on a fault-injection test's timeline.
+/// A fault or a repair on a drill's timeline.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mark {
-    /// When the fault or repair happened, measured from when the test began to send messages.
+    /// When the fault or repair happened, measured from when the drill began to send messages.
     pub at: Duration,
     /// Whether this is a fault or a repair.
     pub kind: MarkKind,
@@ -27,17 +27,16 @@ pub struct Mark {
     pub label: String,
 }
 
-/// One point in the chart of a fault-injection test: when an acknowledged request was first tried, and how long it
-/// took.
+/// One acknowledged request: when it was first tried, and how long it took.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Point {
-    /// When the request was first tried, measured from when the test began to send messages.
+    /// When the request was first tried, measured from when the drill began to send messages.
     pub at: Duration,
     /// How long it took until the request was answered with `ok`.
     pub took: Duration,
 }
 
-/// The acknowledgements, faults and repairs of a fault-injection test over time.
+/// The acknowledgements, faults and repairs of a drill over time.
 #[derive(Clone, Debug, Default)]
 pub struct Timeline {
     /// The acknowledged requests, in chronological order.
@@ -63,7 +62,7 @@ const BLUE: &str = "#3d85c6";
 const RED: &str = "#d9534f";
 const GREEN: &str = "#3a9d5d";
 
-/// Renders a fault-injection test's timeline and report as an SVG document.
+/// Renders a drill's timeline and report as an SVG document.
 pub fn svg(report: &Report, timeline: &Timeline) -> String {
     let Timeline { points, marks } = timeline;
     let ends = points.iter().map(|point| point.at + point.took).chain(marks.iter().map(|mark| mark.at));

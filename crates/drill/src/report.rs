@@ -8,10 +8,10 @@ use super::judge::Verdict;
 /// The maximum number of gaps that are listed individually. Of more, only the median and the worst are shown.
 const GAPS_SHOWN_MAX: usize = 12;
 
-/// The result of a fault-injection test.
+/// The result of a drill.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
-    /// The fault-injection test's name.
+    /// The drill's name.
     pub name: String,
     /// What became of the messages, as the clients saw it.
     pub verdict: Verdict,
@@ -19,13 +19,13 @@ pub struct Report {
     pub gaps: Vec<Option<Duration>>,
     /// Further measurements and observations, each as a name and a value.
     pub facts: Vec<(String, String)>,
-    /// Descriptions of the test's failed assertions, other than those on `verdict` and `gaps`. It is empty if the test passes.
+    /// Descriptions of the drill's failed assertions, other than those on `verdict` and `gaps`. It is empty if the drill passes.
     pub broken: Vec<String>,
 }
 
 impl Report {
-    /// Returns whether the fault-injection test passed: no message was lost, duplicated or reordered, writes resumed after each fault, and
-    /// no other assertion failed.
+    /// Returns whether the drill passed: no message was lost, duplicated or reordered, writes resumed after each fault, and no other
+    /// assertion failed.
     pub fn passes(&self) -> bool {
         let got_through = !self.gaps.is_empty() && self.gaps.iter().all(Option::is_some);
         self.verdict.passes() && got_through && self.broken.is_empty()

@@ -1,5 +1,5 @@
-//! Three distant sites on one machine: the hosts of a [`Network`], with delay, thin lines and loss between them, and with host
-//! names. Only inside the [`enclosure`](super::enclosure), so no packet can leave the machine.
+//! Three distant *sites* (simulated data centres) on one machine: the hosts of a [`Network`], with delay, thin lines and loss between them,
+//! and with host names. Only inside the [`enclosure`](super::enclosure), so no packet can leave the machine.
 //!
 //! The drill itself reaches every host without delay, like a client on that host. Programs that run on a host reach the other
 //! sites through the relay.
@@ -18,10 +18,10 @@ pub use self::wan::{RoundTrips, SITES};
 use super::network::{Network, address};
 use super::{Cluster, DrillError};
 
-/// The port on which each replica serves HTTP in the tests with simulated distant data centres.
+/// The web port of each replica.
 pub const WEB_PORT: u16 = 8001;
 
-/// A simulated wide-area network between three data centres (sites) with one replica each, and their nameserver.
+/// A simulated wide-area network between three sites with one replica each, and their nameserver.
 #[derive(Debug)]
 pub struct Sites {
     wan: Arc<Mutex<Wan>>,
@@ -51,12 +51,12 @@ impl Sites {
         fs::write(cluster.config(), text).map_err(DrillError::io("write config.yaml"))
     }
 
-    /// Returns the round-trip times between the simulated data centres.
+    /// Returns the round-trip times between the sites.
     pub fn round_trips(&self) -> RoundTrips {
         self.wan().round_trips
     }
 
-    /// Changes the round-trip times between the simulated data centres.
+    /// Changes the round-trip times between the sites.
     pub fn set_round_trips(&self, round_trips: RoundTrips) {
         self.wan().round_trips = round_trips;
     }
@@ -70,7 +70,7 @@ impl Sites {
         }
     }
 
-    /// Drops all packets between a site (simulated data centre) and these others, in both directions.
+    /// Drops all packets between a site and these others, in both directions.
     pub fn cut(&self, site: u16, others: &[u16]) {
         let mut wan = self.wan();
         for &other in others {
@@ -79,7 +79,7 @@ impl Sites {
         }
     }
 
-    /// Returns how many bytes a site (simulated data centre) was sent by the others, including headers and retransmissions.
+    /// Returns how many bytes a site was sent by the others, including headers and retransmissions.
     pub fn bytes_to(&self, site: u16) -> u64 {
         self.wan().bytes_to(site)
     }

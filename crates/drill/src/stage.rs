@@ -16,49 +16,48 @@ use super::thin_disk::ThinDisk;
 use super::{Cluster, ClusterOptions, DrillError, Host, KeyedWriter, LineClient, Msg, Needs};
 use super::{pass, read_mailbox, wait_until};
 
-/// The account from which a background client sends messages throughout a fault-injection test.
+/// The account from which the background writer sends messages throughout a drill.
 pub const WRITER: &str = "writer";
-/// The account that receives the background client's messages. They are read back to detect loss, duplication and reordering.
+/// The account that receives the background writer's messages. They are read back to detect loss, duplication and reordering.
 pub const READER: &str = "reader";
-/// The number of messages that fault-injection tests let the background client send between two faults.
+/// The number of messages that drills let the background writer send between two faults.
 pub const BETWEEN: usize = 25;
 /// The time limit for all replicas to be up and vote again after the last repair, even if one starts blank.
 const RECOVERY_WAIT: Duration = Duration::from_secs(90);
 /// The time limit for reading a mailbox at a repaired replica.
 const READ_WAIT: Duration = Duration::from_secs(60);
-/// The name of the setting for a replica's HTTP port. Replicas get this extra port in the fault-injection tests that
-/// give each of them a small disk to fill.
+/// The config key of the extra port that replicas with small disks get.
 pub const WEB: &str = "web_port";
 /// The size of a small disk. It is more than any drill writes, so that it is full only when the drill fills it.
 const SMALL_DISK_MEGABYTES: u64 = 96;
 
-/// How to run a fault-injection test.
+/// How to run a drill.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The minimum number of messages that the test's background client sends.
+    /// The minimum number of messages that the background writer sends.
     pub messages: usize,
-    /// How long a process pause or a network partition lasts, in the tests that have one.
+    /// How long a process pause or a network partition lasts, in the drills that have one.
     pub lasting: Duration,
-    /// The seed for the fault-injection test's random choices.
+    /// The seed for the drill's random choices.
     pub seed: u64,
-    /// Whether to run fewer rounds with generous time limits, in the tests that support it.
+    /// Whether to run fewer rounds with generous time limits, in the drills that support it.
     pub short: bool,
     /// Leave the replicas' data and logs in place, and say where.
     pub keep: bool,
-    /// Whether this process already runs in the test's private Linux namespaces.
+    /// Whether this process already runs in the enclosure.
     pub enclosed: bool,
 }
 
-/// A running fault-injection test: the cluster, a client that sends messages in the background, and the observations so far.
+/// A running drill: the cluster, the background writer, and the observations so far.
 #[derive(Debug)]
 pub struct DrillRun {
     /// The replicas.
     pub cluster: Cluster,
-    /// The replicas' virtual network, for the tests that cut links.
+    /// The replicas' virtual network, for the drills that cut links.
     pub network: Option<Network>,
-    /// The simulated wide-area network, for the tests that put the replicas in distant data centres.
+    /// The simulated wide-area network, for the drills that put the replicas at distant sites.
     pub sites: Option<Sites>,
-    /// The options with which the fault-injection test was started.
+    /// The options with which the drill was started.
     pub options: Options,
     needs: Needs,
     /// The last known leader.
@@ -75,7 +74,7 @@ pub struct DrillRun {
 }
 
 impl DrillRun {
-    /// Starts the replicas, and a background client that keeps sending messages through followers.
+    /// Starts the replicas, and the background writer that keeps sending messages through followers.
     pub fn open(binary: &Path, drill: &super::Drill, options: &Options) -> Result<Self, DrillError> {
         let network = match drill.needs {
             Needs::Network | Needs::Sites(_) => Some(Network::make(drill.replicas)?),
@@ -123,40 +122,40 @@ impl DrillRun {
         Ok((self.leader, followers(&self.cluster, self.leader)))
     }
 
-    /// Returns the same as [`DrillRun::roles`], and makes the background client send through the followers from its next message on.
+    /// Returns the same as [`DrillRun::roles`], and makes the background writer send through the followers from its next message on.
     pub fn route_through_followers(&mut self) -> Result<(u16, Vec<u16>), DrillError> {
         self.roles().inspect(|(_, followers)| self.route(followers))
     }
 
-    /// Chooses a follower to inject a fault into. From its next message on, the background client sends through the other followers.
+    /// Chooses a follower to inject a fault into. From its next message on, the background writer sends through the other followers.
     pub fn choose_victim(&mut self) -> Result<u16, DrillError> {
         let (_, followers) = self.roles()?;
         self.route(&followers[1..]);
         Ok(followers[0])
     }
 
-    /// Waits until `more` further messages of the background client have been acknowledged.
+    /// Waits until `more` further messages of the background writer have been acknowledged.
     pub fn await_acks(&self, more: usize) -> Result<(), DrillError> {
         self.load().await_acks(more)
     }
 
-    /// Returns how many of the background client's messages have been acknowledged.
+    /// Returns how many of the background writer's messages have been acknowledged.
     pub fn acked(&self) -> usize {
         self.load().acked()
     }
 
-    /// Returns how often the background client got a `retry` reply, or lost its connection.
+    /// Returns how often the background writer got a `retry` reply, or lost its connection.
     pub fn refusals(&self) -> usize {
         self.load().refusals()
     }
 
-    /// Makes the background client send through these replicas from its next message on. It uses one of them, and moves to the next when
+    /// Makes the background writer send through these replicas from its next message on. It uses one of them, and moves to the next when
     /// that fails.
     pub fn route(&self, through: &[u16]) {
         self.load().redirect(self.cluster.addresses(through));
     }
 
-    /// Records a fault on the test's timeline, and sends SIGKILL to all these replicas at once.
+    /// Records a fault on the timeline, and sends SIGKILL to all these replicas at once.
     pub fn kill(&mut self, ids: &[u16]) -> Result<(), DrillError> {
         let leader = if ids.contains(&self.leader) { format!(" (leader {})", self.leader) } else { String::new() };
         self.mark_fault(&format!("kill -9 {}{leader}", listed(ids))).kill_all(ids)
@@ -180,33 +179,32 @@ impl DrillRun {
         self.cluster.empty(id)
     }
 
-    /// Records a fault on the test's timeline, and returns the cluster so that the caller can inject it. The report gives the longest time
-    /// without an acknowledged message between now and the next fault.
+    /// Records a fault on the timeline, and returns the cluster so that the caller can inject it. The report gives the longest time without
+    /// an acknowledged message between now and the next fault.
     pub fn mark_fault(&mut self, label: &str) -> &mut Cluster {
         self.mark(MarkKind::Hit, label)
     }
 
-    /// Records a repair on the test's timeline, and returns the cluster so that the caller can carry it out.
+    /// Records a repair on the timeline, and returns the cluster so that the caller can carry it out.
     pub fn heal(&mut self, label: &str) -> &mut Cluster {
         self.mark(MarkKind::Heal, label)
     }
 
-    /// Records a fault on the test's timeline, and drops all packets in these directions. Each is a pair of source hosts and destination
-    /// hosts.
+    /// Records a fault on the timeline, and drops all packets in these directions. Each is a pair of source hosts and destination hosts.
     pub fn cut(&mut self, label: &str, directions: &[(&[u16], &[u16])]) -> Result<(), DrillError> {
         self.mark_fault(label);
         directions.iter().try_for_each(|(from, to)| self.network().cut(from, to))
     }
 
-    /// Returns the virtual network of a fault-injection test that has asked for one.
+    /// Returns the virtual network of a drill that has asked for one.
     ///
     /// # Panics
-    /// If the test has not.
+    /// If the drill has not.
     pub fn network(&mut self) -> &mut Network {
         self.network.as_mut().expect("a drill that cuts has asked for a network")
     }
 
-    /// Restores all network links that were cut, and records the repair on the test's timeline.
+    /// Restores all network links that were cut, and records the repair on the timeline.
     pub fn join(&mut self) -> Result<(), DrillError> {
         self.heal("links back");
         self.network().heal()
@@ -220,13 +218,12 @@ impl DrillRun {
         }
     }
 
-    /// Fills the small disk that the fault-injection test has mounted for the data of replica `id`, until only about
-    /// `left` bytes are free.
+    /// Fills a replica's small disk, except for about `left` bytes.
     pub fn fill_but(&mut self, id: u16, left: u64) -> Result<(), DrillError> {
         fill_disk(&self.ballast(id), left)
     }
 
-    /// Frees the space on these replicas' disks that the test has filled.
+    /// Frees the space on these replicas' disks that the drill has filled.
     pub fn free(&mut self, ids: &[u16]) -> Result<(), DrillError> {
         self.heal("space again");
         ids.iter().try_for_each(|&id| match self.needs {
@@ -255,31 +252,30 @@ impl DrillRun {
         pass(time);
     }
 
-    /// Adds a measurement or observation to the test's one-line report, as `name=value`.
+    /// Adds a measurement or observation to the one-line report, as `name=value`.
     pub fn add_fact(&mut self, name: &str, value: impl ToString) {
         self.report.facts.push((name.to_owned(), value.to_string()));
     }
 
-    /// Fails the fault-injection test with the reason `otherwise`, unless `kept` is true.
+    /// Fails the drill with the reason `otherwise`, unless `kept` is true.
     pub fn check(&mut self, kept: bool, otherwise: &str) {
         if !kept && !self.report.broken.iter().any(|why| why == otherwise) {
             self.report.broken.push(otherwise.to_owned());
         }
     }
 
-    /// Records the messages that a fault-injection test has itself read from the account to which its background client
-    /// sends. The final check for lost, duplicated and reordered messages then uses them, and does not read that
+    /// Records messages that the drill itself has read from the receiving account. The verdict then uses them, and does not read that
     /// account's remaining messages from the replicas.
     pub fn record_reading(&mut self, messages: Vec<Msg>) {
         self.readings.push(messages.into_iter().map(|message| message.text).collect());
     }
 
-    /// Adds the counts of lost, duplicated and reordered messages of senders other than the background client to the test's report.
+    /// Adds the counts of lost, duplicated and reordered messages of senders other than the background writer to the report.
     pub fn judge_also(&mut self, verdict: Verdict) {
         self.others = self.others.plus(verdict);
     }
 
-    /// Stops the background client after a further message. Returns how many messages it has tried to send.
+    /// Stops the background writer after a further message. Returns how many messages it has tried to send.
     pub fn stop_writer(&mut self) -> usize {
         if let Some(load) = self.load.take() {
             self.written = load.finish();
@@ -294,7 +290,7 @@ impl DrillRun {
         }
     }
 
-    /// Stops the background client, reads its messages back, and returns the fault-injection test's report and timeline.
+    /// Stops the background writer, reads its messages back, and returns the drill's report and timeline.
     pub fn close(mut self) -> Result<(Report, Timeline), DrillError> {
         self.stop_writer();
         if self.readings.is_empty() {
@@ -404,7 +400,7 @@ fn gaps(began: Instant, written: &Written, marks: &[Mark]) -> Vec<Option<Duratio
     hits.iter().zip(ends).map(|(&from, until)| longest_gap(&acks, from, until)).collect()
 }
 
-/// A connection that repeatedly reads the messages that the test's background client has sent, to check that no read is stale.
+/// A connection that repeatedly reads the messages that the background writer has sent, to check that no read is stale.
 #[derive(Debug)]
 pub struct Probe {
     client: LineClient,
@@ -417,17 +413,15 @@ impl Probe {
         Ok(Self { client: LineClient::visit(cluster.address(id), READER, ACK_WAIT)?, asked_after: 0 })
     }
 
-    /// Begins a check for a stale read: requests the messages that the test's background client has sent, as their
-    /// recipient, without waiting for the reply. The reply must contain every message that was acknowledged before this
-    /// call.
+    /// Requests the receiving account's messages, without waiting for the reply. The reply must contain every message that was acknowledged
+    /// before this call.
     pub fn ask(&mut self, stage: &DrillRun) -> Result<(), DrillError> {
         self.asked_after = stage.acked();
         self.client.send("6|")
     }
 
-    /// Ends a check for a stale read: waits for the messages that `ask` has requested, and adds the result to the
-    /// test's report under the name `fact`. Returns whether the read was served. A refusal is allowed, but an answer
-    /// that lacks acknowledged messages fails the test.
+    /// Waits for the reply to `ask`, and adds the result to the report under the name `fact`. Returns whether the read was served. A
+    /// refusal is allowed, but an answer that lacks acknowledged messages fails the drill.
     pub fn answer(&mut self, stage: &mut DrillRun, fact: &str) -> Result<bool, DrillError> {
         let reply = self.client.reply()?;
         if let Some(rest) = reply.last.strip_prefix("retry|") {

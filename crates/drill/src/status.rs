@@ -40,7 +40,7 @@ pub struct Status {
 }
 
 impl Status {
-    /// Parses the reply to the `status` request (`11|` on the wire).
+    /// Parses the reply to `status`.
     ///
     /// # Errors
     /// [`DrillError::Protocol`] for any line that does not have the documented form.

@@ -20,7 +20,7 @@ const BLOCK_BYTES: u64 = 4096;
 /// The file that fills the storage.
 const BALLAST: &str = "ballast";
 
-/// A disk on thin-provisioned storage, on which a fault-injection test can make fsyncs fail and simulate a power cut.
+/// A disk on thin-provisioned storage, on which a drill can make fsyncs fail and simulate a power cut.
 #[derive(Debug)]
 pub struct ThinDisk {
     /// The mount point of the underlying storage.
@@ -32,13 +32,13 @@ pub struct ThinDisk {
 }
 
 impl ThinDisk {
-    /// Returns a handle to the thin-provisioned disk in the test's directory, `drill`, without creating the disk. The data directories of
+    /// Returns a handle to the thin-provisioned disk in the drill's directory, `drill`, without creating the disk. The data directories of
     /// all replicas are on it.
     pub fn of(drill: &Path) -> Self {
         Self { storage: drill.join("storage"), disk: drill.join("storage/disk"), at: drill.join("data") }
     }
 
-    /// Creates and mounts the disk. Call it only inside the test's private Linux namespaces.
+    /// Creates and mounts the disk. Call it only inside the enclosure.
     ///
     /// # Errors
     /// [`DrillError::Skip`] where that is not possible.

@@ -25,7 +25,7 @@ pub fn wait_until<T>(what: &str, timeout: Duration, mut probe: impl FnMut() -> O
     }
 }
 
-/// Sleeps for a time that the test itself prescribes, such as the pause between two messages.
+/// Sleeps for a time that the drill itself prescribes, such as the pause between two messages.
 pub fn pass(time: Duration) {
     thread::sleep(time);
 }

@@ -72,8 +72,7 @@ impl KeyedWriter {
         self.refusals
     }
 
-    /// Sends the chat message `text` with the idempotency key `key` until it is acknowledged. Returns the message's id,
-    /// or 0 if the recipient is [`NOBODY`], an account that deliberately does not exist.
+    /// Sends `text` with the idempotency key `key` until it is acknowledged. Returns the message's id, or 0 if the recipient is [`NOBODY`].
     ///
     /// # Errors
     /// [`DrillError::Timeout`] when no replica says `ok` in time; [`DrillError::Refused`] for an `err|`;

@@ -27,8 +27,7 @@ const LINGER: Duration = Duration::from_secs(2);
 /// How often the kernel is polled for acknowledged bytes while the last output is written.
 const KERNEL_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The IRC gateway, which translates between IRC clients and the chat protocol. One instance serves all IRC connections
-/// of a thread.
+/// Serves the IRC connections of one thread.
 #[derive(Debug, Default)]
 pub struct Gateway {
     gateway_state: Rc<RefCell<GatewayShared>>,
@@ -50,8 +49,8 @@ struct IrcConnection<'g, S, K> {
 }
 
 impl Gateway {
-    /// Returns how often the async tasks of all the IRC gateway's connections have been polled. The increase since an
-    /// earlier call tells how busy the gateway has been.
+    /// Returns how often the tasks of all connections have been polled. The increase since an earlier call tells how busy the gateway has
+    /// been.
     pub fn turns(&self) -> u64 {
         self.turns.get()
     }
@@ -61,8 +60,7 @@ impl Gateway {
         self.gateway_state.borrow_mut().forget_expired(Instant::now());
     }
 
-    /// Serves one IRC connection until it ends. The gateway relays its commands to the cluster through a client of the
-    /// native chat protocol, which it opens with the connection options `replicas` and the further settings `extras`.
+    /// Serves one IRC connection until it ends, through a client that connects to `replicas`.
     ///
     /// `unacknowledged` returns how many of the bytes written to `stream` the peer's kernel has not acknowledged. `stream` is never
     /// flushed, so it must not buffer writes.

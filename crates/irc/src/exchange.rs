@@ -32,7 +32,7 @@ impl ReplyPart {
     pub(crate) const PAGE_BYTES: usize = 24 * 1024;
 }
 
-/// An I/O action that the pure code of an IRC connection asks its driver, the code that owns the sockets, to carry out.
+/// An I/O action for the driver to perform.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum DriverAction {
     /// Send this request to the replica, and keep this part of its reply. The connection waits for the reply.
@@ -49,20 +49,21 @@ pub(crate) enum DriverAction {
     Warn(String),
 }
 
-/// A position in the output, and the messages that count as received once the client's kernel has acknowledged the output up to `end`.
+/// An *ack point*: a position in the output, and the messages that count as received once the client's kernel has acknowledged the output
+/// up to `end`.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct AckPoint {
     pub(crate) end: u64,
-    /// The id of the newest message up to this position, which is remembered as where the IRC client left off.
+    /// The id of the newest message up to this point, for the client's bookmark.
     pub(crate) newest: Option<MessageId>,
     /// The number of messages from the client library so far, if the last of them needs an `ack`.
     pub(crate) messages: Option<u64>,
-    /// How many direct messages since the previous `AckPoint` must be acknowledged to the replica.
+    /// How many messages since the previous ack point need an `ack`.
     pub(crate) direct: usize,
 }
 
 impl AckPoint {
-    /// Merges a later `AckPoint` into this one, which moves to the later position and covers the messages of both.
+    /// Merges a later ack point into this one, which moves to the later position.
     pub(crate) fn merge(&mut self, later: Self) {
         self.end = later.end;
         self.newest = self.newest.max(later.newest);
@@ -76,7 +77,7 @@ pub(crate) struct IrcExchange {
     pub(crate) now: Instant,
     /// The wall-clock time that corresponds to `now`.
     pub(crate) date: Millis,
-    /// The work that the connection may still do in the current poll of its task.
+    /// The work that the connection may still do in this turn.
     pub(crate) budget: TurnBudget,
 
     // For the dialog.
@@ -100,7 +101,7 @@ pub(crate) struct IrcExchange {
     pub(crate) identity: Option<(String, String)>,
     /// The deadline of the login that is in progress, if any.
     pub(crate) login_ends_at: Option<Instant>,
-    /// When the connection's command handler, which is waiting, must be polled again even if no input arrives.
+    /// When the waiting dialog must be polled again, even if no input arrives.
     pub(crate) wakes_at: Option<Instant>,
     /// The reason for closing the connection, or `None` while it stays open.
     pub(crate) ending: Option<String>,
@@ -133,8 +134,8 @@ impl IrcExchange {
         self.output.room() >= OUTPUT_RESERVE_BYTES
     }
 
-    /// Returns whether a few more lines may be written in this poll of the connection's task: the output has room, and
-    /// the work budget is not spent. A closing connection ignores the budget, so that no answer is cut off.
+    /// Returns whether the dialog may write a few more lines in this turn: the output has room, and the budget is not spent. A closing
+    /// connection ignores the budget, so that no answer is cut off.
     pub(crate) fn may_continue(&self) -> bool {
         self.has_room() && (!self.budget.is_spent() || self.ending.is_some())
     }
@@ -160,8 +161,7 @@ impl IrcExchange {
         self.ending.get_or_insert_with(|| why.to_owned());
     }
 
-    /// Records which messages count as received once the IRC client's kernel has acknowledged all output so far. The
-    /// arguments become the fields of an `AckPoint`.
+    /// Adds an ack point at the current end of the output.
     pub(crate) fn add_ack_point(&mut self, newest: Option<MessageId>, messages: Option<u64>) {
         let new = AckPoint { end: self.output.end(), newest, messages, direct: usize::from(messages.is_some()) };
         self.direct_in_transit += new.direct;

@@ -31,7 +31,7 @@ pub struct IrcLine {
     pub fault: Option<IrcFault>,
 }
 
-/// What is wrong with a line that an IRC client has sent: it is too long, or is not UTF-8.
+/// What is wrong with a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IrcFault {
     /// The tags have more than 4,096 bytes, or the rest more than 512.

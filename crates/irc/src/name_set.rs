@@ -77,7 +77,7 @@ fn skip_to(names: &mut &str, name: &str) -> bool {
     false
 }
 
-/// A sorted set of names, stored in shared blocks of about 32 names. A clone costs only 16 bytes for each block.
+/// A sorted set of names. A clone costs 16 bytes for each block.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct NameSet {
     blocks: Vec<NameBlock>,

@@ -90,7 +90,7 @@ impl PushQueue {
         self.pushes.len()
     }
 
-    /// Returns whether there are queued pushes, lost events or a reconnection to handle.
+    /// Returns whether the dialog has pushes, lost events or a reconnection to handle.
     pub(crate) fn has_pending(&self) -> bool {
         !self.pushes.is_empty() || self.has_lost_events || self.has_reconnected
     }

@@ -28,7 +28,7 @@ const SHARED_MEMBERS_MIN: usize = 64;
 /// How long a shared list of members is kept.
 const SHARED_MEMBERS_KEPT: Duration = Duration::from_secs(5);
 
-/// The accounts that were online according to one `who` request, with which the gateway polls the replica periodically.
+/// The accounts that were online according to one `who` request.
 #[derive(Debug, Default)]
 pub(crate) struct WhoRound {
     pub(crate) number: u64,
@@ -73,8 +73,7 @@ struct Bookmark {
 #[derive(Debug, Default)]
 pub(crate) struct GatewayShared {
     pub(crate) round: Rc<WhoRound>,
-    /// When the replica should next be asked who is online. The first connection that finds this due asks on behalf of
-    /// all.
+    /// When the next `who` is due. The first connection that finds this due asks on behalf of all.
     pub(crate) who_at: Option<Instant>,
     /// The bookmarks of each account, the most recently used last.
     bookmarks: HashMap<String, Vec<Bookmark>>,
@@ -92,8 +91,7 @@ pub(crate) struct GatewayShared {
 }
 
 impl GatewayShared {
-    /// Returns whether it is time to ask the replica who is online. If so, the caller must send that `who` request, and
-    /// the next one is scheduled.
+    /// Returns whether a `who` is due. If so, the caller must send it, and the next one is scheduled.
     pub(crate) fn claim_who(&mut self, now: Instant) -> bool {
         let is_due = self.who_at.is_none_or(|at| at <= now);
         if is_due {
@@ -173,8 +171,8 @@ impl GatewayShared {
         (now < bookmark.used_at + BOOKMARK_KEPT).then_some(bookmark.newest)
     }
 
-    /// Records where an IRC client, identified by its account and `USER` name, left off: `newest` is the newest message
-    /// that it has received. This bookmark never moves back, and each call postpones its expiry.
+    /// Moves the *bookmark* of a client, which records where it left off, to the newest message that it has received. A client is
+    /// identified by its account and `USER` name. A bookmark never moves back, and each call postpones its expiry.
     pub(crate) fn set_bookmark(&mut self, account: &str, user: &str, newest: MessageId, now: Instant) {
         let Some(bookmarks) = self.bookmarks.get_mut(account) else {
             self.make_room();

@@ -1,5 +1,5 @@
-//! One IRC connection: bytes, events and the time go in, and output and actions come out. It runs the [`Dialog`], and keeps what must
-//! go on while that waits: deadlines, the end of the connection, and what the client's kernel has.
+//! One IRC connection: bytes, events and the time go in, and output and actions come out. It runs the [`Dialog`], and keeps what must go on
+//! while that waits: deadlines, the end of the connection, and what the client's kernel has. A *turn* is one poll of the connection's task.
 //!
 //! | queue | bound | when it is full |
 //! |---|---|---|
@@ -75,8 +75,7 @@ impl Translator {
         }
     }
 
-    /// Returns the state that this connection shares with its I/O code, which takes the output from it and sets the
-    /// work budget for each poll.
+    /// Returns the shared state, from which the driver writes the output and in which it sets each turn's budget.
     pub(crate) fn exchange(&self) -> &Rc<RefCell<IrcExchange>> {
         &self.exchange
     }
@@ -157,8 +156,8 @@ impl Translator {
         }
     }
 
-    /// Advances the connection as far as it can without I/O: handles commands, pushed messages and timeouts, within the
-    /// work budget of the current poll.
+    /// Advances the connection as far as it can without I/O: handles commands, pushed messages and timeouts, within the budget of this
+    /// turn.
     pub(crate) fn run(&mut self) {
         let Some(dialog) = &mut self.dialog else { return };
         let had_many_in_transit = self.exchange.borrow().has_many_in_transit();
@@ -189,7 +188,7 @@ impl Translator {
         }
     }
 
-    /// Returns whether the IRC session has ended, and its closing `ERROR` line is in the output.
+    /// Returns whether the dialog has ended, and the closing line is in the output.
     pub(crate) fn is_over(&self) -> bool {
         self.dialog.is_none()
     }
@@ -219,8 +218,8 @@ impl Translator {
         self.kernel_at.is_some_and(|at| at <= self.exchange.borrow().now + KERNEL_PAUSE / 2)
     }
 
-    /// Records that the IRC client's kernel has acknowledged all written output except the last `bytes`, and counts the
-    /// messages in that output as received. `None` means that the connection is broken, and nothing more will arrive.
+    /// Records that the client's kernel has acknowledged all written output except `bytes`, and acts on the ack points that this reaches.
+    /// `None` means that the connection is broken, and nothing more will arrive.
     pub(crate) fn on_unacknowledged(&mut self, bytes: Option<u64>) {
         let exchange = &mut *self.exchange.borrow_mut();
         let mut reached = AckPoint::default();
@@ -244,8 +243,7 @@ impl Translator {
         self.kernel_at = None;
     }
 
-    /// Records that the connection has ended. The gateway remembers where the client left off for a week from this
-    /// time.
+    /// Records that the connection has ended, so that the week for which its bookmark is kept starts at this time.
     pub(crate) fn closed(&mut self) {
         let exchange = self.exchange.borrow();
         let mut gateway_state = self.gateway_state.borrow_mut();

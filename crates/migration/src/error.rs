@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use plainsong_storage::StorageError;
 
-/// Why importing chat history from a Slack or Mattermost export, or exporting this server's history, has failed.
+/// Why an import or an export has failed.
 #[derive(Debug, thiserror::Error)]
 pub enum MigrationError {
     /// The export, or a file in it, does not exist or may not be read.

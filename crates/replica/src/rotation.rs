@@ -12,7 +12,7 @@ const HOUR_MILLIS: i64 = 60 * 60 * 1_000;
 /// The most hours by which two offsets of a time zone can differ. It bounds the search for the current shift.
 const OFFSET_CHANGE_HOURS_MAX: usize = 52;
 
-/// Computes who is on call in one room at a given time, from the room's schedule and its overrides.
+/// The on-call order of one room over time.
 #[derive(Debug)]
 pub struct Rotation<'a> {
     schedule: &'a Schedule,
@@ -20,13 +20,12 @@ pub struct Rotation<'a> {
 }
 
 impl<'a> Rotation<'a> {
-    /// Creates the on-call rotation that a room's `schedule` describes.
+    /// Prepares the calculations for a room's schedule.
     pub fn new(schedule: &'a Schedule) -> Self {
         Self { schedule, handoffs: schedule.paging.shifts.as_ref().map(Handoffs::new) }
     }
 
-    /// Returns the accounts that are alerted of an incident in this room at the time `at`, in the order of escalation.
-    /// The first is the one who is on call.
+    /// Returns the accounts that an incident pages at the time `at`, first to last.
     pub fn order(&self, at: Millis) -> Vec<AccountId> {
         let Schedule { paging, available, .. } = self.schedule;
         let mut order = paging.rotation.clone();
@@ -51,15 +50,13 @@ impl<'a> Rotation<'a> {
         order
     }
 
-    /// Returns the first time after `at` at which an on-call shift changes, or an override (a temporary substitute)
-    /// starts or ends. Returns `None` if there is none.
+    /// Returns the first handoff, start of an override or end of an override after `at`.
     pub fn next_change(&self, at: Millis) -> Option<Millis> {
         let handoff = self.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at) + 1));
         self.override_changes().chain(handoff).filter(|time| *time > at).min()
     }
 
-    /// Returns the last time up to `at` at which an on-call shift changed, or an override (a temporary substitute)
-    /// started or ended. Returns `None` if there is none.
+    /// Returns when the period that contains `at` began, or `None` if nothing has changed until then.
     pub fn last_change(&self, at: Millis) -> Option<Millis> {
         let handoff = self.handoffs.as_ref().map(|handoffs| handoffs.time_of(handoffs.count_until(at)));
         self.override_changes().chain(handoff).filter(|time| *time <= at).max()

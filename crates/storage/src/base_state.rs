@@ -36,8 +36,7 @@ use super::snapshot::require_room;
 use super::state::{self, StateStore};
 use super::{DataDir, db};
 
-/// The name of the folder in the data directory that holds the base state, the copy of the state as of the log's
-/// beginning.
+/// The name of the base state's folder in the data directory.
 pub(super) const FOLDER: &str = "base";
 const PART: &str = "copy.part";
 const MARK: &str = "mark";
@@ -52,15 +51,14 @@ const ROOM_BYTES: u64 = 256 << 20;
 /// A callback that is polled during long work. It returns `true` if the work should be abandoned because the replica is stopping.
 pub type ShouldStop<'a> = &'a mut dyn FnMut() -> bool;
 
-/// A replica's base state: a second copy of its state, as of the point where the compacted log begins, from which the log can be replayed.
-/// Only one thread of the replica uses it.
+/// A handle to a replica's base state. Only one thread of the replica uses it.
 #[derive(Clone, Debug)]
 pub struct BaseState {
     data: PathBuf,
 }
 
 impl BaseState {
-    /// Returns a handle to the base state (the state as of the log's beginning) in the data directory `data`, without opening anything.
+    /// Returns a handle to the base state in the data directory `data`, without opening anything.
     pub fn of(data: &Path) -> Self {
         Self { data: data.to_owned() }
     }
@@ -73,14 +71,12 @@ impl BaseState {
         self.folder().join(state::FILE)
     }
 
-    /// Deletes the base state (the state as of the log's beginning), because the log needs the disk space or the file cannot be trusted.
+    /// Deletes the base state, because the log needs the disk space or the file cannot be trusted.
     pub fn remove(&self) -> Result<(), StorageError> {
         ignore_not_found(fs::remove_dir_all(self.folder())).map_err(StorageError::io("remove", self.folder()))
     }
 
-    /// Returns the log index and the digest (a rolling hash of all applied entries) of the base state, a second copy of
-    /// the state database from which the compacted log can be replayed. If the log was compacted and no such copy fits
-    /// it, first makes one from the live state.
+    /// Returns the index and digest of the base state. If the log was compacted and no base state fits it, first copies the live state.
     pub fn require(&self, should_stop: ShouldStop<'_>) -> Result<Checkpoint, StorageError> {
         let log = LogReader::open(&self.data)?;
         let owner = log.owner()?;
@@ -107,8 +103,7 @@ impl BaseState {
         copied
     }
 
-    /// Replaces the base state (the copy of the state from which replays start) with a copy of the live state, so that
-    /// the log can be compacted up to the last applied entry.
+    /// Replaces the base state with a copy of the live state, so that the log can be compacted up to the last applied entry.
     pub(super) fn replace_with_live_state(&self) -> Result<(), StorageError> {
         self.remove()?;
         let copied = self.copy_live_state(&LogReader::open(&self.data)?.owner()?, &mut || false);
@@ -138,8 +133,8 @@ impl BaseState {
         sync_dir(&self.data)
     }
 
-    /// Applies the log up to entry `to` to the base state (the copy of the state from which replays start), and returns the entry up to
-    /// which the log may then be compacted. `None` means that the base state is already past `to`, so the log must not be compacted yet.
+    /// Advances the base state to entry `to`, and returns the entry up to which the log may then be compacted. `None` means that the base
+    /// state is already past `to`, so the log must not be compacted yet.
     pub fn advance(&self, to: Index, should_stop: ShouldStop<'_>) -> Result<Option<Checkpoint>, StorageError> {
         let at = self.require(should_stop)?;
         if at.index > to {
@@ -175,9 +170,8 @@ impl BaseState {
         Ok(Some(mark))
     }
 
-    /// Gives up the base state, the second copy of the state from which the compacted log is replayed, when it cannot
-    /// be written. Deletes that copy, and records the live state's log index and digest (a rolling hash of all applied
-    /// entries). The log can later be compacted up to that entry without a base state.
+    /// Deletes a base state that cannot be written, and records the live state's index and digest. The log can later be compacted up to
+    /// that entry without a base state.
     pub fn discard_and_mark(&self) -> Result<(), StorageError> {
         self.remove()?;
         let owner = LogReader::open(&self.data)?.owner()?;
@@ -248,9 +242,8 @@ fn hold(file: &Path, owner: &LogOwner) -> Result<(Connection, Checkpoint), Stora
 
 // --- in the place of the served state ------------------------------------------------------------------------------
 
-/// Moves the base state (the state as of the log's beginning) into the place of a live state that is lost. It is not
-/// copied, so that if it is damaged too, the next start does not find it again. If no base state fits the log, the live
-/// state is left as it is.
+/// Moves the base state into the place of a live state that is lost. It is not copied, so that if it is damaged too, the next start does
+/// not find it again. If no base state fits the log, the live state is left as it is.
 pub(super) fn restore(dir: &mut DataDir, recovered: &Recovered, applied: Index) -> Result<(), StorageError> {
     let base = BaseState::of(dir.path());
     let owner = LogReader::open(dir.path())?.owner()?;
@@ -278,8 +271,8 @@ pub(super) fn restore(dir: &mut DataDir, recovered: &Recovered, applied: Index) 
 
 // --- for the tools -------------------------------------------------------------------------------------------------
 
-/// The starting point for rebuilding a state from the log: the empty state before entry 1 of the log or its archive, or else the saved copy
-/// of the state as of the compacted log's beginning (the base state).
+/// The starting point for rebuilding a state from the log: the empty state before entry 1 of the log or its archive, or else the base
+/// state.
 ///
 /// While this value exists, a running replica does not remove the entries after that point.
 #[derive(Debug)]

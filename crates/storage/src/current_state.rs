@@ -15,8 +15,7 @@ use super::state::{self, StateStore, StateView};
 /// The pause between two checks of whether a running replica has written its state.
 const WRITE_PAUSE: Duration = Duration::from_millis(50);
 
-/// A consistent, read-only view of a replica's state database for offline tools. It includes the effect of every entry
-/// that the replica's log had when the view was opened, whether the replica runs or not.
+/// A consistent, read-only state that includes every entry that the replica's log had when it was opened.
 #[derive(Debug)]
 pub struct CurrentState {
     view: StateView,

@@ -143,7 +143,7 @@ impl DataDir {
     }
 }
 
-/// Deletes all folders in the data directory `path` into which an unusable log or state was moved aside.
+/// Deletes all folders with files that were set aside in the data directory `path`.
 pub(super) fn delete_set_aside(path: &Path) -> Result<(), StorageError> {
     for entry in fs::read_dir(path).map_err(StorageError::io("read", path))? {
         let entry = entry.map_err(StorageError::io("read", path))?;

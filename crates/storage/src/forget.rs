@@ -37,11 +37,10 @@ use crate::{Opened, archive, backup, db, log, scratch, snapshot, state};
 /// The file that names the newest `forget` entry that this directory has carried out.
 const MARKER: &str = "forgotten";
 const MARKER_PART: &str = "forgotten.part";
-/// The temporary file name of a database while it is being rewritten without its deleted content.
+/// The temporary file name of a database while it is being rewritten.
 pub(crate) const REWRITE_PART: &str = "rewrite.part";
 
-/// A step in rewriting a replica's files so that they contain no deleted content (the `forget` command), for progress
-/// output.
+/// A step of a turn, for progress output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ForgetStep {
     /// The rows of deleted accounts and rooms are being deleted.
@@ -50,7 +49,7 @@ pub enum ForgetStep {
     Verifying,
     /// `state.db` is being written as a new file.
     RewritingState,
-    /// The base state, the copy of the state from which replays start, is being replaced.
+    /// The base state is being replaced.
     CopyingBase,
     /// `log.db` is being compacted, and written as a new file.
     RewritingLog,
@@ -59,8 +58,7 @@ pub enum ForgetStep {
 }
 
 impl ForgetStep {
-    /// Describes this step of purging deleted content from a replica's files, in a few words for the progress output
-    /// that an operator sees.
+    /// Describes the step for an operator.
     pub fn describe(self) -> &'static str {
         match self {
             Self::Purging => "deleting the rows of deleted accounts and rooms",
@@ -73,9 +71,8 @@ impl ForgetStep {
     }
 }
 
-/// Returns the log index of the newest `forget` entry (an order to erase deleted content from the files) that the data
-/// directory `data` has carried out, or 0 if none. A directory that was wiped or restored since belongs to another
-/// `member`, and has carried out none.
+/// Returns the index of the newest `forget` entry that the data directory `data` has carried out, or 0. A directory that was wiped or
+/// restored since belongs to another `member`, and has carried out none.
 pub fn forgotten_up_to(data: &Path, member: Member) -> Index {
     let text = fs::read_to_string(data.join(MARKER)).unwrap_or_default();
     let index = text.split('|').next().and_then(|index| index.parse().ok()).map(Index);
@@ -87,23 +84,21 @@ fn marker_line(index: Index, member: Member) -> String {
     format!("{text}|{:08x}\n", crc32fast::hash(text.as_bytes()))
 }
 
-/// Measures how much disk space the `forget` command needs to purge deleted content by rewriting the files of the data
-/// directory `data`, and how much is free.
+/// Measures how much disk space a turn needs in the data directory `data`, and how much is free.
 ///
-/// It writes one new copy of the state at a time, and deletes the old file afterwards. So it needs room for one copy of
-/// the state, which the new base state (the copy from which replays start) then takes. The new log is small, because
-/// only entries that are not applied yet remain.
+/// The turn writes one new copy of the state at a time, and deletes the old file afterwards. So it needs space for one copy of the state,
+/// which the new base state then takes. The new log is small, because only entries that are not applied yet remain.
 pub fn room_to_forget(data: &Path) -> Result<Room, StorageError> {
     let file = data.join(state::FILE);
     let bytes = [db::wal_path(&file), file].iter().filter_map(|path| fs::metadata(path).ok()).map(|it| it.len()).sum();
     snapshot::room_for(data, bytes)
 }
 
-/// Rewrites the files of a stopped replica so that none of them contains deleted content. Its log and state stores must
-/// have been dropped. `archive` is the folder of its archived log entries. `on_step` is called before each step.
+/// Takes the turn of a stopped replica, whose stores must have been dropped. `archive` is its folder in the archive. `on_step` is called
+/// before each step.
 ///
 /// # Errors
-/// After any error, the replica can be opened as usual, and the rewrite is still due.
+/// After any error, the replica can be opened as usual, and still has to forget.
 pub fn forget(
     data: &Path,
     archive: Option<&Path>,

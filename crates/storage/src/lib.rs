@@ -115,10 +115,9 @@ pub fn install(dir: &Path, id: ReplicaId, cluster_name: &str, snapshot: &Snapsho
 /// Opens the data directory of a replica, with its log and its state database, or creates a new one.
 ///
 /// # Errors
-/// After [`StorageError::LogBehindState`], [`StorageError::LogLost`] or [`StorageError::StateLost`], this replica has
-/// lost data, and must start as if its disk had been wiped: call [`DataDir::open`], [`DataDir::set_aside`] and `open`
-/// again to get a blank directory with a new random id (incarnation). Every other error is for the operator, and says
-/// what to do.
+/// After [`StorageError::LogBehindState`], [`StorageError::LogLost`] or [`StorageError::StateLost`], this replica has lost data, and must
+/// start as if its disk had been wiped: call [`DataDir::open`], [`DataDir::set_aside`] and `open` again to get a blank directory with a new
+/// incarnation. Every other error is for the operator, and says what to do.
 pub fn open(dir: &Path, id: ReplicaId, cluster_name: &str) -> Result<Opened, StorageError> {
     let mut dir = DataDir::open(dir, id)?;
     let (log, recovered) = log::open(dir.path(), id, cluster_name)?;

@@ -22,7 +22,7 @@ const PAGES_AHEAD: usize = 8;
 /// How many entries one transaction applies. A scratch state has no fsync to amortise, but rows are cheaper to write together.
 const ENTRIES_PER_COMMIT: u64 = 1 << 15;
 
-/// Where a replay, which rebuilds a state from the log, stops reading and applying entries.
+/// Where a replay stops reading and applying entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplayTarget {
     /// The last entry that is read and checked.
@@ -32,8 +32,7 @@ pub struct ReplayTarget {
 }
 
 impl ReplayTarget {
-    /// Returns the target for a replay (a rebuild of the state from the log) that reads and applies all entries up to
-    /// `index`, and stops there.
+    /// Returns the target that reads and applies all entries up to `index`.
     pub fn index(index: Index) -> Self {
         Self { read_to: index, apply_to: index }
     }

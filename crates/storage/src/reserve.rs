@@ -64,8 +64,7 @@ impl Reserve {
         }
     }
 
-    /// Allocates the reserve of disk space unless it is already held. Returns `true` if it is held, and `false` if the
-    /// disk is full.
+    /// Allocates the reserve unless it is already held. Returns `true` if it is held, and `false` if the disk is full.
     ///
     /// Allocation needs room for one and a half times the reserve, plus the space that the write-ahead logs have freed temporarily. Without
     /// this margin, the disk would alternate between full and not full with every message.
@@ -108,8 +107,7 @@ impl Reserve {
         fs::rename(self.dir.join(PART), self.dir.join(FILE))
     }
 
-    /// Installs a handler for the SIGBUS that a write to a memory-mapped file raises on a full disk. The handler frees
-    /// the disk space that the replica holds in reserve, so that the write can succeed: see [`super::sigbus`].
+    /// Installs a SIGBUS handler that releases the reserve when a write to mapped memory finds no disk space: see [`super::sigbus`].
     pub fn release_on_sigbus(&self) {
         super::sigbus::install_sigbus_handler(&self.dir.join(FILE));
     }
@@ -133,8 +131,8 @@ impl Reserve {
         Ok(())
     }
 
-    /// Returns whether the disk has almost no free space, even though no write has failed yet. Meant for a replica that
-    /// still holds its reserve, the space that it sets aside for a full disk. It does not detect exhausted quotas.
+    /// Returns whether the disk is full, even though no write has failed yet. Meant for a replica that holds its reserve. It does not
+    /// detect exhausted quotas.
     pub fn is_disk_full(&self) -> bool {
         let Ok(disk) = statvfs(&self.dir) else { return false };
         let free = if geteuid().is_root() { disk.f_bfree } else { disk.f_bavail };

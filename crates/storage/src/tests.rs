@@ -1,4 +1,4 @@
-//! The one door: who may come in, and what is found behind it.
+//! Tests of opening a data directory: locking, ownership checks, and recovery from lost or damaged files.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -41,7 +41,7 @@ fn live(opened: &mut Opened, last: u64, applied: u64) {
     opened.state.commit().expect("it commits");
 }
 
-/// The release before was installed again, after the log had learnt of what it does not know.
+/// This happens when an earlier release is reinstalled after the log has enabled a newer format.
 #[test]
 fn a_log_that_goes_on_with_what_this_build_cannot_read_is_refused_at_the_start() {
     let dir = dir();
@@ -55,7 +55,7 @@ fn a_log_that_goes_on_with_what_this_build_cannot_read_is_refused_at_the_start()
     assert!(matches!(error, StorageError::NewerRelease) && error.is_of_another_release(), "{error}");
 }
 
-/// Another user could have put it there, to a file that only this one may write.
+/// Another user could plant a symlink to a file that only this user may write.
 #[test]
 fn no_file_is_opened_through_a_link_but_the_directory_may_be_one() {
     let dir = dir();
@@ -77,7 +77,7 @@ fn no_file_is_opened_through_a_link_but_the_directory_may_be_one() {
     assert!(path.join("log.db").exists());
 }
 
-/// As `plainsong rebuild` leaves it when it is killed.
+/// The leftovers are those of a killed `plainsong rebuild`.
 #[test]
 fn a_start_removes_what_a_killed_tool_has_left() {
     let dir = dir();
@@ -105,7 +105,7 @@ fn a_new_directory_is_created_and_reopened() {
     assert_eq!(second, expected);
 }
 
-/// Ids that were given once are given again, should the state have lost its tail: they depend on the mode.
+/// A state that has lost its tail must assign the same ids again, and ids depend on the mode.
 #[test]
 fn a_reopened_state_gets_its_mode_from_the_log() {
     for mode in [Mode::Quorum, Mode::PrimaryBackup] {
@@ -167,7 +167,7 @@ fn a_log_behind_its_state_counts_as_wiped_and_can_start_again_blank() {
     assert_ne!(recovered.me, me, "in a new incarnation");
 }
 
-/// The whole log stood in log.db-wal, and that was lost.
+/// All entries were still in log.db-wal when it was lost.
 #[test]
 fn a_log_that_lost_its_wal_counts_as_wiped() {
     let dir = dir();
@@ -196,7 +196,7 @@ fn setting_aside_twice_keeps_both() {
     }
 }
 
-/// 1. The replica sets its files aside. 2. It dies after the first renames. 3. It starts again.
+/// The replica dies after the first renames, and then restarts.
 #[test]
 fn a_crash_while_setting_aside_leaves_no_old_log_half_there() {
     for moved in [&["log.db"][..], &["log.db", "state.db"][..]] {

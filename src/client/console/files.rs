@@ -13,7 +13,7 @@ use crate::download::Download;
 use crate::upload::Upload;
 use plainsong_server::random_key;
 
-/// An upload or download that is waiting for the ticket (login token) that authenticates it.
+/// An upload or download that is waiting for the ticket that authenticates it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum PendingTransfer {
     Send(PathBuf, Option<String>),
@@ -67,8 +67,7 @@ impl Console {
         }
     }
 
-    /// Handles the reply to a `ticket` request, which returns a login token, and starts the file transfer that waited
-    /// for it.
+    /// Handles the reply to a `ticket` request, and starts the transfer that waited for it.
     pub(super) fn on_ticket(&mut self, pending: PendingTransfer, reply: &Reply) {
         match reply.final_line.done() {
             Some(Done::Ticket { ticket }) => {

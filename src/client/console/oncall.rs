@@ -41,7 +41,7 @@ pub(super) enum OnCallRequest {
     MissedPages,
 }
 
-/// The start of each unresolved incident's text, by incident id, so that an on-call page can say what it is about.
+/// The start of each unresolved incident's text, by incident id, so that a page can say what it is about.
 #[derive(Debug, Default)]
 pub(super) struct IncidentTexts(BTreeMap<MessageId, String>);
 

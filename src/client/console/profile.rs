@@ -174,7 +174,7 @@ impl Console {
         }
     }
 
-    /// Rings the bell for a message, unless notifications are paused. On-call pages do not use this, because they always ring.
+    /// Rings the bell for a message, unless notifications are paused. Pages do not use this, because they always ring.
     pub(super) fn ring_unless_paused(&mut self) {
         let is_paused = self.profile.settings.as_ref().is_some_and(|settings| {
             settings.paused_until > Some(self.wall_millis()) || is_within(&settings.quiet_hours, self.wall_clock)

@@ -12,7 +12,7 @@ use crate::send::judge;
 use crate::terminal::output;
 use crate::{Exit, Failure, block_on};
 
-/// Logs in as the account `name`, joins the rooms in `args`, and prints a ticket (login token) if `args` asks for one.
+/// Logs in as the account `name`, joins the rooms in `args`, and prints a ticket if `args` asks for one.
 pub(super) fn run(args: &AccountArgs, name: &Name, password: &str, file: &Path) -> Result<(), Failure> {
     if args.rooms.is_empty() && !args.ticket {
         return Ok(());

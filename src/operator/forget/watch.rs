@@ -15,7 +15,7 @@ const IDLE_MAX: Duration = Duration::from_secs(120);
 /// How often a line is printed while nothing changes.
 const REMINDER_INTERVAL: Duration = Duration::from_secs(10);
 
-/// What one replica answered in one round of polling by `plainsong forget`.
+/// What one replica answered in one round.
 #[derive(Clone, Debug)]
 pub(super) enum Observation {
     Serving(ForgetStatus),
@@ -26,7 +26,7 @@ pub(super) enum Observation {
     Silent,
 }
 
-/// What `plainsong forget` does after one round of polling the replicas.
+/// What the command does after one round of polling.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Wait,
@@ -35,7 +35,7 @@ pub(super) enum Verdict {
     Unfinished(String),
 }
 
-/// Tracks the progress of all replicas in purging deleted content, as one `forget` log entry has requested.
+/// The progress of all replicas towards one `forget` entry.
 #[derive(Debug)]
 pub(super) struct Watch {
     entry: Index,
@@ -59,8 +59,7 @@ impl Watch {
         Self { entry, replicas: BTreeMap::new(), began: now, active_at: now, printed_at: now }
     }
 
-    /// While `plainsong forget` waits for the replicas to purge deleted content from their files, records the progress
-    /// that they reported in one round of polling. Returns the lines to print, and whether to go on waiting.
+    /// Records the observations of one round. Returns the lines to print, and whether to go on waiting.
     pub fn update(&mut self, observations: &BTreeMap<ReplicaId, Observation>, now: Instant) -> (Vec<String>, Verdict) {
         let mut lines = Vec::new();
         let mut obstacles = Vec::new();

@@ -35,8 +35,7 @@ impl<'a> Cluster<'a> {
         Ok(Self { operator, config, contacts: operator.contacts(config), access: access(config)? })
     }
 
-    /// Asks the cluster how many bytes of attached files count towards its storage quota, the setting
-    /// `limits.files_total`.
+    /// Returns the bytes that the cluster's files count towards `limits.files_total`.
     pub fn file_usage(&self) -> Result<u64, Failure> {
         match self.read(&AdminRequest::FileUsage)? {
             Some(AdminReply::FileUsage(bytes)) => Ok(bytes),
@@ -56,20 +55,17 @@ impl<'a> Cluster<'a> {
         reply.map_err(|failure| explain_if_outdated(failure, self.operator, self.config))
     }
 
-    /// For an import of chat history, sends an operator's request that changes the cluster's data. Retries it for a
-    /// limited time, until a replica gives a final reply.
+    /// Sends a change, and retries it for a limited time until a member gives a final reply.
     pub async fn write(&self, request: &AdminRequest) -> Result<Option<AdminReply>, Failure> {
         repeat(WRITE_PATIENCE, async || self.write_once(request).await).await
     }
 
-    /// For an import of chat history, sends an operator's request that changes the cluster's data to one replica after
-    /// the other, until one can answer it. It makes only one such round.
+    /// Sends a change to one member after the other, until one can answer it. It makes only one such round.
     pub async fn write_once(&self, request: &AdminRequest) -> Result<Option<AdminReply>, Failure> {
         Ok(ask_for_change(&self.contacts, &self.access, request).await?.answered.answer.reply)
     }
 
-    /// For an import of chat history, uploads an attached file to the cluster, and waits until a majority of the
-    /// replicas has it.
+    /// Uploads a file, and waits until a majority has it.
     pub async fn upload(&self, file: &File, hash: FileHash, bytes: u64) -> Result<(), Failure> {
         let send = async || Ok(upload(&self.contacts, &self.access, file, hash, bytes).await?.answered.answer.reply);
         match repeat(WRITE_PATIENCE, send).await? {

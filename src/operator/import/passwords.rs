@@ -26,10 +26,9 @@ pub(super) struct Passwords<'a> {
 }
 
 impl<'a> Passwords<'a> {
-    /// Prepares the passwords of the accounts that an import of chat history creates. Reads them from the `file` that
-    /// an earlier run has written, or else generates them for the new, active accounts that are not imported yet.
-    /// `applied` is the number of the import's last record that the cluster has applied. The `merged` accounts exist
-    /// already, and get none.
+    /// Prepares the passwords of the accounts that the import creates. Reads them from the `file` that an earlier run has written, or else
+    /// generates them for the new, active accounts that are not imported yet. `applied` is the number of the import's last record that the
+    /// cluster has applied. The `merged` accounts exist already, and get none.
     pub fn prepare(
         file: Option<&'a Path>,
         plan: &Plan,

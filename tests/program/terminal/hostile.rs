@@ -1,4 +1,4 @@
-//! A replica that lets everything through: what the real one refuses must be harmless in the client too.
+//! Tests against a replica that validates nothing: text that a real replica refuses must also be harmless in the client.
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;

@@ -1,4 +1,4 @@
-//! What is pasted is text. Only in front of no conversation are its lines requests.
+//! Pasted lines are sent as text. They count as requests only when no conversation is open.
 
 use super::pty::Terminal;
 use super::{PATIENCE, alone, ask, bob, client, cluster};

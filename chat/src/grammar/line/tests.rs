@@ -1,4 +1,4 @@
-//! Lines out of a stream, however it is cut.
+//! Tests of splitting a stream into lines, however its bytes arrive.
 
 use proptest::prelude::*;
 

@@ -1,7 +1,7 @@
 //! What admins may do: the request `admin`, and the requests `link` and `redeem` with which others use an admin's links.
 //!
-//! The role gives no view of direct messages or of other people's closed rooms. To an admin, those look as if they did not exist.
-//! An admin has no power over another admin, so that one stolen password cannot take over the others.
+//! The role gives no view of direct messages or of other people's private rooms. To an admin, those look as if they did not exist. An admin
+//! has no power over another admin, so that one stolen password cannot take over the others.
 
 pub(crate) mod actions;
 pub(crate) mod links;

@@ -5,20 +5,20 @@ use crate::{Dedup, Mentions, MessageId, Millis, Name, PagingDuration, Shifts, Te
 /// An on-call setting of a room, with its new value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PagingSetting {
-    /// Sets the room's on-call rotation: the accounts that take turns being on call.
+    /// The accounts that take turns being on call.
     Rotation {
         /// The accounts of the rotation, in their order during the first shift. If empty, the room has no rotation.
         names: Vec<Name>,
-        /// The length and the start of the shifts, or `None` if the on-call order never changes.
+        /// The shifts, or `None` for a fixed order.
         shifts: Option<Shifts>,
     },
     /// How long an unacknowledged incident waits before it pages the next account.
     Escalate(PagingDuration),
-    /// How long acknowledging an incident pauses its paging, or `None` if an acknowledgement never expires.
+    /// How long an acknowledgement lasts, or `None` if it never expires.
     AckTimeout(Option<PagingDuration>),
 }
 
-/// The period for which an `override` request puts a member on call, in the form in which the request gave it.
+/// The period of an override, as it was requested.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Period {
     /// When the period starts, or `None` to start when the request enters the log.
@@ -36,7 +36,7 @@ pub enum Until {
     After(PagingDuration),
 }
 
-/// The text of the chat message that announces an on-call incident, with the `@` mentions in it.
+/// The text of an incident's message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Alert {
     /// The description of the incident.
@@ -46,22 +46,20 @@ pub struct Alert {
 }
 
 impl Alert {
-    /// Creates an alert from a text, and finds its `@` mentions. This must happen before the text enters the log; see
-    /// [`Mentions`].
+    /// Finds the mentions of a text. This must happen before the text enters the log; see [`Mentions`].
     pub fn new(text: Text) -> Self {
         Self { mentions: Mentions::of(text.as_str()), text }
     }
 }
 
-/// Selects the on-call incidents that a request, such as `acknowledge` or `resolve`, acts on: one by its id or by its
-/// deduplication key, or all unacknowledged ones of a room.
+/// Selects the incidents that a request is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IncidentSelector {
     /// The incident with this id.
     Id(MessageId),
     /// The incident that the requesting account has triggered in this room with this deduplication key.
     Dedup(Name, Dedup),
-    /// All incidents of this room that are neither acknowledged nor resolved.
+    /// All incidents of this room that are in the state `triggered`.
     Triggered(Name),
 }
 
@@ -76,10 +74,10 @@ pub enum IncidentScope {
     One(MessageId),
 }
 
-/// What a `heartbeat` request reports about a scheduled job that a room monitors.
+/// What a `heartbeat` request says about a job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JobAction {
-    /// The job has run. A duration, if given, sets how long the job may stay silent before an incident is opened.
+    /// The job has run. A duration, if given, becomes its new timeout.
     Report(Option<PagingDuration>),
     /// The job has failed, which triggers an incident with this text.
     Fail(Alert),

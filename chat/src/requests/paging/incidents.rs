@@ -282,9 +282,8 @@ impl ApplyContext<'_> {
         self.remove_incident(storage, incident)
     }
 
-    /// For on-call paging, resolves the incidents whose messages are being removed from `room`, and notifies its
-    /// members. An incident is a room message that pages people. `ids` are the removed messages, and `by` is named as
-    /// the resolver.
+    /// Resolves the incidents among the messages `ids`, which are being removed from `room`, and notifies the members. `by` is named as the
+    /// resolver.
     pub fn resolve_incidents_among<S: Storage>(
         &mut self,
         storage: &mut S,

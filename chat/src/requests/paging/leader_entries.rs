@@ -34,8 +34,7 @@ use crate::{
 const LISTED: &str = "listed";
 const ONLINE: &str = "online";
 
-/// For on-call paging, a log entry in which the leader records what it did when a deadline in a room passed: for
-/// example, that it paged someone about an incident, or that a monitored job did not report in time.
+/// An entry that the leader's pager writes about one room.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaderEntry {
     /// The id of the room whose timers the entry is about.
@@ -44,17 +43,16 @@ pub struct LeaderEntry {
     pub record: LeaderRecord,
 }
 
-/// An on-call event that the leader records in the log, such as a page that it sent or a timeout that passed.
+/// What the leader's pager records.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LeaderRecord {
-    /// The account was paged for these escalation steps. If the id is that of the room, all members (`@all`) were.
+    /// The account was paged for these steps. The id of the room stands for `@all`.
     Paged(AccountId, Vec<Step>),
-    /// These escalation steps had nobody to page, because the member that the incident names is gone, or the room is
-    /// empty.
+    /// These steps had nobody to page, because the named member is gone or the room is empty.
     Skipped(Vec<Step>),
     /// The acknowledgements of these incidents have expired, so paging resumes.
     AckExpired(Vec<Step>),
-    /// A monitored job did not report in time. The fields are the name and the `version` of its `JobHeartbeat`.
+    /// The timeout of the job heartbeat with this name and version has passed.
     Missed(JobName, u64),
     /// The clocks were set back, so the timers that seem to start in the future start now.
     RestartTimers,
@@ -120,8 +118,7 @@ impl LeaderEntry {
         write!(out, "{start}|{}", steps.join(","))
     }
 
-    /// Returns an upper bound on the number of on-call incidents and monitored jobs that applying this log entry
-    /// changes, as a measure of its database work.
+    /// Returns an upper bound on the incidents and heartbeats that the entry changes.
     pub fn rows(&self) -> usize {
         match &self.record {
             LeaderRecord::Paged(_, steps) | LeaderRecord::Skipped(steps) | LeaderRecord::AckExpired(steps) => {

@@ -250,9 +250,7 @@ impl ApplyContext<'_> {
         Ok(Outcome::RoomEnded)
     }
 
-    /// Makes the account `who` a member of the room, marks the room's existing messages as read for it, and notifies
-    /// the members. `by` is the account that made the request: `who` itself if it joins, or else the account that adds
-    /// it.
+    /// Makes `who` a member of the room, marks the existing messages as read for it, and notifies the members. `by` made the request.
     pub fn enter<S: Storage>(
         &mut self,
         storage: &mut S,

@@ -25,8 +25,7 @@ impl ApplyContext<'_> {
         Ok(Outcome::Sent { id: MessageId(self.index), online: true, time: self.time })
     }
 
-    /// Stores a message with its metadata (`facts`) in a room, and pushes it to the members. The sender `me` must be a
-    /// member of the room.
+    /// Stores a message with these facts in a room of which the sender is a member, and pushes it to the members.
     #[inline]
     pub fn store_room_message<S: Storage>(
         &mut self,

@@ -117,8 +117,7 @@ fn topic(typed: &str) -> Result<Option<Text>, Refusal> {
     Ok(given(typed).map(Text::new).transpose()?)
 }
 
-/// A room member, as the reply to a `members` request lists it. The replica fills in whether it is online, because the
-/// replicated state does not know that.
+/// A member in the answer to `members`. The state does not know who is online: the replica fills it in.
 #[expect(missing_docs, reason = "the fields are those of the line")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MemberSummary {

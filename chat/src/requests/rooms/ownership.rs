@@ -5,12 +5,10 @@
 
 use crate::{AccountId, Choice, MemberRecord, Room, RoomMember, SAFEGUARDS_FORMAT, Storage};
 
-/// The first log format (version of the replicated log's rules) in which a room can be put on offer, so that the next
-/// account that joins it becomes its owner.
+/// The first log format in which a room's ownership can be offered to the next account that joins it.
 pub const ROOM_OFFERS_FORMAT: u64 = 8;
 
-/// The first log format (version of the replicated log's rules) in which a member can decline to become a room's owner
-/// when the owner leaves, and an owner can add back an account that has left. Both are stored in [`MemberRecord`]s.
+/// The first log format with [`MemberRecord`]s: a member can decline to inherit a room, and an owner can add an account again.
 pub const MEMBER_RECORDS_FORMAT: u64 = 10;
 
 /// Offers a room to the next account that joins it.

@@ -102,7 +102,7 @@ fn join<S: Storage>(storage: &S, quota: &Quota, me: &Principal, name: &Name) -> 
 }
 
 /// Plans that the member `by` adds the account `name`. An account that has left cannot be added again by the member that added it before.
-/// One that the owner removed from a closed room can be added again only by the owner. `may_readd` lifts the first of these rules.
+/// One that the owner removed from a private room can be added again only by the owner. `may_readd` lifts the first of these rules.
 fn add<S: Storage>(
     storage: &S,
     quota: &Quota,

@@ -48,15 +48,15 @@ pub(in crate::requests) const PUSH: Op = Op {
 pub enum PushRequest {
     /// Asks only for the cluster's public Web Push key, which a browser needs to subscribe.
     Key,
-    /// Subscribes this browser to Web Push notifications, for the login token that the connection uses.
+    /// Subscribes the browser of this login.
     Subscribe(Device),
-    /// Removes the Web Push subscription of the connection's login token.
+    /// Removes the subscription of this login.
     End,
-    /// Sends a test notification to the Web Push subscription of the connection's login token.
+    /// Sends a test notification to the subscription of this login.
     Test,
 }
 
-/// A change to the stored Web Push data, caused by a client's `push` request.
+/// The change of the state that a `push` request causes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PushChange {
     /// Stores this as the cluster's key for signing Web Push notifications, unless it already has one.
@@ -175,15 +175,12 @@ fn unsubscribe<S: Storage>(
     Ok(())
 }
 
-/// The content of a log entry in which the leader records how far it has got with sending Web Push notifications. It
-/// lists browser subscriptions, each with the id of the message up to which that browser needs no more notifications.
+/// The leader's record of its progress with Web Push: for each subscription, the message up to which it needs no more notifications.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pushed(pub Vec<(SubscriptionId, MessageId)>);
 
 impl Pushed {
-    /// A special message id in the leader's log record of sent Web Push notifications (`Pushed`). Instead of recording
-    /// a browser subscription's progress, it deletes the subscription, because the push service has reported it as
-    /// gone.
+    /// A placeholder for the message id that removes the subscription, because the push service has reported it as gone.
     pub const GONE: MessageId = MessageId(0);
 
     pub(crate) fn apply<S: Storage>(&self, storage: &mut S, entry: &mut ApplyContext<'_>) -> Result<Outcome, S::Error> {

@@ -128,7 +128,7 @@ fn the_digest_is_of_the_requests_own_words() {
     assert_ne!(ack(None, 77, &[]).request_digest(), ack(None, 78, &[]).request_digest());
 }
 
-/// These stand in stored keys: a change here makes every remembered key `KEY_REUSED`.
+/// Digests are stored with keys, so a change would make every retry with a remembered key fail with `KEY_REUSED`.
 #[test]
 fn the_digest_never_changes() {
     assert_eq!(send(principal("bob", 12), None, "alice", "hi").request_digest(), fnv1a_of(b"5|alice|hi"));

@@ -17,9 +17,8 @@ use crate::{AgreedTime, Delivery, IdRange, MessageId, Room, Storage};
 /// One part of a retention of one day, in milliseconds. A retention is a whole number of days.
 const DAY_PART_MS: u64 = 24 * 60 * 60 * 1_000 / RETENTION_PARTS;
 
-/// Keeps old messages from being deleted for their age if no retention period is known to have applied to them, by
-/// storing their id ranges as protected. Log formats (versions of the log's rules) below 9 did not record that exactly.
-/// It does nothing unless the log entry `at` has upgraded the state from a `format_before` below 9 to 9 or later.
+/// Stores the ranges of old message ids that must never expire, because no retention period is known to have applied to them. It does so
+/// only if the log entry `at` has upgraded the state from an earlier format, `format_before`, to format 9 or a later one.
 pub fn protect_earlier_history<S: Storage>(storage: &mut S, format_before: u64, at: MessageId) -> Result<(), S::Error> {
     if format_before >= EXACT_RETENTION_FORMAT || storage.format_version() < EXACT_RETENTION_FORMAT {
         return Ok(());

@@ -1,4 +1,4 @@
-//! What goes when, and what stays.
+//! Tests of which messages expire, and when.
 //!
 //! Holds: An undelivered message never expires.
 

@@ -1,4 +1,4 @@
-//! What `find` finds. Here without an index: the state itself is searched.
+//! Tests of `find` without a search index, where the state itself is scanned.
 
 use super::*;
 use crate::requests::parse;
@@ -35,7 +35,7 @@ fn found_by(world: &World, (name, id): (&str, u64), typed: &str) -> Vec<u64> {
     all
 }
 
-/// One step once read a thousand of them, while all clients of the replica waited.
+/// All clients of the replica wait while a step runs.
 #[test]
 fn long_texts_are_searched_a_few_at_a_time() {
     let mut world = World::default();

@@ -1,4 +1,4 @@
-//! Edits, reactions, replies and mentions; and what an account chooses. Each test is named after a sentence of the protocol.
+//! Tests of edits, reactions, replies, mentions, blocks and notification levels.
 
 use super::*;
 use crate::{Answer, Effect, Fact, Query, answer};
@@ -310,7 +310,7 @@ fn a_file_goes_with_its_message_and_is_known_to_those_who_see_it() {
     assert_eq!(all(&world), Ok(Answer::Files(vec![])));
 }
 
-/// Such an account could not block or mute others.
+/// Otherwise an account at the limit could not block or mute anyone else.
 #[test]
 fn blocks_of_deleted_accounts_can_be_ended_and_make_room_for_others() {
     let mut world = world();

@@ -1,4 +1,4 @@
-//! The rules of the first step: what one account does takes nothing from another.
+//! Tests that one account cannot use up another's limits, force it into rooms, or pass for it.
 //!
 //! Holds: One client cannot stop the others.
 

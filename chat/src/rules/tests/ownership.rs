@@ -79,7 +79,7 @@ fn an_heir_is_not_bound_by_the_offer_of_the_owner_that_left() {
     assert_eq!(owner(&world), "ann");
 }
 
-/// The room is closed. Its owner cron has added bob, who has left.
+/// The room is private. Its owner cron has added bob, who has left.
 fn bob_has_left() -> World {
     let mut world = world(MEMBER_RECORDS_FORMAT);
     play(&mut world, &["cron#2|20|#ops|access|closed", "cron#2|14|#ops|bob", "bob#4|15|#ops"]);

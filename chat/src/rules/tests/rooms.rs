@@ -1,4 +1,4 @@
-//! Rooms, each test named after a sentence of the protocol.
+//! Tests of the rules for rooms: membership, ownership, messages and read marks.
 
 use super::*;
 use crate::Room;
@@ -348,7 +348,7 @@ fn chats_shows_rooms_and_people_the_newest_first() {
     assert_eq!(chats(&world, principal("ann", 1), 1), ["bob 13 9 1 "]);
 }
 
-/// An alert account had sent 10,000 messages since.
+/// An account that posts alerts may have sent thousands of messages since.
 #[test]
 fn chats_lists_an_unread_message_that_is_older_than_thousands_of_others() {
     let mut world = ops();

@@ -211,8 +211,7 @@ impl NameTable {
         is_due
     }
 
-    /// Returns the text to write to the cache file, if the table has changed since the last call. `None` means that
-    /// saving is finished.
+    /// Returns the text of the cache file, if the table has changed since the last call. `None` means that saving is finished.
     pub(super) fn next_to_save(&mut self) -> Option<String> {
         self.is_saving = std::mem::take(&mut self.is_unsaved);
         self.is_saving.then(|| self.print())

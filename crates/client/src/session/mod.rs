@@ -116,9 +116,8 @@ impl Reply {
         self.data.iter().filter_map(|line| Message::parse(line))
     }
 
-    /// Returns the metadata, such as edits and reactions, of the messages in this reply to a `history` or `find`
-    /// (search) request. The client must have been opened with the option [`ClientExtras::known_with_replies`], or with
-    /// [`ClientExtras::incident_events_with_replies`] to get only the events of on-call incidents.
+    /// Returns the metadata of the reply's messages, such as edits and reactions. It requires [`ClientExtras::known_with_replies`], or
+    /// [`ClientExtras::incident_events_with_replies`] for only the events of incidents.
     pub fn known(&self) -> impl Iterator<Item = ChatEvent> {
         self.data.iter().filter_map(|line| ChatEvent::parse(line))
     }
@@ -129,7 +128,7 @@ impl Reply {
     }
 }
 
-/// An action that the session asks of the client's background task, which performs the I/O.
+/// An I/O action for the link to perform.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum LinkAction {
     /// Write this line and an LF.

@@ -71,7 +71,7 @@ impl ClientSession {
         self.pump();
     }
 
-    /// Returns the bytes of memory that one page of messages may take when the client fetches it on its own initiative.
+    /// Returns the bytes of memory that a page may take when the client fetches it by itself.
     pub(super) fn page_bytes_max(&self) -> usize {
         if self.is_bounded { PAGE_BYTES_BOUNDED } else { usize::MAX }
     }
@@ -165,7 +165,7 @@ impl ClientSession {
         }
     }
 
-    /// Passes a data line (a line of a reply before its final one) to the oldest unanswered request.
+    /// Passes a data line to the oldest unanswered request.
     pub(super) fn data(&mut self, line: &str) {
         match self.flights.front().copied() {
             Some(InFlightLine::Request(id)) => {

@@ -105,13 +105,12 @@ impl ClientSession {
         self.end_tickets();
     }
 
-    /// Returns whether a request to create or to revoke a ticket (login token) is still unanswered.
+    /// Returns whether a request to create or to revoke a ticket is still unanswered.
     pub(crate) fn is_ending_ticket(&self) -> bool {
         self.flights.iter().any(|flight| matches!(flight, InFlightLine::Ticket | InFlightLine::TicketEnd))
     }
 
-    /// Stores the login token from the reply to a `ticket` request. An older replica refuses that request, and the
-    /// password then stays in use.
+    /// Stores the ticket from the reply to `ticket`. An older replica refuses that request, and the password then stays in use.
     pub(super) fn ticket_answered(&mut self, last: &FinalLine) {
         if let Some(Done::Ticket { ticket }) = last.done() {
             self.tickets.login = Some(ticket.0.to_owned());

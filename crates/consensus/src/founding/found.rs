@@ -8,8 +8,7 @@ use crate::frame::Frame;
 use crate::types::{Body, ClusterId, Entry, Founding, FoundingState, Index, Member, ReplicaId, Term, Ticket};
 
 impl CommonState {
-    /// Takes the next step in creating the cluster, if one is due. Returns whether this replica has just created the
-    /// founding record, the first log entry.
+    /// Takes the next step of the founding, if one is due. Returns whether this replica has just created the founding record.
     pub(crate) fn found(&mut self) -> bool {
         match self.founding.step(&self.peers) {
             FoundingStep::Wait => false,
@@ -24,8 +23,7 @@ impl CommonState {
         }
     }
 
-    /// Copies the founding record (the log entry that creates the cluster) that a peer offers, if this replica has no
-    /// data and may do so. Returns whether it was copied.
+    /// Copies the founding record that a peer offers, if this replica is blank and may do so. Returns whether it was copied.
     pub(crate) fn copy_record(&mut self, record: &Founding) -> bool {
         let blank = self.founding.state == FoundingState::Blank && self.log.last() == Index(0);
         let copies = blank && self.founding.may_copy(record);
@@ -42,10 +40,9 @@ impl CommonState {
         self.set_founding(FoundingState::Copied);
     }
 
-    /// Joins the leader's cluster as a learner, when this replica has no data and receives entry 1 (`record`) from the
-    /// leader. A leader exists only once the cluster's creation is complete, so this replica becomes `Sealed` too. It
-    /// takes the cluster's id from the leader rather than from the record, because the cluster may have been created
-    /// again since.
+    /// Joins the leader's cluster as a learner, when this blank replica receives entry 1 from it. A leader is always sealed, so this
+    /// replica is sealed too. It takes the cluster's id from the leader rather than from the record, because the cluster may have been
+    /// founded again since.
     pub(crate) fn join_as_learner(&mut self, leader: ReplicaId, record: &Founding) {
         assert!(self.founding.record.is_none(), "a second founding record");
         self.founding.record = Some(record.clone());
@@ -60,8 +57,7 @@ impl CommonState {
         self.batch.founding = Some(state);
     }
 
-    /// Records that the batch of log writes with the sequence number `ticket` is durable, and all earlier ones. Returns
-    /// whether that made a new step in the creation of the cluster durable.
+    /// Records that the batch with `ticket` and all earlier ones are durable. Returns whether that made a new founding state durable.
     pub(crate) fn confirm_ticket(&mut self, ticket: Ticket) -> bool {
         self.tickets.confirm_ticket(ticket);
         let has_advanced = self.founding.ticket.take_if(|founding| *founding <= ticket).is_some();
@@ -92,8 +88,8 @@ impl CommonState {
         }
     }
 
-    /// Tells a peer how far the creation of the cluster has durably come here, because the link's handshake may be out
-    /// of date. An initial member that has no data is also sent the cluster's first log entry to copy.
+    /// Sends a peer the durable founding state, because the one in the link's handshake may be older. A blank peer that the record names is
+    /// also sent the record to copy.
     pub(crate) fn offer_record(&mut self, to: ReplicaId) {
         let Some(peer) = self.peers.get(&to) else { return };
         let Founder { durable, cluster, record, .. } = &self.founding;

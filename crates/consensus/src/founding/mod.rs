@@ -30,18 +30,17 @@ use super::majority::majority;
 use super::types::{ClusterId, Format, Founding, FoundingState, Index, Member, Mode, ReplicaId, Run, Ticket};
 use crate::log::stored::Recovered;
 
-/// What each connected peer said about itself when its link came up, updated with the progress in creating the cluster
-/// that it has reported since.
+/// The introduction of each linked peer, updated with the founding state that it has reported since.
 pub(super) type Peers = BTreeMap<ReplicaId, Introduction>;
 
 /// What a replica tells a peer about itself when their link comes up.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Introduction {
-    /// The replica's id and incarnation (the random id of its data directory).
+    /// The replica's id and incarnation.
     pub member: Member,
     /// Identifies the replica's current process among all its starts.
     pub run: Run,
-    /// The replica's cluster, or `None` while it lacks the log entry that creates a cluster (the founding record).
+    /// The replica's cluster, or `None` while it lacks the founding record.
     pub cluster: Option<ClusterId>,
     /// How far the creation of the cluster has come on the replica, as stored on its disk.
     pub founding: FoundingState,
@@ -53,27 +52,25 @@ pub struct Introduction {
     pub last: Index,
     /// The newest log format that the replica's build can read.
     pub reads: Format,
-    /// The newest log format that the replica's log may contain, according to its state machine.
+    /// The newest format that the replica's log may contain, according to its state.
     pub uses: Format,
 }
 
 impl Introduction {
-    /// Returns whether this replica's release is new enough to replicate the log of the peer `other`: it can read the
-    /// log format (the version of the entries' contents) that the peer uses.
+    /// Returns whether this replica's build can read everything that the log of `other` may contain.
     pub fn can_follow(&self, other: &Self) -> bool {
         self.reads >= other.uses
     }
 }
 
-/// The next thing that a replica should do to found (create) its cluster.
+/// The next thing that a replica should do to found its cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum FoundingStep {
     /// There is nothing to do yet.
     Wait,
-    /// Make this first log entry durable: all replicas are connected and have no data, and this one has the lowest id.
+    /// Make this founding record durable: all replicas are linked and blank, and this one has the lowest id.
     Create(Founding),
-    /// Mark the cluster's creation as complete: all members have copied the first log entry, or a peer knows that they
-    /// have.
+    /// Seal the founding: all members have copied the record, or a peer knows that they have.
     Seal,
 }
 
@@ -88,7 +85,7 @@ pub enum FoundingObstacle {
     Joins,
 }
 
-/// Tracks this replica's progress in founding (creating) its cluster, and decides the next step.
+/// Tracks this replica's progress in founding its cluster, and decides the next step.
 #[derive(Clone, Debug)]
 pub(crate) struct Founder {
     me: Member,
@@ -106,11 +103,10 @@ pub(crate) struct Founder {
     pub(super) state: FoundingState,
     /// The founding state that is durable, and so may be reported to peers.
     pub(super) durable: FoundingState,
-    /// The sequence number of the batch of log writes that makes `state` durable, while that batch is pending.
+    /// The batch that makes `state` durable.
     pub(super) ticket: Option<Ticket>,
     pub(crate) record: Option<Founding>,
-    /// The cluster's id. It differs from the one in the log's first entry if the cluster was created again (see
-    /// `refounding`).
+    /// The cluster's id. It differs from the record's after the cluster was founded again (see `refounding`).
     pub(crate) cluster: Option<ClusterId>,
 }
 
@@ -164,7 +160,7 @@ impl Founder {
         }
     }
 
-    /// Decides the next step in creating the cluster.
+    /// Decides the next step of the founding.
     pub(super) fn step(&self, peers: &Peers) -> FoundingStep {
         match (self.state, &self.record) {
             _ if self.state != self.durable => FoundingStep::Wait, // The last step is not durable yet.
@@ -174,9 +170,8 @@ impl Founder {
         }
     }
 
-    /// Returns the replicas that the creation of the cluster waits for, with the reason for each. The list is empty if
-    /// the cluster exists, if this replica was started with `--join`, or if a peer belongs to an existing cluster (this
-    /// replica may then be a wiped member of it).
+    /// Returns the replicas that the founding waits for, with the reason for each. The list is empty if this replica is sealed, was started
+    /// with `--join`, or sees a sealed peer (it may then be a wiped member of an existing cluster).
     pub(super) fn awaited(&self, peers: &Peers) -> Vec<(ReplicaId, FoundingObstacle)> {
         let is_founded = peers.values().any(|peer| peer.founding == FoundingState::Sealed);
         if self.state == FoundingState::Sealed || self.joins || is_founded {
@@ -217,8 +212,7 @@ impl Founder {
         Founding { cluster: self.fresh, mode: self.mode, members, format }
     }
 
-    /// Builds the first log entry of a new cluster that has only the connected replicas, for an operator who does not
-    /// want to wait for the others.
+    /// Builds a founding record of the linked replicas, for an operator who does not want to wait for the others.
     pub(super) fn without_missing(&self, peers: &Peers) -> Result<Founding, ChangeRefusal> {
         match self.state {
             FoundingState::Blank => {}
@@ -260,9 +254,8 @@ impl Founder {
             })
     }
 
-    /// Returns whether a replica without data may copy `record`, a cluster's first log entry, from a peer. The record
-    /// must have this replica's mode, and name this replica, only configured replicas, and a majority of them (all of
-    /// them in `primary-backup` mode).
+    /// Returns whether a blank replica may copy this record from a peer. The record must have this replica's mode, and name this replica,
+    /// only configured replicas, and a majority of them (all of them in `primary-backup` mode).
     pub(super) fn may_copy(&self, record: &Founding) -> bool {
         let known = record.members.iter().all(|m| self.ids.contains(&m.id));
         let needed = match self.mode {

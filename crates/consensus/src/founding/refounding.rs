@@ -20,15 +20,13 @@ use crate::log::stored::{Batch, Recovered};
 use crate::types::{Body, Boot, ClusterId, Entry, FoundingState, HardState, Member, Membership, Mode, Run, Term};
 use crate::view::{View, ViewId, Views};
 
-/// The error when an operator tries to rebuild a lost cluster from one replica's disk, but there is nothing to recover:
-/// the disk is blank, or its replica never completed the creation of a cluster.
+/// The error for a disk whose replica has not completed the creation of a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("this replica is blank, or its cluster was never founded: there is nothing to recover")]
 pub struct NotFounded;
 
-/// For disaster recovery after a majority of the replicas is lost for good, returns the log writes that make the
-/// surviving replica with this `disk` the only voter of a new cluster, which keeps its log. `clock` is the time in Unix
-/// milliseconds, and `cluster` is a new random id.
+/// Returns the batch of log writes that turns the one surviving replica into a new cluster. `clock` is the time in Unix milliseconds, and
+/// `cluster` is a new random id.
 pub fn refound(disk: &Recovered, clock: u64, cluster: ClusterId) -> Result<Batch, NotFounded> {
     let Some((_, before)) = disk.memberships.last().filter(|_| disk.founding == FoundingState::Sealed) else {
         return Err(NotFounded);

@@ -6,8 +6,8 @@ use crate::frame::Frame;
 use crate::types::{Body, Entry, Index, ReplicaId, Term};
 
 impl CommonState {
-    /// Handles a leader's append request: accepts it if this log contains the entry `prev`, and otherwise rejects it,
-    /// with a hint where the logs may match. Returns whether it was accepted.
+    /// Accepts an append if this log contains the entry `prev`, and otherwise rejects it, with a hint where the logs may match. Returns
+    /// whether it was accepted.
     pub(crate) fn follow(
         &mut self,
         leader: ReplicaId,

@@ -11,9 +11,9 @@ use crate::types::{Entry, Index};
 /// Tracks which committed entries were handed to the state machine, and which it has applied.
 #[derive(Clone, Debug)]
 pub(crate) struct ApplyTracker {
-    /// The index of the last entry that was handed to the state machine.
+    /// The last entry handed to the state.
     pub(crate) handed: Index,
-    /// The index of the last entry that the state machine has applied.
+    /// The last entry that the state has applied.
     pub(crate) applied: Index,
     /// The last index and size in bytes of each batch that is not applied yet. `out_bytes` is their total size.
     out: VecDeque<(Index, usize)>,
@@ -35,7 +35,7 @@ impl ApplyTracker {
         }
     }
 
-    /// Hands the state machine the entries up to `until`, as far as the limit on unapplied bytes allows.
+    /// Hands the state the entries up to `until`, as far as the limit on unapplied bytes allows.
     pub(crate) fn hand_over(&mut self, log: &Log, until: Index, outputs: &mut Vec<Output>) {
         while self.handed < until && !self.loading && self.out_bytes < limits::APPLYING_BYTES_MAX {
             let from = self.handed.next();
@@ -58,8 +58,8 @@ impl ApplyTracker {
         Output::Apply(entries)
     }
 
-    /// Accepts entries that were read from disk for the state machine. Returns the output that applies those up to
-    /// `until`, or `None` if they do not directly follow the entries that it was handed before.
+    /// Accepts entries that were read from disk for the state. Returns the output that applies those up to `until`, or `None` if they do
+    /// not continue what the state was handed.
     pub(crate) fn loaded(&mut self, mut entries: Vec<Entry>, until: Index) -> Option<Output> {
         self.loading = false;
         entries.retain(|e| e.index <= until);

@@ -32,9 +32,9 @@ pub struct Batch {
     pub hard_state: Option<HardState>,
     /// The replica's new progress in creating the cluster.
     pub founding: Option<FoundingState>,
-    /// The new promised and installed views (sets of replicas that must all store an entry). Only the `primary-backup` mode has them.
+    /// The new promised and installed views. Only the `primary-backup` mode has them.
     pub views: Option<Box<Views>>,
-    /// The cluster's id, if it differs from the one in the log's first entry because the cluster was created again (see `refounding`).
+    /// The cluster's id, if it differs from the one in the founding record because the cluster was founded again (see `refounding`).
     pub cluster: Option<ClusterId>,
     /// Deletes the entry at this index and all later ones.
     pub truncate_from: Option<Index>,
@@ -62,16 +62,13 @@ impl Batch {
             && peer_runs.is_empty()
     }
 
-    /// Returns whether this batch of disk writes changes Raft's term and vote, or their counterpart in `primary-backup`
-    /// mode, the views (the agreed sets of replicas that must store each entry). Messages to other replicas that depend
-    /// on those must wait until the batch is durable.
+    /// Returns whether the batch writes the term and vote, or the views. Frames that depend on them wait until the batch is durable.
     pub fn writes_hard_state(&self) -> bool {
         self.hard_state.is_some() || self.views.is_some()
     }
 }
 
-/// A log index, with the digest of the state machine after it has applied that entry. `Checkpoint::default()` stands
-/// for "none yet".
+/// The digest of a state after an entry. `Checkpoint::default()` stands for "none yet".
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Checkpoint {
     /// The index of the last entry that the state had applied.
@@ -111,7 +108,7 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    /// Returns the founding record (the first log entry) of the cluster that the snapshot comes from.
+    /// Returns the founding record of the cluster that the snapshot comes from.
     pub fn record(&self) -> Option<&Founding> {
         self.named.first().and_then(|entry| match &entry.body {
             Body::Founding(record) => Some(record),
@@ -119,8 +116,8 @@ impl Snapshot {
         })
     }
 
-    /// Returns the id of the cluster that the snapshot comes from. The log's first entry alone does not tell, because a cluster that was
-    /// created again from a surviving replica keeps its old first entry.
+    /// Returns the id of the cluster that the snapshot comes from. The founding record alone does not tell, because a cluster that was
+    /// founded again from a surviving replica keeps its old record.
     pub fn cluster(&self) -> Option<ClusterId> {
         self.cluster.or(self.record().map(|record| record.cluster))
     }
@@ -146,7 +143,7 @@ pub struct Recovered {
     /// The entries that changed the voters, ascending, starting with the one that created the cluster. Compacted ones may be missing,
     /// except for the newest of them.
     pub memberships: Vec<(Index, Membership)>,
-    /// The record that created the cluster (log entry 1), if this replica has it.
+    /// The founding record, if this replica has it.
     pub record: Option<Founding>,
     /// The cluster's id, if it differs from the one in the log's first entry because the cluster was created again.
     pub cluster: Option<ClusterId>,
@@ -154,7 +151,6 @@ pub struct Recovered {
     pub applied: Index,
     /// The newest known process of each peer, by which a peer that was restored from an old copy is detected.
     pub peer_runs: Vec<(Member, Run)>,
-    /// The `primary-backup` views (sets of replicas that must all store an entry) that the replica has promised and installed, or `None` if
-    /// it never has.
+    /// The `primary-backup` views that the replica has promised and installed, or `None` if it never has.
     pub views: Option<Views>,
 }

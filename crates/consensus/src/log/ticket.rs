@@ -59,16 +59,13 @@ pub struct Tickets {
 }
 
 impl Tickets {
-    /// Creates the tracker of which log writes are on disk, for a replica that has just started with a log that ends at
-    /// `last`. All of that log is durable, because the replica has synced the file when it recorded its start there.
+    /// Creates the tracker after a start. The log is durable up to `last`, because recording the start in the log's file has synced it.
     pub fn recovered(last: Index) -> Self {
         Self { durable: DurableIndex(last), ..Self::default() }
     }
 
-    /// Registers a batch of log writes as on its way to disk, and returns the sequence number with which it will be
-    /// confirmed as durable. After the batch, the log ends at `last`. `hard` says whether it writes Raft's term and
-    /// vote, or their counterpart in `primary-backup` mode, the views (the agreed sets of replicas that must store each
-    /// entry).
+    /// Returns the ticket for a batch after which the log ends at `last`. `hard` says whether the batch writes the term and vote, or the
+    /// views.
     pub fn issue(&mut self, last: Index, hard: bool) -> Ticket {
         self.issued = self.issued.next();
         self.pending.push_back(PendingBatch { ticket: self.issued, last });

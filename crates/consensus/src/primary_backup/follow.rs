@@ -41,8 +41,8 @@ impl BackupNode {
         }
     }
 
-    /// Answers a heartbeat, but only if this replica follows exactly that view (agreed set of replicas). The leader's
-    /// reads rely on an answer meaning that this replica has accepted no newer view.
+    /// Answers a heartbeat, but only as a follower of that exact view: the leader's reads rely on an answer meaning that this replica has
+    /// promised no newer view.
     pub(super) fn on_heartbeat(&mut self, from: Member, view: ViewId, round: Round, commit: Index) {
         if view != self.following || !matches!(self.role, BackupRole::Follower { leader: Some(_) }) {
             self.send_view_report(from.id, self.view_report());

@@ -47,8 +47,7 @@ impl BackupNode {
         }
     }
 
-    /// Advances the commit index to the last entry that all members of the view (the agreed set of replicas) hold
-    /// durably.
+    /// Advances the commit index to the last entry that all members of the view hold durably.
     pub(super) fn advance_commit(&mut self) {
         if let BackupRole::Leader(lead) = &mut self.role {
             lead.followers.advance_commit(&mut self.common);
@@ -64,8 +63,8 @@ impl BackupNode {
         self.begin_round();
     }
 
-    /// Begins a round of heartbeats, if this replica leads. An answer proves that its sender had accepted no newer view
-    /// (set of replicas) after all earlier reads arrived.
+    /// Begins a round of heartbeats, if this replica leads. An answer proves that its sender had promised no newer view after all earlier
+    /// reads arrived.
     pub(super) fn begin_round(&mut self) {
         if let BackupRole::Leader(lead) = &mut self.role {
             lead.followers.begin_round(&mut self.common);

@@ -14,26 +14,21 @@ use crate::{
 
 use super::role::{BackupRole, ViewReport};
 
-/// The consensus node of the `primary-backup` mode. It owns the replica's role and its views (the sets of replicas that must all store an
-/// entry), handles inputs and returns outputs, and does no I/O.
+/// The consensus node of the `primary-backup` mode. It owns the replica's role and its views, handles inputs and returns outputs, and does
+/// no I/O.
 #[derive(Clone, Debug)]
 pub struct BackupNode {
     pub(super) common: CommonState,
-    /// The newest view (set of replicas) that this replica has accepted, and the newest that it knows all members to
-    /// have accepted. They may not be durable yet.
+    /// The promised and installed views, which may not be durable yet.
     pub(super) views: Views,
-    /// Whether this process has learnt, since it started, that it is in a view (set of replicas) which all members have
-    /// accepted.
+    /// Whether this run has learnt of an installed view that names it.
     pub(super) warm: bool,
-    /// The view (set of replicas) whose appends this replica accepts: the newest one that it has accepted, or the one
-    /// that it follows as a learner.
+    /// The view whose appends are taken: the promised one, or the one that this replica learns from.
     pub(super) following: ViewId,
-    /// The newest view (set of replicas) that all its members are known to have accepted, whether this replica is a
-    /// member or a learner.
+    /// The newest view known to be installed, whether this replica is in it or learns from it.
     pub(super) known: View,
     pub(super) role: BackupRole,
-    /// For each replica and data directory, the newest process that is proven to have exited. All earlier ones have
-    /// exited too.
+    /// For each incarnation, the newest run that is proven to have ended. All earlier runs have ended too.
     pub(super) dead: BTreeMap<Member, Run>,
     /// The views that each peer has reported over its current link.
     pub(super) reports: BTreeMap<ReplicaId, ViewReport>,
@@ -118,7 +113,7 @@ impl BackupNode {
 
     // --- reading -------------------------------------------------------------------------------
 
-    /// Returns this replica's role, the leader, and as the term the number of its view (the set of replicas that must store each entry).
+    /// Returns this replica's role, the leader, and as the term the number of its view.
     pub fn status(&self) -> NodeStatus {
         let (role, leader) = match &self.role {
             BackupRole::Leader(_) => (NodeRole::Leader, Some(self.common.me.id)),
@@ -139,21 +134,18 @@ impl BackupNode {
         &self.common
     }
 
-    /// Returns the newest view (set of replicas that must store each entry) that this replica has accepted, and the newest that it knows
-    /// all members to have accepted. They may not be durable yet.
+    /// Returns the promised and installed views, which may not be durable yet.
     pub fn views(&self) -> &Views {
         &self.views
     }
 
-    /// Returns whether this process has learnt, since it started, that it belongs to a working replica set of the
-    /// `primary-backup` mode (an installed view): a set of processes that have all agreed to store each log entry.
+    /// Returns whether this run has learnt of an installed view that names it.
     pub fn is_warm(&self) -> bool {
         self.warm
     }
 
-    /// Returns the peer processes that the replica's heartbeat actor should probe while they are silent, to prove that
-    /// they have exited. They are the others in the newest view (set of replicas that must all store each entry) that
-    /// this one has accepted, except those already known to have exited.
+    /// Returns the other runs in the promised view, except those known to have ended. The heartbeat actor probes them while they are
+    /// silent.
     pub fn watched(&self) -> Vec<(Member, Run)> {
         let members = self.views.promised.members.iter().copied();
         members.filter(|(m, run)| *m != self.common.me && run.boot > NO_RUN.boot && !self.is_dead(*m, *run)).collect()
@@ -320,8 +312,7 @@ impl BackupNode {
     }
 }
 
-/// Returns the initial view (set of replicas) of a new cluster, which precedes all others: the members in the log's
-/// first entry, with unknown processes. It is empty unless `me` is one of them.
+/// Returns the founding view, which precedes all others: the founders, with unknown runs. It is empty unless `me` is a founder.
 pub(super) fn views_of_founding(record: Option<&Founding>, me: Member) -> Views {
     let founders = record.filter(|record| record.members.contains(&me)).map(|record| record.members.clone());
     let members = founders.unwrap_or_default().into_iter().map(|member| (member, NO_RUN)).collect();

@@ -10,9 +10,8 @@ use super::role::{BackupRole, LeaderState, ViewReport};
 impl BackupNode {
     // --- when to propose -------------------------------------------------------------------------------------
 
-    /// Handles an election timeout. A follower proposes a new view (set of replicas) only if the leader is gone,
-    /// because silence alone is no proof. A replica that has already proposed one does so again if a peer has accepted
-    /// a newer view.
+    /// Handles an election timeout. A follower proposes a view only if the leader is gone, because silence alone is no proof. A proposer
+    /// proposes again if a peer has promised a newer view.
     pub(super) fn campaign(&mut self) {
         let stands = match self.role {
             BackupRole::Follower { .. } => self.proposer_is_gone(),
@@ -24,17 +23,15 @@ impl BackupNode {
         }
     }
 
-    /// Lets a leader propose a view (set of replicas) with a higher number if a peer has accepted a newer view that
-    /// never took effect, because that peer accepts nothing from the current one. It runs only periodically, to give
-    /// the newer view a chance to take effect.
+    /// Lets a leader propose a higher view if a peer has promised a newer one that was never installed, because that peer accepts nothing
+    /// from the current view. It runs only periodically, to give the newer view a chance to be installed.
     pub(super) fn outbid_again(&mut self) {
         if matches!(self.role, BackupRole::Leader(_)) && self.is_outbid() {
             self.propose(None);
         }
     }
 
-    /// Proposes a new view (set of replicas) if a member has died, or if this replica leads and a learner has caught
-    /// up.
+    /// Proposes a new view if a member has died, or if this replica leads and a learner has caught up.
     pub(super) fn change_view(&mut self) {
         let joinable_learner = match &self.role {
             BackupRole::Leader(lead) if self.common.commit >= lead.followers.noop => self.joinable_learner(lead),
@@ -85,22 +82,22 @@ impl BackupNode {
         self.reports.values().any(|view_report| view_report.promised > self.following)
     }
 
-    /// Returns whether the process `run` of `member` is proven to have exited. A newer process on the same data
-    /// directory proves that of the older ones, because only one process can use a directory.
+    /// Returns whether `run` of `member` is proven to have ended. A newer run proves that of the older ones, because only one process can
+    /// use a data directory.
     pub(super) fn is_dead(&self, member: Member, run: Run) -> bool {
         self.dead.get(&member).is_some_and(|dead| run.boot <= dead.boot)
             || self.common.runs.get(&member).is_some_and(|newest| run.boot < newest.boot)
     }
 
-    /// Records that the process `run` of `member` is proven to have exited.
+    /// Records the proof that `run` of `member` has ended.
     pub(super) fn on_proven_dead(&mut self, member: Member, run: Run) {
         let newest = self.dead.entry(member).or_insert(run);
         *newest = (*newest).max(run);
         self.check_proposer();
     }
 
-    /// Forgets a leader that is proven dead, and asks for an early election if the replica that proposed the newest
-    /// accepted view (set of replicas) is gone. The replica with the lowest id stands first.
+    /// Forgets a leader that is proven dead, and asks for an early campaign if the promised view's proposer is gone. The lowest id goes
+    /// first.
     pub(super) fn check_proposer(&mut self) {
         if let BackupRole::Follower { leader } = &self.role {
             let head = self.known.leader().filter(|(member, _)| Some(member.id) == *leader);
@@ -228,9 +225,8 @@ impl BackupNode {
         }
     }
 
-    /// Installs (puts into effect) the proposed view, a set of replicas, once all members have accepted it and hold the
-    /// log as it was at the proposal. A new member must hold all of that log, not just most of it, so that it is safe
-    /// to continue with that member alone.
+    /// Installs the proposed view once all members have accepted it and hold the log as it was at the proposal. A newcomer must hold all of
+    /// that log, not just most of it, so that it is safe to continue with the newcomer alone.
     pub(super) fn install(&mut self) {
         let BackupRole::Proposer(lead) = &self.role else { return };
         let last = self.common.log.last();
@@ -250,9 +246,8 @@ impl BackupNode {
         }
     }
 
-    /// Makes this replica the leader once its disk records that all members have accepted its proposed view (set of
-    /// replicas), and tells the peers. If they were told earlier, a crash could make this replica forget a view that
-    /// others continue from.
+    /// Makes the proposer the leader once the installation is durable, and tells the peers. If they were told earlier, a crash could make
+    /// this replica forget a view that others continue from.
     pub(super) fn on_install_durable(&mut self, last_confirmed: Ticket) {
         let mut lead = match &self.role {
             BackupRole::Proposer(lead) if lead.installing.is_some_and(|ticket| ticket <= last_confirmed) => {
@@ -293,8 +288,8 @@ impl BackupNode {
         }
     }
 
-    /// Handles a leader's announcement that all members have accepted `view`. This replica follows as a member if it
-    /// has accepted the view, or as a learner if the view does not name this process and is not outdated.
+    /// Handles a leader's announcement that `view` is installed. This replica follows as a member if it has promised the view, or as a
+    /// learner if the view does not name this run and is not outdated.
     pub(super) fn on_installed(&mut self, from: Member, run: Run, view: View) {
         if view.leader() != Some((from, run)) {
             return;

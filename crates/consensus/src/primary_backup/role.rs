@@ -7,16 +7,15 @@ use crate::{CommitQuorum, Followers, Index, Member, ReplicaId, Run, Term, Ticket
 /// The role of a `primary-backup` node, with the state that belongs to that role.
 #[derive(Clone, Debug)]
 pub(super) enum BackupRole {
-    /// The node copies the log of the replica that proposed the view (set of replicas) that it follows. `leader` is
-    /// `None` until all members have accepted that view and it is in effect.
+    /// The node copies the log of the proposer of the view that it follows. `leader` is `None` until that view is installed.
     Follower { leader: Option<ReplicaId> },
-    /// The node has proposed and accepted a view (set of replicas) of its own, which is not in effect yet.
+    /// The node has proposed and promised a view of its own, which is not installed yet.
     Proposer(Box<LeaderState>),
-    /// The node leads the view (set of replicas) that it proposed, which is in effect.
+    /// The node leads its own view, which is installed.
     Leader(Box<LeaderState>),
 }
 
-/// What a peer has reported about the views (sets of replicas) that it has accepted, and knows to be in effect.
+/// What a replica reported of its views.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ViewReport {
     pub(super) installed: ViewId,
@@ -24,14 +23,12 @@ pub(super) struct ViewReport {
     pub(super) warm: bool,
 }
 
-/// The state of a replica that has proposed a view (set of replicas) or leads it: which members have accepted it, and
-/// the progress of replication.
+/// What a proposer or leader knows of its view.
 #[derive(Clone, Debug)]
 pub(super) struct LeaderState {
     /// The members that have accepted the view, without the proposer.
     pub(super) accepted: BTreeSet<Member>,
-    /// The sequence number of the batch of log writes which records that the view is in effect, once that batch is
-    /// issued.
+    /// The batch that records the view's installation, once it is issued.
     pub(super) installing: Option<Ticket>,
     /// The replicas that are sent the log. For a proposer, the members that have accepted; for a leader, all linked peers, of which the
     /// non-members are learners.

@@ -34,8 +34,8 @@ enum MemberStep {
 }
 
 impl Node {
-    /// Starts replicating to a connected peer, if it belongs to this cluster or has no data. Replication begins after
-    /// `last`, the index at which the logs probably match.
+    /// Starts replicating to a linked peer, if it belongs to this cluster or is blank. Replication begins after `last`, the index at which
+    /// the logs probably match.
     pub(crate) fn track(&mut self, id: ReplicaId, last: Index) {
         let Some(peer) = self.common.peers.get(&id) else { return };
         if peer.cluster.is_some() && peer.cluster != self.common.founding.cluster {
@@ -287,13 +287,12 @@ impl Node {
 
     // --- learners that have caught up ----------------------------------------------------------------------------
 
-    /// Promotes one learner that has caught up to a voter. A replica whose disk was wiped takes two entries: one
-    /// removes it with its old data directory, and one adds it with the new one. It must have caught up before the
-    /// first, so that the cluster is short of a voter only for a moment. Lacking few entries is not enough: it must
-    /// also hold the term's first entry. Otherwise:
-    ///   1. a cluster of three has a log of 300 entries; replica 3 is wiped and comes back: it lacks only those 300;
-    ///   2. it is removed and added, and crashes, still without data; 2 dies;
-    ///   3. 1 and 3 are a majority, but a replica without data does not vote, and never learns that it may.
+    /// Promotes one learner that has caught up to a voter. A wiped replica takes two entries: its old incarnation is removed, and then its
+    /// new one is added. It must have caught up before the first, so that the cluster is short of a voter only for a moment. Lacking few
+    /// entries is not enough: it must also hold the term's first entry. Otherwise:
+    ///   1. a cluster of three has a log of 300 entries; 3 is wiped, and comes back blank: it lacks only those 300;
+    ///   2. it is removed and added, and crashes, still blank; 2 dies;
+    ///   3. 1 and 3 are a majority, but a blank replica gives no vote, and never learns that it may.
     pub(crate) fn promote_learners(&mut self) {
         let QuorumRole::Leader(leader) = &self.role else { return };
         let Some((_, membership)) = self.common.log.membership() else { return };

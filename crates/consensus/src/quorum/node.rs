@@ -29,8 +29,7 @@ pub struct Node {
     pub(crate) leader_lost: bool,
     /// The last term for which this replica withdrew its pre-vote in favour of a rival.
     pub(crate) withdrew_for: Term,
-    /// Whether this replica is stalled, for example by a hanging disk. It does not lead or stand for election until its
-    /// disk confirms a batch of writes.
+    /// Whether this replica is stalled. It does not lead or campaign until its disk confirms a batch.
     pub(crate) stalled: bool,
     /// The term and index of the last acknowledgement that this replica sent to a leader. It is reset when a link comes
     /// up.
@@ -152,8 +151,7 @@ impl Node {
         self.common.committed_membership().is_some_and(|m| m.is_dismissed(self.common.me))
     }
 
-    /// Returns whether this replica may stand for election: the creation of its cluster is complete, and it is a voter
-    /// with its current data directory.
+    /// Returns whether this replica may stand for election: it is sealed, and a voter in its current incarnation.
     #[inline]
     pub(crate) fn may_campaign(&self) -> bool {
         self.common.founding.is_sealed() && self.voters().contains(&self.common.me)

@@ -177,7 +177,7 @@ fn what_was_read_before_it_was_truncated_is_not_sent() {
     assert!(matches!(sent(&answer(&mut node))[..], [Frame::Append { .. }, ..]));
 }
 
-/// A late answer to an old copy, seed 210 of the simulation: between the copy's offer and the answer more was cut away.
+/// More entries are compacted between the offer of the snapshot and the answer.
 #[test]
 fn a_follower_that_answers_an_old_snapshot_too_late_is_offered_a_newer_one() {
     let mut node = replica(1, 0);

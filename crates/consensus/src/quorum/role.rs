@@ -31,7 +31,7 @@ impl Ballot {
         Self { voters: voters.to_vec(), granted: BTreeSet::new() }
     }
 
-    /// Counts a vote, unless its sender is not a voter, or is one only with a different data directory.
+    /// Counts a vote, unless it comes from another incarnation or from a replica that is not a voter.
     pub(crate) fn grant(&mut self, from: Member) {
         if self.voters.contains(&from) {
             self.granted.insert(from);

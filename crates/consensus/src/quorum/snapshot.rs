@@ -19,9 +19,8 @@ use crate::log::stored::{Checkpoint, Snapshot};
 use crate::types::{Index, Member, Term};
 
 impl Node {
-    /// Returns the index up to which the slowest connected follower's log is known to match the leader's, so that log
-    /// compaction can keep the entries that it still needs. Followers that need a snapshot do not count. Returns `None`
-    /// unless this replica leads and has a follower that counts.
+    /// Returns the matched index of the slowest linked follower that is sent entries rather than a snapshot. Returns `None` unless this
+    /// replica leads and has such a follower.
     pub fn slowest_follower_index(&self) -> Option<Index> {
         let QuorumRole::Leader(leader) = &self.role else { return None };
         let base = self.common.log.base();

@@ -1,4 +1,4 @@
-//! The client against a fake server that says one prepared thing.
+//! Tests of the client against a fake server with a canned response.
 
 use std::net::{Ipv4Addr, Shutdown, TcpListener};
 use std::thread::{self, JoinHandle};

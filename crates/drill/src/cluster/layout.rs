@@ -49,8 +49,7 @@ impl Placing {
 }
 
 impl Cluster {
-    /// Gives each replica of the test cluster one more free port, by adding the setting `key`, such as `web_port`, to
-    /// its entry in the config file. Call it before the replicas start.
+    /// Adds a free port under `key`, such as `web_port`, to each replica in the config. Call it before the replicas start.
     pub fn add_ports(&self, key: &str) -> Result<(), DrillError> {
         let placings = self.placings();
         let mut text = self.read_config()?;

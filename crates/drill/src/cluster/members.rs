@@ -10,8 +10,7 @@ use super::{Cluster, Placing, Replica};
 use crate::{DrillError, free_ports};
 
 impl Cluster {
-    /// Starts an additional replica with `--join`, the option that makes it join an existing cluster, and with a config
-    /// that lists only itself. Returns its id.
+    /// Starts an additional replica with `--join` and a config that lists only itself. Returns its id.
     pub fn join(&mut self) -> Result<u16, DrillError> {
         let ports = free_ports(2)?;
         let id = u16::try_from(self.replicas.len() + 1).expect("few replicas");
@@ -108,9 +107,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Removes the replica `id` from the test cluster by running an operator's command against the running members:
-    /// `plainsong leave -i ID` or `plainsong remove -i ID`. `word` is `leave` or `remove`. Returns the command's
-    /// output.
+    /// Runs `plainsong WORD -i ID` against the running members, where `word` is `leave` or `remove`. Returns the command's output.
     pub fn take_out(&mut self, word: &str, id: u16) -> Result<Output, DrillError> {
         let mut command = Command::new(&self.binary);
         command.args([word, "-i", &id.to_string(), "--config"]).arg(self.config()).stdin(Stdio::null());

@@ -12,7 +12,7 @@ pub const STATUS_WAIT: Duration = Duration::from_secs(60);
 const TAIL_LINES: usize = 15;
 
 impl Cluster {
-    /// Asks replica `id` for the cluster's status, with the `status` request (`11|` on the wire).
+    /// Asks replica `id` for the cluster's status.
     pub fn status(&self, id: u16) -> Result<Status, DrillError> {
         Status::parse(&self.connect(id, QUERY_WAIT)?.request("11|")?)
     }

@@ -1,4 +1,4 @@
-//! What the harness itself promises, without a server.
+//! Tests of the cluster harness itself, without a real server.
 
 use std::net::Ipv4Addr;
 use std::process::Command;

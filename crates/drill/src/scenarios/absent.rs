@@ -56,8 +56,7 @@ pub fn half_dead_reader(stage: &mut DrillRun) -> Result<(), DrillError> {
     read_the_rest(stage, &mut reader, shown)
 }
 
-/// Logs in to the receiving account in automatic mode, in which reading a message marks it as delivered. Returns the
-/// account's waiting messages, in the order of their ids.
+/// Logs the reader in, in automatic mode, and returns its waiting messages in the order of their ids.
 pub(super) fn log_in(reader: &mut LineClient) -> Result<Vec<Msg>, DrillError> {
     reader.request_ok(&format!("2|{READER}"))?;
     let mut messages = reader.request_ok("6|")?.messages()?;
@@ -75,8 +74,7 @@ fn catch_up(reader: &mut LineClient, shown: &mut Vec<Msg>, count: usize) -> Resu
     Ok(())
 }
 
-/// Stops the background client, and reads its remaining messages through `reader`. The test's result is based on those
-/// messages and on the ones already in `shown`.
+/// Stops the writer, and reads its remaining messages through `reader`. The drill is judged by those and by the ones already in `shown`.
 pub(super) fn read_the_rest(
     stage: &mut DrillRun,
     reader: &mut LineClient,

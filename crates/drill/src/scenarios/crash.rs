@@ -8,7 +8,7 @@ const LEADERS: usize = 2;
 /// All permutations of the replica ids 1, 2 and 3.
 pub(super) const ORDERS: [[u16; 3]; 6] = [[1, 2, 3], [1, 3, 2], [2, 1, 3], [2, 3, 1], [3, 1, 2], [3, 2, 1]];
 
-/// Kills the leader, and then the next leader. The background client connects to followers, so it sees the failover and not a broken
+/// Kills the leader, and then the next leader. The background writer connects to followers, so it sees the failover and not a broken
 /// connection.
 pub fn kill_leader(stage: &mut DrillRun) -> Result<(), DrillError> {
     let share = stage.options.messages / (LEADERS * 2 + 1);

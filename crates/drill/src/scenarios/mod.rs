@@ -46,7 +46,7 @@ const DISTANT: Drill = Drill {
     ..PLAIN
 };
 
-/// All fault-injection tests, in the order of `scripts/drill_all.sh`, which leaves out `soak` because it takes so long.
+/// All drills, in the order of `scripts/drill_all.sh`, which leaves out `soak` because it takes so long.
 pub static DRILLS: &[Drill] = &[
     Drill {
         name: "kill_leader",

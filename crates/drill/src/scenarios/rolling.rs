@@ -4,7 +4,7 @@ use crate::DrillError;
 use crate::stage::{BETWEEN, DrillRun};
 
 /// Restarts each replica with SIGTERM and waits until it has caught up, the leader last. The client that sends messages meanwhile is never
-/// connected to the replica that stops, so any refused request fails the test.
+/// connected to the replica that stops, so any refused request fails the drill.
 pub fn rolling_restart(stage: &mut DrillRun) -> Result<(), DrillError> {
     let (leader, mut order) = stage.roles()?;
     order.push(leader);

@@ -38,7 +38,7 @@ pub enum Dns {
     Silent,
 }
 
-/// Returns the DNS name of the host at a site (simulated data centre).
+/// Returns the DNS name of the host at a site.
 pub fn host_name(site: u16) -> String {
     format!("host{site}.{COMMON_NAME}")
 }
@@ -51,8 +51,7 @@ pub struct Nameserver {
 }
 
 impl Nameserver {
-    /// Starts the nameserver on the virtual network's router, and makes it the resolver of all processes in the test's private Linux
-    /// namespaces.
+    /// Starts the nameserver on the virtual network's router, and makes it the resolver of all processes in the enclosure.
     ///
     /// # Errors
     /// [`DrillError::Skip`] if `/etc/resolv.conf` cannot be replaced.

@@ -18,7 +18,7 @@ use rustix::io::Errno;
 use super::wan::{SITES, Wan};
 use crate::network::address;
 
-/// The name of the TUN device through which packets between replicas are routed, so that the test can delay or drop them.
+/// The name of the TUN device through which packets between replicas are routed, so that the drill can delay or drop them.
 pub const DEVICE: &str = "wan";
 /// The MTU of the device.
 const PACKET_BYTES_MAX: usize = 1500;

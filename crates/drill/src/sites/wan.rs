@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// The ids of the sites (simulated data centres), which are also those of their replicas.
+/// The ids of the sites, which are also those of their replicas.
 pub const SITES: [u16; 3] = [1, 2, 3];
 /// The speed of each site's line, in each direction.
 const BITS_PER_SECOND: f64 = 20e6;
@@ -15,12 +15,12 @@ const QUEUE: Duration = Duration::from_millis(100);
 /// The delay of a packet varies by up to this share.
 const JITTER: f64 = 0.2;
 
-/// The round-trip times in milliseconds between the sites (simulated data centres) 1 and 2, 2 and 3, and 1 and 3.
+/// The round-trip times in milliseconds between the sites 1 and 2, 2 and 3, and 1 and 3.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RoundTrips(pub [u64; 3]);
 
 impl RoundTrips {
-    /// Returns the round-trip time between the two sites (simulated data centres) with these ids.
+    /// Returns the round-trip time between two sites.
     pub fn between(self, one: u16, other: u16) -> Duration {
         Duration::from_millis(match (one.min(other), one.max(other)) {
             (1, 2) => self.0[0],
@@ -30,7 +30,7 @@ impl RoundTrips {
         })
     }
 
-    /// Returns the round-trip time from a site (simulated data centre) to the nearest other one.
+    /// Returns the round-trip time from a site to its nearest neighbour.
     pub fn to_nearest(self, site: u16) -> Duration {
         let others = SITES.into_iter().filter(|&other| other != site);
         others.map(|other| self.between(site, other)).min().expect("there are other sites")
@@ -74,7 +74,7 @@ enum Packet {
 /// A model of a wide-area network, with the packets that are in flight. The speed of the uplinks bounds the total size of those packets.
 #[derive(Debug)]
 pub struct Wan {
-    /// The round-trip times between the simulated data centres. A change applies to packets that are sent afterwards.
+    /// The round-trip times between the sites. A change applies to packets that are sent afterwards.
     pub round_trips: RoundTrips,
     uplinks: BTreeMap<u16, Line>,
     downlinks: BTreeMap<u16, Line>,
@@ -86,8 +86,7 @@ pub struct Wan {
 }
 
 impl Wan {
-    /// Creates the model of a wide-area network with these round-trip times, and with no packet loss set. `seed`
-    /// determines its random numbers.
+    /// Creates a network without packet loss.
     pub fn new(round_trips: RoundTrips, seed: u64) -> Self {
         Self {
             round_trips,
@@ -105,13 +104,12 @@ impl Wan {
         self.routes.entry((from, to)).or_default().loss = share;
     }
 
-    /// Returns how many bytes a site (simulated data centre) was sent by the others, including headers and packets that were lost on the
-    /// way.
+    /// Returns how many bytes a site was sent by the others, including headers and packets that were lost on the way.
     pub fn bytes_to(&self, site: u16) -> u64 {
         self.routes.iter().filter(|((_, to), _)| *to == site).map(|(_, route)| route.bytes).sum()
     }
 
-    /// Puts a packet on its way from one site (simulated data centre) to another. The model then delays or drops it.
+    /// Puts a packet on its way from one site to another. The model then delays or drops it.
     pub fn send(&mut self, now: Instant, from: u16, to: u16, packet: &[u8]) {
         let Some(departure) = self.uplinks.entry(from).or_default().enqueue(now, packet.len()) else {
             return;

@@ -145,8 +145,7 @@ impl Dialog {
         self.out.server_line(&["MARKREAD", chat, &mark], None);
     }
 
-    /// Records that another device of the account has read `chat` up to message `id`, and sends `MARKREAD` if the
-    /// client supports it.
+    /// Records that another device has read `chat` up to `id`, and sends `MARKREAD` if the client supports it.
     pub(super) async fn read_moved(&mut self, chat: &str, id: MessageId) {
         self.rooms.entry(chat.to_owned()).and_modify(|joined| joined.read = id.max(joined.read));
         if self.has(Caps::READ_MARKER)

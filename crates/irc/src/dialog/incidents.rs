@@ -54,8 +54,7 @@ fn describe_listed(incident: &Incident, details: &IncidentDetails, me: &str) -> 
 }
 
 impl Dialog {
-    /// Sends the IRC client a `NOTICE` about an on-call event: a change to an incident, or to a room's on-call
-    /// schedule.
+    /// Shows an event of an incident, or a change of a room's schedule.
     pub(super) async fn on_paging_event(&mut self, event: &ChatEvent) {
         let ChatEvent { chat, time, what, by, value } = event;
         if self.is_unknown_room(chat) {
@@ -156,8 +155,7 @@ impl Dialog {
         self.send_paging_notice(room, time, &describe(what, &self.me, &id.to_string(), &self.me));
     }
 
-    /// Handles `PAGE`, which triggers an on-call incident in the room `typed`. The incident's message is always echoed,
-    /// because a client does not display a raw command.
+    /// Handles `PAGE`, which triggers an incident. Its message is always echoed, because a client does not display a raw command.
     pub(super) async fn page(&mut self, typed: &str, text: &str) {
         let text = without_colours(text);
         if text.is_empty() {

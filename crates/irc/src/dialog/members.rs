@@ -141,8 +141,7 @@ impl Dialog {
         Some(list.clone())
     }
 
-    /// Compares the member lists that were reused from other connections with up-to-date ones, and sends the IRC client
-    /// the differences.
+    /// Compares the lists that were taken on trust with up-to-date ones, and sends the client the differences.
     pub(super) async fn verify_members(&mut self) {
         self.verifies_at = None;
         let unverified =

@@ -192,8 +192,7 @@ impl Dialog {
         Ok(())
     }
 
-    /// Records that the user has acted on message `id`, and so has read all messages of `chat` that the IRC client was
-    /// sent. The account's read position on the server is updated later.
+    /// Records that the user has acted on message `id`, and so has read all that the client has of `chat`. The read mark is moved later.
     pub(super) fn record_interaction(&mut self, chat: &str, id: MessageId) {
         self.mark_seen(chat, id);
         self.acted_in.insert(chat.to_owned(), self.newest.get(chat).copied().unwrap_or(id));

@@ -77,8 +77,8 @@ struct MissedMessages {
 }
 
 impl Dialog {
-    /// Returns whether the gateway replays missed messages to this IRC client unasked: the client supports
-    /// `server-time`, but cannot fetch history itself.
+    /// Returns whether the gateway replays missed messages to this client unasked: it supports `server-time`, but cannot fetch history
+    /// itself.
     pub(super) fn gets_missed(&self) -> bool {
         self.has(Caps::TIME) && !self.has(Caps::HISTORY)
     }

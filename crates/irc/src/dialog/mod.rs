@@ -73,8 +73,7 @@ const ADVICE: [(&str, &str); 8] = [
     ("; repeat the request", "; repeat the command"),
 ];
 
-/// Returns the reason why the replica refused a request, from the last line of its reply, reworded for the user of an
-/// IRC client.
+/// Returns the reason for a refusal, reworded for the user of an IRC client.
 pub(crate) fn refusal_text(last: &FinalLine) -> String {
     let text = match (code(last), last.reply()) {
         (Some(ErrCode::NoSuchUser), _) => "no account has this name".into(),

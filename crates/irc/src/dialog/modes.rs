@@ -1,4 +1,4 @@
-//! Handles `MODE`. Every room is `+n`, a closed one is `+i`, and its owner is `+o`. A room is `+t` unless all members can set its topic.
+//! Handles `MODE`. Every room is `+n`, a private one is `+i`, and its owner is `+o`. A room is `+t` unless all members can set its topic.
 
 use chat::{ErrCode, Refusal, RetryCode};
 use plainsong_client::{FinalLine, Verdict};

@@ -33,14 +33,13 @@ pub(super) struct ReportedPresence {
 }
 
 impl Dialog {
-    /// Returns when the replica should next be asked who is online, or `None` if this IRC client does not track
-    /// presence.
+    /// Returns when the next `who` is due, or `None` if this client does not track presence.
     pub(super) fn who_at(&self, now: Instant) -> Option<Instant> {
         let watches = self.has(Caps::AWAY) || !self.presence.monitored.is_empty();
         watches.then(|| self.gateway_state.borrow().who_at.unwrap_or(now))
     }
 
-    /// Asks the replica who is online on behalf of all connections, unless another connection has done so recently.
+    /// Sends `who` on behalf of all connections, unless another one has done so recently.
     pub(super) async fn refresh_presence(&mut self) {
         let now = self.now();
         let is_claimed = self.gateway_state.borrow_mut().claim_who(now);
@@ -128,8 +127,7 @@ impl Dialog {
         }
     }
 
-    /// Records a new member of a room. The IRC client assumes that the member is online, and the next poll of who is
-    /// online corrects that if needed.
+    /// Records a new member of a room. The client assumes that the member is online, and the next `who` corrects that if needed.
     pub(super) fn note_newcomer(&mut self, name: &str) {
         if self.has(Caps::AWAY) {
             if self.presence.away.contains(name) {

@@ -43,11 +43,11 @@ pub(super) struct JoinedRoom {
     pub(super) members: NameSet,
     /// The name of the room's owner, or an empty string for none.
     pub(super) owner: String,
-    /// If the member list was reused from another connection and is not verified yet: when it last changed. Only a list
-    /// that was requested later can verify it.
+    /// When the member list last changed, if it was taken on trust and is not verified yet. Only a list that was requested later can verify
+    /// it.
     pub(super) unverified_since: Option<Instant>,
     topic: TopicHash,
-    /// Whether the room is closed (`+i`), or `None` if the client does not know yet.
+    /// Whether the room is private (`+i`), or `None` if the client does not know yet.
     pub(super) is_closed: Option<bool>,
     /// Whether only the owner can set the topic (`+t`), or `None` if the client does not know yet.
     pub(super) is_topic_locked: Option<bool>,
@@ -57,21 +57,20 @@ pub(super) struct JoinedRoom {
 }
 
 impl JoinedRoom {
-    /// Records that the room's members or owner changed at `now`, so that only a member list that is requested later
-    /// can verify them.
+    /// Records that the members or the owner changed at `now`, so that only a later list can verify the room.
     pub(super) fn note_change(&mut self, now: Instant) {
         self.unverified_since = self.unverified_since.map(|_| now);
     }
 }
 
-/// One of the account's rooms or direct chats, from the replica's reply to a `chats` request.
+/// A chat in the reply to `chats`.
 pub(super) struct AccountChat {
     /// The chat. Its topic is ready to be shown, or empty if it was not kept.
     pub(super) chat: Chat,
     topic: TopicHash,
 }
 
-/// One room from the replica's reply to a `rooms` request.
+/// A room in the reply to `rooms`.
 pub(super) struct ListedRoom {
     pub(super) is_closed: bool,
     topic: String,
@@ -348,8 +347,8 @@ impl Dialog {
         }
     }
 
-    /// Sends the replica the request `request` for the room that the client named as `typed`, followed by the fields in
-    /// `rest`. Returns the room's case-folded name.
+    /// Sends `request` for the room that the client named as `typed`, followed by the fields in `rest`. Returns the room's case-folded
+    /// name.
     pub(super) async fn change_room(&mut self, typed: &str, request: &str, rest: &str) -> ReplyResult<Name> {
         let room = room_name(typed)?;
         self.change(format!("{request}|{room}{rest}")).await?;

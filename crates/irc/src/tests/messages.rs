@@ -96,7 +96,7 @@ fn an_erasure_of_several_messages_redacts_each_of_them() {
     assert_eq!(rig.lines(), [7, 8, 9].map(|id| format!(":bob REDACT #ops {id}")));
 }
 
-/// The `REDACT` of a direct message went from the server to the user, so nothing in it named the chat.
+/// A `REDACT` from the server to the user would not identify the chat of a direct message.
 #[test]
 fn an_operators_erasure_comes_from_the_server_and_names_the_chat() {
     let mut rig = Rig::alice("message-tags account-tag draft/message-redaction");

@@ -60,8 +60,7 @@ enum Location {
 pub(crate) struct Reader(Option<ZipArchive<BufReader<File>>>);
 
 impl Archive {
-    /// Opens the Slack or Mattermost export at `path` (a ZIP, a directory or a JSONL file), and checks what can be
-    /// checked without reading its files. Returns it together with which of the two products made it.
+    /// Opens the export at `path`, and checks what can be checked without reading its files. Also returns which product made it.
     pub fn open(path: &Path) -> Result<(Self, Product)> {
         let no_input = |source| MigrationError::NoInput { path: path.to_owned(), source };
         let shown = path.to_string_lossy();
@@ -100,8 +99,8 @@ impl Archive {
 }
 
 impl Index {
-    /// Looks up a file of a Slack or Mattermost export by its path inside the export. The path must be normalised: in
-    /// Unicode NFC, with `/` between its parts, and without empty parts or `.`.
+    /// Looks up a file by its path inside the export. The path must be normalised: in Unicode NFC, with `/` between its parts, and without
+    /// empty parts or `.`.
     pub fn get(&self, path: &str) -> Option<&Entry> {
         self.entries.get(path)
     }
@@ -171,8 +170,7 @@ fn is_bulk_file(name: &str) -> bool {
 }
 
 impl Reader {
-    /// Opens a file inside a Slack or Mattermost export. `entry` is what the export's list of files has under `path`.
-    /// Reading the file fails if it is damaged, or longer than that list says.
+    /// Opens the file that the index lists under `path`. Reading it fails if it is damaged, or longer than the index says.
     pub fn open(&mut self, path: &str, entry: &Entry) -> Result<Box<dyn Read + '_>> {
         match (&entry.location, &mut self.0) {
             (Location::InZip(number), Some(archive)) => zip::open(archive, *number, path),

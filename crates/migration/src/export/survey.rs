@@ -102,8 +102,7 @@ where
         Ok(())
     }
 
-    /// Returns whether the export of chat history that is being written has the messages, reactions and room
-    /// memberships of this account. An export covers either all accounts or a single one.
+    /// Returns whether the export has the messages, reactions and memberships of this account.
     pub fn includes(&self, account: AccountId) -> bool {
         self.author.is_none_or(|author| author == account)
     }

@@ -14,12 +14,10 @@ use crate::OnProgress;
 use crate::archive::zip::expands_too_much;
 use crate::error::{MigrationError, Result};
 
-/// A callback with which an export of chat history opens a file that is attached to a message, given the file's hash.
-/// It returns `None` if the file is missing or damaged.
+/// Opens the attached file with this hash, or returns `None` if it is missing or damaged.
 pub type OpenFile<'a> = &'a mut dyn FnMut(FileHash) -> Result<Option<Box<dyn Read>>>;
 
-/// The numbers of accounts, rooms, messages and attached files in a finished export of chat history, and the files that
-/// could not be read.
+/// What a finished export contains, and which files could not be read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ExportSummary {
     /// The number of accounts, including deleted ones that a message refers to.
@@ -36,8 +34,8 @@ pub struct ExportSummary {
     pub cut_texts: u64,
 }
 
-/// Exports chat history as a ZIP in Mattermost's bulk format to the empty file `out`. `now` is the time at which
-/// suspended accounts count as deactivated. `on_progress` first counts messages, and then attached files.
+/// Writes an export in Mattermost's bulk format to the empty file `out`. `now` is the time at which suspended accounts count as
+/// deactivated. `on_progress` first counts messages, and then attached files.
 pub fn write_zip(
     state: &StateStore,
     selection: &Selection,

@@ -61,8 +61,7 @@ impl Nesting {
 }
 
 impl<'a> Items<'a> {
-    /// Begins to read a JSON or JSONL file of a Slack or Mattermost export one value at a time, and skips its byte
-    /// order mark. `file` is the name that errors show for it.
+    /// Begins to read a file, and skips its byte order mark. `file` names it in errors.
     pub fn new(input: Box<dyn Read + 'a>, file: &'a str) -> Result<Self> {
         let input = BufReader::with_capacity(BUFFER_BYTES, input);
         let list = ListState::Unopened;
@@ -108,8 +107,7 @@ impl<'a> Items<'a> {
         Ok(self.peek_past_space()? == Some(b'['))
     }
 
-    /// In a file that consists of one JSON array, moves to the array's next element, which `parse` can then read.
-    /// Returns `false` after the last one.
+    /// Moves to the next item of a file that is one JSON array. Returns `false` after the last one.
     pub fn next_item(&mut self) -> Result<bool> {
         if self.list == ListState::Unopened {
             // Tools that are written in Go save an empty list as `null`.
@@ -146,8 +144,7 @@ impl<'a> Items<'a> {
         Ok(true)
     }
 
-    /// Deserialises the JSON value to which the reader has last moved: a line of a JSONL file, or an element of a
-    /// file's JSON array.
+    /// Parses the current line or item.
     pub fn parse<T: DeserializeOwned>(&self) -> Result<T> {
         serde_json::from_slice(&without_lone_surrogates(&self.item)).map_err(|error| {
             let text = error.to_string();
@@ -158,8 +155,7 @@ impl<'a> Items<'a> {
         })
     }
 
-    /// Creates the error for the problem `what` with the JSON value that was last read from a file to import. The error
-    /// names the file, and the line at which that value begins.
+    /// Creates the error for a problem with the current value. It names the file, and the line at which that value begins.
     pub fn error(&self, what: impl ToString) -> MigrationError {
         MigrationError::at_line(self.file, self.item_line, what)
     }
@@ -228,13 +224,12 @@ fn without_lone_surrogates(json: &[u8]) -> Cow<'_, [u8]> {
 pub(super) struct Scalar(pub String);
 
 impl Scalar {
-    /// Returns the text of this JSON string, number or boolean from a file to import, or `None` if the text is empty.
+    /// Returns the text, unless it is empty.
     pub fn given(&self) -> Option<&str> {
         Some(self.0.as_str()).filter(|text| !text.is_empty())
     }
 
-    /// Reads this JSON value from a file to import as a flag: returns whether it is present and not empty, and neither
-    /// `false` nor `0`.
+    /// Reads the value as a flag: returns whether it is present and not empty, and neither `false` nor `0`.
     pub fn is_set(&self) -> bool {
         !matches!(self.0.as_str(), "" | "false" | "0")
     }

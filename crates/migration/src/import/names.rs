@@ -70,9 +70,8 @@ pub(super) struct Names {
 }
 
 impl Names {
-    /// Chooses the account and room names for the people and chats of a Slack or Mattermost export, and applies the
-    /// operator's `renames`. The people in the export's list of users come first, so that no bot gets the name of a
-    /// person.
+    /// Assigns all names, and applies the operator's `renames`. The people in the export's list of users come first, so that no bot gets
+    /// the name of a person.
     pub fn assign(team: &Team, renames: &[Rename]) -> Result<Self> {
         let mut used = UsedNames::default();
         let mut people = vec![None; team.people.len()];

@@ -137,8 +137,7 @@ impl Plan {
         is_finished || self.accounts.is_empty() && !changes_rooms && self.message_steps == 0
     }
 
-    /// Returns the name of each account and room that an import of chat history creates, with the number of the record
-    /// (one of the import's numbered steps) that creates it.
+    /// Returns the name of each account and room that the import creates, with the number of its record.
     pub fn names(&self) -> impl Iterator<Item = (u64, &Name)> {
         let accounts = self.accounts.iter().map(|account| &account.name);
         (2..).zip(accounts.chain(self.rooms.iter().filter(|room| room.is_new).map(|room| &room.name)))

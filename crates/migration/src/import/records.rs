@@ -17,15 +17,13 @@ pub struct Records {
 }
 
 impl Plan {
-    /// Returns how many records this import of chat history consists of. A record is one numbered step, such as
-    /// creating an account or a message.
+    /// Returns the number of the import's records.
     pub fn record_count(&self) -> u64 {
         let members: usize = self.rooms.iter().map(|room| room.members.len() + usize::from(room.is_open)).sum();
         1 + (self.names().count() + self.identities.len() + members) as u64 + self.message_steps + self.clean_steps
     }
 
-    /// Returns the records (numbered steps) of this import of chat history that follow the one with the number
-    /// `applied`, so that an interrupted import can continue. With 0, it returns all of them.
+    /// Returns the records after the number `applied`, so that an interrupted import can continue. With 0, it returns all of them.
     pub fn records_after(&self, applied: u64) -> Records {
         let mut head = vec![ImportStep::BeginTraced { records: self.record_count(), settings: self.settings }];
         head.extend(self.accounts.iter().map(|account| ImportStep::Account {

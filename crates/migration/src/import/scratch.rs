@@ -35,12 +35,12 @@ impl ScratchWriter {
         Ok(Self { out: BufWriter::new(file.try_clone()?), file: Arc::new(ScratchFile(file)), length: 0, flushed: 0 })
     }
 
-    /// Returns the number of bytes that have been written to this temporary file so far.
+    /// Returns the number of bytes written so far.
     pub fn length(&self) -> u64 {
         self.length
     }
 
-    /// Flushes what was written to this temporary file of an import, and returns the file for reading.
+    /// Flushes the file, and returns it for reading.
     pub fn share(&mut self) -> io::Result<Arc<ScratchFile>> {
         self.flush()?;
         Ok(Arc::clone(&self.file))

@@ -17,7 +17,7 @@ use crate::OnProgress;
 use crate::archive::{Archive, Product};
 use crate::error::Result;
 
-/// A Slack or Mattermost export to import, whose users, channels and messages have all been read and checked.
+/// An export whose users, channels and messages have all been read and checked.
 pub struct Source {
     pub(super) archive: Archive,
     pub(super) team: Team,

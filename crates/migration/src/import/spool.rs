@@ -64,8 +64,7 @@ impl Spool {
         Ok(Self { conn, posts: ScratchWriter::new()?, hasher: Sha256::new(), count: 0 })
     }
 
-    /// Adds a message to the spool, the temporary store that sorts the messages to import by time. Returns `false`, and
-    /// drops the message, if its chat already has one with the identifying key in `place`.
+    /// Adds a message. Returns `false`, and drops the message, if its chat already has one with the identifying key in `place`.
     pub fn add(&mut self, place: Place, post: &Post) -> Result<bool> {
         let Place { chat, key, parent, micros, rank } = place;
         let replies_to = parent.map(|parent| self.thread_number(chat, parent)).transpose()?;
@@ -90,8 +89,7 @@ impl Spool {
         Ok(self.conn.prepare_cached(sql)?.query_row([chat as u64, key].map(u64::cast_signed), |row| row.get(0))?)
     }
 
-    /// Passes all messages in the spool, the temporary store that sorts the messages to import, to `visit`, oldest
-    /// first.
+    /// Passes all messages to `visit`, oldest first.
     pub fn visit(&mut self, mut visit: impl FnMut(Spooled) -> Result<()>) -> Result<()> {
         let sql =
             "SELECT posts.chat, micros, number, replies_to, start, bytes FROM posts LEFT JOIN threads USING (chat, key)

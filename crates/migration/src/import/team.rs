@@ -58,8 +58,8 @@ pub(super) struct Person {
 }
 
 impl Person {
-    /// Returns whether this person from a Slack or Mattermost export needs an account name: the export lists them as a
-    /// user, or they have written, received or reacted to a message.
+    /// Returns whether this person needs an account name: the export lists them as a user, or they have written, received or reacted to a
+    /// message.
     pub fn is_known(&self) -> bool {
         self.is_listed || self.appears
     }
@@ -165,8 +165,7 @@ impl Team {
         Party::Person(members.iter().copied().find(|member| *member != sender).unwrap_or(sender))
     }
 
-    /// Returns the id of the person whom a Slack or Mattermost export refers to as `key` (a user id or user name). A
-    /// person who is not known yet is added.
+    /// Returns the person with this key, which is the export's user id or user name. A person who is not known yet is added.
     pub fn person(&mut self, key: &str) -> PersonId {
         if let Some(id) = self.person_ids.get(key) {
             return *id;
@@ -176,14 +175,13 @@ impl Team {
         self.people.len() - 1
     }
 
-    /// Returns the id of the person whom a Slack or Mattermost export refers to as `key` (a user id or user name), or
-    /// `None` if the export has not referred to them so far.
+    /// Returns the person with this key, if the export has referred to them.
     pub fn find_person(&self, key: &str) -> Option<PersonId> {
         self.person_ids.get(key).copied()
     }
 
-    /// Records that the person with this key (a user id or user name) is in a Slack or Mattermost export's list of
-    /// users, and is not merely referred to. Returns the person, so that the caller can fill in the details.
+    /// Records that the export lists this person as a user, rather than merely referring to them. Returns the person, so that the caller
+    /// can fill in the details.
     pub fn list_person(&mut self, key: &str) -> &mut Person {
         let id = self.person(key);
         if !std::mem::replace(&mut self.people[id].is_listed, true) {
@@ -192,22 +190,20 @@ impl Team {
         &mut self.people[id]
     }
 
-    /// Returns the id of the channel that `key` identifies in a Slack or Mattermost export. A channel that is not known
-    /// yet is added as a private one.
+    /// Returns the channel with this key. A channel that is not known yet is added as a private one.
     pub fn channel(&mut self, key: &str) -> ChatId {
         let id = self.chat(format!("#{key}"));
         key.clone_into(&mut self.chats[id].key);
         id
     }
 
-    /// Returns the id of the channel that `key` identifies in a Slack or Mattermost export, or `None` if the export has
-    /// not referred to it so far.
+    /// Returns the channel with this key, if the export has referred to it.
     pub fn find_channel(&self, key: &str) -> Option<ChatId> {
         self.chat_ids.get(&format!("#{key}")).copied()
     }
 
-    /// For an import from Slack or Mattermost, returns the direct or group chat of exactly the people with these user
-    /// ids or names, and adds it if it is new. It is a group chat if `is_group` says so or they are more than two.
+    /// Returns the chat of exactly these people, and adds it if it is new. It is a group chat if `is_group` says so or they are more than
+    /// two.
     pub fn conversation<'a>(&mut self, keys: impl Iterator<Item = &'a str>, is_group: bool) -> ChatId {
         let members: Vec<PersonId> = keys.map(|key| self.person(key)).collect();
         let mut sorted = members.clone();
@@ -230,8 +226,7 @@ impl Team {
         })
     }
 
-    /// Records that `count` more things of the kind `what`, such as `reaction`, are in a Slack or Mattermost export but
-    /// will not be imported. The import's report shows the totals.
+    /// Records for the report that `count` more things of the kind `what`, such as `reaction`, will not be imported.
     pub fn leave_out(&mut self, what: &str, count: u64) {
         if count > 0 {
             let total = self.left_out.entry(what.to_owned()).or_default();
@@ -257,9 +252,8 @@ impl Team {
         id
     }
 
-    /// Adds a reaction by the person with the user id or name `key` to a message that is being imported. Each person
-    /// counts once for a reaction. A message keeps only its first `REACTIONS_MAX` different reactions; further ones,
-    /// and `None`, are counted as left out.
+    /// Adds one person's reaction to a message. Each person counts once for a reaction. A message keeps only its first `REACTIONS_MAX`
+    /// different reactions; further ones, and `None`, are counted as left out.
     pub fn react(&mut self, post: &mut Post, reaction: Option<&Reaction>, key: &str) {
         let Some(reaction) = reaction.filter(|_| !key.is_empty()) else { return self.leave_out("reaction", 1) };
         let at =
@@ -274,8 +268,8 @@ impl Team {
         post.reactions[at].1.push(person);
     }
 
-    /// Counts a message from a Slack or Mattermost export that was stored for the import, and notes that its author,
-    /// those who reacted to it, and the members of its direct or group chat need account names.
+    /// Counts a message that was added to the spool, and notes that its author, those who reacted to it, and the members of its direct or
+    /// group chat need account names.
     pub fn count_post(&mut self, chat: ChatId, post: &Post) {
         let chat = &mut self.chats[chat];
         chat.messages += 1;

@@ -8,19 +8,18 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::body::{self, BodyKind};
 use super::payload::{self, Origin};
 
-/// The storage of the replicated state machine: the accounts, rooms and messages, and next to them the index of the
-/// last applied log entry, a running hash (digest) of the applied entries, and the sequence number of each replica's
-/// last applied proposal. All of it changes in one transaction.
+/// The storage of the state machine: the chat's state, and next to it the applied index, the digest and the sequence number of each
+/// replica's last applied proposal. All of it changes in one transaction.
 ///
 /// Most methods cannot fail, because they concern a few numbers that a storage on disk keeps in memory between commits.
 pub trait MachineStorage {
-    /// The storage for accounts, rooms and messages, to which commands are applied.
+    /// The storage on which the chat's rules work.
     type Chat: chat::Storage;
 
-    /// Returns the storage for accounts, rooms and messages.
+    /// Returns the chat's part of the state.
     fn chat(&self) -> &Self::Chat;
 
-    /// Returns the storage for accounts, rooms and messages, for changing it.
+    /// Returns the chat's part of the state mutably.
     fn chat_mut(&mut self) -> &mut Self::Chat;
 
     /// Returns the index of the last applied entry.
@@ -47,7 +46,7 @@ pub trait MachineStorage {
     /// log.
     fn set_mode(&mut self, mode: Mode);
 
-    /// Returns the newest log format version that entries are allowed to have.
+    /// Returns the newest format that entries are allowed to have.
     fn format(&self) -> Format {
         Format(chat::StorageBase::format_version(self.chat()))
     }

@@ -15,11 +15,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use plainsong_consensus::{Checkpoint, Index, ReplicaId};
 
-/// The number of log entries between two checkpoints: a digest of the state is recorded at every entry whose index is a
-/// multiple of this.
+/// A digest is recorded at every entry whose index is a multiple of this.
 pub const CHECKPOINT_INTERVAL: u64 = 64;
-/// The number of checkpoints (state digests at a log index) that are kept for each replica. A replica that is further behind is not
-/// compared until it has caught up.
+/// The number of checkpoints that are kept for each replica. A replica that is further behind is not compared until it has caught up.
 pub const CHECKPOINTS_KEPT: usize = 256;
 
 /// The result of comparing this replica's state digest with those of the other voters.
@@ -43,13 +41,12 @@ pub struct DigestAudit {
 }
 
 impl DigestAudit {
-    /// Creates the checker with which the replica `me` compares digests (hashes) of its state with those of other
-    /// replicas, to detect that one has diverged. It knows no digests yet.
+    /// Creates an audit for the replica `me`, without any checkpoints.
     pub fn new(me: ReplicaId) -> Self {
         Self { me, checkpoints: BTreeMap::new(), differ: BTreeSet::new() }
     }
 
-    /// Returns the newest checkpoint (a log index and the state digest there) of the replica `id`, or the default one if none is known.
+    /// Returns the newest checkpoint of the replica `id`, or the default one if none is known.
     pub fn newest(&self, id: ReplicaId) -> Checkpoint {
         self.checkpoints.get(&id).and_then(|checkpoints| checkpoints.back()).copied().unwrap_or_default()
     }

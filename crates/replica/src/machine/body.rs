@@ -23,9 +23,8 @@ use plainsong_consensus::{
     Address, Body, ClusterId, ExtraAddresses, Format, Founding, Incarnation, Member, Membership, Mode, ReplicaId,
 };
 
-/// Which variant of [`Body`], the content of a log entry, a stored line of text represents. The line alone does not
-/// tell, because a client's command may look like any of the other variants. The numbers must never change; SQLite
-/// stores 0 and 1 without using a byte.
+/// The variant of [`Body`] that a stored line represents. The line alone does not tell, because a command may look like any of the others.
+/// The numbers must never change; SQLite stores 0 and 1 without using a byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum BodyKind {
@@ -42,8 +41,7 @@ pub enum BodyKind {
 }
 
 impl BodyKind {
-    /// Returns the kind of log entry (no-op, command, membership change and so on) that is stored as `number`, or
-    /// `None` if there is no such kind.
+    /// Returns the kind that is stored as `number`, or `None` if there is no such kind.
     #[inline]
     pub fn from_number(number: u8) -> Option<Self> {
         let all = [Self::Noop, Self::Command, Self::Founding, Self::Membership, Self::Allow];
@@ -92,8 +90,7 @@ pub fn line(body: &Body) -> Cow<'_, [u8]> {
     }
 }
 
-/// Parses the content (body) of a log entry from the line of text in which it is stored, as [`line()`] prints it.
-/// `kind` says what it is: a no-op, a command, a membership change and so on. No input makes it panic.
+/// Parses a line that [`line()`] printed for a body of this kind. No input makes it panic.
 pub fn parse(kind: BodyKind, line: Bytes) -> Result<Body, BadBody> {
     let bad = BadBody(kind);
     if kind == BodyKind::Command {
@@ -177,7 +174,7 @@ fn parse_members(list: &str) -> Option<Vec<Member>> {
     list.split(',').map(parse_member).collect()
 }
 
-/// Parses a [`Member`] as it is printed: the id, a dot, and the incarnation (the random id of its data directory) in hexadecimal.
+/// Parses a [`Member`] as it is printed: the id, a dot, and the incarnation in hexadecimal.
 pub fn parse_member(text: &str) -> Option<Member> {
     let (id, incarnation) = split_at(text, b'.')?;
     let id = ReplicaId(u16::try_from(parse_decimal(id)?).ok()?);
@@ -279,7 +276,7 @@ mod tests {
         assert_eq!(&*line(&Body::Allow(Format(1))), b"allow|1");
     }
 
-    /// Found by the fuzzer: each of these was read, and printed to other bytes than it was read from.
+    /// If these were accepted, they would be printed as other bytes than they were parsed from.
     #[test]
     fn a_number_written_in_another_way_is_refused() {
         for (kind, text) in [

@@ -6,8 +6,8 @@ use super::apply::{ErrorOf, MachineStorage};
 use super::payload;
 use chat::{AccountChange, AccountId, Command, IdRange, Storage};
 
-/// Returns an upper bound for the number of messages that applying `entry` reads, changes or deletes. The time to
-/// compute the bound does not depend on how many messages an account has.
+/// Returns an upper bound for the number of messages that applying `entry` reads, changes or deletes. Its running time does not depend on
+/// the size of a mailbox.
 pub fn affected_messages_max<S: MachineStorage>(storage: &S, entry: &Entry) -> Result<u64, ErrorOf<S>> {
     let Body::Command(payload) = &entry.body else { return Ok(0) };
     let Some(command) = payload::peek_command(payload) else { return Ok(0) };

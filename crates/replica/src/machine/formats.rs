@@ -43,8 +43,7 @@ use std::sync::OnceLock;
 use chat::{AccountChange, Change, Command, ImportStep, MessageChange, MessageExtras, RoomChange, RoomRequest};
 use plainsong_consensus::Format;
 
-/// The log format versions that a build knows, and which commands depend on them. Each version is a numbered addition
-/// to what the log and the state could contain in release 0.2.0, such as new kinds of entries.
+/// The log formats that a build knows beyond version 0.2.0, and which commands depend on them.
 #[derive(Clone, Copy, Debug)]
 pub struct Formats {
     /// For each format, starting with format 1, the SQL that adds its tables to `state.db`. It runs once, in the transaction that allows
@@ -56,32 +55,27 @@ pub struct Formats {
     pub wants: fn(&Command) -> Format,
 }
 
-/// The log format version that adds files attached to messages.
+/// The format that adds files attached to messages.
 pub const FILES: Format = Format(4);
-/// The log format version that adds the suspension of accounts, and records of logins and of accounts that are away.
+/// The format that adds the suspension of accounts, and records of logins and of accounts that are away.
 pub const NOTICES: Format = Format(5);
-/// The log format version that adds the removal of deleted accounts from the lists of accounts that users have blocked.
-/// Builds that read it also report their disks' write times.
+/// The format that adds the removal of blocks on deleted accounts. Builds that read it also report their disks' write times.
 pub const PRUNE_BLOCKS: Format = Format(6);
-/// The log format version that adds Web Push subscriptions, the key that signs requests to push services, and the
-/// record of which messages were sent as notifications.
+/// The format that adds Web Push subscriptions, the cluster's push key, and the record of which messages were sent as notifications.
 pub const PUSHES: Format = Format(chat::SUBSCRIPTIONS_FORMAT);
-/// The log format version from which a retention period (the configured time after which messages are deleted) spares
-/// the messages that were sent before the period was set. A leader deletes no expired messages until the cluster has
-/// enabled this version.
+/// The format from which retention spares the messages that were sent before it was set. A leader deletes no expired messages without it.
 pub const EXACT_RETENTION_FORMAT: Format = Format(chat::EXACT_RETENTION_FORMAT);
-/// The log format version that adds on-call paging.
+/// The format that adds on-call paging.
 pub const PAGING: Format = Format(chat::PAGING_FORMAT);
-/// The log format version that lets an operator erase messages, and give a room to another owner.
+/// The format in which an operator can erase messages, and give a room to another owner.
 pub const MODERATION: Format = Format(chat::MODERATION_FORMAT);
-/// The log format version that adds the `forget` entry, which makes each replica rewrite its files so that no deleted
-/// content remains on disk. Builds that read it also report to each other how far they are with that rewriting.
+/// The format that adds the `forget` entry. Builds that read it also exchange reports on forgetting.
 pub const FORGET: Format = Format(chat::FORGET_FORMAT);
-/// The log format version that adds the entries with which chat history is imported.
+/// The format that adds the records of an import.
 pub const IMPORT: Format = Format(chat::IMPORT_FORMAT);
-/// The log format version that adds profiles, admins, links and pins.
+/// The format that adds profiles, admins, links and pins.
 pub const PEOPLE: Format = Format(chat::PEOPLE_FORMAT);
-/// The log format version that records the results of pages. Builds that read it also send pages for each other.
+/// The format that records the results of pages. Builds that read it also send pages for each other.
 pub const PAGE_RESULTS: Format = Format(chat::PAGE_RESULTS_FORMAT);
 /// The format whose rules protect the history and the ownership of rooms.
 pub const SAFEGUARDS: Format = Format(chat::SAFEGUARDS_FORMAT);
@@ -272,29 +266,27 @@ fn wants(command: &Command) -> Format {
 static OVERRIDDEN: OnceLock<Formats> = OnceLock::new();
 
 impl Formats {
-    /// The log format versions (numbered additions to what the log may contain) that this release of the server knows.
+    /// The formats of this release.
     pub const RELEASED: Self = Self { steps: &STEPS, needs, wants };
 
-    /// Returns the log format versions (numbered additions to what the log may contain) that this process knows: those
-    /// of this release, unless a test has replaced them.
+    /// Returns the formats that this process knows: the released ones, unless a test has replaced them.
     pub fn for_this_process() -> Self {
         *OVERRIDDEN.get().unwrap_or(&Self::RELEASED)
     }
 
-    /// Makes this process use these log formats, as a later release might, for tests of an upgrade. Call it before anything else; only
-    /// the first call has an effect.
+    /// Makes this process use these formats, as a later release might, for tests of an upgrade. Call it before anything else; only the
+    /// first call has an effect.
     pub fn override_for_test(self) {
         // A second call changes nothing, as promised.
         let _ = OVERRIDDEN.set(self);
     }
 
-    /// Returns the newest version of the replicated log's format that this build can read.
+    /// Returns the newest format that this build can read.
     pub fn newest(&self) -> Format {
         Format(self.steps.len() as u64)
     }
 
-    /// Returns the SQL scripts that upgrade a replica's state database from the log format version `from` to the later
-    /// version `to`, or `None` if this build does not know `to`.
+    /// Returns the SQL that takes a state from format `from` to the later format `to`, or `None` if this build does not know `to`.
     pub fn between(&self, from: Format, to: Format) -> Option<&'static [&'static str]> {
         let [from, to] = [from, to].map(|format| usize::try_from(format.0).ok());
         self.steps.get(from?..to?)

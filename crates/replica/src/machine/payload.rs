@@ -21,15 +21,14 @@ use super::body::{parse_decimal, parse_member, split_at};
 const ONLINE: u8 = b'+';
 const NOT_ONLINE: u8 = b'-';
 
-/// The maximum number of bytes that a log entry's payload has before its command: the "recipient is online" flag, the
-/// [`Origin`], the limits that apply to the command, and `|`.
+/// The most bytes by which a payload is longer than its command: the "recipient is online" flag, the [`Origin`], the quota and `|`.
 pub const PREFIX_BYTES_MAX: usize =
     "+65535.ffffffffffffffff.9223372036854775807.9223372036854775807;|".len() + Quota::TEXT_BYTES_MAX;
 
 /// Identifies a proposal by its sender and sequence number. Each replica numbers its proposals consecutively, from 1 after each start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Origin {
-    /// The replica that proposed the command, with the random id of its data directory (its incarnation).
+    /// The replica that proposed the command.
     pub member: Member,
     /// How many times the replica had started with its data directory when it proposed the command.
     pub boot: Boot,
@@ -37,13 +36,12 @@ pub struct Origin {
     pub n: u64,
 }
 
-/// The decoded payload of a log entry that carries a chat command, such as sending a message: the command, which
-/// replica proposed it, and the values that the leader has added.
+/// The decoded payload of a command entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Proposal<'a> {
-    /// Whether the recipient of a `send` was online when the leader appended the entry.
+    /// Whether the recipient of a `send` was online, as stamped by the leader.
     pub online: bool,
-    /// The limits on accounts and stored messages that apply to the command. The leader writes them into the entry.
+    /// The limits that apply to the command, as stamped by the leader.
     pub quota: Quota,
     /// Identifies the proposal: the replica that sent it, that replica's count of starts, and a sequence number.
     pub origin: Origin,
@@ -51,14 +49,12 @@ pub struct Proposal<'a> {
     pub command: &'a str,
 }
 
-/// The error for bytes that are not a valid payload of a log entry with a command.
+/// The error for bytes that are not a valid payload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not '<flag><id>.<incarnation>.<boot>.<n>[;<quota>]|<command>'")]
 pub struct BadPayload;
 
-/// Encodes a chat command and its proposer as the payload of a log entry. The leader later fills in the limits that
-/// apply and whether the recipient of a message is online. Until then, the payload says that the recipient is not
-/// online.
+/// Encodes a command as a payload without the leader's stamps. Until it is stamped, it says that the recipient is not online.
 pub fn encode(origin: Origin, command_line: &str) -> BytesMut {
     let mut payload = BytesMut::with_capacity(PREFIX_BYTES_MAX + command_line.len());
     // Each message passes here, and `write!` is slow for numbers.
@@ -80,17 +76,15 @@ pub fn encode(origin: Origin, command_line: &str) -> BytesMut {
     payload
 }
 
-/// Returns a log entry's `payload` with the values that the leader fills in: whether the recipient of a chat message is
-/// online, and those limits on accounts and stored messages from `quota` that the entry's command needs. Existing
-/// values are replaced. Bytes that are not a payload are returned unchanged.
+/// Returns `payload` with the leader's stamps: whether the recipient of a `send` is online, and the limits that the command needs. Existing
+/// stamps are replaced. Bytes that are not a payload are returned unchanged.
 pub fn stamp(payload: &[u8], quota: Quota, is_online: impl Fn(&str) -> bool) -> Bytes {
     let mut block = BytesMut::with_capacity(payload.len() + quota.text_bytes());
     stamp_into(&mut block, payload, quota, is_online);
     block.freeze()
 }
 
-/// Fills the leader's values (whether the recipient is online, and the limits) into a log entry's `payload` like
-/// `stamp`, and appends the result to `block`.
+/// Stamps `payload` like `stamp`, and appends the result to `block`.
 pub fn stamp_into(block: &mut BytesMut, payload: &[u8], quota: Quota, is_online: impl Fn(&str) -> bool) {
     // The origin is not validated: a payload that cannot be decoded has no effect, whatever its stamp.
     let halves = std::str::from_utf8(payload).ok().and_then(chat::split_field);
@@ -111,8 +105,7 @@ pub fn stamp_into(block: &mut BytesMut, payload: &[u8], quota: Quota, is_online:
     block.extend_from_slice(command.as_bytes());
 }
 
-/// Decodes the payload of a log entry into its command, its proposer and the values that the leader filled in. No input
-/// makes it panic.
+/// Decodes a payload. No input makes it panic.
 pub fn decode(payload: &[u8]) -> Result<Proposal<'_>, BadPayload> {
     let text = std::str::from_utf8(payload).map_err(|_| BadPayload)?;
     let (online, rest) = match (text.strip_prefix('+'), text.strip_prefix('-')) {
@@ -128,8 +121,7 @@ pub fn decode(payload: &[u8]) -> Result<Proposal<'_>, BadPayload> {
     Ok(Proposal { online, quota, origin: parse_origin(origin).ok_or(BadPayload)?, command })
 }
 
-/// Returns the text of the chat command in a log entry's payload, without checking the fields before it, such as the
-/// proposer. That is much cheaper than [`decode`].
+/// Returns the command of a payload without checking the fields before it, which is much cheaper than [`decode`].
 pub fn peek_command(payload: &[u8]) -> Option<&str> {
     Some(chat::split_field(std::str::from_utf8(payload).ok()?)?.1)
 }

@@ -1,4 +1,4 @@
-//! Streams, digests, and entries that say nothing sensible.
+//! Tests of applying entries: the order of proposals, digests, and malformed entries.
 //!
 //! Holds: No input crashes a replica or makes its memory grow without a bound.
 
@@ -123,8 +123,7 @@ fn an_entry_out_of_order_is_a_bug() {
     let _ = apply(&mut MapMachine::new(), &entry, &mut Vec::new());
 }
 
-/// These numbers stand in states on disks and are compared between versions. If this test fails, the digest has
-/// changed, and a mixed cluster would take its newer replicas for damaged.
+/// Digests are stored on disk and compared between releases. If they changed, a mixed cluster would consider its newer replicas damaged.
 #[test]
 fn the_digest_never_changes() {
     let mut log = Log::default();

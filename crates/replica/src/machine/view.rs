@@ -9,8 +9,7 @@ use plainsong_consensus::{Boot, Member, Run, VIEW_NUMBER_MAX, View, ViewId};
 
 use super::body::{parse_decimal, parse_hex, parse_member};
 
-/// Parses a [`ViewId`], which identifies a configuration of replicas in `primary-backup` mode, from its printed form.
-/// Returns `None` for any other text.
+/// Parses a [`ViewId`] as it is printed. Returns `None` for any other text.
 pub fn parse_view_id(text: &str) -> Option<ViewId> {
     let (number, rest) = text.split_once('.')?;
     let (proposer, boot) = rest.rsplit_once('.')?;
@@ -20,8 +19,7 @@ pub fn parse_view_id(text: &str) -> Option<ViewId> {
     (id.to_string() == text).then_some(id)
 }
 
-/// Parses a [`View`], a configuration of replicas in `primary-backup` mode, from its printed form. Returns `None` for
-/// any other text.
+/// Parses a [`View`] as it is printed. Returns `None` for any other text.
 pub fn parse_view(text: &str) -> Option<View> {
     let (id, rest) = text.split_once('|')?;
     let (base, list) = rest.split_once('|')?;

@@ -20,8 +20,7 @@ use crate::wire::PeerLine;
 /// instead, the others have reported that by then.
 const CUT_OFF_AFTER: Duration = Duration::from_millis(750);
 
-/// The data that all components of a replica share, such as the time and the consensus node, and the queues to which
-/// they add their outputs.
+/// The state that every part of a replica may read, and the outputs that every part may add to.
 #[derive(Debug)]
 pub(crate) struct Context {
     pub settings: ReplicaSettings,
@@ -45,8 +44,7 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    /// Creates the state that all parts of a replica share (the time, the consensus node, what is known of the cluster,
-    /// and the queued I/O actions) for a replica that has just started. `addresses` are those of the cluster's members.
+    /// Creates the context of a replica that has just started, and whose members have these addresses.
     pub fn new(settings: ReplicaSettings, node: Core, addresses: BTreeMap<ReplicaId, Address>, now: Now) -> Self {
         let silence_timeout = 2 * settings.election_timeout_max;
         Self {
@@ -98,7 +96,7 @@ impl Context {
             && self.cluster.network.leader_of_peers(self.id()).is_some()
     }
 
-    /// Evaluates which replicas are fit to take over as the leader, and how many may fail.
+    /// Evaluates which replicas are fit to take over.
     pub fn readiness(&self) -> Readiness<'_> {
         Readiness::of(&self.cluster, self.node.applied())
     }
@@ -147,9 +145,8 @@ impl Context {
         self.formats.voters_without(format, self.node.log().voters())
     }
 
-    /// Asks the leader to enable the newest log format version that affects a chat command. Some commands require that
-    /// version, and others only have a corrected effect in it. Returns a temporary refusal for the client only if the
-    /// command cannot enter the log until a newer version is enabled.
+    /// Asks for the format that a command needs, or in which it has better rules. Returns a refusal only if the command cannot enter the
+    /// log without that format.
     pub fn request_format_for(&mut self, command: &Command) -> Option<RetryLater> {
         let wanted = self.formats.wanted_format(command)?;
         let required = self.formats.required_format(command);
@@ -158,8 +155,7 @@ impl Context {
         self.request_format(format).filter(|_| required.is_some())
     }
 
-    /// Asks the leader to allow this log format version, if all voters read it. Returns `None` if it is already
-    /// allowed, and otherwise the temporary refusal for the client whose request needs it.
+    /// Asks the leader to allow `format`, if all voters read it. Returns the refusal for clients until it is allowed.
     pub fn request_format(&mut self, format: Format) -> Option<RetryLater> {
         if format <= self.formats.allowed {
             return None;
@@ -181,8 +177,7 @@ impl Context {
         Some(RetryLater { code: RetryCode::Upgrading, text })
     }
 
-    /// Appends the log entry that enables the log format version `format` for the cluster, so that later entries may
-    /// use it. Does nothing unless this replica leads and all voters can read that version.
+    /// Appends an entry that allows `format`, if this replica leads and all voters can read it.
     pub fn allow_format(&mut self, format: Format) {
         if self.formats.try_allow(format, self.node.status(), self.node.log().voters()) {
             log::info!("all voters can read format {format}: the log may contain it from now on");

@@ -31,13 +31,13 @@ use crate::wire::{Chunk, FetchChunk, PeerLine};
 pub enum Event {
     /// The data link to a peer (the connection that carries the log, votes and reads) is up.
     LinkUp(Introduction),
-    /// The data link to this peer (the connection that carries the log, votes and reads) has closed.
+    /// The data link to this peer has closed.
     LinkDown(ReplicaId),
     /// A replica has dialed this one, and has the name and the secret of this cluster, but the data of another one.
     ForeignReplica(ReplicaId, ClusterId),
     /// A detail of `status` that only the I/O layer knows, such as the dates of the certificate, has this value now, or none.
     HostDetail(&'static str, Option<String>),
-    /// Lines have arrived from this peer over one of the connections to it. They are in order.
+    /// Lines from a data link or a heartbeat link, in order.
     Lines(Member, Vec<PeerLine>),
     /// A round of heartbeats is due. This event overtakes all others.
     RoundDue,
@@ -50,7 +50,7 @@ pub enum Event {
     Links(LinkMap),
     /// This process of a replica has certainly exited: its host refuses connections, or a newer process answers at its address.
     Dead(Member, Run),
-    /// The replica should start an election.
+    /// It is time to campaign.
     Campaign,
     /// The leader has not been heard from for the shortest election timeout, so pre-votes may be granted.
     LeaderLost,
@@ -64,9 +64,9 @@ pub enum Event {
     Loaded(Reader, Vec<Entry>),
     /// The disk is full (`true`), or has space again (`false`). Writes that have begun can still be stored.
     DiskFull(bool),
-    /// Results from the thread that applies entries and answers queries, in the order in which it did its jobs.
+    /// The results of the state's jobs, in the order in which they were done.
     State(Vec<StateEvent>),
-    /// The prefetch (loading a query's data ahead of time) with this number has ended. It needed the disk (`true`), or found all in memory.
+    /// The prefetch with this number has ended. It needed the disk, or found all in memory.
     Prefetched(u64, bool),
     /// The thread that applies entries and answers queries had to read from the disk. Meanwhile everything waited for it.
     StateNeededDisk,
@@ -74,27 +74,27 @@ pub enum Event {
     SnapshotMade(Snapshot),
     /// A chunk of this replica's snapshot was read, and is to be sent to the named replica.
     Chunk(ReplicaId, Chunk),
-    /// Chunks of a snapshot that is being downloaded must be requested from the named replica.
+    /// Ask another replica for these chunks of its snapshot.
     Fetch(ReplicaId, Vec<FetchChunk>),
     /// A snapshot was downloaded completely, and is synced to disk.
     SnapshotFetched(Snapshot),
     /// A result from the threads that read and write attached files.
     File(FileEvent),
-    /// The configured program that notifies this absent account of unread messages has ended.
+    /// The command that notifies this absent account has ended.
     AwayCommandEnded(AccountId, AwayCommandResult),
     /// The request that sends a Web Push notification to this subscription has ended.
     PushEnded(Subscriber, PushEnd),
-    /// The program in `oncall.command`, which was run to alert an account with this on-call page, has ended.
+    /// The command for this page has ended.
     PageCommandEnded(PageId, chat::PageResult),
     /// `oncall.command` cannot be started for this reason or, with `None`, can be started again.
     PageCommandChecked(Option<&'static str>),
-    /// The Web Push request that sends this on-call page to this subscription has ended.
+    /// The request that pushes this page to this subscription has ended.
     PagePushEnded(PageId, SubscriptionId, PushEnd),
-    /// The request that sends a Web Push test notification to this subscription has ended.
+    /// A test notification to this subscription has ended.
     PushTestEnded(Subscriber, PushEnd),
     /// Compaction is prepared, so the log can be cut up to this checkpoint. `None` means that no entries may be removed yet.
     CutPrepared(Option<Checkpoint>),
-    /// The free and the needed disk space have been measured, as [`TransferJob::MeasureRoom`] requested.
+    /// The disk space that [`TransferJob::MeasureRoom`] asked for.
     RoomMeasured(Room),
     /// A client connected.
     Opened {
@@ -113,7 +113,7 @@ pub enum Event {
     AdminRequest(u64, AdminRequest),
     /// Shut down in good order, and give clients this reason.
     Stop(ByeCode),
-    /// The addresses of all members, as reported by the member that this replica has asked to add it to the cluster.
+    /// The addresses of all members, from a member that was asked to add this replica.
     Members(Addresses),
 }
 
@@ -139,18 +139,16 @@ pub enum Action {
     RunAwayCommand(UnreadSummary),
     /// Send this Web Push notification to the browser vendor's push service.
     Push(Box<OutgoingPush>),
-    /// Run the program in `oncall.command` for this on-call page, and report its end with exactly one
-    /// [`Event::PageCommandEnded`].
+    /// Run `oncall.command` for this page, and report its end with exactly one [`Event::PageCommandEnded`].
     RunPageCommand(Arc<Page>),
-    /// Send this on-call page to a browser by Web Push at once, and report the result with exactly one
-    /// [`Event::PagePushEnded`].
+    /// Push this page to a browser at once, and report the result with exactly one [`Event::PagePushEnded`].
     PushPage(Box<PagePush>),
     /// Request `oncall.watchdog_url`.
     RequestWatchdog,
     /// Archive these entries, because compaction is about to remove them from the log. Also apply them to the base state, which is the copy
     /// of the state as of the log's start.
     PrepareCut(CompactionRange),
-    /// Send these lines to this peer over the connection that carries the log, votes and reads, if it is up.
+    /// Send these lines over the data link, if it is up.
     Send(ReplicaId, Vec<PeerLine>),
     /// Send this message to the heartbeat thread.
     Heartbeat(ToHeartbeat),
@@ -160,7 +158,7 @@ pub enum Action {
     NotifySessions(Vec<(SessionId, Vec<SessionUpdate>)>),
     /// Answer the administrative request with this number.
     Answer(u64, admin::AdminAnswer),
-    /// The cluster's members or their addresses have changed: pass the new ones to the rest of the process.
+    /// The members or their addresses changed.
     Publish(MemberDirectory),
     /// The cluster has this id. It never changes. The replica reports it once after each start.
     Founded(ClusterId),
@@ -182,12 +180,11 @@ pub enum ToHeartbeat {
         /// Whether a read is waiting for the answers to these heartbeats.
         awaited: bool,
     },
-    /// The consensus node's role, term or leader has changed.
+    /// The node's role, term or leader has changed.
     NodeStatus(NodeStatus),
     /// Look for proof that these peer processes, to which there is no heartbeat connection, have exited.
     Watch(Vec<(Member, Run)>),
-    /// Names the process at the other end of the connection that carries the log to or from this peer. It is `None` if
-    /// the connection is down, or that process runs a release that does not know pings.
+    /// The peer's run at the other end of the data link, or `None` if the link is down or that release does not know pings.
     DataLink(ReplicaId, Option<Run>),
 }
 
@@ -196,7 +193,7 @@ pub enum ToHeartbeat {
 pub enum ToElection {
     /// This replica has heard from the leader, or has granted a vote.
     LeaderHeard,
-    /// The consensus node's role, term or leader has changed.
+    /// The node's role, term or leader has changed.
     NodeStatus(NodeStatus),
     /// Start an election soon: this replica refused a candidate its vote, because its own log has more entries.
     CampaignSoon,
@@ -221,7 +218,7 @@ pub enum LogJob {
     Load(Reader, Index, Index),
 }
 
-/// A job for the thread that applies log entries to the chat's state and answers queries.
+/// A job for the thread that holds the state.
 #[derive(Debug)]
 pub enum StateJob {
     /// Apply these committed entries.
@@ -232,7 +229,7 @@ pub enum StateJob {
     Query(StateQuery),
 }
 
-/// A query to run against the chat's state, which holds the accounts, rooms and messages.
+/// A query for the state.
 #[derive(Debug)]
 pub struct StateQuery {
     /// The number that identifies the query and its answer.
@@ -243,7 +240,7 @@ pub struct StateQuery {
     pub query: Query,
 }
 
-/// A result from the thread that applies log entries to the chat's state and answers queries.
+/// The result of one job of the state.
 #[derive(Debug)]
 pub enum StateEvent {
     /// Entries were applied up to `until`.
@@ -295,8 +292,7 @@ pub enum TransferJob {
     Write(ReplicaId, Chunk),
     /// Delete the downloaded snapshot, which is not needed any more.
     Discard,
-    /// Measure how much disk space this replica needs to rewrite its files without removed content, and how much is
-    /// free.
+    /// Measure how much disk space a turn to forget needs, and how much is free.
     MeasureRoom,
 }
 
@@ -334,7 +330,7 @@ pub enum FileEvent {
     Listed(Vec<(FileHash, u64)>),
     /// The file with this hash and length is complete and synced on this disk.
     Stored(FileHash, u64),
-    /// A part of the file with this hash was written, and it was not the last one.
+    /// A part was written, and it was not the last one.
     Written(FileHash),
     /// A file could not be stored, and must be fetched again from the start: the disk is full, or the content does not match the hash.
     WriteFailed {
@@ -367,7 +363,7 @@ pub enum StopReason {
     Restored,
     /// A snapshot of another replica's state must be installed.
     Install(Box<Snapshot>),
-    /// The replica's files must be rewritten without removed content, because its turn in `plainsong forget` has come.
+    /// It is this replica's turn to forget.
     Forget,
     /// The state is damaged: it must be set aside, and derived again from the log.
     StateDamaged,

@@ -160,8 +160,7 @@ impl Replica {
         }
     }
 
-    /// Returns whether the replica has work left, so that the caller must at once call `turn` again, the method that
-    /// returns the next I/O actions to perform.
+    /// Returns whether `turn` must be called again at once.
     pub fn needs_turn(&self) -> bool {
         self.cx.needs_turn
     }
@@ -177,22 +176,20 @@ impl Replica {
         self.clients.online.names(after, limit, |id| self.cx.cluster.is_silent(id))
     }
 
-    /// Lifts the configured limit on the number of accounts, for simulations. While this replica leads, it writes that
-    /// limit into log entries, so that all replicas enforce the same one.
+    /// Lifts the limit on the number of accounts, which this replica writes into log entries while it leads. For simulations.
     pub fn allow_accounts(&mut self) {
         self.cx.settings.quota.accounts = None;
     }
 
-    /// Handles an event. A call of `turn`, which returns the resulting actions, must follow, but one call may cover many events.
+    /// Handles an event. A call of `turn` must follow, but one call may cover many events.
     pub fn handle(&mut self, now: Now, event: Event) {
         self.cx.now = now;
         self.cx.needs_turn = true;
         self.route(event);
     }
 
-    /// Processes what the events so far have made possible, and returns the next I/O actions, such as disk writes and
-    /// messages to peers. The caller must perform them in order, pass back as events the results of log entries that it
-    /// has applied at once, and call this again while [`needs_turn`](Self::needs_turn) is true.
+    /// Returns the next actions. Perform them in order, pass back the results of entries that were applied at once, and call this again
+    /// while [`needs_turn`](Self::needs_turn) is true.
     pub fn turn(&mut self, now: Now) -> Vec<Action> {
         self.cx.now = now;
         self.run_timers();

@@ -22,7 +22,7 @@ pub struct Now {
 /// The settings with which a `Replica` is created.
 #[derive(Clone, Debug)]
 pub struct ReplicaSettings {
-    /// This replica's id, together with the random id of its data directory (its incarnation).
+    /// This replica's id and incarnation.
     pub me: Member,
     /// How many times this replica has started with its data directory. It tells this process's proposals from those of earlier ones.
     pub boot: Boot,
@@ -34,11 +34,11 @@ pub struct ReplicaSettings {
     pub quota: chat::Quota,
     /// The delays for deleting expired messages. They are [`ExpiryPace::USUAL`], except in simulations.
     pub expiry_pace: ExpiryPace,
-    /// How much of the replicated log is kept when it is compacted.
+    /// How much of the log is kept.
     pub keep: LogRetentionLimits,
-    /// How often replicas rewrite their files without removed content, and how far this replica has come with that.
+    /// The schedule for forgetting, and how far this replica has come with it.
     pub forgetting: ForgetSettings,
-    /// The replicas' addresses from the config or, for a joining replica, from the member that it asked.
+    /// The addresses in the config, or those that a joining replica was told.
     pub given: Addresses,
     /// Whether the replica was started with `--join`.
     pub joins: bool,
@@ -59,28 +59,27 @@ pub struct ReplicaSettings {
     pub allowed: Format,
 }
 
-/// What a replica knows at its start about forgetting, in which each replica rewrites its files without removed content
-/// after a `forget` log entry.
+/// What a replica knows about forgetting when it starts.
 #[derive(Clone, Debug, Default)]
 pub struct ForgetSettings {
     /// The time after which the leader appends the next `forget` entry (`log.forget_days`), or `None` if it never does.
     pub interval: Option<Duration>,
     /// The newest `forget` entry that the state has applied.
     pub requested: Option<ForgetRecord>,
-    /// The index of the newest `forget` entry for which this replica has rewritten its files, or 0 if there is none.
+    /// The index of the newest `forget` entry that this replica's files have carried out, or 0.
     pub done: Index,
     /// When the cluster was founded, in Unix milliseconds, if the log still shows that.
     pub founded_at: Option<u64>,
-    /// This process's consecutive failed attempts to rewrite the replica's files, or `None` if there are none.
+    /// The turns that have failed in a row in this process.
     pub failures: Option<FailedTurns>,
 }
 
-/// A series of failed attempts by a replica to rewrite its files without removed content.
+/// A series of turns that have failed.
 #[derive(Clone, Debug)]
 pub struct FailedTurns {
-    /// How many attempts have failed in a row.
+    /// How many turns have failed in a row.
     pub count: u32,
-    /// Why the last attempt failed.
+    /// Why the last one failed.
     pub reason: String,
 }
 
@@ -89,10 +88,9 @@ pub struct FailedTurns {
 pub struct ExpiryPace {
     /// The pause after a deletion step that found nothing more to delete.
     pub pause: Duration,
-    /// How long the replicas' clocks must have agreed before the leader begins to delete expired messages.
+    /// How long the clocks must have agreed before the first step.
     pub steady: Duration,
-    /// If there is only one voter, how long its clock must have run without a jump before it begins to delete expired
-    /// messages.
+    /// How long the clock must have run without a jump before the first step, if there is only one voter.
     pub steady_alone: Duration,
 }
 

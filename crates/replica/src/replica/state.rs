@@ -6,7 +6,7 @@ use super::context::Context;
 use super::events::{Action, StateJob, StopReason};
 use crate::machine::audit::Comparison;
 
-/// Tracks the unanswered jobs of the thread that applies log entries to the chat's state and answers queries.
+/// Tracks the jobs that were sent to the state and are not answered yet.
 #[derive(Debug)]
 pub(crate) struct StateQueue {
     /// The index of the last entry that was handed to the state.
@@ -16,19 +16,17 @@ pub(crate) struct StateQueue {
 }
 
 impl StateQueue {
-    /// Creates the tracker of the jobs for the thread that applies log entries to the chat's database and answers
-    /// queries. `applied` is the index of the last entry that the database already includes.
+    /// Creates the queue for a state that has applied the log up to `applied`.
     pub fn new(applied: Index) -> Self {
         Self { last_submitted: applied, unanswered: 0 }
     }
 
-    /// Returns the index of the last log entry that was submitted for applying. It may not be applied yet.
+    /// Returns the index of the last entry that was handed to the state.
     pub fn last_submitted(&self) -> Index {
         self.last_submitted
     }
 
-    /// Submits committed `entries` for applying. They are applied at once if all earlier jobs for the state are
-    /// answered, and otherwise queued after those, so that the order is kept.
+    /// Has the state apply `entries`: inline if it has answered all earlier jobs, so that the order is kept, and otherwise as a queued job.
     pub fn apply(&mut self, cx: &mut Context, entries: Vec<Entry>) {
         self.last_submitted = entries.last().map_or(self.last_submitted, |entry| entry.index);
         let is_idle = self.unanswered == 0;
@@ -36,13 +34,13 @@ impl StateQueue {
         cx.act(if is_idle { Action::ApplyAtOnce(entries) } else { Action::State(StateJob::Apply(entries)) });
     }
 
-    /// Queues a job for the thread that applies log entries and answers queries.
+    /// Queues a job for the state.
     pub fn send(&mut self, cx: &mut Context, job: StateJob) {
         self.unanswered += 1;
         cx.act(Action::State(job));
     }
 
-    /// Records that the thread that applies log entries and answers queries has finished one job.
+    /// Records that the state has answered one job.
     pub fn on_answered(&mut self) {
         self.unanswered = self.unanswered.checked_sub(1).expect("the state answers each job once");
     }

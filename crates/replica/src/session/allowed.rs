@@ -10,7 +10,7 @@ use super::handlers::tickets::{TicketAction, hash};
 use crate::time_zones::is_known_zone;
 
 impl SessionCore {
-    /// Checks whether this connection may send `request`, and returns the refusal if it may not.
+    /// Refuses a request that this connection may not send.
     pub(super) fn allows(&self, request: &Request) -> Result<(), Refusal> {
         match request {
             Request::Passwd { .. } | Request::Delete | Request::CreateLink(_) if self.logged_in_with().is_some() => {
@@ -42,8 +42,7 @@ impl SessionCore {
         self.ticket.as_ref().filter(|ticket| ticket.is_login).map(|ticket| &ticket.text)
     }
 
-    /// Decides whether a `ticket` request revokes a login token, returns the one with which the connection logged in,
-    /// or creates a new one. `ends` is true for `ticket|end`.
+    /// Decides which ticket a `ticket` request revokes, returns or creates. `ends` is true for `ticket|end`.
     pub(super) fn ticket_action(&self, ends: bool) -> TicketAction {
         match (&self.ticket, self.logged_in_with()) {
             (Some(ticket), _) if ends => TicketAction::Ended(hash(&ticket.text)),
@@ -52,7 +51,7 @@ impl SessionCore {
         }
     }
 
-    /// Remembers the connection's login token (its ticket), so that `ticket|end` can revoke it.
+    /// Remembers the connection's ticket, so that `ticket|end` can revoke it.
     pub(super) fn remember_ticket(&mut self, text: Password) {
         let is_login = self.logged_in_with().is_some();
         self.ticket = Some(Ticket { text, is_login });

@@ -13,7 +13,7 @@ use crate::session::handlers::lines::PendingLines;
 /// A request that runs alone, such as `login`. It starts when all earlier requests are answered, and all later ones wait until it ends.
 #[derive(Debug)]
 pub(super) struct Barrier {
-    /// The id that the answer to the request's current read, write or background job will carry.
+    /// Identifies the answer to the present step.
     pub(super) slot: Slot,
     pub(super) key: Option<Key>,
     /// The time from which `request_timeout_ms` counts. Time spent in background jobs is excluded.
@@ -26,7 +26,7 @@ pub(super) struct Barrier {
     pub(super) step: Step,
 }
 
-/// What a request that runs alone on its connection (a barrier) is waiting for.
+/// What the barrier waits for.
 #[derive(Debug)]
 pub(super) enum Step {
     /// The request waits for nothing: its next step is being chosen.
@@ -40,7 +40,7 @@ pub(super) enum Step {
     /// A write waits for a check of whether it would be refused. If not, it is submitted concurrently with other
     /// writes.
     Predict(Command),
-    /// An `ack` request marks so many messages as delivered that it needs several log entries.
+    /// An `ack` of many messages.
     Ack(AckInProgress),
     Delete(DeleteInProgress),
     Deliver(Deliver),
@@ -56,7 +56,7 @@ impl Barrier {
     }
 }
 
-/// The state of a `delete` request in progress, which deletes an account.
+/// The state of a `delete` request in progress.
 #[derive(Debug)]
 pub(super) struct DeleteInProgress {
     pub(super) principal: Principal,
@@ -66,7 +66,7 @@ pub(super) struct DeleteInProgress {
     pub(super) is_begun: bool,
 }
 
-/// The state of an `ack` request that marks so many messages as delivered that it is split into several log entries.
+/// The state of an `ack` that is split into several log entries.
 #[derive(Debug)]
 pub(crate) struct AckInProgress {
     pub(super) principal: Principal,
@@ -84,7 +84,7 @@ impl AckInProgress {
     }
 }
 
-/// The state of a `deliver` request in progress, which sends the client its undelivered messages.
+/// The state of a `deliver` request in progress.
 #[derive(Debug)]
 pub(super) struct Deliver {
     /// The number of messages that may still be written to the client.
@@ -95,15 +95,14 @@ pub(super) struct Deliver {
     pub(super) step: DeliverStep,
 }
 
-/// The phase of a `deliver` request, which sends the client its undelivered messages. `delivery/mod.rs` has the logic.
+/// The phase of a `deliver` request. `delivery/mod.rs` has the logic.
 #[derive(Debug)]
 pub(super) enum DeliverStep {
     /// Waits for outstanding delivery receipts, and for room in the output buffer.
     Settle,
     /// Waits for the answer to a linearizable read.
     Sync,
-    /// The linearizable read is answered. If it has more than one page, the rest is read and sent in the same way as
-    /// missed messages, up to the id `to`.
+    /// The read is answered. If it has more than one page, the feed sends the rest, up to the id `to`.
     Feed { to: MessageId },
     /// Ready to request the next page of undelivered messages.
     Page,

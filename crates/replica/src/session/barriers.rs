@@ -16,8 +16,8 @@ use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
 use crate::session::handlers::context::HandlerSignal;
 
 impl SessionCore {
-    /// Starts a request that must run alone on its connection (a barrier). No other request may be in progress, and if
-    /// the answer can have many lines, the output must have room for a page. `cost` is the length of its line in bytes.
+    /// Starts a barrier. No other request may be in progress, and if the answer can have many lines, the output must have room for a page.
+    /// `cost` is the length of its line in bytes.
     pub(super) fn begin_barrier(&mut self, key: Option<Key>, cost: usize, request: Request) {
         let bytes_max = if expects_page(&request) { self.expect_page() } else { 0 };
         let is_login_attempt =
@@ -170,8 +170,7 @@ impl SessionCore {
         }
     }
 
-    /// Checks whether a write would be refused, and submits it if not. The check runs alone on the connection, so no
-    /// other request may be in progress.
+    /// Checks, as a barrier, whether a write would be refused, and submits it if not. No other request may be in progress.
     pub(super) fn check_before_write(&mut self, key: Option<Key>, cost: usize, command: Command) {
         self.open_barrier(key, cost, false);
         self.predict_next(command.clone(), Step::Predict(command));
@@ -200,8 +199,7 @@ pub(super) fn is_pipelined(request: &Request) -> bool {
     )
 }
 
-/// Returns whether the answer to the request begins with a page of result lines, for which the output must have room
-/// before the request starts.
+/// Returns whether the answer to the request begins with a page of lines.
 pub(super) fn expects_page(request: &Request) -> bool {
     matches!(
         request,

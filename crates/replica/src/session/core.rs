@@ -23,7 +23,7 @@ use crate::session::limits::credit::WriteCredit;
 use crate::session::limits::pace::RequestRateLimiter;
 use crate::session::limits::window::{MemoryBudget, MemoryUsage, OUTPUT_BYTES_LOW};
 
-/// The actions that the task which does a connection's I/O must perform after an event, in the order of the fields.
+/// The actions that a session's actor must perform after an event, in the order of the fields.
 #[derive(Debug, Default)]
 pub struct SessionActions {
     pub output: BytesMut,
@@ -39,11 +39,10 @@ pub struct SessionActions {
     pub client: Option<IpAddr>,
 }
 
-/// How often a client connection must ask the kernel how many of the sent bytes the client has acknowledged over TCP.
-/// Those acknowledgements show which chat messages were delivered.
+/// How often the kernel must be polled for the bytes that the client has acknowledged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AckPolling {
-    /// No message waits for a TCP acknowledgement. Poll only to find out whether the client is still there.
+    /// No message waits for an acknowledgement. Poll only to find out whether the client is still there.
     #[default]
     No,
     /// Pushed messages wait to be marked as delivered, which is not urgent.
@@ -65,7 +64,7 @@ pub(super) enum SessionPhase {
     Closed,
 }
 
-/// A login token (a ticket) that this connection can revoke, because it logged in with it or was issued it.
+/// The ticket that a connection can revoke.
 #[derive(Debug)]
 pub(super) struct Ticket {
     pub(super) text: Password,
@@ -95,7 +94,7 @@ pub struct SessionCore {
     pub(super) memory: MemoryBudget,
     /// Whether requests or replies are waiting for room in the output.
     pub(super) is_stopped: bool,
-    /// Whether new messages, events or `note` lines are waiting for room in the output.
+    /// Whether pushes or notes are waiting for room in the output.
     pub(super) is_behind: bool,
     /// Whether a refused delivery receipt or mailbox read is waiting to be retried at the next tick.
     pub(super) paused: bool,
@@ -114,22 +113,22 @@ pub struct SessionCore {
     pub(super) paced_until: Option<Instant>,
     /// Whether the next line must wait until `replies` is empty.
     pub(super) next_line_is_blocked: bool,
-    /// The kinds of requests that were started or continued since the last call of [`SessionCore::take_ops`].
+    /// The requests that were worked on since [`SessionCore::take_ops`].
     pub(super) ops: Ops,
     pub(super) replies: Replies,
     pub(super) credit: WriteCredit,
 
-    // The barrier: the request that runs alone.
+    // The barrier in progress, if any.
     pub(super) barrier: Option<Box<Barrier>>,
     pub(super) barrier_op: Ops,
-    /// The bytes of memory that are reserved for the page of results that the request in progress has asked for.
+    /// The bytes of memory that are reserved for the page that the barrier has requested.
     pub(super) expected: usize,
 
     // The account.
     pub(super) principal: Option<Principal>,
-    /// The fingerprint of the password with which the connection logged in, or `None` if it used a login token.
+    /// The fingerprint of the password with which the connection logged in, or `None` if it used a ticket.
     pub(super) password_fingerprint: Option<PasswordFingerprint>,
-    /// The login token (ticket) of the current login. It has no meaning while `principal` is `None`.
+    /// The ticket of the current login. It has no meaning while `principal` is `None`.
     pub(super) ticket: Option<Ticket>,
     /// Whether the connection has ever logged in, which exempts it from the idle timeout.
     pub(super) has_logged_in: bool,
@@ -195,8 +194,7 @@ impl SessionCore {
         std::mem::take(&mut self.actions)
     }
 
-    /// Returns the kinds of client requests that this connection has started or continued since the last call, and
-    /// resets that set. The caller uses them to describe what the connection has spent its time on.
+    /// Returns the kinds of requests that were started or continued since the last call.
     #[inline]
     pub fn take_ops(&mut self) -> Ops {
         let continuing = if self.barrier.is_some() { self.barrier_op } else { Ops::default() };
@@ -231,8 +229,7 @@ impl SessionCore {
         self.principal.as_ref().map(|principal| principal.id)
     }
 
-    /// Returns how often the caller must ask the kernel how many of the sent bytes the client has acknowledged over
-    /// TCP. Those acknowledgements show which chat messages were delivered.
+    /// Returns how often the kernel must be polled for the client's acknowledgements.
     #[inline]
     pub fn watch(&self) -> AckPolling {
         if self.mailbox.marks.wait() && self.needs_acks_soon() {
@@ -256,8 +253,8 @@ impl SessionCore {
         self.phase == SessionPhase::Ending || delivering || self.mailbox.marks.room() < UNACKNOWLEDGED_MAX / 2
     }
 
-    /// If this client connection is waiting for its output to drain, returns the number of unsent bytes to which the
-    /// output must shrink before it can continue. Returns `None` if it does not wait for that.
+    /// Returns the number of unsent bytes to which the output must shrink for the session to continue, or `None` if it does not wait for
+    /// that.
     #[inline]
     pub fn waits_for_unsent(&self) -> Option<u64> {
         match self.phase {
@@ -267,8 +264,7 @@ impl SessionCore {
         }
     }
 
-    /// Returns whether this connection has paused requests or replies until the client has read enough to make room in
-    /// the output buffer.
+    /// Whether requests or replies wait for room in the output.
     #[inline]
     pub fn has_stopped_requests(&self) -> bool {
         self.is_stopped
@@ -310,8 +306,7 @@ impl SessionCore {
         }
     }
 
-    /// Returns when the connection is closed unless the client reads more, or `None` if no reply is unread. Unread lines that the client
-    /// did not request, such as new messages, do not count.
+    /// Returns when the connection is closed unless the client reads more, or `None` if no reply is unread. Unread pushes do not count.
     pub fn unread_deadline(&self) -> Option<Instant> {
         self.output.unread_since.and_then(|since| since.checked_add(UNREAD_MAX))
     }

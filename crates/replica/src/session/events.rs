@@ -18,15 +18,14 @@ impl SessionCore {
         self.now = now;
     }
 
-    /// Declares that this connection comes from a trusted reverse proxy at `address`, one that the setting
-    /// `web.proxies` lists. Its first line may then name the real client's address. Call this before passing any bytes.
+    /// Declares that the peer at `address` is in `web.proxies`, so that its first line may name the real client. Call this before passing
+    /// any bytes.
     pub fn trust_proxy(&mut self, address: IpAddr) {
         self.proxy = Some(address);
     }
 
-    /// Tells the session whether the real client, whose address a proxy has just named, is within the limit on
-    /// connections for each address. If `verdict` is an error, the connection is closed with that text. No request of
-    /// that client begins before this call.
+    /// Reports whether the client behind a proxy may have one more connection. An error closes the connection with that text. No request
+    /// begins before this call.
     pub fn admitted(&mut self, verdict: Result<(), &'static str>) {
         if let Err(why) = verdict {
             self.end(Some((ByeCode::TooManyConnections, why)));
@@ -81,10 +80,9 @@ impl SessionCore {
         self.settle();
     }
 
-    /// Handles updates from the replica for this client connection like [`SessionCore::on_updates`], but may leave some
-    /// in the iterator. As long as the socket accepts all output at once, it stops before a chat message or event that
-    /// no longer fits in the output buffer, so that the caller can write the buffer out first. That way the connection
-    /// does not fall behind in a burst of messages.
+    /// Handles updates from the replica like [`SessionCore::on_updates`], but may leave some in the iterator. While the kernel takes all
+    /// output at once, it stops before a new message or event that does not fit after the others, so that the caller can write the output
+    /// first. That way the connection does not fall behind in a burst of messages.
     pub fn on_some_updates(&mut self, updates: &mut std::vec::IntoIter<SessionUpdate>) {
         let takes_all = self.output.is_taken();
         while let Some(update) = updates.as_slice().first() {

@@ -86,8 +86,7 @@ impl LineInput {
         !self.bytes.is_empty() || self.waits() || self.is_over
     }
 
-    /// Takes the next line that the client has sent, with the time at which its last byte arrived, or with `now` if
-    /// that time was not recorded. Returns `None` if no line is complete.
+    /// Takes the next line with its arrival time, which is `now` if arrivals are not recorded. Returns `None` if no line is complete.
     pub fn next(&mut self, now: Instant) -> Option<(Instant, LineItem)> {
         if let Some(front) = self.front.take() {
             return Some(front);
@@ -128,7 +127,7 @@ impl LineInput {
         self.bytes.len() + self.front_bytes()
     }
 
-    /// Returns the bytes of memory that the buffer for this connection's unprocessed input takes.
+    /// Returns the bytes of memory held.
     #[cfg(any(test, feature = "testing"))]
     pub fn held(&self) -> usize {
         self.allocated + self.front_bytes()

@@ -16,10 +16,9 @@ pub enum Job {
         given: Password,
         stored: PasswordHash,
     },
-    /// Generate the random bits of a login token.
+    /// Generate the random bits of a ticket.
     GenerateTicket,
-    /// Check that the public key of a browser's Web Push subscription is a valid elliptic-curve point. The result is
-    /// [`JobResult::Right`] or [`JobResult::Wrong`].
+    /// Check that the browser's public key is a point on the curve. The result is [`JobResult::Right`] or [`JobResult::Wrong`].
     ValidatePushKey(Device),
     GeneratePushKey,
     Search(Search),

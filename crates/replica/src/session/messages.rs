@@ -17,8 +17,7 @@ use crate::session::delivery::backlog::Missed;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SessionId(pub u64);
 
-/// The id of a request that a client's session makes to the replica, by which the answer is matched to it. It is unique
-/// within that session, and later requests have higher ids.
+/// Identifies a request to the replica within its session. Later requests have higher slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Slot(pub u64);
 
@@ -36,7 +35,7 @@ pub struct SessionRequest {
 /// closes first.
 #[derive(Debug)]
 pub enum SessionOp {
-    /// A write: a command to append to the log and apply to the state.
+    /// A change of the state.
     Write(Command),
     /// A linearizable read.
     Read(Query),
@@ -75,7 +74,7 @@ pub enum SessionOp {
     },
 }
 
-/// The recipient of a Web Push test notification, with what is needed to send it.
+/// The recipient of a Web Push test notification.
 #[derive(Debug)]
 pub struct PushTest {
     pub subscription: Subscription,
@@ -130,8 +129,7 @@ pub enum SessionResponse {
 /// The replica's confirmation of a login, with the state of the account's stored messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LoginConfirmed {
-    /// The message id after which all of the account's messages are sent to the session as they arrive, in the order of
-    /// their ids.
+    /// The id after which all of the account's messages are pushed, in the order of their ids.
     pub pushes_after: MessageId,
     /// The number of the account's undelivered messages.
     pub undelivered: u64,
@@ -141,8 +139,7 @@ pub struct LoginConfirmed {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AsOf(pub u64);
 
-/// A temporary failure that has ended a request without a definite result. The client gets it as a `retry` line, with a
-/// code and an explanation, and may repeat the request.
+/// The reason why a request ended without an outcome, which the client gets as a `retry` line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RetryLater {
     pub code: RetryCode,
@@ -258,8 +255,7 @@ pub(super) fn unknown() -> Reply<'static> {
     Reply::retry(RetryCode::Unknown, "it may have been done; check, or repeat it with the same key")
 }
 
-/// A request to upload or download an attached file, which the HTTP listener makes for its client. It is passed to that
-/// client's chat session as a line of text that no other client can send.
+/// A request of the HTTP listener about an attached file. It is passed to a session as a line that no other client can send.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FileRequest {
     /// Asks whether a message with a file would be refused. The answer ends with `known` if there was a request with the same idempotency

@@ -7,7 +7,7 @@ use chat::{Key, Reply, ServerLine};
 
 #[derive(Debug, Default)]
 pub(super) struct LineOutput {
-    /// The output that was produced since the connection's I/O task last took it.
+    /// The output that was produced since the actor last took it.
     pub(super) bytes: BytesMut,
     /// The total number of bytes that were handed to the actor.
     produced: u64,
@@ -22,7 +22,7 @@ pub(super) struct LineOutput {
 }
 
 impl LineOutput {
-    /// Returns the total number of bytes that were produced for this connection, which is the offset of the next byte.
+    /// The offset of the next byte.
     #[inline]
     pub(super) fn end(&self) -> u64 {
         self.produced + self.bytes.len() as u64
@@ -34,7 +34,7 @@ impl LineOutput {
         self.end() - self.written
     }
 
-    /// Returns whether the kernel has accepted all output that was handed to the connection's I/O task.
+    /// Returns whether the kernel has taken all output that was handed to the actor.
     pub(super) fn is_taken(&self) -> bool {
         self.produced == self.written
     }
@@ -49,8 +49,7 @@ impl LineOutput {
         self.replied();
     }
 
-    /// Records that the output so far ends with a part of a reply, rather than with a line that the client did not
-    /// request.
+    /// Records that everything written so far ends with a part of a reply, rather than with a push.
     pub(super) fn replied(&mut self) {
         self.replied_to = self.end();
     }
@@ -62,8 +61,7 @@ impl LineOutput {
         std::mem::swap(&mut self.bytes, empty);
     }
 
-    /// Records how many bytes in total were `written` to the socket and `acknowledged` by the client's kernel, as
-    /// [`super::core::SessionCore::progress`] reports them. Returns whether either has changed.
+    /// Records the totals that [`super::core::SessionCore::progress`] reports. Returns whether either has changed.
     #[inline]
     pub(super) fn progress(&mut self, written: u64, acknowledged: u64) -> bool {
         debug_assert!(acknowledged <= written && written <= self.produced);

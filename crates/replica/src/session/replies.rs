@@ -112,15 +112,14 @@ impl Replies {
         self.waiting.len()
     }
 
-    /// Returns the bytes of memory that this connection's queue of pending replies takes.
+    /// Returns the bytes of memory held.
     pub fn held(&self) -> usize {
         let texts: usize = self.texts.iter().map(|(_, text)| text.capacity()).sum();
         let far = self.sent.far.capacity() * size_of::<(MessageId, Millis)>();
         self.waiting.capacity() * size_of::<WaitingReply>() + self.fields.bytes.capacity() + texts + far
     }
 
-    /// Returns by how many bytes the memory of this connection's queue of pending replies could grow if another reply
-    /// of `reply_bytes` bytes were added.
+    /// Returns how many more bytes of memory another reply of `reply_bytes` could take.
     pub fn grows_by(&self, reply_bytes: usize) -> usize {
         let waiting = if self.waiting.len() == self.waiting.capacity() { GROWTH_BYTES } else { 0 };
         waiting + self.fields.grows_by(reply_bytes)
@@ -131,9 +130,8 @@ impl Replies {
         self.in_flight_bytes
     }
 
-    /// Reserves the next place in the order of a connection's replies for a write whose outcome is not known yet.
-    /// `slot` is the request's id, and must be higher than earlier ones. `key` is its idempotency key, `to` is the
-    /// recipient if it sends a message, and `entry_bytes` is the size of its log entry.
+    /// Reserves the next place in the reply order for a write in flight. Slots must ascend. `to` is the recipient of a `send`, and
+    /// `entry_bytes` the size of the log entry.
     pub fn await_outcome(&mut self, slot: u64, key: Option<&Key>, to: Option<&Name>, entry_bytes: usize) {
         let key = key.map_or("", Key::as_str);
         let name = to.map_or("", Name::as_str);
@@ -162,9 +160,8 @@ impl Replies {
         self.add_text(slot, reply, ReplyState::Text);
     }
 
-    /// Queues a complete reply for the client after the earlier ones, but holds it back until [`Replies::release_held`]
-    /// is called with the request id `slot`. The refusal of a login waits like this until the connection is logged out
-    /// of its previous account.
+    /// Queues a complete reply after the earlier ones, but holds it back until [`Replies::release_held`] is called for `slot`. The refusal
+    /// of a login waits like this until the connection is logged out of its previous account.
     pub fn add_held(&mut self, slot: u64, reply: &[u8]) {
         self.add_text(slot, reply, ReplyState::HeldText);
     }
@@ -181,7 +178,7 @@ impl Replies {
         self.waiting.push_back(waiting);
     }
 
-    /// Records the outcome of the write with the request id `slot`. Returns whether such a write was in flight.
+    /// Records the outcome of a write. Returns whether a write was in flight in this slot.
     pub fn answer(&mut self, slot: u64, result: Result<&Outcome, (RetryCode, &str)>) -> bool {
         let Some(at) = self.find(slot).filter(|at| matches!(self.waiting[*at].state, ReplyState::Asked)) else {
             return false;
@@ -214,8 +211,7 @@ impl Replies {
         }
     }
 
-    /// Allows a reply that `add_held` has queued and held back, under the request id `slot`, to be written to the
-    /// client. Returns whether there was such a reply.
+    /// Releases a reply that was held back. Returns whether there was one in this slot.
     pub fn release_held(&mut self, slot: u64) -> bool {
         let found = self.find(slot).filter(|at| matches!(self.waiting[*at].state, ReplyState::HeldText));
         if let Some(at) = found {
@@ -240,7 +236,7 @@ impl Replies {
         }
     }
 
-    /// Writes the oldest queued reply to `out`, if it is ready.
+    /// Writes the next reply, if it is known.
     pub fn write_next(&mut self, out: &mut BytesMut) {
         if self.next_bytes().is_none() {
             return;

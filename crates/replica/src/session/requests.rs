@@ -251,8 +251,8 @@ impl SessionCore {
         self.answer_now(key.as_ref(), reply, &[])
     }
 
-    /// Passes the replica's answer to the request with the id `slot`, if that is one that runs concurrently with
-    /// others. Returns whether [`Replies`](crate::session::replies::Replies) had such a request.
+    /// Passes an answer to the pipelined request in `slot`. Returns whether [`Replies`](crate::session::replies::Replies) had such a
+    /// request.
     pub(super) fn take_answer(&mut self, slot: Slot, result: &Result<SessionResponse, RetryLater>) -> bool {
         match result {
             Ok(SessionResponse::Outcome(outcome)) => {

@@ -18,7 +18,7 @@ pub enum Search {
         after: Option<Name>,
         /// The maximum number of names to return.
         limit: usize,
-        /// The recent changes to the set of account names, so that the answer is at least as new as the request.
+        /// The recent changes of names, so that the answer is at least as new as the request.
         now: NamesSnapshot,
     },
     /// Search only these names.
@@ -61,8 +61,8 @@ pub enum SearchAbort {
 }
 
 impl Search {
-    /// Runs this search for names or messages in a simulation, where the chat's database has no file, so that the
-    /// in-memory [`NamesSnapshot`] has all names. A search of messages always finds nothing there.
+    /// Runs the search in a simulation, where the state has no file, so that [`NamesSnapshot`] has all names. A search of messages finds no
+    /// candidates.
     pub fn run_in_memory(&self) -> SearchResult {
         match self {
             Self::All { pattern, after, limit, now } => {

@@ -20,15 +20,14 @@ impl SessionCore {
         self.last_slot
     }
 
-    /// Queues a request to the replica, and returns the id that its answer will carry. Its timeout counts from `begun`.
+    /// Queues a request to the Replicator, and returns the slot that identifies its answer. Its timeout counts from `begun`.
     pub(super) fn ask(&mut self, begun: Instant, what: SessionOp) -> Slot {
         let slot = self.next_slot();
         self.actions.requests.push(SessionRequest { slot, arrived: begun, what });
         slot
     }
 
-    /// Submits a write that runs concurrently with other requests, and reserves its place in the order of replies.
-    /// `cost` is the length of its line in bytes.
+    /// Submits a pipelined write, and reserves the place of its reply. `cost` is the length of its line in bytes.
     pub(super) fn write(&mut self, key: Option<&Key>, cost: usize, command: Command) {
         let to = match &command {
             Command::Send { to, .. } => Some(to.clone()),
@@ -78,14 +77,12 @@ impl SessionCore {
         self.barrier.as_deref_mut().expect("a step is one of a barrier")
     }
 
-    /// Returns what the request that runs alone on this connection (the barrier) waits for, or `None` if there is no
-    /// such request.
+    /// Returns what the current barrier request waits for, or `None` if there is no barrier.
     pub(super) fn step(&mut self) -> Option<&mut Step> {
         self.barrier.as_deref_mut().map(|barrier| &mut barrier.step)
     }
 
-    /// Sends `what` to the replica for the request that runs alone on this connection, which then waits for the answer
-    /// in `step`.
+    /// Sends a request to the Replicator for the current barrier, which then waits for the answer in `step`.
     pub(super) fn ask_next(&mut self, what: SessionOp, step: Step) {
         let arrived = self.barrier().arrived;
         let slot = self.ask(arrived, what);
@@ -94,15 +91,13 @@ impl SessionCore {
         barrier.step = step;
     }
 
-    /// Asks the replica whether `command` would be refused. The request that runs alone on this connection then waits
-    /// for the answer in `step`.
+    /// Asks, for the current barrier, whether `command` would be refused. The barrier then waits for the answer in `step`.
     pub(super) fn predict_next(&mut self, command: Command, step: Step) {
         let query = Query::Predict(Box::new((command, self.config.quota)));
         self.ask_next(SessionOp::Read(query), step);
     }
 
-    /// Starts a background job for the request that runs alone on this connection, which then waits for the result in
-    /// `step`.
+    /// Starts a background job for the current barrier, which then waits for the result in `step`.
     pub(super) fn start_next(&mut self, job: Job, step: Step) {
         let slot = self.next_slot();
         let now = self.now;
@@ -113,13 +108,12 @@ impl SessionCore {
         barrier.step = step;
     }
 
-    /// Asks the replica for the next page of results for the request that runs alone on this connection. Each page gets
-    /// the full request timeout.
+    /// Requests a page of the current barrier's answer. Each page gets the full request timeout.
     pub(super) fn ask_page(&mut self, what: SessionOp) {
         self.barrier().slot = self.ask(self.now, what);
     }
 
-    /// Ends the request that runs alone on this connection, and writes `reply` as its final line.
+    /// Ends the barrier with its final line.
     pub(super) fn finish(&mut self, reply: &Reply<'_>) {
         let Some(barrier) = self.barrier.take() else { return };
         self.expected = 0;
@@ -130,7 +124,7 @@ impl SessionCore {
         self.output.reply(barrier.key.as_ref(), reply);
     }
 
-    /// Ends the request that runs alone on this connection, after its final line has been written to the output.
+    /// Ends the barrier, whose final line is in the output.
     pub(super) fn close_barrier(&mut self) {
         debug_assert!(!self.barrier().is_login_attempt, "a refused login ends the one before: see `finish`");
         self.barrier = None;
@@ -138,8 +132,8 @@ impl SessionCore {
         self.output.replied();
     }
 
-    /// Ends the request that runs alone on this connection with `UNKNOWN` (it may or may not have taken effect), which
-    /// is true in any case. It is called for an answer of the wrong type, which only a bug in this process can cause.
+    /// Ends the barrier with `UNKNOWN` after an answer of the wrong type, which only a bug in this process can cause. That reply is true in
+    /// any case.
     pub(super) fn on_unexpected_answer(&mut self, step: &Step, done: &dyn std::fmt::Debug) {
         debug_assert!(false, "{done:?} is no answer to {step:?}");
         self.finish(&unknown());
@@ -147,8 +141,8 @@ impl SessionCore {
 
     // ---- the account
 
-    /// Refuses a `create` or a `login`, and logs the connection out. The reply waits until the replica has confirmed
-    /// the logout, so that afterwards the connection gets no more messages and no longer counts as online.
+    /// Refuses a `create` or a `login`, and logs the connection out. The reply waits until the Replicator has confirmed the logout, so that
+    /// no push and no presence outlasts it.
     pub(super) fn refuse_login(&mut self, key: Option<&Key>, reply: &Reply<'_>) {
         let mut line = BytesMut::new();
         reply.write(key, &mut line);
@@ -161,22 +155,22 @@ impl SessionCore {
         }
     }
 
-    /// Logs the connection out, and tells the replica. Returns the id that the replica's confirmation will carry, or
-    /// `None` if the connection was not logged in.
+    /// Logs the connection out, and tells the Replicator. Returns the slot of its confirmation, or `None` if the connection was not logged
+    /// in.
     pub(super) fn leave(&mut self) -> Option<Slot> {
         self.principal.as_ref()?;
         self.log_out_locally();
         Some(self.ask(self.now, SessionOp::Leave))
     }
 
-    /// Logs the connection out without telling the replica, for cases in which the replica already knows.
+    /// Logs the connection out locally, when the Replicator already knows.
     pub(super) fn log_out_locally(&mut self) {
         self.principal = None;
         self.mailbox.leave();
     }
 
-    /// Begins to close the connection, with an optional `bye` line. It stops counting as online and getting new
-    /// messages at once, even if the client takes long to read the remaining output.
+    /// Begins to close the connection, with an optional `bye` line. Presence and pushes end at once, even if the client takes long to read
+    /// the remaining output.
     pub(super) fn end(&mut self, bye: Option<(ByeCode, &'static str)>) {
         if let Some((code, text)) = bye {
             self.output.line(&ServerLine::bye(code, text));
@@ -193,8 +187,7 @@ impl SessionCore {
 
     // ---- notes
 
-    /// Sends a `note` line, which tells the client about its connection or the cluster. It is held back while it would
-    /// come between the lines of a reply, or would not fit.
+    /// Sends a `note` line. It is held back while it would come between the lines of a reply, or would not fit.
     pub(super) fn note(&mut self, code: NoteCode, text: &'static str) {
         self.notes.retain(|(held, _)| *held != code);
         self.notes.push((code, text));

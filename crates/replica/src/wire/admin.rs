@@ -92,8 +92,8 @@ pub enum AdminRequest {
     Found,
     /// Asks for a membership change.
     Change(MemberChange),
-    /// Asks to change an account or a room, to erase messages, or to make all replicas rewrite their files without
-    /// removed content. The command is a [`Command::Operator`], a [`Command::OperatorErase`] or [`Command::Forget`].
+    /// Asks for a change of an account or a room, to erase messages, or to forget. The command is a [`Command::Operator`], a
+    /// [`Command::OperatorErase`] or [`Command::Forget`].
     Account(Command),
     /// Asks for the page of the list of rooms that begins after this name.
     Rooms(String),
@@ -111,10 +111,9 @@ pub enum AdminRequest {
     Leaders,
     /// Asks the leader to hand leadership to this replica.
     Lead(ReplicaId),
-    /// Asks how far the replica has come with rewriting its files without removed content, and whether its disk has
-    /// enough space for that.
+    /// Asks how far the replica has come with forgetting, and whether its disk has room for a turn.
     ForgetStatus,
-    /// Asks how far an import of chat history has come, and whether some account or room names are already taken.
+    /// Asks how far an import has come, and whether names are taken.
     ImportStatus(ImportInquiry),
     /// Asks for a page of what an import must not add again.
     ImportSurvey(ImportSurvey),
@@ -126,7 +125,7 @@ pub enum AdminRequest {
     FileUsage,
 }
 
-/// One or more consecutive records of imported chat history, which are sent to a replica in one request.
+/// One or more consecutive records of an import.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImportBatch(pub Vec<ImportRecord>);
 
@@ -168,9 +167,7 @@ impl PeerField for ImportInquiry {
     }
 }
 
-/// The line with which a caller on an administrative connection (an operator's command or a joining replica) states its
-/// request, and proves that it knows the cluster's secret. It holds the request itself, or announces one that is too
-/// large for a line and follows as raw bytes.
+/// The line with which a caller proves that it knows the secret: a request, or the announcement of one that is too large for that line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdminOpening {
     /// The request itself.
@@ -179,8 +176,7 @@ pub enum AdminOpening {
     Body(AdminBody),
 }
 
-/// The kind, length and hash of the payload of an administrative request that is too large for one line, such as an
-/// uploaded file. The payload follows the line that announces it.
+/// Describes the bytes that follow the opening line of an admin connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AdminBody {
     /// What the bytes are.
@@ -191,12 +187,12 @@ pub struct AdminBody {
     pub hash: FileHash,
 }
 
-/// What the bytes after the opening line of an admin connection contain.
+/// What the body of an admin connection contains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BodyKind {
     /// A printed [`AdminRequest::Import`].
     Records,
-    /// The contents of a file to attach to a message. They are answered like [`AdminRequest::KeepFile`].
+    /// The contents of a file. The answer is that to [`AdminRequest::KeepFile`].
     File,
 }
 
@@ -316,7 +312,7 @@ impl AdminRequest {
         matches!(self, Self::Account(_) | Self::Import(_) | Self::KeepFile(..))
     }
 
-    /// Parses a line that [`AdminRequest::print`] printed. Returns `None` if it is malformed.
+    /// Reads what [`AdminRequest::print`] printed.
     pub fn parse(line: &str) -> Option<Self> {
         fields::parse(line)
     }
@@ -352,7 +348,7 @@ impl fmt::Display for LeaderChange {
 }
 
 impl LeaderChange {
-    /// Parses a change of leader from the line that `Display` prints. Returns `None` if it is malformed.
+    /// Reads what `Display` prints.
     pub fn parse(line: &str) -> Option<Self> {
         const WITNESSES: [Witness; 4] = [Witness::Absent, Witness::Follower, Witness::Successor, Witness::Predecessor];
         let mut fields = line.strip_prefix("leader|")?.splitn(5, '|');
@@ -367,8 +363,7 @@ impl LeaderChange {
     }
 }
 
-/// The network addresses of all replicas of the cluster, as a member sends them in its answer to an operator's command
-/// or a joining replica.
+/// The addresses of all replicas.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Addresses {
     /// The cluster's id, once the cluster has been created.
@@ -391,8 +386,7 @@ impl Addresses {
         std::iter::once(print("book", self)).chain(rows).collect::<Vec<_>>().join("\n")
     }
 
-    /// Parses the header line of a printed list of addresses. Returns a value without addresses and the number of
-    /// address lines that follow, or `None` if the line is malformed.
+    /// Parses the header line. Returns a value without addresses, and the number of address lines that follow.
     pub fn parse_head(line: &str) -> Option<(Self, u64)> {
         let mut fields = PeerFields::of(line.strip_prefix("book|")?);
         let head = fields.read()?;

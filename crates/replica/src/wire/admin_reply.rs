@@ -11,8 +11,7 @@ use super::admin::{AdminRequest, LeaderChange};
 use super::fields;
 use super::forget::ForgetStatus;
 
-/// The result that a replica sends for an operator's request, such as a list of rooms. It follows the status line that
-/// begins every answer (the verdict: done, try later, or refused). Some requests have only that status.
+/// The result of an operator's request, for the requests that have one besides their verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdminReply {
     /// An account or a room was changed. This holds the `ok` line that a client would get for the same change.
@@ -52,9 +51,9 @@ pub enum AdminReply {
     LeaderMoves,
     /// This replica cannot move the leader: it does not lead, or cannot decide yet.
     NotLeader,
-    /// How far the replica has come with rewriting its files without removed content.
+    /// How far the replica has come with forgetting.
     Forgetting(ForgetStatus),
-    /// How far an import of chat history has come, and which of the queried names are already taken.
+    /// How far an import has come, and which names are taken.
     ImportStatus(ImportStatus),
     /// A page of what an import must not add again.
     ImportSurvey(SurveyPage),
@@ -81,8 +80,7 @@ impl AdminReply {
         matches!(self, Self::Retry { code, .. } if code == wanted.as_str())
     }
 
-    /// Returns whether a replica's answer to the administrative `request` includes an `AdminReply`, a result such as a
-    /// list of rooms, after the status line that begins every answer.
+    /// Returns whether the answer to `request` includes an `AdminReply` besides its verdict.
     pub fn follows(request: &AdminRequest) -> bool {
         !matches!(request, AdminRequest::MemberDirectory | AdminRequest::Found | AdminRequest::Change(_))
     }
@@ -92,9 +90,7 @@ impl AdminReply {
         ["room|", "account|", "leader|", "impact|"].iter().any(|start| line.starts_with(start))
     }
 
-    /// Parses a replica's reply to the administrative `request`. `rows` are the lines that each hold one item of a
-    /// list, if there are any, and `last` is the line that ends the reply. Rows that this release cannot read are
-    /// skipped.
+    /// Parses the reply to `request` from its `rows` and its `last` line. Rows that this release cannot read are skipped.
     pub fn parse(request: &AdminRequest, rows: &[String], last: &str) -> Self {
         fn parse_all<T>(rows: &[String], parse: impl Fn(&str) -> Option<T>) -> Vec<T> {
             rows.iter().filter_map(|row| parse(row)).collect()

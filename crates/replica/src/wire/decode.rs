@@ -22,7 +22,7 @@ pub enum BadLine {
     BadChunk(usize),
 }
 
-/// Decodes the bytes from another replica into messages, each of which may span several lines.
+/// Reads the frames of a link.
 #[derive(Debug)]
 pub struct Decoder {
     line_bytes_max: usize,
@@ -43,7 +43,7 @@ impl Decoder {
         Self { line_bytes_max, searched: 0, open: None, counted: None, block: BytesMut::new() }
     }
 
-    /// Takes the next message from `buffer`. Returns `None` if it has not arrived completely.
+    /// Takes the next frame from the buffer. Returns `None` if it has not arrived completely.
     pub fn next(&mut self, buffer: &mut BytesMut) -> Result<Option<PeerLine>, BadLine> {
         while let Some(line) = self.next_line(buffer)? {
             let read = match self.open.take() {

@@ -10,7 +10,7 @@ use crate::machine::body::{self, BodyKind};
 /// The usual upper bound for a line's bytes besides its payload. It is used to reserve space for a whole frame at once.
 const LINE_OVERHEAD_BYTES: usize = 48;
 
-/// Encodes one message for another replica as one or more lines, each with its LF, and appends them to `out`.
+/// Appends the lines of one frame, each with its LF.
 pub fn encode(line: &PeerLine, out: &mut BytesMut) {
     if *line == PeerLine::Presence(Presence::default()) {
         return;

@@ -18,11 +18,11 @@ pub trait PeerField: Sized {
     fn read(from: &mut PeerFields<'_>) -> Option<Self>;
 }
 
-/// A cursor over the `|`-separated fields of a line between replicas. It holds the fields that are not read yet.
+/// The fields of a line that are not read yet.
 #[derive(Clone, Copy)]
 pub struct PeerFields<'a> {
     text: Option<&'a str>,
-    /// The number of following lines that belong to the same message as this line.
+    /// How many more lines belong to this one.
     pub(super) lines: u64,
     /// The length and checksum of the binary chunk that follows this line, if one does. The chunk may contain LF.
     pub(super) counted: Option<(usize, u32)>,

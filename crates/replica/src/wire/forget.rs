@@ -4,60 +4,54 @@ use plainsong_consensus::{Index, ReplicaId};
 
 use super::fields::{PeerField, PeerFields, put};
 
-/// The text that tells an operator why the command `plainsong forget`, which makes replicas rewrite their files without
-/// removed chat content, is not possible in the replication mode `primary-backup`: that mode keeps the whole log.
+/// The reason why a cluster in the mode `primary-backup` cannot forget.
 pub const NO_CUT_IN_PRIMARY_BACKUP: &str =
     "a cluster with `replication: primary-backup` keeps its whole log, so it cannot forget";
 
-/// A message with which replicas take turns to rewrite their files without removed content (to forget). It is sent only
-/// to replicas that read the log format of the `forget` entry.
+/// A message between replicas about forgetting. It is sent only to replicas that read the format of the `forget` entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ForgetLine {
     /// The progress of the sender, or of a replica that the sender has heard from.
     Report(ForgetReport),
-    /// Asks the leader for a turn to stop serving and rewrite the sender's files. The number identifies the request.
+    /// Asks the leader for a turn. The number identifies the request.
     Ask(u64),
-    /// Allows the receiver to stop serving and rewrite its files, as it requested with this number.
+    /// Allows the receiver to begin the turn that it asked for with this number.
     Grant(u64),
 }
 
-/// One replica's progress with rewriting its files without removed content, as `forget` log entries require.
+/// How far one replica has come with forgetting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ForgetReport {
     pub id: ReplicaId,
-    /// The index of the newest `forget` entry for which the replica has rewritten its files, or 0 if there is none.
+    /// The index of the newest `forget` entry that the replica has carried out, or 0.
     pub done: Index,
     pub phase: ForgetPhase,
 }
 
-/// Where a replica stands with its turn to stop serving and rewrite its files without removed content.
+/// What a replica is doing about its turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ForgetPhase {
-    /// The replica serves clients, and will rewrite its files when it has to and the leader allows it.
+    /// The replica serves, and takes a turn when it has to and is allowed to.
     Serving,
-    /// The replica cannot rewrite its files, because it lacks disk space or is pausing after a failure. The others do
-    /// not wait for it.
+    /// The replica cannot take a turn, because it lacks disk space or is pausing after a failure. The others do not wait for it.
     Blocked,
-    /// The replica has begun its turn, and does not serve until it has rewritten its files.
+    /// The replica has begun its turn.
     InTurn,
 }
 
-/// A replica's answer to `plainsong forget`: how far it has come with rewriting its files without removed content, and
-/// what prevents that.
+/// A replica's answer to `plainsong forget` about itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ForgetStatus {
     pub id: ReplicaId,
-    /// The index of the newest `forget` entry for which the replica has rewritten its files, or 0 if there is none.
+    /// The index of the newest `forget` entry that the replica has carried out, or 0.
     pub done: Index,
-    /// The disk space that the replica needs to rewrite its files, and the space that is free.
+    /// The disk space that a turn needs, and the space that is free.
     pub room: Room,
-    /// Why the replica's last attempt to rewrite its files failed. It is empty if none failed, or the pause before the
-    /// next attempt is over.
+    /// Why the replica's last turn failed. It is empty if none failed, or the pause after it is over.
     pub failure: String,
 }
 
-/// The disk space that a replica needs to rewrite its files without removed content, and the space that is free, in
-/// bytes.
+/// The disk space for a turn, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Room {
     pub needed: u64,

@@ -63,21 +63,17 @@ variants!(LinkKind {
     "relay" Relay {},
 });
 
-/// The prefix of the handshake refusal that makes the refused process exit, because another process runs under its
-/// replica id.
+/// The first word of a refusal that ends the refused process, because another one runs under its id.
 pub const DUPLICATE_ID: &str = "TWIN|";
-/// The prefix of the handshake refusal that makes the refused process exit, because its replica was removed from the
-/// cluster.
+/// The first word of a refusal that ends the refused process, because its replica was removed from the cluster.
 pub const REMOVED: &str = "REMOVED|";
 /// The start of the refusal that a peer gets if it fails to prove the cluster's secret. The peer then tries again with the untrimmed form
 /// of its secret, so this text must not change.
 pub const WRONG_SECRET: &str = "the proof of `secret` is wrong";
-/// The prefix of the handshake refusal that only asks the peer to use TLS. It is not authenticated, because a forged
-/// one does no harm.
+/// The first word of a refusal that only asks for TLS. It needs no proof, because a forged one does no harm.
 pub const ENCRYPT: &str = "ENCRYPT|";
 
-/// The key, derived from the cluster's secret, with which a replica or an operator's command authenticates itself.
-/// `Debug` does not print it.
+/// The key with which a replica, or a command of an operator, proves itself. `Debug` does not print it.
 #[derive(Clone)]
 pub struct Credentials {
     pub cluster_name: String,
@@ -94,14 +90,13 @@ impl Credentials {
         Self { cluster_name: cluster_name.to_owned(), key: key(cluster_name, secret), as_written: None }
     }
 
-    /// Adds a second key that is derived from `secret` without trimming its whitespace, as releases up to 0.2.0 do.
+    /// Adds a second key for the untrimmed `secret`, as releases up to 0.2.0 use it.
     #[must_use]
     pub fn or_as_written(self, secret: &str) -> Self {
         Self { as_written: Some(key(&self.cluster_name, secret)), ..self }
     }
 
-    /// Returns credentials whose only key is derived from the cluster's secret with its surrounding whitespace, as
-    /// releases up to 0.2.0 derive it, for authenticating to such a replica. Returns `None` if there is no such key.
+    /// Returns credentials with only the key of the untrimmed secret, or `None` if there is no such key.
     pub fn as_written(&self) -> Option<Self> {
         let key = self.as_written?;
         Some(Self { cluster_name: self.cluster_name.clone(), key, as_written: None })
@@ -123,7 +118,7 @@ impl fmt::Debug for Credentials {
     }
 }
 
-/// The reason why the handshake of a connection between replicas is refused.
+/// Why a link is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LinkRefusal {
     #[error("this is the internal port of a replica, for other replicas; clients use its `port`")]
@@ -168,17 +163,16 @@ impl LinkRefusal {
         matches!(self, Self::DuplicateId(_) | Self::Removed(_))
     }
 
-    /// Prints the line, without LF, that tells a connecting replica why its handshake is refused. A refusal that makes
-    /// the refused process exit is authenticated with the cluster's secret, by an HMAC over `transcript`, the lines of
-    /// the handshake so far.
+    /// Prints the refusal for the other side, without LF. One that makes the refused process exit is authenticated with the cluster's
+    /// secret, over `transcript`.
     pub fn print(&self, transcript: &mut Transcript) -> String {
         let line = format!("refuse|{self}");
         if self.is_fatal() { transcript.prove(Side::Acceptor, &line) } else { line }
     }
 }
 
-/// Returns the reason in a handshake refusal, without the proof of the cluster's secret, or `None` if the line is not a
-/// refusal. A refusal that would make this process exit is an error unless its proof is right.
+/// Returns the reason in a refusal, without its proof, or `None` if the line is not a refusal. A refusal that would end this process is an
+/// error unless its proof is right.
 pub fn parse_refusal<'a>(line: &'a str, transcript: &mut Transcript) -> Result<Option<&'a str>, LinkRefusal> {
     let Some(why) = line.strip_prefix("refuse|") else { return Ok(None) };
     if !why.starts_with(DUPLICATE_ID) && !why.starts_with(REMOVED) {
@@ -217,7 +211,7 @@ impl Hello {
         print(&format!("hello|{VERSION}"), self)
     }
 
-    /// Parses a `hello` line that has no proof of the cluster's secret appended.
+    /// Reads a `hello` line, without a proof.
     pub fn parse(line: &str) -> Result<Self, LinkRefusal> {
         let mut fields = after_version(line, "hello")?;
         fields.read().filter(|_| fields.is_empty()).ok_or(LinkRefusal::NotAReplica)
@@ -284,9 +278,7 @@ pub struct Transcript {
 }
 
 impl Transcript {
-    /// Starts an empty record of a handshake's lines, over which both sides compute HMACs to prove that they know the
-    /// cluster's secret. If the connection is encrypted, `session` is a value that only the two ends of the TLS session
-    /// know, which binds those proofs to that session.
+    /// Starts an empty transcript. If the connection is encrypted, `session` is the value that only the two ends of the TLS session know.
     pub fn new(credentials: &Credentials, session: Option<[u8; 32]>) -> Self {
         let begin = |key: &MacKey| {
             let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes a key of any length");
@@ -300,7 +292,7 @@ impl Transcript {
         Self { mac: begin(&credentials.key), as_written: credentials.as_written.as_ref().map(begin) }
     }
 
-    /// Adds a handshake line of either side that carries no proof of the cluster's secret to the transcript.
+    /// Adds a line that has no proof, of either side.
     pub fn add(&mut self, line: &str) {
         for mac in iter::once(&mut self.mac).chain(&mut self.as_written) {
             mac.update(line.as_bytes());

@@ -31,13 +31,12 @@ pub enum PeerLine {
     Report(Vec<ReplicaReport>),
     /// The sender's wall clock, in Unix milliseconds.
     Clock(u64),
-    /// The software version that the sender runs. It is sent only to replicas that read log format 5, because an
-    /// earlier release would close the connection.
+    /// The release that the sender runs. It is sent only to replicas that read format 5, because an earlier release would end the link.
     Release(String),
     /// How long a write takes on the sender's disk, in milliseconds, or 0 if it is too short to matter. It is sent only to replicas that
     /// read format 6.
     Disk(u64),
-    /// Asks the leader to allow entries of this log format version, because a request needs them.
+    /// Asks the leader to allow entries of this format, because a request needs them.
     Allow(Format),
     /// A message about an attached file. It is sent only once the format for files is allowed, because an earlier release would end the
     /// link.
@@ -46,11 +45,11 @@ pub enum PeerLine {
     /// replicas that read log format 9.
     Ping(u64),
     Pong(u64),
-    /// A report on which peers a replica can reach. That replica is the sender, or one that cannot reach the receiver.
+    /// The links of the sender, or of a replica that cannot reach the receiver.
     Links(LinkReport),
     /// The leader is about to hand over to the receiver, which should hand back to this replica when its links work again.
     StandIn(ReplicaId),
-    /// A message with which replicas take turns to rewrite their files without removed content.
+    /// A message about forgetting.
     Forget(ForgetLine),
     Paging(Box<PagingLine>),
 }
@@ -66,7 +65,7 @@ pub struct LinkReport {
     pub links: Vec<PeerLink>,
 }
 
-/// The state of the reporting replica's connection to one peer, in a [`LinkReport`].
+/// One link in a [`LinkReport`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PeerLink {
     pub peer: ReplicaId,
@@ -90,14 +89,14 @@ impl LinkReport {
     }
 }
 
-/// A message between replicas about a file that is attached to a chat message. See [`crate::replica::files`].
+/// A message between replicas about an attached file. See [`crate::replica::files`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FileLine {
     /// Asks the receiver to store this file, and to confirm once it has the file and has applied the log up to `upto`.
     Keep { hash: FileHash, bytes: u64, upto: Index },
     /// Confirms that the sender stores the file, and has applied the log up to `upto`.
     Kept { hash: FileHash, upto: Index },
-    /// Whether the sender lacks some of the files that are attached to messages.
+    /// Whether the sender lacks files.
     Behind(bool),
     /// Asks for the part of the file that begins at `offset`.
     Fetch { hash: FileHash, offset: u64 },
@@ -107,7 +106,7 @@ pub enum FileLine {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchChunk {
-    /// The checksum that identifies the snapshot from which a chunk is requested.
+    /// The snapshot's checksum.
     pub copy: u64,
     /// The offset of the first requested byte.
     pub offset: u64,
@@ -116,7 +115,7 @@ pub struct FetchChunk {
 /// A part of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Chunk {
-    /// The checksum that identifies the snapshot to which the chunk belongs.
+    /// The snapshot's checksum.
     pub copy: u64,
     /// The offset of the chunk in the snapshot.
     pub offset: u64,

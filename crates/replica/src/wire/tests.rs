@@ -1,4 +1,4 @@
-//! Every frame survives its own lines, in any cutting of the bytes; no bytes make the decoder panic.
+//! Every frame round-trips however its bytes are split, and no input makes the decoder panic.
 //!
 //! Holds: No input crashes a replica or makes its memory grow without a bound.
 
@@ -169,7 +169,7 @@ fn no_bytes_make_the_decoder_panic_and_none_are_kept_without_bound() {
     assert_eq!(Decoder::new(512).next(&mut endless), Err(BadLine::TooLong(512)));
 }
 
-/// Found by the fuzzer: a line whose end came in the same read was taken whatever its length.
+/// The limit also applies when the end of the line arrives in the same read.
 #[test]
 fn a_line_over_the_limit_is_refused_however_it_arrives() {
     let lines = format!("forward|1|1\n{}\n", "x".repeat(511));
@@ -192,7 +192,7 @@ fn a_line_over_the_limit_is_refused_however_it_arrives() {
     }
 }
 
-/// Found by the fuzzer: a boot count of 2^64 - 1 passed the handshake, and no store could keep it.
+/// For example, the store cannot hold a boot count of 2^64 - 1.
 #[test]
 fn a_hello_has_no_number_that_the_store_could_not_keep() {
     let good = "hello|2|data|plainsong|3|1.a0|7|dead|-|blank|beef|0|41|0|0|1234";
@@ -220,7 +220,7 @@ fn a_chunk_that_is_spoiled_or_too_long_ends_the_link() {
     assert!(read(format!("chunk|1|0|{}|1\n", super::limits::CHUNK_BYTES_MAX + 1).as_bytes()).is_err());
 }
 
-/// Each of them once reached an assertion of the log.
+/// Each of these would otherwise fail an assertion in the log.
 #[test]
 fn an_append_that_contradicts_itself_is_refused() {
     let read = |lines: &str| Decoder::new(4096).next(&mut BytesMut::from(lines));
@@ -251,7 +251,7 @@ fn a_snapshot_whose_founding_record_is_not_the_first_entry_is_refused() {
     }
 }
 
-/// The first 80 bytes were logged, and with them the hash of a password.
+/// The error is logged, and the line may contain a password hash.
 #[test]
 fn the_error_for_a_bad_line_does_not_quote_it() {
     let transcript = |lines: &str| Decoder::new(4096).next(&mut BytesMut::from(lines)).expect_err(lines).to_string();
@@ -346,7 +346,7 @@ fn a_proof_is_of_one_side_one_secret_and_one_connection() {
     });
 }
 
-/// A wrong address led to a replica of another cluster, which ended a process that had nothing to do with it.
+/// Otherwise a replica of another cluster, reached through a wrong address, could end this process.
 #[test]
 fn a_fatal_refusal_needs_a_proof_of_the_secret() {
     let ours = conversation("friend", (1, 2));
@@ -369,7 +369,7 @@ fn a_fatal_refusal_needs_a_proof_of_the_secret() {
     assert_eq!(hears("nonce|1"), Ok(None));
 }
 
-/// A follower kept up to 128 KB for each file that it had fetched.
+/// Otherwise a small entry could keep a whole read buffer in memory.
 #[test]
 fn an_entry_keeps_nothing_of_the_buffer_that_it_was_read_into() {
     let body = Body::Command(Bytes::from_static(b"+1.a0.7.41;a9|ann#1|5|bob|hi"));

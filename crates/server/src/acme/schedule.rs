@@ -62,14 +62,12 @@ impl Failures {
         Self { last: now, outages: self.outages.saturating_add(1), ..self }
     }
 
-    /// Returns this record of failed ACME certificate orders with the wait of `seconds` from `now` that the certificate
-    /// authority has asked for in a `Retry-After` header. The wait is capped.
+    /// Adds the wait that the authority has asked for in a `Retry-After` header. The wait is capped.
     pub fn with_retry_after(self, now: u64, seconds: u64) -> Self {
         Self { not_before: now + seconds.min(RETRY_AFTER_MAX), ..self }
     }
 
-    /// Returns this record of failed ACME certificate orders, with its times moved back if the system clock has been
-    /// set back to before the last failure. Otherwise the next order would wait too long.
+    /// Moves the times back if the clock has been set back to before the last failure. Otherwise the next order would wait too long.
     pub fn as_of(self, now: u64) -> Self {
         let jump = self.last.saturating_sub(now);
         Self { last: self.last - jump, not_before: self.not_before.saturating_sub(jump), ..self }
@@ -86,9 +84,8 @@ pub(super) struct Schedule {
 }
 
 impl Schedule {
-    /// Returns the earliest time, in Unix seconds, at which to order a TLS certificate over ACME, given that one has
-    /// been needed since `due_since`, and the earlier `failures`. `hosts_answer` says whether all hosts behind the
-    /// certificate's names answer ACME challenges at the moment.
+    /// Returns the earliest time for an order that has been due since `due_since`. `hosts_answer` says whether all hosts behind the
+    /// certificate's names answer challenges at the moment.
     pub fn next_order(&self, failures: &Failures, due_since: u64, hosts_answer: bool) -> u64 {
         // A host that is starting, or a DNS record that is new, costs no failed validation. A host that stays down must not stop renewals.
         let patience = if hosts_answer { 0 } else { self.retry_seconds };

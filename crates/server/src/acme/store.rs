@@ -52,8 +52,8 @@ impl Store {
         self.replace(&self.certificate_file(), pem.as_bytes())
     }
 
-    /// Reads the record of this replica's failed attempts to get the TLS certificate that `order` describes. A missing or damaged
-    /// file counts as no failures, and so does one about other names or another certificate authority.
+    /// Reads the record of this replica's failed attempts to get the certificate that `order` describes. A missing or damaged file counts
+    /// as no failures, and so does one about other names or another certificate authority.
     pub fn read_failures(&self, order: &str) -> (Failures, Option<String>) {
         let stored =
             fs::read(self.failures_file()).ok().and_then(|json| serde_json::from_slice::<FailedOrders>(&json).ok());

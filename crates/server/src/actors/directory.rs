@@ -15,8 +15,7 @@ use plainsong_replica::replica::events::StopReason;
 use plainsong_replica::wire::handshake::LinkKind;
 use tokio::sync::{SetOnce, watch};
 
-/// The data that a replica's actors share. The Replicator, the actor that runs consensus, writes all of it except the
-/// table of links and the shutdown signal.
+/// The data that a replica's actors share. The Replicator writes all of it, except the link table and the shutdown signal.
 #[derive(Debug)]
 pub struct Shared {
     /// The durable state of this replica that handshakes show, as of the Replicator's last turn.
@@ -48,8 +47,8 @@ impl Shared {
         }
     }
 
-    /// Copies the replica's self-description for handshakes with peers, its Raft term and its commit index into this
-    /// shared state, so that other threads can read them for handshakes and crash reports.
+    /// Publishes the replica's description of itself, its term and its commit index, which other threads read for handshakes and crash
+    /// reports.
     pub fn show(&self, replica: &Replica) {
         *self.introduction.lock().expect("no thread panics while it holds this: a panic aborts") =
             replica.introduction();
@@ -69,7 +68,7 @@ pub struct LinkTable(watch::Sender<BTreeMap<ReplicaId, PeerLinkState>>);
 /// The state of the connections with one other replica.
 #[derive(Clone, Debug, Default)]
 pub struct PeerLinkState {
-    /// The peer's process at the other end of the data link (the connection for everything but heartbeats), if that link is up.
+    /// The peer's process at the other end of the data link, if that link is up.
     pub data: Option<Run>,
     pub has_heartbeat_link: bool,
     /// The peer's most recent process that has dialed this replica and authenticated. When a restarted peer appears
@@ -79,8 +78,7 @@ pub struct PeerLinkState {
     answered: Option<(Run, BTreeSet<String>)>,
     /// Whether the other replica answers but does not dial this one as it should, because it does not know this one's address.
     pub lacks_our_address: bool,
-    /// The round-trip time that was measured in the handshake of the most recent data link (the connection for
-    /// everything but heartbeats).
+    /// The round-trip time that was measured in the handshake of the last data link.
     pub handshake_round_trip: Duration,
 }
 
@@ -89,14 +87,12 @@ impl PeerLinkState {
         if kind == LinkKind::Data { self.data.is_some() } else { self.has_heartbeat_link }
     }
 
-    /// Returns whether the peer process that is at the other end of the data connection (the one that carries the log)
-    /// has also answered an outgoing connection attempt from this replica, at any address.
+    /// Returns whether the peer's process at the other end of the data link has answered a dial from this replica, at any address.
     pub fn has_answered(&self) -> bool {
         self.data.is_some_and(|run| self.answered.as_ref().is_some_and(|(answered, _)| *answered == run))
     }
 
-    /// Returns whether `run`, one particular start of the other replica's process, has answered a connection attempt
-    /// from this replica to `address`.
+    /// Returns whether the peer's process `run` has answered a dial to `address`.
     pub fn has_answered_at(&self, run: Run, address: &str) -> bool {
         self.answered.as_ref().is_some_and(|(answered, at)| *answered == run && at.contains(address))
     }
@@ -118,8 +114,7 @@ impl LinkTable {
         self.0.send_modify(|table| change(table.entry(id).or_default()));
     }
 
-    /// Records that `run`, one particular start of the process of replica `id`, has answered a connection attempt from
-    /// this replica to `address`. This shows that the process can be reached there.
+    /// Records that the process `run` of replica `id` has answered a dial to `address`.
     pub fn record_answer(&self, id: ReplicaId, run: Run, address: &str) {
         self.change(id, |link| {
             let known = link.answered.take().filter(|(known, _)| *known == run);

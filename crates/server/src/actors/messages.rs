@@ -36,8 +36,8 @@ pub(super) use one_way;
 
 one_way!(ActionTargets, AttachLink, SessionOpened, SessionUpdates, JobEnded);
 
-/// The threads and actors that carry out the replica's I/O actions. The start-up code sends this to the Replicator
-/// actor. All these threads end once it is dropped.
+/// The threads and actors that carry out the replica's actions. The start-up code sends this to the Replicator. All threads end once it is
+/// dropped.
 pub struct ActionTargets {
     pub log: Sender<LogJob>,
     pub state: StateAccess,
@@ -59,8 +59,7 @@ pub struct ActionTargets {
     pub ending: oneshot::Sender<StopReason>,
 }
 
-/// A message that hands an authenticated connection with another replica to the Replicator actor or the Heartbeat
-/// actor. The listener or a dialing task sends it.
+/// Hands an authenticated link to the Replicator or the Heartbeat actor. The listener or a dialing task sends it.
 pub struct AttachLink {
     /// The handshake line of the other end.
     pub hello: Hello,
@@ -69,8 +68,7 @@ pub struct AttachLink {
     pub alive: oneshot::Sender<()>,
 }
 
-/// Announces a new client connection to the Replicator actor. It is the first message that a session sends; all later
-/// ones are `Event`s.
+/// Announces a new connection to the Replicator. It is the first message of every session; all others are `Event`s.
 pub struct SessionOpened {
     pub session: SessionId,
     pub to: Recipient<SessionUpdates>,
@@ -89,7 +87,7 @@ impl Message for ConditionRequest {
 /// The updates for one client connection, in order, that result from one batch of events that the Replicator actor has handled.
 pub struct SessionUpdates(pub Vec<SessionUpdate>);
 
-/// Tells a client's session that its job for the Hasher (password hashing) or the Matcher (searching) is done, or was refused.
+/// Tells a session that its job for the Hasher or the Matcher is done, or was refused.
 #[derive(Debug)]
 pub struct JobEnded {
     pub slot: Slot,

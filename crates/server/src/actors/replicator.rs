@@ -37,8 +37,7 @@ pub struct Replicator {
     /// The channels for the answers to pending admin requests, by request number.
     asked: BTreeMap<u64, oneshot::Sender<AdminAnswer>>,
     last_question: u64,
-    /// The open data links (the connections for everything but heartbeats), by replica. `links/data_links.rs` manages
-    /// them.
+    /// The open data links, by replica. `links/data_links.rs` manages them.
     pub(super) links: BTreeMap<ReplicaId, OpenLink>,
     pub(super) duplicates: BTreeMap<ReplicaId, DuplicateDetector>,
     pub(super) shared: Arc<Shared>,
@@ -49,8 +48,8 @@ pub struct Replicator {
 }
 
 impl Replicator {
-    /// Creates the actor that drives this process's replica. The handles of the threads that do the replica's I/O
-    /// (`ActionTargets`) arrive later, in a message, because those threads need the address of this actor.
+    /// Creates the actor that drives this process's replica. Its `ActionTargets` arrive later, in a message, because they need the address
+    /// of this actor.
     pub fn new(settings: ReplicaSettings, node: Core, shared: Arc<Shared>) -> Self {
         let replica = Replica::new(settings, node, now());
         shared.directory.send_replace(replica.directory().clone());

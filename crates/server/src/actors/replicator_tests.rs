@@ -1,4 +1,4 @@
-//! The actor around a replica, with real stores: what it must not lose between the replica and the threads.
+//! Tests of the Replicator with real stores: no event may be lost between the replica and the threads.
 
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -96,8 +96,8 @@ fn prepare(dir: &Path) -> Prepared {
     Prepared { replicator, shared, action_targets, heartbeats }
 }
 
-/// Heartbeat has a thread of its own, and can tick before this actor knows where its answers go. Were that tick forgotten,
-/// Heartbeat would wait for ever, and the replica would seem silent to all others.
+/// Heartbeat runs on its own thread, and can tick before this actor has its action targets. If that tick were dropped, Heartbeat would wait
+/// forever, and the replica would seem silent to its peers.
 #[actix_rt::test]
 async fn a_tick_before_the_action_targets_arrive_is_handled_like_any_other() {
     let dir = tempfile::tempdir().expect("a temporary directory");

@@ -40,14 +40,13 @@ impl Stopwatch {
         Self { now, reading: reading.unwrap_or_else(|| read(now)) }
     }
 
-    /// Returns when the stopwatch began to measure the current piece of work (the current lap).
+    /// Returns when the current lap began.
     pub fn now(&self) -> Instant {
         self.now
     }
 
-    /// Ends the piece of work that the stopwatch is measuring (a lap), begins the next, and returns the processor time
-    /// that it took. If that is too long, a warning is logged in which `what` names the work; it must not quote a
-    /// client.
+    /// Ends the current lap, begins the next, and returns the processor time that it took. If that is too long, a warning is logged in
+    /// which `what` names the work; it must not quote a client.
     pub fn lap(&mut self, what: impl FnOnce() -> String) -> Duration {
         let begun = std::mem::replace(&mut self.now, Instant::now());
         let mut took = self.now - begun;
@@ -76,7 +75,7 @@ fn warn(now: Instant, took: Duration, what: &str) {
     }
 }
 
-/// Returns how many measured pieces of work (laps) have taken too much processor time, over all threads.
+/// Returns how many laps have taken too much processor time, over all threads.
 pub fn slow_laps() -> u64 {
     SLOW_LAPS.load(Ordering::Relaxed)
 }

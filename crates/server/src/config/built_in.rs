@@ -36,8 +36,7 @@ pub fn default_config_path() -> PathBuf {
     }
 }
 
-/// Returns whether a config file's path is empty. The empty path stands for the default config that is built into the
-/// program, and is used when no config file is found.
+/// Returns whether `path` is empty, and so stands for the built-in config.
 #[must_use]
 pub fn is_built_in(path: &Path) -> bool {
     path.as_os_str().is_empty()

@@ -55,20 +55,16 @@ pub use web::{MetricsFor, WebConfig};
 /// The file with the firewall rules, next to the config. `plainsong-firewall.service` loads it.
 pub const FIREWALL_FILE: &str = "firewall.nft";
 
-/// The highest id that the config may give to a replica. An id must fit ten bits, so that numbers which have a replica
-/// id packed into them stay small.
+/// The highest replica id: an id must fit ten bits, so that numbers with an id in them stay small.
 pub const REPLICA_ID_MAX: u16 = 1023;
-/// The smallest allowed value of the setting `limits.line_bytes`, the maximum length of a client's request line. A
-/// request with the longest name, an idempotency key and a few words must fit.
+/// The smallest `limits.line_bytes`: a request with the longest name, an idempotency key and a few words must fit.
 pub const LINE_BYTES_MIN: u32 = 256;
-/// The largest allowed value of the setting `limits.line_bytes`, the maximum length of a client's request line. It is
-/// bounded because every connection may hold a few lines in memory.
+/// The largest `limits.line_bytes`: every connection may hold a few lines in memory.
 pub const LINE_BYTES_MAX: u32 = 1 << 20;
 /// The longest cluster name, in bytes. The first line that a replica sends on every client connection contains the name.
 pub const CLUSTER_NAME_BYTES_MAX: usize = 64;
 
-/// The smallest limit that the setting `log.keep_entries` may set on how many of the newest log entries compaction
-/// keeps. A follower that is slightly behind must get entries, not a snapshot.
+/// The smallest `log.keep_entries`: a follower that is slightly behind must get entries, not a snapshot.
 pub const KEEP_ENTRIES_MIN: u64 = 1_000;
 
 /// The content of the config file. Durations are in milliseconds here; the methods return [`Duration`]s.
@@ -127,7 +123,7 @@ pub struct Config {
     pub oncall: OnCallConfig,
 }
 
-/// How the cluster replicates its log: to a majority of the replicas (Raft), or to all running ones (primary-backup).
+/// How the cluster replicates its log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Replication {

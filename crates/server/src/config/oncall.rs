@@ -31,7 +31,7 @@ pub struct OnCallConfig {
     /// `command` before it was resolved, because the config is not in the same folder on all hosts.
     #[serde(skip)]
     pub(super) command_as_written: PathBuf,
-    /// The rooms whose on-call pages run `command`, spelled as in the config file.
+    /// The rooms whose pages run the command, as the file spells them.
     pub rooms: Vec<String>,
     /// The shortest duration that an on-call request may specify, in seconds.
     pub min_seconds: u64,
@@ -61,8 +61,7 @@ impl Default for OnCallConfig {
 }
 
 impl OnCallConfig {
-    /// Returns the external program that the leader runs to send an on-call page (the setting `oncall.command`), or
-    /// `None` if none is set.
+    /// Returns the program to run for pages, if one is set.
     #[must_use]
     pub fn program(&self) -> Option<&Path> {
         (!self.command.as_os_str().is_empty()).then_some(&self.command)
@@ -106,8 +105,7 @@ impl OnCallConfig {
         }
     }
 
-    /// Returns a warning for the operator if `oncall.rooms` lists rooms whose on-call pages should be sent by an
-    /// external program, but `oncall.command` names no such program.
+    /// Returns a warning for the operator if rooms are listed, but no command is set to run for them.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
         (self.program().is_none() && !self.rooms.is_empty()).then(|| {

@@ -39,9 +39,8 @@ impl Default for PushConfig {
 }
 
 impl Config {
-    /// Returns the URL at which browsers' push services can contact the operator, which is sent with each Web Push
-    /// request. It is the setting `push.contact`, or else the first HTTPS address of a replica's web client
-    /// (`web_url`).
+    /// Returns the URL at which push services can contact the operator, which is sent with each push: `push.contact`, or else the first
+    /// `web_url` with HTTPS.
     #[must_use]
     pub fn push_contact(&self) -> Option<String> {
         let urls = self.replicas.iter().filter_map(|replica| self.web_url(replica));

@@ -54,9 +54,8 @@ impl Config {
         }
     }
 
-    /// Returns the cluster's secret, with which replicas authenticate each other, for a replica that starts. If the
-    /// config gives neither a secret nor a file for it, it is kept in a file in `data_dir`, which is generated if it is
-    /// missing.
+    /// Returns the secret for a replica that starts. If the config gives neither a secret nor a file for it, it is kept in a file in
+    /// `data_dir`, which is generated if it is missing.
     pub fn read_or_create_secret(&self) -> Result<Secret, ConfigError> {
         if let SecretSource::Generated(path) = self.secret_source()
             && fs::symlink_metadata(&path).is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
@@ -92,9 +91,8 @@ impl Config {
         }
     }
 
-    /// Checks whether the configured cluster secret, with which replicas authenticate each other, can be guessed. That
-    /// is an error where a new cluster would be created with it, and otherwise a warning to show. `joins` says that
-    /// this replica joins a cluster, and never creates one.
+    /// Checks whether the configured secret can be guessed. That is an error where a new cluster would be created with it, and otherwise a
+    /// warning to show. `joins` says that this replica joins a cluster, and never creates one.
     pub fn secret_warning(&self, joins: bool) -> Result<Option<String>, ConfigError> {
         const GOOD: &str = "the output of `openssl rand -hex 32`, the same on every host";
         let location = match self.secret_source() {
@@ -137,8 +135,7 @@ enum SecretSource<'a> {
     Generated(PathBuf),
 }
 
-/// Strips the byte order mark and the white space that editors leave around the cluster's shared secret. If the rest
-/// would be shorter than a secret's minimum length, returns the text unchanged.
+/// Strips the byte order mark and the white space that editors leave around a secret, unless the rest would be too short.
 #[must_use]
 pub fn without_padding(secret: &str) -> &str {
     let bare = secret.trim_start_matches('\u{feff}').trim();

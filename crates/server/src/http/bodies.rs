@@ -27,16 +27,15 @@ impl<Holder> Default for BodyBudget<Holder> {
 }
 
 impl<Holder> BodyBudget<Holder> {
-    /// Registers an HTTP request body from `user` with the memory budget that all incoming bodies share. It holds no
-    /// memory yet. `holder` is dropped when the body ends, or is aborted to make room for others.
+    /// Registers a new body, which holds no memory yet. `holder` is dropped when the body ends, or is aborted to make room for others.
     pub fn begin(&mut self, user: User, holder: Holder) -> BodyId {
         self.last.0 += 1;
         self.held.insert(self.last, (user, 0, holder));
         self.last
     }
 
-    /// Charges `bytes` more memory to an incoming HTTP request body. While all such bodies together exceed their
-    /// budget, it aborts bodies of the user who holds the most. Returns `false` if this body was aborted.
+    /// Charges `bytes` more memory to a body. While the total exceeds the budget, it aborts bodies of the user who holds the most. Returns
+    /// `false` if this body was aborted.
     pub fn take(&mut self, id: BodyId, bytes: usize) -> bool {
         let Some((_, held, _)) = self.held.get_mut(&id) else { return false };
         *held += bytes;
@@ -49,7 +48,7 @@ impl<Holder> BodyBudget<Holder> {
         self.held.contains_key(&id)
     }
 
-    /// Removes an HTTP request body from the memory budget that all incoming bodies share, which frees its part of it.
+    /// Removes a body, and releases its memory.
     pub fn end(&mut self, id: BodyId) {
         self.bytes -= self.held.remove(&id).map_or(0, |(_, bytes, _)| bytes);
     }
@@ -85,7 +84,7 @@ mod tests {
         bodies.take(id, bytes)
     }
 
-    /// 64 slow uploads of one account refused every alert.
+    /// Otherwise 64 slow uploads of one account would block every alert.
     #[test]
     fn uploads_that_hold_all_memory_give_way_to_others_but_not_to_their_equals() {
         for (accounts, other, bytes) in [(1, user(99, 1), 1 << 20), (64, user(99, 2), 1 << 20), (1, user(0, 1), 2_000)]

@@ -12,8 +12,7 @@ pub const CHALLENGE_PATH: &str = "/.well-known/acme-challenge/";
 /// The maximum length of a token. Authorities use 22 to 43 characters.
 const TOKEN_BYTES_MAX: usize = 256;
 
-/// What a replica needs to answer requests at its unencrypted `http_port`, where it answers ACME certificate challenges
-/// and redirects browsers to HTTPS.
+/// What a replica needs to answer requests at its `http_port`.
 #[derive(Clone, Debug)]
 pub struct PlainHttp {
     /// The thumbprint of the cluster's ACME account key, or `None` if the certificate comes from files.
@@ -23,8 +22,7 @@ pub struct PlainHttp {
 }
 
 impl PlainHttp {
-    /// Returns the response to a request at the unencrypted `http_port`: the answer to an ACME certificate challenge, a
-    /// redirect to HTTPS, or an error. The request's body is not needed.
+    /// Returns the answer to a challenge, a redirect to HTTPS, or an error. The request's body is not needed.
     #[must_use]
     pub fn respond<B>(&self, request: &Request<B>) -> Response<Bytes> {
         if ![Method::GET, Method::HEAD].contains(request.method()) {

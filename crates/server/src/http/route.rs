@@ -23,8 +23,8 @@ pub enum Route {
     Incidents(Result<Name, BadName>),
     /// Process an event of PagerDuty's Events API v2.
     Enqueue,
-    /// Report that a monitored job has run or failed. The path is parsed later, because it contains a ticket (login
-    /// token), which must not appear in debug output.
+    /// Report that a monitored job has run or failed. The path is parsed later, because it contains a ticket, which must not appear in
+    /// debug output.
     Ping,
     /// Show a room's on-call schedule as iCalendar.
     Calendar(Result<Name, BadName>),

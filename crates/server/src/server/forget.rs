@@ -1,4 +1,5 @@
-//! Runs a replica's turn to forget, between two periods of serving, and tells `plainsong forget` how far it has come.
+//! Runs a replica's *turn* to forget, in which it stops serving and rewrites its files without removed content. It also tells
+//! `plainsong forget` how far it has come.
 //!
 //! During the turn no actor runs. A thread holds the internal port, and answers one question without a handshake, because the answer is no
 //! secret. Other replicas find their connections closed, as if the replica were down.
@@ -19,11 +20,9 @@ use super::{ServerError, from_config};
 use crate::config::{Config, ReplicaConfig};
 use crate::memory;
 
-/// The line that asks a replica for its progress while it rewrites its files to purge deleted content. The internal
-/// port answers it during that time.
+/// The line that asks a replica for its progress. The internal port answers it during a turn.
 pub const PROGRESS_QUESTION: &str = "forgetting?\n";
-/// The prefix of a replica's answer to [`PROGRESS_QUESTION`], which asks how far it has come in rewriting its files to
-/// purge deleted content. A description of the current step follows the prefix.
+/// The prefix of the answer to [`PROGRESS_QUESTION`]. A description of the current step follows it.
 pub const PROGRESS_ANSWER: &str = "forgetting|";
 
 /// How often the thread looks for new connections.
@@ -31,8 +30,7 @@ const ACCEPT_INTERVAL: Duration = Duration::from_millis(10);
 /// How long the thread waits for the question on one connection.
 const QUESTION_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// Reads what a starting replica needs to schedule forgetting: the rewriting of its files to purge deleted content.
-/// `failures` describes the attempts that have failed in this process.
+/// Reads what a starting replica needs to schedule its turns. `failures` are the turns that have failed in this process.
 pub(super) fn settings(
     config: &Config,
     me: Member,
@@ -51,8 +49,7 @@ pub(super) fn settings(
     }
 }
 
-/// Rewrites the files of the stopped `replica` to purge deleted content. Returns `None` if that succeeded, and
-/// otherwise the updated record of consecutive failures.
+/// Takes the turn of the stopped `replica`. Returns `None` if that succeeded, and otherwise the updated record of consecutive failures.
 pub(super) fn take_turn(
     config: &Config,
     replica: &ReplicaConfig,

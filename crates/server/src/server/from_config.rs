@@ -122,8 +122,7 @@ pub(super) fn keep(log: &LogConfig) -> LogRetentionLimits {
     LogRetentionLimits { entries, time: time.map(Duration::from_secs), step, pause: STEP_INTERVAL, margin: CUT_MARGIN }
 }
 
-/// Returns the interval at which the leader appends a `forget` entry, which makes all replicas purge deleted content
-/// from their files. Returns `None` if `log.forget_days` is 0.
+/// Returns the interval at which the leader appends a `forget` entry, or `None` if `log.forget_days` is 0.
 pub(super) fn forget_interval(log: &LogConfig) -> Option<Duration> {
     unless_zero(u64::from(log.forget_days) * SECONDS_A_DAY).map(Duration::from_secs)
 }

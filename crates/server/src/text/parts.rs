@@ -21,8 +21,8 @@ pub const REPORT_BYTES_MAX: usize = 64 << 10;
 /// The bytes that are reserved for the line that replaces the omitted middle of a text.
 const GAP_BYTES: usize = 80;
 
-/// Returns `text` if it fits into `REPORT_BYTES_MAX`, the size limit of a text that is sent as several messages.
-/// Otherwise returns its beginning and its end, with a line between them that says how much is missing.
+/// Returns `text` if it fits into `REPORT_BYTES_MAX`. Otherwise returns its beginning and its end, with a line between them that says how
+/// much is missing.
 pub fn shortened(text: &str) -> Cow<'_, str> {
     if text.len() <= REPORT_BYTES_MAX {
         return text.into();

@@ -9,8 +9,8 @@ use super::{LINE_SEPARATOR, emoji};
 /// Bold and italic. `**` comes before `*`, which would also match it.
 const EMPHASIS: [&str; 3] = ["**", "*", "_"];
 
-/// Converts a message to plain text, for places such as a phone's notification: strips its markup, and gives it line
-/// feeds and emoji as its reader would see them. The name `sender` replaces a leading `/me`.
+/// Converts a message to plain text: strips its markup, and gives it line feeds and emoji as its reader would see them. The name `sender`
+/// replaces a leading `/me`.
 pub fn without_markup(sender: &str, text: &str) -> String {
     let text = text.replace(LINE_SEPARATOR, "\n");
     let mut out = String::with_capacity(text.len());

@@ -33,7 +33,7 @@ impl History {
         Ok(Self { log: LogReader::open(data)?, archive: archive.map(Path::to_owned), rows: RefCell::default() })
     }
 
-    /// Returns the reader of the log itself, which does not see archived entries.
+    /// Returns the reader of the log, without the archive.
     pub fn log(&self) -> &LogReader {
         &self.log
     }
@@ -159,8 +159,7 @@ impl ArchiveRows {
         self.next > self.last
     }
 
-    /// Reads the next entry from a gzip file of archived log entries, or returns `None` at the end. With the last entry
-    /// it also reads the file's trailer, which verifies gzip's checksum.
+    /// Returns the next entry, or `None` at the end. With the last entry it also reads the trailer, which verifies gzip's checksum.
     pub fn next(&mut self) -> Result<Option<Entry>, StorageError> {
         if self.is_at_end() {
             return Ok(None);

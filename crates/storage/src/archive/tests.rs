@@ -1,5 +1,4 @@
-//! An archive is written in steps of which any may be the last, and read as a part of the log; what is not as it was written
-//! is refused.
+//! Archiving may be interrupted at any step. An archive is read as part of the log, and a corrupt one is refused.
 //!
 //! Holds: With `log.archive`, entries are archived before they leave the log.
 
@@ -111,7 +110,7 @@ fn archive_and_log_are_one_history_wherever_it_is_cut() {
     assert_eq!(history.last_at(90_000, Index(100)).expect("it reads"), Some(Index(100)));
 }
 
-/// What a kill may leave: a file that is not finished; files that the log has not been cut behind.
+/// A kill can leave an unfinished file, or archived entries that are still in the log.
 #[test]
 fn a_kill_leaves_no_hole_and_nothing_twice() {
     let data = dir();
@@ -180,7 +179,7 @@ fn nothing_is_added_to_the_archive_of_another_history() {
     assert_eq!(names(old.path()), [(1, 1_000)]);
 }
 
-/// The log says what the state was where it begins.
+/// Replaying the archive must give the state that the log records for its base.
 #[test]
 fn an_archive_that_leads_elsewhere_is_not_taken_for_this_logs() {
     let data = dir();

@@ -1,4 +1,4 @@
-//! A log that is cut with and without a base state, restarts in between, and what can be derived from the rest.
+//! Tests of compacting the log with and without a base state, across restarts, and of rebuilding the state from the remaining entries.
 
 use std::path::Path;
 use std::time::Duration;

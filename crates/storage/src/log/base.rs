@@ -17,15 +17,14 @@ use crate::db::{self, Sync};
 use crate::error::StorageError;
 use crate::number::{Num, number};
 
-/// The minimum number of rows of compacted log entries that one transaction deletes, if that many are left: about 64
-/// KiB.
+/// The minimum number of compacted rows that one transaction deletes, if that many are left: about 64 KiB.
 pub(super) const SWEEP_ROWS: u64 = 512;
 
-/// The size of SQLite's page cache, in KiB, while the log of a stopped replica is changed to begin at a later entry.
+/// The size of SQLite's page cache while the log of a stopped replica gets a new base.
 pub(super) const CACHE_KIB: u32 = 1 << 10;
 
-/// Compacts the log up to and including the entry `mark`, in the caller's transaction. `before` and the result describe
-/// the last compacted entry before and after the call. The rows are deleted later, by `sweep`.
+/// Compacts the log up to and including the entry `mark`, in the caller's transaction. `before` is the old base, and the result is the new
+/// one. The rows are deleted later, by `sweep`.
 pub(super) fn cut(conn: &Connection, meta: &mut Meta, before: &Base, mark: Checkpoint) -> Result<Base, StorageError> {
     let Checkpoint { index, digest } = mark;
     assert!(index > before.index, "cannot compact up to entry {index}: the log begins after entry {}", before.index);
@@ -73,8 +72,7 @@ pub(crate) fn reset_to_snapshot(
     begin().map_err(|error: StorageError| error.in_file(FILE))
 }
 
-/// Assigns a copied log to `member` (a replica id and the random id of its data directory), and clears its vote and its
-/// count of starts, in the caller's transaction.
+/// Assigns a copied log to `member`, and clears its vote and its count of starts, in the caller's transaction.
 pub(crate) fn assign_new_incarnation(conn: &Connection, member: Member) -> Result<(), StorageError> {
     let mut meta = meta::load(conn)?.ok_or_else(|| StorageError::corrupt(FILE, "it has no tables"))?;
     meta.replica = member.id;

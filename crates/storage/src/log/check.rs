@@ -20,8 +20,7 @@ pub(crate) struct Checker {
 }
 
 impl Checker {
-    /// For a check of the whole replicated log, takes the next entry, and notes whether it begins a term or sets the
-    /// cluster's membership. Fails if its term is lower than that of the previous entry.
+    /// Records the next entry. Fails if its term is lower than that of the previous one.
     pub fn check_entry(&mut self, entry: &Entry) -> Result<(), StorageError> {
         let before = self.before.replace(entry.term);
         self.first.get_or_insert(entry.index);
@@ -38,9 +37,8 @@ impl Checker {
         Ok(())
     }
 
-    /// For a check of the whole replicated log, verifies that its lookup tables `terms` (where each term begins) and
-    /// `memberships` (which entries set the membership) agree with the entries checked. Call it after all entries up to
-    /// `last`. In a compacted log, the tables may also list entries that were removed.
+    /// Checks that the tables `terms` and `memberships` agree with the entries seen. Call it after all entries up to `last`. In a compacted
+    /// log, the tables may also list entries that were removed.
     pub fn check_index_tables(&self, conn: &Connection, last: Index) -> Result<(), StorageError> {
         let Some(first) = self.first else { return Ok(()) };
         let sql = "SELECT term, first_idx FROM terms WHERE first_idx <= ?1 ORDER BY term";

@@ -83,7 +83,7 @@ impl Meta {
         }
     }
 
-    /// Returns the member (replica id, and random id of the data directory) that owns the log.
+    /// Returns the member that owns the log.
     pub fn me(&self) -> Member {
         Member { id: self.replica, incarnation: self.incarnation }
     }
@@ -191,8 +191,7 @@ pub(super) fn save(conn: &Connection, meta: &Meta) -> Result<(), StorageError> {
     Ok(())
 }
 
-/// Reads the description of the last entry that compaction has removed. All its fields are zero if the log was never
-/// compacted.
+/// Reads the log's base. All its fields are zero if the log was never compacted.
 pub(super) fn load_base(conn: &Connection) -> Result<Base, StorageError> {
     if !conn.table_exists(None, "base")? {
         return Ok(Base::default());
@@ -212,8 +211,7 @@ pub(super) fn load_base(conn: &Connection) -> Result<Base, StorageError> {
     }
 }
 
-/// Stores the description of the last entry that compaction has removed, in the caller's transaction. Also sets the
-/// schema version in `meta` to that of a compacted log.
+/// Stores a new base, in the caller's transaction. Also sets the schema version in `meta` to that of a compacted log.
 pub(super) fn save_base(conn: &Connection, meta: &mut Meta, base: &Base) -> Result<(), StorageError> {
     meta.schema = SCHEMA;
     conn.execute_batch(BASE_TABLE)?;

@@ -57,7 +57,7 @@ pub use rows::LogRow;
 /// equal distances they would all wait for their disks at the same moment.
 const CHECKPOINT_BYTES: Range<usize> = 1_000_000..2_500_000;
 
-/// The only writer of the replicated log's file, `log.db`.
+/// The only writer of `log.db`.
 #[derive(Debug)]
 pub struct LogStore {
     conn: Connection,
@@ -102,8 +102,8 @@ impl LogStore {
         self.conn.path().map_or(Ok(()), |file| db::reserve(Path::new(file)))
     }
 
-    /// Makes batches of changes to the replicated log, such as new entries and votes, durable with one transaction and
-    /// one fsync. Does nothing if all are empty. After an error, none of them is in the file.
+    /// Makes the batches durable with one transaction and one fsync, or does nothing if all are empty. After an error, none of them is in
+    /// the file.
     pub fn write(&mut self, batches: &[Batch]) -> Result<(), StorageError> {
         if batches.iter().all(is_empty) {
             return Ok(());
@@ -225,7 +225,7 @@ impl LogStore {
         Ok(newest)
     }
 
-    /// Returns when the cluster was created, in Unix milliseconds, or `None` if the log does not show that.
+    /// Returns when the cluster was founded, in Unix milliseconds, or `None` if the log does not show that.
     pub fn founded_at(&self) -> Result<Option<u64>, StorageError> {
         Ok(founding_time(&self.read(Index(1), FOUNDING_ENTRIES, usize::MAX)?))
     }

@@ -19,9 +19,8 @@ const BYTES_MAX: usize = 8 << 10;
 pub(super) struct ReadLock(u8);
 
 impl ReadLock {
-    /// Takes, keeps or releases SQLite's read lock on the log database. Consecutive small commits keep the lock instead
-    /// of taking it again, to save system calls. Call it before each commit, inside the transaction, with the size of
-    /// that commit's log entries in bytes.
+    /// Takes, keeps or releases SQLite's read lock, which small commits share to save system calls. Call it before each commit, inside the
+    /// transaction, with the size of its entries in bytes.
     pub fn before_commit(&mut self, conn: &Connection, bytes: usize) -> Result<(), StorageError> {
         if bytes > BYTES_MAX || self.0 == COMMITS_MAX {
             return self.release(conn);

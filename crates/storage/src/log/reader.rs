@@ -79,7 +79,7 @@ impl LogReader {
         Ok(())
     }
 
-    /// Reads which replica and cluster the log belongs to, with that replica's term and vote.
+    /// Reads the owner of the log, with its term and vote.
     pub fn owner(&self) -> Result<LogOwner, StorageError> {
         let meta = meta::load(&self.conn).map_err(|error| error.in_file(meta::FILE))?;
         let meta = meta.ok_or_else(|| StorageError::corrupt(meta::FILE, "it has no tables"))?;

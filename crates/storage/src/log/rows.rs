@@ -125,8 +125,7 @@ pub(super) fn page(conn: &Connection, from: Index, to: Index, bytes_max: usize) 
     Ok(entries)
 }
 
-/// Describes the entry at `index` as the last one removed by compaction: its index, term and time, and `digest`, which
-/// is that of the state after this entry.
+/// Returns the base that the log would have if it were compacted up to `index`. `digest` is that of the state after this entry.
 pub(super) fn base_at(conn: &Connection, index: Index, digest: u64) -> Result<Base, StorageError> {
     let entry = page(conn, index, index, 0)?.pop().ok_or(StorageError::Damaged { index, what: "it is missing" })?;
     Ok(Base { index, term: entry.term, time: entry.time, digest })

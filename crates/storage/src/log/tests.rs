@@ -1,4 +1,4 @@
-//! What the log keeps, and what it refuses.
+//! Tests of the log's durability, and of how it detects damage.
 
 use std::fs;
 use std::path::Path;
@@ -312,7 +312,7 @@ fn a_crash_after_any_write_keeps_all_of_it() {
     }
 }
 
-/// Commits overwrite the zeros, and whatever of them stands behind the last commit is taken for the log's end.
+/// Commits overwrite the preallocated zeros, and the zeros after the last commit are read as the end of the log.
 #[test]
 #[ignore = "slow"]
 fn a_reserved_write_ahead_log_reads_as_one_that_was_not_and_does_not_grow() {

@@ -119,9 +119,8 @@ impl IncomingSnapshot {
         Ok(())
     }
 
-    /// Verifies a completely downloaded snapshot, records in it that it now belongs to this replica (`me`), syncs it,
-    /// and puts it where [`crate::install`] expects it. A file that does not match the sender's description of the
-    /// snapshot is deleted.
+    /// Verifies the complete snapshot, makes `me` its owner, syncs it, and puts it where [`crate::install`] expects it. A file that does
+    /// not match the sender's description of the snapshot is deleted.
     pub fn finish(self, me: Member, cluster: &str) -> Result<Snapshot, StorageError> {
         let Self { snapshot, dir, file, marks, .. } = self;
         drop((file, marks));

@@ -1,4 +1,4 @@
-//! A log that is cut, a copy that is made beside its writer, and an installation that ends after any of its steps.
+//! Tests of log compaction, of snapshots taken during writes, and of interrupted installations.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -367,7 +367,7 @@ fn a_snapshot_transfer_resumes_from_the_synced_bytes_after_a_restart() {
     assert_eq!(begin(&other).offset(), 0);
 }
 
-/// While the sessions end, another copy may come in.
+/// Another snapshot may arrive while the sessions are closing.
 #[test]
 fn a_missing_snapshot_is_not_installed() {
     let from = dir();
@@ -389,7 +389,7 @@ fn a_missing_snapshot_is_not_installed() {
     );
 }
 
-/// On a full disk the room of half a copy is needed at once.
+/// On a full disk, the space of a partial snapshot must be freed at once.
 #[test]
 fn a_failed_snapshot_leaves_no_file() {
     let dir = dir();

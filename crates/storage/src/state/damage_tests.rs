@@ -1,4 +1,4 @@
-//! A state whose file was changed behind its back: every cell that a reader relies on is missed.
+//! Tests with a corrupted state file: a change to any cell that a reader relies on is detected.
 //!
 //! Holds: Damage on disk is found, never shown to a client, and never copied to other replicas.
 
@@ -203,7 +203,7 @@ fn a_key_row_that_leads_elsewhere_is_damage() {
     }
 }
 
-/// So a mark of a million messages costs no reading of a million rows.
+/// Marking a million messages must not read a million rows.
 #[test]
 fn no_message_is_read_to_mark_all_that_wait() {
     let everything_after = |id| IdRange::new(MessageId(id), MessageId(u64::MAX));

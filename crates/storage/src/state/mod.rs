@@ -164,9 +164,8 @@ impl StateStore {
         }
     }
 
-    /// Opens or creates a base state: the copy of the state from which replays start, which serves no clients and is
-    /// advanced only now and then. Its write-ahead log is checkpointed only by [`StateStore::checkpoint_and_sync`],
-    /// which reports errors.
+    /// Opens or creates a base state, which serves no clients and is advanced only now and then. Its write-ahead log is checkpointed only
+    /// by [`StateStore::checkpoint_and_sync`], which reports errors.
     pub(super) fn open_base(dir: &Path, owner: &LogOwner) -> Result<Self, StorageError> {
         let store = Self::open(dir, owner.member, &owner.cluster)?;
         store.conn.execute_batch("PRAGMA wal_autocheckpoint = 0")?;
@@ -196,9 +195,8 @@ impl StateStore {
         db::execute(&self.conn, "BEGIN IMMEDIATE", [])
     }
 
-    /// Commits the state database's transaction. The changes of the applied log entries, the index of the last of them
-    /// and the digest (a rolling hash of all applied entries) are stored atomically. After an error, everything is as
-    /// it was at `begin`.
+    /// Commits the transaction: the applied changes, the applied index and the digest are stored atomically. After an error, everything is
+    /// as it was at `begin`.
     pub fn commit(&mut self) -> Result<(), StorageError> {
         self.assert_open();
         let result = self.try_commit();
@@ -213,9 +211,8 @@ impl StateStore {
         result
     }
 
-    /// Writes some buffered changes to the state database early, so that its next commit is shorter. The amount is in
-    /// proportion to the log entries applied since the last call. It runs between two replies, when no client waits for
-    /// it.
+    /// Writes some buffered changes early, so that the next commit is shorter. The amount is in proportion to the log entries applied since
+    /// the last call. It runs between two replies, when no client waits for it.
     pub fn work_ahead(&mut self) -> Result<(), StorageError> {
         self.assert_open();
         self.buffer.get_mut().write_ahead(&self.conn)?;

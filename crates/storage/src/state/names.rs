@@ -52,8 +52,8 @@ impl StateStore {
 }
 
 impl NamesReader {
-    /// Returns whether the state database's write-ahead log has grown too large. While it is, no view of the account
-    /// names (`NamesView`) may be opened, because an open view keeps that log from restarting.
+    /// Returns whether the write-ahead log has grown too large. While it is, no `NamesView` may be opened, because an open view keeps that
+    /// log from restarting.
     pub fn is_wal_too_large(&self) -> bool {
         fs::metadata(&self.wal).is_ok_and(|wal| wal.len() > WAL_BYTES_MAX)
     }

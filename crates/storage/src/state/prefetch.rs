@@ -49,8 +49,7 @@ pub struct Prefetcher {
 }
 
 impl StateStore {
-    /// Returns a `Prefetcher`, which loads the pages that a query of this state needs into the kernel's cache.
-    /// `Prefetcher::for_another_thread` creates more for other threads.
+    /// Returns a prefetcher for this state. `Prefetcher::for_another_thread` creates more for other threads.
     pub fn prefetcher(&self) -> Result<Prefetcher, StorageError> {
         let file = self.path()?.to_owned();
         let memtable = self.memtable.clone();
@@ -68,16 +67,14 @@ impl StateStore {
 }
 
 impl Prefetcher {
-    /// Returns another prefetcher, which warms the kernel's cache for queries of the state database, for use on another
-    /// thread. Calling `stop` on either one stops both.
+    /// Returns a prefetcher for another thread. Calling `stop` on either one stops both.
     pub fn for_another_thread(&self) -> Self {
         let file = self.file.clone();
         let memtable = self.memtable.clone();
         Self { file, memtable, should_stop: Arc::clone(&self.should_stop), stop_checks: Arc::default(), store: None }
     }
 
-    /// Stops warming the kernel's cache for queries of the state database, in this prefetcher and its copies for other
-    /// threads. Their running prefetches are aborted, and later ones do nothing.
+    /// Aborts the running prefetches of this prefetcher and its copies, and makes later ones do nothing.
     pub fn stop(&self) {
         self.should_stop.store(true, Ordering::Relaxed);
     }

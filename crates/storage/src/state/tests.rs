@@ -1,5 +1,4 @@
-//! The state on SQLite is the state in memory: the same answers, outcomes, effects and digests, whatever happens to
-//! its file in between.
+//! The SQLite state gives the same answers, outcomes, effects and digests as the in-memory state, even across crashes and full disks.
 
 use std::fs;
 use std::path::Path;
@@ -495,7 +494,7 @@ fn the_rows_of_a_deleted_account_are_purged_in_steps() {
     assert_eq!(first.from, ann.name, "under the name of who is gone");
 }
 
-/// What is in memory is read back from the messages: they must say what was erased.
+/// The memtable is rebuilt from the stored messages, so they must record the erasure.
 #[test]
 fn a_message_erased_in_the_memtable_stays_erased() {
     let dir = dir();

@@ -68,8 +68,7 @@ impl StateStore {
         Self::open_scratch(dir, owner)
     }
 
-    /// Opens the state in `dir`, such as one that was copied there, as a scratch state, whose writes are fast but not
-    /// durable. Creates it if it is missing.
+    /// Opens the state in `dir`, such as one that was copied there, as a scratch state. Creates it if it is missing.
     pub(crate) fn open_scratch(dir: &Path, owner: &LogOwner) -> Result<Self, StorageError> {
         let path = dir.join(schema::FILE);
         let conn = db::create_scratch(&path)?;
@@ -79,8 +78,7 @@ impl StateStore {
         Ok(scratch)
     }
 
-    /// Closes a state that was opened for fast, non-durable writing (a scratch state), and syncs it. Returns the path
-    /// of its file.
+    /// Closes a scratch state, and syncs it. Returns the path of its file.
     pub fn finish(self, dir: &Path) -> Result<PathBuf, StorageError> {
         let path = dir.join(schema::FILE);
         db::close(self.conn)?;

@@ -1,4 +1,4 @@
-//! Accounts that are logged out, or belong to somebody else than before.
+//! Tests of a session after a password change or an unknown event.
 
 use super::*;
 use crate::options::Remember;

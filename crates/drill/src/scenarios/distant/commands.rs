@@ -11,8 +11,8 @@ use crate::{DrillError, STATUS_WAIT};
 /// A command answers within this time while a site is dark.
 const ANSWER_LIMIT: Duration = Duration::from_secs(3);
 
-/// Moves leadership to the replica of each simulated data centre (site). Then runs operator commands while all packets to and from one site
-/// are dropped: the leader's site, or, without `--short`, also each of the others.
+/// Moves leadership to the replica of each site. Then runs operator commands while all packets to and from one site are dropped: the
+/// leader's site, or, without `--short`, also each of the others.
 pub fn operator_commands(stage: &mut DrillRun) -> Result<(), DrillError> {
     Scenario::run(stage, |scenario| {
         let mut times = Vec::new();

@@ -15,7 +15,7 @@ const UPLOAD_LIMIT: Duration = Duration::from_secs(7);
 /// The distances in the short form. Here a transfer that waits for each part misses even the generous time limit.
 const FARTHER: RoundTrips = RoundTrips([20, 240, 240]);
 
-/// Tests attached files across distant data centres: uploads a file, and downloads it from every replica.
+/// Uploads a file, and downloads it from every replica.
 pub fn upload(stage: &mut DrillRun) -> Result<(), DrillError> {
     Scenario::run(stage, |scenario| {
         if scenario.stage.options.short {

@@ -21,10 +21,10 @@ pub const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 /// The longest HTTP response that is read.
 const RESPONSE_BYTES_MAX: u64 = 16 << 20;
 
-/// The result of running a `plainsong` command on one of the test's hosts.
+/// The result of running a `plainsong` command on one of the drill's hosts.
 #[derive(Debug)]
 pub struct Outcome {
-    /// The command's arguments and the simulated data centre (site) where it ran, for error messages.
+    /// The command's arguments and the site where it ran, for error messages.
     pub description: String,
     /// The exit code, or `None` if the command was killed.
     pub code: Option<i32>,
@@ -41,8 +41,7 @@ impl fmt::Display for Outcome {
     }
 }
 
-/// Runs `plainsong` on the host of a site (a simulated data centre). The arguments are separated by spaces. One command at a time may run
-/// at each site.
+/// Runs `plainsong` on the host of a site. The arguments are separated by spaces. One command at a time may run at each site.
 pub fn run(cluster: &Cluster, site: u16, arguments: &str) -> Result<Outcome, DrillError> {
     // Each host has its own home, so that what a command remembers stays on that host, and is removed with the drill.
     let home = cluster.dir().join(format!("home-{site}"));
@@ -82,7 +81,7 @@ pub fn run_until(
     }
 }
 
-/// Calls `action` for all sites (simulated data centres) at the same time. Returns the results in the order of the sites.
+/// Calls `action` for all sites at the same time. Returns the results in the order of the sites.
 pub fn at_all_sites<T: Send>(action: impl Fn(u16) -> Result<T, DrillError> + Sync) -> Result<Vec<T>, DrillError> {
     let action = &action;
     thread::scope(|scope| {
@@ -91,7 +90,7 @@ pub fn at_all_sites<T: Send>(action: impl Fn(u16) -> Result<T, DrillError> + Syn
     })
 }
 
-/// Returns the name of the account that sends messages from a site (a simulated data centre). It has no password.
+/// Returns the name of the account that sends messages from a site. It has no password.
 pub fn account(site: u16) -> String {
     format!("site{site}")
 }
@@ -111,8 +110,7 @@ impl fmt::Display for Response {
     }
 }
 
-/// Sends an HTTP request, such as `GET /health`, to the replica with id `site`. Each site (simulated data centre) has
-/// its own [`account`], and the request authenticates as the account of the site with id `user`.
+/// Sends an HTTP request, such as `GET /health`, to the replica at `site`. It authenticates as the [`account`] of the site `user`.
 pub fn http(site: u16, user: u16, request: &str, body: &[u8]) -> Result<Response, DrillError> {
     let credentials = Base64::encode_string(format!("{}:", account(user)).as_bytes());
     // With HTTP/1.0, the response is not chunked, and ends with the connection.

@@ -34,8 +34,8 @@ struct Failover {
     terms: u64,
 }
 
-/// Measures message latency at each site (simulated data centre). Then measures failover times, both after killing the leader and after
-/// dropping all packets to and from its site.
+/// Measures message latency at each site. Then measures failover times, both after killing the leader and after dropping all packets to and
+/// from its site.
 pub fn latency_and_failover(stage: &mut DrillRun) -> Result<(), DrillError> {
     Scenario::run(stage, |scenario| {
         measure_latency(scenario, scenario.by_form(7, 51))?;

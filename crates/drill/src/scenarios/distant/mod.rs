@@ -25,8 +25,7 @@ pub use senders::{configure_https, send_past_dark_sites};
 
 use crate::sites::RoundTrips;
 
-/// For tests on a simulated wide-area network, the round-trip times in milliseconds between three data centres, of
-/// which two are in one region and the third is on another continent.
+/// The round-trip times, in milliseconds, for two data centres in one region, and a third on another continent.
 pub const THREE_PROVIDERS: RoundTrips = RoundTrips([20, 90, 160]);
 /// The longest round trips that the default config supports.
 pub const FAR_APART: RoundTrips = RoundTrips([400; 3]);

@@ -14,8 +14,7 @@ const LINK_LIMIT: Duration = Duration::from_secs(5);
 const COMMAND_LIMIT: Duration = Duration::from_secs(5);
 const COMMANDS: [&str; 2] = ["status", "leader"];
 
-/// Tests DNS outages: restarts replicas and runs commands, first while the primary nameserver is down, and then without
-/// any DNS.
+/// Restarts replicas and runs commands, first while the primary nameserver is down, and then without any DNS.
 pub fn dns_outages(stage: &mut DrillRun) -> Result<(), DrillError> {
     Scenario::run(stage, |scenario| {
         check_commands(scenario, "working")?;

@@ -10,7 +10,7 @@ use crate::sites::{SITES, Sites};
 use crate::stage::{DrillRun, create_accounts, read_at};
 use crate::{DrillError, KeyedWriter, STATUS_WAIT, pass, wait_until};
 
-/// The account that receives the test messages sent from each site (simulated data centre).
+/// The account that receives the messages sent from each site.
 pub const RECIPIENT: &str = "recipient";
 /// The short form allows this many times the time of the full form.
 const SHORT_FORM_SLACK: u32 = 3;
@@ -24,18 +24,18 @@ struct Journal {
     acknowledged: Vec<String>,
 }
 
-/// A running fault-injection test whose replicas are in three simulated data centres (sites) that are far apart.
+/// A running drill whose replicas are at three distant sites.
 #[derive(Debug)]
 pub struct Scenario<'a> {
-    /// The state that every fault-injection test has: the cluster, the client that sends messages in the background, and the report.
+    /// The underlying run, with its cluster, writer and report.
     pub stage: &'a mut DrillRun,
     journals: BTreeMap<u16, Journal>,
     writers: BTreeMap<u16, KeyedWriter>,
 }
 
 impl<'a> Scenario<'a> {
-    /// Runs `steps` with replica 1 as the leader. Then checks at every replica that no message sent from any site (simulated data centre)
-    /// was lost, duplicated or reordered.
+    /// Runs `steps` with replica 1 as the leader. Then checks at every replica that no message sent from any site was lost, duplicated or
+    /// reordered.
     pub fn run(
         stage: &'a mut DrillRun,
         steps: impl FnOnce(&mut Self) -> Result<(), DrillError>,
@@ -59,26 +59,24 @@ impl<'a> Scenario<'a> {
         self.stage.sites.as_ref().expect("the drill has asked for sites")
     }
 
-    /// Chooses a value by the length of the fault-injection test: returns `short` if it was started with `--short`, the
-    /// option for a quicker run with fewer rounds, and `full` otherwise.
+    /// Returns `short` if the drill was started with `--short`, and `full` otherwise.
     pub fn by_form<T>(&self, short: T, full: T) -> T {
         if self.stage.options.short { short } else { full }
     }
 
-    /// Returns a test's time limit for an operation that should finish within `promised`. It is that time, or a
-    /// multiple of it with `--short`, the option for a quick run that must also pass on a busy machine.
+    /// Returns the time limit for an operation that should finish within `promised`: that time, or a multiple of it with `--short`.
     pub fn allowed(&self, promised: Duration) -> Duration {
         promised * self.by_form(SHORT_FORM_SLACK, 1)
     }
 
-    /// Fails the test if `took` is longer than `promised`, or than a multiple of it with `--short`. `what` names the operation in the
+    /// Fails the drill if `took` is longer than `promised`, or than a multiple of it with `--short`. `what` names the operation in the
     /// report.
     pub fn check_time(&mut self, what: &str, took: Duration, promised: Duration) {
         let allowed = self.allowed(promised);
         self.stage.check(took <= allowed, &format!("{what} took {took:.1?}, more than {allowed:.1?}"));
     }
 
-    /// Fails the test unless these commands succeeded within `promised`, or a multiple of it with `--short`. Reports their times under
+    /// Fails the drill unless these commands succeeded within `promised`, or a multiple of it with `--short`. Reports their times under
     /// `name`.
     pub fn check_commands(&mut self, name: &str, outcomes: &[Outcome], promised: Duration) {
         for outcome in outcomes {
@@ -91,14 +89,14 @@ impl<'a> Scenario<'a> {
         self.report_times(name, &outcomes.iter().map(|outcome| outcome.took).collect::<Vec<_>>());
     }
 
-    /// Fails the fault-injection test if there was an election after `term`.
+    /// Fails the drill if there was an election after `term`.
     pub fn check_no_election(&mut self, term: u64, during: &str) -> Result<(), DrillError> {
         let new_terms = self.term()? - term;
         self.stage.check(new_terms == 0, &format!("{new_terms} new terms began during {during}"));
         Ok(())
     }
 
-    /// Adds these times to the test's one-line report under `name`, in milliseconds.
+    /// Adds these times to the one-line report under `name`, in milliseconds.
     pub fn report_times(&mut self, name: &str, times: &[Duration]) {
         let times: Vec<String> = times.iter().map(|time| time.as_millis().to_string()).collect();
         self.stage.add_fact(name, times.join(","));
@@ -144,8 +142,8 @@ impl<'a> Scenario<'a> {
         }
     }
 
-    /// Returns a unique text for the next message sent from a site (simulated data centre), and records the attempt. The text has no
-    /// spaces, and can serve as an idempotency key.
+    /// Returns a unique text for the next message sent from a site, and records the attempt. The text has no spaces, and can serve as an
+    /// idempotency key.
     pub fn next_text(&mut self, site: u16, bytes: usize) -> String {
         let attempted = &mut self.journals.entry(site).or_default().attempted;
         let mut text = format!("text-{}-", attempted.len() + 1);
@@ -154,7 +152,7 @@ impl<'a> Scenario<'a> {
         text
     }
 
-    /// Records that a message sent from a site (simulated data centre) was acknowledged, so that it must be found when the test ends.
+    /// Records that a message sent from a site was acknowledged, so that it must be found when the drill ends.
     pub fn record_acknowledged(&mut self, site: u16, text: String) {
         self.journals.entry(site).or_default().acknowledged.push(text);
     }
@@ -171,8 +169,7 @@ impl<'a> Scenario<'a> {
         Ok(started.elapsed())
     }
 
-    /// Runs `plainsong send` on all hosts at the same time. Checks the outcomes, and adds the times to the test's
-    /// report under `name`.
+    /// Runs `plainsong send` on all hosts at the same time. Checks the outcomes, and adds the times to the report under `name`.
     pub fn check_send(&mut self, name: &str) -> Result<(), DrillError> {
         let texts = BTreeMap::from(SITES.map(|site| (site, self.next_text(site, 0))));
         let arguments = |site: u16| format!("send --as {} {RECIPIENT} {}", account(site), texts[&site]);

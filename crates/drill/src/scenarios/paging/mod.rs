@@ -18,8 +18,8 @@ use crate::page_command::{self, read_calls};
 use crate::stage::{DrillRun, create_accounts};
 use crate::{DrillError, LineClient, pass, wait_until};
 
-/// The config lines for the test of on-call paging. They enable paging in six rooms, and set `oncall.command`, the
-/// program that a replica runs to page a person, to the script that [`page_command::install_command`] creates.
+/// The drill's config lines. They enable paging in six rooms, and set `oncall.command` to the script that [`page_command::install_command`]
+/// creates.
 pub const CONFIG: &str =
     "oncall: { command: ./page.sh, rooms: ['#ops0', '#ops1', '#ops2', '#ops3', '#ops4', '#ops5'], min_seconds: 1 }";
 /// The number of rooms in [`CONFIG`].
@@ -44,8 +44,7 @@ const INTERRUPT_MS: Range<u64> = 0..page_command::RUN_MS / 2;
 /// How often the `paged` events are fetched. `history` shows only the newest 20 of an incident, which cover at least 40 seconds.
 const FETCH_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Tests on-call paging: kills the leader 50 times while six unacknowledged incidents page one account after another.
-/// Every second kill interrupts the script that sends a page (the `oncall.command` setting), and the others come at
+/// Kills the leader 50 times while six incidents escalate. Every second kill interrupts a call of `oncall.command`, and the others come at
 /// random moments.
 pub fn kill_leaders_while_paging(stage: &mut DrillRun) -> Result<(), DrillError> {
     let mut rng = Rng::with_seed(stage.options.seed);

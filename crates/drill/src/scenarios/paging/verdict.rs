@@ -8,29 +8,26 @@ use crate::page_command::Call;
 /// How many milliseconds before its due time a page may go out. The cluster's time is not exactly that of the machine's clock.
 const EARLY_MS_MAX: i64 = 500;
 
-/// In the test of on-call paging, an incident (an alert) that nobody acknowledges, so that it pages one account after
-/// another. It is the only incident in its chat room. Times are in milliseconds since the Unix epoch.
+/// An incident that nobody acknowledges, alone in its room. Times are in milliseconds since the Unix epoch.
 #[derive(Debug)]
 pub struct Incident {
     pub id: String,
     pub room: String,
-    /// The accounts in the order in which they are paged. There are at least two, and the order never changes.
+    /// The on-call order, which has at least two accounts and never changes.
     pub order: Vec<&'static str>,
     pub triggered_ms: i64,
     /// The incident's `paged` events, oldest first.
     pub steps: BTreeSet<Step>,
 }
 
-/// In the test of on-call paging, one step of an unacknowledged incident's escalation: which account was paged and
-/// when, according to the `paged` event that the server has recorded for it.
+/// One step of an escalation, as its `paged` event records it.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Step {
     pub logged_ms: i64,
     pub account: String,
 }
 
-/// The result of the test of on-call paging, for all incidents together: how the pages (alerts to the people on call)
-/// that were sent compare with those that were due.
+/// How the pages that were sent compare with those that were due, for all incidents together.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Verdict {
     /// The number of `paged` events.
@@ -38,18 +35,17 @@ pub struct Verdict {
     /// The number of incidents in which an account was not paged in its turn. Their later escalation steps are not
     /// checked.
     pub missed: usize,
-    /// The number of calls of `oncall.command` that repeated the page of an escalation step.
+    /// The number of calls that repeated the page of a step.
     pub repeated: usize,
-    /// For each escalation step, the milliseconds from when it was due to the start of its last call of
-    /// `oncall.command`. Earlier calls do not count, because a command dies with its host.
+    /// For each step, the time from when it was due to the start of its last call. Earlier calls do not count, because a command dies with
+    /// its host.
     pub lateness_ms: Vec<i64>,
     /// A description of each violation, other than lateness.
     pub faults: Vec<String>,
 }
 
-/// For the test of on-call paging, checks that each escalation step of these incidents paged the right account, and
-/// measures how late it was. Steps are due `escalate` apart. `calls` are the recorded runs of the script that sends a
-/// page. They must include those of all logged steps, and may include those of later steps.
+/// Checks that each step of these incidents paged the right account, and measures how late it was. Steps are due `escalate` apart. `calls`
+/// must include the calls of all logged steps, and may include those of later steps.
 pub fn judge(incidents: &[Incident], calls: &[Call], escalate: Duration) -> Verdict {
     let mut verdict = Verdict::default();
     for incident in incidents {

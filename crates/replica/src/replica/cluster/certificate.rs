@@ -2,8 +2,7 @@
 
 use std::fmt;
 
-/// The name of the detail (an extra name and value in the reply to the `status` request) that describes the answering
-/// replica's TLS certificate. Its value is a [`CertificateStatus`].
+/// The name of the `status` detail that describes the answering replica's certificate. Its value is a [`CertificateStatus`].
 pub const CERTIFICATE_DETAIL: &str = "certificate";
 /// The detail that says why an automatic certificate that is due has not arrived yet.
 pub const ORDER_DETAIL: &str = "certificate_order";

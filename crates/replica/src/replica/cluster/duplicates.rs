@@ -20,8 +20,7 @@ pub struct DuplicateDetector {
 }
 
 impl DuplicateDetector {
-    /// Records that the process `run` of a peer replica has connected. Returns whether to warn that two processes run
-    /// under that replica's id, which shows when an earlier process connects again after another one.
+    /// Records that the peer process `run` has connected. Returns whether to warn that two processes run under this id.
     pub fn on_link_up(&mut self, run: Run, now: Instant) -> bool {
         if self.now == Some(run) {
             return false;

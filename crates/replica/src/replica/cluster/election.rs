@@ -80,8 +80,7 @@ impl ElectionTimers {
         Self { avoided, ..self }
     }
 
-    /// Updates the timers that start elections for an event, such as having heard from the leader. `random` is between
-    /// 0 and 1, and chooses the random election timeout.
+    /// Updates the timers for an event. `random` is between 0 and 1.
     pub fn handle(&mut self, now: Instant, message: ToElection, random: f64) {
         match message {
             ToElection::LeaderHeard => self.on_leader_heard(now, random),
@@ -195,8 +194,7 @@ impl ElectionTimers {
         }
     }
 
-    /// Returns the events of the election timers that have expired at `now`. `random` is between 0 and 1. Call it again
-    /// at the time that [`ElectionTimers::next`] returns.
+    /// Returns the events that are due at `now`. Call it again at the time that [`ElectionTimers::next`] returns.
     pub fn due(&mut self, now: Instant, random: f64) -> Vec<Event> {
         let mut due = Vec::new();
         if self.lost_at.take_if(|at| *at <= now).is_some() {

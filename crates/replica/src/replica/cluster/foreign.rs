@@ -10,8 +10,7 @@ use crate::session::messages::DetailStatus;
 
 /// A replica of another cluster counts as gone after this time without a connection. A running one dials each peer every second.
 const GONE_AFTER: Duration = Duration::from_secs(5);
-/// The name of the detail (an extra name and value in the reply to the `status` request) that shows a replica that was
-/// refused because it belongs to another cluster. Its value is that cluster's id.
+/// The name of the `status` detail that shows a replica of another cluster. Its value is that cluster's id.
 pub const FOREIGN_REPLICA_DETAIL: &str = "stranger";
 
 #[derive(Debug, Default)]
@@ -28,8 +27,7 @@ impl ForeignReplicas {
         }
     }
 
-    /// Removes the replica `id` from the list of those that were refused as members of another cluster, because it has
-    /// now connected as a member of this one.
+    /// Forgets that `id` belonged to another cluster, because it has linked with this one.
     pub fn forget(&mut self, id: ReplicaId) {
         self.0.remove(&id);
     }

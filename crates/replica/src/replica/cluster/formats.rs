@@ -29,7 +29,7 @@ use crate::machine;
 pub struct ClusterFormats {
     /// The formats that this build knows.
     known: machine::Formats,
-    /// The newest log format version that a committed entry allows.
+    /// The newest format that a committed entry allows.
     pub allowed: Format,
     /// The newest format that this replica and each linked one can read.
     reads: BTreeMap<ReplicaId, Format>,
@@ -38,18 +38,17 @@ pub struct ClusterFormats {
 }
 
 impl ClusterFormats {
-    /// Creates the tracker of log format versions for the replica `me`. `known` has the formats that this build reads,
-    /// and `allowed` is the newest one that an applied entry allows.
+    /// Creates the tracker for a replica whose state has applied an entry that allows the format `allowed`.
     pub fn new(me: ReplicaId, known: machine::Formats, allowed: Format) -> Self {
         Self { known, allowed, reads: [(me, known.newest())].into(), written: None }
     }
 
-    /// The newest log format version that this build reads.
+    /// The newest format that this build reads.
     pub fn newest_readable(&self) -> Format {
         self.known.newest()
     }
 
-    /// Records that the replica `id` has connected, and can read log format versions up to `reads`.
+    /// Records that the replica `id` is linked, and can read formats up to `reads`.
     pub fn link_up(&mut self, id: ReplicaId, reads: Format) {
         self.reads.insert(id, reads);
     }
@@ -58,14 +57,12 @@ impl ClusterFormats {
         self.reads.remove(&id);
     }
 
-    /// Returns the log format version that `command` needs, if the cluster has not enabled that version yet. `None`
-    /// means that the command may enter the replicated log now.
+    /// Returns the format that `command` needs if it is not allowed yet, or `None` if the command may enter the log.
     pub fn required_format(&self, command: &Command) -> Option<Format> {
         Some((self.known.needs)(command)).filter(|needed| *needed > self.allowed)
     }
 
-    /// Returns the log format version that `command` needs, or under whose newer rules it would work better, if the
-    /// cluster has not enabled that version yet. Otherwise returns `None`.
+    /// Returns the format that `command` needs, or whose newer rules it would benefit from, if that format is not allowed yet.
     pub fn wanted_format(&self, command: &Command) -> Option<Format> {
         let machine::Formats { needs, wants, .. } = self.known;
         Some(needs(command).max(wants(command))).filter(|wanted| *wanted > self.allowed)
@@ -81,9 +78,8 @@ impl ClusterFormats {
         self.reads.get(&id).is_some_and(|reads| *reads >= format)
     }
 
-    /// Returns whether to append the log entry that enables the log format version `format` for the cluster, and if so,
-    /// records it as appended. That is the case on the leader once all voters can read that version, and only once for
-    /// each term and version.
+    /// Returns whether to append an entry that allows `format`, and if so, records it as appended. That is the case on the leader once all
+    /// voters can read it, and only once for each term and format.
     pub fn try_allow(&mut self, format: Format, status: NodeStatus, voters: &[Member]) -> bool {
         let entry = Some((status.term, format));
         let is_due = status.role == NodeRole::Leader && format > self.allowed && self.written != entry;
@@ -94,15 +90,14 @@ impl ClusterFormats {
         allows
     }
 
-    /// Looks through committed log entries that are about to be applied for those that enable a log format version for
-    /// the cluster. Records and returns the newest version that they enable, if any.
+    /// Records committed entries that are about to be applied. Returns the newest format that they allow, if any.
     pub fn apply(&mut self, entries: &[Entry]) -> Option<Format> {
         let newest = entries.iter().filter_map(|entry| entry.body.allows()).max();
         self.allowed = self.allowed.max(newest.unwrap_or_default());
         newest
     }
 
-    /// Returns whether this build can read the newest log format version that entries are allowed to have.
+    /// Returns whether this build can read everything that the log may contain.
     pub fn can_read_log(&self) -> bool {
         self.allowed <= self.newest_readable()
     }

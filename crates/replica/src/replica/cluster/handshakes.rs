@@ -16,11 +16,9 @@
 use core::net::IpAddr;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// The maximum number of handshakes in progress on the port for other replicas, in each of four groups, so that a flood
-/// of connections cannot shut members out. Connections are grouped by whether they come from a known replica's address,
-/// and by whether they have sent anything yet.
+/// The maximum number of handshakes in progress in each of the four groups.
 pub const HANDSHAKES_PER_GROUP_MAX: usize = 32;
-/// The maximum number of handshakes in progress on the internal port, to which other replicas connect.
+/// The maximum number of handshakes in progress on the internal port.
 pub const HANDSHAKES_MAX: usize = 4 * HANDSHAKES_PER_GROUP_MAX;
 /// The number of handshakes that one replica may need at once, for its links and its requests. Addresses with at most this many count as
 /// equal, so a flood from many addresses with one handshake each does not single out a replica's.
@@ -28,7 +26,7 @@ const HANDSHAKES_PER_REPLICA: usize = 4;
 /// How many of the most recent addresses are remembered from which a caller has proved the secret.
 const PROVEN_MAX: usize = 256;
 
-/// Identifies an incoming connection on the port for other replicas while its authentication handshake is in progress.
+/// Identifies one handshake in progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct HandshakeId(u64);
 
@@ -64,15 +62,12 @@ impl<Handle> Default for Handshakes<Handle> {
 }
 
 impl<Handle> Handshakes<Handle> {
-    /// Sets the IP addresses of the known replicas. Part of the limited number of simultaneous handshakes on the port
-    /// for other replicas is reserved for connections from these addresses.
+    /// Sets the IP addresses of the known replicas.
     pub fn set_member_ips(&mut self, addresses: impl IntoIterator<Item = IpAddr>) {
         self.listed = addresses.into_iter().map(|address| address.to_canonical()).collect();
     }
 
-    /// Registers a connection that was accepted on the port for other replicas, where only a limited number of
-    /// handshakes may run at once. Returns its id, and the handle of an older handshake that must be aborted to make
-    /// room, if any.
+    /// Registers an accepted connection. Returns its number, and the handshake that must be aborted to make room for it, if any.
     pub fn begin(&mut self, from: IpAddr, handle: Handle) -> (HandshakeId, Option<Handle>) {
         let from = from.to_canonical();
         let is_member = self.listed.contains(&from) || self.proven.contains(&from);
@@ -84,8 +79,7 @@ impl<Handle> Handshakes<Handle> {
         (number, evicted)
     }
 
-    /// Records that a connection to the port for other replicas has sent its first bytes. Handshakes that have sent
-    /// data have their own limit, so this returns the handle of one that must be aborted to make room, if any.
+    /// Records that a connection has sent its first bytes. Returns the handshake that must be aborted to make room for it, if any.
     pub fn on_first_bytes(&mut self, number: HandshakeId) -> Option<Handle> {
         let mut handshake = self.in_progress.remove(&number)?;
         handshake.group.has_sent_data = true;

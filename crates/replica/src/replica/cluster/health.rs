@@ -40,7 +40,7 @@ pub struct ReplicaHealth {
     pub status: ClusterStatus,
     /// Statistics on the attached files on this replica's disk.
     pub files: FileStats,
-    /// Counts and latencies of the chat messages that this replica's clients have sent.
+    /// Counts and latencies of the messages that this replica's clients have sent.
     pub request_metrics: RequestMetrics,
     /// How long the writes of the log took, each with its fsync.
     pub fsyncs: DurationHistogram,

@@ -23,7 +23,7 @@ const STALE_CAMPAIGN_WINDOW: Duration = Duration::from_millis(30);
 
 #[derive(Debug, Default)]
 pub struct Heartbeats {
-    /// The lines that are queued for each peer's heartbeat connection.
+    /// The lines to send over each heartbeat link.
     pub lines: Vec<(ReplicaId, Vec<PeerLine>)>,
     /// Whether the thread that sends heartbeats waits for confirmation that its last timer event was handled, before it asks for the next
     /// round of heartbeats.
@@ -53,8 +53,8 @@ impl Heartbeats {
         self.report_leader_heard(now, actions);
     }
 
-    /// Returns whether the election timer's order to start an election is outdated, because another candidate has just
-    /// asked for this replica's vote. The election timers run on another thread, so this could happen:
+    /// Returns whether an order to campaign is outdated, because another candidate has just asked for this replica's vote. The election
+    /// timers run on another thread, so this could happen:
     ///   1. Replica 5 votes for 2. Its timer has fired a moment before, so it asks for pre-votes right afterwards.
     ///   2. The others have not heard from the winner yet, and grant them. Replica 5 begins a new term, which deposes 2.
     ///   3. It lacks the first entry of 2, and loses. The next election waits for a timeout.
@@ -62,8 +62,7 @@ impl Heartbeats {
         self.vote_requested_at.is_some_and(|at| now < at + STALE_CAMPAIGN_WINDOW)
     }
 
-    /// Tells the election timers to start an election soon, by adding to `actions`. If they have yet to learn that this
-    /// replica has heard from the leader, they are told that first, because that news resets them.
+    /// Tells the election timers to campaign soon. A pending report that the leader was heard goes first, because it resets them.
     pub fn campaign_soon(&mut self, now: Instant, actions: &mut Vec<Action>) {
         self.vote_requested_at = None;
         self.report_leader_heard(now, actions);

@@ -76,8 +76,7 @@ pub enum Reason {
 }
 
 impl Reason {
-    /// Returns how long to wait for an answer when this replica connects to a peer, for this reason, to test whether
-    /// the peer's process is still running.
+    /// Returns how long to wait for the probe's answer.
     pub fn timeout(self) -> Duration {
         match self {
             // A process that dies closes its descriptors one by one. So its port may accept a connection when its heartbeat link
@@ -90,15 +89,14 @@ impl Reason {
     }
 }
 
-/// An action that the tracker of which replicas are alive asks its caller, the thread that handles heartbeats, to carry
-/// out, such as sending to a peer or testing whether its process still runs.
+/// An action that the liveness tracker asks the heartbeat thread to carry out.
 #[derive(Debug)]
 pub enum LivenessAction {
     /// Pass this event to the replica.
     Replica(Event),
     /// Pass this message to the election timers.
     Election(ToElection),
-    /// Send these lines over the heartbeat connection to this replica, if that connection is up and has room for them.
+    /// Send these lines over the heartbeat link, if it is up and has room for them.
     Send(ReplicaId, Vec<PeerLine>),
     /// Connect to the replica's addresses to test whether this process of it is still running, and report the result.
     Probe(Member, Run, Reason),
@@ -190,7 +188,7 @@ impl Liveness {
         }
     }
 
-    /// Records that the heartbeat connection to `member` is up. `run` identifies the process at its other end.
+    /// Records that the heartbeat link to `member` is up.
     pub fn link_up(&mut self, member: Member, run: Run, now: Instant) {
         self.flush_answers();
         self.monitor.set_heartbeat_link(member.id, Some(run), now);
@@ -202,8 +200,7 @@ impl Liveness {
         self.update_living(now);
     }
 
-    /// Records that the heartbeat connection to a replica has closed, and asks for a test of whether that replica's
-    /// process is still running.
+    /// Records that the heartbeat link to a replica has ended, and asks for a probe of its process.
     pub fn link_down(&mut self, id: ReplicaId, now: Instant) {
         if let Some(link) = self.links.remove(&id) {
             self.flush_answers();

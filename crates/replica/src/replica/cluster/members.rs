@@ -35,8 +35,8 @@ pub struct MemberDirectory {
 }
 
 impl MemberDirectory {
-    /// Builds the list of the cluster's replicas and their addresses from the consensus node's log and the addresses
-    /// `given` at this replica's start. `joins` says whether it was started with `--join`, to join a running cluster.
+    /// Builds the membership from the node's log and the addresses `given` at the start. `joins` says whether the replica was started with
+    /// `--join`.
     pub fn new(node: &Core, me: Member, given: &Addresses, joins: bool) -> Self {
         let membership = node.log().membership().map(|(_, membership)| membership);
         let mine = given.addresses.iter().find(|at| at.id == me.id);
@@ -64,7 +64,7 @@ impl MemberDirectory {
         self.addresses.contains_key(&id)
     }
 
-    /// Returns the URL at which browsers reach each replica (the `web_url` setting), for those that have one.
+    /// The `web_url` of each replica that has one.
     pub fn web_urls(&self) -> impl Iterator<Item = &str> {
         self.addresses.values().filter_map(|address| address.extra_addresses.web.as_deref())
     }

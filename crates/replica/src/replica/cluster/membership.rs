@@ -10,8 +10,7 @@ use crate::replica::events::Action;
 use crate::replica::settings::ReplicaSettings;
 use crate::wire::admin::Addresses;
 
-/// The cluster's members as this replica last announced them to the rest of its process, and the membership changes
-/// that operators have requested from it.
+/// The membership as this replica last published it, and the changes that it was asked for.
 #[derive(Debug)]
 pub(crate) struct Members {
     directory: MemberDirectory,
@@ -29,8 +28,7 @@ impl Members {
         &self.directory
     }
 
-    /// Announces the cluster's replicas and their addresses to the rest of this process if they have changed since the
-    /// last time. It does so by queueing an `Action::Publish` for the code that performs the replica's I/O.
+    /// Publishes the members and their addresses, if they have changed.
     pub fn publish(&mut self, cx: &mut Context) {
         let directory = current_directory(&cx.node, &cx.settings);
         if directory != self.directory {
@@ -40,8 +38,8 @@ impl Members {
         }
     }
 
-    /// Announces the members to the rest of this process if the removal of a replica has become final. The consensus
-    /// node reports a change of voters when its entry is appended, but a removal is final only when it is committed.
+    /// Publishes the members if a removal has become final. The voters change when an entry is appended, which the node reports, but a
+    /// removal is final only when it is committed.
     pub fn publish_removals(&mut self, cx: &mut Context) {
         let removed = cx.node.committed_membership().map_or(0, |membership| membership.removed.len());
         if removed != self.removed {

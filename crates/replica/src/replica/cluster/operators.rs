@@ -25,7 +25,7 @@ const LISTED: usize = 256;
 /// The maximum number of messages that one query counts.
 const COUNTED: usize = 10_000;
 
-/// Answers an operator's request, or passes it to the part of the replica that will. `number` identifies the request.
+/// Answers a request, or passes it to the part of the replica that will.
 pub(crate) fn on_request(
     cx: &mut Context,
     requests: &mut Requests,
@@ -95,13 +95,13 @@ pub(crate) fn on_request(
     }
 }
 
-/// Sends the answer to the operator's request that `number` identifies.
+/// Answers the request `number`.
 pub(crate) fn answer(cx: &mut Context, number: u64, verdict: ChangeVerdict, reply: Option<AdminReply>) {
     let members = members::known_addresses(&cx.node, &cx.settings.given);
     cx.act(Action::Answer(number, AdminAnswer { verdict, members, reply }));
 }
 
-/// Tells an operator that the read or write for the request `number` has failed temporarily, and `why`.
+/// Answers a request whose read or write was refused.
 pub(crate) fn refuse(cx: &mut Context, number: u64, why: &RetryLater) {
     let reply = AdminReply::retry(why.code, &why.text);
     answer(cx, number, ChangeVerdict::Later, Some(reply));

@@ -14,12 +14,11 @@ use crate::replica::network::lag::LAG_TIME_MAX;
 use crate::replica::state::act_on_comparison;
 use crate::wire::{PeerLine, ReplicaReport};
 
-/// What this replica keeps track of in order to exchange heartbeats, clocks and software versions with its peers.
+/// The state of this replica's exchange with its peers.
 #[derive(Debug)]
 pub(crate) struct Peers {
     pub heartbeats: Heartbeats,
-    /// The software versions of this replica and of the connected ones. Peers whose release is too old to report its
-    /// version are missing.
+    /// The releases of this replica and of the linked ones. Earlier releases do not name theirs.
     pub releases: BTreeMap<ReplicaId, String>,
     pub foreign: ForeignReplicas,
 }
@@ -33,7 +32,7 @@ impl Peers {
         }
     }
 
-    /// Sends this replica's wall-clock time and software version to a peer that has just connected.
+    /// Sends this replica's clock and release over a new link.
     pub fn on_link_up(&mut self, cx: &mut Context, peer: &Introduction) {
         let id = peer.member.id;
         self.foreign.forget(id);
@@ -66,7 +65,7 @@ impl Peers {
     }
 }
 
-/// Handles the reports on the condition of replicas that came with a heartbeat or its reply.
+/// Handles the reports that came with a heartbeat or its reply.
 pub(crate) fn on_reports(cx: &mut Context, reports: Vec<ReplicaReport>) {
     for comparison in cx.cluster.record_reports(reports) {
         act_on_comparison(cx, comparison);

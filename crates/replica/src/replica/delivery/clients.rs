@@ -38,9 +38,7 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    /// Registers the session of a new client connection. `user` is whom its work counts against, and `backlog` counts
-    /// the updates that are queued for it. If the replica is shutting down, the session is ended with the reason
-    /// `bye_code`.
+    /// Registers a new session. If the replica is shutting down, the session is ended with `bye_code`.
     pub fn open(&mut self, cx: &Context, session: SessionId, user: User, backlog: Backlog, bye_code: Option<ByeCode>) {
         self.registry.open(session, user, backlog);
         if let Some(code) = bye_code {
@@ -77,7 +75,7 @@ impl Clients {
         }
     }
 
-    /// Queues a login of `account`, so that its time is recorded in the replicated state.
+    /// Queues a login of `account` to be recorded in the state.
     pub fn record_login(&mut self, cx: &Context, account: AccountId) {
         self.logins.add(account, cx.agreed_time(), cx.now.at);
     }
@@ -95,8 +93,7 @@ impl Clients {
         }
     }
 
-    /// Tells the sessions when the leader or the majority becomes unreachable or returns, and proposes a log entry that
-    /// records the recent logins.
+    /// Notifies the sessions of an outage, and proposes an entry for the recent logins.
     pub fn tick(&mut self, cx: &mut Context, requests: &mut Requests) {
         self.outage.tick(cx, &mut self.registry);
         if cx.formats.allowed < NOTICES {
@@ -116,7 +113,7 @@ impl Clients {
         self.registry.answer(session, slot, response, AsOf::default());
     }
 
-    /// Sends a session the outcome of its write, which was applied as the log entry at `index`.
+    /// Answers a write that was applied as the entry at `index`.
     #[inline]
     pub fn answer_write(
         &mut self,
@@ -135,15 +132,13 @@ impl Clients {
         self.registry.answer_applied(session, slot, cx.message_id_at(index), response, AsOf(index.0));
     }
 
-    /// Tells a client's session that its write request ended without a known outcome, and why the client should retry.
-    /// `slot` identifies the request within the session.
+    /// Tells a session that its write ended without a known outcome, and why its client should retry.
     pub fn refuse_write(&mut self, session: SessionId, slot: Slot, why: RetryLater) {
         self.metrics.refused += 1;
         self.registry.answer_write(session, slot, Err(why), AsOf::default());
     }
 
-    /// Answers a client's read request, which ran when the log had been applied up to `applied`. If the read is the
-    /// last step of logging in, `login` has the account, and the client's session is logged in to it.
+    /// Answers a read, for which the state had applied the log up to `applied`. If the read ends a `login`, the session is logged in.
     pub fn answer_read(
         &mut self,
         cx: &mut Context,
@@ -217,7 +212,7 @@ impl Clients {
         }
     }
 
-    /// Sends the result of a Web Push test notification to the session that requested it.
+    /// Answers the session that waits for a test notification.
     pub fn on_push_test_ended(&mut self, subscriber: Subscriber, end: PushEnd) {
         self.metrics.count_push(end);
         let result = match end {

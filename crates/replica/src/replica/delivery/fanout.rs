@@ -14,8 +14,7 @@ use chat::{AccountId, MessageId};
 
 use crate::session::messages::{PushKind, SessionId};
 
-/// An account with at least this many connections to this replica is sent new messages a few connections at a time, so
-/// that other clients are not delayed.
+/// An account with at least this many connections to this replica gets new messages in waves.
 pub const FANOUT_CONNECTIONS_MIN: usize = 64;
 /// The number of connections that are sent their new messages in one step, for accounts with very many connections. A step is about 0.8 ms
 /// of work.
@@ -25,8 +24,7 @@ pub const PAUSE: Duration = Duration::from_millis(2);
 /// The maximum number of pushes that wait for an account's next wave. Beyond that, the connections read the messages from the mailbox.
 const WAITING_MAX: usize = 256;
 
-/// A protocol line with a chat message or an event, such as a change to a room, that the server sends unrequested to
-/// all connections of an account.
+/// A message or event line to push to all connections of an account.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Push {
     /// The id of the entry that caused the push. For a message, this is the message's id.
@@ -38,8 +36,7 @@ pub struct Push {
     pub requester: Option<SessionId>,
 }
 
-/// What is sent in one wave, which is one pass over an account's many connections, a few at a time: the waiting
-/// messages and events or, if there were too many, a notice that they were dropped.
+/// What one wave sends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WaveContent {
     Lines(Vec<Push>),
@@ -67,8 +64,7 @@ struct AccountFanout {
 }
 
 impl FanoutScheduler {
-    /// Whether a wave (one pass that sends waiting lines to all of the account's connections) is in progress. Then new lines must wait for
-    /// the next wave, even if few connections are left.
+    /// Whether a wave is in progress. Then new lines must wait for the next wave, even if few connections are left.
     pub fn is_in_progress(&self, account: AccountId) -> bool {
         self.by_account.contains_key(&account)
     }
@@ -102,17 +98,15 @@ impl FanoutScheduler {
         }
     }
 
-    /// For an account whose many connections are sent new messages a few at a time, records that the connection at
-    /// `position` in its list has ended. The later ones move up, and the pass in progress must not skip any of them.
+    /// Records that the connection at `position` in the account's list has ended. The later ones move up, and the wave must not skip any.
     pub fn on_connection_removed(&mut self, account: AccountId, position: usize) {
         if let Some(fanout) = self.by_account.get_mut(&account) {
             fanout.served -= usize::from(position < fanout.served);
         }
     }
 
-    /// For accounts with very many connections, sends waiting messages and events to the next [`PUSHES_PER_STEP`]
-    /// connections, if the pause since the last step is over. `count` returns the number of connections of an account,
-    /// and `show` does the sending: it gets a range of the account's connections and their lines.
+    /// Sends waiting lines to [`PUSHES_PER_STEP`] connections, if the pause is over. `count` returns the number of connections of an
+    /// account, and `show` gets the connections and their lines.
     pub fn push_step(
         &mut self,
         now: Instant,

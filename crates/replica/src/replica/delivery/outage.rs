@@ -8,14 +8,12 @@ use crate::session::messages::{SessionId, SessionUpdate};
 
 const CUT_OFF: &str = "this replica cannot reach the leader, but others can: use another replica";
 
-/// The code of the last `note` line that told the clients why this replica cannot serve them, or `None` if no such
-/// outage is in progress.
+/// The note that last told the clients why this replica does not serve, if it still applies.
 #[derive(Debug, Default)]
 pub(super) struct OutageNotes(Option<NoteCode>);
 
 impl OutageNotes {
-    /// Notifies all sessions if an outage (this replica cannot reach the leader or a majority) has begun, changed its
-    /// cause, or ended.
+    /// Notifies all sessions if an outage has begun, changed its cause, or ended.
     pub fn tick(&mut self, cx: &Context, registry: &mut Registry) {
         let Some(lost) = cx.out_of_contact() else {
             if let Some(note) = self.0.take() {

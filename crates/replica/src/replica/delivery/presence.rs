@@ -51,13 +51,12 @@ impl Online {
         self.local.len() + self.remote.values().map(BTreeSet::len).sum::<usize>()
     }
 
-    /// Returns whether any account has a session at the other replica `id`.
+    /// Whether any account is online at that other replica.
     pub fn has_any_at(&self, id: ReplicaId) -> bool {
         self.remote.get(&id).is_some_and(|accounts| !accounts.is_empty())
     }
 
-    /// Returns the presence updates for a peer that has just connected: one that clears its list of the accounts that
-    /// are online at this replica, and one that names all of them.
+    /// Returns the updates that begin a new link: one that clears the peer's list, and one with all accounts that are online here.
     pub fn initial_updates(&self) -> [Presence; 2] {
         let online = self.local.keys().cloned().collect();
         [Presence { full: true, ..Presence::default() }, Presence { online, ..Presence::default() }]

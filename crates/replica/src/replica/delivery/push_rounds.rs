@@ -26,14 +26,12 @@ pub struct PushRounds {
 }
 
 impl PushRounds {
-    /// Queues the session of a large room's member that has new messages. Such members are sent their messages in
-    /// rounds, a few members at a time, and this one is served in the next round.
+    /// Queues a room member's session that has new messages, to be served in the next round of sending.
     pub fn add(&mut self, member: SessionId) {
         self.next.push_back(member);
     }
 
-    /// Takes the session of the next room member that is to be sent its new messages. Returns `None` if none waits, or
-    /// the pause between two rounds of sending is not over.
+    /// Takes the next member to serve, or returns `None` if there is none or the pause between rounds is not over.
     pub fn next(&mut self, now: Instant) -> Option<SessionId> {
         if self.now.is_empty() && self.began.is_none_or(|began| began + self.pause() <= now) {
             self.now = std::mem::take(&mut self.next);
@@ -43,13 +41,12 @@ impl PushRounds {
         self.now.pop_front()
     }
 
-    /// Records how many lines a room member was sent, which determines the pause before the next round of sending.
+    /// Records how many lines a member was sent, which determines the pause before the next round.
     pub fn record_lines_sent(&mut self, lines: usize) {
         self.most = self.most.max(u32::try_from(lines).unwrap_or(u32::MAX));
     }
 
-    /// Returns when the next room members are due to be sent their new messages, or `None` if none waits. A time in the
-    /// past means as soon as all other ready work has run.
+    /// Returns when the next members are due, or `None` if none waits. A time in the past means as soon as all other ready work has run.
     pub fn next_due_at(&self) -> Option<Instant> {
         if !self.now.is_empty() {
             self.began

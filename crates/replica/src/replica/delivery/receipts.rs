@@ -27,8 +27,7 @@ const RANGE_BYTES: usize = ",9223372036854775807-9223372036854775807".len();
 /// The longest text of a read mark, with its separators.
 const READ_BYTES: usize = ";9223372036854775807:9223372036854775807:9223372036854775807".len();
 
-/// Collects delivery receipts and read marks (how far an account has read a chat), so that many of them share one log
-/// entry.
+/// Collects delivery receipts and read marks, so that many of them share one log entry.
 #[derive(Debug, Default)]
 pub struct Receipts {
     ranges: BTreeMap<AccountId, Vec<IdRange>>,
@@ -46,7 +45,7 @@ pub struct Receipts {
     read_at: Option<Instant>,
 }
 
-/// A session's request to record that messages were delivered, or how far its account has read a chat.
+/// A session's request to record delivery receipts or a read mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReceiptRequest {
     /// The session that made the request.
@@ -60,7 +59,7 @@ pub struct ReceiptRequest {
 /// Delivery receipts that are recorded by one command, and so share a log entry.
 #[derive(Debug)]
 pub struct ReceiptBatch {
-    /// The sessions' requests that are answered when the batch's command has been applied.
+    /// The requests that the command's outcome answers.
     pub requests: Vec<ReceiptRequest>,
     /// The command that records all collected receipts.
     pub command: Command,
@@ -86,8 +85,8 @@ impl Receipts {
         full
     }
 
-    /// Adds a read mark, which says how far an account has read a chat. If it does not fit into one command with what
-    /// was collected before, returns the earlier receipts and marks to be proposed at once.
+    /// Adds a read mark. If it does not fit into one command with what was collected before, returns the earlier receipts and marks to be
+    /// proposed at once.
     #[must_use]
     pub fn add_read(&mut self, request: ReceiptRequest, mark: ReadMark, now: Instant) -> Option<ReceiptBatch> {
         let full = self.join(request, READ_BYTES, 1, now);
@@ -205,7 +204,7 @@ mod tests {
         }
     }
 
-    /// All that was read during an outage was once marked by one command, which held up every replica.
+    /// Marking everything that was read during an outage in one command would stall every replica.
     #[test]
     fn a_command_covers_a_bounded_number_of_messages() {
         let mut receipts = Receipts::default();

@@ -111,8 +111,7 @@ impl Registry {
         self.sessions.entry(id).or_insert(session).address = address;
     }
 
-    /// Returns whom the work for this client session counts against when the replica shares its time fairly among
-    /// clients: the client's IP address or, after a login, its account at that address.
+    /// Returns the user that the session's work counts against.
     pub fn user(&self, session: SessionId) -> User {
         let entry = self.sessions.get(&session);
         entry.map_or(User::Replica, |entry| match &entry.logged_in_as {
@@ -136,8 +135,7 @@ impl Registry {
         self.sessions.is_empty()
     }
 
-    /// Records that a session has logged in to `account`, which is a member of `rooms`. Returns the name of the account
-    /// to which the session was logged in before, if any.
+    /// Records that a session has logged in to `account`, which is a member of `rooms`. Returns the session's previous account.
     pub fn log_in(
         &mut self,
         session: SessionId,
@@ -175,7 +173,7 @@ impl Registry {
         Some(name)
     }
 
-    /// Returns the number of a room's members that have a connection to this replica.
+    /// The number of members of a room that have a connection here.
     pub fn member_count(&self, room: &Name) -> u32 {
         self.roster.count(room)
     }
@@ -195,9 +193,8 @@ impl Registry {
         }
     }
 
-    /// Answers a client session's write request, which has taken effect as a log entry. `at` is the message id that
-    /// belongs to that entry. Call it before the entry's messages and events are sent to sessions, so that this session
-    /// gets the answer in their place.
+    /// Answers a write that took effect as the entry `at`. Call it before the entry's effects are pushed, so that this session gets the
+    /// answer in their place.
     pub fn answer_applied(
         &mut self,
         session: SessionId,
@@ -223,9 +220,7 @@ impl Registry {
         }
     }
 
-    /// Answers a client session's request to record that messages were delivered, or how far a chat was read, once it
-    /// has been applied. Unless the session waits for the answer, it is held back to be sent together with a later
-    /// update.
+    /// Answers a request for receipts or a read mark that has been applied. The answer is held unless the session waits for it.
     pub fn answer_receipt(
         &mut self,
         ReceiptRequest { session, slot, awaited }: ReceiptRequest,
@@ -248,8 +243,7 @@ impl Registry {
         self.notify(session, SessionUpdate::Answered(slot, answer, as_of));
     }
 
-    /// Records that a session has itself asked to mark a chat as read, so that the resulting event is not sent back to
-    /// it.
+    /// Records that a session has requested this read mark, so that the resulting event is not pushed back to it.
     pub fn record_read_mark(&mut self, session: SessionId, mark: ReadMark) {
         if let Some(entry) = self.sessions.get_mut(&session) {
             entry.read = Some(mark);
@@ -265,8 +259,8 @@ impl Registry {
         }
     }
 
-    /// Sends the message or event that an applied entry has caused to the sessions that it concerns. Returns the names
-    /// of the accounts that are no longer online at this replica as a result.
+    /// Sends the effect of an applied entry to the sessions of an account. Returns the names that are no longer online
+    /// here.
     pub fn on_applied(&mut self, effect: Effect) -> Vec<Name> {
         match effect {
             Effect::Push { to, from, message, facts } => {
@@ -420,9 +414,7 @@ impl Registry {
         }
     }
 
-    /// Takes the updates (answers, new messages and events) that are due to be sent to clients, grouped by session:
-    /// those that were queued since the last call, and messages that were held back long enough to be sent with an
-    /// answer.
+    /// Takes the updates that are due, by session: those from the current batch of events, and messages that were held back long enough.
     pub fn flush(&mut self, now: Instant) -> Vec<(SessionId, Vec<SessionUpdate>)> {
         let Self { sessions, by_account, fanout, due, .. } = self;
         let of = |account| by_account.get(&account).map_or(&[][..], Vec::as_slice);
@@ -476,8 +468,7 @@ impl Registry {
         }
     }
 
-    /// Returns the time by which `flush` must be called next to send clients the messages and answers that were held
-    /// back, or `None` if nothing is waiting.
+    /// Returns the time by which `flush` must be called next, or `None` if nothing is waiting.
     pub fn next_flush_at(&self) -> Option<Instant> {
         let held = self.held.front().map(|(at, _)| *at + HELD_MAX);
         earlier(held, earlier(self.due.gradual.next_due_at(), self.fanout.next_due_at()))

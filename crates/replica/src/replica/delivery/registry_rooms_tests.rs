@@ -140,7 +140,7 @@ fn an_account_without_sessions_is_removed_from_the_roster() {
     assert_eq!(registry.member_count(&name("#ops")), 0);
 }
 
-/// On every connection, or it would stay online.
+/// The account would stay online if any connection stayed logged in.
 #[test]
 fn deleting_an_account_logs_out_and_notifies_all_its_sessions() {
     let mut registry = registry(&["#ops"]);
@@ -149,7 +149,7 @@ fn deleting_an_account_logs_out_and_notifies_all_its_sessions() {
     assert_eq!((registry.close(LAPTOP), registry.close(BOBS)), (None, Some(name("bob"))));
 }
 
-/// All at once, they held up every other client of the replica, and each message was a write to each socket.
+/// Pushing to all members at once would stall the replica's other clients, and cost one write per socket for each message.
 #[test]
 fn members_of_a_large_room_get_batched_pushes_in_rounds() {
     const MEMBERS: usize = 2 * MEMBERS_PER_STEP + 8;

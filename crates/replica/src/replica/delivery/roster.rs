@@ -32,8 +32,7 @@ impl Roster {
         }
     }
 
-    /// Removes an account from this replica's lists of connected room members, because it has no connection here any
-    /// more or was deleted.
+    /// Removes an account from all rooms, because it has no connection here any more or was deleted.
     pub fn forget(&mut self, account: AccountId) {
         for room in self.rooms.remove(&account).unwrap_or_default() {
             self.remove(&room, account);

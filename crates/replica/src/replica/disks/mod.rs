@@ -118,8 +118,7 @@ impl DiskMonitor {
         }
     }
 
-    /// Decides which replicas' disks count as slow, and whether this replica's is so slow that it sends its clients to
-    /// the other replicas.
+    /// Decides which disks are slow, and whether this replica sends its clients away.
     pub fn evaluate(&self, cx: &mut Context, registry: &mut Registry) {
         let before = cx.cluster.disks.slow.get(&cx.id()).copied();
         self.find_slow_disks(cx);

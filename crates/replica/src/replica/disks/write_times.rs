@@ -133,7 +133,7 @@ impl WriteTimes {
         Some(self.watched.1.max(self.remembered.0)).filter(|time| *time >= WRITE_TIME_MIN).unwrap_or_default()
     }
 
-    /// Returns how long the disk write in progress has taken so far.
+    /// How long the outstanding write has taken.
     pub fn outstanding(&self) -> Duration {
         self.watched.1
     }

@@ -20,8 +20,8 @@ const PUSH_IN_ROUNDS: usize = 1;
 /// The number of bytes that are checked, sent and stored in a microsecond.
 const BYTES: usize = 64;
 
-/// For sharing a replica's time fairly among clients, estimates the work in microseconds that a chat command of `bytes`
-/// bytes of text causes. For a message, `readers` is the number of this replica's connections that will receive it.
+/// Estimates the cost in microseconds of a command whose printed form has `bytes` bytes. For a message, `readers` is the number of
+/// this replica's connections that will receive it.
 pub fn estimate(command: &Command, bytes: usize, readers: u32) -> u32 {
     let more = match command {
         Command::Send { context, .. } => {

@@ -7,15 +7,12 @@ use std::time::{Duration, Instant};
 
 use foldhash::HashMap;
 
-/// The half-life of the counts of each client's recent actions, such as the password hashes that it has caused. After
-/// this time an action counts half, and after twice this time a quarter.
+/// The half-life of an action's weight: after this time it counts half, and after twice this time a quarter.
 pub const HALF_LIFE: Duration = Duration::from_secs(60);
-/// The maximum number of users in each of the two maps in which a `DecayingCounts` counts their recent actions, such as
-/// password hashes. When the newer map is full, it replaces the older one. That many users take less than 1 MB.
+/// The maximum number of users in one generation of the table. They take less than 1 MB.
 pub const USERS_MAX: usize = 10_000;
 
-/// Counts the recent actions of each user, such as the password hashes that a client address has caused, in bounded
-/// memory. The counts decay over time, so older actions weigh less.
+/// A count for each user that decays over time, in bounded memory.
 #[derive(Debug)]
 pub struct DecayingCounts<User> {
     younger: HashMap<User, Count>,

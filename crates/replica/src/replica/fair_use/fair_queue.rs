@@ -20,14 +20,13 @@ use super::user::{ClientAddress, User};
 /// The number of jobs after which each debt shrinks to a quarter. If two jobs for each waiting share are more, that number applies.
 const DEBT_DECAY_JOBS: usize = 1024;
 
-/// Converts a duration to microseconds, saturating. That is the unit in which work is charged to clients when a replica
-/// shares its time fairly among them.
+/// Converts a duration to a cost in microseconds, saturating.
 pub fn micros(time: Duration) -> u32 {
     u32::try_from(time.as_micros()).unwrap_or(u32::MAX)
 }
 
-/// A queue of jobs that serves clients fairly: each IP address gets an equal share of the work, and so does each user
-/// (such as an account) within an address. The jobs of one user keep their order.
+/// A queue that serves its users fairly: each address gets an equal share, and so does each user within an address. The jobs of one user
+/// keep their order.
 #[derive(Debug)]
 pub struct FairQueue<Job> {
     addresses: Shares<Option<ClientAddress>, Users<Job>>,
@@ -44,8 +43,7 @@ impl<Job> Default for FairQueue<Job> {
 }
 
 impl<Job> FairQueue<Job> {
-    /// Adds a job for `user` to a queue that shares work equally among clients. When the job is served, `cost` (at
-    /// least 1) is charged to that user, which delays the user's further jobs relative to those of others.
+    /// Adds a job. When it is served, `cost` (at least 1) counts against its user's fair share.
     pub fn push(&mut self, user: User, cost: u32, job: Job) {
         self.addresses.add(user.address()).add(user).push_back((cost.max(1), job));
         self.len += 1;
@@ -69,8 +67,8 @@ impl<Job> FairQueue<Job> {
         Some((user, job))
     }
 
-    /// Removes the job to drop when the queue is full, so that there is always space for other users: the newest job of
-    /// the user with the most jobs, at the client IP address with the most jobs.
+    /// Removes the newest job of the user with the most jobs, at the address with the most jobs. A full queue drops this job, so that there
+    /// is always space for other users.
     pub fn pop_last(&mut self) -> Option<(User, Job)> {
         let (user, jobs) = self.addresses.longest()?.1.longest()?;
         let (_, job) = jobs.pop_back()?;
@@ -292,7 +290,7 @@ mod tests {
         assert_eq!(pop(&mut queue, 8), "abababab");
     }
 
-    /// A thousand accounts of one client once got a thousand times as much as an honest user.
+    /// Otherwise a client with a thousand accounts would get a thousand shares.
     #[test]
     fn addresses_share_first_and_then_the_users_of_each() {
         let mut queue = FairQueue::default();

@@ -25,17 +25,15 @@ use super::login_throttle::{LoginThrottle, Pair};
 use super::user::ClientAddress;
 use crate::session::jobs::JobResult;
 
-/// The maximum number of password hashes that may wait to be computed. It allows a whole company to log in at once
-/// after an outage; a connection has at most one. At 25 ms each on two threads, the last one waits for 50 s.
+/// The maximum number of waiting hash jobs. It allows a whole company to log in at once after an outage; a connection has at most one job.
+/// At 25 ms on two threads, the last one waits for 50 s.
 pub const JOBS_MAX: usize = 4096;
-/// A request to hash a password is refused once, while it waits, this many other password hashes that led to no login
-/// have been computed, because that indicates a flood. Logins with the right password do not count. The limit is not a
-/// time, because a hash can take seconds on a busy machine.
+/// A waiting job is refused once this many other password hashes that led to no login have been computed, because that indicates a flood.
+/// Logins with the right password do not count. The limit is not a time, because a hash can take seconds on a busy machine.
 pub const FLOOD_MAX: u64 = 512;
 /// The longest time that a password check waits when it is throttled after too many wrong passwords.
 pub const TURN_WAIT_MAX: Duration = Duration::from_secs(3);
-/// How often `HashQueue::tick` must be called while password hashes wait to be computed, so that those that have waited
-/// too long are refused.
+/// How often `HashQueue::tick` must be called while jobs wait.
 pub const TICK: Duration = Duration::from_millis(50);
 /// The address or account that caused the fewest recent password hashes is served first. All that caused at least this many within about a
 /// minute rank the same.
@@ -54,8 +52,7 @@ pub struct HashRequest {
     pub before: HashHistory,
 }
 
-/// How many password hashes a connection has caused, and whether one was refused since the last. This affects the
-/// connection's place in the queue of passwords to hash.
+/// The history of a connection's hash jobs, which affects its place in the queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HashHistory {
     times: u32,
@@ -64,7 +61,7 @@ pub struct HashHistory {
 }
 
 impl HashHistory {
-    /// Updates the connection's history of password hashes with the result of one more job.
+    /// Records the result of one more job of the connection.
     pub fn add(&mut self, done: &JobResult) {
         match done {
             JobResult::SlowDown | JobResult::Busy => self.was_refused = true,
@@ -195,8 +192,7 @@ impl<Job> HashQueue<Job> {
         Self { is_live, throttle, shares: BTreeMap::new(), usage, unproductive: 0, steps: 0 }
     }
 
-    /// Queues a job that hashes a password. If the queue is full, returns the job that is dropped to make room, which
-    /// must be answered with [`JobResult::Busy`].
+    /// Adds a job. If the queue is full, returns the job that is dropped, which must be answered with [`JobResult::Busy`].
     pub fn push(&mut self, request: HashRequest, job: Job, now: Instant) -> Option<Job> {
         self.steps += 1;
         let share = self.usage.share(&request, now);
@@ -242,8 +238,7 @@ impl<Job> HashQueue<Job> {
         Some((request, job))
     }
 
-    /// Records that a password hash has been computed, for fair queueing and for slowing down password guessing.
-    /// `was_right` says whether the password was right, and is `None` if the job checked no password.
+    /// Records that a job is done. `was_right` says whether the password was right, and is `None` if the job checked no password.
     pub fn end(&mut self, request: HashRequest, was_right: Option<bool>, now: Instant) {
         let is_login = was_right == Some(true);
         self.unproductive += u64::from(!is_login);
@@ -253,8 +248,8 @@ impl<Job> HashQueue<Job> {
         }
     }
 
-    /// Returns the password hashing jobs that are refused because they have waited too long, each with the result to
-    /// send, and drops those whose connection is gone. Call it every [`TICK`] while jobs wait.
+    /// Returns the jobs that are refused because they have waited too long, and drops those whose connection is gone. Call it every
+    /// [`TICK`] while jobs wait.
     pub fn tick(&mut self, now: Instant) -> Vec<(JobResult, Job)> {
         let mut refused = Vec::new();
         let Self { is_live, throttle, usage, unproductive, .. } = self;

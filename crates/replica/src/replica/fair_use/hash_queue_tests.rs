@@ -1,4 +1,4 @@
-//! The queue with two threads, in simulated time: who is answered, and when.
+//! Tests of the hash queue's fairness, with two threads in simulated time.
 //!
 //! Holds: One client cannot stop the others.
 
@@ -146,7 +146,7 @@ impl World {
     }
 }
 
-/// 386 of 900 once got `BUSY`, because no more than 512 could wait, and nobody waited for more than 512 others.
+/// Thousands of logins arrive together, and none may get `BUSY`.
 #[test]
 #[ignore = "slow"]
 fn a_company_that_reconnects_after_an_outage_gets_in() {

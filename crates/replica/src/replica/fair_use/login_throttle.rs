@@ -21,7 +21,7 @@ use super::user::ClientAddress;
 pub const FREE_FAILURES: u32 = 5;
 /// The pause after a wrong password before the next password is checked, once an account and address have reached `FREE_FAILURES`.
 pub const PAUSE: Duration = Duration::from_secs(1);
-/// The wrong passwords for an account from one address are forgotten when the last one is this old.
+/// Failures are forgotten when the last one is this old.
 pub const FORGET_AFTER: Duration = Duration::from_secs(15 * 60);
 /// The maximum number of pairs of account and address whose failures are remembered. They take about 1 MB.
 pub const PAIRS_MAX: usize = 10_000;
@@ -46,12 +46,12 @@ impl LoginThrottle {
             || in_progress == 0 && self.failures.get(&pair).is_none_or(|(_, last)| *last + PAUSE <= now)
     }
 
-    /// Records that a password check begins for this account and client address. [`LoginThrottle::end`] must follow.
+    /// Records that a password check begins. [`LoginThrottle::end`] must follow.
     pub fn begin(&mut self, pair: Pair) {
         self.in_progress.push(pair);
     }
 
-    /// Records the result of a password check. A right password clears the failures of this account and client address.
+    /// Records the result of a password check. A right password clears the pair's failures.
     pub fn end(&mut self, pair: Pair, was_right: bool, now: Instant) {
         if let Some(at) = self.in_progress.iter().position(|other| *other == pair) {
             self.in_progress.swap_remove(at);

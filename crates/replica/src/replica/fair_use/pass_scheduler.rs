@@ -21,9 +21,8 @@ const RESUMED_MAX: usize = 4;
 /// The table of users is emptied at this size, also when no connection waits.
 const USERS_MAX: usize = 1024;
 
-/// Shares the thread that serves all client connections fairly among users (client addresses or accounts). It limits
-/// each user's time in a pass, which is one run over all connections that have work, and queues the connections that
-/// must wait for a later pass. `Connection` is the handle that wakes one.
+/// Limits each user's time in one pass over the connections, and queues the connections that must wait for a later pass. `Connection` is
+/// the handle that wakes one.
 #[derive(Debug)]
 pub struct PassScheduler<Connection> {
     time_by_user: HashMap<User, Duration>,
@@ -63,16 +62,14 @@ impl<Connection> PassScheduler<Connection> {
         self.worked_by_all += time;
     }
 
-    /// Queues a client connection that may not work any more in the current pass (one run over all connections that
-    /// have work). Returns whether it is the only one waiting: the caller must then call [`PassScheduler::next_pass`]
-    /// once all connections with work have run.
+    /// Queues a connection for a later pass. Returns whether it is the only one waiting: the caller must then call
+    /// [`PassScheduler::next_pass`] once all connections with work have run.
     pub fn wait(&mut self, user: User, connection: Connection) -> bool {
         self.waiting.push(user, 1, connection);
         self.waiting.len() == 1
     }
 
-    /// Ends the current pass (one run over all client connections that have work), which renews each user's time limit.
-    /// Returns the postponed connections to resume now, and whether others still wait.
+    /// Ends the current pass over all connections. Returns the connections to resume, and whether others still wait.
     pub fn next_pass(&mut self) -> (Vec<Connection>, bool) {
         for (user, time) in self.time_by_user.drain() {
             self.waiting.charge(user, micros(time));

@@ -32,11 +32,9 @@ pub enum User {
     /// The replica's queries for Web Push, which any user's messages can cause. They have their own share, so that they do not delay the
     /// replica's other work.
     Pushes,
-    /// The queries for on-call paging, which any user's incidents can cause. They have their own share, so that Web
-    /// Push queries do not delay pages.
+    /// The pager's queries, which any user's incidents can cause. They have their own share, so that pushes do not delay pages.
     Pages,
-    /// The writes with which an operator imports chat history. They have their own share, so that they delay neither
-    /// clients nor the replica's own work.
+    /// The records of an operator's import. They have their own share, so that they delay neither clients nor the replica's own work.
     Import,
     /// All connections from one address that are not logged in.
     Address(ClientAddress),
@@ -45,8 +43,7 @@ pub enum User {
 }
 
 impl User {
-    /// Returns the `User` (the unit among which a replica shares its time fairly) that a connection counts as after it
-    /// logs in to `account`. `self` is what it counted as before.
+    /// Returns the user that a connection of this user becomes when it logs in to `account`.
     #[must_use]
     pub fn logged_in(self, account: AccountId) -> Self {
         match self {
@@ -55,8 +52,7 @@ impl User {
         }
     }
 
-    /// Returns the client IP address against whose fair share of the replica's time this user's work counts, or `None`
-    /// for the replica's own work.
+    /// Returns the address whose share this user is part of, or `None` for the replica's own work.
     pub fn address(self) -> Option<ClientAddress> {
         match self {
             Self::Replica | Self::Pushes | Self::Pages | Self::Import => None,

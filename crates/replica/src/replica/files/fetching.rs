@@ -13,9 +13,8 @@ use super::pipeline::{FileSource, Pipeline};
 pub const FETCHES_MAX: usize = 2;
 /// How long a download waits for the next part of a file before it asks another replica for the file.
 pub const PART_MAX: Duration = Duration::from_secs(5);
-/// The pause before a missing attached file is requested again, after all other replicas were asked for it in vain.
-/// Longer pauses apply instead if it is certain that none of them has the file (`LOST_PAUSE`), and after the local disk
-/// was full (`FULL_PAUSE`).
+/// The pause before a file is requested again after all other replicas were asked in vain. `LOST_PAUSE` applies instead if none of them has
+/// the file, and `FULL_PAUSE` after the local disk was full.
 pub const FETCH_PAUSE: Duration = Duration::from_millis(500);
 const LOST_PAUSE: Duration = Duration::from_secs(30);
 const FULL_PAUSE: Duration = Duration::from_secs(5);
@@ -108,9 +107,7 @@ impl FileFetcher {
         self.lacking.values().filter(|lacking| lacking.is_lost && lacking.is_in_message).count()
     }
 
-    /// Records, for each attached file that this replica lacks and whose hash is in the range `page`, whether a chat
-    /// message refers to it. `wanted` has the files in that range that messages refer to. Only such a file is reported
-    /// as lost if no replica has it.
+    /// Records which of the missing files within `page` are `wanted` by messages. Only those are reported as lost if no replica has them.
     pub fn on_page_listed(&mut self, page: (Bound<FileHash>, Bound<FileHash>), wanted: &BTreeSet<FileHash>) {
         for (hash, lacking) in self.lacking.range_mut(page) {
             let is_in_message = wanted.contains(hash);
@@ -121,9 +118,8 @@ impl FileFetcher {
         }
     }
 
-    /// Records that the replica `from` has an attached file that this one lacks, so that it is preferred as the source
-    /// of the download and may be asked at once. If the download has already begun, replicas with a shorter round trip
-    /// are asked again: `from` announces the file a second time when a majority stores it, so they may have it by now.
+    /// Records that the replica `from` has the file, so that it is preferred as the source and may be asked at once. If the file is
+    /// already on its way, nearer replicas are asked again: a holder repeats its request when a majority has the file.
     pub fn prefer_source(&mut self, hash: FileHash, from: ReplicaId) {
         if let Some(lacking) = self.lacking.get_mut(&hash) {
             lacking.hint = Some(from);
@@ -133,9 +129,8 @@ impl FileFetcher {
         }
     }
 
-    /// Postpones downloading an attached file, so that replicas nearer to the one that has it get it first. The wait
-    /// ends at the next [`FileFetcher::prefer_source`], or when downloads that begin at the time `from` should be
-    /// complete, judging by the file's size.
+    /// Postpones fetching a file so that replicas nearer to its source get it first. The wait ends at the next
+    /// [`FileFetcher::prefer_source`], or when replicas that begin at the time `from` should have fetched it.
     pub fn defer_to_nearer(&mut self, hash: FileHash, from: Instant) {
         if let Some(lacking) = self.lacking.get_mut(&hash) {
             lacking.retry_at = Some(from + DEFERRAL_PER_BYTE * u32::try_from(lacking.bytes).unwrap_or(u32::MAX));
@@ -157,7 +152,7 @@ impl FileFetcher {
         }
     }
 
-    /// Records that a downloaded part of the file with this hash was written to disk.
+    /// Records that a part of the file was written to disk.
     pub fn on_part_written(&mut self, hash: FileHash) {
         if let Some(lacking) = self.lacking.get_mut(&hash) {
             lacking.writing = lacking.writing.saturating_sub(1);
@@ -178,9 +173,8 @@ impl FileFetcher {
         self.on_part_written(hash);
     }
 
-    /// Returns the parts of missing attached files to request from other replicas now, each as source replica, file and
-    /// offset. The files in `awaited`, for which requests are waiting, go first. `linked` has the connected replicas,
-    /// and `are_all` says whether all other voters are among them.
+    /// Returns the parts to request, as source replica, file and offset. Files in `awaited` go first. `are_all` says whether all other
+    /// voters are in `linked`.
     pub fn next(
         &mut self,
         awaited: &BTreeSet<FileHash>,
@@ -213,8 +207,7 @@ impl FileFetcher {
         requests
     }
 
-    /// Handles a part of an attached file that this replica is downloading from the replica `from`. Returns the length
-    /// of the whole file if the part should be written to disk, or `None` if it is unexpected or unusable. An empty
+    /// Handles a part that has arrived. Returns the length of the whole file if the part should be written, and otherwise `None`. An empty
     /// part means that the sender has no more of the file.
     pub fn on_part_received(
         &mut self,

@@ -63,8 +63,7 @@ use table::{FileWaiter, Files};
 /// knows.
 pub const LOST_FILES_DETAIL: &str = "lost";
 
-/// Replicates the files that are attached to messages: fetches those that this replica lacks, deletes those that no
-/// message refers to, and answers the requests that wait for a file to be stored.
+/// Keeps this replica's files in step with the log, and answers those who wait for a file to be stored.
 #[derive(Debug, Default)]
 pub(crate) struct FileReplication {
     table: Files,
@@ -75,8 +74,7 @@ impl FileReplication {
         self.table.stats()
     }
 
-    /// Handles a client session's request to be answered once an attached file is on disk. `durability` says whether
-    /// this replica's disk suffices, or whether as many replicas must have the file as it takes to commit a log entry.
+    /// Handles a session's request to be answered once a file is stored, on this replica or on a quorum as `durability` says.
     pub fn store(
         &mut self,
         cx: &mut Context,
@@ -88,16 +86,14 @@ impl FileReplication {
         self.wait_for(cx, FileWaiter::Session(session, slot, durability), hash, bytes)
     }
 
-    /// Handles an operator's request, identified by `number`, to be answered once an attached file is on the disks of
-    /// as many replicas as it takes to commit a log entry.
+    /// Handles an operator's request to be answered once a quorum has stored a file.
     pub fn store_for_operator(&mut self, cx: &mut Context, number: u64, hash: FileHash, bytes: u64) {
         if let Err(why) = self.wait_for(cx, FileWaiter::Operator(number), hash, bytes) {
             operators::refuse(cx, number, &why);
         }
     }
 
-    /// Answers the operator's request with the id `number`, which asks how many bytes the attached files take. They are
-    /// counted as for `limits.files_total`, the configured limit on the total size of all attached files.
+    /// Tells an operator how many bytes count towards `limits.files_total`.
     pub fn report_usage(&self, cx: &mut Context, number: u64) {
         let verdict = ChangeVerdict::Done(cx.node.applied());
         operators::answer(cx, number, verdict, Some(AdminReply::FileUsage(self.stats().taken())));
@@ -194,8 +190,7 @@ impl FileReplication {
         self.table.on_link_down(id);
     }
 
-    /// Advances the replication of attached files: answers the requests whose file is now on the required disks, and
-    /// asks other replicas for the next parts of the files that this replica lacks.
+    /// Answers the requests whose file is stored now, and fetches the files that are lacking.
     pub fn advance_transfers(&mut self, cx: &mut Context, registry: &mut Registry) {
         if self.table.is_idle() {
             return;
@@ -221,8 +216,7 @@ impl FileReplication {
         }
     }
 
-    /// Does the periodic work for attached files. It refuses the requests that have waited too long for a file to be
-    /// stored, and from time to time compares the files on the disk with those that chat messages refer to.
+    /// Refuses requests that have waited too long. From time to time, compares the files on the disk with those of all messages.
     pub fn tick(&mut self, cx: &mut Context, requests: &mut Requests, registry: &mut Registry) {
         let now = cx.now.at;
         for waiter in self.table.expire(now, cx.settings.request_timeout + cx.round_trips(4)) {
@@ -251,8 +245,7 @@ impl FileReplication {
         }
     }
 
-    /// Handles the answer to a database query for one page of the list of attached files that chat messages refer to.
-    /// It deletes the files on the disk that this page shows to be unreferenced.
+    /// Handles a page of the files that messages refer to, and deletes those on the disk that the page shows to be unreferenced.
     pub fn on_listed(&mut self, cx: &mut Context, answer: &Answer) {
         if let Answer::Files(listed) = answer {
             for hash in self.table.on_page_listed(listed, cx.now.at) {
@@ -294,15 +287,13 @@ fn file_not_stored(by: FileDurability) -> RetryLater {
 const BLOCK_BYTES: u64 = 4096;
 
 impl FileStats {
-    /// Returns how many bytes an attached file of this length counts towards `limits.files_total`, the configured limit
-    /// on the total size of all attached files. That is its length plus one disk block.
+    /// Returns the bytes that a file counts towards `limits.files_total`: its length plus one disk block.
     pub fn taken_by(bytes: u64) -> u64 {
         bytes.saturating_add(BLOCK_BYTES)
     }
 
-    /// Returns how many bytes this replica's attached files count towards `limits.files_total`, the configured limit on
-    /// their total size. They include files that are still being fetched, and one disk block for each file, because
-    /// small files take space too.
+    /// Returns the bytes that count towards `limits.files_total`. They include files that are still being fetched, and one block for each
+    /// file, because small files take space too.
     pub fn taken(&self) -> u64 {
         self.bytes.saturating_add(self.lacking_bytes).saturating_add((self.count + self.lacking) * BLOCK_BYTES)
     }

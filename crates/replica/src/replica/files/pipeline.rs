@@ -15,15 +15,14 @@ const WINDOW_MAX: usize = 64;
 /// A part has queued if it takes this much longer than two round trips.
 const QUEUED_MAX: Duration = Duration::from_millis(100);
 
-/// A connected replica from which attached files can be downloaded.
+/// A linked replica that can be asked for files.
 #[derive(Clone, Copy, Debug)]
 pub struct FileSource {
     pub id: ReplicaId,
     pub round_trip: Duration,
 }
 
-/// The download of one file from one replica, with several requests for parts in flight. That replica answers them in
-/// order.
+/// The requests for one file to one replica, which answers them in order.
 #[derive(Debug)]
 pub struct Pipeline {
     source: FileSource,
@@ -38,13 +37,12 @@ pub struct Pipeline {
 }
 
 impl Pipeline {
-    /// Creates the state of a download of one attached file from the replica `source`, starting at the byte `offset`.
-    /// No part is requested yet.
+    /// Creates a pipeline that fetches from `source`, starting at `offset`.
     pub fn new(source: FileSource, offset: u64) -> Self {
         Self { source, requested: VecDeque::new(), received: offset, part_bytes: None, window: 1, last_arrival: None }
     }
 
-    /// Returns the replica from which this attached file is being downloaded.
+    /// The replica that sends the parts.
     pub fn source(&self) -> ReplicaId {
         self.source.id
     }
@@ -54,12 +52,12 @@ impl Pipeline {
         from == self.source.id && self.requested.front().is_some_and(|(first, _)| *first == offset)
     }
 
-    /// Returns whether a requested part of the file is outstanding, and no part has arrived for `limit`.
+    /// Whether a part is outstanding, and none has arrived for this long.
     pub fn has_waited(&self, limit: Duration, now: Instant) -> bool {
         self.requested.front().is_some_and(|(_, at)| now >= self.last_arrival.map_or(*at, |last| last.max(*at)) + limit)
     }
 
-    /// Records that the next part of the file has arrived, and is `bytes` long.
+    /// Records the arrival of the expected part.
     pub fn on_part(&mut self, bytes: u64, now: Instant) {
         let Some((offset, requested_at)) = self.requested.pop_front() else { return };
         self.received = offset + bytes;
@@ -77,9 +75,8 @@ impl Pipeline {
         self.window = window.max(2).min(useful).min(WINDOW_MAX);
     }
 
-    /// Returns the byte offsets of the parts to request now in the download of an attached file of `whole` bytes, and
-    /// records them as requested. `writing` is the number of received parts that are still being written to disk, which
-    /// count towards the limit on parts in flight.
+    /// Returns the offsets to request now, of a file with `whole` bytes. Parts that are still being written (`writing`) count towards the
+    /// limit on parts in flight.
     pub fn requests(&mut self, whole: u64, writing: usize, now: Instant) -> Vec<u64> {
         let mut offsets = Vec::new();
         while self.requested.len() + writing < self.window {

@@ -11,8 +11,8 @@ use super::fetching::FileFetcher;
 use super::pipeline::FileSource;
 use crate::session::messages::{FileDurability, SessionId, Slot};
 
-/// How long an attached file that no chat message refers to is protected from deletion after it was last stored or
-/// requested. A file is stored before its message is in the log, so it is unreferenced at first.
+/// How long a file that no message refers to is kept after it was last stored or requested. A file is stored before its message is in the
+/// log, so it is unreferenced at first.
 pub const CLAIMED_FOR: Duration = Duration::from_secs(60);
 /// The number of files in one page of a sweep, which compares the files on disk with those of the messages.
 pub const PAGE: usize = 1_000;
@@ -33,8 +33,7 @@ pub enum FileWaiter {
 }
 
 impl FileWaiter {
-    /// Returns whether this requester waits until its attached file is on as many replicas as it takes to commit a log
-    /// entry, and not only on this one.
+    /// Returns whether a quorum must have the file, and not only this replica.
     pub fn needs_quorum(self) -> bool {
         matches!(self, Self::Session(.., FileDurability::Quorum) | Self::Operator(_))
     }
@@ -161,8 +160,8 @@ impl Files {
 
     // --- requests ----------------------------------------------------------------------------------------------
 
-    /// Registers a request that is to be answered once an attached file is stored and this replica has applied the log
-    /// up to `upto`. If the file is not on this disk, it will be fetched from another replica.
+    /// Registers a request that is to be answered once a file is stored and this replica has applied the log up to `upto`. If the file is
+    /// not on this disk, it will be fetched from another replica.
     pub fn add_waiter(&mut self, hash: FileHash, bytes: u64, upto: Index, waiter: FileWaiter, now: Instant) {
         self.require(hash, bytes, now);
         if let FileWaiter::Replica(requester) = waiter {
@@ -204,9 +203,8 @@ impl Files {
         self.needs_planning = true;
     }
 
-    /// Records that the transfer of a file has made progress. This extends the timeouts of all requests that wait for
-    /// files, and the time for which their files are protected from deletion, because only a few files are fetched at a
-    /// time.
+    /// Records progress on a transfer. It extends the timeouts of all requests and the time for which their files are protected from
+    /// deletion, because only a few files are fetched at a time.
     pub fn record_progress(&mut self, hash: FileHash, now: Instant) {
         if let Some(until) = self.claims.get_mut(&hash) {
             *until = now + CLAIMED_FOR;
@@ -220,17 +218,15 @@ impl Files {
         self.needs_planning = true;
     }
 
-    /// Returns this replica's unfinished requests that other replicas store an attached file, so that they can be
-    /// repeated to a peer that has just connected. Each has the file's hash, its length, and the log index that the
-    /// peer must have applied before it confirms.
+    /// Returns the open requests that other replicas store a file, to repeat over a new link. Each has the file's hash, its length, and the
+    /// index that the peer must have applied before it confirms.
     pub fn open_store_requests(&self) -> Vec<(FileHash, u64, Index)> {
         let requests = self.waits.iter().filter(|wait| wait.waiter.needs_quorum());
         requests.map(|wait| (wait.hash, wait.bytes, wait.upto)).collect()
     }
 
-    /// Removes and returns the requests to store an attached file that can be answered now: the file is on this replica
-    /// and, if the request needs a quorum, on `needed` of the `voters`. Each comes with the file's hash and the log
-    /// index up to which the request required the log to be applied.
+    /// Removes and returns the requests whose file is now on this replica and, if they need a quorum, on `needed` of the `voters`. Each
+    /// comes with the file's hash and the index that had to be applied.
     pub fn take_satisfied(
         &mut self,
         me: ReplicaId,
@@ -247,8 +243,7 @@ impl Files {
         self.waits.extract_if(.., is_kept).map(|wait| (wait.waiter, wait.hash, wait.upto)).collect()
     }
 
-    /// Handles the loss of the connection to the replica `id`. It drops that replica's requests to store attached files
-    /// and its confirmations of having stored some, and abandons the downloads from it.
+    /// Forgets the requests, confirmations and transfers of a replica whose link is down.
     pub fn on_link_down(&mut self, id: ReplicaId) {
         self.waits.retain(|wait| wait.waiter != FileWaiter::Replica(id));
         // It may come back with another disk.
@@ -269,8 +264,7 @@ impl Files {
 
     // --- fetching ----------------------------------------------------------------------------------------------
 
-    /// Returns the parts of missing attached files to request from other replicas now, each as source replica, file and
-    /// offset. `linked` has the connected replicas, and `are_all` says whether all other voters are among them.
+    /// Returns the parts to request, as source replica, file and offset. `are_all` says whether all other voters are in `linked`.
     pub fn plan_fetches(
         &mut self,
         linked: &[FileSource],
@@ -285,8 +279,7 @@ impl Files {
         self.fetching.next(&awaited, linked, are_all, now)
     }
 
-    /// Handles a part of a file that has arrived from the replica `from`. Returns the length of the whole file if the
-    /// part should be written to disk, and otherwise `None`.
+    /// Handles a part that has arrived. Returns the length of the whole file if the part should be written.
     pub fn on_part_received(
         &mut self,
         from: ReplicaId,
@@ -311,8 +304,7 @@ impl Files {
         self.fetching.is_lost(hash)
     }
 
-    /// Postpones downloading an attached file, so that the replicas closer to the one that has it can fetch it first.
-    /// `from` is the latest time at which those replicas are expected to begin their downloads.
+    /// Lets nearer replicas fetch the file first. They begin at the time `from` at the latest.
     pub fn defer_to_nearer(&mut self, hash: FileHash, from: Instant) {
         self.fetching.defer_to_nearer(hash, from);
     }
@@ -323,9 +315,8 @@ impl Files {
         self.needs_planning = true;
     }
 
-    /// Checks whether this replica has been missing an attached file for a few seconds, which the other replicas must
-    /// know. Returns the answer if they must be told now because it has changed, and records it as told. Otherwise
-    /// returns `None`.
+    /// Returns whether this replica has lacked a file for a few seconds, if that has changed and the others must be told. Records it as
+    /// told.
     pub fn take_behind_change(&mut self, now: Instant) -> Option<bool> {
         self.was_whole |= self.has_compared && self.fetching.is_done();
         let is_behind = self.fetching.has_file_missing_for(BEHIND_AFTER, now);
@@ -337,8 +328,7 @@ impl Files {
         (previous != Some(is_behind)).then_some(is_behind)
     }
 
-    /// Returns whether this replica is missing attached files, according to what it last told the other replicas.
-    /// `None` means that it has told them nothing yet, because it does not know yet.
+    /// Returns what the other replicas were last told: whether this one lacks files. `None` means that it is not known yet.
     pub fn reported_behind(&self) -> Option<bool> {
         self.reported_behind
     }
@@ -369,8 +359,8 @@ impl Files {
         Some(sweep.after)
     }
 
-    /// Abandons the periodic comparison of the attached files on disk with those that chat messages refer to, because
-    /// the database query that lists the latter was refused. It schedules a new comparison.
+    /// Abandons the comparison of the files on disk with those that messages refer to, because its read was refused, and schedules a new
+    /// one.
     pub fn on_list_failed(&mut self, now: Instant) {
         self.sweep = Sweep { due: Some(now + SWEEP_PAUSE), ..Sweep::default() };
     }
@@ -418,8 +408,7 @@ impl Files {
 
     // --- queries -----------------------------------------------------------------------------------------------
 
-    /// Returns whether there is no work on attached files: no request waits for one to be stored, and this replica
-    /// lacks none.
+    /// Returns whether no request waits and no file is lacking.
     pub fn is_idle(&self) -> bool {
         self.waits.is_empty() && self.fetching.count() == 0
     }

@@ -42,8 +42,7 @@ use own_turn::OwnTurn;
 use permissions::{Permissions, can_spare_a_replica};
 use reports::Reports;
 
-/// Coordinates forgetting, in which the replicas take turns to stop serving and rewrite their files without removed
-/// content. It tracks this replica's own turn, the progress of the others, and the turns that it grants as the leader.
+/// This replica's part in forgetting: its own turn, what it knows about the others, and the turns that it hands out as the leader.
 #[derive(Debug)]
 pub(crate) struct Forgetting {
     /// The index of the newest `forget` entry that the state has applied, or 0.
@@ -69,8 +68,7 @@ impl Forgetting {
         }
     }
 
-    /// Records the newest `forget` entry among these effects of applied entries. Such an entry obliges each replica to
-    /// rewrite its files without removed content.
+    /// Notices the `forget` entries among those that were applied.
     #[inline]
     pub fn on_applied(&mut self, effects: &[Effect]) {
         for effect in effects {
@@ -80,8 +78,7 @@ impl Forgetting {
         }
     }
 
-    /// Tells a peer that has just connected which `forget` entries (orders to rewrite files without removed content)
-    /// this replica and the others have carried out.
+    /// Tells a newly linked peer how far this replica and the others have come.
     pub fn on_link_up(&mut self, cx: &mut Context, peer: ReplicaId) {
         self.reports.on_link_up(peer);
         if cx.formats.is_read_by(peer, FORGET) {
@@ -91,9 +88,7 @@ impl Forgetting {
         }
     }
 
-    /// Handles a peer's message about forgetting, in which replicas stop serving one at a time to rewrite their files
-    /// without removed content. The message reports progress, asks the leader for permission to do so, or grants it.
-    /// Returns whether this replica must now stop serving to rewrite its own files.
+    /// Handles a line from a peer. Returns whether this replica must now stop for its turn.
     pub fn on_peer_line(&mut self, cx: &mut Context, from: ReplicaId, line: ForgetLine) -> bool {
         match line {
             ForgetLine::Report(report) if report.id == from => self.reports.record(report, cx.now.at),
@@ -117,10 +112,7 @@ impl Forgetting {
         false
     }
 
-    /// Does the periodic work of forgetting, in which replicas stop serving one at a time to rewrite their files
-    /// without removed content. It reports this replica's progress to the others, and asks the leader for permission
-    /// when a rewrite is needed. Returns whether this replica, as the leader, must now stop serving for its own
-    /// rewrite.
+    /// Does the work that is due. Returns whether this replica, as the leader, must now stop for its turn.
     pub fn tick(&mut self, cx: &mut Context) -> bool {
         self.permissions.track_leadership(cx);
         if self.requested == Index(0) || cx.is_stopping {
@@ -150,8 +142,7 @@ impl Forgetting {
         begins
     }
 
-    /// Handles an operator's question whether this replica has rewritten its files without removed content, and has the
-    /// disk space to do so. It is answered when the disk space has been measured.
+    /// Handles an operator's request for this replica's status. It is answered when the disk space has been measured.
     pub fn on_status_request(&mut self, cx: &mut Context, number: u64) {
         if cx.node.mode() == Mode::PrimaryBackup {
             let reply = AdminReply::Impossible(NO_CUT_IN_PRIMARY_BACKUP.to_owned());
@@ -163,8 +154,7 @@ impl Forgetting {
         self.status_requests.push(number);
     }
 
-    /// Records how much disk space this replica needs to rewrite its data files without removed chat content, and how
-    /// much is free. It then answers the operators' status requests that were waiting for this measurement.
+    /// Records how much disk space a turn needs and how much is free, and answers the status requests that waited for it.
     pub fn on_room_measured(&mut self, cx: &mut Context, room: Room) {
         if self.own.done < self.requested {
             self.own.on_room_measured(room, cx.now.at);
@@ -176,8 +166,7 @@ impl Forgetting {
         }
     }
 
-    /// Returns a row of `status` for each member that is not known to have rewritten its files without removed content
-    /// since the newest `forget` entry.
+    /// Returns a row of `status` for each member that is not known to have carried out the newest `forget` entry.
     pub fn details(&self, cx: &Context) -> impl Iterator<Item = DetailStatus> {
         let done = move |id| if id == cx.id() { self.own.done } else { self.reports.done(id) };
         let pending = cx.cluster.addresses().keys().filter(move |id| done(**id) < self.requested);

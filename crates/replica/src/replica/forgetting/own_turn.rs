@@ -17,11 +17,10 @@ const REQUEST_INTERVAL: Duration = Duration::from_millis(400);
 const RETRY_PAUSE_MIN: Duration = Duration::from_secs(10);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(30 * 60);
 
-/// Tracks whether this replica is ready for its turn to stop serving and rewrite its files without removed content, and
-/// its requests to the leader for that turn.
+/// The state of this replica's own turn.
 #[derive(Debug)]
 pub(super) struct OwnTurn {
-    /// The index of the newest `forget` entry for which this replica has rewritten its files, or 0 if there is none.
+    /// The index of the newest `forget` entry that this replica's files have carried out, or 0.
     pub done: Index,
     /// The last measurement of the disk space.
     room: Option<Room>,
@@ -42,8 +41,7 @@ impl OwnTurn {
         Self { done, room: None, next_room_check_at: now, failed, request: None, has_begun: false }
     }
 
-    /// Returns whether it is time to measure if the disk has enough free space to rewrite this replica's data files
-    /// without removed chat content. If so, it schedules the next measurement.
+    /// Returns whether it is time to measure the disk space, and if so, schedules the next measurement.
     pub fn take_room_check_due(&mut self, now: Instant) -> bool {
         let is_due = self.next_room_check_at <= now;
         if is_due {
@@ -77,15 +75,12 @@ impl OwnTurn {
         }
     }
 
-    /// Returns whether this replica could begin to rewrite its data files so that removed chat content is gone from
-    /// them: it has measured enough free disk space, has not begun yet, and is not pausing after a failed attempt.
+    /// Returns whether a turn could begin: the disk has enough space, no turn has begun, and the pause after a failure is over.
     pub fn is_ready(&self, now: Instant) -> bool {
         self.room.is_some() && self.phase(now) == ForgetPhase::Serving
     }
 
-    /// If it is time to ask the leader for permission to stop serving and rewrite this replica's data files without
-    /// removed chat content, records a new request and returns the number that identifies it. Returns `None` while the
-    /// previous request is still recent.
+    /// Returns the number of a new request for a turn, if one is due.
     pub fn take_request_due(&mut self, cx: &Context) -> Option<u64> {
         if self.request.is_some_and(|(_, sent_at)| cx.now.at < sent_at + REQUEST_INTERVAL + cx.round_trips(2)) {
             return None;
@@ -95,9 +90,7 @@ impl OwnTurn {
         Some(number)
     }
 
-    /// Returns whether this replica may act on the leader's permission to stop serving and rewrite its data files
-    /// without removed chat content. It may if it is ready to begin, the permission's `number` is that of its last
-    /// request, and the permission has not expired.
+    /// Returns whether this replica may act on a grant: it is ready, and the grant answers its last request and has not expired.
     pub fn is_grant_valid(&self, cx: &Context, number: u64) -> bool {
         self.is_ready(cx.now.at)
             && self.request.is_some_and(|(last, sent_at)| last == number && cx.now.at < sent_at + grant_lifetime(cx))

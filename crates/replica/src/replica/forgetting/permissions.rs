@@ -6,8 +6,7 @@ use plainsong_consensus::Term;
 
 use crate::replica::context::Context;
 
-/// Returns for how long the leader's permission to stop and rewrite files is valid, counted from the follower's request
-/// for it.
+/// Returns for how long after its request a follower may act on a grant.
 pub(super) fn grant_lifetime(cx: &Context) -> Duration {
     Duration::from_millis(500) + cx.round_trips(2)
 }
@@ -25,8 +24,7 @@ pub(super) fn can_spare_a_replica(cx: &Context) -> bool {
     (spare > 0 || has_no_spare_by_design && unfit.is_empty()) && cx.cluster.is_majority_reachable(cx.now.at)
 }
 
-/// Tracks when the leader last permitted a replica to stop and rewrite its files, so that no two permissions are valid
-/// at the same time.
+/// Tracks the leader's last grant, so that no two grants are valid at the same time.
 #[derive(Debug, Default)]
 pub(super) struct Permissions {
     /// The term in which this replica leads, and since when.
@@ -36,9 +34,7 @@ pub(super) struct Permissions {
 }
 
 impl Permissions {
-    /// Records when this replica begins or ceases to lead. The leader permits one replica at a time to stop and rewrite
-    /// its data files without removed chat content, so a new leader must wait for the permissions of the previous one
-    /// to expire.
+    /// Records when this replica begins or ceases to lead. A new leader must wait for its predecessor's grants to expire.
     pub fn track_leadership(&mut self, cx: &Context) {
         let term = cx.node.status().term;
         if !cx.is_leader() {
@@ -48,9 +44,7 @@ impl Permissions {
         }
     }
 
-    /// Records that a replica is permitted to stop serving and rewrite its data files without removed chat content, and
-    /// returns `true`. Returns `false` instead if this replica does not lead, or a replica may still act on such a
-    /// permission from this leader or an earlier one.
+    /// Records a grant and returns `true`, if this replica leads and no grant of this leader or an earlier one can still be valid.
     pub fn try_grant(&mut self, cx: &Context) -> bool {
         self.track_leadership(cx);
         let has_settled = |since: Instant| since + grant_settles_after(cx) <= cx.now.at;

@@ -11,47 +11,41 @@ use crate::wire::forget::{ForgetPhase, ForgetReport};
 /// them.
 const TURN_MAX: Duration = Duration::from_secs(5 * 60);
 
-/// Each other replica's last report on its progress with rewriting its files without removed content, and when it
-/// arrived. A report is kept after a disconnect, because a replica has no connections while it rewrites its files.
+/// The last report on each other replica, and when it arrived. A report outlives its link, because a replica has no links during its turn.
 #[derive(Debug, Default)]
 pub(super) struct Reports(BTreeMap<ReplicaId, (ForgetReport, Instant)>);
 
 impl Reports {
-    /// Discards what the replica `id` has reported on rewriting its files without removed chat content, because it has
-    /// reconnected and its disk may be blank now. It reports again if it knows of a `forget` log entry, which orders
-    /// such a rewrite.
+    /// Discards the report of a replica that has linked anew. It may have a blank disk, and it reports again if it knows of a `forget`
+    /// entry.
     pub fn on_link_up(&mut self, id: ReplicaId) {
         self.0.remove(&id);
     }
 
-    /// Records a replica's own report on its progress with rewriting its files without removed content.
+    /// Records a replica's report on itself.
     pub fn record(&mut self, report: ForgetReport, now: Instant) {
         self.0.insert(report.id, (report, now));
     }
 
-    /// Records a progress report that a peer has passed on about a replica to which this one is not connected. It is
-    /// ignored unless it names a newer `forget` entry as carried out than was known.
+    /// Records what a peer knows about a replica that this one has no link to, unless this one knows as much.
     pub fn record_second_hand(&mut self, report: ForgetReport, now: Instant) {
         if self.done(report.id) < report.done {
             self.record(report, now);
         }
     }
 
-    /// Returns the other replicas' reports on rewriting their files without removed chat content, to send to a peer
-    /// that has just connected. What each was doing at the time may be outdated, so its phase is reset to `Serving`.
+    /// Returns the reports for a peer that has just linked. They omit the phases, which may be outdated.
     pub fn to_pass_on(&self) -> impl Iterator<Item = ForgetReport> {
         self.0.values().map(|(report, _)| ForgetReport { phase: ForgetPhase::Serving, ..*report })
     }
 
-    /// Returns the index of the newest `forget` entry for which the replica `id` is known to have rewritten its files,
-    /// or 0 if there is none.
+    /// Returns the index of the newest `forget` entry that a replica is known to have carried out, or 0.
     pub fn done(&self, id: ReplicaId) -> Index {
         self.0.get(&id).map_or(Index(0), |(report, _)| report.done)
     }
 
-    /// Returns whether the replica `id` has yet to rewrite its files without removed chat content, as ordered by the
-    /// `forget` log entry at the index `requested`, and is able to. This is assumed if there is no report on that
-    /// replica.
+    /// Returns whether a replica has yet to carry out the entry at `requested`, and is able to. That is assumed if there is no report on
+    /// it.
     pub fn waits(&self, id: ReplicaId, requested: Index) -> bool {
         self.0.get(&id).is_none_or(|(report, _)| report.done < requested && report.phase != ForgetPhase::Blocked)
     }

@@ -9,16 +9,14 @@ use crate::machine::formats::FORGET;
 use crate::replica::settings::ForgetSettings;
 use crate::replica::tasks::{LeaderTask, TaskContext, TaskReply};
 
-/// The index of the last log entry whose timestamp may count as the time when the cluster was created. The entry that
-/// creates the cluster has no timestamp, and the first leader's entry follows it.
+/// The last entry whose time counts as that of the founding. The founding record has no time, and the first leader's entry follows it.
 pub const FOUNDING_ENTRIES: Index = Index(2);
 /// A time that is further in the future than this, in milliseconds, came from a wrong clock.
 const FUTURE_MS_MAX: u64 = 60 * 60 * 1_000;
 /// The pause after an entry was proposed. If it was lost, it is then proposed again.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
 
-/// The leader's task that appends a `forget` entry, which makes all replicas rewrite their files without removed
-/// content, whenever the last one is `log.forget_days` old.
+/// Appends a `forget` entry whenever the last one is old enough.
 #[derive(Debug)]
 pub struct ForgetSchedule {
     interval: Option<Duration>,
@@ -31,22 +29,19 @@ pub struct ForgetSchedule {
 }
 
 impl ForgetSchedule {
-    /// Creates, for a replica that has just started, the schedule on which the leader appends a `forget` log entry
-    /// every `log.forget_days` days. Such an entry makes all replicas rewrite their files without removed chat content.
+    /// Creates the schedule for a replica that has just started.
     pub fn new(settings: &ForgetSettings) -> Self {
         let since = settings.requested.map(|record| record.time.0).or(settings.founded_at);
         Self { interval: settings.interval, since, leading: None, paused_until: None, has_warned: false }
     }
 
-    /// Learns when the cluster was created from the first entries of the log, as they are applied. The wait for the
-    /// first automatic `forget` entry, which makes all replicas rewrite their files without removed chat content,
-    /// counts from that time.
+    /// Learns the time of the founding from the first entries of the log. The wait for the first `forget` entry counts from then.
     pub fn on_first_entries(&mut self, entries: &[Entry]) {
         self.since = self.since.or(founding_time(entries));
     }
 
-    /// Returns whether an automatic `forget` entry is due at the time `now`, in Unix milliseconds. When in doubt it is,
-    /// because removed content must not stay on disk for longer than was configured.
+    /// Returns whether an entry is due at the time `now`, in Unix milliseconds. When in doubt it is, because removed content must not stay
+    /// on disk for longer than was configured.
     pub(super) fn is_due(&self, now: u64) -> bool {
         let Some(interval) = self.interval else { return false };
         self.since.is_none_or(|since| {

@@ -32,8 +32,7 @@ pub(crate) struct CampaignDelay {
 }
 
 impl CampaignDelay {
-    /// Notes a batch that is about to be written to disk, so that the time when a term or vote in it becomes durable
-    /// can be recorded.
+    /// Records a batch that is handed to the disk, in case it holds a vote.
     pub fn on_persist(&mut self, batch: &Batch) {
         if batch.hard_state.is_some() {
             self.unstored_vote = Some(batch.ticket);
@@ -48,8 +47,8 @@ impl CampaignDelay {
         }
     }
 
-    /// Delays this replica's own candidacy for leader, because it has granted another replica a pre-vote for `term`.
-    /// Only the first grant for a term counts, or a candidate that cannot win would hold this replica back for ever.
+    /// Delays this replica's own campaign, because it has granted a pre-vote for `term`. Only the first grant for a term counts, or a
+    /// candidate that cannot win would hold it back for ever.
     pub fn record_prevote(&mut self, cx: &mut Context, term: Term) {
         if self.prevoted_term != term {
             self.prevoted_term = term;
@@ -58,7 +57,7 @@ impl CampaignDelay {
         }
     }
 
-    /// Makes this replica stand for election, or delays that if slow disks require a wait.
+    /// Starts a campaign, or delays it if slow disks require that.
     pub fn campaign(&mut self, cx: &mut Context, times: &WriteTimes) {
         self.is_delayed = !times.are_quick() && self.must_wait(cx, times);
         if !self.is_delayed {
@@ -66,8 +65,7 @@ impl CampaignDelay {
         }
     }
 
-    /// Returns whether this replica's candidacy was delayed because of slow disks, and clears that flag. If it was, the
-    /// caller tries again.
+    /// Returns whether a campaign was delayed, and forgets it. The caller tries again.
     pub fn take_delayed(&mut self) -> bool {
         std::mem::take(&mut self.is_delayed)
     }

@@ -52,9 +52,7 @@ impl LeadershipHistory {
         self.changes.iter()
     }
 
-    /// Returns whether this leader should try now to hand leadership over because the setting `avoid_as_leader` lists
-    /// it among the replicas that should not lead. That is so unless it has just tried. If it returns `true`, it
-    /// records the attempt.
+    /// Returns whether this leader, which is in `avoid_as_leader`, should try to hand over now. If so, records the attempt.
     pub fn try_begin_hand_over(&mut self, now: Instant) -> bool {
         let is_due = self.avoided_at.is_none_or(|at| now >= at + HAND_OVER_TIME);
         if is_due {
@@ -76,9 +74,8 @@ impl LeadershipHistory {
         self.evidence.own_reason.filter(|(_, at)| now < *at + HAND_OVER_TIME).map(|(why, _)| why)
     }
 
-    /// Notes what a consensus message from the replica `from` shows about the cause of a coming change of leader, so
-    /// that operators can be told the likely reason. `is_linked` says whether the sender is still connected, because a
-    /// leader's last heartbeats can arrive after its connection has ended.
+    /// Records what a consensus message shows about why the leader may change. A leader's last heartbeats can arrive after its link has
+    /// ended.
     pub fn on_frame(&mut self, from: ReplicaId, frame: &Frame, is_linked: impl FnOnce() -> bool) {
         match frame {
             Frame::Heartbeat { .. } if Some(from) == self.leader() && (!self.evidence.is_gone || is_linked()) => {
@@ -96,8 +93,7 @@ impl LeadershipHistory {
         self.evidence.is_missed = true;
     }
 
-    /// Records that the connection to the replica `id` has ended. If that replica was the leader until a moment ago,
-    /// this may correct the reason that the history for operators gives for the last change of leader.
+    /// Records that the link to `id` has ended. If that was the previous leader, it may correct the reason for the last change.
     pub fn link_down(&mut self, id: ReplicaId, now: Instant) {
         self.evidence.is_gone |= Some(id) == self.leader();
         if let Some((_, _, why)) = self.if_gone.take_if(|(before, until, _)| *before == id && now < *until)

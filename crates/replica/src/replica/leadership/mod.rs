@@ -50,7 +50,7 @@ pub(crate) enum LeaderMove {
 }
 
 impl Leadership {
-    /// Handles a change of the consensus node's role, term or leader.
+    /// Handles a change of the node's role, term or leader.
     pub fn on_status(&mut self, cx: &Context, status: NodeStatus) {
         // With views, each replica that comes or goes begins a term.
         let is_same_leader = cx.node.mode() == Mode::PrimaryBackup && status.leader == self.history.leader();
@@ -60,7 +60,7 @@ impl Leadership {
         self.placement.on_status(status, cx.now.at);
     }
 
-    /// Makes this replica stand for election, unless slow disks require a wait.
+    /// Starts a campaign, unless slow disks require a wait.
     pub fn campaign(&mut self, cx: &mut Context, times: &WriteTimes) {
         self.history.record_leader_missed();
         self.campaign_delay.campaign(cx, times);
@@ -97,8 +97,7 @@ impl Leadership {
         cx.step(successor.map_or(Input::HandOver, Input::HandOverTo));
     }
 
-    /// Hands leadership over if the setting `avoid_as_leader`, which lists the replicas that should not lead, names
-    /// this leader. It does so as soon as a replica that is not listed can lead.
+    /// Hands leadership over if this leader is listed in `avoid_as_leader`, as soon as a replica that is not listed can lead.
     pub fn hand_over_if_avoided(&mut self, cx: &mut Context) {
         if cx.settings.avoided.contains(&cx.id())
             && cx.is_leader()
@@ -137,8 +136,7 @@ impl Leadership {
         }
     }
 
-    /// If this replica leads and its link to a voter is broken, hands leadership over to another replica. If it leads
-    /// in place of a replica whose links were broken, hands leadership back once they are repaired.
+    /// On the leader, hands over if a link to a voter is broken, or hands back if the original leader's links are repaired.
     pub fn route_around_broken_links(&mut self, cx: &mut Context) {
         if !cx.is_active_leader() || cx.node.mode() != Mode::Quorum {
             return;

@@ -22,8 +22,7 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// Records that the leader is about to hand leadership over to this replica as a temporary substitute. This replica
-    /// is to lead until the broken connections of `original`, the replica that led before, work again.
+    /// Records that the leader is about to hand over to this replica, which is to lead until the links of `original` work again.
     pub fn on_request(&mut self, original: ReplicaId, now: Instant) {
         self.request = Some((original, now));
     }
@@ -40,9 +39,7 @@ impl Placement {
         self.original = None;
     }
 
-    /// Limits how often a leader tries to hand leadership over because of broken connections between replicas, or back
-    /// after their repair. Returns whether the pause since the last attempt has passed, and if so, records a new
-    /// attempt.
+    /// Returns whether a hand-over may be attempted now, and if so, records the attempt.
     pub fn begin_attempt(&mut self, now: Instant) -> bool {
         let is_due = self.attempted_at.is_none_or(|at| now >= at + ATTEMPT_PAUSE);
         if is_due {

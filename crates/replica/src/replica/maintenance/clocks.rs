@@ -29,8 +29,7 @@ pub const AGREE_MS: u64 = 60_000;
 /// A replica that has not sent its clock for this long agrees with no other.
 const SAMPLE_AGE_MAX: Duration = Duration::from_secs(10);
 
-/// The current time according to the wall clocks of more than half of the voting replicas, which agree on it. Expired
-/// messages are deleted by this time, so that one wrong clock cannot delete them early.
+/// The time on which the clocks of a majority of the voters agree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClockMajority {
     /// The earliest of the agreeing clocks, in Unix milliseconds.
@@ -90,8 +89,7 @@ impl Clocks {
         due
     }
 
-    /// Returns the time for timestamps, in Unix milliseconds. That is `own`, this replica's clock, unless it is far
-    /// from the median of the replicas' clocks, which is then returned instead.
+    /// Returns the time for timestamps, in Unix milliseconds: `own`, this replica's clock, or the median if `own` is far from it.
     pub fn agreed(&self, own: u64, now: Instant) -> u64 {
         let off = self.offset_from_median(own, now);
         if off.unsigned_abs() <= SKEW_MS_MAX { own } else { own.saturating_add_signed(off.saturating_neg()) }
@@ -115,9 +113,7 @@ impl Clocks {
         Some(ClockMajority { time, alone: voters.len() == 1 })
     }
 
-    /// Detects when this replica's wall clock, which shows `own`, begins or ceases to be far from the median of the
-    /// replicas' clocks. Returns its offset in milliseconds when it has just become too far off, 0 when it has just
-    /// become right again, and `None` if neither has happened.
+    /// Returns this clock's error in milliseconds when it has just become wrong, 0 when it has just become right, and otherwise `None`.
     pub fn take_skew_change(&mut self, own: u64, now: Instant) -> Option<i64> {
         let off = self.offset_from_median(own, now);
         let is_off = off.unsigned_abs() > SKEW_MS_MAX;

@@ -19,8 +19,7 @@ use crate::machine::formats::EXACT_RETENTION_FORMAT;
 use crate::replica::settings::ExpiryPace;
 use crate::replica::tasks::{LeaderTask, TaskContext, TaskReply};
 
-/// Decides when the leader proposes the log entries that delete chat messages whose retention period is over. It does
-/// so only once the wall clocks of a majority of the voters have agreed for long enough.
+/// Schedules the leader's commands that delete expired messages, once a majority's clocks have agreed for long enough.
 #[derive(Debug)]
 pub struct Expiry {
     pace: ExpiryPace,
@@ -33,7 +32,7 @@ pub struct Expiry {
 }
 
 impl Expiry {
-    /// Creates the scheduler that deletes expired messages with the delays in `pace`. It has not seen any clock yet.
+    /// Creates a scheduler that has not seen any clock yet.
     pub fn new(pace: ExpiryPace) -> Self {
         Self { pace, steady: None, next: None, in_progress: false, missing_voters: Vec::new() }
     }

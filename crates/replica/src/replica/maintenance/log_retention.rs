@@ -61,14 +61,14 @@ pub struct CompactionRange {
     pub at_least: u64,
 }
 
-/// The next step in compacting the log, which removes its oldest entries.
+/// What a compaction needs next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compaction {
     /// Sync the state to disk, so that it no longer depends on the entries that are to be removed.
     Sync,
     /// Prepare the removal of these entries.
     Prepare(CompactionRange),
-    /// Remove the log's entries up to this checkpoint.
+    /// Compact the log up to here.
     Cut(Checkpoint),
 }
 
@@ -103,8 +103,7 @@ pub struct LogRetention {
 }
 
 impl LogRetention {
-    /// Creates the log compaction policy for a replica that has just started. `keep` says how much of the log must
-    /// remain.
+    /// Creates the policy for a replica that has just started.
     pub fn new(keep: LogRetentionLimits) -> Self {
         Self { keep, ..Self::default() }
     }
@@ -116,8 +115,7 @@ impl LogRetention {
         self.has_synced = true;
     }
 
-    /// Records that another thread has finished the work that must precede log compaction, such as archiving, for the
-    /// entries up to `checkpoint`, so that they may now be removed. `None` means that no entries may be removed yet.
+    /// Records that a removal has been prepared up to `checkpoint`. `None` means that no entries may be removed yet.
     pub fn on_prepared(&mut self, checkpoint: Option<Checkpoint>) {
         self.preparing = false;
         self.prepared = checkpoint;

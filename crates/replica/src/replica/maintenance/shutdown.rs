@@ -49,8 +49,7 @@ impl Default for Shutdown {
 }
 
 impl Shutdown {
-    /// If this replica is shutting down, returns the reason code for the `bye` line, the last line that a client gets,
-    /// with which a new client is disconnected at once. Returns `None` while the replica serves.
+    /// Returns the code with which a new session is ended at once, or `None` while the replica serves.
     pub fn bye_code_if_stopping(&self) -> Option<ByeCode> {
         (!matches!(self.phase, Phase::Serving)).then_some(self.bye_code)
     }
@@ -60,8 +59,7 @@ impl Shutdown {
         matches!(self.reason, StopReason::Install(_))
     }
 
-    /// Begins this replica's orderly shutdown. `bye_code` is the reason that clients are given when they are
-    /// disconnected. Returns `false` if the shutdown had begun already; otherwise the caller must hand leadership over.
+    /// Begins the shutdown. Returns `false` if it had begun already; otherwise the caller hands leadership over.
     pub fn begin(&mut self, cx: &mut Context, bye_code: ByeCode) -> bool {
         self.bye_code = bye_code;
         // A replica that must stop does not restart.
@@ -74,8 +72,7 @@ impl Shutdown {
         was_serving
     }
 
-    /// Begins a shutdown so that this replica can rewrite its files without removed content. The caller hands
-    /// leadership over.
+    /// Begins to stop for this replica's turn to forget. The caller hands leadership over.
     pub fn begin_turn_to_forget(&mut self, cx: &mut Context) {
         debug_assert!(!cx.is_stopping, "no turn begins during a shutdown");
         self.begin(cx, ByeCode::Draining);
@@ -91,8 +88,7 @@ impl Shutdown {
         }
     }
 
-    /// Advances this replica's shutdown to its next phase when the present one is complete or has timed out. The
-    /// replica first hands leadership over, then closes its client connections, and finally stops.
+    /// Moves on to the next phase when the present one is complete or has timed out.
     pub fn tick(&mut self, cx: &mut Context, registry: &mut Registry) {
         let now = cx.now.at;
         match &mut self.phase {

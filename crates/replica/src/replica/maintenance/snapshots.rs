@@ -53,14 +53,13 @@ impl Snapshots {
         }
     }
 
-    /// Queues a snapshot chunk that has arrived from the replica `from` to be written to disk.
+    /// Stores a chunk that has arrived.
     pub fn on_chunk(&mut self, cx: &mut Context, from: ReplicaId, chunk: Chunk) {
         self.download.on_chunk(from, chunk.copy, cx.now.at);
         self.send_job(cx, TransferJob::Write(from, chunk));
     }
 
-    /// Passes a downloaded snapshot to the consensus node. If the node no longer needs it, it is deleted, because it
-    /// takes as much disk space as the state.
+    /// Passes a downloaded snapshot to the node, or deletes it if it is not needed any more, because it takes the space of a second state.
     pub fn on_fetched(&mut self, cx: &mut Context, snapshot: Snapshot) {
         self.download = SnapshotDownload::default();
         if cx.node.wants(&snapshot) {

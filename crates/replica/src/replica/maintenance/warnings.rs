@@ -70,8 +70,7 @@ impl Warnings {
         }
     }
 
-    /// Returns a warning for the diagnostic log, once, if a new cluster cannot be created because its first start has
-    /// been waiting for the same replicas for a while. `awaited` lists those replicas, each with the reason, and is
+    /// Returns a warning, once, if the first start of the cluster has been waiting for the same `awaited` replicas for a while. The list is
     /// empty as soon as the cluster exists.
     pub fn check_founding(
         &mut self,
@@ -94,10 +93,9 @@ impl Warnings {
         Some((Level::Warn, text))
     }
 
-    /// Returns a warning for the diagnostic log if the failure of one more replica would stop the cluster, or an
-    /// informational line when that danger is over. On the leader, `margin` holds how many more replicas may fail, and
-    /// the replicas that are down or otherwise unfit; elsewhere it is `None`. The warning comes only after `delay`,
-    /// because the first answers to a new leader's heartbeats take a moment.
+    /// Returns a warning if the next failure would stop the cluster, or an informational line when that is over. On the leader, `margin`
+    /// holds the number of replicas that may fail and the replicas that are not fit to take over; elsewhere it is `None`. The warning comes
+    /// only after `delay`, because the first answers to a new leader's heartbeats take a moment.
     pub fn check_margin(
         &mut self,
         margin: Option<(usize, Vec<ReplicaId>)>,
@@ -123,9 +121,8 @@ impl Warnings {
         (was_warned && may_fail > 0).then_some((Level::Info, text))
     }
 
-    /// Returns a diagnostic line on the progress of the replica `id`, which is far behind, or `None` if none is due.
-    /// That replica holds the log up to `at`, if that is known, of `last` entries. One that makes no progress is not
-    /// reported.
+    /// Returns a progress line for a replica that is far behind: it holds the log up to `at`, if that is known, of `last` entries. One that
+    /// makes no progress is not reported.
     pub fn check_progress(&mut self, id: ReplicaId, at: Option<Index>, last: Index, now: Instant) -> Option<Warning> {
         let Some(Index(at)) = at.filter(|at| last.0.saturating_sub(at.0) > BEHIND_ENTRIES_MIN) else {
             self.behind.remove(&id);

@@ -23,8 +23,7 @@ pub struct LagTracker {
 }
 
 impl LagTracker {
-    /// Records `front`, the highest log index that any replica has applied by now. A replica that has not applied the
-    /// log that far within `lag_max` counts as lagging.
+    /// Records `front`, the highest log index that any replica has applied. The others have to reach it within `lag_max`.
     pub fn record(&mut self, front: Index, lag_max: Duration, now: Instant) {
         match self.recent.back().map(|(at, _)| now.duration_since(*at)) {
             Some(gap) if gap < SAMPLE_INTERVAL => return,
@@ -40,7 +39,7 @@ impl LagTracker {
         self.required = self.required.min(front);
     }
 
-    /// Returns whether a replica that has applied the log up to `applied` lags by more than the allowed time.
+    /// Whether a replica that has applied this much is behind.
     pub fn is_behind(&self, applied: Index) -> bool {
         applied < self.required
     }

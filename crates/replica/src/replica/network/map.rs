@@ -12,8 +12,7 @@ use crate::wire::LinkReport;
 pub struct LinkMap {
     /// The round-trip time of each working link of this replica. Peers with an earlier release are missing.
     pub round_trips: BTreeMap<ReplicaId, Duration>,
-    /// Each replica's current report on which peers it can reach, including this replica's own. A replica with a
-    /// current report is alive.
+    /// The current reports of this replica and of the others. A replica with a current report is alive.
     pub reports: BTreeMap<ReplicaId, LinkReport>,
 }
 

@@ -12,8 +12,7 @@ use plainsong_consensus::{Format, ReplicaId, Run};
 use super::map::LinkMap;
 use crate::wire::{LinkReport, PeerLine, PeerLink};
 
-/// The first version of the log format whose builds understand the pings between replicas, and the reports on which
-/// peers each can reach. A build that reads only earlier formats would close the connection on receiving either.
+/// The first log format whose builds know pings and link reports. An earlier build would close the link on receiving one.
 pub const PINGS: Format = Format(9);
 /// The time between two pings.
 pub const PING_INTERVAL: Duration = Duration::from_millis(250);
@@ -30,8 +29,7 @@ const SAMPLES: usize = 8;
 /// Longer round trips count as this one, which bounds all waits that are derived from them.
 const ROUND_TRIP_MAX: Duration = Duration::from_secs(2);
 
-/// Pings the peers and exchanges reports with them, to track the state of the links between all replicas. Its durations
-/// count only the time in which this process ran, so a pause of the process makes no link seem broken.
+/// The state of all links. All durations in it count only the time in which this process ran, so a pause breaks no link.
 #[derive(Debug)]
 pub struct LinkMonitor {
     me: ReplicaId,
@@ -93,15 +91,13 @@ impl LinkMonitor {
         }
     }
 
-    /// Records which process (`run`) of the replica `id` is at the other end of the data connection, which carries log
-    /// entries and votes. `None` means that there is no such connection, or that the peer's build is too old for pings.
+    /// Sets the peer's run at the other end of the data link, or `None` if there is no link or the peer does not know pings.
     pub fn set_data_link(&mut self, id: ReplicaId, run: Option<Run>, now: Instant) {
         self.peers.entry(id).or_default().data = run;
         self.ping(id, now);
     }
 
-    /// Records which process (`run`) of the replica `id` is at the other end of the separate connection that carries
-    /// heartbeats and pings. `None` means that there is no such connection over which to ping it.
+    /// Sets the peer's run at the other end of the heartbeat link, or `None` if there is no link over which to ping it.
     pub fn set_heartbeat_link(&mut self, id: ReplicaId, run: Option<Run>, now: Instant) {
         self.peers.entry(id).or_default().heartbeat = run;
         self.ping(id, now);
@@ -120,8 +116,7 @@ impl LinkMonitor {
         self.peers.get(&id).map(MonitoredPeer::round_trip).unwrap_or_default()
     }
 
-    /// Returns when the other replicas are next due to be pinged, which [`LinkMonitor::tick`] does. Returns `None` if
-    /// there has never been a peer to ping.
+    /// Returns when [`LinkMonitor::tick`] is next due, or `None` if there has never been a peer to ping.
     pub fn next_tick(&self) -> Option<Instant> {
         Some(self.pinged_at.or(self.epoch)? + PING_INTERVAL)
     }
@@ -222,8 +217,7 @@ impl LinkMonitor {
         }
     }
 
-    /// Takes the queued pings, pongs and reports on which replicas can reach each other, grouped by receiving replica.
-    /// The caller sends them over the connections that carry heartbeats.
+    /// Takes the lines that are to be sent over the heartbeat connections.
     pub fn take_lines(&mut self) -> Vec<(ReplicaId, Vec<PeerLine>)> {
         std::mem::take(&mut self.outbox)
     }

@@ -43,9 +43,7 @@ pub fn actor(effect: &Effect) -> Option<AccountId> {
 }
 
 impl Activity {
-    /// Creates an empty tracker of when accounts have read or written something, which shows who is away and should be
-    /// notified. `last` is how long it must remember an account's latest activity ([`Activity::last`]), and
-    /// `last_before` how long the activity before a given message ([`Activity::last_before`]).
+    /// Creates an empty tracker. The arguments say how far back [`Activity::last`] and [`Activity::last_before`] must see.
     pub fn new(last: Duration, last_before: Duration) -> Self {
         Self { last_kept: last.max(last_before), earlier_kept: last_before, periods: HashMap::default(), trimmed: None }
     }
@@ -57,8 +55,7 @@ impl Activity {
         }
     }
 
-    /// Records that `account` read or wrote something at the time `at`, in the log entry with the id `entry`. An
-    /// earlier time does not replace a later one.
+    /// Records that `account` was active in `entry`, at the time `at`. An earlier time does not replace a later one.
     pub fn add(&mut self, account: AccountId, entry: MessageId, at: Instant) {
         let new = || ActivePeriod { first: entry, ends: at + ACTIVE_PERIOD, last: at };
         let (period, earlier) = self.periods.entry(account).or_insert_with(|| (new(), VecDeque::new()));

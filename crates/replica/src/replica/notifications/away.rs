@@ -1,4 +1,5 @@
-//! The output that runs the away command for an inactive account with unread messages. Pure: the time is an argument.
+//! The output that runs the *away command*, the operator's program that notifies an inactive account of unread messages. Pure: the time is
+//! an argument.
 //!
 //! ```text
 //!  bob reads and writes nothing for `away.after_minutes`    the leader runs the command, and appends `called|7:812`
@@ -33,7 +34,7 @@ const OUTAGE_MAX: Duration = Duration::from_secs(600);
 const REPROPOSE_AFTER: Duration = Duration::from_secs(5);
 /// The time within which a `back` entry is usually applied.
 const BACK_WITHIN: Duration = Duration::from_millis(500);
-/// The maximum number of away commands (the configured program that notifies an absent user of unread messages) that run at once.
+/// The maximum number of away commands that run at once.
 pub const RUNNING_COMMANDS_MAX: usize = 4;
 /// The pause before an away command that failed is run again.
 const RETRY_PAUSE: Duration = Duration::from_secs(60);
@@ -43,8 +44,7 @@ const TRIES_MAX: u32 = 3;
 /// How often outdated checks are removed from the schedule.
 const TRIM_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Decides when to run the configured program that notifies an absent user of unread messages. It runs once for an
-/// account, and not again until that account has been active.
+/// Decides when the away command runs. It runs once for an account, until that account is active again.
 #[derive(Debug)]
 pub(super) struct AwayOutput {
     /// Whether this replica leads, and may run the program that notifies absent users of unread messages.
@@ -73,7 +73,7 @@ struct NotifiedAccount {
     proposed_at: Option<Instant>,
 }
 
-/// How one execution of the away command (the configured program that notifies an absent user of unread messages) ended.
+/// How one execution of the away command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AwayCommandResult {
     /// The command succeeded.
@@ -85,9 +85,8 @@ pub enum AwayCommandResult {
 }
 
 impl AwayOutput {
-    /// Creates the notifier that runs the away command (the configured program that notifies an absent user) when a
-    /// message has been unread for `after`. It schedules the database queries that a replica needs after its start: for
-    /// the accounts that were already notified, and then for recent messages.
+    /// Creates the output that runs the command when a message has been unread for `after`. Schedules the startup scan, which reads the
+    /// accounts that were already notified, and then recent messages.
     pub fn new(after: Duration, schedule: &mut Schedule, now: Instant) -> Self {
         schedule.add(Check::NotifiedAccounts, now);
         Self {
@@ -100,14 +99,12 @@ impl AwayOutput {
         }
     }
 
-    /// Schedules a database query for the unread messages of `account`, because a message that it should be notified of
-    /// arrived at the time `at`. The answer decides whether the configured program that notifies absent users is run.
+    /// Schedules a query for the unread messages of `account`, because a message that it should be notified of arrived at the time `at`.
     pub fn alert_account(&self, schedule: &mut Schedule, account: AccountId, at: Instant) {
         schedule.add(Check::Unread(account), at + self.after);
     }
 
-    /// Updates the state of the away command (the configured program that notifies absent users) from an applied log
-    /// entry. The entry may show that accounts are active, have been notified, or have returned after a notification.
+    /// Records which accounts an applied entry shows to be active, to have been notified, or to have returned after a notification.
     pub fn on_applied(&mut self, schedule: &mut Schedule, effect: &Effect, now: Instant) {
         if let Some(record) = actor(effect).and_then(|account| self.notified.get_mut(&account)) {
             record.has_acted = true;
@@ -132,9 +129,7 @@ impl AwayOutput {
         }
     }
 
-    /// Drops the scheduled database queries for the away command (the configured program that notifies absent users)
-    /// whose messages are so old that an earlier leader has handled them. If this replica leads, it keeps all queries
-    /// for the unread messages of a single account.
+    /// Drops the checks for messages so old that an earlier leader has handled them. A leader keeps all checks of single accounts.
     pub fn trim(&mut self, schedule: &mut Schedule, is_leader: bool, now: Instant) {
         if self.trimmed_at.is_some_and(|at| now.duration_since(at) < TRIM_INTERVAL) {
             return;
@@ -150,9 +145,7 @@ impl AwayOutput {
         }
     }
 
-    /// Takes the next due database query for the away command (the configured program that notifies absent users of
-    /// unread messages) from the schedule. Only one such query is unanswered at a time, and the program is not run
-    /// before the recent messages have been read after the replica's start.
+    /// Takes the next due check. Only one is open at a time, and the command does not run before the startup scan is complete.
     pub fn next_check(
         &self,
         schedule: &mut Schedule,
@@ -202,9 +195,7 @@ impl AwayOutput {
         None
     }
 
-    /// Handles the answer to a database query that was scheduled for the away command (the configured program that
-    /// notifies absent users). Returns a summary of one account's unread messages if that program is to be run for them
-    /// now.
+    /// Handles the answer to a check. Returns the unread messages for which to run the command now, if any.
     pub fn on_answer(
         &mut self,
         schedule: &mut Schedule,
@@ -284,9 +275,7 @@ impl AwayOutput {
         Some(unread)
     }
 
-    /// Records that the configured program that notifies absent users has ended for `account`. Returns the `called` log
-    /// entry to propose, which records that the account was notified, unless the program has failed and will be run
-    /// again.
+    /// Records that the command for `account` has ended. Returns the `called` entry to propose, unless the command will be run again.
     pub fn on_command_ended(
         &mut self,
         schedule: &mut Schedule,
@@ -310,9 +299,7 @@ impl AwayOutput {
         None
     }
 
-    /// Returns the log entries to propose now that record which absent users were notified of unread messages. A
-    /// `called` entry says that accounts were notified, and is repeated here if the earlier one was lost. A `back`
-    /// entry says that notified accounts are active again, so that they can be notified anew.
+    /// Returns the entries to propose now: `called` for the accounts whose entry was lost, and `back` for those that are active again.
     pub fn take_entries(&mut self, now: Instant) -> Vec<Command> {
         if !self.is_enabled {
             return Vec::new();

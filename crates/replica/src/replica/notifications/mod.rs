@@ -34,14 +34,12 @@ use pushes::{PushEnd, Subscriber};
 use schedule::{AnsweredAt, Check, Lane};
 use scheduler::{Notification, Scheduler};
 
-/// The leader's task that notifies accounts of unread messages. It connects the scheduler of notifications with the
-/// state, the log and the threads that send them.
+/// The leader's task that connects the scheduler of notifications with the state, the log and the threads that send them.
 #[derive(Debug)]
 pub(crate) struct Notifier(Scheduler);
 
 impl Notifier {
-    /// Creates the task that notifies accounts of unread messages. The arguments are the delays before the command for absent users runs
-    /// and before Web Push is sent, if those are configured.
+    /// Creates the task. The arguments are the delays before the away command runs and before a push is sent, if those are configured.
     pub fn new(away: Option<Duration>, push: Option<Duration>, now: Instant) -> Self {
         Self(Scheduler::new(away, push, now))
     }

@@ -39,7 +39,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// The maximum number of subscriptions in one progress entry, and in one answer of the state.
 const BATCH: usize = 1_000;
 
-/// Decides which browser subscriptions get a Web Push notification of unread messages, and when.
+/// Decides which subscriptions get a push, and when.
 #[derive(Debug, Default)]
 pub(super) struct PushOutput {
     /// The configured delay for notifications (`push.after_seconds`).
@@ -65,8 +65,7 @@ impl PushOutput {
         Self { after, ..Self::default() }
     }
 
-    /// Turns the sending of Web Push notifications on or off. A change discards what is known and scheduled for each
-    /// browser's subscription, and schedules a new read of all subscriptions from the database.
+    /// Turns the sending of Web Push notifications on or off. After a change, it starts again from the list of all subscriptions.
     pub fn enable(&mut self, schedule: &mut Schedule, is_enabled: bool, now: Instant) {
         if self.is_enabled == is_enabled {
             return;
@@ -79,8 +78,7 @@ impl PushOutput {
         schedule.add(Check::Subscriptions(SubscriptionId(0)), now);
     }
 
-    /// Updates the sender of Web Push notifications from an applied log entry. It records changes of an account's
-    /// subscriptions, and deleted messages, whose text a device may still show in an earlier notification.
+    /// Records the subscriptions that an applied entry has changed, or the messages that it has deleted, which may be on a lock screen.
     pub fn on_applied(&mut self, effect: &Effect) {
         match effect {
             Effect::Subscribed { account, all, .. } if self.is_enabled => {
@@ -97,17 +95,14 @@ impl PushOutput {
         }
     }
 
-    /// Schedules a database query for each Web Push subscription of `account`, because the account should be notified
-    /// of a new message in `chat` (a room, or the sender of a direct message). The query shows whether the message is
-    /// still unread, and so needs a notification.
+    /// Schedules a query for each Web Push subscription of `account`, because it should be notified of a new message in `chat`.
     pub fn alert_account(&self, schedule: &mut Schedule, account: AccountId, chat: AccountId, now: Instant) {
         if !self.browsers.is_empty() {
             self.schedule_browsers(schedule, account, chat, now + READ_WITHIN);
         }
     }
 
-    /// Schedules a database query that finds the members of `room` who should get a Web Push notification of a new
-    /// message there. `mentions_all` says whether the message mentions the whole room.
+    /// Schedules a query for the members that should be notified of a new message in `room`.
     pub fn alert_room(&self, schedule: &mut Schedule, room: AccountId, mentions_all: bool, now: Instant) {
         if !self.browsers.is_empty() {
             schedule.add(Check::Listeners(room, mentions_all), now + READ_WITHIN);
@@ -134,8 +129,8 @@ impl PushOutput {
         }
     }
 
-    /// Takes the next due database query for Web Push notifications from the schedule, with its purpose. If its answer
-    /// may lead to a notification, this reserves one of the limited number of concurrent requests to push services.
+    /// Takes the next due query from the schedule, and reserves one of the limited concurrent attempts for the notification that may
+    /// follow.
     pub fn next_check(&mut self, schedule: &mut Schedule, now: Instant) -> Option<(Check, Query)> {
         self.find_taken_back(schedule, now);
         if !self.is_enabled || schedule.open(Lane::Pushes).count() >= OPEN_CHECKS_MAX || self.slots.is_full() {
@@ -295,8 +290,7 @@ impl PushOutput {
         }
     }
 
-    /// Returns a record, to append to the log, of the message up to which Web Push subscriptions need no further
-    /// notification, so that the next leader does not repeat any. Returns `None` if no such entry is due.
+    /// Returns the progress to append to the log, so that the next leader repeats no push, or `None` if no entry is due.
     pub fn take_progress(&mut self, now: Instant) -> Option<Pushed> {
         if self.progress.is_empty() || self.progress_taken_at.is_some_and(|at| now < at + INTERVAL) {
             return None;

@@ -15,11 +15,11 @@ const PAUSED_WAIT_MAX: Duration = Duration::from_secs(15 * 60);
 /// Identifies a Web Push subscription by its account and its id.
 pub type Subscriber = (AccountId, SubscriptionId);
 
-/// A database query that is scheduled in order to find out whom to notify of unread messages. Only the chat's database
-/// knows what is still unread when the time comes, so a scheduled query never means that a notification must follow.
+/// A query that the notifier schedules against the chat's state. Only the state knows what is still unread, so a scheduled query never
+/// means that a notification must follow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Check {
-    /// Which accounts had the away command (the program that notifies absent users) already notified before this replica started?
+    /// Which accounts had the away command already notified before this replica started?
     NotifiedAccounts,
     /// Who should be notified of the messages before this index? `step` counts the pages that were read since this replica started.
     PastMessages { before: Index, step: u32 },
@@ -35,13 +35,13 @@ pub enum Check {
     Unpushed(Subscriber),
 }
 
-/// A group of scheduled notification queries that wait for the same resource. Each has its own queue, so that a Web Push service that hangs
-/// does not delay the command that notifies absent users, nor the reverse.
+/// A group of checks that wait for the same resource. Each has its own queue, so that a push service that hangs does not delay the away
+/// command, nor the reverse.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lane {
-    /// Queries that find the accounts for which the away command (the program that notifies absent users) may have to run.
+    /// Queries that find the accounts for which the away command may have to run.
     AwayLookups,
-    /// Queries for one account's unread messages, after which the away command (the program that notifies absent users) may run.
+    /// Queries for one account's unread messages, after which the away command may run.
     AwayCommands,
     /// All queries for Web Push notifications.
     Pushes,
@@ -56,14 +56,13 @@ impl Check {
         }
     }
 
-    /// If this query asks for the unread messages of one Web Push subscription, returns that subscription, which may
-    /// get a notification once the query is answered. Returns `None` for all other queries.
+    /// Returns the subscription that may get a Web Push notification once this query is answered.
     pub fn subscriber(self) -> Option<Subscriber> {
         if let Self::Unpushed(subscriber) = self { Some(subscriber) } else { None }
     }
 }
 
-/// The log position and the time at which a query about unread messages was answered.
+/// The moment at which one of the notifier's queries was answered.
 #[derive(Clone, Copy, Debug)]
 pub struct AnsweredAt {
     /// The index that the state had applied.
@@ -71,7 +70,7 @@ pub struct AnsweredAt {
     /// The id that a message in the last applied log entry has.
     pub newest: MessageId,
     pub now: Instant,
-    /// The wall-clock time, by the clock from which messages get their timestamps.
+    /// The time by the clock that stamps messages.
     pub wall: Millis,
 }
 
@@ -83,8 +82,7 @@ impl AnsweredAt {
     }
 }
 
-/// The database queries with which the leader finds out whom to notify of unread messages: those that are scheduled for
-/// a later time, and those that are sent but not answered yet.
+/// The notifier's queries about unread messages: those that are scheduled, and those that are sent but not answered yet.
 #[derive(Debug, Default)]
 pub struct Schedule {
     lanes: [DueQueue<Check>; 3],

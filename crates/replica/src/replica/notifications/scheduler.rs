@@ -10,11 +10,10 @@ use super::away::{AwayCommandResult, AwayOutput};
 use super::pushes::{OutgoingPush, PushEnd, PushOutput, Subscriber};
 use super::schedule::{AnsweredAt, Check, Lane, Schedule};
 
-/// The pause before a refused query about unread messages is repeated.
+/// The pause before a check that was refused is repeated.
 pub(super) const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// The scheduler of all notifications. It has two outputs, a command that is run for absent users and Web Push, each of which exists only
-/// if it is configured.
+/// The scheduler of all notifications. Each of its two outputs exists only if it is configured.
 #[derive(Debug)]
 pub struct Scheduler {
     pub(super) schedule: Schedule,
@@ -43,9 +42,7 @@ impl Scheduler {
         }
     }
 
-    /// Turns the two kinds of notification of unread messages on or off: the configured program that notifies absent
-    /// users (`away`), and Web Push (`push`). Each should be on only while this replica leads, and the log's format can
-    /// record which notifications were sent.
+    /// Turns the two outputs on or off. Each should be on only while this replica leads, and the log's format can record its progress.
     pub fn enable(&mut self, away: bool, push: bool, now: Instant) {
         if let Some(output) = &mut self.away {
             output.is_enabled = away;
@@ -55,8 +52,7 @@ impl Scheduler {
         }
     }
 
-    /// Updates the schedule of notifications of unread messages with the effect of an applied log entry, such as a new
-    /// message or an account's activity.
+    /// Updates the schedule with the effect of an applied entry.
     pub fn on_applied(&mut self, effect: &Effect, now: Instant) {
         self.activity.on_applied(effect, now);
         if let Some(away) = &mut self.away {
@@ -105,8 +101,7 @@ impl Scheduler {
         }
     }
 
-    /// Drops the records of account activity and the scheduled queries that are too old to matter. `is_leader` says
-    /// whether this replica leads.
+    /// Forgets what is too old to matter. `is_leader` says whether this replica leads.
     pub fn trim(&mut self, is_leader: bool, now: Instant) {
         self.activity.trim(now);
         if let Some(away) = &mut self.away {
@@ -114,9 +109,8 @@ impl Scheduler {
         }
     }
 
-    /// Returns the next due database query that finds out whom to notify of unread messages, with the `Check` that says
-    /// what it is for. Call this until it returns `None`. `id_at` converts a log index to the id of a message at that
-    /// index.
+    /// Returns the next due check of what is unread, with the query that performs it. Call it until it returns `None`. `id_at` gives the id
+    /// of a message at an index.
     pub fn next_check(&mut self, now: Instant, id_at: impl Fn(Index) -> MessageId) -> Option<(Check, Query)> {
         let Self { schedule, activity, away, push } = self;
         let for_away = away.as_ref().and_then(|away| away.next_check(schedule, activity, now, id_at));

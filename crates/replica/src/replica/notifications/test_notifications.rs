@@ -23,8 +23,7 @@ const HOST_OPEN_TESTS_MAX: usize = 8;
 /// The maximum number of waiting tests for one account.
 const ACCOUNT_OPEN_TESTS_MAX: usize = 2;
 
-/// Limits the Web Push test notifications that this replica's clients request, by tracking the recent ones and those in
-/// progress.
+/// The recent and the open test notifications of one replica.
 #[derive(Debug, Default)]
 pub struct TestNotifications {
     /// The tests of the last [`INTERVAL`], the oldest first.
@@ -34,8 +33,7 @@ pub struct TestNotifications {
 }
 
 impl TestNotifications {
-    /// Records that a Web Push test notification is being sent to the subscription `to`. Returns an error for the
-    /// client if too many were sent recently or are in progress.
+    /// Records that a test notification is being sent, or says why it must wait.
     pub fn begin(&mut self, to: &Subscription, requester: (SessionId, Slot), now: Instant) -> Result<(), RetryLater> {
         while self.recent.pop_front_if(|(at, ..)| *at + INTERVAL <= now).is_some() {}
         let subscriber = (to.account, to.id);
@@ -61,8 +59,7 @@ impl TestNotifications {
         Ok(())
     }
 
-    /// Records that a Web Push test notification has ended. Returns the session and the id of the request that waits
-    /// for the result, if any.
+    /// Records that a test notification has ended. Returns the request that waits for it.
     pub fn end(&mut self, subscriber: Subscriber) -> Option<(SessionId, Slot)> {
         self.open.remove(&subscriber).map(|(_, requester)| requester)
     }

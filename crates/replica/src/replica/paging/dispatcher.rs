@@ -1,4 +1,5 @@
-//! Turns due steps into pages, and follows each page until it has ended. This is where bundling and the limits on pages in flight are.
+//! Turns due steps into pages, and follows each page until it has ended. The pages in flight are limited: each takes a *slot*. The
+//! incidents for one account are *bundled* into one page.
 //!
 //! ```text
 //!  begin: a slot is taken  ->  a majority confirms the steps  ->  the command and the pushes run  ->  all have ended: it is logged
@@ -14,19 +15,17 @@ use super::plan::{Plan, is_in_future, step_records};
 use super::standby::Standby;
 use crate::wire::paging::PageRequest;
 
-/// The maximum number of `oncall.command` processes, which alert on-call accounts, that run at the same time.
+/// The maximum number of `oncall.command` processes that run at a time.
 pub const COMMANDS_MAX: usize = 8;
-/// The maximum number of on-call pages (alerts to one account about incidents) in progress. Half are reserved for the
-/// rooms for which the operator has enabled `oncall.command`, an external program that delivers pages, so that other
-/// rooms cannot delay those.
+/// The maximum number of pages in flight. Half are reserved for the rooms that use `oncall.command`, so that other rooms cannot delay
+/// those.
 pub const PAGES_MAX: usize = 128;
 /// The maximum number of pages in flight for one room.
 const ROOM_PAGES_MAX: usize = 16;
 /// The longest pause for bundling, in milliseconds, before a step that follows a failed page.
 const URGENT_PAUSE_MILLIS: u64 = 10_000;
 
-/// Tracks the on-call pages (alerts to one account) that are in progress, limits their number, and bundles incidents
-/// into them.
+/// Tracks the pages in flight, limits their number, and bundles incidents into them.
 #[derive(Debug, Default)]
 pub(super) struct Dispatcher {
     pages: BTreeMap<PageId, OpenPage>,
@@ -38,8 +37,7 @@ pub(super) struct Dispatcher {
     pub counts: PageCounts,
 }
 
-/// An on-call page (an alert to one account) in progress. It lasts until `oncall.command`, if the room uses it, and all
-/// Web Push requests for the page have ended.
+/// A page from the moment that it takes a slot until its command and its pushes have ended.
 #[derive(Debug)]
 pub(super) struct OpenPage {
     pub request: PageRequest,
@@ -52,7 +50,7 @@ pub(super) struct OpenPage {
     /// Whether the page counts towards the limit on concurrent runs of `oncall.command`. In a room that uses that
     /// command, it does from the page's beginning until the command has ended.
     pub awaits_command: bool,
-    /// The subscriptions whose Web Push requests for this page have not ended.
+    /// The subscriptions whose pushes have not ended.
     pub awaited_pushes: BTreeSet<SubscriptionId>,
     /// The steps that page only this account.
     steps: Vec<Step>,
@@ -92,23 +90,21 @@ impl Broadcast {
     }
 }
 
-/// The on-call pages that [`Dispatcher::begin_pages`] has begun for a room, and what the room's remaining pages wait
-/// for.
+/// What [`Dispatcher::begin_pages`] has begun, and what the room's other steps wait for.
 #[derive(Debug, Default)]
 pub(super) struct Dispatch {
     /// The new pages, which a majority must confirm.
     pub pages: Vec<(PageId, PageRequest)>,
-    /// The earliest time at which a postponed page may go out, or `None` if none was postponed. Pages to a recently
-    /// paged account are postponed, so that its incidents are bundled.
+    /// When bundling lets the next page go out, or `None` if none was postponed.
     pub paused_until: Option<Millis>,
     /// Whether a page must wait because the limit on concurrent pages, which the room shares with others, is reached.
     pub needs_slot: bool,
 }
 
-/// How an on-call page (an alert to one account) has ended.
+/// How a page has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PageEnd {
-    /// The page's run of `oncall.command`, if any, has ended, and every Web Push request was tried.
+    /// The page's command, if any, has ended, and every push was tried.
     Sent,
     /// The page was not needed any more.
     Obsolete,
@@ -126,9 +122,7 @@ impl Dispatcher {
         self.pages.get_mut(&id)
     }
 
-    /// For on-call paging, returns the escalation steps of the room's incidents for which an alert (a page) has already
-    /// begun. A step is one turn to alert somebody of an incident. Steps that have not begun can still be combined with
-    /// new ones into one alert.
+    /// Returns the room's steps whose pages have begun. Other steps can still be bundled with new ones.
     pub fn begun_steps(&mut self, room: AccountId) -> BTreeSet<Step> {
         if self.broadcasts.get(&room).is_some_and(|broadcast| broadcast.open == 0 && broadcast.ended.is_empty()) {
             self.broadcasts.remove(&room);
@@ -137,9 +131,7 @@ impl Dispatcher {
         self.pages_of(room).map(|page| &page.steps).chain(for_all).flatten().copied().collect()
     }
 
-    /// Returns how many more on-call pages (alerts to one account) may begin. Two groups of rooms have separate limits,
-    /// and `uses_command` selects one: the rooms whose pages are also delivered by the external program in the setting
-    /// `oncall.command`, or the others.
+    /// Returns how many more pages may begin, either in the rooms with the command or in the others.
     pub fn free_slots(&self, uses_command: bool) -> usize {
         let pages = || self.pages.values().filter(|page| page.uses_command() == uses_command);
         let free = PAGES_MAX / 2 - pages().count();
@@ -147,9 +139,8 @@ impl Dispatcher {
         if uses_command { free.min(COMMANDS_MAX - commands) } else { free }
     }
 
-    /// Begins an on-call page (an alert about the incidents of `room`) for each account that `plan` says must be
-    /// alerted, but at most `slots` pages. An account that is being alerted for this room, or was recently, must wait,
-    /// so that its incidents are combined into one later page.
+    /// Begins a page for each account in `plan`, but at most `slots`. An account that this room is paging, or has paged recently, must
+    /// wait, so that its incidents are bundled into one later page.
     pub fn begin_pages(
         &mut self,
         room: AccountId,
@@ -219,9 +210,7 @@ impl Dispatcher {
         dispatch
     }
 
-    /// Removes an on-call page (an alert to one account about incidents) that has ended. Returns it with the log
-    /// entries to propose, which record who was alerted so that the incidents can escalate further, or `None` if `id`
-    /// is unknown.
+    /// Frees the slot of a page. Returns the page, and the entries that log its steps.
     pub fn end_page(&mut self, id: PageId, end: PageEnd, now: Millis) -> Option<(OpenPage, Vec<LeaderEntry>)> {
         let mut page = self.pages.remove(&id)?;
         let PageRequest { room, account, .. } = page.request;
@@ -259,9 +248,7 @@ impl Dispatcher {
         Some((page, records.into_iter().map(|record| LeaderEntry { room, record }).collect()))
     }
 
-    /// For on-call paging, abandons the alerts to all members of a room (the escalation step `@all`) for which no
-    /// single member is being alerted at the moment. It does so in the room `only`, or else in all rooms. These steps
-    /// are not recorded in the log, so they will be taken again.
+    /// Forgets the steps for `@all` that have no page in flight, in one room or in all. They are not logged, so they are taken again.
     pub fn abandon_broadcasts(&mut self, only: Option<AccountId>) {
         self.broadcasts.retain(|room, broadcast| broadcast.open > 0 || only.is_some_and(|only| only != *room));
     }

@@ -12,7 +12,7 @@ use chat::{AccountId, LeaderEntry};
 /// of the cluster waits while they are applied.
 const ROWS_IN_FLIGHT_MAX: usize = 400;
 
-/// A queue of the log entries that record what on-call paging has done. Each stays in it until it is applied.
+/// The entries that the pager has decided on, and that are not applied yet.
 #[derive(Debug, Default)]
 pub(super) struct Journal {
     rooms: BTreeMap<AccountId, RoomEntries>,
@@ -32,22 +32,17 @@ struct RoomEntries {
 }
 
 impl Journal {
-    /// Returns whether log entries of on-call paging, such as the record of an alert, are queued or proposed for the
-    /// room and not applied yet. Until they are, the database still shows the escalation timers that they have dealt
-    /// with as due.
+    /// Returns whether the room has entries that are not applied yet. Until they are, the state shows their timers as due.
     pub fn is_writing(&self, room: AccountId) -> bool {
         self.rooms.contains_key(&room)
     }
 
-    /// Returns the number of chat rooms for which log entries of on-call paging are queued or proposed, and not applied
-    /// yet.
+    /// Returns the number of rooms that have entries which are not applied yet.
     pub fn rooms(&self) -> usize {
         self.rooms.len()
     }
 
-    /// Queues a log entry of on-call paging, such as the record of an alert, to be proposed. `uses_command` says
-    /// whether its room's alerts are also delivered by the external program in the setting `oncall.command`; the
-    /// entries of such rooms are exempt from the shared limit on entries in flight.
+    /// Queues an entry. Rooms with the command are exempt from the shared limit on entries in flight.
     pub fn push(&mut self, entry: LeaderEntry, uses_command: bool) {
         let id = entry.room;
         let is_new = !self.is_writing(id);
@@ -58,16 +53,14 @@ impl Journal {
         }
     }
 
-    /// Ends the pause of the rooms whose log entries of on-call paging (such as records of alerts) were refused, so
-    /// that those entries are proposed again.
+    /// Lets the rooms whose entries were refused try again.
     pub fn resume(&mut self) {
         for room in std::mem::take(&mut self.paused) {
             self.make_ready(room);
         }
     }
 
-    /// Takes the queued log entries of on-call paging, such as records of alerts, that may be proposed now. The caller
-    /// must report the result of each proposal with [`Journal::on_reply`].
+    /// Returns the entries to write now. [`Journal::on_reply`] must follow for each.
     pub fn take(&mut self) -> Vec<LeaderEntry> {
         let mut entries = Vec::new();
         while let Some(room) =
@@ -87,8 +80,7 @@ impl Journal {
         entries
     }
 
-    /// Records that the proposal of `entry`, a log entry of on-call paging, has been answered. If `retries` is set, the
-    /// entry is queued again, and its room pauses before it proposes more.
+    /// Records that a write has ended. If `retries` is set, the entry is queued again, and its room pauses.
     pub fn on_reply(&mut self, entry: LeaderEntry, retries: bool) {
         let id = entry.room;
         let room = self.rooms.get_mut(&id).expect("a room is kept while it has entries in flight");

@@ -52,8 +52,7 @@ const SOON_MILLIS: u64 = 250;
 
 type Cx<'a> = TaskContext<'a, Tag>;
 
-/// The leader's task for on-call paging. It watches the timers of incidents and of the heartbeats that monitored jobs
-/// send, and alerts the accounts that are on call.
+/// The leader's task that acts on the timers of incidents and job heartbeats.
 #[derive(Debug, Default)]
 pub(crate) struct Pager {
     /// What only the leader keeps, or `None` while this replica does not lead.
@@ -99,7 +98,7 @@ impl Leading {
     }
 }
 
-/// Identifies a read or a write of the on-call paging task, so that the task recognises the reply.
+/// Identifies a read or a write of the pager.
 #[derive(Debug)]
 pub(crate) enum Tag {
     Scan(Term, AccountId),
@@ -110,14 +109,13 @@ pub(crate) enum Tag {
 }
 
 impl Pager {
-    /// Returns whether on-call paging has work that is due before an idle replica's next timer tick, so that it needs
-    /// more frequent ticks.
+    /// Returns whether work is due before an idle replica's next tick.
     #[inline]
     pub fn is_busy(&self) -> bool {
         self.is_busy
     }
 
-    /// Returns how many on-call pages this process has sent, and how many have failed.
+    /// Returns how many pages this process has sent, and how many have failed.
     pub fn counts(&self) -> PageCounts {
         self.dispatcher.counts
     }

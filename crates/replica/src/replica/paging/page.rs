@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use chat::{MessageId, Name, PushKey, Subscription};
 
-/// Identifies an on-call page (an alert to one account) among those that this process has begun.
+/// Identifies a page among those that this process has begun.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PageId(pub u64);
 
-/// An on-call page: one attempt to alert an account of an incident, or of several incidents at once.
+/// One attempt to wake an account, for one incident or a bundle of them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page {
-    /// The page's id, with which the results of `oncall.command` and of each Web Push request are reported.
+    /// The id with which the end of the command and of each push is reported.
     pub id: PageId,
     /// The account to wake.
     pub account: Name,
@@ -20,20 +20,20 @@ pub struct Page {
     pub room: Name,
     /// The oldest incident in the page.
     pub incident: MessageId,
-    /// The sender of the oldest incident in the page.
+    /// The account that triggered the oldest incident.
     pub from: Name,
-    /// The first 300 characters of the text of the oldest incident in the page.
+    /// The first 300 characters of the oldest incident's text.
     pub text: String,
     /// The number of incidents in the page.
     pub count: usize,
-    /// The room's time between two escalation steps of an incident, after which the page is outdated.
+    /// The room's time between two steps, after which the page is outdated.
     pub escalate: Duration,
 }
 
-/// An on-call page (an alert about incidents) to send to one browser by Web Push.
+/// A page for one browser.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PagePush {
-    /// The alert to show: the account, the room and the incidents that it is about.
+    /// The page.
     pub page: Arc<Page>,
     /// The subscription that gets the push.
     pub subscription: Subscription,
@@ -41,7 +41,7 @@ pub struct PagePush {
     pub key: PushKey,
 }
 
-/// The numbers of on-call pages (alerts about incidents) that this replica has sent, for the metrics.
+/// The number of pages that this replica has sent, for the metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PageCounts {
     /// The pages that were accepted.

@@ -9,12 +9,12 @@ use crate::rotation::Rotation;
 /// A timer that starts further in the future than this many milliseconds shows that the clocks were set back.
 pub(super) const CLOCK_TOLERANCE_MILLIS: u64 = 500;
 
-/// What the expired on-call timers of one room call for: whom to page, and what to record in the log.
+/// The work that is due in one room.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Plan {
-    /// For each account to page, the escalation steps of incidents that page it, oldest incident first.
+    /// The steps for each account, oldest incident first.
     pub steps: BTreeMap<AccountId, Vec<Step>>,
-    /// The escalation steps of incidents that page the whole room (`@all`), because nobody is on call.
+    /// The steps that page `@all`, because nobody is on call.
     pub steps_for_all: Vec<Step>,
     /// The log entries that need no page, such as those for expired acknowledgements and missed job heartbeats.
     pub records: Vec<LeaderRecord>,
@@ -23,9 +23,7 @@ pub(super) struct Plan {
 }
 
 impl Plan {
-    /// For on-call paging, decides whom to alert and which log entries to write, given a room's expired timers in
-    /// `work`, such as those of incidents that must escalate. It leaves out the escalation steps in `begun`, whose
-    /// alerts are already in progress.
+    /// Plans the work of a room, except for the steps in `begun`, whose pages are on their way.
     pub fn new(room: AccountId, work: &DueWork, begun: &BTreeSet<Step>, is_listed: bool, now: Millis) -> Self {
         let order = Rotation::new(&work.schedule).order(now);
         let mut plan = Self::default();
@@ -81,7 +79,7 @@ pub(super) fn step_records(report: &PageReport, steps: &[Step], records_results:
     }
 }
 
-/// Splits escalation steps of incidents into groups that each fit into one log entry.
+/// Splits steps into groups that each fit one log entry.
 fn in_entries(steps: &[Step]) -> impl Iterator<Item = Vec<Step>> {
     steps.chunks(chat::limits::STEPS_PER_ENTRY_MAX).map(<[Step]>::to_vec)
 }

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chat::{AccountId, Millis};
 
-/// A priority queue of rooms, ordered by when the leader must check their on-call timers. Each room is queued only with
-/// its earliest time.
+/// A priority queue of rooms, in which each room has only its earliest time.
 #[derive(Debug, Default)]
 pub(super) struct Wakeups {
     by_room: BTreeMap<AccountId, Millis>,
@@ -13,7 +12,7 @@ pub(super) struct Wakeups {
 }
 
 impl Wakeups {
-    /// Schedules a check of the room's on-call timers for `time`, unless one is already scheduled earlier.
+    /// Ensures that the room is due at `time` or earlier.
     pub fn add(&mut self, room: AccountId, time: Millis) {
         match self.by_room.get(&room) {
             Some(known) if *known <= time => return,
@@ -26,13 +25,12 @@ impl Wakeups {
         self.by_time.insert((time, room));
     }
 
-    /// Returns whether the leader must check the paging timers of any room at or before `time`.
+    /// Returns whether any room is due at `time`.
     pub fn has_due(&self, time: Millis) -> bool {
         self.by_time.first().is_some_and(|(first, _)| *first <= time)
     }
 
-    /// Removes and returns the room whose on-call timers have been due for a check the longest, or `None` if none is
-    /// due at `now`.
+    /// Removes and returns the room that has been due for longest.
     pub fn pop_due(&mut self, now: Millis) -> Option<AccountId> {
         if !self.has_due(now) {
             return None;

@@ -30,8 +30,7 @@ impl<Job> Admission<Job> {
         }
     }
 
-    /// Sets the limit on the total cost of the jobs that have been admitted from this queue and are not finished. Jobs
-    /// that were admitted before continue, even if they exceed the new limit.
+    /// Sets the limit of the work in flight. Jobs that were admitted before continue.
     pub fn set_limit(&mut self, in_flight_max: u32) {
         self.in_flight_max = in_flight_max.into();
     }
@@ -40,8 +39,7 @@ impl<Job> Admission<Job> {
         self.arrived.push_back((user, cost, job));
     }
 
-    /// Takes the next job and returns it with its cost, or `None` if none waits or the limit is reached. Its cost
-    /// counts as in flight until [`Admission::release`].
+    /// Admits the next job, if there is one and room for it. Its cost is in flight until [`Admission::release`].
     pub fn admit(&mut self) -> Option<(u32, Job)> {
         let is_full = self.in_flight >= self.in_flight_max;
         if is_full || !self.shared.is_empty() {
@@ -63,8 +61,8 @@ impl<Job> Admission<Job> {
         self.in_flight = self.in_flight.checked_sub(cost.into()).expect("what is done was admitted");
     }
 
-    /// Counts `cost`, the amount by which a job exceeded its estimated cost, against `user`, so that other users'
-    /// queued jobs are admitted sooner. It has an effect only while jobs wait for capacity.
+    /// Counts the amount by which a job exceeded its estimated cost against the fair share of `user`. It has an effect only while jobs
+    /// wait.
     pub fn charge(&mut self, user: User, cost: u32) {
         if cost > 0 && !self.shared.is_empty() {
             self.shared.charge(user, cost);

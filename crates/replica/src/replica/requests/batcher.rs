@@ -26,7 +26,7 @@ pub struct ProposalBatcher {
     term: Term,
     payloads: Vec<Bytes>,
     bytes: usize,
-    /// When the leader must append the proposals that it has collected for one batch, or `None` if there are none.
+    /// When the gathered proposals must be appended, or `None` if there are none.
     pub due: Option<Instant>,
     /// The number of proposals in the last round.
     last: usize,
@@ -35,8 +35,7 @@ pub struct ProposalBatcher {
 }
 
 impl ProposalBatcher {
-    /// Adds proposals to the batch that the leader of `term` will append. Collected ones of another term are dropped,
-    /// because each replica resends its proposals to a new leader.
+    /// Adds proposals for `term`. Gathered ones of another term are dropped, because each replica resends its proposals to a new leader.
     pub fn add(&mut self, term: Term, payloads: Vec<Bytes>, now: Instant) {
         if term != self.term {
             *self = Self { term, ..Self::default() };
@@ -46,9 +45,8 @@ impl ProposalBatcher {
         self.due = self.due.or(Some(now + self.wait(IN_ROUND)));
     }
 
-    /// Takes the proposals that the leader has collected to append to the log as one batch. Returns `None` if there are
-    /// none, the batch should wait for more, or they are not for `term`. `is_in_round` says whether the log has
-    /// uncommitted entries. Call this after each batch of events, so that it notices when those entries are committed.
+    /// Takes the gathered proposals, unless they should wait for more or are not for `term`. `is_in_round` says whether the log has
+    /// uncommitted entries. Call it after each batch of events, so that it notices when those are committed.
     pub fn take(&mut self, term: Term, is_in_round: bool, now: Instant) -> Option<Vec<Bytes>> {
         let mut are_few = true;
         if !is_in_round {

@@ -15,9 +15,8 @@ use crate::wire::PeerLine;
 /// How long a follower counts as having a client after it has forwarded a write. This covers a `POST`, which has no account online.
 const CLIENT_ACTIVE_FOR: Duration = Duration::from_secs(10);
 
-/// The leader's records for delaying commit notices to followers that have no clients, which saves network writes.
-/// Together with the list of the accounts that are online at each replica, they show which follower need not hear of a
-/// commit at once.
+/// What the leader needs, besides the list of who is online where, to recognise followers without clients, which need not hear of a commit
+/// at once.
 #[derive(Debug, Default)]
 pub struct IdleFollowers {
     /// When each follower last forwarded a write.
@@ -28,8 +27,7 @@ pub struct IdleFollowers {
 }
 
 impl IdleFollowers {
-    /// Turns the lines that are queued for peers into actions that send them. The lines for a follower without clients
-    /// stay queued if they only announce commits.
+    /// Emits the lines that are queued for peers. Mere commit notices for followers without clients stay queued.
     pub fn send_lines(&self, cx: &mut Context, online: &Online) {
         if cx.to_peers.is_empty() {
             return;

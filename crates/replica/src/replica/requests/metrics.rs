@@ -11,7 +11,7 @@ pub const SECONDS: [f64; 14] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2,
 /// The metric labels for the results of a request to a push service.
 pub const PUSH_OUTCOMES: [&str; 4] = ["done", "gone", "refused", "failed"];
 
-/// Counters of messages, refusals and notifications since this replica started, for the metrics.
+/// Counters for the metrics, since this replica started.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct RequestMetrics {
     /// The latency of acknowledged messages, measured from their arrival.
@@ -20,7 +20,7 @@ pub struct RequestMetrics {
     pub refused: u64,
     /// The number of Web Push requests with each result, in the order of [`PUSH_OUTCOMES`].
     pub pushes: [u64; PUSH_OUTCOMES.len()],
-    /// The numbers of on-call pages (alerts about incidents), by their outcome.
+    /// Pages for incidents, by their outcome.
     pub pages: PageCounts,
 }
 

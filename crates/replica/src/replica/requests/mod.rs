@@ -58,14 +58,13 @@ impl Requests {
         }
     }
 
-    /// Returns a new id for a read or a write that one of the leader's background tasks makes, such as sending
-    /// notifications or deleting expired messages. The id routes the reply back to that task.
+    /// Returns a new id for a task's read or write, which routes the reply back to that task.
     pub fn next_task_request(&mut self) -> TaskRequest {
         self.last_task_request.0 += 1;
         self.last_task_request
     }
 
-    /// Returns whether no read or write at this replica has a requester that still waits for its reply.
+    /// Returns whether nobody waits for a reply.
     pub fn is_idle(&self) -> bool {
         self.writes.is_idle() && self.postponed.is_empty() && self.reads.is_empty()
     }
@@ -76,8 +75,7 @@ impl Requests {
         (!is_empty).then(|| format!("{:?}, and {:?}", self.writes, self.reads))
     }
 
-    /// Records the current leader and its term. If that leader is new, or the connection to it is, this marks all
-    /// unanswered reads and writes as unsent, so that they are sent to it again. Returns whether it marked them.
+    /// Marks all open requests as unsent if there is a new leader, or a new link to it. Returns whether that is the case.
     pub fn follow_leader(&mut self, leader: (Term, ReplicaId)) -> bool {
         let is_new = self.sent_to != Some(leader);
         if is_new {
@@ -88,8 +86,7 @@ impl Requests {
         is_new
     }
 
-    /// Handles a new connection to the replica `id`. If that is the leader, the unanswered requests must be sent again,
-    /// because whatever was sent over the previous connection may be lost.
+    /// Handles a new link. If it leads to the leader, whatever was sent over the previous link may be lost.
     pub fn on_link_up(&mut self, id: ReplicaId) {
         if self.sent_to.is_some_and(|(_, leader)| leader == id) {
             self.sent_to = None;
@@ -105,8 +102,7 @@ impl Requests {
         }
     }
 
-    /// Asks the leader to confirm the waiting linearizable reads, by naming the log index that the state must reach
-    /// before it answers them.
+    /// Asks the leader to confirm all reads that wait.
     pub fn submit_reads(&mut self, cx: &mut Context) {
         if let Some(number) = self.reads.begin_confirmation() {
             cx.step(Input::Read(number));

@@ -33,14 +33,12 @@ impl Postponed {
         self.writes.is_empty()
     }
 
-    /// Returns whether a write that needs a newer version of the log format may wait until the cluster has enabled that
-    /// version. Writes may not wait for a while after such a wait has timed out.
+    /// Returns whether writes may be held until a new log format is allowed. They may not for a while after such a wait has timed out.
     pub fn may_begin(&self, now: Instant) -> bool {
         self.paused_until.is_none_or(|until| now >= until)
     }
 
-    /// Holds a write back until the cluster has enabled a newer version of the log format, which this write or an
-    /// earlier one needs. Returns `false`, without keeping the write, if too many are waiting.
+    /// Holds a write until a new log format is allowed. Returns `false`, without keeping it, if too many are waiting.
     pub fn push(&mut self, write: PostponedWrite, now: Instant) -> bool {
         self.since.get_or_insert(now);
         let has_room = self.writes.len() < WAITING_MAX;
@@ -55,9 +53,8 @@ impl Postponed {
         std::mem::take(&mut self.writes)
     }
 
-    /// Returns whether the held writes have waited too long for the cluster to enable the newer version of the log
-    /// format that they need. `travel_time` extends the timeout by what the request to enable it, and the commit of
-    /// that request, spend on the network.
+    /// Returns whether the writes have waited too long for a new log format to be allowed. `travel_time` is what the request for the format
+    /// and its commit spend on the network.
     pub fn is_over(&self, travel_time: Duration, now: Instant) -> bool {
         self.since.is_some_and(|since| now >= since + WAIT_MAX + travel_time)
     }

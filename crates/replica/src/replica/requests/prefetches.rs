@@ -62,8 +62,7 @@ impl<Read> Prefetches<Read> {
         of.waiting.push_back((self.last, query, read));
     }
 
-    /// Starts the next prefetch, in which a helper thread loads a query's data from disk ahead of time, if one waits
-    /// and a thread is free for it. Returns the number that identifies the prefetch, and its query.
+    /// Starts the next prefetch, if a thread is free for it. Returns its number and its query.
     pub fn next(&mut self) -> Option<(u64, Query)> {
         if self.in_progress.len() >= PREFETCHES_MAX {
             return None;
@@ -158,7 +157,7 @@ mod tests {
         assert_eq!((until_none(9), until_none(u32::MAX)), (10 + CACHED_STREAK_MAX, CACHED_STREAK_MAX));
     }
 
-    /// 24 threads that only computed took half of two cores, and clients waited 300 ms.
+    /// Many CPU-bound prefetch threads would starve the thread that serves clients.
     #[test]
     fn a_user_gets_one_thread_until_a_prefetch_needs_the_disk() {
         let mut prefetches = Prefetches::default();

@@ -32,7 +32,7 @@ pub enum ReadWaiter {
     },
     /// An operator, with the number of the request.
     Operator(u64),
-    /// The replica itself, which lists the attached files that messages refer to, to compare them with its disk.
+    /// The replica itself, which asks for the files that messages refer to.
     Files,
     /// One of the leader's background tasks, such as notifications or expiry.
     Task(TaskRequest),
@@ -103,8 +103,7 @@ impl ReadQueue {
         }
     }
 
-    /// Queues a read to be run against the state, because the prefetch `number` has loaded its data. `needed_disk` says
-    /// whether the prefetch had to read from the disk.
+    /// Queues a read for the state after its prefetch has ended.
     pub fn on_prefetched(&mut self, number: u64, needed_disk: bool) {
         let read = self.prefetches.end(number, needed_disk);
         self.push_ready(read);
@@ -114,9 +113,8 @@ impl ReadQueue {
         self.ready.push(read.user, 1, read);
     }
 
-    /// Groups all waiting linearizable reads into one request that the leader confirm its commit index (Raft's
-    /// ReadIndex), and returns the number that identifies the request. Returns `None` if no read waits, or an earlier
-    /// request is still unanswered.
+    /// Groups all waiting reads into one request to the leader (Raft's ReadIndex), and returns its number. Returns `None` if no read waits,
+    /// or a request is still open.
     pub fn begin_confirmation(&mut self) -> Option<u64> {
         if self.asked.is_some() || self.waiting.is_empty() {
             return None;
@@ -126,8 +124,7 @@ impl ReadQueue {
         Some(self.last_confirmation)
     }
 
-    /// Requeues the reads whose confirmation by the leader is outstanding, because the leader or the connection to it
-    /// has changed.
+    /// Requeues the reads of the open request, because the leader or the link to it has changed.
     pub fn requeue_unconfirmed(&mut self) {
         if let Some((_, mut reads)) = self.asked.take() {
             reads.append(&mut self.waiting);
@@ -142,9 +139,7 @@ impl ReadQueue {
         }
     }
 
-    /// Queues for execution the linearizable reads that need the log only up to `handed`, the last entry that was
-    /// passed to the state machine for applying. The index that a read needs is the one that the leader has confirmed
-    /// for it.
+    /// Releases the confirmed reads for which the state, having been handed the log up to `handed`, is current enough.
     pub fn release_up_to(&mut self, handed: Index) {
         // Confirmed indexes never decrease along the queue.
         while let Some((_, read)) = self.confirmed.pop_front_if(|(index, _)| *index <= handed) {
@@ -152,7 +147,7 @@ impl ReadQueue {
         }
     }
 
-    /// Takes the next query that is ready to be run against the state, if there is one.
+    /// The next query for the state.
     pub fn next_query(&mut self) -> Option<StateQuery> {
         let (_, QueuedRead { waiter, query, user, .. }) = self.ready.admit()?;
         self.last_query += 1;
@@ -193,7 +188,7 @@ impl ReadQueue {
         expired
     }
 
-    /// Returns whether no read is waiting for its answer.
+    /// Whether nothing waits for an answer.
     pub fn is_empty(&self) -> bool {
         self.waiting.is_empty()
             && self.asked.is_none()

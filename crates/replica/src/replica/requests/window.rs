@@ -62,8 +62,7 @@ impl WriteWindow {
         self.measured += u64::from(cost);
     }
 
-    /// Records that a write that was sent to the leader at the time `sent` is done. From its latency, this adjusts the
-    /// congestion window (the limit on this replica's writes in flight), at most once for each round trip.
+    /// Records that a write that was sent at `sent` is done, and adjusts the window at most once for each round trip.
     pub fn on_write_done(&mut self, sent: Instant, now: Instant) {
         if self.decided.is_some_and(|decided| sent < decided) {
             return;

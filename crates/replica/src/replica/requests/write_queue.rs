@@ -45,7 +45,7 @@ const SENT_BYTES_MAX: usize = 16 << 20;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WriteWaiter {
     Session(SessionId, Slot),
-    /// The sessions whose delivery receipts are recorded together by this write.
+    /// The sessions whose receipts share a command.
     Receipts(Vec<ReceiptRequest>),
     /// One of the leader's background tasks, such as notifications or expiry.
     Task(TaskRequest),
@@ -55,8 +55,7 @@ pub enum WriteWaiter {
     Operator(u64, Box<Command>),
 }
 
-/// The origin of a write to the replicated log. It says who gets the write's outcome, and against which client address
-/// or account the write counts when the log's capacity is shared fairly.
+/// The origin of a write, which decides who gets its outcome and whose fair share of the log it uses.
 #[derive(Clone, Debug)]
 pub struct WriteRequest {
     pub waiter: WriteWaiter,
@@ -74,12 +73,12 @@ impl WriteRequest {
     }
 }
 
-/// A write that waits in this replica's queue, and has not been sent to the leader yet.
+/// A write that is not sent yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HeldWrite {
     pub waiter: WriteWaiter,
     pub arrived: Instant,
-    /// The command in the text form that it has in the log.
+    /// The printed command.
     pub command: String,
     /// The client address or account whose fair share of the log's capacity the write uses.
     pub user: User,
@@ -137,8 +136,7 @@ impl WriteQueue {
         }
     }
 
-    /// Queues a write to be sent to the leader. If the queue is then too large, it drops writes of the users that have
-    /// queued the most, and returns who was waiting for those.
+    /// Holds a write. If the queue is then too large, drops writes of the users that have queued the most, and returns their waiters.
     #[must_use]
     pub fn hold(&mut self, held: HeldWrite) -> Vec<WriteWaiter> {
         self.held_bytes += held.bytes();
@@ -178,25 +176,22 @@ impl WriteQueue {
         payloads
     }
 
-    /// Marks all writes that are not known to be applied as unsent, because there is a new leader or a new connection
-    /// to it.
+    /// Marks all unresolved writes as unsent, because there is a new leader or a new link to it.
     pub fn send_again(&mut self) {
         self.resent_before = self.unsent;
         self.unsent = self.first;
     }
 
-    /// Handles a gap in the sequence numbers of this replica's writes: the state machine got write `n` while it
-    /// expected `expected`, so those between never reached the leader. This marks the writes from the gap on to be sent
-    /// again, but only once, although each later write that was already sent reveals the same gap.
+    /// Handles a gap in the stream: the state got write `n` while it expected `expected`, so the leader lacks those between. Resends from
+    /// the gap on, but only once, although each later write that was already sent reveals the same gap.
     pub fn on_gap(&mut self, n: u64, expected: u64) {
         if expected == self.first && n >= self.resent_before && n < self.unsent {
             self.send_again();
         }
     }
 
-    /// Records that the write with the sequence number `n` was applied at a cost of `cost` microseconds, and all
-    /// earlier ones too. Returns the receiver of the outcome and when its request arrived, or `None` if the write has
-    /// timed out and was already answered with `UNKNOWN`.
+    /// Records that write `n` was applied at this cost, and all earlier ones too. Returns the receiver of the outcome and when its request
+    /// arrived, or `None` if it was already told `UNKNOWN`.
     pub fn resolve(&mut self, n: u64, cost: u32, now: Instant) -> Option<(WriteWaiter, Instant)> {
         let mut waiter = None;
         while self.first <= n {

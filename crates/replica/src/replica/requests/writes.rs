@@ -25,7 +25,7 @@ const COMMAND_BYTES_USUAL: usize = 256;
 const FORWARD_BYTES_MAX: usize = 1 << 20;
 
 impl Requests {
-    /// Queues a write until it can be sent to the leader, or refuses it.
+    /// Holds a write until it can be sent, or refuses it.
     pub fn write(&mut self, cx: &mut Context, command: &Command, request: WriteRequest) {
         // An earlier release cannot read the password fingerprint. The cluster does without it until another request enables the format.
         let without_fingerprint = cx
@@ -71,8 +71,7 @@ impl Requests {
         is_postponed
     }
 
-    /// Retries the writes that were waiting for a newer log format version, after it was allowed or the wait was given
-    /// up.
+    /// Retries the postponed writes, after a new format was allowed or the wait was given up.
     pub fn retry_postponed(&mut self, cx: &mut Context) {
         for (command, request) in self.postponed.take() {
             self.write(cx, &command, request);
@@ -84,8 +83,7 @@ impl Requests {
         self.retry_postponed(cx);
     }
 
-    /// Sends the queued writes to the leader: over the network if that is another replica, and otherwise to this
-    /// replica's own consensus node.
+    /// Sends held writes to the leader: to another replica as a frame, and to this one's own node as a proposal.
     pub fn send_writes(&mut self, cx: &mut Context, (term, leader): (Term, ReplicaId)) {
         loop {
             let payloads = self.writes.send(FORWARD_BYTES_MAX, cx.now.at);
@@ -109,7 +107,7 @@ impl Requests {
         }
     }
 
-    /// Appends the batch of proposals that the leader has collected to the log, unless the batch should wait for more.
+    /// Appends the proposals that have gathered at the leader, unless they wait for more.
     pub fn propose_batch(&mut self, cx: &mut Context, online: &Online) {
         let is_in_round = cx.node.commit() < cx.node.last();
         if let Some(payloads) = self.batcher.take(cx.node.status().term, is_in_round, cx.now.at) {

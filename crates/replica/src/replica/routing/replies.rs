@@ -13,7 +13,7 @@ use crate::replica::tasks::TaskReply;
 use crate::session::messages::{AsOf, RetryLater};
 
 impl Replica {
-    /// Passes the outcome of a write that this process proposed, and that has been applied, to whoever waits for it.
+    /// Delivers the outcome of one of this run's proposals, which the state has applied.
     pub(super) fn deliver_outcome(&mut self, result: ProposalResult) {
         let Self { cx, clients, requests, .. } = self;
         let index = result.index;
@@ -50,7 +50,7 @@ impl Replica {
         }
     }
 
-    /// Tells the requesters of all reads and writes that were refused or have timed out since the last call.
+    /// Delivers the refusals that the request queues have collected.
     #[inline]
     pub(in crate::replica) fn deliver_refusals(&mut self) {
         while let Some(refusal) = self.requests.refusals.pop_front() {

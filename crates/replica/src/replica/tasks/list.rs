@@ -16,7 +16,7 @@ use crate::replica::paging::watch::PagingWatch;
 use crate::replica::requests::{Requests, TaskRequest};
 use crate::replica::settings::ReplicaSettings;
 
-/// The leader's background tasks, such as deleting expired messages, notifications and on-call paging.
+/// All work that the leader does on a timer.
 #[derive(Debug)]
 pub(crate) struct LeaderTasks {
     pub expiry: TaskRunner<Expiry>,
@@ -50,23 +50,21 @@ impl LeaderTasks {
         ]
     }
 
-    /// Passes the effects of applied log entries to all background tasks of the leader, such as sending notifications.
-    /// Followers do this too, so that their tasks are ready when they are elected.
+    /// Passes the effects of applied entries to all tasks. Followers do this too, so that their tasks are ready when they are elected.
     pub fn on_applied(&mut self, effects: &[Effect], now: Instant) {
         for task in self.all() {
             task.on_applied(effects, now);
         }
     }
 
-    /// Lets each of the leader's background tasks do its work that is due.
+    /// Lets all tasks do the work that is due.
     pub fn tick(&mut self, cx: &mut Context, requests: &mut Requests, online: &Online) {
         for task in self.all() {
             task.tick(cx, requests, online);
         }
     }
 
-    /// Passes the reply to a read or a write to the leader's background task (such as sending notifications) that made
-    /// the request.
+    /// Passes the reply to a request to the task that made it.
     pub fn on_reply(
         &mut self,
         cx: &mut Context,

@@ -25,7 +25,7 @@ use super::requests::write_queue::{WriteRequest, WriteWaiter};
 use super::requests::{Requests, TaskRequest};
 use crate::wire::PeerLine;
 
-/// A background task that the leader runs on a timer, such as deleting expired messages or sending notifications.
+/// Work that the leader does on a timer.
 pub(crate) trait LeaderTask {
     /// The value by which the task recognises the reply to one of its reads or writes.
     type Tag: Debug;
@@ -40,7 +40,7 @@ pub(crate) trait LeaderTask {
     fn on_reply(&mut self, cx: &mut TaskContext<'_, Self::Tag>, tag: Self::Tag, reply: TaskReply);
 }
 
-/// The reply to a read or a write that one of the leader's background tasks has made.
+/// The reply to a read or a write of a task.
 #[derive(Debug)]
 pub(crate) enum TaskReply {
     /// The answer to a read, and the index that the state had applied then.
@@ -60,8 +60,7 @@ pub(crate) enum Consistency {
     Linearizable,
 }
 
-/// The handle through which a background task of the leader reads the state, proposes log entries and starts I/O. It
-/// dereferences to the replica's [`Context`] for reading.
+/// A task's access to its replica. It dereferences to the replica's [`Context`] for reading.
 pub(crate) struct TaskContext<'a, Tag> {
     cx: &'a mut Context,
     requests: &'a mut Requests,
@@ -78,8 +77,7 @@ impl<Tag> Deref for TaskContext<'_, Tag> {
 }
 
 impl<Tag> TaskContext<'_, Tag> {
-    /// Sends a query from one of the leader's background tasks to the chat's database. Its time counts against the fair
-    /// share of `user`. The task gets `tag` back with the reply, to recognise it.
+    /// Sends a query to the state, and counts its time against the fair share of `user`. The reply carries `tag`.
     pub fn read(&mut self, tag: Tag, query: Query, consistency: Consistency, user: User) {
         let waiter = ReadWaiter::Task(self.register(tag));
         let read = QueuedRead { waiter, arrived: self.cx.now.at, query, user };
@@ -89,8 +87,7 @@ impl<Tag> TaskContext<'_, Tag> {
         }
     }
 
-    /// Proposes a log entry for one of the leader's background tasks. The task gets `tag` back with the reply, to
-    /// recognise it.
+    /// Proposes a log entry. The reply carries `tag`.
     pub fn write(&mut self, tag: Tag, command: &Command) {
         let waiter = WriteWaiter::Task(self.register(tag));
         self.requests.write(self.cx, command, WriteRequest::internal(waiter, self.cx.now.at));
@@ -116,8 +113,7 @@ impl<Tag> TaskContext<'_, Tag> {
         self.online.is_online(name.as_str(), |id| self.cx.cluster.is_silent(id))
     }
 
-    /// Returns whether the cluster has enabled the version `format` of the log format, so that a background task may
-    /// propose entries that need it. If not, the leader enables it as soon as all voters can read it.
+    /// Returns whether the log may contain entries of `format`. If not, the leader enables it as soon as all voters can read it.
     pub fn require_format(&mut self, format: Format) -> bool {
         self.cx.allow_format(format);
         format <= self.cx.formats.allowed
@@ -131,7 +127,7 @@ impl<Tag> TaskContext<'_, Tag> {
     }
 }
 
-/// A background task of the leader, with the tags by which it will recognise the replies to its unanswered requests.
+/// A task, together with the tags of its requests that have no reply yet.
 #[derive(Debug)]
 pub(crate) struct TaskRunner<T: LeaderTask> {
     task: T,
@@ -143,13 +139,12 @@ impl<T: LeaderTask> TaskRunner<T> {
         Self { task, pending: BTreeMap::new() }
     }
 
-    /// Returns the background task of the leader, such as on-call paging, that this runner wraps.
+    /// Returns the task.
     pub fn task(&self) -> &T {
         &self.task
     }
 
-    /// Calls `work` with the wrapped background task of the leader, and with the context through which the task reads,
-    /// writes and starts I/O. This is how the results of a task's I/O, such as a Web Push request, are passed to it.
+    /// Calls `work` with the task and its context. This is how the results of a task's I/O reach it.
     pub fn run(
         &mut self,
         cx: &mut Context,

@@ -13,8 +13,7 @@ use crate::session::core::SessionCore;
 use crate::session::messages::{RetryLater, SessionOp, SessionResponse, unknown};
 
 impl SessionCore {
-    /// Starts an `ack` request, which marks the messages up to `id` as delivered. Returns `false` if it must wait until
-    /// earlier requests are answered.
+    /// Starts an `ack` of the messages up to `id`. Returns `false` if it must wait until earlier requests are answered.
     pub(crate) fn begin_ack(&mut self, key: Option<Key>, cost: usize, principal: Principal, id: MessageId) -> bool {
         let is_long = self.mailbox.unacked.exceeds_one_command();
         if is_long && !self.replies.is_empty() {

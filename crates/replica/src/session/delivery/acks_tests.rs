@@ -27,7 +27,7 @@ fn undelivered(world: &World) -> usize {
     world.replica.undelivered("bob").len()
 }
 
-/// An `ack` of a million messages once held up every replica for 0.5 s.
+/// Marking a million messages in one command would stall every replica.
 #[test]
 fn no_command_marks_more_than_so_many_messages() {
     let mut world = shown();

@@ -35,9 +35,7 @@ impl Backlog {
     }
 }
 
-/// The id of the newest chat message that the replica did not pass to a client's session, because too many updates were
-/// queued for it. Both share this value: the replica raises it with each skipped message, and the session takes it and
-/// reads those messages from storage.
+/// The id of the newest message that was not passed to a session because it was busy. The replica raises it, and the session takes it.
 #[derive(Clone, Debug)]
 pub struct Missed(Arc<AtomicU64>);
 
@@ -46,17 +44,15 @@ impl Missed {
         Self(Arc::new(AtomicU64::new(id.0)))
     }
 
-    /// Records that the replica has also skipped the later chat message `id` for a client's session that is too busy.
-    /// Returns `false` if the session has already taken the shared value to catch up, so that it must be sent a new
-    /// [`Missed`].
+    /// Records that the session misses the later message `id` too. Returns `false` if the session has already taken the value, and so needs
+    /// a new [`Missed`].
     #[must_use]
     pub fn raise(&self, id: MessageId) -> bool {
         let raised = |before| (before != TAKEN).then_some(id.0);
         self.0.fetch_update(Ordering::AcqRel, Ordering::Acquire, raised).is_ok()
     }
 
-    /// Takes the id of the newest chat message that the replica skipped while this client's session was too busy. The
-    /// session must read the messages up to that id from storage. The replica cannot raise the shared value afterwards.
+    /// Takes the id up to which the session has to read the skipped messages from storage. The value cannot be raised afterwards.
     pub fn take(&self) -> MessageId {
         MessageId(self.0.swap(TAKEN, Ordering::AcqRel))
     }

@@ -12,17 +12,17 @@ use crate::session::messages::Slot;
 pub(crate) struct SessionMailbox {
     pub(crate) account: AccountId,
     pub(crate) shown: ShownRanges,
-    /// All messages that were sent to the client as they arrived, up to this id, are marked as delivered or will be.
+    /// All pushes up to this id are marked as delivered, or will be.
     pub(crate) marked_to: MessageId,
     /// The ids of the messages that this connection sent itself, and that are newer than the last one that was pushed
     /// to it. They are left out when it catches up on missed messages.
     pub(crate) own: Vec<MessageId>,
-    /// The id of the newest message that was not sent to the client when it arrived, and has to be read from storage.
+    /// The id of the newest push that was dropped.
     pub(crate) missed_to: MessageId,
-    /// Whether the account has more stored messages after the last page that was fetched.
+    /// Whether the mailbox has more messages after the last page that was fetched.
     pub(crate) has_more: bool,
     pub(crate) feed: Option<Refetch>,
-    /// The number of consecutive reads from storage that did not find the messages that the connection has missed.
+    /// The number of consecutive fetches that did not find the missed messages in the mailbox.
     pub(crate) failed_refetches: u8,
     /// An upper bound on the messages that an `ack` could mark as delivered.
     pub(crate) unacked: Unacked,
@@ -52,8 +52,7 @@ pub(crate) struct ReceiptsInFlight {
 }
 
 impl SessionMailbox {
-    /// Starts tracking deliveries to `account` after a login. Messages with ids above `pushes_after` are sent to the
-    /// client as they arrive.
+    /// Starts tracking `account` after a login. Messages after `pushes_after` arrive as pushes.
     pub(crate) fn enter(&mut self, account: AccountId, pushes_after: MessageId) {
         self.leave();
         self.account = account;
@@ -101,9 +100,8 @@ impl SessionMailbox {
         }
     }
 
-    /// Records that the message `id` ends at the output offset `end_of_output`, so that it is marked as delivered once
-    /// the client's kernel has acknowledged that offset. All other messages of the account between `after` and `id`
-    /// were already sent, or need not be marked.
+    /// Records that the message `id` ends at the offset `end_of_output`, so that it is marked once the client's kernel has acknowledged it.
+    /// All other messages of the account between `after` and `id` were shown, or need no mark.
     pub(crate) fn mark_later(&mut self, end_of_output: u64, after: MessageId, id: MessageId) {
         self.unacked.shown(id);
         if !self.manual {

@@ -12,8 +12,7 @@ use chat::{AccountId, IdRange, MessageId};
 use crate::session::limits::window::RECEIPTS_BYTES_MAX;
 use crate::session::messages::SessionOp;
 
-/// The maximum number of chat messages that were sent on one connection, and whose bytes the client has not
-/// acknowledged over TCP. At this limit, no more messages are sent to the client.
+/// The maximum number of messages that the client's kernel has not acknowledged. At this limit, nothing more is pushed.
 pub const UNACKNOWLEDGED_MAX: usize = 512;
 /// The maximum number of messages in one request to mark messages as delivered. Without a limit, everything that a
 /// client receives while the log is slow would end up in one entry, which each replica must apply in one step.
@@ -46,8 +45,7 @@ pub struct PendingReceipts {
     acknowledged: u64,
 }
 
-/// The ids of one account's messages that have reached its client, and can now be marked as delivered in the replicated
-/// log.
+/// Delivery receipts of one account that are ready to be submitted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadyReceipts {
     pub account: AccountId,
@@ -57,9 +55,8 @@ pub struct ReadyReceipts {
 }
 
 impl ReadyReceipts {
-    /// Builds the request to the replica that marks these messages as delivered in the log. `is_awaited` says whether
-    /// the client's session waits for the answer. A large request always counts as awaited, because a connection tracks
-    /// only a limited number of messages, and later ones need the places that these take.
+    /// Builds the request that marks these messages as delivered. A large submission counts as awaited even without `is_awaited`, because
+    /// the next delivery receipts need the space that it takes.
     pub fn submission(self, is_awaited: bool) -> SessionOp {
         let Self { account, ranges, messages } = self;
         SessionOp::Mark { account, ranges, messages, awaited: is_awaited || messages >= READY_MAX / 2 }
@@ -87,9 +84,8 @@ struct IdRun {
 }
 
 impl PendingReceipts {
-    /// Records that a chat message for `account` was written to the connection, and that its line ends at the byte
-    /// offset `end` of the output. The messages in `ids` can be marked as delivered once the client has acknowledged
-    /// that offset over TCP.
+    /// Records a message whose line ends at the output offset `end`. `ids` are marked as delivered once the client's kernel has
+    /// acknowledged that offset.
     pub fn shown(&mut self, end: u64, account: AccountId, ids: IdRange) {
         debug_assert!(self.runs.back().is_none_or(|run| run.last.0 < end), "the output only grows");
         if let Some(run) = self.runs.back_mut()
@@ -114,16 +110,14 @@ impl PendingReceipts {
         self.room() > 0
     }
 
-    /// Returns how many more chat messages may be sent on this connection before the client has to acknowledge some
-    /// over TCP. The number is limited because each message is tracked until it can be marked as delivered.
+    /// Returns how many more messages may be shown before the client's kernel has to acknowledge some.
     #[inline]
     pub fn room(&self) -> usize {
         let ranges = self.runs.len() + self.ready.len();
         if ranges < RANGES_MAX { UNACKNOWLEDGED_MAX.saturating_sub(self.waiting.len() + self.runs.len()) } else { 0 }
     }
 
-    /// Returns the bytes of memory that this connection uses to track the messages that are not marked as delivered
-    /// yet.
+    /// Returns the bytes of memory held.
     #[cfg(any(test, feature = "testing"))]
     pub fn held(&self) -> usize {
         self.waiting.capacity() * size_of::<IdStep>()
@@ -173,8 +167,7 @@ impl PendingReceipts {
         }
     }
 
-    /// Puts back delivery receipts (ids of messages that have reached the client) after the request to record them in
-    /// the log has failed temporarily, so that they are submitted again.
+    /// Takes back delivery receipts whose submission failed temporarily, so that they are ready again.
     pub fn give_back(&mut self, ReadyReceipts { account, ranges, messages }: ReadyReceipts) {
         self.ready_messages += messages;
         self.taken_messages = 0;
@@ -183,9 +176,8 @@ impl PendingReceipts {
         }
     }
 
-    /// Takes the ids of one account's messages that have reached the client, so that the caller can mark them as
-    /// delivered in the log. Returns `None` if there are none. After this call, ids from an earlier call can no longer
-    /// be put back with `give_back` for another attempt.
+    /// Takes the ready delivery receipts of one account, if there are any. Receipts that were taken earlier cannot be given back after
+    /// this.
     pub fn take_ready(&mut self) -> Option<ReadyReceipts> {
         self.taken_messages = 0;
         self.make_ready();

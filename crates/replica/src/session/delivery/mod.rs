@@ -81,8 +81,7 @@ impl SessionCore {
         }
     }
 
-    /// Records that the replica has skipped the new messages for this connection up to the id `to`, so that they must
-    /// be read from storage.
+    /// Records that the replica has dropped this connection's pushes up to the id `to`.
     pub(super) fn missed(&mut self, account: AccountId, to: MessageId) {
         if self.principal.as_ref().is_some_and(|principal| principal.id == account) {
             self.mailbox.miss(to);
@@ -109,8 +108,7 @@ impl SessionCore {
 
     // ---- feeding
 
-    /// Starts to read the next page of the messages that this connection has missed from storage, if there is room for
-    /// it.
+    /// Reads missed messages from the mailbox, when there is room for them.
     pub(super) fn continue_feed(&mut self) {
         let wanted = self.principal.is_some() && self.mailbox.is_behind() && self.mailbox.feed.is_none();
         // While a reply waits for room, a page would be dropped, and asked for again at once.
@@ -235,8 +233,7 @@ impl SessionCore {
         }
     }
 
-    /// Advances the `deliver` request in progress, which sends the client its undelivered messages, if there is one.
-    /// Returns whether it has finished.
+    /// Advances the `deliver` in progress, if there is one. Returns whether it has finished.
     pub(super) fn continue_deliver(&mut self) -> bool {
         match self.deliver().map(|deliver| &deliver.step) {
             Some(DeliverStep::Settle) => {
@@ -336,8 +333,7 @@ impl SessionCore {
 
     // ---- marks
 
-    /// Submits the delivery receipts that are ready, to mark their messages as delivered. Unless the connection is
-    /// closing, only one submission is in flight at a time, for one account.
+    /// Submits the marks that are ready. Unless the connection is closing, only one submission is in flight at a time, for one account.
     pub(super) fn submit_receipts(&mut self) {
         if self.phase == SessionPhase::Ending {
             self.submit_last_receipts();
@@ -350,7 +346,7 @@ impl SessionCore {
         }
     }
 
-    /// Submits all delivery receipts that are ready, because the connection is closing. Nothing waits for the answers.
+    /// Submits all marks that are ready, because the connection is closing. Nothing waits for the answers.
     pub(super) fn submit_last_receipts(&mut self) {
         while let Some(marks) = self.mailbox.marks.take_ready() {
             self.ask(self.now, marks.submission(false));

@@ -1,4 +1,4 @@
-//! Messages that a connection is shown, and their marks: by hand, and under seeded random interleavings.
+//! Tests of showing messages and marking them as delivered, in directed cases and in seeded random interleavings.
 //!
 //! Holds: A message is shown once on a connection.
 //! Holds: A message counts as delivered only after the recipient's kernel has acknowledged it.
@@ -127,7 +127,7 @@ fn a_burst_larger_than_the_output_buffer_is_pushed_in_parts_without_reading_the_
     assert_eq!(ids(&bob.hear()), Vec::from_iter(3..203));
 }
 
-/// Each `deliver` once searched all messages that the account had sent since its last push.
+/// Otherwise each `deliver` would scan all messages that the account has sent since its last push.
 #[test]
 #[ignore = "slow"]
 fn what_a_connection_sent_is_not_searched() {
@@ -267,7 +267,7 @@ fn refused_marks_are_reported_and_retried_and_no_message_is_repeated() {
     assert_eq!(world.replica.undelivered("bob"), [0; 0]);
 }
 
-/// A connection once remembered what it was shown for eight accounts.
+/// A connection must remember what it was shown, even after logins to many other accounts.
 #[test]
 fn coming_back_after_many_other_accounts_repeats_nothing() {
     let mut world = World::new(2);

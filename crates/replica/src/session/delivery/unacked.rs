@@ -6,8 +6,7 @@
 
 use chat::MessageId;
 
-/// The most messages that one log entry marks as delivered. That is some 2 MiB of the longest texts, and a millisecond
-/// of work on each replica.
+/// The most messages that one command marks as delivered: some 2 MiB of the longest texts, and a millisecond of work on each replica.
 pub const ACK_MESSAGES_MAX: usize = 512;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -38,8 +37,7 @@ impl Unacked {
         }
     }
 
-    /// Returns whether an `ack`, the request with which a client confirms the messages that it has received, could
-    /// cover more than the [`ACK_MESSAGES_MAX`] messages that one log entry may mark as delivered.
+    /// Whether an `ack` request could mark more than [`ACK_MESSAGES_MAX`] messages as delivered.
     pub fn exceeds_one_command(&self) -> bool {
         self.older.count + self.newer.count > ACK_MESSAGES_MAX
     }

@@ -18,8 +18,7 @@ use crate::session::SessionConfig;
 use crate::session::jobs::{Job, JobResult};
 use crate::session::messages::{LoginConfirmed, RetryLater, SessionOp, SessionResponse, unknown};
 
-/// The value that passes between a request's `async` handler and its session: first what the handler waits for, then
-/// the answer. There is one at a time.
+/// The value that passes between a handler and the session: first what the handler waits for, then the answer. There is one at a time.
 #[derive(Debug, Default)]
 pub(crate) enum HandlerSignal {
     #[default]
@@ -53,8 +52,7 @@ pub(crate) struct HandlerContext {
 }
 
 impl HandlerContext {
-    /// Sends a request to the replica, and waits for the answer. A temporary failure is returned as an error that holds
-    /// the `retry` reply, so that `?` ends the handler.
+    /// Sends a request to the Replicator, and waits for the answer. A `retry` is returned as an error, so that `?` ends the handler.
     pub(crate) fn ask(&self, what: SessionOp) -> impl Future<Output = Result<SessionResponse, Reply<'static>>> {
         let answer = self.exchange(HandlerSignal::Request(what));
         async {
@@ -106,13 +104,13 @@ impl HandlerContext {
         self.shared.output.borrow_mut().extend_from_slice(lines);
     }
 
-    /// Writes the `ok` line that ends the reply to the request, with the result `done`.
+    /// Writes an `ok` final line with this result.
     pub(crate) fn done<'a>(&self, done: impl Into<OkLine<'a>>) -> HandlerOutcome {
         done.into().write(self.key.as_ref(), &mut self.shared.output.borrow_mut());
         HandlerOutcome::Answered
     }
 
-    /// Writes `reply` as the line that ends the answer to the request.
+    /// Writes `reply` as the final line.
     pub(crate) fn reply(&self, reply: &Reply<'_>) -> HandlerOutcome {
         reply.write(self.key.as_ref(), &mut self.shared.output.borrow_mut());
         HandlerOutcome::Answered
@@ -149,7 +147,7 @@ pub(crate) type HandlerResult = Result<HandlerOutcome, Reply<'static>>;
 pub(crate) enum HandlerOutcome {
     /// Nothing is left to do: the handler has written the final line.
     Answered,
-    /// The reply's final line is written. The session remembers this login token, so that the connection can revoke it.
+    /// The final line is written. The session remembers this ticket, so that the connection can revoke it.
     Ticket(Password),
     /// The final line is written. The session records that the connection is logged in with this new password.
     Password(PasswordFingerprint),
@@ -164,7 +162,7 @@ pub(crate) enum HandlerOutcome {
 #[derive(Debug)]
 pub(crate) struct CompletedLogin {
     pub(crate) principal: Principal,
-    /// The replica's confirmation of the login, or `None` for a connection that only sends messages and receives none.
+    /// The Replicator's confirmation of the login. `None` for a connection that only sends.
     pub(crate) entered: Option<LoginConfirmed>,
     pub(crate) by: LoginMethod,
 }
@@ -222,8 +220,7 @@ impl RunningHandler {
         self.shared.needs_login.get()
     }
 
-    /// Takes the signal that says what the suspended handler is waiting for: a request's answer, a job, or room in the
-    /// output.
+    /// Takes what the handler is waiting for.
     pub(crate) fn take_awaited(&self) -> HandlerSignal {
         self.shared.signal.take()
     }

@@ -12,7 +12,7 @@ use crate::session::barrier::Step;
 use crate::session::core::{SessionCore, Ticket};
 
 impl SessionCore {
-    /// Starts the `async` handler of the request that has just begun to run alone on this connection.
+    /// Starts the `async` handler for the barrier request that was just opened.
     pub(crate) fn start_handler<F>(&mut self, create_future: impl FnOnce(HandlerContext) -> F)
     where
         F: Future<Output = HandlerResult> + 'static,

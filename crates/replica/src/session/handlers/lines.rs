@@ -36,7 +36,7 @@ impl PendingLines {
         Self { lines: lines.freeze(), shown: 0, of, since: now }
     }
 
-    /// Takes as many of the reply's remaining lines as fit completely into `room` bytes.
+    /// Takes as many whole lines as fit into `room` bytes.
     pub(crate) fn take(&mut self, mut room: usize) -> Bytes {
         let mut end = 0;
         while let Some(length) = self.lines[end..].iter().position(|byte| *byte == b'\n').map(|at| at + 1)

@@ -78,8 +78,7 @@ async fn by_ticket(ctx: &HandlerContext, name: Name, ticket: Password) -> Handle
     enter(ctx, principal, LoginMethod::Ticket(ticket)).await
 }
 
-/// Logs the connection in to the account `principal`, whose password or login token has already been checked. `by` says
-/// how the client has authenticated.
+/// Logs the connection in to an account whose credentials have been checked.
 pub async fn enter(ctx: &HandlerContext, principal: Principal, by: LoginMethod) -> HandlerResult {
     if ctx.config.send_only {
         return Ok(HandlerOutcome::LoginConfirmed(CompletedLogin { principal, entered: None, by }));

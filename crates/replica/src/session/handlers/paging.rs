@@ -17,8 +17,7 @@ const CALENDAR_MILLIS: u64 = 90 * 24 * 60 * 60 * 1_000;
 /// The maximum number of periods in the calendar.
 const CALENDAR_PERIODS_MAX: usize = 200;
 
-/// Handles the client request `oncall`: prints a room's settings for on-call paging, and the order in which accounts
-/// are alerted of an incident at the time `at`, or now if that is `None`.
+/// Handles `oncall`: prints a room's settings, and its on-call order at the time `at`, or now.
 pub async fn oncall(ctx: HandlerContext, account: AccountId, room: Name, at: Option<Millis>) -> HandlerResult {
     let at = match at {
         Some(at) => at,
@@ -51,9 +50,8 @@ fn oncall_lines(schedule: &Schedule, subscriptions: &BTreeMap<AccountId, usize>,
     lines
 }
 
-/// Handles the request `calendar|#room`, which only the HTTP listener sends, to get a room's on-call calendar. It
-/// prints a line `shift|name|from|until` for the current on-call shift and for each of the next ones. The name is empty
-/// while nobody is on call.
+/// Handles `calendar|#room`, which only the HTTP listener sends: prints `shift|name|from|until` for the period in progress and the next
+/// ones. The name is empty while nobody is on call.
 pub async fn calendar(ctx: HandlerContext, account: AccountId, room: Name) -> HandlerResult {
     let now = ctx.now().await?;
     let (schedule, _) = read_schedule(&ctx, account, &room).await?;
@@ -112,8 +110,7 @@ pub async fn incidents(
     Ok(ctx.done(OkLine::Incidents { count }))
 }
 
-/// Handles `heartbeat|#room`: lists the room's job heartbeats, which open an incident when a monitored job fails to
-/// report in time.
+/// Handles `heartbeat|#room`: lists the room's job heartbeats.
 pub async fn job_heartbeats(ctx: HandlerContext, account: AccountId, room: Name) -> HandlerResult {
     ctx.needs_login();
     let heartbeats = match ctx.read(Query::Paging(PagingQuery::JobHeartbeats { account, room: room.clone() })).await? {

@@ -7,7 +7,7 @@ use crate::session::core::SessionCore;
 use crate::session::limits::RETRY_PAUSE;
 
 impl SessionCore {
-    /// Writes as many of the current reply's remaining lines as fit into the output.
+    /// Prints as many of the lines that are left as there is room for.
     pub(crate) fn print_lines(&mut self) {
         if !matches!(self.step(), Some(Step::PrintLines(_))) {
             return;

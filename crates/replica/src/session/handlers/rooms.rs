@@ -20,8 +20,7 @@ pub async fn members(ctx: HandlerContext, account: AccountId, room: Name, after:
     }
 }
 
-/// Handles `rooms`, which lists rooms. It reads them in pages, so that a long list blocks neither other queries nor the
-/// thread that matches regexes.
+/// Handles `rooms`. It reads the rooms in pages, so that a long list blocks neither the state nor the thread that matches regexes.
 pub async fn rooms(
     ctx: HandlerContext,
     account: AccountId,
@@ -63,8 +62,7 @@ pub async fn chats(ctx: HandlerContext, query: Query) -> HandlerResult {
     }
 }
 
-/// Handles `read`: records how far the account has read a chat. That position never moves back, and a request that does
-/// not move it costs no log entry.
+/// Handles `read`: moves the account's read mark in a chat. A mark never moves back, and one that does not move costs no log entry.
 pub async fn read(ctx: HandlerContext, account: AccountId, chat: Name, up_to: HistoryPosition) -> HandlerResult {
     ctx.needs_login();
     let (current_mark, up_to) = match ctx.read(Query::Read { account, chat: chat.clone(), up_to }).await? {

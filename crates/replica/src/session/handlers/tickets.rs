@@ -16,17 +16,17 @@ use super::context::{HandlerContext, HandlerOutcome, HandlerResult};
 use super::operations::{refused, unexpected_answer};
 use crate::session::messages::{SessionOp, SessionResponse};
 
-/// What a request does with a login token (a ticket), which a client can use instead of its password.
+/// What a request does with a ticket.
 pub enum TicketAction {
-    /// Create a new login token. `password_fingerprint` identifies the password with which the connection logged in.
+    /// Create a new ticket. `password_fingerprint` identifies the password with which the connection logged in.
     New { password_fingerprint: Option<PasswordFingerprint> },
-    /// Return the login token with which the connection logged in.
+    /// Return the ticket with which the connection logged in.
     Same(Password),
-    /// Revoke the login token with this hash.
+    /// Revoke the ticket with this hash.
     Ended(TicketHash),
 }
 
-/// Returns the SHA-256 of a login token, which is all that the state stores of it.
+/// Returns the SHA-256 of a ticket, which is all that the state stores of it.
 pub fn hash(ticket: &Password) -> TicketHash {
     TicketHash(Sha256::digest(ticket.as_str()).into())
 }
@@ -56,7 +56,7 @@ pub async fn ticket(ctx: HandlerContext, principal: Principal, wanted: TicketAct
     }
 }
 
-/// Revokes a login token of which the client has only the hash. The answer is the same if there is none, and costs no log entry.
+/// Revokes a ticket of which the client has only the hash. The answer is the same if there is none, and costs no log entry.
 pub async fn revoke(ctx: HandlerContext, name: Name, ticket: TicketHash) -> HandlerResult {
     if let SessionResponse::Answer(Answer::Principal(principal)) =
         ctx.ask(SessionOp::Read(Query::Ticket(name, ticket))).await?

@@ -10,7 +10,7 @@ use super::window::IN_FLIGHT_BYTES_MAX;
 
 /// The credit of a new connection, in bytes: enough for its first lines.
 const FIRST_BYTES: u64 = 1024;
-/// The approximate number of bytes that a log entry takes in addition to the request line that it comes from.
+/// The approximate size of a log entry without its request line.
 pub const ENTRY_BYTES: usize = 128;
 /// The bytes of credit that each accepted byte earns.
 const GROWTH: u64 = 2;
@@ -18,9 +18,7 @@ const GROWTH: u64 = 2;
 #[derive(Clone, Copy, Debug)]
 pub struct WriteCredit(u64);
 
-/// Whether a connection's next write may be submitted to the replicated log at once, must wait for the answers to
-/// earlier ones, or must first be checked against the chat's database. This keeps writes that would be refused, such as
-/// messages to unknown accounts, from filling the log.
+/// Whether the next write is submitted at once, waits for earlier answers, or is checked first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CreditDecision {
     Go,
@@ -51,8 +49,7 @@ impl WriteCredit {
         self.0 = IN_FLIGHT_BYTES_MAX.min(self.0 + GROWTH * entry_bytes);
     }
 
-    /// Halves this connection's credit, because the replica is overloaded. The credit is the bytes of writes that it
-    /// may have in flight to the log without first checking whether they would be refused.
+    /// Halves the credit, because the replica is overloaded.
     pub fn slowed(&mut self) {
         self.0 /= 2;
     }

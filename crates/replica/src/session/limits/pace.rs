@@ -15,7 +15,7 @@ const BURST: Duration = Duration::from_secs(1);
 const REFUSALS_MAX_SECONDS: u32 = 10;
 const REFUSALS_MIN: u32 = 100;
 
-/// What a connection's rate limiter decides to do with its next request.
+/// What to do with the next request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RateDecision {
     /// Start the request, and call [`RequestRateLimiter::begun`].
@@ -24,7 +24,7 @@ pub enum RateDecision {
     Wait(Instant),
     /// Refuse the request with `SLOW_DOWN`. It does not count against the rate limit.
     SlowDown,
-    /// Close the connection, because its client keeps exceeding the rate limit.
+    /// Close the connection.
     Flood,
 }
 
@@ -37,7 +37,7 @@ pub struct RequestRateLimiter {
 }
 
 impl RequestRateLimiter {
-    /// Creates a rate limiter that allows `rate` requests per second. Its token bucket starts full.
+    /// Creates a full bucket that allows `rate` requests per second.
     pub fn new(rate: NonZeroU32, now: Instant) -> Self {
         Self { rate, full_at: now, refusals: 0 }
     }

@@ -11,8 +11,7 @@
 use chat::limits::{HISTORY_MESSAGES_MAX, LINE_BYTES_DEFAULT, SERVER_LINE_EXTRA_BYTES};
 use plainsong_bounds::OutputBuffer;
 
-/// The most bytes of memory that one client connection may hold, if `limits.line_bytes`, the setting for the maximum
-/// length of a request line, has its default value.
+/// The memory limit of a connection in bytes, with the default `limits.line_bytes`.
 pub const HELD_BYTES_MAX: usize = OutputBuffer::BYTES_MAX;
 /// The memory limit of a connection in bytes, without the room for one longest server line.
 const BASE_BYTES: usize = HELD_BYTES_MAX - LINE_BYTES_DEFAULT - SERVER_LINE_EXTRA_BYTES;
@@ -20,8 +19,7 @@ const BASE_BYTES: usize = HELD_BYTES_MAX - LINE_BYTES_DEFAULT - SERVER_LINE_EXTR
 pub const INPUT_BYTES_MAX: usize = 8 * 1024;
 /// The maximum size of the log entries of a connection's requests in flight, in bytes. The replica holds them, not the connection.
 pub const IN_FLIGHT_BYTES_MAX: u64 = 256 * 1024;
-/// The part of a client connection's memory limit, in bytes, that is always reserved for tracking the messages that
-/// were sent to the client and are not marked as delivered yet.
+/// The bytes that are always reserved for tracking messages that are not marked as delivered yet.
 pub const RECEIPTS_BYTES_MAX: usize = 3 * 1024;
 /// A connection's buffer is shrunk when it has more than this many bytes of unused capacity.
 pub const UNUSED_BYTES_MAX: usize = OutputBuffer::UNUSED_BYTES_MAX;
@@ -31,8 +29,7 @@ pub const OUTPUT_BYTES_LOW: usize = 2 * 1024;
 pub const PAGE_BYTES_MAX: usize = 12 * 1024;
 /// The maximum size of the names in one answer to `list`, in bytes.
 pub const NAMES_BYTES_MAX: usize = 16 * 1024;
-/// The maximum size in bytes of the `ok`, `err` or `retry` line that ends a reply (with the request's idempotency key), of a `note` line
-/// about the connection or the cluster, or of a connection's last line.
+/// The maximum size of a final line with its idempotency key, of a `note` line, or of a connection's last line.
 pub const REPLY_BYTES_MAX: usize = 512;
 /// The maximum size of the data lines of `help` or `status`, in bytes.
 const DATA_BYTES_MAX: usize = 6 * 1024;
@@ -57,7 +54,7 @@ pub struct MemoryUsage {
     pub replies: usize,
     /// Output that the kernel has not taken.
     pub output: usize,
-    /// The request that is running exclusively on this connection (such as `login`), and the space that is reserved for requested pages.
+    /// The barrier in progress, and the space that is reserved for requested pages.
     pub printing: usize,
 }
 
@@ -97,8 +94,7 @@ impl MemoryBudget {
         self.free(held, self.server_line_bytes() + REPLY_BYTES_MAX)
     }
 
-    /// Returns how many bytes may be read from the client, given the memory that the connection has `held`. `is_idle`
-    /// says that no request is in progress, so that the input is one unfinished line.
+    /// Returns how many bytes may be read. `is_idle` says that no request is in progress, so that the input is one unfinished line.
     pub fn readable(&self, held: &MemoryUsage, is_idle: bool) -> usize {
         let (input_max, free) = if is_idle {
             (INPUT_BYTES_MAX.max(self.line_bytes), self.free(held, REPLY_BYTES_MAX))
@@ -108,42 +104,38 @@ impl MemoryBudget {
         input_max.saturating_sub(held.input).min(free)
     }
 
-    /// Returns whether the connection has enough free memory to start a request with a short reply.
+    /// Returns whether a request with a short reply may start.
     pub fn may_begin(&self, held: &MemoryUsage) -> bool {
         self.free(held, REPLY_BYTES_MAX) >= DATA_BYTES_MAX
     }
 
-    /// Returns whether the connection has enough free memory to start a request whose reply takes `bytes` bytes while
-    /// it is queued behind the replies to earlier requests. `held` is the memory that the connection uses now.
+    /// Returns whether a request may start whose reply takes `bytes` of memory while it waits for earlier ones.
     pub fn may_wait(&self, held: &MemoryUsage, bytes: usize) -> bool {
         bytes <= self.free_after_message_reserve(held)
     }
 
-    /// Returns whether the connection has enough free memory to write `bytes` bytes of replies to its output.
+    /// Returns whether replies of this many bytes may be written.
     pub fn may_reply(&self, held: &MemoryUsage, bytes: usize) -> bool {
         bytes <= self.free(held, 0)
     }
 
-    /// Returns whether the connection has enough free memory to write a new message of `bytes` bytes to its output.
+    /// Returns whether a message of this many bytes may be pushed.
     pub fn may_push(&self, held: &MemoryUsage, bytes: usize) -> bool {
         bytes <= self.free(held, REPLY_BYTES_MAX)
     }
 
-    /// Returns how many bytes of account names may be in the answer to the client request `list`, given the memory that
-    /// the connection already uses (`held`).
+    /// Returns how many bytes of names the answer to a `list` may have.
     pub fn names(&self, held: &MemoryUsage) -> usize {
         self.free(held, REPLY_BYTES_MAX).min(NAMES_BYTES_MAX)
     }
 
-    /// Returns how many bytes of stored messages the connection may read and send as its next page, given the memory
-    /// that it already uses (`held`). The page's last line may go beyond that size. Returns `None` if no page fits yet.
+    /// Returns how many bytes the next page of messages may have without its last line, or `None` if no page fits yet.
     pub fn page(&self, held: &MemoryUsage) -> Option<usize> {
         let room = self.free_after_message_reserve(held);
         (held.output <= OUTPUT_BYTES_LOW && room > 0).then_some(room.min(PAGE_BYTES_MAX))
     }
 
-    /// Returns the most bytes of a connection's memory that a page of stored messages takes if it is read with the size
-    /// limit `page_bytes`. That is one line more, because the page's last line may go beyond the limit.
+    /// Returns the most bytes that a page of `page_bytes` takes, including its last line.
     pub fn page_cost(&self, page_bytes: usize) -> usize {
         page_bytes + self.server_line_bytes()
     }

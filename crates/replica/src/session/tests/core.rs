@@ -1,4 +1,4 @@
-//! Conversations of one connection or two.
+//! Tests of a session's basic requests, the order of its replies, its limits, and how it closes.
 
 use std::num::NonZeroU32;
 use std::sync::Arc;

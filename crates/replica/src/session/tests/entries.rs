@@ -1,4 +1,4 @@
-//! After a `create` or a `login` that did not end with `ok`, a connection speaks for no account.
+//! A `create` or a `login` that does not end with `ok` leaves the connection logged out.
 
 use std::num::NonZeroU32;
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ fn codes(heard: &str) -> Vec<&str> {
     finals.map(|line| line.trim_start_matches("@k|").split('|').nth(1).expect("a code")).collect()
 }
 
-/// The attack: `1|uN|pwN` and `5|boss|I am uN`, 400 times in one write. Every fourth account was there before.
+/// One write pipelines `1|uN|pwN` and `5|boss|I am uN` 400 times. Every fourth account already exists.
 #[test]
 fn a_send_after_a_failed_create_is_sent_under_no_account() {
     let mut world = World::new(2);
@@ -38,7 +38,7 @@ fn a_send_after_a_failed_create_is_sent_under_no_account() {
     }
 }
 
-/// Bob is logged in, and sends to himself behind each of these.
+/// Bob is logged in, and sends a message to himself after each failed login.
 #[test]
 fn every_failed_login_logs_the_connection_out() {
     let long = "x".repeat(9_000);
@@ -116,7 +116,7 @@ fn pushes_and_presence_end_before_the_final_line() {
     assert!(world.conns[1].hear().starts_with("ok|queued|bob|"));
 }
 
-/// A line that waited behind others once had less time, or none.
+/// A request that has waited behind others still gets its full time.
 #[test]
 fn the_time_of_a_request_begins_when_it_is_begun() {
     let mut world = World::new(1);

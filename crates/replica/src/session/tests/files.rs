@@ -42,7 +42,7 @@ fn a_file_is_kept_before_its_message_is_stored_and_again_before_the_answer() {
     assert!(world.say(1, &format!("2|eve\n{of}")).contains("err|NO_SUCH_MESSAGE|"));
 }
 
-/// The recipient may have blocked the sender since, or the files take all the space.
+/// This holds even if the recipient has since blocked the sender, or the space for files is used up.
 #[test]
 fn a_file_that_was_sent_under_its_key_is_let_in_again() {
     let mut world = world();

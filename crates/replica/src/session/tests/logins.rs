@@ -17,7 +17,7 @@ fn people() -> (World, String) {
     (world, ticket)
 }
 
-/// `accounts.require_password` was set after eve had created her account: everybody could still log in to it.
+/// Eve created her account before `accounts.require_password` was set.
 #[test]
 fn an_account_without_a_password_cannot_log_in_where_passwords_are_required() {
     let (mut world, ticket) = people();
@@ -47,7 +47,7 @@ fn hidden_names_are_listed_only_after_a_login() {
     assert_eq!(world.say(0, "0"), "user|bob\nuser|eve\nok|list|2|2\n", "where everybody may");
 }
 
-/// `NO_SUCH_USER` told which names exist, and so did the time of the answer.
+/// Neither the error code nor the response time may reveal which names exist.
 #[test]
 fn a_login_that_fails_is_answered_in_one_way_whether_the_account_exists_or_not() {
     let (mut world, ticket) = people();
@@ -78,7 +78,7 @@ fn a_login_that_fails_is_answered_in_one_way_whether_the_account_exists_or_not()
     }
 }
 
-/// A check takes 20 ms. So a thief that logged in again and again was in after every change of the password.
+/// Otherwise a thief who logs in continuously would keep access after every change of the password.
 #[test]
 fn a_login_that_was_being_checked_while_the_password_changed_is_refused() {
     let (mut world, _) = people();

@@ -1,4 +1,4 @@
-//! Answers that are longer than a socket takes at once, and what they show.
+//! Tests of histories, lists and other replies that may be too long for one write to the socket.
 
 use std::time::Instant;
 
@@ -209,7 +209,7 @@ fn a_list_is_whole_for_a_peer_that_reads_and_shorter_for_one_that_does_not() {
     assert_eq!(drain(&mut world, 1), "ok|ping|next\n");
 }
 
-/// The page was measured without the ids of the messages that are left: the connection held 35 KiB.
+/// The ids of the remaining messages also count towards the connection's memory.
 #[test]
 fn a_page_of_a_long_history_fits_beside_many_waiting_lines() {
     let lines = format!("5|ann|x\n7|ann||1000\n{}", "12|xxxxxxxxxx\n".repeat(700));

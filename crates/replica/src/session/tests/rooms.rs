@@ -1,4 +1,4 @@
-//! Conversations about rooms and chats.
+//! Tests of a session's requests for rooms and chats.
 
 use crate::session::limits::ROOMS_PER_PAGE;
 use crate::session::testkit::{World, ids};
@@ -124,7 +124,7 @@ fn an_account_in_many_rooms_is_deleted_with_one_request() {
     assert_eq!(world.say(0, "16"), "ok|rooms|0|0\n");
 }
 
-/// `#оps` with a Cyrillic `о` was another room than `#ops`. One that an earlier release has created goes on.
+/// `#оps` with a Cyrillic `о` looks like `#ops`. Such a room stays usable if an earlier release created it.
 #[test]
 fn a_room_that_looks_like_another_is_entered_if_it_exists_and_not_created() {
     let mut world = World::new(2);

@@ -64,7 +64,7 @@ fn revoking_a_ticket_leaves_the_others_valid() {
     assert!(world.say(1, "3\n22").contains("err|NOT_LOGGED_IN|"));
 }
 
-/// A page was signed out while no replica answered. It had only kept the hash of its ticket, which lets nobody in.
+/// A web client that signs out while no replica answers keeps only the hash of its ticket, which cannot be used to log in.
 #[test]
 fn a_ticket_is_revoked_by_its_hash_without_a_login() {
     let (mut world, given) = bob(2);

@@ -94,8 +94,7 @@ impl SessionFactory {
     }
 }
 
-/// The protocol that one of the server's listening ports speaks with clients, such as the line-based chat protocol,
-/// HTTP or IRC.
+/// The protocol of a port.
 #[derive(Clone)]
 pub enum PortProtocol {
     Lines,

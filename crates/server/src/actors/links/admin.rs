@@ -30,8 +30,8 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(13);
 /// The time limit for enough replicas to store a file. A member that sees no progress answers earlier.
 const KEEP_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// An admin request that the listener of the internal port passes to the Replicator actor, with a channel for the
-/// answer. At most [`super::peer_listener::ADMINS_MAX`] changes are pending at a time.
+/// An admin request that the listener passes to the Replicator, with a channel for the answer. At most [`super::peer_listener::ADMINS_MAX`]
+/// changes are pending at a time.
 pub(crate) struct AdminCall {
     pub request: AdminRequest,
     pub answer: oneshot::Sender<AdminAnswer>,
@@ -39,7 +39,7 @@ pub(crate) struct AdminCall {
 
 one_way!(AdminCall);
 
-/// Sends an admin request to the replica whose internal (replica-to-replica) port is at `address`, and returns its answer.
+/// Sends an admin request to the replica whose internal port is at `address`, and returns its answer.
 pub async fn ask(address: &str, access: &PeerAccess, request: &AdminRequest) -> Result<AdminAnswer, LinkError> {
     AdminConnection::open(address, access).await?.ask(request).await
 }
@@ -49,7 +49,7 @@ pub async fn ask(address: &str, access: &PeerAccess, request: &AdminRequest) -> 
 pub struct AdminConnection(ChallengedConnection);
 
 impl AdminConnection {
-    /// Connects to the replica whose internal (replica-to-replica) port is at `address`.
+    /// Connects to the replica whose internal port is at `address`.
     pub async fn open(address: &str, access: &PeerAccess) -> Result<Self, LinkError> {
         ChallengedConnection::open(access, address, &|| greet(access)).await.map(Self)
     }
@@ -69,8 +69,7 @@ impl AdminConnection {
         await_answer(stream, request).await
     }
 
-    /// Uploads an attached file with this hash and length to the replica, and returns its answer to
-    /// [`AdminRequest::KeepFile`], the request to store the file on enough replicas. It reads the file with blocking
+    /// Uploads a file with this hash and length, and returns the answer to [`AdminRequest::KeepFile`]. It reads the file with blocking
     /// calls.
     pub async fn upload(self, file: &File, hash: FileHash, bytes: u64) -> Result<AdminAnswer, LinkError> {
         let mut stream = self.announce(AdminBody { kind: BodyKind::File, bytes, hash }).await?;
@@ -129,8 +128,8 @@ async fn receive_reply(stream: &mut PeerStream, request: &AdminRequest) -> Resul
     }
 }
 
-/// Authenticates the sender of an admin request, whose greeting was the line `first`, and returns the parsed line that
-/// opens its request. `transcript`, the record of the handshake, must already include `first`.
+/// Authenticates the sender of an admin request, whose greeting was the line `first`, and returns the parsed line that opens its request.
+/// `transcript` must already include `first`.
 pub(crate) async fn accept_admin_request(
     stream: &mut PeerStream,
     first: &str,

@@ -20,13 +20,12 @@ use super::LinkError;
 use super::peer_stream::PeerStream;
 use crate::actors::threads::files::FileThreads;
 
-/// How many bytes of an admin request's body (import records or a file) are sent or read at a time.
+/// How many bytes of a body are sent or read at a time.
 pub(super) const STEP_BYTES: usize = 64 << 10;
-/// The time limit for sending or reading one chunk (`STEP_BYTES`) of an admin request's body.
+/// The time limit for sending or reading `STEP_BYTES` of a body.
 pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Receives the body of an admin request (import records or a file), and returns the complete request. The inner error
-/// is the reply to send if this replica cannot store the file.
+/// Receives a body, and returns the complete request. The inner error is the reply to send if this replica cannot store the file.
 pub(super) async fn receive(
     stream: &mut PeerStream,
     body: AdminBody,

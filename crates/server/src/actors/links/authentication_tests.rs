@@ -1,5 +1,4 @@
-//! What a stranger gets that knows everything of a cluster but its secret: from a replica that it dials, and from one that
-//! dials it.
+//! Tests of link authentication against a peer that knows everything about the cluster except its secret, as dialer and as acceptor.
 //!
 //! Holds: Links between hosts are encrypted, and no relay can read them.
 

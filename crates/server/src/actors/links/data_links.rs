@@ -11,8 +11,7 @@ use crate::actors::messages::AttachLink;
 use crate::actors::replicator::Replicator;
 
 impl Replicator {
-    /// Closes the data link (the connection for everything but heartbeats) to replica `id`. Returns the event that
-    /// reports this, or `None` if there is no such link.
+    /// Closes the data link to a replica. Returns the event to report, or `None` if there is no link.
     pub(crate) fn cut(&mut self, id: ReplicaId) -> Option<Event> {
         self.links.remove(&id)?;
         self.shared.links.change(id, |link| link.data = None);

@@ -28,10 +28,8 @@ const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
 /// After this many announcements in a row without effect, one side is assumed to have a wrong address for the other.
 const FAILED_ANNOUNCEMENTS_MAX: u32 = 3;
 
-/// Keeps this replica connected to all others, by starting tasks for each replica that ever appears in the membership.
-/// Two tasks maintain the connections for log data and for heartbeats. If the other replica has the higher id, and so
-/// is the one that should connect, a third task contacts it to make this replica known. The tasks consult the
-/// membership for whether and where to connect.
+/// Starts tasks for each replica that ever appears in the membership: two keep its data and heartbeat links dialed, and a third announces
+/// this replica if the other has a higher id. The tasks consult the membership for whether and where to dial.
 pub async fn dial_all_members(
     identity: Identity,
     me: ReplicaId,

@@ -1,7 +1,7 @@
 //! Dials other replicas, and shakes hands. Then the link is an [`OpenLink`](open_link::OpenLink).
 //!
-//! Each pair of replicas has a data link and a heartbeat link. The higher id dials each, and both use it. So both agree on when the
-//! link is up, and nothing that is sent over it is lost while it is.
+//! Each pair of replicas has a *heartbeat link*, and a *data link* for everything else. The higher id dials each, and both use it. So both
+//! agree on when the link is up, and nothing that is sent over it is lost while it is.
 
 pub mod admin;
 mod admin_bodies;
@@ -113,9 +113,8 @@ impl Identity {
         }
     }
 
-    /// Connects to the replica `to`, which may be at any of these addresses. If there are several, it first tests them
-    /// all with a handshake that opens no lasting connection, and then connects to the first that answers. Connecting
-    /// to all would not work, because a second connection of the same `kind` replaces the first.
+    /// Connects to a replica that may be at any of these addresses. If there are several, it dials the first that answers a probe, because
+    /// two links of one kind would replace each other.
     pub async fn dial_any(
         &self,
         addresses: &[String],

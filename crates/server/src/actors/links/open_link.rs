@@ -106,7 +106,7 @@ impl OpenLink {
     }
 }
 
-/// The sending side of a connection to another replica. It buffers the lines that the socket does not accept at once.
+/// The sending side of a link. It buffers the lines that the socket does not accept at once.
 pub struct Outbox {
     unsent: Mutex<Unsent>,
     bytes_max: usize,
@@ -258,8 +258,7 @@ mod tests {
         assert!(buffer.capacity() - buffer.len() >= READ_BYTES_MIN);
     }
 
-    /// Marks of a few hundred connections in one command once made a line longer than a client's: it ended the link, and
-    /// each new one, because it was sent again.
+    /// One command with the marks of hundreds of connections can be that long. It is resent, so refusing it would end every new link too.
     #[actix_rt::test]
     async fn a_line_longer_than_any_client_line_does_not_end_the_link() {
         for peer_tls in [PeerTls::BetweenHosts, PeerTls::Always] {
@@ -271,7 +270,7 @@ mod tests {
         }
     }
 
-    /// More than the kernel takes at once.
+    /// The test sends more than the kernel accepts in one write.
     #[actix_rt::test]
     async fn what_the_socket_does_not_take_follows_in_order() {
         for peer_tls in [PeerTls::BetweenHosts, PeerTls::Always] {

@@ -42,7 +42,7 @@ const FIRST_BYTE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// The shortest time between two warnings of one kind. Refused replicas, and floods, come again and again.
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The actors to which the internal (replica-to-replica) port passes new connections, admin requests and events.
+/// The actors to which the internal port passes links, admin requests and events.
 pub struct PeerRecipients {
     pub data: Recipient<AttachLink>,
     pub heartbeat: Recipient<AttachLink>,

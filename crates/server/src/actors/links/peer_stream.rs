@@ -42,8 +42,7 @@ const SESSION_LABEL: &[u8] = b"EXPORTER-Channel-Binding";
 const NOT_TLS: &str =
     "no replica of this release answers there: correct the address in config.yaml, or install the same release on both";
 
-/// What a replica or an operator's command needs in order to connect and authenticate to a replica's internal
-/// (replica-to-replica) port.
+/// What a replica or an operator's command needs in order to connect and authenticate to a replica's internal port.
 #[derive(Clone, Debug)]
 pub struct PeerAccess {
     pub(crate) credentials: Credentials,

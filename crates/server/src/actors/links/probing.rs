@@ -24,8 +24,7 @@ const DUPLICATE_PROBE_MAX: Duration = Duration::from_secs(3);
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Identity {
-    /// Sends a probe (a handshake that opens no link) to all addresses of replica `id` at once. The stream yields each
-    /// address with its result as soon as that arrives.
+    /// Probes all addresses of replica `id` at once. The stream yields each address with its result as soon as that arrives.
     pub fn probe_all_addresses(&self, id: ReplicaId) -> impl StreamExt<Item = (String, Result<Hello, LinkError>)> {
         let probes = self.shared.directory.borrow().internal(id).into_iter().map(|address| async move {
             let answer = self.dial(&address, id, LinkKind::Probe).await.map(|(_, hello)| hello);

@@ -76,14 +76,13 @@ impl Pusher {
         jobs.map(Self)
     }
 
-    /// Begins one attempt to send a Web Push notification to the push service of the recipient's browser. The replica
-    /// learns the outcome from an [`Event::PushEnded`], or from an [`Event::PushTestEnded`] for a test notification.
+    /// Begins one attempt to send a notification to its push service. An [`Event::PushEnded`] follows, or an [`Event::PushTestEnded`] for a
+    /// test notification.
     pub fn begin(&self, push: Box<OutgoingPush>) {
         self.0.send(PushJob::Ordinary(push)).expect("a panic aborts the process");
     }
 
-    /// Begins the only attempt to send an on-call page to one Web Push subscription. An [`Event::PagePushEnded`]
-    /// follows.
+    /// Begins the only attempt to send a page to one subscription. An [`Event::PagePushEnded`] follows.
     pub fn begin_page(&self, push: Box<PagePush>) {
         self.0.send(PushJob::Page(push)).expect("a panic aborts the process");
     }

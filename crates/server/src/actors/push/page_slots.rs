@@ -7,10 +7,10 @@ use std::cell::RefCell;
 
 use tokio::sync::Notify;
 
-/// The maximum number of concurrent Web Push requests for on-call pages. One push service gets at most half of them.
+/// The maximum number of concurrent pushes for pages. One push service gets at most half of them.
 pub const PAGE_PUSHES_MAX: usize = 64;
 
-/// Limits the number of concurrent Web Push requests for on-call pages, in total and per host.
+/// Limits the number of concurrent pushes for pages, in total and per host.
 #[derive(Debug, Default)]
 pub(super) struct PageSlots {
     /// The host and port of each push that is being sent.
@@ -18,7 +18,7 @@ pub(super) struct PageSlots {
     released: Notify,
 }
 
-/// A permit to send one Web Push request for an on-call page. Dropping it frees the slot.
+/// A permit to send one push for a page. Dropping it frees the slot.
 #[derive(Debug)]
 pub(super) struct PageSlot<'a> {
     slots: &'a PageSlots,

@@ -22,7 +22,7 @@ const DOMAINS_WITHOUT_TOPIC: [&str; 2] = [".googleapis.com", ".google.com"];
 /// The characters to percent-encode, because an endpoint may contain them but the target of an HTTP request may not.
 const NOT_IN_TARGET: &AsciiSet = &CONTROLS.add(b'"').add(b'<').add(b'>').add(b'`');
 
-/// A Web Push notification, about a message or an on-call page, before it is encrypted.
+/// A push about a message or a page, before it is encrypted.
 pub(super) struct PlainPush<'a> {
     pub device: &'a Device,
     pub key: &'a PushKey,

@@ -27,8 +27,7 @@ use crate::actors::clients::kernel::Kernel;
 use crate::actors::messages::{JobEnded, SessionOpened, SessionUpdates};
 use crate::actors::stopwatch::Stopwatch;
 
-/// The client at the other end of a connection: its session id, its IP address, and the permit that keeps it counted
-/// against the limits on the number of connections.
+/// The client at the other end of a connection, with its session id and its share of the connection limits.
 #[derive(Debug)]
 pub struct Peer {
     pub session: SessionId,
@@ -89,15 +88,13 @@ impl Session {
         })
     }
 
-    /// Runs one step of the session's pure state machine (`SessionCore`): gives it the time, the progress of the output
-    /// and one `input`, and carries out the resulting actions. The client is charged for the processor time of its
-    /// requests, but not for that of messages pushed to it.
+    /// Gives the core the time, the progress of the output and one `input`, and carries out the resulting actions. The user is charged for
+    /// the processor time of its requests, but not for that of pushes.
     pub(super) fn turn(&mut self, ctx: &mut Context<Self>, input: impl FnOnce(&mut SessionCore)) {
         self.paid_turn(ctx, false, input);
     }
 
-    /// Passes bytes from the client to the session's state machine. The client is charged for the processor time even
-    /// if they contain no request.
+    /// Passes bytes from the peer to the core. The user is charged for the time even if they contain no request.
     pub(super) fn on_input(&mut self, ctx: &mut Context<Self>, bytes: &[u8]) {
         self.paid_turn(ctx, true, |core| core.on_input(bytes));
     }
@@ -143,18 +140,18 @@ impl Session {
         }
     }
 
-    /// Returns the account or address that is charged for this connection's processor time.
+    /// Returns the user that is charged for this connection's processor time.
     pub(super) fn user(&self) -> User {
         let address = User::from(self.peer.address);
         self.core.account().map_or(address, |account| address.logged_in(account))
     }
 
-    /// Returns whether updates from the replica are waiting to be processed by this session.
+    /// Returns whether updates are waiting for the core.
     pub(super) fn has_updates(&self) -> bool {
         !self.updates.as_slice().is_empty()
     }
 
-    /// Passes some of the waiting updates from the replica to the session's state machine, in one step.
+    /// Lets the core process some of the waiting updates, in one turn.
     pub(super) fn process_next_update(&mut self, ctx: &mut Context<Self>) {
         let mut updates = std::mem::take(&mut self.updates);
         self.turn(ctx, |core| core.on_some_updates(&mut updates));

@@ -1,4 +1,4 @@
-//! The actor with what moves its bytes: over pipes in memory, and over real loopback TCP.
+//! Tests of the session actor and its I/O, over in-memory pipes and over loopback TCP.
 
 use std::rc::Rc;
 use std::sync::Arc;

@@ -1,5 +1,4 @@
-//! What a connection holds for a peer that does not read, or reads as slowly as it likes. The kit looks after each turn
-//! whether it stays within its bound; here is what peers do to it.
+//! Tests of a connection's memory when its peer reads slowly or not at all. The test kit checks the bound after each turn.
 //!
 //! Holds: A slow reader loses nothing and costs at most 32 KiB of memory, or one line if that is longer.
 

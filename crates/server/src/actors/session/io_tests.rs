@@ -1,4 +1,4 @@
-//! What moves the bytes, where it could sleep too long, never sleep, or keep others waiting: by streams that count.
+//! Tests with instrumented streams that a session's I/O does not miss wake-ups, spin, or starve other connections.
 
 use std::cell::Cell;
 use std::future::poll_fn;

@@ -33,7 +33,7 @@ pub use self::actor::{Peer, Session};
 pub(in crate::actors) use self::io::Alarm;
 pub use self::turns::reset_scheduler;
 
-/// The actors to which every client session of a replica sends its requests and jobs.
+/// The actors to which every session of a replica sends.
 #[derive(Clone)]
 pub struct SessionRecipients {
     pub opened: Recipient<SessionOpened>,

@@ -28,9 +28,8 @@ impl Session {
         Self::start_with(peer, reader, writer, config, links, None)
     }
 
-    /// Starts a session on the current thread for a connection of the IRC gateway. Returns the account or address that
-    /// the session's processor time is charged to, which changes with each login. The gateway charges its own time
-    /// there too, so that accounts at one address do not wait for each other.
+    /// Serves the connection of a gateway on the current thread. Returns the session's user, which changes with each login. The gateway
+    /// charges its own time to that user, so that accounts at one address do not wait for each other.
     pub(in crate::actors) fn start_for_gateway<R, W>(
         peer: Peer,
         reader: R,

@@ -1,5 +1,5 @@
-//! A session behind TLS, behind a WebSocket, and behind both: *delivered* means there what it means over plain TCP. And what
-//! comes in there takes turns with all others.
+//! Tests of sessions over TLS, WebSockets and both. *Delivered* means the same as over plain TCP, and their input takes turns with that of
+//! other connections.
 //!
 //! Holds: A message counts as delivered only after the recipient's kernel has acknowledged it.
 
@@ -183,7 +183,7 @@ fn what_a_half_dead_client_never_got_stays_undelivered() {
     });
 }
 
-/// A hundred WebSockets that sent nothing but pings held up all others for half a second.
+/// WebSockets that send only pings must not stall other connections.
 #[test]
 fn pings_take_turns_with_what_others_send() {
     run(async {
@@ -204,7 +204,7 @@ fn pings_take_turns_with_what_others_send() {
     });
 }
 
-/// A hundred connections that asked for the page without end made everybody else wait for 60 ms.
+/// The flooding connections request the web client's page continuously.
 #[test]
 fn a_flood_of_http_requests_delays_no_other_client() {
     const FLOOD: u32 = 1000;

@@ -26,7 +26,7 @@ pub fn reset_scheduler() {
     PASSES.take();
 }
 
-/// A client connection's entry in the scheduler that shares its thread fairly among users.
+/// A connection's entry in its thread's scheduler.
 #[derive(Debug, Default)]
 pub(in crate::actors) struct SchedulerEntry(Option<Parked>);
 

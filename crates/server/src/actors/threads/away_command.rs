@@ -20,8 +20,7 @@ use crate::actors::envelope::ActorSender;
 /// The time after which the same failure is logged again.
 const RELOG_AFTER: Duration = Duration::from_secs(3600);
 
-/// A handle to the thread that runs `away.command`, the program that notifies absent people of unread messages. Dropping it ends the
-/// thread, and kills the programs that are still running.
+/// A handle to the thread that runs `away.command`. Dropping it ends the thread, and kills the programs that are still running.
 #[derive(Debug)]
 pub struct AwayCommand(UnboundedSender<UnreadSummary>);
 

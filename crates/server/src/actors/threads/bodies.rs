@@ -26,9 +26,8 @@ impl BodyThread {
         Worker::start("bodies", |queue| run(&queue)).map(|worker| Self(worker.jobs))
     }
 
-    /// Runs the conversion `read` on an HTTP request body in a background thread, so that a long body holds up no other
-    /// client, and returns its result. If the future and all other owners of the body are dropped before then, the body
-    /// is freed unread.
+    /// Runs `read` on an HTTP body in the background thread, and returns its result. If the future and all other owners of the body are
+    /// dropped before then, the body is freed unread.
     pub async fn read<T: Send + 'static>(
         &self,
         user: User,

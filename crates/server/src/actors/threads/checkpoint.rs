@@ -20,9 +20,8 @@ use super::store::fatal;
 use super::worker::Worker;
 use crate::actors::envelope::ActorSender;
 
-/// A handle to the thread that runs SQLite checkpoints on the state database. The thread gets a job after each commit.
-/// The job carries an index of the replicated log if the replica is waiting to hear that the changes of all entries up
-/// to that index are on stable storage.
+/// A handle to the checkpoint thread. The thread gets a job after each commit, which carries a log index if the Replicator is waiting for
+/// the state to be durable up to there.
 pub struct CheckpointThread(Option<Worker<Option<Index>>>);
 
 impl CheckpointThread {

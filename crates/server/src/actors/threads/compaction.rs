@@ -25,8 +25,7 @@ const FAILS_MAX: Duration = Duration::from_secs(60);
 /// How long a tool may read an earlier base state. Meanwhile, the log keeps what the tool needs.
 const READ_MAX: Duration = Duration::from_secs(3600);
 
-/// Starts the thread that prepares log compaction, for example by copying the entries to be removed into an archive of
-/// old entries. `data` is the data directory, and `archive` is this replica's folder in that archive, if one is kept.
+/// Starts the compaction thread. `data` is the data directory, and `archive` is this replica's folder in the archive, if one is kept.
 pub fn start(data: PathBuf, archive: Option<PathBuf>, to: ActorSender<Event>) -> io::Result<Worker<CompactionRange>> {
     Worker::start("compaction", move |queue| {
         lower_priority(LOWEST, "compacting the log");

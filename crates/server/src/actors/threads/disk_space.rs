@@ -34,8 +34,8 @@ struct SpaceMonitor {
 }
 
 impl DiskSpace {
-    /// Allocates the reserve (disk space held back for when the disk fills up), and starts the thread that monitors free space. If there is
-    /// no space for the reserve, the disk counts as full from the start.
+    /// Allocates the reserve, and starts the thread that monitors free space. If there is no space for the reserve, the disk counts as full
+    /// from the start.
     pub fn start(reserve: Reserve, to: ActorSender<Event>) -> io::Result<(Self, JoinHandle<()>)> {
         let space = Arc::new(SpaceMonitor { reserve, is_full: Mutex::new(false), to });
         space.check_space();

@@ -68,8 +68,7 @@ impl FileThreads {
         ask(&self.writes, move |_| part.add(&bytes).map(|()| (part, bytes))).await
     }
 
-    /// Completes the upload of a file to attach to a message. Returns its hash, length and type once it is on stable
-    /// storage, and the replica's main actor has been told that the file is there.
+    /// Completes an upload, and returns its hash, length and type once it is on stable storage and the replica has been told.
     pub async fn finish(&self, part: PartialFile) -> Result<(FileHash, u64, FileKind), StorageError> {
         ask(&self.writes, |writer| writer.finish(part)).await
     }

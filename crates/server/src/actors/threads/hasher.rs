@@ -39,7 +39,7 @@ pub enum Work {
     Verify(Password, PasswordHash),
 }
 
-/// A job that a client's session sends to the `Hasher` actor: to hash or to verify a password.
+/// A job that a session sends to the Hasher: to hash or to verify a password.
 pub struct HashJob {
     pub slot: Slot,
     /// The data by which the queue orders the job.
@@ -205,7 +205,7 @@ mod tests {
         assert_eq!(perform(Work::Verify(password("geheim|2"), hash)), JobResult::Wrong);
     }
 
-    /// A password that was set on one system was wrong on another one.
+    /// A password that is set on one system must also work on another.
     #[test]
     fn a_password_fits_in_each_form_and_so_does_one_that_an_earlier_release_stored_as_typed() {
         let composed = "Gr\u{fc}\u{df}e 9!";

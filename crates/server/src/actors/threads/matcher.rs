@@ -43,9 +43,8 @@ pub struct Matcher {
 }
 
 impl Matcher {
-    /// Starts the thread that searches account names and messages. If it finds a data file damaged, it reports that to
-    /// `replicator`, the replica's main actor. If the config demands passwords (`require_password`), it also warns the
-    /// operator of accounts that have none.
+    /// Starts the thread that searches names and messages. It reports a damaged file to `replicator`. With `require_password`, it warns of
+    /// accounts without a password.
     pub fn start(
         names: NamesReader,
         index: SearchIndex,

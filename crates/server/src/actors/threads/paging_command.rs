@@ -27,8 +27,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// The characters of a room's name that are percent-encoded in a link: all but the unreserved ones of RFC 3986.
 const ENCODED_IN_LINK: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// A handle to the thread that sends on-call pages by running an external program, which the operator names in the
-/// setting `oncall.command`. Dropping it ends the thread, and kills the programs that are still running.
+/// A handle to the thread that runs `oncall.command`. Dropping it ends the thread, and kills the programs that are still running.
 #[derive(Debug)]
 pub struct PagingCommand(UnboundedSender<Arc<Page>>);
 
@@ -40,8 +39,8 @@ struct CommandRunner {
 }
 
 impl PagingCommand {
-    /// Starts the thread that runs `program` for each on-call page. `web_url` is the address of the web client for
-    /// links, if the cluster has a web port.
+    /// Starts the thread that runs `program` for each page. `web_url` is the address of the web client for links, if the cluster has a web
+    /// port.
     pub fn start(program: &Path, web_url: Option<String>, replicator: ActorSender<Event>) -> io::Result<Self> {
         // A path without a folder would be looked up in `PATH`.
         let program = std::path::absolute(program)?;
@@ -52,8 +51,7 @@ impl PagingCommand {
         start_tasks("paging", runner, async |runner, page: Arc<Page>| runner.run(&page).await).map(Self)
     }
 
-    /// Sends one on-call page by starting the external program that the operator names in the setting `oncall.command`.
-    /// The replica learns the outcome from an [`Event::PageCommandEnded`].
+    /// Starts the program for one page. An [`Event::PageCommandEnded`] follows.
     pub fn begin(&self, page: Arc<Page>) {
         self.0.send(page).expect("a panic aborts the process");
     }

@@ -14,7 +14,7 @@ use tokio::process::{Child, ChildStderr, Command};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-/// How long an external program may run before it is killed.
+/// The time after which a program is killed.
 pub(super) const PROGRAM_MAX: Duration = Duration::from_secs(30);
 /// How many bytes from the end of the program's standard error are logged.
 const STDERR_BYTES_MAX: usize = 200;
@@ -213,7 +213,7 @@ mod tests {
         assert!(failure().await.starts_with("cannot be started: Permission denied"));
     }
 
-    /// Such a program once counted as failed after half a minute, so the person was called three times.
+    /// Waiting for that process would count as a failure, and the retries would call the person again.
     #[tokio::test]
     async fn a_process_that_the_program_leaves_behind_is_neither_awaited_nor_killed() {
         let folder = tempfile::tempdir().expect("a folder");

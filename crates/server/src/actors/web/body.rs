@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use super::context::RefusedPost;
 use super::memory::BodyMemory;
 
-/// How long the body of an HTTP request may take to arrive.
+/// How long the body may take to arrive.
 pub(super) const BODY_MAX: Duration = Duration::from_secs(20);
 /// How long the rest of a body is read and discarded after a refusal.
 const REST_MAX: Duration = Duration::from_secs(60);

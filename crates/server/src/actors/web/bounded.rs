@@ -12,8 +12,7 @@ use std::task::{Context, Poll, ready};
 use plainsong_bounds::{OutputBuffer, TurnBudget};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// Limits how much work one HTTP connection does before it yields the thread. The connection's stream spends the
-/// budget, and each poll of its future renews it.
+/// The turn budget of one HTTP connection. The connection's stream spends the budget, and each poll of its future renews it.
 #[derive(Debug, Default)]
 pub(super) struct HttpBudget(RefCell<TurnBudget>);
 

@@ -22,8 +22,7 @@ use crate::actors::session::turns::{self, SchedulerEntry};
 /// The minimum time that is charged for a byte of input. It is charged on reading, so that the loops above the socket have to yield.
 const BYTE: Duration = Duration::from_nanos(4);
 
-/// A client's TCP socket that counts the bytes written. Reading from it is charged to that client in the scheduler that
-/// shares the replica's processor time fairly among clients.
+/// A TCP socket that counts the bytes written. The bytes that it reads count against the client's fair share of the replica's time.
 #[derive(Debug)]
 pub struct Socket {
     stream: TcpStream,

@@ -74,8 +74,7 @@ impl PostState {
     }
 }
 
-/// The outcome of a `POST`, successful or not: the chat protocol's final reply line, and an HTTP status if the line
-/// does not imply it.
+/// The outcome of a `POST`: the protocol's final reply line, and an HTTP status if the line does not imply it.
 pub(super) struct RefusedPost {
     pub(super) line: String,
     pub(super) status: Option<StatusCode>,
@@ -171,9 +170,8 @@ impl PostContext<'_> {
         .await
     }
 
-    /// Submits the first chat request for an alert notification. Returns the idempotency key that it used, and the
-    /// final reply line. A recent duplicate of a notification gets the reply of the original; a later one counts as a
-    /// new request.
+    /// Submits the first request of an alert notification, and returns the key that it used with the final reply line. A recent duplicate
+    /// gets the reply of the original, and a later one is a new request.
     pub(super) async fn submit_notification(
         &mut self,
         session: &mut PostSession,

@@ -26,8 +26,7 @@ const CONNECTION_MAX: Duration = Duration::from_secs(10);
 /// The size of a connection's input buffer, and so the maximum length of a request's head. hyper accepts no smaller one.
 const BUFFER_BYTES: usize = 8 * 1024;
 
-/// Serves one connection at the unencrypted `http_port`, which only answers ACME certificate challenges and redirects
-/// browsers to HTTPS. It answers one request from the client at `address`, and closes the connection.
+/// Answers one request from the client at `address`.
 pub async fn serve(stream: TcpStream, address: IpAddr, port: &PlainHttp) {
     let service = service_fn(|request| {
         let mut response = port.respond(&request);

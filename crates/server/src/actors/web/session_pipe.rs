@@ -21,7 +21,7 @@ const PIPE_BYTES: usize = 8 * 1024;
 /// The lowest line limit of a `POST`'s session, so that a message with a file fits however low `limits.line_bytes` is.
 const LINE_BYTES_MIN: usize = 4 * 1024;
 
-/// The web port's end of an in-memory pipe to a session, through which an HTTP request speaks the chat protocol.
+/// The web port's end of the pipe to a session.
 pub(super) struct SessionPipe {
     reader: BufReader<ReadHalf<DuplexStream>>,
     writer: WriteHalf<DuplexStream>,

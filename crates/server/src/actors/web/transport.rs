@@ -61,14 +61,13 @@ struct WebSocket {
 #[derive(Clone)]
 pub struct TransportHalf(Rc<RefCell<Transport>>);
 
-/// Splits a client's connection, usually one with TLS, into a reading and a writing half. They carry the lines of the
-/// chat protocol as they are, without WebSocket frames.
+/// Creates the reading and writing halves for lines without WebSocket frames, usually over TLS.
 pub fn lines(channel: Channel) -> (TransportHalf, TransportHalf) {
     split(channel, None)
 }
 
-/// Splits a client's WebSocket connection into a reading and a writing half, which carry the lines of the chat protocol
-/// in frames. `input` is what has already been read from `channel`, and `line_bytes` is the maximum length of a line.
+/// Creates the reading and writing halves for lines in WebSocket frames. `input` is what has already been read from `channel`, and
+/// `line_bytes` is the maximum length of a line.
 pub fn web_socket(channel: Channel, input: &[u8], line_bytes: usize) -> (TransportHalf, TransportHalf) {
     let mut frames = WebSocketCodec::new(line_bytes);
     let mut lines = BytesMut::new();

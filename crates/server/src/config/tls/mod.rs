@@ -140,8 +140,7 @@ impl TlsConfig {
 }
 
 impl Config {
-    /// Returns the config's `tls` section if it names a certificate file, which the replicas on this host then present
-    /// to TLS clients. Returns `None` otherwise.
+    /// Returns the `tls` section if it names a certificate for the replicas on this host to present.
     #[must_use]
     pub fn certificate(&self) -> Option<&TlsConfig> {
         self.tls.as_ref().filter(|tls| !tls.cert.as_os_str().is_empty())

@@ -30,14 +30,12 @@ impl<'a> Period<'a> {
     }
 }
 
-/// Returns the chat protocol request that lists the periods of a room's on-call schedule. Only a session that serves an
-/// HTTP request accepts it.
+/// Returns the request whose reply lists the periods of a room's schedule. Only the session of an HTTP request accepts it.
 pub fn request(room: &Name) -> String {
     format!("calendar|{room}")
 }
 
-/// Builds the HTTP response with a room's on-call schedule as iCalendar. `lines` are the schedule's periods, from the
-/// chat protocol's reply to [`request`]. `cluster_id` keeps the calendar events of different clusters apart.
+/// Builds the calendar from the data lines of the reply to [`request`]. `cluster_id` keeps the events of different clusters apart.
 pub fn response(room: &Name, cluster_id: &str, lines: &[String], now: Millis) -> Response<Bytes> {
     let mut calendar = Writer::default();
     calendar.line("BEGIN:VCALENDAR");

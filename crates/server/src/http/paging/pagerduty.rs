@@ -28,13 +28,13 @@ use crate::http::posts::monitor::MonitorPrefix;
 use crate::http::posts::submission::trigger_line;
 use crate::text::{LINE_SEPARATOR, one_line};
 
-/// The maximum size of the JSON body of a PagerDuty event, in bytes.
+/// The maximum size of an event's body.
 pub const BODY_BYTES_MAX: usize = 512 << 10;
 
 /// The mark at the end of a part of the text that was cut.
 const ELLIPSIS: &str = "…";
 
-/// A validated event of PagerDuty's Events API v2, which triggers, acknowledges or resolves an incident.
+/// A validated event, which triggers, acknowledges or resolves an incident.
 #[derive(Debug)]
 pub struct Event {
     action: Action,
@@ -50,8 +50,7 @@ enum Action {
     Resolve,
 }
 
-/// Checks that the body of a PagerDuty event is JSON, and parses its `routing_key` field. Here that key names the room
-/// to alert, the sending account and that account's login token.
+/// Checks that the body of an event is JSON, and parses its `routing_key`.
 pub fn routing_key(body: &[u8]) -> Result<RoutingKey, Refusal> {
     #[derive(Deserialize)]
     #[serde(expecting = "an object")]
@@ -69,8 +68,7 @@ fn parse_json<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
 }
 
 impl Event {
-    /// Parses the JSON body of a PagerDuty event. The text of a trigger is limited to `text_bytes` bytes, and `random`
-    /// becomes its `dedup_key` if it has none.
+    /// Parses an event. The text of a trigger is limited to `text_bytes` bytes, and `random` becomes its `dedup_key` if it has none.
     pub fn parse(body: &[u8], text_bytes: usize, random: &Key) -> Result<Self, Refusal> {
         let event: Value = parse_json(body)?;
         let action = match event["event_action"].as_str() {
@@ -95,8 +93,7 @@ impl Event {
         Ok(Self { action, dedup, dedup_key })
     }
 
-    /// Returns the chat protocol request that carries out this PagerDuty event: it triggers, acknowledges or resolves
-    /// an on-call incident in `room`. `key` is the request's idempotency key.
+    /// Returns the request that carries out the event in `room`.
     pub fn request(&self, key: &Key, room: &Name) -> String {
         let dedup = &self.dedup;
         let prefix = MonitorPrefix::default();
@@ -107,14 +104,14 @@ impl Event {
         }
     }
 
-    /// Builds the `202 Accepted` response, with JSON as in PagerDuty's Events API, for an event that was carried out.
+    /// Builds the `202 Accepted` response for an event that was carried out.
     pub fn success(&self) -> Response<Bytes> {
         let body = format!(r#"{{"status":"success","message":"Event processed","dedup_key":{}}}"#, self.dedup_key);
         json_response(StatusCode::ACCEPTED, body)
     }
 }
 
-/// Builds the PagerDuty-style JSON response for a refused event. `line` is the chat protocol's final reply line.
+/// Builds the response for a refused event. `line` is the protocol's final line.
 pub fn refusal(status: StatusCode, line: &str) -> Response<Bytes> {
     let line = Value::from(line);
     json_response(
@@ -123,8 +120,7 @@ pub fn refusal(status: StatusCode, line: &str) -> Response<Bytes> {
     )
 }
 
-/// Builds the PagerDuty-style JSON response for a request to the Events API that is refused before its body is read.
-/// Such a response is built from a reply of the chat protocol. There is none yet, so one is made from `status` and
+/// Builds the response for a request that is refused before its body is read. There is no final line yet, so one is made from `status` and
 /// `why`.
 pub fn early_refusal(status: StatusCode, why: &str) -> Response<Bytes> {
     let reply = match status {

@@ -14,7 +14,7 @@ use crate::text::{self, LINE_SEPARATOR};
 /// The line that stands for the omitted middle of a job's output.
 const GAP: &str = "\u{2028}[…]\u{2028}";
 
-/// What a ping (an HTTP request from a monitored job) reports about that job.
+/// What a ping says about its job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Signal {
     /// The job has run successfully.
@@ -52,7 +52,7 @@ fn split_suffix(query: &str) -> (&str, Option<Signal>) {
     }
 }
 
-/// A parsed request to `/ping/…`, with which a monitored job reports that it has started, succeeded or failed.
+/// A parsed ping, with which a job reports that it has started, succeeded or failed.
 pub struct Ping {
     /// What the ping says about its job.
     pub signal: Signal,
@@ -62,9 +62,7 @@ pub struct Ping {
 }
 
 impl Ping {
-    /// Parses the path and the query of a ping, the HTTP request with which a monitored job (such as a cron job)
-    /// reports its status. Returns the ping and its routing key, which names a room, an account and that account's
-    /// login token.
+    /// Parses the path and the query of a ping. Returns the ping and its routing key.
     pub fn parse(path: &str, query: Option<&str>) -> Result<(Self, RoutingKey), Refusal> {
         let (key, job, suffix) = match path.splitn(5, '/').collect::<Vec<_>>()[..] {
             ["", "ping", key, job] => (key, job, "0"),
@@ -117,8 +115,7 @@ impl Ping {
     }
 }
 
-/// Builds the HTTP response to an accepted ping, the request with which a monitored job reports its status. Its body is
-/// exactly `OK`, without a line feed.
+/// Builds the response to a successful ping. Its body is exactly `OK`, without a line feed.
 pub fn success() -> Response<Bytes> {
     crate::http::text(StatusCode::OK, "").map(|_| Bytes::from_static(b"OK"))
 }
@@ -133,8 +130,7 @@ pub struct JobOutput {
 }
 
 impl JobOutput {
-    /// Creates an empty buffer for the output that a monitored job sends with its status report. It keeps only the
-    /// first and the last `end_bytes` bytes.
+    /// Creates an empty buffer that keeps only the first and the last `end_bytes` bytes of a job's output.
     pub fn new(end_bytes: usize) -> Self {
         Self { head: Vec::new(), tail: VecDeque::new(), end_bytes, has_gap: false }
     }
@@ -149,8 +145,7 @@ impl JobOutput {
         self.has_gap |= excess > 0;
     }
 
-    /// Returns the beginning and the end that were kept of a monitored job's output. If its middle was omitted, a line
-    /// between them says so.
+    /// Returns the bytes that were kept, with a line that marks the omitted middle, if there is one.
     pub fn into_bytes(mut self) -> Vec<u8> {
         if self.has_gap {
             self.head.extend_from_slice(GAP.as_bytes());

@@ -10,19 +10,18 @@ use crate::http::posts::sender::PostCredentials;
 /// The maximum length of a routing key. Two names of the greatest length fit, even if they are percent-encoded.
 const ROUTING_KEY_BYTES_MAX: usize = 1024;
 
-/// A single key, such as `ops:alerts:ticket-…`, that names a room, an account and that account's ticket (login token).
-/// It does not implement `Debug`, so that no log line can contain the ticket.
+/// A key that names a room, an account and that account's ticket. It does not implement `Debug`, so that no log line can contain the
+/// ticket.
 pub struct RoutingKey {
     /// The room, with its `#`.
     pub room: Name,
-    /// The account's name and its ticket (login token).
+    /// The account and its ticket.
     pub sender: PostCredentials,
 }
 
 impl RoutingKey {
-    /// Parses a routing key, such as `ops:alerts:ticket-…`, with which a monitoring system names a room, an account and
-    /// a login token. It may be percent-encoded, in a URL and in JSON alike, so that the same key works in both. No
-    /// error message quotes the key.
+    /// Parses a routing key. It may be percent-encoded, in a URL and in JSON alike, so that the same key works in both. No error message
+    /// quotes the key.
     pub fn parse(given: &str) -> Result<Self, Refusal> {
         let malformed = || {
             Refusal::new(ErrCode::BadRequest, "a routing key is a room, an account and a ticket: ops:alerts:ticket-…")

@@ -64,7 +64,7 @@ struct Notification {
     status: Value,
 }
 
-/// What an Alertmanager notification says about its group of alerts as a whole.
+/// What a notification says about its group of alerts as a whole.
 #[derive(Debug, PartialEq, Eq)]
 pub struct AlertGroup {
     /// The `groupKey`, which all notifications of the group share. It is empty if the sender gives none.
@@ -138,8 +138,8 @@ pub fn is_notification(body: &[u8]) -> bool {
     body.trim_ascii_start().starts_with(b"{") && serde_json::from_slice::<NotificationShape>(body).is_ok()
 }
 
-/// Formats the JSON of an Alertmanager notification as readable text, and returns it with the notification's group. `message_bytes` is
-/// the maximum size of one chat message.
+/// Formats the JSON of an Alertmanager notification as readable text, and returns it with the notification's group. `message_bytes` is the
+/// maximum size of one message.
 pub fn read(body: &[u8], message_bytes: usize) -> Result<(String, AlertGroup), Refusal> {
     let notification: Notification = serde_json::from_slice(body).map_err(|error| {
         Refusal::new(ErrCode::BadRequest, format!("this is not an Alertmanager notification: {error}"))

@@ -3,8 +3,7 @@
 use chat::{Dedup, Hex};
 use sha2::{Digest as _, Sha256};
 
-/// Converts a sender's deduplication key for an incident into one that fits the line protocol: the key itself if it is
-/// valid, and otherwise its hash. Returns `None` for an empty key.
+/// Returns the key itself if it fits the line protocol, and otherwise its hash. Returns `None` for an empty key.
 ///
 /// The hash is stored with incidents, so it must stay the same in every release.
 pub fn fit_dedup(given: &str) -> Option<Dedup> {

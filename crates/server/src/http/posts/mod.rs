@@ -31,8 +31,7 @@ use crate::text::{self, NotText};
 /// The response header that carries the protocol's final reply line when the body must be Slack's `ok`.
 const REPLY_HEADER: HeaderName = HeaderName::from_static("plainsong-reply");
 
-/// The chat message that was read from the body of an HTTP `POST`: its text, and its group of alerts if the body is an
-/// alert notification.
+/// The message in the body of a `POST`: its text, and its group of alerts if the body is an alert notification.
 #[derive(Debug, PartialEq, Eq)]
 pub struct PostContent {
     /// The text, which may be too long for one line.
@@ -41,7 +40,7 @@ pub struct PostContent {
     pub alert_group: Option<AlertGroup>,
 }
 
-/// Parses a `POST` body in the given format. An Alertmanager notification is laid out for chat messages of at most `text_bytes`.
+/// Parses a `POST` body in the given format. An Alertmanager notification is laid out for messages of at most `text_bytes`.
 pub fn post_content(body: &[u8], form: BodyFormat, text_bytes: usize) -> Result<PostContent, Refusal> {
     let json = json_bytes(body)?;
     let is_notification =
@@ -67,8 +66,8 @@ pub fn json_bytes(body: &[u8]) -> Result<Cow<'_, [u8]>, NotText> {
 
 /// Adapts the response to a `POST` to the format of the request's body.
 ///
-/// Alertmanager and Grafana take a Slack webhook to have failed unless the whole body is `ok`, so the chat protocol's reply line moves from
-/// the body to a header. Refusals keep their body.
+/// Alertmanager and Grafana take a Slack webhook to have failed unless the whole body is `ok`, so the reply line moves from the body to a
+/// header. Refusals keep their body.
 pub fn adapt_response(mut response: Response<Bytes>, form: BodyFormat) -> Response<Bytes> {
     if form == BodyFormat::Slack && response.status() == StatusCode::OK {
         let line = std::mem::replace(response.body_mut(), Bytes::from_static(b"ok"));
@@ -85,17 +84,15 @@ pub fn is_from_alertmanager(headers: &HeaderMap) -> bool {
     headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Alertmanager/"))
 }
 
-/// For a message that is posted over HTTP, tracks whether it is still unknown if the cluster has stored it. While it
-/// is, the server repeats its chat protocol request for the message, with the same idempotency key.
+/// Tracks whether the outcome of a posted message is still unknown. While it is, the request is repeated with the same idempotency key.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Attempts {
     is_unknown: bool,
 }
 
 impl Attempts {
-    /// Records the reply to one attempt to store a message that was posted over HTTP. Returns `true` if the attempt
-    /// must be repeated because the outcome is unknown. Once the message may have been stored, only an `ok` or `err`
-    /// reply settles it.
+    /// Records the reply to one attempt. Returns `true` if the attempt must be repeated because the outcome is unknown. Once the message
+    /// may have been stored, only an `ok` or `err` reply settles it.
     pub fn should_retry(&mut self, reply: &Reply<'_>) -> bool {
         match reply {
             Reply::Retry { code: Code::Known(RetryCode::Unknown), .. } => self.is_unknown = true,
@@ -111,9 +108,8 @@ pub fn is_ok(line: &str) -> bool {
     matches!(Reply::parse(line), Some(Reply::Ok(_)))
 }
 
-/// Returns the HTTP status for the `ok`, `err` or `retry` line that ends a reply of the chat protocol. If the request
-/// is an alert notification (`is_notification`), a rate limit gives 503 instead of 429, because Alertmanager retries
-/// only after a 5xx status.
+/// Returns the HTTP status for the final line of a reply. For an alert notification, a rate limit gives 503 instead of 429, because
+/// Alertmanager retries only after a 5xx status.
 pub fn status(reply: &Reply<'_>, is_notification: bool) -> StatusCode {
     match reply {
         Reply::Ok(_) => StatusCode::OK,

@@ -60,7 +60,7 @@ impl Paragraph {
         self.text.push_str(text);
     }
 
-    /// Returns the message text that was built from the appended pieces of ordinary text, mentions and links.
+    /// Returns the finished text.
     pub fn finish(self) -> String {
         self.text
     }
@@ -76,7 +76,7 @@ fn continues_name(after: &str) -> bool {
     after.starts_with(['_', '-']) || after.strip_prefix('.').unwrap_or(after).starts_with(char::is_alphanumeric)
 }
 
-/// Translates all Slack markup (mrkdwn) in a text into Plainsong's.
+/// Translates all Slack markup in a text into Plainsong's.
 pub fn translate(text: &str) -> String {
     double_strike_marks(&expand_references(text))
 }

@@ -18,8 +18,7 @@ pub enum BodyFormat {
     Slack,
 }
 
-/// The query parameters of an HTTP `POST` that sends a chat message, such as the body's format and the sender. Their
-/// order does not matter, and unknown ones are ignored.
+/// The query parameters of a `POST`. Their order does not matter, and unknown ones are ignored.
 #[derive(Debug, Default)]
 pub struct PostParameters<'q> {
     /// The body's format, which the parameter `alertmanager` or `slack` selects with any value.
@@ -35,7 +34,7 @@ pub struct PostParameters<'q> {
 }
 
 impl<'q> PostParameters<'q> {
-    /// Parses the query string of an HTTP `POST` that sends a chat message. Unknown parameters are ignored.
+    /// Parses a query string.
     pub fn parse(query: Option<&'q str>) -> Self {
         let mut found = Self::default();
         for (name, value) in form_urlencoded::parse(query.unwrap_or_default().as_bytes()) {
@@ -53,8 +52,8 @@ impl<'q> PostParameters<'q> {
         found
     }
 
-    /// Returns the sender's name and ticket (login token) from the query, if it has them, for programs that cannot set
-    /// a header. A password is refused, because programs and proxies log URLs.
+    /// Returns the sender's name and ticket from the query, if it has them, for programs that cannot set a header. A password is refused,
+    /// because programs and proxies log URLs.
     pub fn sender(&self) -> Option<Result<PostCredentials, Refusal>> {
         let refused = |text: &'static str| Some(Err(Refusal::new(ErrCode::NotLoggedIn, text)));
         match (&self.name, &self.ticket) {

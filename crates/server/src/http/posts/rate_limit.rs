@@ -16,8 +16,8 @@ const ACCOUNTS_MAX: usize = 1024;
 pub struct PostRateLimiter(HashMap<Name, RequestRateLimiter>);
 
 impl PostRateLimiter {
-    /// Applies an account's limit of `rate` HTTP `POST` requests per second: decides whether a request that arrived at
-    /// the time `came` may begin, must wait or is refused. If it may begin, it is counted against the limit.
+    /// Decides whether a request that arrived at `came` may begin, must wait or is refused, at `rate` requests per second. If it may begin,
+    /// it is counted against the limit.
     pub fn next(&mut self, account: &Name, rate: NonZeroU32, came: Instant, now: Instant) -> RateDecision {
         if self.0.len() >= ACCOUNTS_MAX {
             self.0.retain(|_, pace| !pace.is_full(now));

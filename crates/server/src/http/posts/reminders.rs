@@ -12,31 +12,27 @@ use chat::{Key, Millis};
 use super::submission::Stored;
 use crate::text::key_of;
 
-/// How long after an Alertmanager notification was stored an identical one counts as a duplicate, rather than as a
-/// reminder. It allows for the retries that a replica receives when it comes back after an outage.
+/// How long after a notification was stored an identical one counts as a duplicate, rather than as a reminder. It allows for the retries
+/// that a replica receives when it comes back after an outage.
 pub const SAME_FOR: Duration = Duration::from_secs(60 * 60);
 
 /// The number of cached keys at which the cache is cleared. The cache only saves walking each chain of keys from its start.
 const NOTIFICATIONS_MAX: usize = 1024;
 
-/// Tells Alertmanager's retries of a notification, which are stored once, from its reminders hours later, which become
-/// new messages. Each reminder gets an idempotency key that is derived from the previous one. This caches the newest
-/// known key of each such chain, by its first key.
+/// Tells retries of a notification from later reminders. Each reminder gets an idempotency key that is derived from the previous one. This
+/// caches the newest known key of each such chain, by its first key.
 #[derive(Debug, Default)]
 pub struct AlertDeduplicator(HashMap<Key, Key>);
 
 impl AlertDeduplicator {
-    /// Returns the newest known idempotency key of the Alertmanager notification whose first key was `first`. The key
-    /// changes each time that Alertmanager repeats the notification as a reminder, so that the reminder becomes a new
-    /// message.
+    /// Returns the newest known idempotency key of the notification whose first key was `first`. Each reminder of it has a new key.
     pub fn newest(&self, first: &Key) -> Key {
         self.0.get(first).unwrap_or(first).clone()
     }
 
-    /// Decides whether a repeated Alertmanager notification is a reminder that needs a new message, and if so returns
-    /// the next idempotency key to try. It is one if `answer` shows that the message stored under the key `tried` is
-    /// older than `SAME_FOR` (an hour). Returns `None` for a mere retry. `committed` is the log's commit index when the
-    /// notification arrived: a later message counts as recent, whatever the clocks say.
+    /// Returns the next idempotency key to try if `answer` shows that the message stored under the key `tried` is older than `SAME_FOR`, so
+    /// that the notification is a reminder. Returns `None` for a mere retry. `committed` is the log's commit index when the notification
+    /// arrived. A later message counts as recent, whatever the clocks say.
     pub fn next(&mut self, first: &Key, tried: &Key, answer: &Stored, committed: u64, now: Millis) -> Option<Key> {
         let Stored { id, time, .. } = answer;
         let age = Duration::from_millis(now.0.saturating_sub(time.0));

@@ -25,7 +25,7 @@ impl PostCredentials {
         Self::new(Name::fold(name)?, password)
     }
 
-    /// Creates credentials from an account's name and its password or login token.
+    /// Creates credentials from an account's name and its password or ticket.
     pub fn new(name: Name, password: &str) -> Result<Self, Refusal> {
         // A file saved on Windows ends so.
         let password = password.trim_end_matches(['\r', '\n']);
@@ -36,8 +36,7 @@ impl PostCredentials {
         Ok(Self { name, password: password.to_owned() })
     }
 
-    /// Returns the chat protocol's `login` request line that logs in the sender of an HTTP `POST` with these
-    /// credentials.
+    /// Returns the `login` request line for these credentials.
     pub fn login(&self) -> String {
         format!("login|{}|{}", self.name, self.password)
     }

@@ -1,4 +1,4 @@
-//! Whatever a program says to people is in the room. `tests/senders` has a payload in the shape of each of ten programs.
+//! All human-readable text of a webhook reaches the room. `tests/senders` has a sample payload for each of ten programs.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -64,7 +64,7 @@ fn placed(place: usize, text: &str) -> (&'static str, Value) {
 }
 
 proptest! {
-    /// The texts are parts of each other, and come again.
+    /// The texts repeat, and some are substrings of others.
     #[test]
     fn each_text_arrives_as_often_as_it_was_sent(texts in prop::collection::vec((0..16_usize, "db1{0,2}0?"), 1..12)) {
         for (form, lists) in [(BodyFormat::Slack, &["blocks", "attachments"][..]), (BodyFormat::Alertmanager, &["alerts"])] {

@@ -21,25 +21,21 @@ use crate::text::{key_of, parts, split_message};
 /// The maximum bytes of a `send` line besides the message's text: the key, the recipient and the separators.
 const ENVELOPE_BYTES_MAX: usize = KEY_BYTES_MAX + NAME_BYTES_MAX + 10;
 
-/// The number of bytes by which a `trigger` request, which opens an incident, can be longer than a `send` request with
-/// the same text.
+/// The number of bytes by which a `trigger` line can be longer than a `send` line with the same text.
 pub const TRIGGER_EXTRA_BYTES: usize = MonitorPrefix::BYTES_MAX + "trigger||".len() + DEDUP_BYTES_MAX;
 
-/// Returns the size in bytes of the longest message text that fits into one chat protocol request, whatever its
-/// idempotency key and its recipient. `line_bytes` is the maximum length of a request line.
+/// Returns the size of the longest text that fits into a request line of `line_bytes`, whatever its idempotency key and its recipient.
 pub fn text_bytes_max(line_bytes: usize) -> usize {
     line_bytes.saturating_sub(ENVELOPE_BYTES_MAX)
 }
 
-/// Returns the chat protocol's `trigger` request line, which raises an on-call incident in `room`. `key` is the
-/// idempotency key, and `dedup` the incident's deduplication key. `text` must be a valid message text.
+/// Returns the request line that triggers an incident in `room`. `text` must be a valid message text.
 pub fn trigger_line(key: &Key, prefix: &MonitorPrefix, room: &Name, dedup: Option<&Dedup>, text: &str) -> String {
     let dedup = dedup.map_or("", Dedup::as_str);
     format!("@{key}|{prefix}|trigger|{room}||{dedup}|{text}")
 }
 
-/// What the URL path of an HTTP `POST` asks to be done with its text: to send it as an ordinary message, or to trigger
-/// or resolve an on-call incident with it.
+/// What the path of a `POST` asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PostKind {
     /// `/rooms/ops` or `/users/bob`: the text is an ordinary message.
@@ -48,8 +44,7 @@ pub enum PostKind {
     Incident,
 }
 
-/// A posted text with its recipient and its effect on an incident, if any. It produces the chat protocol requests that
-/// carry out the `POST`.
+/// A posted text with its recipient and its effect on an incident, if any. It produces the requests that carry out the `POST`.
 #[derive(Debug)]
 pub struct Submission {
     to: Name,
@@ -111,15 +106,12 @@ impl Submission {
         self.is_notification() && !self.is_recognized_trigger()
     }
 
-    /// Returns whether the body of this HTTP `POST` was a notification of alerts from Alertmanager or a similar
-    /// program.
+    /// Returns whether the body was an alert notification.
     pub fn is_notification(&self) -> bool {
         self.content.alert_group.is_some()
     }
 
-    /// For an alert notification that Alertmanager or a similar program has posted, derives the idempotency key of its
-    /// first message from its body, so that every replica computes the same one. Later reminders get keys derived from
-    /// it.
+    /// Derives the first idempotency key of a notification from its body, so that every replica computes the same one.
     pub fn notification_key(&self, from: &Name, body: &[u8]) -> Key {
         let key = key_of(&[&from.as_str(), &self.to.as_str(), &self.content.text.as_str(), &body]);
         // The same notification may also be posted as an ordinary message, and a key belongs to one request.
@@ -132,8 +124,7 @@ impl Submission {
         }
     }
 
-    /// Returns the first chat protocol request line that carries out this HTTP `POST`. It stores the posted text, or
-    /// its first part if it is split into several messages. `key` is the idempotency key.
+    /// Returns the request that stores the text, or its first part if it is split into several messages.
     pub fn first_request(&self, key: &Key) -> String {
         match &self.action {
             Action::Trigger(dedup) => {
@@ -143,9 +134,9 @@ impl Submission {
         }
     }
 
-    /// Returns the chat protocol request lines that complete this HTTP `POST` after its first request. They send the
-    /// remaining parts of a long text, and possibly resolve an on-call incident. The first request had the idempotency
-    /// key `key` and the result `first`. `is_own_key` says whether the sender chose that key. `fresh` is a random key.
+    /// Returns the requests that complete the `POST` after its first request. They send the remaining parts of a long text, and possibly
+    /// resolve an incident. The first request had the idempotency key `key` and the result `first`. `is_own_key` says whether the sender
+    /// chose that key. `fresh` is a random key.
     pub fn later_requests(&self, key: &Key, is_own_key: bool, fresh: &Key, first: &Stored) -> Vec<String> {
         let id = first.id.0.to_be_bytes();
         match &self.action {
@@ -186,8 +177,8 @@ impl Submission {
         }
     }
 
-    /// An HTTP `POST` can take several chat protocol requests. Returns whether its response on success is the reply to
-    /// the first of them, rather than to the last. That is so if it triggers an on-call incident.
+    /// Returns whether a successful `POST` is answered with the reply to its first request, rather than to its last. That is so if it
+    /// triggers an incident.
     pub fn answers_with_first_reply(&self) -> bool {
         matches!(self.action, Action::Trigger(_))
     }
@@ -202,8 +193,7 @@ impl Submission {
     }
 }
 
-/// The id and time that the chat protocol returns for a successful `send` request, which stores a message, or `trigger`
-/// request, which raises an on-call incident.
+/// The id and time in the reply to a successful `send` or `trigger`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stored {
     /// The id of the message, or of the incident.

@@ -132,8 +132,7 @@ impl StateStore {
         Ok(self.accounts.borrow_mut().by_id(&self.conn, account)?.is_some())
     }
 
-    /// Returns the id that stands for a name, which is that of the first account that had it, or `None` if no account
-    /// ever had the name.
+    /// Returns the id that stands for a name, or `None` if no account ever had the name.
     pub(super) fn name_id(&self, name: &Name) -> Result<Option<NameId>, StorageError> {
         if let Some(living) = self.accounts.borrow_mut().by_name(&self.conn, name)? {
             return Ok(Some(living.row.name_id));

@@ -15,8 +15,7 @@ use crate::number::Num;
 use crate::state::StateStore;
 use crate::state::tables::rows::{self, NOTES, damaged};
 
-/// The first log format version in which the state has tables for facts about messages (such as edits and reactions),
-/// and for accounts' blocks and notification levels.
+/// The first log format that has the tables for facts, blocks and notification levels.
 pub(super) const FACTS_SINCE: u64 = 2;
 
 /// The first format in which messages can have files.

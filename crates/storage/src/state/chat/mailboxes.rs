@@ -159,8 +159,7 @@ impl StateStore {
         true
     }
 
-    /// Returns whether a message is in an account's mailbox (its list of sent and received messages). This also works
-    /// for a deleted account whose rows are still there.
+    /// Returns whether a message is in an account's mailbox. This also works for a deleted account whose rows are still there.
     pub(in crate::state) fn is_in_mailbox(&self, account: AccountId, id: MessageId) -> Result<bool, StorageError> {
         let is_recent = self.memtable.read().has(account, id);
         Ok(is_recent || (id.0 <= MESSAGE_ID_MAX && pages::has(&self.conn, account.0, id.0)?))

@@ -118,8 +118,8 @@ impl MessageStorage for StateStore {
 }
 
 impl StateStore {
-    /// Stores a new message: adds it to the message lists of its sender and recipient, or of its room, and queues it
-    /// for the search index and the table `messages`.
+    /// Stores a new message: adds it to the mailboxes of its sender and recipient, or of its room, and queues it for the search index and
+    /// the table `messages`.
     #[inline]
     pub(super) fn store_message(
         &mut self,
@@ -156,8 +156,7 @@ impl StateStore {
         }
     }
 
-    /// Loads a message that is in the account's list of messages. If the message is missing, the state is reported as
-    /// damaged.
+    /// Loads a message that is in the account's mailbox. If the message is missing, the state is reported as damaged.
     pub(in crate::state) fn message(
         &self,
         account: AccountId,
@@ -204,7 +203,7 @@ impl StateStore {
         Ok(())
     }
 
-    /// Deletes a message that no account or room lists any more, together with its reactions, edits and other metadata.
+    /// Deletes a message that is in no mailbox any more, together with its facts.
     pub(in crate::state) fn delete_message(&self, id: MessageId) -> Result<(), StorageError> {
         if self.format_version() >= FACTS_SINCE {
             self.facts_cache.borrow_mut().forget(id);

@@ -64,7 +64,7 @@ impl SubscriptionStorage for StateStore {
 }
 
 impl StateStore {
-    /// Deletes the Web Push subscriptions of a deleted account.
+    /// Deletes the subscriptions of a deleted account.
     pub(super) fn forget_subscriptions(&mut self, gone: AccountId) -> Result<(), StorageError> {
         for subscription in self.subscriptions(Subscribed::Account(gone))? {
             self.set_subscription(&subscription, false)?;

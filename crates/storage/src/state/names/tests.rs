@@ -1,4 +1,4 @@
-//! What a reader of the names sees, whatever the writer has done since.
+//! Tests of reading account names while the state is being written.
 
 use std::collections::BTreeSet;
 use std::path::Path;

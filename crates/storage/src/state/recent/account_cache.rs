@@ -60,8 +60,7 @@ impl AccountCache {
         Ok(self.by_name(conn, name)?.map(|living| living.row.account.id))
     }
 
-    /// Returns the existing account or room with this id, from the cache or else from the database. It is mutable so
-    /// that its counters, such as that of undelivered messages, can be changed.
+    /// Returns the existing account or room with this id, mutably so that its counters can be changed.
     pub fn by_id(&mut self, conn: &Connection, id: AccountId) -> Result<Option<&mut CachedAccount>, StorageError> {
         if self.by_id.contains_key(&id) {
             return Ok(self.by_id.get_mut(&id));
@@ -88,14 +87,12 @@ impl AccountCache {
         self.with_any_row(conn, id, |row| row.account.name.clone())
     }
 
-    /// Returns the id that stands for an account's name (that of the first account that had the name), whether the
-    /// account exists or was deleted.
+    /// Returns the id that stands for an account's name, whether the account exists or was deleted.
     pub fn name_id(&self, conn: &Connection, id: AccountId) -> Result<NameId, StorageError> {
         self.with_any_row(conn, id, |row| row.name_id)
     }
 
-    /// Returns the id that stands for the name of a message's recipient (that of the first account that had the name),
-    /// or `None` if the recipient is a room.
+    /// Returns the id that stands for the name of a message's recipient, or `None` if the recipient is a room.
     pub fn recipient(&self, conn: &Connection, id: AccountId) -> Result<Option<NameId>, StorageError> {
         self.with_any_row(conn, id, |row| (!row.account.name.is_room()).then_some(row.name_id))
     }
@@ -169,15 +166,13 @@ impl AccountCache {
 }
 
 impl CachedAccount {
-    /// Lets `change` update the counters in an account's cached database row, such as that of its undelivered messages,
-    /// and marks the row to be written at the next commit.
+    /// Lets `change` update the counters, and marks the row to be written at the next commit.
     pub fn count(&mut self, change: impl FnOnce(&mut AccountRow)) {
         change(&mut self.row);
         self.dirty = true;
     }
 
-    /// Subtracts messages that have left `inbox` (the table of undelivered messages), and the bytes of their texts, from the account's
-    /// undelivered counters.
+    /// Subtracts messages that have left `inbox`, and the bytes of their texts, from the account's undelivered counters.
     pub fn take(&mut self, messages: u64, bytes: u64) -> Result<(), StorageError> {
         let row = &self.row;
         let left = (row.undelivered.checked_sub(messages), row.undelivered_bytes.checked_sub(bytes));

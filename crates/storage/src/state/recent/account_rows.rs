@@ -15,7 +15,7 @@ use foldhash::HashMap;
 
 use crate::state::tables::rows::NameId;
 
-/// One entry in an account's mailbox (its list of sent and received messages), while it is held in memory.
+/// The entry of one message in an account's mailbox, while it is in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct MailboxRow {
     /// The message's id.
@@ -39,8 +39,7 @@ pub(crate) struct Undelivered {
     pub bytes: u64,
 }
 
-/// The entries of accounts' message lists that are not in the database yet, as one queue for each account, sorted by
-/// message id.
+/// The mailbox entries that are not in the tables yet, as one queue for each account, sorted by id.
 #[derive(Debug, Default)]
 pub(crate) struct AccountRows {
     /// The queues by account id. A queue that becomes empty is kept for later rows.
@@ -103,14 +102,12 @@ impl AccountRows {
         self.len == 0
     }
 
-    /// Returns the number and size of the account's undelivered messages, counting only these in-memory entries of its
-    /// message list, which are not written to the database yet.
+    /// Returns the number and size of the account's undelivered messages among these rows.
     pub fn undelivered_count(&self, account: u64) -> Undelivered {
         self.accounts.get(&account).map_or_else(Undelivered::default, |account| account.waiting)
     }
 
-    /// Adds a message that the account sent or received to the in-memory part of its message list. The account must not
-    /// have a row for that message yet.
+    /// Adds a row for a message that the account sent or received. The account must not have a row for that message yet.
     pub fn insert(&mut self, account: u64, row: MailboxRow) {
         let account = self.accounts.entry(account).or_default();
         match account.rows.back() {
@@ -141,8 +138,7 @@ impl AccountRows {
         Some(row)
     }
 
-    /// Updates the text length that the in-memory part of an account's message list records for a message, if that
-    /// message is undelivered. Returns whether the message is listed there.
+    /// Updates the recorded text length of a message, if it is undelivered. Returns whether the message has a row here.
     pub fn resize(&mut self, account: u64, id: u64, bytes: Option<NonZeroU32>) -> bool {
         let Some(account) = self.accounts.get_mut(&account) else { return false };
         let Some(at) = account.find(id) else { return false };
@@ -154,28 +150,25 @@ impl AccountRows {
         true
     }
 
-    /// Returns the entries of all accounts' message lists that this collection holds in memory, each with its account's
-    /// id, in no particular order.
+    /// Returns all rows, each with its account, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = (u64, &MailboxRow)> {
         self.accounts.iter().flat_map(|(id, account)| account.rows.iter().map(|row| (*id, row)))
     }
 
-    /// Returns the in-memory entries of an account's message list whose message ids are in `ids`, in ascending order.
+    /// Returns an account's rows within a range of ids, in order.
     pub fn range(&self, account: u64, ids: RangeInclusive<u64>) -> impl DoubleEndedIterator<Item = &MailboxRow> {
         let account = self.accounts.get(&account);
         account.map(|account| account.rows.range(account.positions(ids))).into_iter().flatten()
     }
 
-    /// Returns the in-memory entries of an account's message list that are undelivered, and whose message ids are in
-    /// `ids`. It scans nothing if the account has no undelivered ones.
+    /// Returns an account's undelivered rows within a range of ids. It scans nothing if the account has none.
     pub fn waiting(&self, account: u64, ids: RangeInclusive<u64>) -> impl Iterator<Item = &MailboxRow> {
         let account = self.accounts.get(&account).filter(|account| account.waiting.messages > 0);
         let rows = account.map(|account| account.rows.range(account.positions(ids)));
         rows.into_iter().flatten().filter(|row| row.waiting.is_some())
     }
 
-    /// In the in-memory part of an account's message list, marks the undelivered messages whose ids are in `ids` as
-    /// delivered, and calls `mark` with each of their ids.
+    /// Marks an account's undelivered rows within a range of ids as delivered, and calls `mark` with each id.
     pub fn deliver(&mut self, account: u64, ids: RangeInclusive<u64>, mut mark: impl FnMut(u64)) {
         let Some(account) = self.accounts.get_mut(&account).filter(|account| account.waiting.messages > 0) else {
             return;
@@ -188,8 +181,7 @@ impl AccountRows {
         }
     }
 
-    /// Takes the next in-memory entries of accounts' message lists that are to be written to the database: up to `max`
-    /// of the oldest ones of the account with the lowest id that has any. Returns them with that id, or `None` if none
+    /// Removes up to `max` of the oldest rows of the account with the lowest id that has any. Returns them with that id, or `None` if none
     /// are left.
     pub fn pop_some(&mut self, max: usize) -> Option<(u64, Vec<MailboxRow>)> {
         if self.len == 0 {
@@ -214,7 +206,7 @@ impl AccountRows {
         }
     }
 
-    /// Removes and returns all in-memory entries of an account's message list, in the order of their message ids.
+    /// Removes and returns all rows of an account, in order.
     pub fn take(&mut self, account: u64) -> Vec<MailboxRow> {
         match self.accounts.entry(account) {
             Entry::Occupied(account) => {
@@ -254,7 +246,7 @@ mod tests {
         assert_eq!(rows.is_empty(), model.is_empty());
     }
 
-    /// Whatever is done to both, the rows are the B-tree that they stand for.
+    /// Applies the same random operations to the rows and to a `BTreeMap`.
     #[test]
     fn it_is_a_sorted_map() {
         for seed in 0..300 {

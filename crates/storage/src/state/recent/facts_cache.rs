@@ -22,8 +22,7 @@ impl FactsCache {
         self.facts.get(&id).cloned()
     }
 
-    /// Caches what was read from the database about a message: its reactions, edits, mentions and the like (its facts).
-    /// Does nothing if there are so few that reading them again is cheap.
+    /// Caches the facts of a message that were read from the database. Does nothing if there are so few that reading them again is cheap.
     pub fn offer(&mut self, id: MessageId, facts: &Arc<Facts>) {
         if facts.count() >= FACTS_MIN {
             self.record_added(facts.count());

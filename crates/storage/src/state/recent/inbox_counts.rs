@@ -38,8 +38,7 @@ struct InboxCount {
 }
 
 impl InboxCountCache {
-    /// Counts the account's undelivered messages with ids in `range` that the database's `inbox` table lists. If the
-    /// count for the beginning of that range is cached from an earlier call, only the rest is counted.
+    /// Counts the account's undelivered messages in the `inbox` table within `range`, continuing from a remembered count if there is one.
     pub fn count(&mut self, conn: &Connection, account: AccountId, range: IdRange) -> Result<u64, StorageError> {
         let from = range.from.0;
         let end = range.to.0;
@@ -67,8 +66,7 @@ impl InboxCountCache {
         Ok(tally.rows)
     }
 
-    /// Corrects the cached counts of an account's undelivered messages after all of its rows with ids in `range` were
-    /// deleted from `inbox`, the table that lists such messages. `rows` is how many were deleted.
+    /// Corrects the remembered counts after all of the account's `inbox` rows in `range` were deleted. `rows` is how many were deleted.
     pub fn left(&mut self, account: AccountId, range: IdRange, rows: u64) {
         self.known.retain_mut(|tally| {
             if tally.account != account || range.to.0 < tally.from || tally.to < range.from.0 {

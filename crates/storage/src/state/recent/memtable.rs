@@ -1,4 +1,4 @@
-//! The index rows of the newest messages, kept in memory until there are enough to write them together.
+//! The *memtable*: the index rows (mailbox entries) of the newest messages, kept in memory until there are enough to write them together.
 //!
 //! Why: these rows have the account as their key. So each message changes pages all over the file, and SQLite writes
 //! whole pages: with a thousand busy accounts, a commit of a thousand messages wrote 8 MiB. When 65,536 messages are
@@ -37,15 +37,14 @@ use crate::number::Num;
 use crate::state::tables::pages::{self, ENTRIES_MAX};
 use crate::state::tables::rows::{self, FROM_RECIPIENT, FROM_SENDER, MESSAGE, NameId};
 
-/// Limits for how many entries of accounts' message lists stay in memory, and how fast they are flushed to the
-/// database.
+/// Limits for how many mailbox entries stay in memory, and how fast they are flushed to the tables.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FlushLimits {
     /// The number of messages whose index rows are collected in memory and then flushed together (a generation): about 12 MB by default.
     pub messages_max: usize,
     /// The minimum number of rows that a commit flushes, if any are due.
     pub rows_min: usize,
-    /// The maximum number of entries on one page, a database row that lists consecutive messages of one account or room.
+    /// The maximum number of entries on one mailbox page.
     pub page_max: usize,
 }
 
@@ -70,8 +69,7 @@ struct Generation {
     messages: usize,
 }
 
-/// How far the memtable (the in-memory part of accounts' message lists) has been flushed to the database. It is saved
-/// with every commit.
+/// How far the memtable has been flushed to the tables. It is saved with every commit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct FlushPosition {
     /// The id up to which all messages have their rows in the tables.
@@ -82,8 +80,7 @@ pub(crate) struct FlushPosition {
     pub cursor: RowKey,
 }
 
-/// The newest entries of accounts' and rooms' message lists, held in memory until they are flushed to the database in
-/// bulk.
+/// The mailbox entries of the newest messages, which are not in the tables yet.
 #[derive(Debug, Default)]
 pub(crate) struct Memtable {
     pub pace: FlushLimits,
@@ -110,9 +107,8 @@ impl SharedMemtable {
         self.0.read().expect("no thread panics while it holds this: a panic aborts")
     }
 
-    /// Moves some entries of accounts' message lists from memory to the database, in the running transaction: enough to
-    /// keep pace with new messages, and at least `rows_min` if that many are ready. The lock on the in-memory lists is
-    /// not held while they are written.
+    /// Flushes some rows in the running transaction: enough to keep pace with new messages, and at least `rows_min` if that many are ready.
+    /// The lock is not held while they are written.
     pub fn flush(
         &mut self,
         conn: &Connection,
@@ -130,8 +126,7 @@ impl SharedMemtable {
         }
     }
 
-    /// Locks the memtable, the in-memory part of accounts' message lists, for writing. Only the thread that writes the
-    /// state database does this.
+    /// Locks the memtable for writing. Only the state's thread does this.
     pub fn write(&mut self) -> RwLockWriteGuard<'_, Memtable> {
         self.0.write().expect("no thread panics while it holds this: a panic aborts")
     }
@@ -149,8 +144,7 @@ fn length(text_bytes: u64) -> Option<NonZeroU32> {
 }
 
 impl Memtable {
-    /// Rebuilds the memtable, the in-memory part of accounts' message lists, from the stored messages that the lists on
-    /// disk do not include yet. `flushed` says how far those lists reach. Deleted accounts get no entries.
+    /// Rebuilds the memtable from the messages whose rows are not flushed yet. Deleted accounts get no rows.
     pub fn load(conn: &Connection, flushed: FlushPosition, pace: FlushLimits) -> Result<Self, StorageError> {
         let mut memtable = Self { pace, flushed, newest: flushed.flushing_to, ..Self::default() };
         let mut known = HashMap::new();
@@ -189,20 +183,17 @@ impl Memtable {
         Ok(memtable)
     }
 
-    /// Returns all entries of accounts' message lists that are still only in memory, each with its account's id, in no
-    /// particular order.
+    /// Returns all rows, each with its account, in no particular order.
     pub fn rows(&self) -> impl Iterator<Item = (u64, &MailboxRow)> {
         self.old.rows.iter().chain(self.new.rows.iter())
     }
 
-    /// Returns up to which message the entries of accounts' message lists have been moved from memory to the database,
-    /// including the progress of a flush that is under way.
+    /// Returns how far the memtable has been flushed, including the progress of a flush that is under way.
     pub fn flushed(&self) -> FlushPosition {
         self.flushed
     }
 
-    /// Adds a new direct message to the in-memory part of its sender's and its recipient's message lists, which hold
-    /// only references to messages. The caller stores the message itself.
+    /// Adds a new direct message to the mailboxes of its sender and recipient. The caller stores the message itself.
     pub fn add(
         &mut self,
         id: MessageId,
@@ -219,8 +210,7 @@ impl Memtable {
         self.record_message(id.0);
     }
 
-    /// Adds a new message to the in-memory part of a room's message list, but not to its sender's list. The lists hold
-    /// only references to messages, so the caller stores the message itself.
+    /// Adds a new message to a room's mailbox, but not to its sender's. The caller stores the message itself.
     pub fn add_to_room(&mut self, id: MessageId, room: AccountId, from_name: NameId) {
         assert!(id.0 > self.newest, "message {id} comes after message {}", self.newest);
         self.put(room, MailboxRow { id: id.0, received: true, other: from_name, waiting: None });
@@ -243,22 +233,20 @@ impl Memtable {
         generation.rows.insert(account, row);
     }
 
-    /// Returns whether the message is in the newest part of this account's message list, which is still only in memory.
+    /// Returns whether the memtable lists the message among this account's messages.
     pub fn has(&self, account: AccountId, MessageId(id): MessageId) -> bool {
         let generation = if id <= self.flushed.flushing_to { &self.old } else { &self.new };
         generation.rows.has(account.0, id)
     }
 
-    /// Returns the number and size of the account's undelivered messages in the newest part of its message list, which
-    /// is still only in memory.
+    /// Returns the number and size of the account's undelivered messages in the memtable.
     pub fn undelivered_count(&self, account: AccountId) -> Undelivered {
         let old = self.old.rows.undelivered_count(account.0);
         let new = self.new.rows.undelivered_count(account.0);
         Undelivered { messages: old.messages + new.messages, bytes: old.bytes + new.bytes }
     }
 
-    /// Returns the account's undelivered messages within `range`, the oldest first. It covers only the newest part of
-    /// the account's message list, which is still only in memory.
+    /// Returns the account's undelivered messages in the memtable within `range`, the oldest first.
     pub fn waiting(&self, account: AccountId, range: IdRange) -> impl Iterator<Item = MessageId> + '_ {
         let old = &self.old.rows;
         let new = &self.new.rows;
@@ -266,10 +254,9 @@ impl Memtable {
         found.map(|row| MessageId(row.id))
     }
 
-    /// For paging through chat history, returns a batch from the in-memory part of the account's message list, and the
-    /// position to continue from if there may be more. Entries descend before an id, or ascend after one, as `page`
-    /// says. `with` restricts them to the chat with one name. There is no index by name: this part is small enough to
-    /// be scanned, and a third row for each message would slow down every send.
+    /// Returns a batch of the account's entries, and the position to continue from if there may be more. Entries descend before an id, or
+    /// ascend after one, as `page` says. `with` restricts them to the chat with one name. There is no index by name: the memtable is small
+    /// enough to be scanned, and a third row for each message would slow down every send.
     pub fn view(
         &self,
         account: AccountId,
@@ -296,28 +283,25 @@ impl Memtable {
         (some, next)
     }
 
-    /// Removes a message from the in-memory part of an account's message list. Returns whether it was undelivered, or
-    /// `None` if it is not there.
+    /// Removes a message from an account's mailbox in the memtable. Returns whether it was undelivered, or `None` if it is not there.
     pub fn erase(&mut self, account: AccountId, MessageId(id): MessageId) -> Option<bool> {
         let generation = if id <= self.flushed.flushing_to { &mut self.old } else { &mut self.new };
         Some(generation.rows.remove(account.0, id)?.waiting.is_some())
     }
 
-    /// Records the new text length of an edited message in the in-memory part of an account's message list, which
-    /// counts the bytes that are undelivered. Returns `false` if the message is not listed there.
+    /// Records the new text length of an edited message. Returns `false` if the memtable has no row for it.
     pub fn resize(&mut self, account: AccountId, MessageId(id): MessageId, text_bytes: u64) -> bool {
         let generation = if id <= self.flushed.flushing_to { &mut self.old } else { &mut self.new };
         generation.rows.resize(account.0, id, length(text_bytes))
     }
 
-    /// Returns whether messages newer than `after` may already be in accounts' message lists on disk, rather than only
-    /// in the in-memory part of those lists.
+    /// Returns whether rows of messages newer than `after` may already have been flushed to the tables on disk.
     pub fn has_flushed_after(&self, after: MessageId) -> bool {
         after.0 < self.flushed.flushing_to
     }
 
-    /// In the in-memory part of the account's message list, marks the undelivered messages within `range` as delivered.
-    /// Returns their ids: the caller must mark the stored messages themselves as delivered, too.
+    /// Marks the account's undelivered messages within `range` as delivered. Returns their ids, which the caller must mark in the table
+    /// `messages`, too.
     pub fn deliver(&mut self, account: AccountId, range: IdRange) -> Vec<MessageId> {
         let mut marked = Vec::new();
         for generation in [&mut self.old, &mut self.new] {
@@ -326,8 +310,7 @@ impl Memtable {
         marked
     }
 
-    /// Removes and returns the in-memory part of the message list of an account that is being deleted. The returned
-    /// entries no longer say which messages were undelivered.
+    /// Removes and returns the entries of an account that is being deleted. They no longer say which messages were undelivered.
     pub fn take(&mut self, account: AccountId) -> Vec<pages::MailboxEntry> {
         let rows = [&mut self.old, &mut self.new].map(|generation| generation.rows.take(account.0));
         rows.iter().flatten().map(entry).collect()

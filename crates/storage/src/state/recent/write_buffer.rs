@@ -44,8 +44,7 @@ pub(crate) struct WriteBuffer {
 }
 
 impl WriteBuffer {
-    /// Adds a chat message to the buffer of those that wait to be written to the database. It must be newer than all
-    /// others. If the buffer is full, writes the oldest ones.
+    /// Adds a message, which must be newer than all others. Writes the oldest ones if the buffer is full.
     pub fn add(&mut self, conn: &Connection, message: MessageRow) -> Result<(), StorageError> {
         self.text_bytes += message.text_bytes();
         self.messages.push_back(message);
@@ -55,20 +54,17 @@ impl WriteBuffer {
         self.write_some(conn, WRITTEN_AT_ONCE)
     }
 
-    /// Returns a chat message from the in-memory buffer of the newest ones. `None` means that it is only in the
-    /// database, or does not exist.
+    /// Returns a buffered message. `None` means that it is only in the table, or does not exist.
     pub fn get(&self, id: MessageId) -> Option<&MessageRow> {
         self.find(id).map(|at| &self.messages[at])
     }
 
-    /// Returns the buffered chat messages that are not written to the database yet, oldest first. They are newer than
-    /// all that are.
+    /// Returns the messages that are not in the table yet, oldest first. They are newer than all that are.
     pub fn unwritten(&self) -> impl Iterator<Item = &MessageRow> {
         self.messages.range(self.written..)
     }
 
-    /// Marks a chat message in the in-memory buffer of the newest ones as delivered to its recipient. Returns `false`
-    /// if the message is not in the buffer.
+    /// Marks a buffered message as delivered. Returns `false` if the message is not in the buffer.
     pub fn mark_delivered(&mut self, id: MessageId) -> bool {
         let Some(at) = self.find(id) else { return false };
         self.messages[at].waiting = false;
@@ -108,14 +104,13 @@ impl WriteBuffer {
         (self.messages[from].id == id).then_some(from)
     }
 
-    /// Writes to the database all buffered chat messages that it does not have yet, and marks those as delivered that
-    /// were delivered after they had been written.
+    /// Writes all buffered messages and delivery marks that are not in the table yet.
     pub fn write(&mut self, conn: &Connection) -> Result<(), StorageError> {
         self.write_some(conn, usize::MAX)
     }
 
-    /// Writes some buffered chat messages that are unlikely to change soon to the database, before its transaction is
-    /// committed. Under load, writing them all at the commit would hold up all replies to clients for 15 ms.
+    /// Writes some messages that are unlikely to change soon, ahead of the commit. Under load, writing them all at the commit would hold up
+    /// all replies to clients for 15 ms.
     pub fn write_ahead(&mut self, conn: &Connection) -> Result<(), StorageError> {
         let Some(newest) = self.messages.back().map(|message| message.time.0) else { return Ok(()) };
         let batch_ends =
@@ -127,8 +122,7 @@ impl WriteBuffer {
         }
     }
 
-    /// Writes all buffered chat messages and their delivery status to the database, and clears the buffer. Call it
-    /// before changing messages directly in the database.
+    /// Writes everything and clears the buffer. Call it before changing message rows in the table.
     pub fn empty(&mut self, conn: &Connection) -> Result<(), StorageError> {
         self.write(conn)?;
         *self = Self::default();

@@ -67,8 +67,7 @@ impl FeedQueue {
         Some(message)
     }
 
-    /// Drops the messages up to `id` from the in-memory queue of new messages for the search index. If the index still
-    /// needs them, it must read them from the state database instead.
+    /// Drops the messages up to `id`. The index must read them from the state's file instead.
     pub fn drop_upto(&mut self, id: u64) {
         while self.messages.front().is_some_and(|first| first.id.0 <= id) {
             self.pop();
@@ -76,9 +75,8 @@ impl FeedQueue {
         self.after = self.after.max(id);
     }
 
-    /// Takes the messages after the id `after` from the in-memory queue of new messages for the search index, until
-    /// their sizes add up to `bytes`. Returns `None` if the queue has dropped some of them, so that they must be read
-    /// from the database.
+    /// Removes and returns the messages after the id `after`, until they add up to `bytes`. Returns `None` if the queue has dropped some of
+    /// them.
     pub fn take(&mut self, after: u64, bytes: u64) -> Option<Vec<IndexableMessage>> {
         self.drop_upto(after);
         let left = self.bytes.saturating_sub(bytes);
@@ -104,8 +102,7 @@ pub(crate) struct Feed {
 }
 
 impl Feed {
-    /// Resets the queue of new messages, and returns its receiving end for the search index. `newest` is the id of the
-    /// state's current last message.
+    /// Resets the queue and returns the index's end of it. `newest` is the id of the state's current last message.
     pub(super) fn connect(&self, newest: u64) -> SharedQueue {
         *self.queue.lock() = FeedQueue::after(newest);
         self.queue.clone()
@@ -116,16 +113,16 @@ impl Feed {
         if has_index { self.pending.push(message()) } else { self.pending = FeedQueue::default() }
     }
 
-    /// Adds the name of an attached file to the newest message that waits to be passed to the search index, if that is
-    /// the message `id`. A file always comes in the same log entry as its message.
+    /// Adds a file name to the newest pending message, if that is the message `id`. A file always comes in the same log entry as its
+    /// message.
     pub fn add_file(&mut self, id: MessageId, name: &FileName) {
         if let Some(message) = self.pending.messages.back_mut().filter(|message| message.id == id) {
             message.file = Some(name.clone());
         }
     }
 
-    /// Moves the newly applied messages to the queue that the search index reads, unless that queue is locked. Call it
-    /// between two log entries. Returns `true` if the queue has just become long enough to wake the index's thread.
+    /// Moves the pending messages to the shared queue, unless it is locked. Call it between two entries. Returns `true` if the queue has
+    /// just become long enough to wake the index's thread.
     pub fn publish(&mut self) -> bool {
         let Ok(mut queue) = self.queue.0.try_lock() else { return false };
         let before = queue.messages.len();

@@ -113,9 +113,8 @@ pub(super) struct IndexFile {
 }
 
 impl IndexFile {
-    /// Opens the search index's database file and reads its table of contents. A missing file is created empty, with
-    /// `now` as the point that the chat state has reached. Returns `None` if another release of the program has written
-    /// the file.
+    /// Opens the index file and reads its table of contents, or creates an empty one at the position `now`. Returns `None` if another
+    /// release has written the file.
     pub fn open(path: &Path, now: IndexPosition) -> Result<Option<(Self, IndexContents)>, StorageError> {
         blaming_file(|| {
             let mut file = Self { conn: db::connect(path, db::create())?, moved_sum: 0 };
@@ -131,9 +130,8 @@ impl IndexFile {
         })
     }
 
-    /// Checks the search index's whole file without changing it, also while a replica writes it. Returns the number of
-    /// its segments (parts that each index a range of messages), or `None` if the file is blank or another release of
-    /// the program has written it.
+    /// Checks the whole file without changing it, also while a replica writes it. Returns the number of segments, or `None` if the file is
+    /// blank or another release has written it.
     pub fn verify(path: &Path) -> Result<Option<usize>, StorageError> {
         blaming_file(|| {
             let mut file = Self { conn: db::open_reader(path)?, moved_sum: 0 };
@@ -209,9 +207,8 @@ impl IndexFile {
         blaming_file(|| db::execute(&self.conn, "BEGIN", []))
     }
 
-    /// Commits the transaction on the search index's file, and records `position` as the point that the chat state has
-    /// reached. `segments` are all the parts of the index that the file should have now. The checksum is computed from
-    /// them and not from the file, so that it never covers up damage.
+    /// Records `position`, and commits the transaction. `segments` are all those that the file should have now. The checksum is computed
+    /// from them and not from the file, so that it never covers up damage.
     pub fn commit(&self, position: IndexPosition, segments: &[Segment]) -> Result<(), StorageError> {
         let crc = checksum(position, self.moved_sum, segments);
         let row = params![Num(position.applied), Num(position.changes), Bits(self.moved_sum), Bits(crc)];
@@ -222,8 +219,8 @@ impl IndexFile {
         })
     }
 
-    /// Writes a segment of the search index (the part for one range of messages) with its words' posting lists to the
-    /// file. It replaces the segments with the numbers from `first` to its own. Returns the segment with its checksum.
+    /// Writes a segment with its posting lists, replacing the segments with the numbers from `first` to its own. Returns the segment with
+    /// its checksum.
     pub fn put(&self, first: u64, segment: &Segment, lists: &PostingLists) -> Result<Segment, StorageError> {
         let blocks = lists.blocks();
         let mut hasher = crc32fast::Hasher::new();
@@ -257,16 +254,14 @@ impl IndexFile {
         })
     }
 
-    /// Reads from the search index's file where the wanted words occur in one segment (the part of the index for one
-    /// range of messages). Returns an encoded posting list, of messages and positions, for each word that is found.
+    /// Reads the posting lists of the wanted words in one segment.
     pub fn lists(&self, segment: &Segment, wanted: &[WordRanges]) -> Result<Vec<Vec<u8>>, StorageError> {
         let mut lists = Vec::new();
         self.visit_blocks(segment, wanted, |bytes| unpack(bytes, wanted, &mut lists))?;
         Ok(lists)
     }
 
-    /// Reads and verifies all blocks in which the search index's file stores the words of one segment (the part of the
-    /// index for one range of messages). Returns the number of blocks.
+    /// Checks all blocks of a segment, and returns their number.
     pub fn check_blocks(&self, segment: &Segment) -> Result<u64, StorageError> {
         let mut count = 0;
         self.visit_blocks(segment, &[Word::MIN..=Word::MAX], |_| {
@@ -321,9 +316,7 @@ impl IndexFile {
         blaming_file(|| db::execute(&self.conn, sql, [segment.number, segment.stale].map(Num)))
     }
 
-    /// The search index is divided by message id into segments, and indexes an edited message again in a later one.
-    /// This deletes the record of that move for the message `id`, and returns the later segment's number if there was a
-    /// record.
+    /// Deletes the record that an edited message is indexed in a later segment. Returns that segment's number, if there was a record.
     ///
     /// The answer is not checked, so it may only be used to count stale messages. After a wrong one, [`IndexFile::moved_messages`] fails.
     pub fn take_moved_message(&mut self, id: MessageId) -> Result<Option<u64>, StorageError> {
@@ -340,8 +333,7 @@ impl IndexFile {
         blaming_file(|| db::execute(&self.conn, sql, [moved.id.0, moved.segment].map(Num)))
     }
 
-    /// Returns all messages that the search index, because they were edited, has indexed again in a later segment (a
-    /// part of the index) than the one that covers their id. They are sorted by id.
+    /// Returns all edited messages that are indexed in a later segment, sorted by id.
     pub fn moved_messages(&self) -> Result<Vec<MovedMessage>, StorageError> {
         let rows = blaming_file(|| numbers(&self.conn, "SELECT message, part FROM guests ORDER BY message", []))?;
         let moved: Vec<_> = rows.into_iter().map(|[id, segment]| MovedMessage { id: MessageId(id), segment }).collect();

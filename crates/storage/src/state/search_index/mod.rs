@@ -113,10 +113,9 @@ impl SearchIndex {
         })
     }
 
-    /// Looks up messages older than `before` that may match a full-text search; the caller must still check each one.
-    /// `may_continue` is called before each segment (a part of the index): it can abort the search with an error, and
-    /// may [index new messages](Self::catch_up). If the index turns out to be damaged, the result says that nothing is
-    /// indexed.
+    /// Looks up messages older than `before` that may match a full-text search; the caller must still check each one. `may_continue` is
+    /// called before each segment: it can abort the search with an error, and may [index new messages](Self::catch_up). If the index turns
+    /// out to be damaged, the result says that nothing is indexed.
     pub fn find_candidates<E>(
         &mut self,
         scope: &SearchScope,

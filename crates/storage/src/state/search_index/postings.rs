@@ -43,17 +43,16 @@ impl Word {
         Self(u128::from_be_bytes(bytes))
     }
 
-    /// Returns the range of search index keys that covers all words with this prefix. A key holds only the beginning of
-    /// a long word, so a long prefix can match extra words.
+    /// Returns the range of keys that covers all words with this prefix. A key holds only the beginning of a long word, so a long prefix
+    /// can match extra words.
     pub fn prefix_range(text: &str) -> WordRanges {
         let rest = u128::MAX >> (8 * text.len().min(Self::KEPT_BYTES));
         let Self(word) = Self::of(text);
         Self(word & !rest)..=Self(word | rest)
     }
 
-    /// Returns the key under which the search index lists the messages of the account or room `of`, so that a search
-    /// can be restricted to them. In a direct chat, `with` identifies the other party's name: it is the id of the first
-    /// account that had that name.
+    /// Returns the index key for the messages of the account or room `of`. In a direct chat, `with` identifies the other party's name: it
+    /// is the id of the first account that had that name.
     pub fn mailbox(of: u64, with: u64) -> Self {
         Self(Self::MAILBOX | u128::from(of) << 64 | u128::from(with))
     }
@@ -105,8 +104,7 @@ impl PostingLists {
         Self { base, lists: HashMap::default(), bytes: 0 }
     }
 
-    /// Returns the approximate memory, in bytes, of these posting lists: the search index's lists of where each word
-    /// occurs.
+    /// Returns the approximate memory that the lists take, in bytes.
     pub fn bytes(&self) -> usize {
         self.bytes + WORD_BYTES * self.lists.len()
     }
@@ -121,8 +119,7 @@ impl PostingLists {
         self.bytes += list.bytes.len() - before;
     }
 
-    /// For a full-text search, returns the encoded posting lists (the messages and positions where a word occurs) of
-    /// those of the wanted words that these in-memory lists have.
+    /// Returns the encoded posting lists of the wanted words.
     pub fn of(&self, wanted: &[WordRanges]) -> Vec<Vec<u8>> {
         let bytes = |list: &PostingList| list.bytes.clone();
         match wanted {
@@ -136,8 +133,8 @@ impl PostingLists {
         }
     }
 
-    /// Packs the search index's posting lists (where each word occurs) into blocks for its file, in the order of their
-    /// words. Each block covers a range of words, and together they cover all possible words, so there is at least one.
+    /// Packs all posting lists into blocks, in the order of their words. Together the blocks cover all possible words, so there is at least
+    /// one.
     pub fn blocks(&self) -> Vec<Block> {
         let mut sorted: Vec<(Word, &[u8])> = self.lists.iter().map(|(word, list)| (*word, &*list.bytes)).collect();
         sorted.sort_unstable_by_key(|(word, _)| *word);
@@ -199,8 +196,7 @@ pub(super) struct Posting {
 }
 
 impl Posting {
-    /// For matching phrases in the search index, returns the position of the word that follows this one in the same
-    /// message.
+    /// Returns the position of the following word in the same message.
     pub fn next(self) -> Self {
         Self { position: self.position + 1, ..self }
     }

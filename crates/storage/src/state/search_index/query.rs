@@ -12,8 +12,8 @@ pub(super) struct IndexQuery {
 }
 
 impl IndexQuery {
-    /// Translates a full-text search into lookups in the search index. Whole words come first, because one lookup shows
-    /// that a segment (a part of the index) lacks one. Prefixes come last, because they can match most of a segment.
+    /// Builds the query. Whole words come first, because one lookup shows that a segment lacks one. Prefixes come last, because they can
+    /// match most of a segment.
     pub fn new(scope: &SearchScope, wanted: &SearchQuery) -> Self {
         let set = |(word, is_open)| vec![if is_open { Word::prefix_range(word) } else { Word::of(word).only() }];
         let (open, whole): (Vec<_>, Vec<_>) =
@@ -29,8 +29,7 @@ impl IndexQuery {
         Self { phrases }
     }
 
-    /// Runs a full-text search on one segment (a part of the search index), and returns the sorted ids of the matching
-    /// messages. `lists` reads the segment's lists of where each of a set of words occurs; the message ids in them are
+    /// Returns the sorted ids of a segment's matching messages. `lists` reads the segment's posting lists for a set of words; their ids are
     /// relative to `base`.
     pub fn answer(
         &self,

@@ -65,8 +65,8 @@ impl IndexSource {
         if self.has_changes { changes(&self.conn, after, limit) } else { Ok(Vec::new()) }
     }
 
-    /// Returns the next messages for the search index to add, those after the id `after`, and whether there may be
-    /// more. They come from the in-memory queue of new messages if it has them, and otherwise from the state database.
+    /// Returns the next messages after the id `after`, and whether there may be more. They come from the in-memory queue of new messages if
+    /// it has them, and otherwise from the state's file.
     pub fn newest(&mut self, after: u64) -> Result<(Vec<IndexableMessage>, bool), StorageError> {
         let Some(fed) = self.feed.lock().take(after, STEP_BYTES) else {
             // The feed may go on where the file ends.

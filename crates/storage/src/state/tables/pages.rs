@@ -1,5 +1,5 @@
-//! The mailboxes on disk: *pages* of up to [`ENTRIES_MAX`] entries, each one row of `pages`. `conversations` has one
-//! row for each page and each name on it.
+//! The mailboxes on disk. A *mailbox* lists the messages of an account or a room, and is stored as *pages* of up to [`ENTRIES_MAX`]
+//! entries, each one row of `pages`. `conversations` has one row for each page and each name on it.
 //!
 //! Why: one row for each entry and one for each conversation were four rows a message, and most of its cost in the
 //! state (NOTEBOOK, "The log and the state on disk"). Recent messages are written many at a time, in the order of accounts (see
@@ -19,14 +19,14 @@ use crate::db;
 use crate::error::StorageError;
 use crate::number::{Num, number, put, take};
 
-/// The maximum number of entries on a page, a row that holds part of an account's message list. Even with a different
-/// name in each entry, the row's body is about 900 bytes, and so stays within one SQLite page.
+/// The maximum number of entries on a mailbox page. Even with a different name in each, the body is about 900 bytes, and so stays within
+/// one database page.
 pub(crate) const ENTRIES_MAX: usize = 128;
 
 /// The usual encoded size of an entry, used for the initial capacity of a body.
 const ENTRY_BYTES_USUAL: usize = 4;
 
-/// One entry in a mailbox, the list of messages that an account has sent and received.
+/// The entry of one message in a mailbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct MailboxEntry {
     pub id: u64,
@@ -36,8 +36,7 @@ pub(crate) struct MailboxEntry {
     pub other: NameId,
 }
 
-/// One row of the table `pages`: consecutive entries of an account's mailbox (its list of messages), in the order of
-/// their ids.
+/// A page of one account's mailbox: entries in the order of their ids.
 #[derive(Debug)]
 pub(crate) struct MailboxPage {
     pub first: u64,
@@ -45,8 +44,7 @@ pub(crate) struct MailboxPage {
 }
 
 impl MailboxPage {
-    /// For one page of an account's message list (a database row with consecutive entries), returns the ids of the
-    /// distinct names that its messages were exchanged with, in the order of their first appearance.
+    /// Returns the distinct name ids of the other parties on this page, in the order of their first appearance.
     pub fn names(&self) -> Vec<NameId> {
         let mut names: Vec<NameId> = Vec::new();
         for entry in &self.entries {
@@ -137,14 +135,14 @@ fn page_containing(conn: &Connection, account: u64, id: u64) -> Result<Option<Ma
     conn.prepare_cached(sql)?.query_and_then(within, |row| read(account, row))?.next().transpose()
 }
 
-/// Returns whether the message `id` is in the part of the account's message list that is stored in the table `pages`.
+/// Returns whether the message is on a page of the account's mailbox.
 pub(crate) fn has(conn: &Connection, account: u64, id: u64) -> Result<bool, StorageError> {
     let page = page_containing(conn, account, id)?;
     Ok(page.is_some_and(|page| page.entries.binary_search_by_key(&id, |entry| entry.id).is_ok()))
 }
 
-/// Removes messages from the account's stored message list, and returns their entries. `ids` must ascend. If one is
-/// missing, the state is reported as damaged.
+/// Removes messages from the account's mailbox, and returns their entries. `ids` must ascend. If one is missing, the state is reported as
+/// damaged.
 pub(crate) fn remove(conn: &Connection, account: u64, mut ids: &[u64]) -> Result<Vec<MailboxEntry>, StorageError> {
     let mut removed = Vec::with_capacity(ids.len());
     while let Some(id) = ids.first() {
@@ -180,8 +178,7 @@ pub(crate) fn remove(conn: &Connection, account: u64, mut ids: &[u64]) -> Result
     Ok(removed)
 }
 
-/// Returns the rows that the table `conversations` should have for the account: for each page of its message list, the
-/// name id of each other party on that page, with the page's key.
+/// Returns the rows that `conversations` should have for the account: each name on each page, with the page's key.
 pub(crate) fn names(conn: &Connection, account: u64) -> Result<Vec<[u64; 2]>, StorageError> {
     let mut statement = conn.prepare_cached("SELECT first, body, crc FROM pages WHERE account = ?1")?;
     let mut rows = statement.query([Num(account)])?;
@@ -193,7 +190,7 @@ pub(crate) fn names(conn: &Connection, account: u64) -> Result<Vec<[u64; 2]>, St
     Ok(all)
 }
 
-/// Returns the oldest page of the account's message list, or `None` if it has no pages.
+/// Returns the oldest page of the account's mailbox, or `None` if it has no pages.
 pub(crate) fn oldest(conn: &Connection, account: u64) -> Result<Option<MailboxPage>, StorageError> {
     let sql = "SELECT first, body, crc FROM pages WHERE account = ?1 ORDER BY first LIMIT 1";
     conn.prepare_cached(sql)?.query_and_then([Num(account)], |row| read(account, row))?.next().transpose()
@@ -205,15 +202,13 @@ pub(crate) fn name_after(conn: &Connection, account: u64, name: u64) -> Result<O
     number(conn, sql, [account, name].map(Num::bound))
 }
 
-/// Deletes the page with the key `first` from the account's message list. The caller must delete the page's rows in the
-/// table `conversations`.
+/// Deletes the page with the key `first` from the account's mailbox. The caller must delete the page's rows in the table `conversations`.
 pub(crate) fn delete_page(conn: &Connection, account: u64, first: u64) -> Result<(), StorageError> {
     db::execute(conn, "DELETE FROM pages WHERE account = ?1 AND first = ?2", [Num(account), Num(first)])
 }
 
-/// Visits the entries of the account's stored message list until `visit` returns `false`: descending before an id, or
-/// ascending after one, as `page` says. `with` restricts them to the messages exchanged with that name. Returns `false`
-/// if `visit` stopped early.
+/// Visits the entries of the account's mailbox until `visit` returns `false`: descending before an id, or ascending after one, as `page`
+/// says. `with` restricts them to the messages exchanged with that name. Returns `false` if `visit` stopped early.
 pub(crate) fn walk(
     conn: &Connection,
     account: u64,
@@ -280,8 +275,7 @@ fn sql_of(with: Option<NameId>, page: HistoryPage) -> &'static str {
     }
 }
 
-/// Returns the stored message lists of all accounts, as tuples of the account id, the key of the entry's page, and the
-/// entry.
+/// Returns the entries of all mailboxes, each with its account and the key of its page.
 #[cfg(test)]
 pub(crate) fn all(conn: &Connection) -> Result<Vec<(u64, u64, MailboxEntry)>, StorageError> {
     let mut statement = conn.prepare("SELECT first, body, crc, account FROM pages")?;

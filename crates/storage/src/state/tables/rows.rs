@@ -59,7 +59,7 @@ pub(crate) const MEMBERS: Table<5, 1> =
     Table { name: "members", columns: "account, room, joined, brought, read, name" };
 /// The table that records that an account has left a room or was removed from it. Requires log format 1.
 pub(crate) const DEPARTURES: Table<3, 0> = Table { name: "departures", columns: "room, account, brought" };
-/// The table of metadata about messages: replies, mentions, files, edits and reactions. Requires log format 2.
+/// The table of facts about messages: replies, mentions, files, edits and reactions. Requires log format 2.
 pub(crate) const NOTES: Table<4, 1> = Table { name: "notes", columns: "message, kind, account, number, word" };
 pub(crate) const CHOICES: Table<4, 0> = Table { name: "choices", columns: "account, about, kind, value" };
 /// The table of accounts' activity records, such as the last login. Requires log format 5.
@@ -78,7 +78,7 @@ pub(crate) const PAGING_ROOMS: Table<1, 7> = Table {
     name: "paging_rooms",
     columns: "room, rotation, shift, start, escalate, ack_timeout, overrides, recent_pages",
 };
-/// The table of unresolved on-call incidents. Requires log format 11.
+/// The table of unresolved incidents. Requires log format 11.
 pub(crate) const INCIDENTS: Table<13, 3> = Table {
     name: "incidents",
     columns: "id, room, sender, only_account, last_message, acknowledged_by, last_paged, steps, escalated, since, millis, due, version,
@@ -99,14 +99,13 @@ pub(crate) const PAGING_CONDITIONS: Table<4, 4> = Table {
     name: "paging_conditions",
     columns: "room, failed_at, overflow, omitted, failure, monitors, lines, mentions",
 };
-/// The table of the progress of each import of chat history. Requires log format 14, like the other import tables.
+/// The table of the progress of each import. Requires log format 14, like the other import tables.
 pub(crate) const IMPORTS: Table<7, 0> =
     Table { name: "imports", columns: "id, applied, records, oldest, text_bytes, file_bytes, last_message" };
 /// The table that maps the keys of an unfinished import's accounts, rooms and threads to their ids here. Requires log
 /// format 14.
 pub(crate) const IMPORTED_IDS: Table<2, 1> = Table { name: "imported_ids", columns: "import, id, key" };
-/// The table of imported messages that are older than the message before them in an account's message list. Requires
-/// log format 14.
+/// The table of imported messages that are older than the message before them in an account's mailbox. Requires log format 14.
 pub(crate) const BACKDATED: Table<2, 0> = Table { name: "backdated", columns: "account, message" };
 /// The table of id ranges of imported direct messages that do not count as unread, although they come after the
 /// account's last read message. Requires log format 14.
@@ -132,14 +131,12 @@ pub(crate) const ACCOUNTS: Table<6, 2> = Table {
 };
 
 impl<const NUMBERS: usize, const TEXTS: usize> Table<NUMBERS, TEXTS> {
-    /// Builds a `SELECT` of all columns of this table of the state database, and of each row's checksum, as
-    /// [`Table::read`] decodes them. `which` is the SQL that follows the table's name, such as a `WHERE` clause.
+    /// Builds the `SELECT` whose rows [`Table::read`] decodes. `which` is the SQL that follows the table's name.
     pub fn select(&self, which: &str) -> String {
         format!("SELECT {}, crc FROM {} {which}", self.columns, self.name)
     }
 
-    /// Verifies the checksum of a row of this table of the state database, and returns the values of its integer
-    /// columns and of its text columns.
+    /// Verifies a row's checksum, and returns its numbers and texts.
     pub fn read<'r>(&self, row: &'r Row<'_>) -> Result<([u64; NUMBERS], [&'r str; TEXTS]), StorageError> {
         let mut numbers = [0; NUMBERS];
         let mut texts = [""; TEXTS];
@@ -160,8 +157,7 @@ impl<const NUMBERS: usize, const TEXTS: usize> Table<NUMBERS, TEXTS> {
         }
     }
 
-    /// Calls `visit` with the integer and text columns of each row of this table that the SQL clause `which` selects,
-    /// until it returns `false`. Each row's checksum is verified.
+    /// Visits the rows that the SQL clause `which` selects, until `visit` returns `false`. Each row's checksum is verified.
     pub fn visit(
         &self,
         conn: &Connection,
@@ -250,13 +246,12 @@ const KEPT: u64 = 3;
 const WITH_PASSWORD: u64 = 4;
 
 impl AccountRow {
-    /// Creates the database row of an account that has no undelivered messages and no stored idempotency keys. `living`
-    /// is `false` for a deleted account. `name_id` is the id of the first account that had its name.
+    /// Creates the row of an account without undelivered messages or idempotency keys. `living` is `false` for a deleted account.
     pub fn empty(account: Account, living: bool, name_id: NameId) -> Self {
         Self { account, living, keeps_name: false, undelivered: 0, undelivered_bytes: 0, keys: 0, name_id }
     }
 
-    /// Decodes an account or a room from the integer and text columns of its row in the database table [`ACCOUNTS`].
+    /// Decodes a row of [`ACCOUNTS`].
     pub fn new([id, life, undelivered, undelivered_bytes, keys, name_id]: [u64; 6], [name, hash]: [&str; 2]) -> Self {
         let password = (life >= WITH_PASSWORD).then(|| PasswordHash::from_stored(hash));
         let account = Account { id: AccountId(id), name: Name::from_stored(name), password };
@@ -307,8 +302,7 @@ pub(crate) fn known_account(conn: &Connection, id: AccountId) -> Result<AccountR
     account_by_id(conn, id)?.ok_or_else(|| damaged(format!("account {id} is missing")))
 }
 
-/// Returns the id that stands for a name, which is that of the first account that had it, or `None` if no account ever
-/// had the name.
+/// Returns the id that stands for a name, or `None` if no account ever had the name.
 pub(crate) fn name_id(conn: &Connection, name: &Name) -> Result<Option<NameId>, StorageError> {
     let which = "INDEXED BY all_names WHERE name = ?1 ORDER BY id LIMIT 1";
     match ACCOUNTS.all(conn, which, [name.as_str()], AccountRow::new)?.pop() {
@@ -323,9 +317,9 @@ pub(crate) fn name_id(conn: &Connection, name: &Name) -> Result<Option<NameId>, 
 /// The columns of `messages`, in the order that [`message`] expects.
 pub(crate) const MESSAGE: &str = "id, waiting, erased, sender, recipient, time, text, crc";
 
-/// The bit of the column `erased` that says that the message is not in the sender's list of messages.
+/// The bit of `erased` that says that the message is not in the sender's mailbox.
 pub(crate) const FROM_SENDER: u8 = 1;
-/// The bit of the column `erased` that says that the message is not in the recipient's list of messages.
+/// The bit of `erased` that says that the message is not in the recipient's mailbox.
 pub(crate) const FROM_RECIPIENT: u8 = 2;
 
 /// A row of the table `messages`.
@@ -337,8 +331,7 @@ pub(crate) struct MessageRow {
     pub to: AccountId,
     pub time: Millis,
     pub text: Text,
-    /// Whether the message is undelivered. This is valid only until its entries in the accounts' message lists are
-    /// flushed from memory; afterwards the table `inbox` decides.
+    /// Whether the message is undelivered. Valid only while its entries are in the memtable; later, `inbox` decides.
     pub waiting: bool,
     /// Whose copies of the message were erased, as the bits `FROM_SENDER` and `FROM_RECIPIENT`.
     pub erased: u8,
@@ -366,8 +359,7 @@ impl MessageRow {
         self.text.as_str().len() as u64
     }
 
-    /// Converts a message's database row, which has only the ids of its sender and its recipient, into a
-    /// `chat::Message` with their names `from` and `to`.
+    /// Converts the row into the chat rules' message type, with the given names.
     pub fn named(self, from: Name, to: Name) -> chat::Message {
         chat::Message { id: self.id, from, to, time: self.time, text: self.text }
     }
@@ -471,7 +463,7 @@ pub(crate) fn replace_text(conn: &Connection, message: &MessageRow) -> Result<()
     db::execute(conn, "UPDATE messages SET text = ?2, crc = ?3 WHERE id = ?1", row)
 }
 
-/// Deletes the row of a message that no account or room lists any more.
+/// Deletes a message that is in no mailbox any more.
 pub(crate) fn delete_message(conn: &Connection, id: MessageId) -> Result<(), StorageError> {
     match conn.prepare_cached("DELETE FROM messages WHERE id = ?1")?.execute([Num(id.0)])? {
         1 => Ok(()),

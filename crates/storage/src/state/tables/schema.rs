@@ -143,7 +143,7 @@ pub(crate) fn adopt(conn: &Connection, me: Member) -> Result<(), StorageError> {
     Ok(())
 }
 
-/// Identifies the log that a state was derived from, by the cluster's name and the random id of the data directory.
+/// Identifies the log that a state was derived from, by the cluster's name and the data directory's incarnation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Owner {
     pub cluster: String,

@@ -1,4 +1,4 @@
-//! What a replica asks its own state by itself takes no longer when there is more.
+//! A replica's internal queries stay fast as its state grows.
 
 use std::time::{Duration, Instant};
 

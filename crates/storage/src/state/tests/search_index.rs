@@ -1,4 +1,4 @@
-//! The index for `find` proposes what the state has, whatever happens to its file.
+//! The search index returns every match in the state, even after its file was outdated or unwritable.
 
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
@@ -197,7 +197,7 @@ fn an_index_that_does_not_fit_is_built_again() {
     }
 }
 
-/// The log of the new life need not be a copy of the old one: most disks of the cluster were lost, and it was recovered from an earlier state.
+/// The new incarnation's log may differ from the old one if the cluster was recovered from an earlier state.
 #[test]
 fn a_new_incarnation_has_a_new_index() {
     let world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|5|bob|disk", "ann#2|5|bob|disk"]);
@@ -212,7 +212,7 @@ fn a_new_incarnation_has_a_new_index() {
     assert_eq!(world.found(&mut world.index(), ANN, "queue"), [5, 4]);
 }
 
-/// A word in every third message, and a member of one quiet room: without the rooms in the index, each of those messages is read.
+/// A member of one quiet room searches for a word that is in every third message. Without rooms in the index, all of those would be read.
 #[test]
 fn among_many_messages_a_search_takes_no_time() {
     let mut world = World::new(&[
@@ -271,7 +271,7 @@ fn the_index_does_not_wait_for_a_commit() {
     }
 }
 
-/// `find` asks the state for the rest only then.
+/// `find` also scans the state only if the index is incomplete.
 #[test]
 fn the_scope_tells_whether_the_index_lacks_something() {
     let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|14|#ops", "bob#3|14|#ops"]);
@@ -313,7 +313,7 @@ fn the_index_knows_the_largest_ids() {
     assert_eq!(world.found(&mut world.index(), ANN, "\"disk full\""), [1 << 62, 3]);
 }
 
-/// What comes meanwhile is left to the state, and the next search has it.
+/// Messages that arrive during a search are found by scanning the state, and are indexed for the next search.
 #[test]
 fn the_index_catches_up_during_a_search() {
     let mut world = World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|disk"]).in_small_parts();
@@ -364,7 +364,7 @@ fn edits_of_one_message_leave_no_segments_behind() {
     assert_eq!((world.found(&mut finder, ANN, "w49x7"), world.found(&mut finder, ANN, "queue").len()), (vec![3], 50));
 }
 
-/// Messages, edits, erasures and starts in any order, over many parts, and with more results than one search proposes.
+/// Mixes messages, edits, erasures and restarts over many segments, with more matches than fit in one page of candidates.
 #[test]
 #[ignore = "slow"]
 fn the_index_proposes_all_that_the_state_confirms() {

@@ -30,7 +30,7 @@ impl PeerLinks {
         self.links.remove(&id);
     }
 
-    /// Returns the ids of the peers to which this replica is connected, in ascending order.
+    /// Returns the ids of the linked peers, in ascending order.
     pub fn ids(&self) -> Vec<ReplicaId> {
         self.links.keys().copied().collect()
     }
@@ -40,8 +40,7 @@ impl PeerLinks {
         self.links.contains_key(&id)
     }
 
-    /// Records that a line of the protocol between replicas has arrived from the replica `id`, which shows that it was
-    /// reachable at `now`.
+    /// Records that a line has arrived from the replica `id`.
     pub fn record_line(&mut self, id: ReplicaId, now: Instant) {
         if let Some(link) = self.links.get_mut(&id) {
             link.last_line_at = now;

@@ -21,7 +21,7 @@ pub struct Readiness<'a> {
 }
 
 impl<'a> Readiness<'a> {
-    /// Evaluates which replicas are fit to lead, as seen by a replica that has applied the log up to `applied`.
+    /// Evaluates the cluster for a replica whose own applied index is `applied`.
     pub fn of(cluster: &'a Cluster, applied: Index) -> Self {
         let reports = cluster.all_reports(applied);
         let front = reports.iter().map(|report| report.applied).max().unwrap_or_default();

@@ -67,8 +67,8 @@ fn without_a_leader_replicas_that_hang_do_not_count() {
     assert!(cluster.is_majority_reachable(later));
 }
 
-/// Replica 3 votes, is emptied, and is linked again as a new member, before its old self is removed: to call it a
-/// voter that is up would promise a failure too many.
+/// Replica 3 is wiped, and links as a new member before its old incarnation is removed. Counting it as a live voter would overstate the
+/// failures that the cluster survives.
 #[test]
 fn a_wiped_replica_is_not_counted_for_what_it_was() {
     let now = Instant::now();

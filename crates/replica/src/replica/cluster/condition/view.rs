@@ -17,7 +17,7 @@ pub struct Cluster {
     pub(super) me: Member,
     pub(super) mode: Mode,
     addresses: BTreeMap<ReplicaId, Address>,
-    /// The role, term and leader that this replica's consensus node has last reported.
+    /// The role, term and leader that the node has last reported.
     pub(super) node_status: Option<NodeStatus>,
     pub voters: Vec<Member>,
     pub links: PeerLinks,
@@ -39,8 +39,7 @@ pub struct Cluster {
     pub silence_timeout: Duration,
 }
 
-/// What this replica has found out about the disks in the cluster, besides what each replica reports on itself: whether
-/// its own is full, which are slow, and which lack attached files.
+/// What is known about the disks of the replicas, besides their own reports.
 #[derive(Debug, Default)]
 pub struct DiskConditions {
     /// Whether this replica's disk is full.
@@ -121,7 +120,7 @@ impl Cluster {
         self.voting_ids().iter().all(|id| *id == self.me.id)
     }
 
-    /// Returns the ids of the voters, or of all configured replicas while the cluster has not been created yet.
+    /// Returns the ids of the voters, or of all configured replicas before the founding.
     pub(super) fn voting_ids(&self) -> Vec<ReplicaId> {
         if self.voters.is_empty() {
             self.addresses.keys().copied().collect()
@@ -130,8 +129,7 @@ impl Cluster {
         }
     }
 
-    /// Returns whether a replica counts towards a majority. Until the cluster has been created, all configured replicas
-    /// do.
+    /// Returns whether a replica counts towards a majority. Before the founding, all configured replicas do.
     pub(super) fn counts_towards_majority(&self, id: ReplicaId) -> bool {
         if self.voters.is_empty() { self.addresses.contains_key(&id) } else { self.votes(id) }
     }
@@ -287,9 +285,7 @@ impl Cluster {
 
     // --- reports -----------------------------------------------------------------------------------------------
 
-    /// Records the reports on the condition of replicas that came with a heartbeat or its reply. Each has a digest
-    /// (hash) of that replica's state. Returns, for each other replica in the reports, the result of comparing digests
-    /// to detect a state that has diverged.
+    /// Records the reports in a heartbeat or its reply. Returns the result of comparing the state digests, for each other replica in them.
     pub fn record_reports(&mut self, reports: Vec<ReplicaReport>) -> Vec<Comparison> {
         let voters = self.voting_ids();
         let others = reports.iter().filter(|report| report.id != self.me.id);
@@ -309,8 +305,7 @@ impl Cluster {
         self.audit.note(self.me.id, checkpoint, &self.voting_ids())
     }
 
-    /// Records the highest log index that any replica has applied, from this replica's own index `applied` and the
-    /// others' reports. A replica counts as lagging behind unless it reaches that index within `lag_max`.
+    /// Records the highest log index that any replica has applied. The others count as behind unless they reach it within `lag_max`.
     pub fn track_lag(&mut self, applied: Index, lag_max: Duration, now: Instant) {
         let others = self.reports.values().filter(|report| report.id != self.me.id);
         self.lag.record(others.map(|report| report.applied).fold(applied, Index::max), lag_max, now);

@@ -8,10 +8,9 @@ use chat::{AccountId, MessageId, Millis, Name, PushProgress, Unpushed, UnpushedC
 use super::outgoing::{OutgoingPush, PushContent, PushEnd, UnreadCounts};
 use super::slots::PushHost;
 
-/// How long a web client gets to mark a message as read before a Web Push notification is sent for it. A client that is
-/// showing the message does so within a second.
+/// The time that a web client gets to mark a message as read before it is pushed. One that shows the message does so within a second.
 pub(super) const READ_WITHIN: Duration = Duration::from_secs(2);
-/// Messages older than this get no Web Push notification. It is also how long a push service keeps a notification.
+/// Messages older than this are not pushed. It is also how long a push service keeps a notification.
 pub const AGE_MAX: Duration = Duration::from_secs(24 * 3600);
 /// After this many pushes about a chat that stays unread, the wait between them doubles with each further one.
 const PUSHES_AT_FULL_RATE: u32 = 5;
@@ -24,8 +23,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(15 * 60);
 const RETRY_AFTER_MIN: Duration = Duration::from_secs(1);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(3600);
 
-/// What the leader remembers about one browser's Web Push subscription: which notifications it was sent, and when the
-/// next may follow.
+/// The leader's record of a subscription.
 #[derive(Debug, Default)]
 pub(super) struct Browser {
     /// The host of this browser's Web Push service. It is known once the first query about the subscription is answered.
@@ -70,12 +68,11 @@ enum OpenPush {
     TakenBack(MessageId),
 }
 
-/// The Web Push notification that a subscription gets next.
+/// The push that a subscription gets next.
 #[derive(Debug)]
 pub(super) enum NextPush {
     Message(Box<UnpushedChat>),
-    /// Replaces the notification of a deleted message. Holds that message's id, and the number of unread messages that
-    /// are left in its chat.
+    /// The message that was taken back, and the number of unread ones that are left in its chat.
     TakenBack(MessageId, u64),
 }
 
@@ -84,8 +81,7 @@ fn is_recent(time: Millis, wall: Millis) -> bool {
 }
 
 impl Browser {
-    /// Returns which messages this browser has already been notified of. The query for its next notification needs
-    /// that.
+    /// Returns what has been pushed so far, which the state needs in order to find the next push.
     pub(super) fn sent(&self) -> PushProgress {
         let taken_back = self.shown.iter().filter(|(_, shown)| shown.is_taken_back);
         PushProgress {
@@ -102,13 +98,12 @@ impl Browser {
         self.after_pause(self.last_pushes.get(&chat).map_or(due, |last| due.max(last.at + after)))
     }
 
-    /// Returns `due`, or the end of the pause after a failed Web Push request if that is later.
+    /// Postpones a time to the end of the pause after a failure.
     pub(super) fn after_pause(&self, due: Instant) -> Instant {
         self.failures.map_or(due, |(_, until)| due.max(until))
     }
 
-    /// Records that the messages with these ids were deleted. Returns whether the browser may be showing a notification
-    /// of one of them.
+    /// Notes that these messages were taken back. Returns whether the browser may be showing one of them.
     pub(super) fn on_taken_back(&mut self, ids: &BTreeSet<MessageId>) -> bool {
         let mut is_affected = false;
         for (_, shown) in self.shown.iter_mut().filter(|(id, _)| ids.contains(id)) {
@@ -118,9 +113,8 @@ impl Browser {
         is_affected
     }
 
-    /// Updates this record from `found`, the answer to a query for messages that the browser was not notified of, and
-    /// drops what is too old. `newest` is the newest message id that the query could see. Returns the id up to which no
-    /// message needs a notification, if that must be logged so that a new leader does not repeat one.
+    /// Handles an answer of the state, whose newest id was `newest`, and drops what is too old. Returns the id up to which no message needs
+    /// a push, if the log needs that id: without it, a new leader would repeat a push.
     pub(super) fn advance(&mut self, found: &mut Unpushed, newest: MessageId, wall: Millis) -> Option<MessageId> {
         self.host.get_or_insert_with(|| found.subscription.device.endpoint().authority().into());
         for earlier in std::mem::take(&mut found.earlier) {
@@ -147,8 +141,8 @@ impl Browser {
         self.settled_chats.values().any(|pushed| *pushed <= all).then_some(all)
     }
 
-    /// Chooses this browser's next notification from `found`, and returns it with the time when it is due, or `None` if
-    /// there is none. `rested` returns the end of the pause that follows the account's last activity before a message.
+    /// Chooses the next push, and says when it is due. `rested` returns the end of the pause that follows the account's last activity
+    /// before a message.
     pub(super) fn choose(
         &mut self,
         found: &mut Unpushed,
@@ -183,7 +177,7 @@ impl Browser {
         Some((self.after_pause(due), next))
     }
 
-    /// Records that the notification `next` is being sent, and returns what the request to the push service needs.
+    /// Records that a push begins, and returns it.
     pub(super) fn begin(&mut self, next: NextPush, found: Unpushed) -> OutgoingPush {
         let Unpushed { subscription, key, chats, badge, .. } = found;
         let (chat, content) = match next {
@@ -208,8 +202,7 @@ impl Browser {
         OutgoingPush { subscription, key, chat, content }
     }
 
-    /// Records how the request to the push service has ended. Returns when to query for this browser's next
-    /// notification.
+    /// Records the end of the open push. Returns when to ask the state again.
     pub(super) fn on_ended(&mut self, end: PushEnd, now: Instant) -> Instant {
         let failures = self.failures.take().map_or(0, |(failures, _)| failures);
         let is_final = matches!(end, PushEnd::Done | PushEnd::Refused);

@@ -19,8 +19,7 @@ pub struct OutgoingPush {
     pub subscription: Subscription,
     /// The cluster's key, which signs the request to the push service.
     pub key: PushKey,
-    /// The name of the chat that the notification is about: a room, or the other person. A test notification has the
-    /// name of the account itself, which no other notification has.
+    /// The room or the other person. A test notification has the name of the account itself, which no other push has.
     pub chat: Name,
     /// The content of the notification.
     pub content: PushContent,
@@ -31,16 +30,16 @@ pub struct OutgoingPush {
 pub enum PushContent {
     /// An unread message.
     Message(Message, UnreadCounts),
-    /// Replaces the notification of a message that has since been deleted.
+    /// Replaces the notification of a message that was taken back.
     TakenBack {
-        /// The id of the deleted message.
+        /// The id of the message that was taken back.
         id: MessageId,
-        /// The sender of the deleted message.
+        /// The sender of the message that was taken back.
         from: Name,
         /// The counts of messages that are still unread.
         unread: UnreadCounts,
     },
-    /// A test notification, which a client has requested with `push|test`.
+    /// The notification that `push|test` asks for.
     Test,
 }
 

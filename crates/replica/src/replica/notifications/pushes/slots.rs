@@ -17,8 +17,7 @@ pub(super) const ACCOUNT_ATTEMPTS_MAX: usize = 2;
 /// The host and port of a push service.
 pub(super) type PushHost = Arc<str>;
 
-/// The Web Push attempts that are in progress, tracked in order to limit their number. Each lasts from the query for
-/// unread messages until the push service answers.
+/// The attempts to push that are in progress. Each lasts from the query before the push until the push service answers.
 #[derive(Debug, Default)]
 pub(super) struct AttemptSlots(BTreeMap<Subscriber, PushHost>);
 
@@ -39,16 +38,14 @@ impl AttemptSlots {
         self.0.len() >= ATTEMPTS_MAX
     }
 
-    /// Returns whether another Web Push attempt at the push service `host` may begin. A host's share shrinks as the
-    /// total nears its limit. That leaves capacity for others even if many hosts hang, as they do when a service with
-    /// many host names is down.
+    /// Returns whether another attempt at `host` may begin. A host's share shrinks as the free slots run out. So slots are left for others
+    /// even if many hosts hang, as they do when a service with many names is down.
     pub(super) fn has_room_for_host(&self, host: &PushHost) -> bool {
         let taken = self.0.values().filter(|other| *other == host).count();
         taken < HOST_ATTEMPTS_MAX && 2 * taken < ATTEMPTS_MAX - self.0.len()
     }
 
-    /// Returns whether `account` may begin another Web Push attempt at the push service `host`. If it has subscriptions
-    /// at other hosts (`uses_other_hosts`), its second concurrent attempt is reserved for those.
+    /// Returns whether `account` may begin another attempt at `host`. If it `uses_other_hosts`, its second slot is reserved for those.
     pub(super) fn has_room_for_account(
         &self,
         account: AccountId,

@@ -11,7 +11,7 @@ use crate::session::handlers::operations::refused;
 use crate::session::jobs::{Job, JobResult};
 use crate::session::messages::{PushTest, PushTestResult, SessionOp, SessionResponse, unknown};
 
-/// Handles `push`, the request that manages Web Push notifications. `ticket` is the hash of the connection's login token, if it has one.
+/// Handles `push`. `ticket` is the hash of the connection's ticket, if it has one.
 pub async fn push(
     ctx: HandlerContext,
     principal: Principal,

@@ -15,7 +15,7 @@ const CATCH_UP_STEPS: usize = 128;
 /// being built from scratch.
 const KEEP_UP_STEPS: usize = 8;
 
-/// Adds new messages to the search index during searches, and measures that time so that no user is charged for it.
+/// Indexes new messages during searches, and measures that time so that no user is charged for it.
 #[derive(Default)]
 pub(super) struct Indexer {
     /// The processor time spent in [`Self::keep_up`].

@@ -28,7 +28,7 @@ const WAIT_MAX: Duration = Duration::from_secs(3);
 /// The maximum number of waiting jobs. Each holds at most one page of names.
 const JOBS_MAX: usize = 256;
 
-/// The capacity of the channel to the search thread, which empties it between two steps of a search.
+/// The capacity of the channel to the thread, which empties it between two steps of a search.
 pub(super) const INBOX_JOBS_MAX: usize = 4 * JOBS_MAX;
 
 pub(super) struct SearchJob {

@@ -20,7 +20,7 @@ const SWEEP_PAUSE: Duration = Duration::from_millis(20);
 /// The maximum bytes of entries in one answer to [`LogJob::Load`].
 const LOAD_BYTES_MAX: usize = 1 << 20;
 
-/// Starts the thread that writes the replicated log to disk, with one fsync for all queued jobs.
+/// Starts the thread that writes the log to disk, with one fsync for all queued jobs.
 pub fn start_log(store: LogStore, space: DiskSpace, to: ActorSender<Event>) -> io::Result<Worker<LogJob>> {
     Worker::start("log-store", move |queue| LogThread { store, space, to, queue }.run())
 }

@@ -35,9 +35,8 @@ impl StateAccess {
         self.jobs.send(Some(job)).expect("the state's thread lives as long as its queue");
     }
 
-    /// Applies committed log entries to the state database. If they are few and the database's own thread is idle, it
-    /// tries this on the calling thread and returns their results. Otherwise it queues them for that thread, and
-    /// returns `None`.
+    /// Applies committed entries. If they are few and the state's thread is idle, it tries this inline and returns their results. Otherwise
+    /// it queues them for that thread, and returns `None`.
     ///
     /// To keep results in order, the caller must already have received the results of all jobs that it has sent.
     pub fn apply(&self, entries: Vec<Entry>) -> Option<StateEvent> {
@@ -65,8 +64,8 @@ impl StateAccess {
     }
 }
 
-/// Starts the thread that applies log entries to the state database and answers queries. `me` (this replica) and `boot`
-/// (how often it has started) tell the entries that this process proposed from those of other replicas.
+/// Starts the thread that applies log entries to the state database and answers queries. `me` and `boot` (the replica's count of starts)
+/// distinguish this process's own proposals from those of other replicas.
 pub fn start_state(
     store: StateStore,
     me: Member,

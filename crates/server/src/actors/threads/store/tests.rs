@@ -1,4 +1,4 @@
-//! Entries applied inline and those applied by the state's thread: one order, and one state.
+//! Entries are applied in one order to one state, whether inline or by the state's thread.
 
 use std::io;
 use std::path::Path;
@@ -163,7 +163,7 @@ async fn neither_entries_nor_other_users_wait_behind_all_queries() {
     assert!(before_her_last < 18, "she waits for less than one of his for each of hers: {:?}", &order[..30]);
 }
 
-/// The serving thread would wait for the disk, and all clients with it.
+/// Applying inline would make the serving thread, and so all clients, wait for the disk.
 #[actix_rt::test]
 async fn while_the_state_must_be_read_from_the_disk_the_thread_applies() {
     let (dir, opened) = logged(3);

@@ -89,7 +89,7 @@ fn search_all(world: &World, index: &mut SearchIndex) -> Vec<Option<Vec<u64>>> {
     SEARCHES.map(search).into()
 }
 
-/// One flipped bit in the table `parts` once hid 44 of 100 messages, and nothing noticed.
+/// The list of segments is the table `parts`.
 #[test]
 #[ignore = "slow"]
 fn a_flipped_bit_in_the_list_of_segments_hides_no_message() {
