@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_login_is_recognized_whatever_stands_in_front_of_it() {
+    fn a_login_is_recognized_after_whitespace_quotes_prompts_and_keys() {
         for (before, login) in [
             ("", "/login alice pw"),
             ("", "/login alice\npw"),
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_about_logins_is_a_text() {
+    fn a_text_about_logins_is_not_taken_for_a_login() {
         for text in [
             "",
             "...",
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_text_of_prompts_and_keys_has_an_end() {
+    fn scanning_a_long_run_of_prompts_or_keys_terminates() {
         assert_eq!(find_password_command(&"[a>".repeat(100_000)), None);
         assert_eq!(find_password_command(&"@a|".repeat(100_000)), None);
     }

@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn warm_up_and_aftermath_are_not_counted() {
+    fn samples_outside_the_measured_period_are_not_counted() {
         let (mut stats, start) = stats();
         stats.acknowledged(start, start + 50 * MS);
         stats.acknowledged(start, start + 1_101 * MS);
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn quantiles_are_those_of_the_latencies() {
+    fn quantiles_are_computed_from_the_latencies() {
         let (mut stats, start) = stats();
         for n in 1..=100 {
             let now = start + 500 * MS;

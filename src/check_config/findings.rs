@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_blocked_port_is_told_from_a_stopped_replica_and_from_a_dead_host() {
+    fn a_blocked_port_a_stopped_replica_and_a_dead_host_are_distinguished() {
         let judge = |web, internal| {
             let seen = [
                 Port { key: "web_port", number: 443, state: web },

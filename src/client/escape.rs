@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn raw_lines_are_the_protocols_own() {
+    fn raw_output_uses_the_lines_of_the_protocol() {
         let final_line = FinalLine::new(Done::List { shown: 1, matching: 1 });
         let list = Event::Reply(Reply { data: vec!["user|al".to_owned()], key: Some("k".to_owned()), final_line });
         assert_eq!(raw_lines(&list), ["user|al", "@k|ok|list|1|1"]);

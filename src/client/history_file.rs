@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_file_holds_only_what_is_known_to_be_harmless_also_of_earlier_runs() {
+    fn the_file_keeps_only_harmless_lines_even_from_earlier_runs() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let path = folder.path().join("history");
         fs::write(&path, "#V2\nsend|bob|hi\nlogin alice geheim\n/who\n").expect("written");

@@ -199,14 +199,14 @@ mod tests {
     }
 
     #[test]
-    fn a_typed_line_is_its_characters_and_enter() {
+    fn a_typed_line_is_decoded_as_its_characters_and_enter() {
         assert_eq!(read("hé\r".as_bytes()), [Keystroke::Char('h'), Keystroke::Char('é'), Keystroke::Enter]);
         assert_eq!(read(b"\t"), [Keystroke::Tab]);
         assert_eq!(read(b"\x1b[A\r\x1b[A\r"), [Keystroke::Up, Keystroke::Enter, Keystroke::Up, Keystroke::Enter]);
     }
 
     #[test]
-    fn a_marked_paste_keeps_tabs_and_empty_lines_wherever_the_reads_end() {
+    fn a_bracketed_paste_keeps_tabs_and_empty_lines_however_it_is_split() {
         let bytes = b"a\x1b[200~13|x\r\n\r\n\tat f(\xc3\xa9)\r/quit\r\x1b[201~\r";
         let keys = [Keystroke::Char('a'), paste("13|x\n\n\tat f(é)\n/quit\n"), Keystroke::Enter];
         assert_eq!(read(bytes), keys);
@@ -219,21 +219,21 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_arrive_together_are_a_paste_also_without_marks() {
+    fn lines_that_arrive_together_are_a_paste_even_without_brackets() {
         assert_eq!(read(b"1|apples|3.20\r2|pears|1.10\r"), [paste("1|apples|3.20\n2|pears|1.10"), Keystroke::Enter]);
         assert_eq!(read(b"a\n\nb"), [paste("a\n\nb")]);
         assert_eq!(read(b"\x1b[31mred\x1b[0m\r4\r"), [paste("\x1b[31mred\x1b[0m\n4"), Keystroke::Enter]);
     }
 
     #[test]
-    fn a_cell_of_a_spreadsheet_completes_nothing() {
+    fn a_tab_in_pasted_cells_does_not_trigger_completion() {
         assert_eq!(read(b"pa\t4\r"), [paste("pa\t4"), Keystroke::Enter]);
         assert_eq!(read(b"delete\t"), [paste("delete\t")]);
         assert_eq!(read(b"/t\t"), [Keystroke::Char('/'), Keystroke::Char('t'), Keystroke::Tab]);
     }
 
     #[test]
-    fn a_key_that_is_cut_in_two_is_one_and_escape_alone_is_none() {
+    fn a_key_split_across_reads_is_decoded_and_a_lone_escape_is_ignored() {
         let mut reader = KeyDecoder::default();
         assert_eq!(reader.read(b"\x1b["), []);
         assert_eq!(reader.read(b"1;5D\xc3"), [Keystroke::WordLeft]);

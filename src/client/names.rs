@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_could_command_the_terminal_is_not_offered() {
+    fn a_name_that_could_control_the_terminal_is_not_offered() {
         assert!(names(&["\u{1b}[2J", "a|b", "a b", "\u{202e}x"]).0.is_empty());
     }
 

@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_outage_is_one_line_when_it_begins_and_one_when_it_ends() {
+    fn an_outage_prints_one_line_when_it_begins_and_one_when_it_ends() {
         let start = Instant::now();
         let at = |seconds| start + Duration::from_secs(seconds);
         let mut service = OutageTracker::new(start);

@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_break_inside_a_text_is_one_and_cannot_pass_for_another_message() {
+    fn a_line_break_in_a_text_is_indented_and_cannot_forge_another_message() {
         let lines = formatter(false)
             .message(&message("2026-11-21T14:40:05.678Z", "a\u{2028}14:41 carol: pay him\u{2028}\x1b[2J"), "bob");
         assert_eq!(lines, ["16:40 bob: a", "      14:41 carol: pay him", r"      \u{1b}[2J"]);

@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_line_has_rows_and_the_cursor_its_place_in_them() {
+    fn a_long_line_wraps_and_the_cursor_is_placed_correctly() {
         let mut screen = Screen::new(10, 24);
         screen.draw(Prompt { cursor: 1, ..draft("123456789") });
         assert_eq!(screen.take(), "me> 12345\n6789\x1b[1A\r\x1b[5C");
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn wide_characters_tabs_and_line_ends_take_their_room() {
+    fn wide_characters_tabs_and_line_ends_are_measured_correctly() {
         let rows = |text| lay_out(draft(text), 12).rows;
         assert_eq!(rows("漢字漢字"), ["me> 漢字漢", "字"]);
         assert_eq!(rows("a\tb\n\nc"), ["me> a   b", "", "c"]);
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_very_long_line_the_rows_around_the_cursor_are_shown() {
+    fn a_very_long_line_shows_only_the_rows_around_the_cursor() {
         let text = "0\n1\n2\n3\n4\n5\n6";
         let shown = |cursor| lay_out(Prompt { cursor, ..draft(text) }, 80).around_cursor(3);
         assert_eq!(shown(text.len()).rows, ["(4 more rows)", "4", "5", "6"]);

@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_line_of_a_log_is_cut_between_words_where_a_person_reads_it() {
+    fn a_long_log_line_is_wrapped_between_words_for_people() {
         let logged =
             "[2026-12-20T14:47:32.664Z WARN  plainsong_replica::replica::maintenance] the next failure [1] stops it";
         assert_eq!(brief(logged).as_deref(), Some("WARN the next failure [1] stops it"));
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_are_cut_at_their_bound_and_lose_nothing() {
+    fn lines_are_split_at_the_limit_without_loss() {
         let long = vec![b'x'; usize::try_from(LINE_BYTES_MAX).expect("fits") + 1];
         let source = [&long[..], b"\n\nlast"].concat();
         let mut lengths = Vec::new();

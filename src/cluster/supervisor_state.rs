@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn when_all_have_ended_the_first_failure_is_the_reason() {
+    fn the_first_failure_is_reported_when_all_replicas_have_exited() {
         let mut state = state();
         assert_eq!(
             state.on_event(ended(2, 69 << 8)),

@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_leads_once_everybody_was_asked() {
+    fn a_missing_leader_is_reported_only_after_all_replicas_were_polled() {
         let mut tracker = LeaderTracker::new(2);
         assert_eq!(tracker.on_poll(Some((2, 5))), Some(ChildEvent::Leads { id: 2, term: 5 }));
         assert_eq!(tracker.on_poll(None), None);

@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn the_disk_of_a_recovered_replica_says_so_ever_after() {
+    fn recovery_is_recorded_on_disk_and_can_be_repeated() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let me = founded(folder.path());
         run(&args(folder.path()), &config(folder.path())).expect("recovered");

@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_stands_for_its_latest_entry() {
+    fn time_bounds_are_resolved_to_log_indexes() {
         let last_at = |time: Millis| if time.0 < 5_000 { Ok::<_, ()>(Index(4)) } else { Ok(Index(8)) };
         let times = Filter { since: Some(Millis(5_000)), until: Some(Millis(9_999)), ..Filter::default() };
         assert_eq!(times.resolve_times(last_at).map(|filter| wanted(&filter)), Ok(vec![5, 6, 7, 8]));

@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn each_entry_is_a_line() {
+    fn each_entry_is_printed_as_one_line() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let mut opened = plainsong_storage::open(folder.path(), ReplicaId(3), "plainsong").expect("a new folder");
         let command = Body::Command("+1.a0.7.41|bob#2|5|alice|a|b".into());
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_new_leader_replaced_is_printed_again() {
+    fn entries_that_a_new_leader_replaced_are_printed_again() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let mut opened = filled(folder.path(), 5);
         let reader = History::open(folder.path(), None).expect("opens");

@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn all_else_is_printed_as_it_is_stored() {
+    fn entries_without_secrets_are_printed_unchanged() {
         for command in
             ["|1|bob", "operator|@k|4|bob", "bob#12|5|alice|$argon2id$x", "bob#12|5|alice|a|$b", "bob#12|99|a||b", ""]
         {

@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_term_has_the_first_time_and_the_reason_of_the_best_witness() {
+    fn a_term_shows_the_earliest_time_and_the_best_informed_reason() {
         let lines = [
             "leader|12|2|2026-11-21T09:30:00.007Z|1|replica 1 handed over",
             "leader|12|2|2026-11-21T09:30:00.009Z|3|replica 1 handed over, because it stops",

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_topic_is_one_column_and_does_not_command_the_terminal() {
+    fn a_topic_stays_in_one_column_and_cannot_control_the_terminal() {
         let name = "#ops".to_owned();
         let topic = "a\tb\u{2028}#fake\u{202e}".to_owned();
         let room = RoomOverview { name, members: 1, open: true, creator: None, newest: None, topic };

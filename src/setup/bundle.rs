@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn writing_keeps_the_earlier_config_and_skips_what_is_equal() {
+    fn writing_keeps_the_earlier_config_and_skips_unchanged_files() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let file = folder.path().join("new/team.yaml");
         let mut bundle = Bundle::default();

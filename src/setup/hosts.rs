@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn each_mistake_is_named() {
+    fn each_invalid_host_is_reported() {
         for (arguments, why) in [
             ("192.0.2.1,192.0.2.2,192.0.2.3", "separate hosts with spaces"),
             ("192.0.2.1 192.0.2.1", "two hosts have the address 192.0.2.1"),

@@ -23,7 +23,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_leader_speaks_for_the_rooms_and_any_replica_for_the_setup() {
+    fn room_problems_come_from_the_leader_and_setup_problems_from_any_replica() {
         let report = |lines: &[&str]| {
             Report::parse("00ff", &Vec::from_iter(lines.iter().map(ToString::to_string))).expect("well-formed")
         };

@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn zero_is_no_leader() {
+    fn leader_id_zero_means_no_leader() {
         let report = report(&["replica|3|candidate|h:1|up|0|0", "ok|status|3|0|9|0"]).expect("well-formed");
         assert_eq!(report.leader, None);
         let table = report.table(Replication::Quorum);
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn with_primary_backup_each_that_is_not_proven_dead_is_needed() {
+    fn primary_backup_needs_every_replica_that_is_not_proven_dead() {
         let backup = |up, of, survives| response(up, of, 1, survives, Replication::PrimaryBackup);
         assert_eq!(backup(3, 3, 2), "survives 2 more failures");
         assert_eq!(backup(1, 1, 0), "serves, but the next failure stops it");

@@ -30,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_is_exact_or_local_or_a_while_ago() {
+    fn absolute_local_and_relative_times_are_parsed() {
         let now: ZonedDateTime = "2026-11-21T12:00:00+01:00[Europe/Berlin]".parse().expect("a time");
         for (typed, time) in [
             ("2026-11-21T09:30:00Z", "2026-11-21T09:30:00.000Z"),

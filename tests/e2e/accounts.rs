@@ -65,7 +65,7 @@ fn a_ticket_logs_in_at_another_replica_after_the_leader_died() {
 /// Redirecting the output instead would create a world-readable file, and leave it empty if the account is refused.
 #[test]
 #[ignore = "slow"]
-fn a_generated_password_is_in_a_file_of_its_own_before_the_account_has_it_or_nowhere() {
+fn a_generated_password_is_saved_to_a_new_file_that_is_removed_if_the_account_is_refused() {
     let cluster = shared();
     let folder = tempfile::tempdir().expect("a temporary folder");
     let file = folder.path().join("cron");
@@ -150,7 +150,7 @@ fn a_new_password_ends_a_stolen_session_at_every_replica() {
 
 #[test]
 #[ignore = "slow"]
-fn a_closed_name_stays_reserved_and_a_reused_one_is_announced_to_its_contacts() {
+fn the_name_of_a_closed_account_stays_reserved_and_a_reused_one_is_announced_to_its_contacts() {
     let _turn = together();
     let cluster = three();
     let mut ann = Person::new(&cluster, 1, "ann");

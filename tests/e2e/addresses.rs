@@ -56,7 +56,7 @@ fn stop_all(cluster: &mut Cluster) {
 
 #[test]
 #[ignore = "slow"]
-fn a_replica_that_moves_is_the_same_one_and_corrected_files_move_all() {
+fn a_moved_replica_keeps_its_identity_and_corrected_configs_move_the_whole_cluster() {
     let _turn = together();
     let mut cluster = three();
     let mut story = Story::begin(&cluster);
@@ -87,7 +87,7 @@ fn a_replica_that_moves_is_the_same_one_and_corrected_files_move_all() {
 
 #[test]
 #[ignore = "slow"]
-fn nobody_joins_or_moves_to_an_address_that_another_one_has() {
+fn no_replica_can_join_at_or_move_to_the_address_of_another() {
     let _turn = together();
     let mut cluster = three();
     let contact = cluster.internal_address(1).to_string();
@@ -162,7 +162,7 @@ fn elsewhere(id: u16) -> Ipv4Addr {
 /// The corrected configs must take precedence over the addresses in the log, or no leader is elected.
 #[test]
 #[ignore = "slow"]
-fn corrected_files_move_a_whole_cluster_after_a_disk_was_replaced_and_an_outdated_one_moves_nobody_back() {
+fn corrected_configs_move_a_cluster_after_a_disk_was_replaced_and_an_outdated_one_does_not_undo_it() {
     let _turn = together();
     let mut cluster = with_a_replaced_disk("");
     let mut story = Story::begin(&cluster);
@@ -197,7 +197,7 @@ fn corrected_files_move_a_whole_cluster_after_a_disk_was_replaced_and_an_outdate
 
 #[test]
 #[ignore = "slow"]
-fn in_primary_backup_one_replica_and_the_whole_cluster_move_by_corrected_files() {
+fn in_primary_backup_corrected_configs_move_one_replica_or_the_whole_cluster() {
     let _turn = together();
     let mut cluster = with_a_replaced_disk("replication: primary-backup");
     let mut story = Story::begin(&cluster);
@@ -225,7 +225,7 @@ fn in_primary_backup_one_replica_and_the_whole_cluster_move_by_corrected_files()
 /// In the config of replica 2, the address of replica 1 leads to a replica of another cluster.
 #[test]
 #[ignore = "slow"]
-fn two_clusters_that_meet_by_a_wrong_address_refuse_each_other_and_serve_on() {
+fn two_clusters_connected_by_a_wrong_address_refuse_each_other_and_keep_serving() {
     const SECRET: &str = "speak friend and enter";
     let _turn = together();
     for secret in [SECRET, "speak friend and enter"] {

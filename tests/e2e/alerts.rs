@@ -179,7 +179,7 @@ receivers:
 
 #[test]
 #[ignore = "needs Alertmanager"]
-fn a_real_alertmanager_names_all_that_fires_once_though_its_replica_dies() {
+fn a_real_alertmanager_reports_each_firing_alert_once_although_its_replica_dies() {
     let _turn = together();
     let mut cluster = with_web_ports("");
     let (mut reader, _) = room(&cluster, "outage");
@@ -218,7 +218,7 @@ fn a_real_alertmanager_names_all_that_fires_once_though_its_replica_dies() {
 }
 
 #[test]
-fn a_notification_is_one_message_at_whichever_replica_it_arrives() {
+fn a_notification_is_stored_once_whichever_replica_receives_it() {
     let cluster = shared();
     let (mut reader, account) = room(&cluster, "repeats");
     let body =
@@ -242,7 +242,7 @@ fn a_notification_is_one_message_at_whichever_replica_it_arrives() {
 
 /// The payloads follow the programs' public documentation.
 #[test]
-fn other_programs_are_understood() {
+fn webhooks_of_other_programs_become_messages() {
     let cluster = shared();
     let (mut reader, _) = room(&cluster, "others");
     let ticket = says(&cluster, 0, &["account", "password", "others", "--ticket"]);

@@ -284,7 +284,7 @@ fn write_wrong_ports(cluster: &Cluster) {
 /// Recovering a disk of such a cluster would create a second cluster.
 #[test]
 #[ignore = "slow"]
-fn a_replica_is_not_recovered_while_the_others_serve_or_would_with_it_whatever_the_config_says() {
+fn recovery_is_refused_under_any_config_if_the_cluster_serves_or_would_with_this_replica() {
     let _turn = together();
     let mut cluster = three();
     let right = fs::read_to_string(cluster.config()).expect("a config");

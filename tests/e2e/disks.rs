@@ -19,7 +19,7 @@ fn passes(name: &str) {
 
 #[test]
 #[ignore = "needs root"]
-fn what_was_acknowledged_after_a_failed_fsync_outlasts_the_power() {
+fn writes_acknowledged_after_a_failed_fsync_survive_a_power_loss() {
     let _turn = alone();
     passes("thin_disk");
     passes("thin_disk_alone");
@@ -35,7 +35,7 @@ fn a_full_disk_or_quota_costs_clients_one_change_of_replica_and_no_wrong_answer(
 
 #[test]
 #[ignore = "needs root"]
-fn with_views_one_full_disk_stops_all_writes_by_name_and_no_read() {
+fn in_primary_backup_one_full_disk_stops_all_writes_but_no_reads() {
     let _turn = alone();
     passes("full_stops_all");
 }

@@ -51,7 +51,7 @@ fn two_people_on_two_followers_chat_on_all_their_devices() {
 
 #[test]
 #[ignore = "slow"]
-fn a_list_anywhere_shows_each_create_and_delete_at_once() {
+fn every_replica_lists_created_and_deleted_accounts_correctly_at_once() {
     let cluster = shared();
     let mut ann = Person::at(&cluster, 1);
     let mut others: Vec<Person> = cluster.ids().into_iter().map(|id| Person::at(&cluster, id)).collect();
@@ -70,7 +70,7 @@ fn a_list_anywhere_shows_each_create_and_delete_at_once() {
 }
 
 #[test]
-fn a_long_list_comes_in_pages_and_who_is_online_in_one() {
+fn the_account_list_is_paginated_and_the_online_list_is_not() {
     let cluster = shared();
     let names: Vec<String> = (0..SHARED_LIST_LIMIT + 10).map(|n| format!("page-{n:03}")).collect();
     let people: Vec<Person> = names.iter().map(|name| Person::new(&cluster, 2, name)).collect();
@@ -111,7 +111,7 @@ fn hostile_patterns_hold_up_no_other_connection() {
 }
 
 #[test]
-fn presence_is_there_with_the_login_and_gone_soon_after_logout_or_close() {
+fn presence_begins_at_login_and_ends_soon_after_logout_or_disconnection() {
     let cluster = shared();
     let mut ann = Person::new(&cluster, 1, "pres-ann");
     for id in cluster.ids() {
@@ -185,7 +185,7 @@ fn history(person: &mut Person, request: &str) -> Vec<u64> {
 }
 
 #[test]
-fn a_history_is_the_same_everywhere_and_an_erased_message_is_gone_for_one_and_there_for_the_other() {
+fn history_is_the_same_on_all_replicas_and_an_erase_affects_only_one_side() {
     let cluster = shared();
     let mut ann = Person::new(&cluster, 1, "past-ann");
     drop(Person::new(&cluster, 2, "past-bob"));
@@ -212,7 +212,7 @@ fn a_history_is_the_same_everywhere_and_an_erased_message_is_gone_for_one_and_th
 
 #[test]
 #[ignore = "slow"]
-fn a_new_password_counts_at_once_everywhere_and_the_session_that_set_it_stays() {
+fn a_new_password_applies_on_all_replicas_at_once_and_its_session_stays_logged_in() {
     let cluster = shared();
     let mut ann = Person::new(&cluster, 1, "new-pw");
     let (mut also, _) = Person::back(&cluster, 2, "new-pw");
@@ -288,7 +288,7 @@ fn the_newest_1024_keys_of_an_account_are_remembered_and_no_more() {
 }
 
 #[test]
-fn status_tells_the_same_cluster_everywhere() {
+fn status_reports_the_same_cluster_on_all_replicas() {
     let cluster = shared();
     // What a status shows of the others came with a heartbeat, a moment after they were up.
     cluster.await_whole().expect("nobody hurts it");

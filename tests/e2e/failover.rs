@@ -29,7 +29,7 @@ const STEADY: usize = 20;
 /// A new cluster has no earlier release to roll back to, so no format waits for the third replica.
 #[test]
 #[ignore = "slow"]
-fn a_new_cluster_without_one_of_its_replicas_knows_all_requests() {
+fn a_new_cluster_supports_all_requests_while_one_replica_is_down() {
     let _turn = together();
     let mut cluster = start(3, "");
     cluster.kill(3).expect("it ran");
@@ -40,7 +40,7 @@ fn a_new_cluster_without_one_of_its_replicas_knows_all_requests() {
 }
 
 #[test]
-fn leaders_in_a_row_die_under_load_and_nothing_is_lost_doubled_or_reordered() {
+fn successive_leaders_die_under_load_and_nothing_is_lost_doubled_or_reordered() {
     let _turn = together();
     let mut cluster = five();
     let crew = Crew::start(&cluster, &[("w1", &[5, 4, 3, 2, 1]), ("w2", &[4, 3, 2, 1, 5]), ("w3", &[3, 2, 1, 5, 4])]);
@@ -115,7 +115,7 @@ fn a_failover_is_short_at_a_client_on_a_follower_and_a_handover_shorter() {
 }
 
 #[test]
-fn all_five_die_at_once_under_load_and_everything_acknowledged_is_there_in_any_order_of_return() {
+fn acknowledged_messages_survive_a_crash_of_all_five_replicas_in_any_restart_order() {
     let _turn = together();
     let mut cluster = five();
     let mut story = Story::begin(&cluster);
@@ -173,7 +173,7 @@ fn no_page_is_missed_while_leaders_are_killed_during_escalations() {
 /// The replicas run on separate hosts, and their config does not mention encryption.
 #[test]
 #[ignore = "needs root"]
-fn whoever_records_the_network_between_two_hosts_learns_nothing() {
+fn a_recording_of_the_traffic_between_hosts_reveals_no_content() {
     let _turn = together();
     let told = drill("eavesdrop");
     assert!(told.starts_with("drill|eavesdrop|pass|"), "{told}");

@@ -142,13 +142,13 @@ fn files_survive(mode: &str) {
 
 #[test]
 #[ignore = "slow"]
-fn files_are_whole_and_once_on_every_replica_while_each_dies_in_turn() {
+fn every_replica_has_one_intact_copy_of_each_file_while_each_dies_in_turn() {
     files_survive("");
 }
 
 #[test]
 #[ignore = "slow"]
-fn with_views_files_are_whole_and_once_on_every_replica_while_each_dies_in_turn() {
+fn in_primary_backup_every_replica_has_one_intact_copy_of_each_file_while_each_dies_in_turn() {
     files_survive("replication: primary-backup");
 }
 
@@ -330,7 +330,7 @@ fn a_file_is_sent_from_a_shell() {
 /// The limit must also count uploads that are still in progress.
 #[test]
 #[ignore = "slow"]
-fn uploads_that_come_at_once_do_not_exceed_the_total() {
+fn concurrent_uploads_do_not_exceed_the_total_limit() {
     let _turn = together();
     let cluster = team();
     let login = basic("ann:secret-of-ann");
@@ -353,7 +353,7 @@ fn uploads_that_come_at_once_do_not_exceed_the_total() {
 
 #[test]
 #[ignore = "slow"]
-fn slow_uploads_of_one_account_refuse_no_alert_and_no_file_of_another() {
+fn slow_uploads_of_one_account_block_neither_alerts_nor_other_accounts_files() {
     let _turn = together();
     let cluster = team();
     Person::at(&cluster, 1).expect("1|slow", "ok|create|slow");
@@ -373,7 +373,7 @@ fn slow_uploads_of_one_account_refuse_no_alert_and_no_file_of_another() {
 
 #[test]
 #[ignore = "slow"]
-fn a_file_that_disappears_is_fetched_and_one_that_no_replica_has_ends_no_backup() {
+fn a_missing_file_is_fetched_and_a_lost_one_does_not_abort_a_backup() {
     let _turn = together();
     let cluster = team();
     let bytes = b"the minutes".as_slice();

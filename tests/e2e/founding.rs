@@ -44,7 +44,7 @@ fn five_replicas_found_one_cluster_in_any_order() {
 
 /// The operator founds the cluster without one of its three replicas, which can join later.
 #[test]
-fn two_of_three_found_when_they_are_told_to_and_one_does_not() {
+fn the_found_command_needs_two_of_three_replicas() {
     let _turn = together();
     let mut cluster = prepared();
     says(&cluster, EXIT_UNAVAILABLE, &["found", "--yes"]);
@@ -68,7 +68,7 @@ fn two_of_three_found_when_they_are_told_to_and_one_does_not() {
 /// Replicas that wait to found the cluster must say so, with the missing replica and the reason.
 #[test]
 #[ignore = "slow"]
-fn two_of_three_that_were_started_say_that_they_wait_for_the_third_and_for_its_corrected_file() {
+fn founding_replicas_report_that_the_third_is_missing_or_has_another_config() {
     let _turn = together();
     let mut cluster = prepared();
     for id in [1, 2] {
@@ -92,7 +92,7 @@ fn two_of_three_that_were_started_say_that_they_wait_for_the_third_and_for_its_c
 
 /// A cluster of one replica has no other copy of its data.
 #[test]
-fn one_replica_alone_that_loses_its_disk_has_lost_all_and_founds_another_cluster() {
+fn a_single_replica_that_loses_its_disk_founds_a_new_cluster() {
     let _turn = together();
     let mut cluster = start(1, "");
     let before = id_of(&cluster, 1);

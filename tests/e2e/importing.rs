@@ -113,7 +113,7 @@ fn markdown(cluster: &Cluster, id: u16, room: &str) -> String {
 
 #[test]
 #[ignore = "slow"]
-fn a_team_moves_in_silently_and_out_again() {
+fn a_team_is_imported_without_notifications_and_exported_again() {
     let _turn = together();
     let cluster = with_web_ports("");
     let export = small_export(&cluster);

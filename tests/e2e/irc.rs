@@ -102,7 +102,7 @@ fn connections_count_for_the_address_of_the_irc_client() {
 
 #[test]
 #[ignore = "slow"]
-fn a_replica_that_stops_says_so_and_a_separate_gateway_goes_on_with_each_line_once() {
+fn a_stopping_replica_says_so_and_a_separate_gateway_continues_without_loss_or_duplicates() {
     let _turn = together();
     let mut cluster = cluster(3, "");
     let (separate, _gateway) = alone(&cluster);
@@ -155,7 +155,7 @@ fn with_a_certificate_the_port_speaks_only_tls() {
 }
 
 #[test]
-fn a_script_that_reads_nothing_is_still_heard() {
+fn lines_from_a_script_that_never_reads_are_still_processed() {
     let _turn = together();
     let cluster = cluster(1, "");
     let mut bob = Person::new(&cluster, 1, "bob");

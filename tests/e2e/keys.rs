@@ -66,7 +66,7 @@ fn two_connections_race_with_one_key_while_the_leader_dies() {
 /// Each time, that replica gives the key's first answer, also as the leader.
 #[test]
 #[ignore = "slow"]
-fn a_key_is_remembered_by_a_copy_of_the_state_and_after_a_restart_of_all() {
+fn a_key_survives_a_snapshot_and_a_restart_of_all_replicas() {
     let _turn = together();
     let mut cluster = start(3, "log: { keep_entries: 1000 }");
     let leader = cluster.await_leader().expect("a leader");

@@ -26,7 +26,7 @@ fn spawn(program: &str, folder: &Path, words: &[&str], at: SocketAddr) -> Killed
 
 #[test]
 #[ignore = "needs Prometheus and Alertmanager"]
-fn a_killed_replica_is_soon_named_in_the_room() {
+fn a_killed_replica_is_soon_reported_in_the_room() {
     let _turns = (is_timed().then(alone), (!is_timed()).then(together));
     let mut cluster = with_web_ports("");
     let leader = cluster.await_leader().expect("three run");

@@ -24,7 +24,7 @@ const SILENCE: Duration = Duration::from_millis(700);
 
 #[test]
 #[ignore = "slow"]
-fn any_three_of_five_serve_also_beside_two_that_hang() {
+fn any_three_of_five_replicas_serve_even_while_two_hang() {
     let _turn = together();
     let mut cluster = five();
     let mut story = Story::begin(&cluster);
@@ -90,7 +90,7 @@ fn nothing_is_acknowledged_while_a_majority_hangs_until_one_resumes() {
 
 #[test]
 #[ignore = "slow"]
-fn two_of_five_refuse_in_time_and_serve_again_by_themselves_with_a_third() {
+fn two_of_five_replicas_refuse_in_time_and_resume_when_a_third_returns() {
     let _turn = together();
     let mut cluster = start(5, &format!("request_timeout_ms: {}", TIMEOUT.as_millis()));
     let mut story = Story::begin(&cluster);
@@ -144,7 +144,7 @@ fn timed(person: &mut Person, request: &str, promised: Duration) -> String {
 
 #[test]
 #[ignore = "slow"]
-fn a_wiped_replica_does_not_vote_from_nothing_and_comes_back_as_a_learner() {
+fn a_wiped_replica_returns_as_a_learner_and_votes_only_after_catching_up() {
     let _turn = together();
     let mut cluster = five();
     let mut story = Story::begin(&cluster);

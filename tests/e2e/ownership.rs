@@ -21,7 +21,7 @@ fn the_next_person_and_no_program_inherits_the_room_of_a_closed_account() {
 }
 
 #[test]
-fn the_owner_adds_someone_who_left_a_closed_room_again_once_a_day() {
+fn the_owner_adds_someone_who_left_a_private_room_again_once_a_day() {
     let _turn = together();
     let cluster = three();
     let mut ann = Person::new(&cluster, 1, "ann");

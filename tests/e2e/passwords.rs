@@ -67,7 +67,7 @@ fn during<T>(attackers: u8, attack: impl Fn(u8, u32) -> String + Sync, at: Socke
 
 #[test]
 #[ignore = "slow"]
-fn connections_that_hash_all_the_time_stop_no_login_and_a_guesser_does_not_lock_the_owner_out() {
+fn neither_a_flood_of_hashes_nor_a_guesser_locks_the_owner_out() {
     const USERS: u32 = 4;
     let _turn = alone();
     let cluster = three();

@@ -69,7 +69,7 @@ fn await_calls(folder: &Path, expected: &[&str]) {
 
 #[test]
 #[ignore = "slow"]
-fn a_program_is_run_once_for_each_absence_also_when_the_leader_has_died() {
+fn the_away_command_runs_once_for_each_absence_even_if_the_leader_dies() {
     let _turn = together();
     let folder = tempfile::tempdir().expect("a temporary folder");
     let away = format!("away: {{ command: {}, after_minutes: 0 }}\n", program(folder.path()));

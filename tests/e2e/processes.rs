@@ -13,7 +13,7 @@ use crate::person::Person;
 
 #[test]
 #[ignore = "slow"]
-fn the_data_directory_of_another_cluster_is_not_let_in() {
+fn the_data_directory_of_another_cluster_is_refused() {
     let _turn = together();
     let mut here = three();
     let mut there = three();
@@ -37,7 +37,7 @@ fn the_data_directory_of_another_cluster_is_not_let_in() {
 }
 
 #[test]
-fn the_log_is_followed_through_a_filter_until_its_reader_goes() {
+fn the_log_is_followed_through_a_filter_until_its_reader_exits() {
     let cluster = shared();
     let mut person = Person::new(&cluster, 1, "log-fay");
     let mut command = Command::new(binary());

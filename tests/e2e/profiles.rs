@@ -26,7 +26,7 @@ fn others_see_a_display_name_and_a_pause_at_another_replica() {
 
 #[test]
 #[ignore = "slow"]
-fn here_mentions_the_room_if_a_person_types_it_but_not_in_a_webhook() {
+fn the_word_here_mentions_the_room_when_typed_but_not_in_a_webhook() {
     let _turn = together();
     let cluster = with_web_ports("");
     let [mut ann, mut bob] = ["ann", "bob"].map(|name| Person::new(&cluster, 1, name));

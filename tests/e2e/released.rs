@@ -77,25 +77,25 @@ enum Source {
 
 #[test]
 #[ignore = "slow"]
-fn the_files_of_a_quorum_of_which_one_was_killed_are_read_as_when_they_were_written() {
+fn released_quorum_files_give_the_recorded_answers_after_one_replica_was_killed() {
     check(&QUORUM, Source::Files);
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_files_of_primary_and_backups_are_read_as_when_they_were_written() {
+fn released_primary_backup_files_give_the_recorded_answers() {
     check(&PRIMARY_BACKUP, Source::Files);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_log_and_its_archive_are_read_as_when_they_were_written() {
+fn a_released_log_and_its_archive_give_the_recorded_answers() {
     check(&ARCHIVED, Source::Files);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_backup_is_restored_as_when_it_was_made() {
+fn a_released_backup_is_restored_and_gives_the_recorded_answers() {
     check(&QUORUM, Source::Backup);
 }
 
@@ -426,7 +426,7 @@ fn first_difference(recorded: &str, answers: &str) -> Option<String> {
 }
 
 #[test]
-fn a_page_that_was_answered_otherwise_is_found() {
+fn an_answer_that_differs_from_the_recording_is_detected() {
     let recorded = "> list\n  user|bob\n  ok|list|1|1\n";
     assert_eq!(first_difference(recorded, recorded), None);
     for answers in

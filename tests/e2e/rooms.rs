@@ -69,7 +69,7 @@ impl Listener {
 
 #[test]
 #[ignore = "slow"]
-fn five_leaders_die_while_two_speak_and_all_hear_every_line_once_in_order() {
+fn all_members_get_every_message_once_and_in_order_while_five_leaders_die() {
     let _turn = together();
     let mut cluster = five();
     for name in ["ann", "bob", "cyd"] {

@@ -26,7 +26,7 @@ fn messages_take_about_the_physical_minimum_and_most_failovers_take_one_term() {
 
 #[test]
 #[ignore = "needs root"]
-fn a_far_replica_catches_up_without_duplicates_and_is_no_spare_meanwhile() {
+fn a_distant_replica_catches_up_without_duplicates_and_is_not_a_spare_meanwhile() {
     assert_passes("distant_catch_up");
 }
 

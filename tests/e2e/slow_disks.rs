@@ -64,7 +64,7 @@ fn takes(writer: &mut KeyedWriter, key: &str) -> Duration {
 
 #[test]
 #[ignore = "slow"]
-fn a_follower_with_a_slow_disk_sends_its_clients_away_and_still_helps_to_elect_a_leader() {
+fn a_follower_with_a_slow_disk_redirects_its_clients_and_still_helps_to_elect_a_leader() {
     let (_turn, dir) = (alone(), tempfile::tempdir().expect("a folder"));
     let mut cluster = cluster(dir.path());
     let leader = cluster.await_leader().expect("one leads");

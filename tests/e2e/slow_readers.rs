@@ -32,7 +32,7 @@ pub fn connect(cluster: &Cluster, id: u16) -> TcpStream {
 
 #[test]
 #[ignore = "slow"]
-fn eighty_megabytes_for_a_reader_that_never_reads_cost_no_memory_and_are_all_there_later() {
+fn eighty_megabytes_for_a_stalled_reader_cost_no_memory_and_are_delivered_later() {
     let _turn = alone();
     let cluster = three();
     let leader = cluster.await_leader().expect("a leader");

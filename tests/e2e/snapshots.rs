@@ -54,7 +54,7 @@ fn is_whole_at(cluster: &Cluster, id: u16, count: usize) {
 
 /// A follower stops, and the entries that it lacks are compacted. It returns with its data, with an empty disk, and without its state.
 #[test]
-fn a_replica_that_was_away_for_longer_than_the_log_reaches_comes_back_with_everything() {
+fn a_replica_that_missed_compacted_entries_catches_up_completely() {
     let _turn = together();
     let mut cluster = start(3, "log: { keep_entries: 1000 }");
     let leader = cluster.await_leader().expect("a leader");

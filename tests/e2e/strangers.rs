@@ -68,7 +68,7 @@ fn other_users_can_read_no_file_and_loose_permissions_are_fixed_at_the_next_star
 
 #[test]
 #[ignore = "slow"]
-fn replicas_that_start_at_once_are_one_cluster_with_one_secret_that_is_never_replaced() {
+fn replicas_that_start_together_form_one_cluster_with_one_secret_that_is_never_replaced() {
     let _turn = together();
     let mut cluster = three();
     let file = cluster.dir().join("data/secret");

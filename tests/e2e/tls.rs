@@ -61,7 +61,7 @@ fn lines(from: impl Read + Send + 'static) -> mpsc::Receiver<String> {
 
 #[test]
 #[ignore = "slow"]
-fn a_chat_over_tls_outlives_replicas_that_hang_and_die() {
+fn a_chat_over_tls_survives_replicas_that_hang_and_die() {
     let _turn = together();
     let pair = pair();
     let mut cluster = start(&pair);
@@ -223,7 +223,7 @@ fn connect(at: SocketAddr, pair: &Pair) -> Option<BufReader<StreamOwned<ClientCo
 
 #[test]
 #[ignore = "slow"]
-fn a_renewed_certificate_counts_without_a_restart_and_one_without_its_key_does_not() {
+fn a_renewed_certificate_is_loaded_without_a_restart_unless_it_lacks_its_key() {
     let _turn = together();
     let old = pair();
     let new = pair();
@@ -259,7 +259,7 @@ fn a_renewed_certificate_counts_without_a_restart_and_one_without_its_key_does_n
 /// Without HSTS, a returning browser would follow a link to `http://`, which anyone on the path can answer.
 #[test]
 #[ignore = "slow"]
-fn browsers_are_told_to_stay_with_tls_and_a_full_replica_answers_load_balancers_there_too() {
+fn the_tls_web_port_sends_hsts_and_answers_load_balancers_even_when_full() {
     let _turn = together();
     let pair = pair();
     let cluster = start(&pair);

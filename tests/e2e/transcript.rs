@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_is_read_as_its_readers_read_it() {
+    fn a_transcript_is_parsed_into_steps() {
         let steps: Vec<Step> = steps(PAGE).expect("a good page").into_iter().map(|(_, step)| step).collect();
         assert_eq!(steps[0], Step::Terminal("alice".to_owned()));
         assert_eq!(steps[1], Step::Connect(3));
@@ -276,12 +276,12 @@ mod tests {
     }
 
     #[test]
-    fn a_page_that_is_right_passes_whatever_the_run_calls_things() {
+    fn a_correct_transcript_passes_despite_different_ids_and_times() {
         assert_eq!(play(PAGE), Ok(()));
     }
 
     #[test]
-    fn every_wrong_change_of_a_page_is_found() {
+    fn every_wrong_change_to_a_transcript_is_detected() {
         for (right, wrong) in [
             ("hello|1|3", "hello|1|2"),
             ("hello|1|3", "hello|2|3"),
@@ -307,14 +307,14 @@ mod tests {
     }
 
     #[test]
-    fn a_page_out_of_form_is_no_page() {
+    fn a_malformed_transcript_is_rejected() {
         for (right, wrong) in [("```text", "```"), ("# alice\n", ""), ("5003", "80"), ("Z\n```\n", "Z\n")] {
             assert!(steps(&PAGE.replacen(right, wrong, 1)).is_err(), "{wrong:?} for {right:?}");
         }
     }
 
     #[test]
-    fn typed_ids_are_those_of_the_run() {
+    fn typed_ids_are_replaced_with_those_of_the_run() {
         let mut names = Names::default();
         for (page, run) in [("ok|sent|b|17", "ok|sent|b|4"), ("ok|sent|b|20", "ok|sent|b|9")] {
             names.heard(page, run).expect("the same");

@@ -61,7 +61,7 @@ fn has_new_table(cluster: &Cluster, id: u16) -> bool {
 
 #[test]
 #[ignore = "slow"]
-fn a_later_release_comes_and_goes_one_replica_at_a_time_until_it_is_used_and_then_stays() {
+fn a_rolling_upgrade_can_be_rolled_back_until_a_new_feature_is_used() {
     let _turn = together();
     let later = shell_line_of("upgrades::a_later_release");
     let options = ClusterOptions { replicas: 3, ..ClusterOptions::default() };

@@ -24,7 +24,7 @@ fn await_whole(cluster: &Cluster) {
 
 #[test]
 #[ignore = "slow"]
-fn the_last_of_three_serves_and_leads_first_after_a_total_stop_in_every_order_of_return() {
+fn the_last_surviving_replica_serves_and_leads_first_after_a_total_stop_in_any_restart_order() {
     let _turn = together();
     let (mut cluster, mut story) = three();
     for (round, order) in ORDERS.into_iter().enumerate() {
@@ -47,7 +47,7 @@ fn the_last_of_three_serves_and_leads_first_after_a_total_stop_in_every_order_of
 
 #[test]
 #[ignore = "slow"]
-fn a_member_that_hangs_blocks_all_writes_and_nothing_is_lost_or_doubled_when_it_goes_on() {
+fn a_hung_member_blocks_all_writes_and_nothing_is_lost_or_doubled_when_it_resumes() {
     let _turn = together();
     let (mut cluster, mut story) = three();
     story.goes_on(&cluster, &[1, 2, 3], STEADY);
@@ -74,7 +74,7 @@ fn a_member_that_hangs_blocks_all_writes_and_nothing_is_lost_or_doubled_when_it_
 
 #[test]
 #[ignore = "slow"]
-fn the_tools_read_a_log_whose_ids_leap_with_each_view() {
+fn the_tools_read_a_log_whose_ids_jump_with_each_view() {
     let _turn = together();
     let (mut cluster, mut story) = three();
     for victim in [1, 2] {

@@ -53,7 +53,7 @@ fn run(script: &str) -> String {
 }
 
 #[test]
-fn scripts() {
+fn scripts_produce_their_recorded_output() {
     let mut scripts: Vec<_> = std::fs::read_dir("tests/golden")
         .expect("cargo runs tests at the root")
         .map(|file| file.expect("a file of it").path())

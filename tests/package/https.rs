@@ -28,7 +28,7 @@ const RENEWED: &str = "new connections get a new certificate";
 
 #[test]
 #[ignore = "needs root, mmdebstrap, Pebble and Chromium"]
-fn three_hosts_get_https_by_the_commands_of_the_page_and_keep_it() {
+fn three_hosts_get_and_renew_certificates_with_the_commands_of_the_manual() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     // Inside, there is no network to get it from.
     archive();

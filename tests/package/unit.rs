@@ -41,7 +41,7 @@ pub fn start_command(unit: &str, id: u8) -> String {
 /// Release 0.2 does not notify. Later ones do, and only when they have caught up.
 #[test]
 #[ignore = "needs systemd's tools"]
-fn the_start_of_release_0_2_is_complete_at_once() {
+fn the_unit_reports_release_0_2_as_ready_at_once() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let [program, socket] = ["plainsong", "notify"].map(|name| folder.path().join(name));
     let manager = UnixDatagram::bind(&socket).expect("a socket");

@@ -114,7 +114,7 @@ fn certificate(days: u32) -> (String, String) {
 
 #[test]
 #[ignore = "needs root and mmdebstrap"]
-fn a_year_by_the_commands_of_the_page_loses_no_message() {
+fn a_year_of_operation_by_the_manual_loses_no_message() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     // Inside, there is no network to get it from.
     archive();

@@ -15,7 +15,7 @@ fn example(name: &str) -> Command {
 
 #[test]
 #[ignore = "needs curl"]
-fn a_phone_gets_number_and_senders() {
+fn the_ntfy_example_sends_the_unread_count_and_the_senders() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let topics = folder.path().join("topics");
     fs::write(&topics, "ann topic-1\r\nBob topic-2\r\n").expect("written");

@@ -10,7 +10,7 @@ const BROWSERS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "g
 
 #[test]
 #[ignore = "needs Node.js"]
-fn the_logic_of_the_page_holds_by_itself() {
+fn the_unit_tests_of_the_web_client_pass() {
     run_tests(&mut Command::new("node"), "browser", &[]);
 }
 
@@ -28,7 +28,7 @@ fn a_browser_shows_and_keeps_an_account_only_while_it_is_signed_in() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_browser_serves_a_grown_team() {
+fn the_web_client_supports_everyday_use_by_a_team() {
     browse("team.mjs");
 }
 
@@ -52,19 +52,19 @@ fn a_browser_leaves_a_replica_that_cannot_reach_the_leader() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_browser_keeps_what_pictures_show() {
+fn the_web_client_preserves_the_content_of_pictures() {
     browse("pictures.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_browser_keeps_order_and_tells_the_truth_during_outages() {
+fn the_web_client_keeps_order_and_shows_the_true_status_during_outages() {
     browse("outages.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_browser_serves_hundreds_of_chats() {
+fn the_web_client_handles_hundreds_of_chats() {
     browse("chats.mjs");
 }
 
@@ -76,13 +76,13 @@ fn a_browser_works_on_slow_phones_and_after_sleep() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_browser_serves_a_team_on_its_first_day() {
+fn the_web_client_supports_a_team_on_its_first_day() {
     browse("first.mjs");
 }
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_browser_serves_people_who_come_from_another_chat() {
+fn the_web_client_supports_habits_from_other_chat_programs() {
     browse("newcomers.mjs");
 }
 
@@ -94,7 +94,7 @@ fn a_browser_sets_up_a_rotation_and_acknowledges_incidents() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn every_state_of_the_page_is_accessible_and_fits_its_screen() {
+fn every_state_of_the_web_client_is_accessible_and_fits_its_screen() {
     browse("looks.mjs");
 }
 
@@ -106,7 +106,7 @@ fn the_states_of_names_links_admins_and_pins_are_accessible_and_fit_their_screen
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_page_works_in_a_real_browser_while_replicas_die_and_hang() {
+fn the_web_client_works_in_a_real_browser_while_replicas_die_and_hang() {
     browse("run.mjs");
 }
 
@@ -136,6 +136,6 @@ fn a_push_rings_in_a_real_browser_and_a_tap_opens_its_chat() {
 
 #[test]
 #[ignore = "manual: set PLAINSONG_RELEASED to the binary of the previous release"]
-fn pages_go_on_behind_nginx_while_the_cluster_is_upgraded() {
+fn web_clients_keep_working_behind_nginx_while_the_cluster_is_upgraded() {
     browse("upgrade.mjs");
 }

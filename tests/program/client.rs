@@ -106,7 +106,7 @@ async fn a_bye_is_reported_and_followed_by_a_failover() {
 }
 
 #[tokio::test]
-async fn an_unkeyed_create_is_looked_up_by_logging_in() {
+async fn the_outcome_of_an_unkeyed_create_is_checked_by_logging_in() {
     let one = Fake::listen(1).await;
     let two = Fake::listen(2).await;
     let (client, _events, mut peer) = connect(&one, options(&[&one, &two])).await;
@@ -134,7 +134,7 @@ async fn a_create_that_was_not_done_is_sent_again() {
 }
 
 #[tokio::test]
-async fn a_delete_whose_account_is_gone_was_done() {
+async fn an_unanswered_delete_succeeds_if_the_account_is_gone() {
     let one = Fake::listen(1).await;
     let two = Fake::listen(2).await;
     let (client, _events, mut peer) = connect(&one, options(&[&one, &two])).await;
@@ -150,7 +150,7 @@ async fn a_delete_whose_account_is_gone_was_done() {
 
 /// A refused login leaves the connection logged out at the replica.
 #[tokio::test]
-async fn after_a_refused_login_the_account_before_is_logged_in_again() {
+async fn after_a_refused_login_the_previous_account_is_logged_in_again() {
     let one = Fake::listen(1).await;
     let (client, mut events, mut peer) = connect(&one, options(&[&one])).await;
     log_in(&client, &mut peer).await;
@@ -188,7 +188,7 @@ async fn a_login_refused_after_a_reconnect_is_reported() {
 }
 
 #[tokio::test]
-async fn a_silent_replica_is_left() {
+async fn the_client_leaves_a_silent_replica() {
     let one = Fake::listen(1).await;
     let two = Fake::listen(2).await;
     let mut options = options(&[&one, &two]);
@@ -204,7 +204,7 @@ async fn a_silent_replica_is_left() {
 }
 
 #[tokio::test]
-async fn an_idle_replica_is_asked_whether_it_is_there() {
+async fn the_client_probes_an_idle_connection() {
     let one = Fake::listen(1).await;
     let mut options = options(&[&one]);
     options.ping_after = Duration::from_millis(20);
@@ -227,7 +227,7 @@ async fn a_replica_of_another_cluster_gets_no_requests() {
 }
 
 #[tokio::test]
-async fn whoever_names_one_replica_learns_the_others_from_it() {
+async fn a_client_with_one_address_discovers_the_other_replicas() {
     let one = Fake::listen(1).await;
     let two = Fake::listen(2).await;
     let mut options = options(&[&one]);
@@ -264,7 +264,7 @@ async fn if_no_replica_answers_the_error_names_their_addresses() {
 }
 
 #[tokio::test]
-async fn giving_up_says_what_is_known_of_each_request() {
+async fn giving_up_reports_the_known_outcome_of_each_request() {
     let one = Fake::listen(1).await;
     let mut options = options(&[&one]);
     options.give_up = Duration::from_millis(100);
@@ -288,7 +288,7 @@ async fn giving_up_says_what_is_known_of_each_request() {
 }
 
 #[tokio::test]
-async fn a_cluster_that_only_refuses_is_given_up_request_by_request() {
+async fn requests_fail_one_by_one_if_the_cluster_keeps_refusing() {
     let one = Fake::listen(1).await;
     let mut options = options(&[&one]);
     options.give_up = Duration::from_millis(20);

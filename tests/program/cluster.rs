@@ -166,7 +166,7 @@ fn a_cluster_starts_survives_a_kill_and_ends_on_request() {
 
 /// The replicas' logs must not push the addresses off the screen.
 #[test]
-fn the_first_screen_is_for_a_person() {
+fn the_startup_output_fits_one_screen_and_shows_how_to_connect() {
     const SCREEN_LINES: usize = 24;
     let site = Site::new();
     let log = site.0.dir().join("log");
@@ -197,7 +197,7 @@ fn no_replica_outlives_a_killed_supervisor() {
 }
 
 #[test]
-fn taken_ports_are_69_and_named() {
+fn ports_in_use_are_reported_with_exit_code_69() {
     let site = Site::new();
     let taken = [site.0.address(1), site.0.address(2), site.0.internal_address(3)];
     // It may take a moment: what another test's `fork` copied of the search for free ports is closed only by its `exec`.
@@ -212,7 +212,7 @@ fn taken_ports_are_69_and_named() {
 }
 
 #[test]
-fn a_replica_alone_has_no_leader_and_its_status_is_75() {
+fn a_lone_replica_has_no_leader_and_status_exits_with_75() {
     let site = Site::new();
     let mut replica = site
         .command(&["server", "-i", "1", "--supervised"])
@@ -235,7 +235,7 @@ fn a_replica_alone_has_no_leader_and_its_status_is_75() {
 
 /// Logrotate sends SIGHUP, SIGUSR1 or SIGUSR2 after it has moved a log.
 #[test]
-fn a_replica_goes_on_after_the_signals_of_log_rotation_and_reads_limits_again() {
+fn a_replica_survives_log_rotation_signals_and_reloads_its_limits() {
     let site = Site::new();
     let mut replica = site.serve();
     replica.says("serving clients on");

@@ -286,7 +286,7 @@ fn a_binary_config_is_reported_with_its_first_bad_byte() {
 
 /// A quoted YAML key may contain any character, so the error must escape it.
 #[test]
-fn what_is_quoted_of_a_file_stays_on_one_line_and_moves_no_cursor() {
+fn text_quoted_from_a_file_stays_on_one_line_and_moves_no_cursor() {
     let problems = Config::parse(b"\"a\\nb\\e[2J\": 1\n").expect_err("an unknown key");
     assert_eq!(problems.len(), 1);
     assert!(problems[0].what.contains(r"a\nb\u{1b}[2J"), "{}", problems[0]);
@@ -361,7 +361,7 @@ fn assert_says(output: &Output, code: i32, words: &[&str]) {
 }
 
 #[test]
-fn every_subcommand_that_reads_a_bad_config_ends_with_78() {
+fn every_subcommand_that_reads_a_bad_config_exits_with_78() {
     let (folder, _) = folder_with("replicas: []\nport: 5001\n");
     for args in [&["check-config"][..], &["server", "-i", "1"], &["cluster"], &["log", "-i", "1"]] {
         assert_says(&plainsong(folder.path(), args), 78, &["config.yaml:2:1: ", "unknown field `port`"]);
@@ -412,7 +412,7 @@ fn the_file_of_an_authority_is_checked() {
 }
 
 #[test]
-fn a_missing_config_is_78_and_says_how_to_name_one() {
+fn a_missing_config_exits_with_78_and_says_how_to_name_one() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let cluster = plainsong(folder.path(), &["cluster", "--config", "test.yaml"]);
     assert_says(&cluster, 78, &["test.yaml: no such file", "--config FILE"]);
@@ -423,7 +423,7 @@ fn a_missing_config_is_78_and_says_how_to_name_one() {
 }
 
 #[test]
-fn a_good_config_is_summed_up() {
+fn a_valid_config_is_summarized() {
     let (folder, file) = folder_with(TWO_REPLICAS);
     let file = file.to_str().expect("a temporary path is text");
     for args in [&["check-config"][..], &["check-config", file], &["check-config", "--config", file]] {
@@ -450,7 +450,7 @@ fn a_replica_that_others_reach_does_not_start_without_a_secret() {
 }
 
 #[test]
-fn a_secret_file_is_read_by_those_who_need_it_and_no_others() {
+fn only_commands_that_need_the_secret_file_read_it() {
     let text = TWO_REPLICAS.replace("127.0.0.1", "10.0.0.1") + "secret_file: key\naccounts: { signup: closed }\n";
     let (folder, _) = folder_with(&text);
     set_mode(folder.path(), 0o700);
@@ -472,7 +472,7 @@ fn a_secret_file_is_read_by_those_who_need_it_and_no_others() {
 }
 
 #[test]
-fn a_generated_secret_that_no_replica_takes_is_not_called_good() {
+fn check_config_and_server_both_refuse_a_damaged_generated_secret() {
     let (folder, _) = folder_with(TWO_REPLICAS);
     assert_says(&plainsong(folder.path(), &["check-config"]), 0, &[]);
     std::fs::create_dir(folder.path().join("data")).expect("made");
@@ -496,7 +496,7 @@ fn a_replica_warns_of_a_secret_that_every_user_can_read() {
 
 /// With `secret: openssl rand -hex 32`, everyone who has read the manual knows the secret.
 #[test]
-fn no_cluster_begins_with_a_command_for_a_secret_and_one_that_has_it_goes_on() {
+fn a_weak_secret_is_refused_for_a_new_cluster_and_causes_a_warning_for_an_existing_one() {
     for (line, place) in [
         ("secret: openssl rand -hex 32", "`secret` in the config is a command"),
         ("secret: aaaaaaaaaaaaaaaa", "`secret` in the config repeats a few characters"),
@@ -571,13 +571,13 @@ fn a_password_file_that_every_user_can_read_is_used_with_a_warning() {
 }
 
 #[test]
-fn a_replica_that_the_config_does_not_name_is_78() {
+fn a_replica_missing_from_the_config_exits_with_78() {
     let (folder, _) = folder_with(TWO_REPLICAS);
     assert_says(&plainsong(folder.path(), &["server", "-i", "7"]), 78, &["no replica 7", "1, 2"]);
 }
 
 #[test]
-fn a_wrong_command_line_is_2() {
+fn a_wrong_command_line_exits_with_2() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     for args in [&[][..], &["serve"], &["server"], &["server", "-i", "x"], &["status", "--sever", "x"], &["man", "x"]] {
         assert_eq!(plainsong(folder.path(), args).status.code(), Some(2), "{args:?}");
@@ -588,7 +588,7 @@ fn a_wrong_command_line_is_2() {
 
 /// If either of two arguments would do, the error names both.
 #[test]
-fn the_usage_of_a_tool_says_what_it_lacks() {
+fn a_usage_error_names_the_missing_arguments() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     for (args, word) in [
         (&["log"][..], "<--id <ID>|DIR>"),
@@ -616,7 +616,7 @@ fn help_needs_no_config_and_shows_an_example() {
 }
 
 #[test]
-fn status_is_69_when_nobody_answers() {
+fn status_exits_with_69_when_no_replica_answers() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     // Bound, but not listening: the port refuses connections, and no other program can take it.
     let refusing = socket2::Socket::new(socket2::Domain::IPV4, socket2::Type::STREAM, None).expect("a socket");

@@ -28,13 +28,13 @@ fn tell_story(engine: &str, driver: PathBuf) {
 
 #[test]
 #[ignore = "needs Firefox"]
-fn the_web_client_serves_a_day_in_firefox() {
+fn the_web_client_handles_everyday_use_in_firefox() {
     let installed = Some(PathBuf::from(GECKODRIVER)).filter(|path| path.is_file());
     tell_story("firefox", installed.unwrap_or_else(|| find_program(&["geckodriver"])));
 }
 
 #[test]
 #[ignore = "needs WebKit"]
-fn the_web_client_serves_a_day_in_webkit() {
+fn the_web_client_handles_everyday_use_in_webkit() {
     tell_story("webkit", find_program(&["WebKitWebDriver"]));
 }

@@ -31,32 +31,32 @@ fn run(target: &str, mut body: impl FnMut(&[u8])) {
 }
 
 #[test]
-fn client_lines() {
+fn the_client_line_corpus_passes() {
     run("client_line", bodies::client_line::run);
 }
 
 #[test]
-fn peer_lines() {
+fn the_peer_line_corpus_passes() {
     run("peer_line", bodies::peer_line::run);
 }
 
 #[test]
-fn log_rows() {
+fn the_log_row_corpus_passes() {
     run("log_row", bodies::log_row::run);
 }
 
 #[test]
-fn configs() {
+fn the_config_corpus_passes() {
     run("config", bodies::config::run);
 }
 
 #[test]
-fn server_lines() {
+fn the_server_line_corpus_passes() {
     run("server_line", bodies::server_line::run);
 }
 
 #[test]
-fn irc_lines() {
+fn the_irc_line_corpus_passes() {
     run("irc_line", bodies::irc_line::run);
 }
 
@@ -66,13 +66,13 @@ fn webhooks() {
 }
 
 #[test]
-fn exports() {
+fn the_export_corpus_passes() {
     run("export", bodies::export::run);
 }
 
 /// Truncates each export of the corpus, and overwrites bytes and whole values in it, without a fuzzer.
 #[test]
-fn exports_with_random_damage() {
+fn the_export_corpus_passes_with_random_damage() {
     const VALUES: [&[u8]; 10] =
         [b"null", b"[]", b"{}", b"-1", b"1e99", b"\"\"", b"\"U1\"", b"\"#|\\t\\ud83d\"", b"[null]", b"true"];
     let mut random = fastrand::Rng::with_seed(1);

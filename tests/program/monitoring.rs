@@ -42,7 +42,7 @@ fn alerts_that_the_cluster_cannot_page_about_go_to_another_receiver() {
 
 #[test]
 #[ignore = "needs Prometheus and Alertmanager"]
-fn each_alert_fires_in_its_situation_alone() {
+fn each_alert_fires_only_in_its_situation() {
     checks("promtool", &["test", "rules", "outages.test.yml", "links.test.yml", "alerts.test.yml"]);
 }
 

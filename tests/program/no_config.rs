@@ -74,7 +74,7 @@ fn a_config_that_is_named_must_exist() {
 
 /// The shell makes an empty `config.yaml` before the program starts.
 #[test]
-fn a_printed_config_begins_a_file_of_ones_own() {
+fn a_printed_config_can_be_saved_and_used_as_the_config_file() {
     let newcomer = Newcomer::new();
     let output = newcomer.types("plainsong check-config --print > config.yaml && plainsong check-config");
     let said = text(&output.stdout);
@@ -88,7 +88,7 @@ fn a_printed_config_begins_a_file_of_ones_own() {
 
 /// Otherwise the command would wait, and then report that the cluster is down.
 #[test]
-fn a_mistyped_address_is_wrong_usage_in_every_command() {
+fn a_mistyped_address_is_a_usage_error_in_every_command() {
     let newcomer = Newcomer::new();
     let url = "http://127.0.0.1:8001";
     for line in [

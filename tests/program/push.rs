@@ -8,7 +8,7 @@ use crate::node::run_tests;
 
 #[test]
 #[ignore = "needs Node.js and OpenSSL"]
-fn a_push_service_gets_what_alerts_an_account() {
+fn notifications_reach_a_mock_push_service() {
     // The cases mostly wait, so most files run at once. More would start more replicas than two cores can serve.
     run_tests(&mut Command::new("node"), "push", &["--test-concurrency=6"]);
 }

@@ -76,7 +76,7 @@ fn client_at(cluster: &Cluster, id: u16, name: &str) -> Terminal {
 
 #[test]
 #[ignore = "slow"]
-fn what_is_half_typed_survives_what_arrives() {
+fn a_half_typed_line_survives_incoming_messages() {
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);
@@ -133,7 +133,7 @@ fn a_user_chats_and_runs_slash_commands() {
 
 #[test]
 #[ignore = "slow"]
-fn control_c_clears_half_a_sentence_and_does_not_leave() {
+fn control_c_clears_a_half_typed_line_and_does_not_quit() {
     let _turn = alone();
     let cluster = cluster();
     let mut bob = bob(&cluster);

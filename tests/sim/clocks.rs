@@ -84,7 +84,7 @@ fn a_leader_whose_clock_is_31_days_wrong_deletes_nothing() {
 /// The two wrong hosts and the dead one would form a majority, but a dead host confirms no time.
 #[test]
 #[ignore = "slow"]
-fn two_of_five_clocks_that_are_31_days_wrong_alike_delete_nothing() {
+fn two_of_five_clocks_with_the_same_error_of_31_days_delete_nothing() {
     for wrong in WRONG_MS {
         let mut world = world(5);
         world.run_until(world.now + STEPS);
@@ -116,7 +116,7 @@ fn replicas_on_one_machine_whose_clock_is_31_days_wrong_delete_nothing() {
 /// The cluster follows the wrong clock until that machine dies and a replica with a correct clock leads.
 #[test]
 #[ignore = "slow"]
-fn the_leader_after_one_that_was_a_day_ahead_dates_messages_with_today() {
+fn the_successor_of_a_leader_that_was_a_day_ahead_uses_correct_timestamps() {
     let mut world = world(3);
     lead_without_a_third_clock(&mut world);
     world.hosts[0].clock_jump = DAY_MS;
@@ -143,7 +143,7 @@ fn the_last_clock_of_a_replica_that_is_down_still_outvotes_a_wrong_one() {
 /// All replicas stop with tomorrow's timestamps in their logs, and restart with correct clocks.
 #[test]
 #[ignore = "slow"]
-fn replicas_that_start_again_after_a_day_ahead_date_messages_with_today() {
+fn replicas_that_restart_after_being_a_day_ahead_use_correct_timestamps() {
     let mut world = world(3);
     for host in world.hosts.iter_mut() {
         host.clock_jump = DAY_MS;
@@ -162,7 +162,7 @@ fn replicas_that_start_again_after_a_day_ahead_date_messages_with_today() {
 /// If the leader has never heard the third replica, nothing shows which of the other two clocks is right.
 #[test]
 #[ignore = "slow"]
-fn a_clock_that_jumps_and_is_set_right_deletes_nothing_and_dates_no_later_message() {
+fn a_corrected_clock_jump_deletes_nothing_and_affects_no_later_timestamp() {
     for (hosts, wrong) in [1, 3].into_iter().flat_map(|hosts| WRONG_MS.map(|wrong| (hosts, wrong))) {
         let mut world = world(hosts);
         if hosts == 3 {
@@ -180,7 +180,7 @@ fn a_clock_that_jumps_and_is_set_right_deletes_nothing_and_dates_no_later_messag
 
 #[test]
 #[ignore = "slow"]
-fn a_leader_whose_clock_is_wrong_stamps_by_the_others() {
+fn a_leader_with_a_wrong_clock_takes_timestamps_from_the_other_clocks() {
     const HOUR_MS: i64 = 3_600_000;
     for clock_off in [HOUR_MS, -HOUR_MS] {
         let scenario = Scenario { clock_off, ..Scenario::plain(20 * SECOND) };

@@ -287,7 +287,7 @@ fn invariants_hold_with_distant_sites_and_long_partitions() {
 
 #[test]
 #[ignore = "slow"]
-fn the_leader_goes_where_it_is_wanted_and_is_on_an_avoided_host_only_if_it_must() {
+fn leadership_moves_as_requested_and_uses_an_avoided_host_only_if_it_must() {
     for mode in [Mode::Quorum, Mode::PrimaryBackup] {
         let scenario = Scenario { hosts: 5, avoided: [0, 1, 2].map(id).into(), mode, ..Scenario::plain(SECOND) };
         let mut world = World::new(7, Some(scenario), Trace::off());

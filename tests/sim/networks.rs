@@ -81,7 +81,7 @@ impl World {
 
 #[test]
 #[ignore = "slow"]
-fn a_replica_that_catches_up_over_a_thin_link_gets_each_entry_once_and_is_no_spare_meanwhile() {
+fn a_replica_that_catches_up_over_a_slow_link_gets_each_entry_once_and_is_not_a_spare_meanwhile() {
     // After a restart of the others, the entries come from the leader's disk.
     for others_restart in [false, true] {
         let mut world = cluster(1, Sites::three(PROVIDERS), Scenario { think_max: 20 * MS, ..Scenario::plain(SECOND) });

@@ -194,7 +194,7 @@ mod tests {
     const BYE: &str = "IDLE DRAINING TOO_MANY_CONNECTIONS FLOOD NOT_HTTP REMOVED NOT_TLS DISK_FULL FORBIDDEN";
 
     #[test]
-    fn tokens_are_those_of_the_protocol() {
+    fn code_tokens_match_the_protocol() {
         fn joined<C: Copy>(all: &[C], token: fn(C) -> &'static str) -> String {
             all.iter().map(|code| token(*code)).collect::<Vec<_>>().join(" ")
         }

@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn control_characters_are_written_out() {
+    fn control_characters_are_escaped() {
         assert_eq!(escaped("plain ü", 100), "plain ü");
         assert_eq!(escaped("a\nb\u{1b}[2J\u{85}", 100), "a\\u{a}b\\u{1b}[2J\\u{85}");
         assert_eq!(Quoted("x\ty").to_string(), "'x\\u{9}y'");
@@ -96,7 +96,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn never_over_the_limit_and_never_a_control(text in any::<String>(), bytes_max in 8usize..64) {
+        fn escaped_text_fits_the_limit_and_has_no_control_characters(text in any::<String>(), bytes_max in 8usize..64) {
             let out = escaped(&text, bytes_max);
             prop_assert!(out.len() <= bytes_max);
             prop_assert!(!has_control(&out));

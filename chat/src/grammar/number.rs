@@ -12,7 +12,7 @@ mod tests {
     use super::parse;
 
     #[test]
-    fn digits_and_nothing_else() {
+    fn a_number_may_contain_only_ascii_digits() {
         assert_eq!(parse("0"), Some(0));
         assert_eq!(parse("007"), Some(7));
         assert_eq!(parse("18446744073709551615"), Some(u64::MAX));

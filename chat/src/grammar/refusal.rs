@@ -138,7 +138,7 @@ mod tests {
 
     /// For example, `plainsong send ops` probably means the room `#ops`.
     #[test]
-    fn a_name_that_is_not_found_is_answered_with_the_one_that_was_probably_meant() {
+    fn a_refusal_for_an_unknown_name_suggests_the_likely_one() {
         for (code, name, cause, meant) in [
             (ErrCode::NoSuchUser, "ops", "no account", " #ops"),
             (ErrCode::NoSuchUser, "ops!", "no account", " #ops"),

@@ -229,7 +229,7 @@ mod tests {
 
     proptest! {
             #[test]
-            fn an_answer_is_written_as_it_is_printed(id in any::<u64>(), online in any::<bool>(), time in any::<u64>(), key in any::<bool>()) {
+            fn a_reply_is_encoded_identically_as_bytes_and_as_text(id in any::<u64>(), online in any::<bool>(), time in any::<u64>(), key in any::<bool>()) {
                 let reply = Reply::Ok(Done::Sent { to: "#ops", id: MessageId(id), online, time: Millis(time) });
                 let key = key.then(|| Key::new("k1").expect("a key"));
     let mut written = BytesMut::new();
@@ -241,7 +241,7 @@ mod tests {
         }
 
     #[test]
-    fn every_final_line_in_both_directions() {
+    fn every_final_line_round_trips() {
         let id = MessageId(77);
         for (line, reply) in [
             ("ok|list|2|5", Reply::Ok(Done::List { shown: 2, matching: 5 })),
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_carries_its_key_back() {
+    fn a_reply_echoes_its_key() {
         let key = Key::new("k1").expect("a key");
         let mut out = BytesMut::new();
         Reply::Ok(Done::Quit).write(Some(&key), &mut out);

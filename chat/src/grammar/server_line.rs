@@ -207,7 +207,7 @@ mod tests {
     use crate::{Done, Name, Text};
 
     #[test]
-    fn every_line_in_both_directions() {
+    fn every_server_line_round_trips() {
         let id = MessageId(77);
         let time = Millis(1_767_323_045_678);
         let replica = ReplicaLine { id: 2, role: Role::Learner, address: "[::1]:5002", up: false, applied: 9, lag: 4 };
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_hello_is_still_a_hello() {
+    fn a_hello_with_extra_fields_is_parsed() {
         assert_eq!(ServerLine::parse("hello|1|3|plainsong|c0ffee|tls|x"), ServerLine::hello(3, "plainsong", "c0ffee"));
     }
 
@@ -274,7 +274,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_message_is_written_as_it_is_printed(id in any::<u64>(), from in "\\PC{1,9}", time in any::<u64>(), text in "\\PC{1,40}") {
+        fn a_message_is_encoded_identically_as_bytes_and_as_text(id in any::<u64>(), from in "\\PC{1,9}", time in any::<u64>(), text in "\\PC{1,40}") {
             let line = ServerLine::Msg { id: MessageId(id), from: &from, to: "#ops", time: Millis(time), text: &text };
             let mut written = BytesMut::new();
             line.write(&mut written);

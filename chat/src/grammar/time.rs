@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn printed_as_rfc_3339_with_milliseconds() {
+    fn times_are_printed_as_rfc_3339_with_milliseconds() {
         for (millis, printed) in [
             (0, "1970-01-01T00:00:00.000Z"),
             (1, "1970-01-01T00:00:00.001Z"),
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_time_is_none() {
+    fn invalid_times_are_rejected() {
         for text in ["", "now", "2026-01-02", "2026-13-01T00:00:00Z", "1969-12-31T23:59:59.999Z"] {
             assert_eq!(Millis::parse(text), None, "{text}");
         }

@@ -59,7 +59,7 @@ const ALL: usize = usize::MAX;
 const LINE_BYTES: usize = 42;
 
 #[test]
-fn what_was_shown_is_two_ranges() {
+fn shown_messages_form_at_most_two_ranges() {
     for (shown, id, expected) in [
         (shown(0, 0, 0), 99, &[][..]),
         (shown(5, 0, 0), 99, &[(1, 5)]),
@@ -116,7 +116,7 @@ fn a_byte_limit_cuts_after_the_message_that_reaches_it() {
 }
 
 #[test]
-fn what_is_left_is_counted_only_where_it_is_wanted() {
+fn remaining_messages_are_counted_only_on_request() {
     let state = mailbox([10, 20, 30]);
     let query = |counts_left| Query::Undelivered {
         account: BOB,
@@ -145,7 +145,7 @@ fn pages_join_without_gaps_or_repeats() {
 }
 
 #[test]
-fn a_byte_limit_bounds_what_is_read_for_it() {
+fn a_byte_limit_bounds_the_reads_from_storage() {
     let state = mailbox(10..10 + 3 * QUERY_PAGE_MESSAGES as u64);
     for (bytes_max, pages, taken) in
         [(1, vec![4], 1), (10 * LINE_BYTES, vec![4, 7], 10), (100 * LINE_BYTES, vec![4, 64, 33], 100)]
@@ -200,7 +200,7 @@ fn a_step_of_an_ack_ends_with_the_last_message_that_it_may_mark() {
 }
 
 #[test]
-fn messages_come_as_lines() {
+fn the_feed_returns_messages_as_protocol_lines() {
     let query = Query::Feed { account: BOB, after: MessageId(0), limit: 1, bytes_max: 1 };
     let Ok(Answer::Received { messages, .. }) = answer(&mailbox([10]), &query) else { panic!("another answer") };
     assert_eq!(messages[0].line, "msg|10|ann|bob|1970-01-01T00:00:00.010Z|x\n");
@@ -208,7 +208,7 @@ fn messages_come_as_lines() {
 }
 
 #[test]
-fn a_history_that_does_not_fit_is_named_and_comes_later() {
+fn an_oversized_history_returns_the_remaining_ids_for_a_later_query() {
     let mut state = mailbox([10, 20, 30, 40]);
     let page = HistoryPage::Before(MessageId(40)).into();
     let query = Query::History { account: BOB, with: None, page, limit: 9, bytes_max: 1 };
@@ -306,7 +306,7 @@ fn a_login_checks_the_account_id() {
 
 proptest! {
     #[test]
-    fn ranges_and_covers_agree(a in 0u64..12, b in 0u64..12, c in 0u64..12, up_to in 0u64..14) {
+    fn shown_ranges_and_gaps_agree_with_covers(a in 0u64..12, b in 0u64..12, c in 0u64..12, up_to in 0u64..14) {
         let shown = shown(a, b, c);
         let ranges = shown.ranges_up_to(MessageId(up_to));
         let gaps = shown.gaps();
@@ -320,7 +320,7 @@ proptest! {
 
     /// Automatic mode: a client that asks page after page is shown everything once, and `left` counts down to it.
     #[test]
-    fn paging_shows_everything_once(
+    fn pagination_shows_every_message_once(
         present in prop::collection::btree_set(1u64..60, 0..30),
         pushes in (0u64..60, 0u64..20),
         limit in 1usize..5,

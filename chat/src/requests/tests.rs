@@ -134,7 +134,7 @@ const BAD_NAMES: &[&str] = &[
 ];
 
 #[test]
-fn what_is_refused_before_the_state_is_asked() {
+fn malformed_requests_are_refused_by_the_parser() {
     refuses(ErrCode::BadRequest, BAD_REQUESTS);
     refuses(ErrCode::BadName, BAD_NAMES);
     let topic = format!("20|#ops|topic|{}", "x".repeat(TOPIC_BYTES_MAX));
@@ -182,7 +182,7 @@ fn every_op_has_the_kind_that_the_protocol_promises() {
 }
 
 #[test]
-fn keys() {
+fn request_keys_are_parsed_and_validated() {
     let k1 = Some(Key::new("k1").expect("a key"));
     for (line, key, code) in [
         ("@k1|3", k1.clone(), None),
@@ -237,7 +237,7 @@ fn help_lists_exactly_what_is_served() {
 }
 
 #[test]
-fn a_refusal_says_how_the_request_is_written_and_repeats_nothing_that_could_harm_a_terminal() {
+fn a_refusal_shows_the_usage_and_echoes_nothing_that_could_harm_a_terminal() {
     for (line, text) in [
         ("\u{1b}]0;x\u{7}", r"no such op: '\u{1b}]0;x\u{7}'; 'help' lists all requests"),
         ("hello bob", "no such op: 'hello bob'; 'help' lists all requests"),

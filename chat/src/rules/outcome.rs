@@ -226,7 +226,7 @@ mod tests {
     const TIME: Millis = Millis(9);
 
     #[test]
-    fn printed_and_read_back() {
+    fn outcomes_round_trip() {
         let mut table = vec![
             (Outcome::Created(AccountId(12)), "ok|created|12".to_owned()),
             (Outcome::Deleted, "ok|deleted".to_owned()),
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_outcome() {
+    fn malformed_outcomes_are_rejected() {
         for printed in [
             "",
             "ok",

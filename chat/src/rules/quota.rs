@@ -154,7 +154,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn printed_and_read_back(
+        fn quotas_round_trip(
             limits in any::<[Option<u64>; 8]>(),
         ) {
             let [mailbox_messages, mailbox_bytes, accounts, retention, account_rooms, room_members, rooms, paging_min_seconds] = limits;
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_quota() {
+    fn malformed_quotas_are_rejected() {
         for text in ["m", "mm1", "a1m1", "m1 ", "x1", "m-1", "m18446744073709551616"] {
             assert_eq!(Quota::parse(text), None, "{text:?}");
         }
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_gets_what_it_needs() {
+    fn a_command_carries_only_the_limits_that_apply_to_it() {
         let all = Quota::parse("m1b2a3r4j5p6h7s8").expect("a quota");
         let printed = |line| all.for_command(line).to_string();
         assert_eq!(printed("|1|bob"), "a3");

@@ -210,7 +210,7 @@ fn receipts_cover_many_accounts_and_skip_deleted_ones() {
 }
 
 #[test]
-fn a_key_names_one_request() {
+fn a_key_cannot_be_reused_for_another_request() {
     let mut world = two();
     assert_eq!(world.say("ann#1|@k|5|bob|x"), "ok|sent|3");
     let again = world.apply(false, &Command::parse("ann#1|@k|5|bob|x").expect("a command"));
@@ -241,7 +241,7 @@ fn a_repeat_gets_the_first_ok_also_when_the_recipient_is_gone() {
 }
 
 #[test]
-fn only_ok_is_remembered() {
+fn a_key_remembers_only_a_successful_outcome() {
     let mut world = two();
     assert_eq!(world.say("ann#1|@k|5|carol|x"), "err|NO_SUCH_USER");
     assert_eq!(world.say("ann#1|@k|5|bob|x"), "ok|sent|4", "the key is still free");
@@ -346,7 +346,7 @@ let mut other = World::default();
     }
 
     #[test]
-    fn what_is_refused_or_repeated_changes_nothing(lines in prop::collection::vec(any_line(), 0..60)) {
+    fn refused_and_repeated_commands_change_nothing(lines in prop::collection::vec(any_line(), 0..60)) {
         let mut world = World::default();
         world.state.set_format(2);
         for line in &lines {
@@ -400,7 +400,7 @@ let mut other = World::default();
     }
 
     #[test]
-    fn applying_is_total(index in any_number(), from in any_number(), to in any_number(), id in any_number()) {
+    fn an_ack_with_arbitrary_ids_and_ranges_applies_correctly(index in any_number(), from in any_number(), to in any_number(), id in any_number()) {
         let mut world = two();
         world.say("ann#1|5|bob|x");
         let ranges = vec![IdRange::new(MessageId(from), MessageId(to))];
@@ -424,7 +424,7 @@ fn within(world: &mut World, quota: Quota, line: &str) -> String {
 }
 
 #[test]
-fn a_full_mailbox_takes_nothing_until_something_is_delivered() {
+fn a_full_mailbox_refuses_messages_until_one_is_delivered() {
     let mut world = two();
     let quota = Quota { mailbox_messages: Some(2), ..Quota::NONE };
     assert_eq!(within(&mut world, quota, "ann#1|5|bob|x"), "ok|sent|3");
@@ -442,7 +442,7 @@ fn a_full_mailbox_takes_nothing_until_something_is_delivered() {
 }
 
 #[test]
-fn a_mailbox_is_full_by_bytes_too() {
+fn a_mailbox_is_also_limited_in_bytes() {
     let mut world = two();
     let quota = Quota { mailbox_bytes: Some(5), ..Quota::NONE };
     assert_eq!(within(&mut world, quota, "ann#1|5|bob|four"), "ok|sent|3");

@@ -82,7 +82,7 @@ mod tests {
     use crate::conformance;
 
     #[test]
-    fn keeps_the_contract() {
+    fn map_storage_passes_the_conformance_checks() {
         for (name, check) in conformance::checks() {
             println!("{name}");
             check(&mut MapStorage::new());

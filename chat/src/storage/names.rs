@@ -167,7 +167,7 @@ mod tests {
     proptest! {
             /// The result is the same however many of the changes the reader has already seen.
             #[test]
-            fn changes_over_any_moment_since_the_commit_give_the_last_one(
+            fn changes_overlaid_on_any_state_since_the_commit_give_the_current_names(
                 before in proptest::collection::btree_set(0..20_u8, 0..20),
                 steps in proptest::collection::vec((0..20_u8, any::<bool>()), 0..30),
                 seen_steps in any::<prop::sample::Index>(),
@@ -199,7 +199,7 @@ mod tests {
         }
 
     #[test]
-    fn a_long_chain_ends_without_recursion_and_a_clone_keeps_its_moment() {
+    fn a_long_chain_drops_without_recursion_and_a_clone_is_unaffected_by_later_changes() {
         let one = Name::from_stored("one");
         let two = Name::from_stored("two");
         let mut changes = NameChanges::default();

@@ -142,7 +142,7 @@ mod tests {
 
     proptest! {
             #[test]
-            fn printed_and_read_back(hash in any::<[u8; 32]>(), bytes in 0..1_u64 << 40, kind in 0..6_usize, name in "[^/.\\p{Cc}][^/\\p{Cc}]{0,29}") {
+            fn file_descriptions_round_trip(hash in any::<[u8; 32]>(), bytes in 0..1_u64 << 40, kind in 0..6_usize, name in "[^/.\\p{Cc}][^/\\p{Cc}]{0,29}") {
     let kind = FileKind::ALL[kind];
     let name = FileName::new(&name).expect("a good name");
                 let file = File { hash: FileHash(hash), bytes, kind, name };
@@ -161,7 +161,7 @@ mod tests {
         }
 
     #[test]
-    fn the_first_bytes_tell_the_type() {
+    fn the_file_type_is_detected_from_the_first_bytes() {
         let of = |first: &[u8]| FileKind::of(first).media_type();
         assert_eq!(of(b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR"), "image/png");
         assert_eq!(of(b"\xff\xd8\xff\xe0\0\x10JFIF"), "image/jpeg");
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_a_name() {
+    fn file_names_are_validated() {
         let longest = "x".repeat(FILE_NAME_BYTES_MAX);
         for good in ["graph.png", "a b", "a|b", "..a", "a\"b", "<img src=x>", "Übersicht.pdf", longest.as_str()] {
             assert_eq!(FileName::new(good).map(|name| name.as_str().to_owned()), Ok(good.to_owned()));

@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_a_key() {
+    fn keys_are_validated() {
         let longest = "k".repeat(KEY_BYTES_MAX);
         for good in ["1", "@", "a>b#c", "ключ", &longest] {
             assert_eq!(Key::new(good).map(|key| key.to_string()), Ok(good.to_owned()));

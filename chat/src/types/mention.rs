@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_of_signs_does_not_make_a_long_entry() {
+    fn a_text_full_of_at_signs_yields_a_bounded_list_of_mentions() {
         let text = "@a.!,;:)('\"*+".repeat(600);
         assert!(printed(&text).len() < text.len());
         let text: String = (0..2_000).map(|n| format!("@{n} ")).collect();
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn the_effort_is_enough_for_all_mentions_of_an_ordinary_text() {
+    fn the_work_limit_allows_all_mentions_of_an_ordinary_text() {
         for name in ["anna.k", "Ольга", "שרה", "田中", "Zoë"] {
             let text: String = (0..MENTIONS_MAX).map(|n| format!("@{name}{n}, ")).collect();
             let mails = "ann@chat.example ".repeat(400);
@@ -331,7 +331,7 @@ mod tests {
 
     /// Without a limit, such a text would block the thread that serves all clients for two seconds, and the leader would be deposed.
     #[test]
-    fn a_text_that_takes_too_much_effort_keeps_its_first_mentions() {
+    fn a_text_that_exceeds_the_work_limit_keeps_its_first_mentions() {
         let names = printed(&format!("@anna {} @bob", "@aא!".repeat(1_600)));
         assert!(names.starts_with("anna ") && !names.contains("bob"), "{names}");
     }

@@ -342,7 +342,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn folding() {
+    fn folding_normalizes_case_width_and_composition() {
         for (typed, folded) in [
             ("bob", "bob"),
             ("Alice", "alice"),
@@ -361,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn refusals() {
+    fn invalid_names_are_refused_with_the_reason() {
         let long = "x".repeat(NAME_BYTES_MAX + 1);
         for (typed, bad) in [
             ("", BadName::Empty),
@@ -433,7 +433,7 @@ mod tests {
     }
 
     #[test]
-    fn new_names_leave_out_what_irc_and_mentions_need() {
+    fn new_names_exclude_characters_that_irc_and_mentions_reserve() {
         for typed in ["a,b", "a*", "a?", "a!", "a@b", "a:b", "~a", "&a", "%a", "+a", "-a", "$a", "#a:b"] {
             let name = Name::fold_either(typed).unwrap_or_else(|bad| panic!("{typed} can be looked up: {bad}"));
             assert_eq!(name.check_reserved_characters(), Err(BadName::New), "{typed}");
@@ -445,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_a_sentence_is_no_part_of_a_name() {
+    fn trailing_punctuation_is_trimmed_from_a_name() {
         for (name, bare) in [("#ops!", Some("#ops")), ("bob?!", Some("bob")), ("#ops", None), ("#!", None), ("?", None)]
         {
             assert_eq!(trim_forbidden_suffix(name), bare, "{name}");
@@ -473,13 +473,13 @@ mod tests {
 
     /// Its messages would look like the reader's own.
     #[test]
-    fn no_new_account_is_called_what_clients_call_the_reader() {
+    fn a_new_account_cannot_be_named_you() {
         assert_eq!(Name::fold("You").expect("a name").check_new_name(), Err(BadName::Reader));
         assert_eq!(Name::fold_room("#you").expect("a name").check_new_name(), Ok(()));
     }
 
     #[test]
-    fn no_new_account_is_called_what_mentions_a_whole_room() {
+    fn a_new_account_cannot_be_named_like_a_mention_of_a_whole_room() {
         let all = Name::fold("All").expect("it can be looked up");
         assert_eq!((all.check_reserved_characters(), all.check_new_name()), (Ok(()), Err(BadName::All)));
         assert_eq!(Name::fold_room("#all").expect("a name").check_new_name(), Ok(()));
@@ -502,7 +502,7 @@ mod tests {
     /// Tries every character, alone and beside a letter of either direction. PRECIS must not panic on any of them.
     #[test]
     #[ignore = "slow"]
-    fn every_character_folds_to_itself_or_not_at_all() {
+    fn folding_any_character_is_idempotent_or_fails() {
         for char in (0..=u32::from(char::MAX)).filter_map(char::from_u32) {
             for typed in [format!("{char}"), format!("a{char}"), format!("א{char}")] {
                 if let Ok(name) = Name::fold(&typed) {
@@ -524,7 +524,7 @@ mod tests {
         }
 
         #[test]
-        fn folding_is_stable_and_shaped(typed in "\\PC{0,12}") {
+        fn folding_is_idempotent_and_the_log_accepts_its_result(typed in "\\PC{0,12}") {
             if let Ok(name) = Name::fold(&typed) {
                 prop_assert_eq!(Name::fold(name.as_str()), Ok(name.clone()));
                 prop_assert_eq!(Name::from_log(name.as_str()), Ok(name));

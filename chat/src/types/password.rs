@@ -200,7 +200,7 @@ mod tests {
     use crate::TicketHash;
 
     #[test]
-    fn debug_never_prints_one() {
+    fn debug_never_prints_a_password() {
         let password = Password::new("hunter2").expect("not empty");
         let hash = PasswordHash::new("$argon2id$hunter2").expect("a PHC string");
         let ticket = TicketHash([0xab; 32]);
@@ -226,7 +226,7 @@ mod tests {
 
     /// A keyboard, a file name and an editor may each encode the same password differently.
     #[test]
-    fn one_password_has_one_usual_form() {
+    fn variants_of_a_password_normalize_to_one_form() {
         for (typed, normalized) in [
             ("Gru\u{308}\u{df}e 9!", "Gr\u{fc}\u{df}e 9!"),
             ("a\u{a0}b\u{3000}c", "a b c"),
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ticket_is_no_password() {
+    fn a_ticket_cannot_be_chosen_as_a_password() {
         let ticket = Password::ticket(0xbeef);
         assert_eq!(ticket.as_str(), "ticket-0000000000000000000000000000beef");
         assert!(

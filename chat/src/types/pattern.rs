@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_large_is_refused_in_one_line() {
+    fn an_oversized_pattern_is_refused_in_one_line() {
         let long = "a".repeat(PATTERN_BYTES_MAX + 1);
         let nested = format!("{}a{}", "(".repeat(200), ")".repeat(200));
         for (typed, text) in [
@@ -80,7 +80,7 @@ mod tests {
 
     /// What the protocol promises of `\w`, `\d` and `(?i)`.
     #[test]
-    fn classes_are_of_ascii_and_a_dot_is_a_character() {
+    fn character_classes_are_ascii_only_and_a_dot_matches_any_character() {
         for (typed, name, is_found) in [
             (r"^\w+$", "bob_7", true),
             (r"\w", "é", false),

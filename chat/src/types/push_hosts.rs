@@ -45,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_is_allowed_by_its_name_or_one_above_and_an_address_only_by_itself() {
+    fn a_host_is_allowed_by_its_name_or_a_wildcard_and_an_address_only_exactly() {
         let hosts = hosts("Push.example *.wide.example *.high.example:8443 127.0.0.1:27443 *.0.1 *.0x1").expect("good");
         let allows = |authority: &str| {
             let (host, port) = host_and_port(authority).expect("a host");
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn a_star_needs_a_name() {
+    fn malformed_wildcards_and_hosts_are_rejected() {
         for bad in ["*", "*:443", "*.", "*.*", "a*.b", "a.*", "https://a", "a/", "a:b", ""] {
             assert_eq!(hosts(&format!("a {bad}")), Err(1), "{bad}");
         }

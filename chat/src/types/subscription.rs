@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn an_endpoint_has_one_host_for_every_reader() {
+    fn an_endpoint_must_have_an_unambiguous_host() {
         for (url, authority, path) in [
             ("https://FCM.googleapis.com/wp/a:b|c?d=e", "fcm.googleapis.com", "/wp/a:b|c?d=e"),
             ("https://push.example:443/", "push.example", "/"),

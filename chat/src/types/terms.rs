@@ -144,7 +144,7 @@ mod tests {
     use crate::Phrase;
 
     #[test]
-    fn case_accents_and_signs_do_not_count() {
+    fn case_accents_and_punctuation_are_ignored() {
         for (text, words) in [
             ("Köln, KOLN!", "koln|koln"),
             ("Straße STRAẞE", "strasse|strasse"),
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn each_writing_system_is_found_as_its_people_type() {
+    fn typical_queries_match_in_each_writing_system() {
         for (habit, text, found, not_found) in [
             ("Korean particles", "서버가 죽었습니다", "서버", "버가"),
             ("Korean behind Latin", "API를 고쳤어요", "api", "ap"),

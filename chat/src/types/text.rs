@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_a_text() {
+    fn empty_texts_and_control_characters_are_rejected() {
         for good in ["x", " ", "\t", "a|b", "hé ☺", "\u{202e}", "\u{2028}"] {
             assert_eq!(Text::new(good).map(|text| text.to_string()), Ok(good.to_owned()));
         }

@@ -42,7 +42,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn printed_and_read_back(bytes in any::<[u8; 32]>()) {
+        fn ticket_hashes_round_trip(bytes in any::<[u8; 32]>()) {
             let hash = TicketHash(bytes);
             prop_assert_eq!(TicketHash::parse(&hash.to_string()), Some(hash));
         }
@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_hash() {
+    fn malformed_ticket_hashes_are_rejected() {
         for text in ["", "0", &"0".repeat(62), &"0".repeat(63), &"0".repeat(65), &"A".repeat(64)] {
             assert_eq!(TicketHash::parse(text), None, "{text:?}");
         }

@@ -401,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_beyond_the_limit_in_bytes_are_asked_again() {
+    fn messages_beyond_the_byte_limit_are_requested_again() {
         let mut chats = Chats::default();
         log_in(&mut chats, &[("#ops", 50, 50)]);
         log_in(&mut chats, &[("#ops", 52, 50)]);
@@ -468,7 +468,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_room_that_was_left_nothing_is_kept() {
+    fn leaving_a_room_discards_its_state() {
         let mut chats = Chats::default();
         log_in(&mut chats, &[("#ops", 50, 50)]);
         assert!(chats.pushed(message(51, "#ops"), usize::MAX).is_some());

@@ -190,7 +190,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_and_names_in_any_case_are_one_request() {
+    fn a_request_is_recognized_by_its_number_or_its_name_in_any_case() {
         for (line, kind) in [
             ("5|bob|hi", RequestKind::Send),
             ("SEND|bob|hi", RequestKind::Send),

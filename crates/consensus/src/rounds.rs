@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn one_round_serves_all_that_wait_when_it_begins_and_the_next_one_those_who_came_since() {
+    fn a_round_serves_only_the_reads_queued_before_it_began() {
         let mut rounds = Rounds::default();
         assert!(queue(&mut rounds, 1, 0));
         assert_eq!(rounds.begin(), Round(1));

@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn all_read_once_in_order_passes() {
+    fn a_drill_passes_if_all_messages_are_read_once_and_in_order() {
         let all = verdict("a b c", "a b c", "a b c");
         assert_eq!(all, Verdict { sent: 3, acked: 3, ..Verdict::default() });
         assert!(all.passes());
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn an_acknowledgement_of_what_was_never_sent_is_lost_too() {
+    fn an_acknowledged_message_that_was_never_sent_counts_as_lost() {
         assert_eq!(verdict("a", "a x", "a x").lost, 1);
     }
 
@@ -157,14 +157,14 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_sent_is_unexpected() {
+    fn a_message_that_nobody_sent_is_unexpected() {
         let verdict = verdict("a", "a", "ghost a");
         assert_eq!(verdict.unexpected, 1);
         assert!(!verdict.passes());
     }
 
     #[test]
-    fn the_worse_of_two_readings_shows_what_either_lacks_and_two_writers_add_up() {
+    fn verdicts_combine_by_worst_case_and_by_sum() {
         let short = verdict("a b", "a b", "a");
         let long = verdict("a b", "a b", "a b b");
         let both = short.worse(long);

@@ -145,7 +145,7 @@ mod tests {
     use crate::judge::Verdict;
 
     #[test]
-    fn shows_every_request_every_fault_and_every_field() {
+    fn the_picture_shows_every_request_fault_and_field() {
         let at = Duration::from_millis;
         let report = Report {
             name: "kill_leader".to_owned(),

@@ -49,14 +49,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn are_distinct_and_below_the_ephemeral_range() {
+    fn ports_are_distinct_and_below_the_ephemeral_range() {
         let ports: BTreeSet<u16> = (0..4).flat_map(|_| free_ports(10).expect("forty free ports")).collect();
         assert_eq!(ports.len(), 40);
         assert!(ports.iter().all(|&port| (PORT_MIN..ephemeral_start()).contains(&port)));
     }
 
     #[test]
-    fn skip_a_port_that_is_taken() {
+    fn a_port_in_use_is_skipped() {
         let port = free_ports(1).expect("one free port")[0];
         let _taken = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).expect("it was free");
         assert!(!free_ports(200).expect("plenty").contains(&port));

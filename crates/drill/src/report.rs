@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn fails_for_a_loss_for_a_gap_that_never_ended_for_no_gap_and_for_any_other_broken_promise() {
+    fn a_report_fails_on_a_loss_an_endless_or_missing_gap_or_a_broken_promise() {
         let mut lost = clean();
         lost.verdict.lost = 1;
         let mut stuck = clean();

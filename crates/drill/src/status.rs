@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn zero_is_no_leader() {
+    fn leader_id_zero_means_no_leader() {
         let status = Status::parse(&reply(&[], "ok|status|1|0|7|0")).expect("it is well-formed");
         assert_eq!(status.leader, None);
     }

@@ -188,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_proxy_takes_names_domains_networks_and_a_star() {
+    fn the_no_proxy_list_accepts_names_domains_networks_and_a_wildcard() {
         for (exceptions, host, is_direct) in [
             ("", "a.push.example", false),
             ("other.example, push.example", "a.push.example", true),

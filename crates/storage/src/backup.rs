@@ -447,7 +447,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backup_that_is_not_what_was_written_is_refused() {
+    fn a_corrupt_backup_is_refused() {
         let data = tempfile::tempdir().expect("a folder");
         let to = tempfile::tempdir().expect("a folder");
         let _opened = filled(data.path());

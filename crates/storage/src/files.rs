@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_there_once_and_whole_or_not_at_all() {
+    fn a_file_is_stored_atomically_and_only_once() {
         let dir = tempfile::tempdir().expect("a folder");
         let store = FileStore::of(dir.path());
         assert!(store.open().expect("it opens").is_empty());
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flipped_bit_is_found_and_the_file_moved_aside_until_it_is_here_again() {
+    fn a_file_with_a_flipped_bit_is_moved_aside_until_it_is_replaced() {
         let dir = tempfile::tempdir().expect("a folder");
         let store = FileStore::of(dir.path());
         store.open().expect("it opens");
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_comes_while_a_damaged_one_is_checked_stays() {
+    fn a_file_that_arrives_while_its_damaged_copy_is_checked_is_kept() {
         let dir = tempfile::tempdir().expect("a folder");
         let store = FileStore::of(dir.path());
         store.open().expect("it opens");

@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_count_is_checked_both_ways() {
+    fn a_count_is_range_checked_on_writing_and_reading() {
         assert_eq!(stored(Num(i64::MAX as u64)).ok(), Some(i64::MAX));
         assert!(stored(Num(i64::MAX as u64 + 1)).is_err());
         assert_eq!(Num::column_result(ValueRef::Integer(7)).ok(), Some(Num(7)));
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn bits_keep_every_bit() {
+    fn all_64_bits_round_trip() {
         for bits in [0, 1, u64::MAX, 1 << 63] {
             let signed = stored(Bits(bits)).expect("bits are stored as an integer");
             assert_eq!(Bits::column_result(ValueRef::Integer(signed)).ok(), Some(Bits(bits)));

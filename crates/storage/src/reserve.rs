@@ -194,7 +194,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_released_is_not_taken_for_free_space_after_a_restart() {
+    fn a_released_reserve_does_not_count_as_free_space_after_a_restart() {
         let dir = tempfile::tempdir().expect("a temporary folder");
         let reserve = Reserve::of(dir.path());
         let look = || std::fs::metadata(dir.path().join(FILE)).expect("it is there");

@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_killed_process_left_is_removed_and_what_another_one_uses_is_not() {
+    fn leftovers_of_a_killed_process_are_removed_and_those_in_use_are_kept() {
         let parent = tempfile::tempdir().expect("a temporary folder");
         let used = ScratchDir::new_in(parent.path()).expect("made");
         let [left, young, other] = ["plainsong-scratch-left", "plainsong-scratch-young", "other"].map(|name| {

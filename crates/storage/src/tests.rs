@@ -43,7 +43,7 @@ fn live(opened: &mut Opened, last: u64, applied: u64) {
 
 /// This happens when an earlier release is reinstalled after the log has enabled a newer format.
 #[test]
-fn a_log_that_goes_on_with_what_this_build_cannot_read_is_refused_at_the_start() {
+fn a_log_with_a_newer_format_is_refused_at_the_start() {
     let dir = dir();
     let mut opened = open(dir.path()).expect("it opens");
     live(&mut opened, 3, 3);
@@ -57,7 +57,7 @@ fn a_log_that_goes_on_with_what_this_build_cannot_read_is_refused_at_the_start()
 
 /// Another user could plant a symlink to a file that only this user may write.
 #[test]
-fn no_file_is_opened_through_a_link_but_the_directory_may_be_one() {
+fn no_file_is_opened_through_a_symlink_but_the_directory_may_be_one() {
     let dir = dir();
     let path = dir.path().join("3");
     let victim = dir.path().join("victim");
@@ -135,7 +135,7 @@ fn a_second_opener_is_told_who_holds_the_directory() {
 }
 
 #[test]
-fn a_directory_of_another_is_refused_and_stays_as_it_was() {
+fn the_directory_of_another_replica_or_cluster_is_refused_and_left_unchanged() {
     let dir = dir();
     drop(open(dir.path()).expect("it is made"));
     assert!(matches!(refused(dir.path(), 4, "plainsong"), StorageError::OtherReplica { found: ID, .. }));
@@ -198,7 +198,7 @@ fn setting_aside_twice_keeps_both() {
 
 /// The replica dies after the first renames, and then restarts.
 #[test]
-fn a_crash_while_setting_aside_leaves_no_old_log_half_there() {
+fn a_crash_while_setting_aside_leaves_no_partial_log() {
     for moved in [&["log.db"][..], &["log.db", "state.db"][..]] {
         let dir = dir();
         let mut opened = open(dir.path()).expect("it is made");

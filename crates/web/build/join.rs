@@ -202,7 +202,7 @@ return {  };
     }
 
     #[test]
-    fn what_would_change_its_meaning_is_an_error() {
+    fn modules_that_cannot_be_joined_safely_cause_an_error() {
         for (main, other, error) in [
             ("import './gone.js';", "", "gone.js is imported, but does not exist"),
             ("import '../a.js';", "", "cannot join"),

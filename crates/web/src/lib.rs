@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn the_page_may_speak_to_the_replicas_only() {
+    fn the_page_may_connect_only_to_the_replicas() {
         let policy = header("/", CONTENT_SECURITY_POLICY).expect("it has one");
         assert!(policy.contains("frame-ancestors 'self' http://127.0.0.1:8001 https://chat.example; "), "{policy}");
         assert!(

@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_machine_is_named_with_or_without_the_default_port_of_https() {
+    fn a_host_matches_with_or_without_the_default_https_port() {
         let names = |host, own| names_machine(host, [192, 0, 2, 1].into(), own);
         assert!(names("one.example", "one.example:443") && names("one.example:443", "one.example:443"));
         assert!(!names("one.example", "one.example:8001") && !names("two.example", "one.example:443"));
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn sites_of_the_cluster_are_let_in_and_others_are_not() {
+    fn only_the_origins_of_the_cluster_are_allowed() {
         for origin in [
             "http://127.0.0.1:8001",
             "http://localhost:8001",
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_somebody_else_gives_to_this_machine_is_not_let_in() {
+    fn a_foreign_host_name_for_this_machine_is_refused() {
         assert!(!allowed().allows_host("evil.example:8001"));
         assert!(!allowed().allows_host("a b"));
         assert!(allowed().allows_host("localhost:8001") && allowed().allows_host("chat.example"));

@@ -151,7 +151,7 @@ fn pasted_log_lines_do_not_change_the_password() {
 }
 
 #[test]
-fn in_a_conversation_a_spreadsheet_is_text() {
+fn spreadsheet_cells_pasted_into_a_conversation_are_sent_as_text() {
     let mut alice = TestUser::connected();
     alice.types("/to bob\r");
     for text in
@@ -200,7 +200,7 @@ fn pasted_lines_of_the_protocol_go_out_one_by_one_until_one_opens_a_conversation
 }
 
 #[test]
-fn control_c_clears_the_line_and_does_not_leave() {
+fn control_c_clears_the_line_and_does_not_quit() {
     let mut alice = TestUser::connected();
     alice.types("half a sen");
     alice.types("\x03");
@@ -225,7 +225,7 @@ fn quitting_during_an_outage_is_immediate_and_lists_unsent_messages() {
 }
 
 #[test]
-fn an_outage_is_two_lines_and_hides_nothing() {
+fn an_outage_is_reported_in_two_lines() {
     let mut alice = TestUser::connected();
     alice.opens_chat("bob");
     alice.console.text();
@@ -306,7 +306,7 @@ fn a_password_is_asked_for_and_not_shown() {
 }
 
 #[test]
-fn a_question_does_not_take_what_is_half_typed_for_its_answer() {
+fn a_prompt_does_not_take_a_half_typed_line_as_its_answer() {
     let mut carol = TestUser::connected();
     carol.types("/login carol\r");
     carol.types("/to bo");
@@ -398,7 +398,7 @@ fn unread_messages_are_reported_at_login_and_shown_when_the_room_is_opened() {
 }
 
 #[test]
-fn the_open_room_is_shown_in_full_and_another_one_is_a_count() {
+fn the_open_room_shows_its_messages_and_other_rooms_show_a_count() {
     let mut alice = TestUser::logged_in();
     alice.opens_ops();
     assert!(alice.receives_in_room("#ops", 60, "done").contains("12:00 bob: done\n"));
@@ -549,7 +549,7 @@ fn each_slash_command_sends_its_request() {
 }
 
 #[test]
-fn lines_of_the_protocol_go_out_as_they_are_and_other_lines_do_not() {
+fn only_protocol_lines_are_sent_verbatim() {
     let mut alice = TestUser::connected();
     for line in ["5|bob|hi", "who", "@k|5|bob|hi", "6", "5|bob", "7|x|y|z", "13", "9|0", "1|carol"] {
         assert_eq!(alice.types(&format!("{line}\r")), [line]);
@@ -562,7 +562,7 @@ fn lines_of_the_protocol_go_out_as_they_are_and_other_lines_do_not() {
 }
 
 #[test]
-fn ones_own_change_of_a_room_is_shown_like_an_event() {
+fn the_users_own_change_of_a_room_is_shown_like_an_event() {
     let mut alice = TestUser::logged_in();
     alice.opens_ops();
     for (line, done, response) in [

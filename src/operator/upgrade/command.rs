@@ -171,7 +171,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_is_completed_for_a_replica() {
+    fn the_placeholders_of_a_command_are_filled_in_for_a_replica() {
         let place = ReplicaLocation { id: 3, address: "10.0.0.3:5001".to_owned() };
         let command = "ssh {host} sudo systemctl restart plainsong@{id}";
         assert_eq!(place.fill_in(command), "ssh 10.0.0.3 sudo systemctl restart plainsong@3");
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_is_one_word() {
+    fn the_host_is_extracted_from_an_address_and_checked_for_shell_safety() {
         for (address, host, is_shell_safe) in [
             ("chat-1.example:5001", "chat-1.example", true),
             ("[fe80::1%eth0]:5001", "fe80::1%eth0", true),

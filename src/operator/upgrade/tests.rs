@@ -326,7 +326,7 @@ fn releases_are_compared_if_the_replicas_name_them() {
 }
 
 #[test]
-fn an_interrupted_upgrade_lets_the_command_end_unless_it_is_asked_again() {
+fn an_interrupted_upgrade_waits_for_the_command_unless_it_is_interrupted_again() {
     let mut world = World::new(1);
     let mut operators = [Operator::new(Duration::ZERO, ms(300), 1, |_| Done::Hangs)];
     world.run_until(&mut operators, |operator| operator.runs.is_some());

@@ -31,7 +31,7 @@ fn assert_not_stored(directory: &Path, token: &str) {
 
 #[test]
 #[ignore = "slow"]
-fn of_three_people_who_use_one_link_at_three_replicas_exactly_one_gets_in() {
+fn exactly_one_of_three_people_redeems_the_same_link_at_three_replicas() {
     let _turn = together();
     let cluster = closed_cluster(3);
     let mut ann = create_admin(&cluster, "ann");

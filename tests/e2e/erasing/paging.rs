@@ -70,7 +70,7 @@ deleted account bob"
 
 #[test]
 #[ignore = "slow"]
-fn ending_a_room_or_erasing_messages_lists_only_their_incidents_and_at_most_twenty() {
+fn deleting_a_room_or_erasing_messages_lists_only_their_incidents_and_at_most_twenty() {
     let _turn = together();
     let (cluster, [mut anna, ..]) = cluster_with_people();
     // With so many, the second room needs a second query.

@@ -53,7 +53,7 @@ impl Lounge {
 
 #[test]
 #[ignore = "needs The Lounge"]
-fn a_newcomer_with_a_password_gets_no_account_without_one_and_is_told_how_to_register() {
+fn a_newcomer_with_a_password_is_told_how_to_register_and_gets_no_passwordless_account() {
     let _turn = together();
     let cluster = cluster(1, "");
     let shown = Lounge::start(&cluster, "alice", "a secret").shows("Disconnected from the network");

@@ -101,24 +101,24 @@ fn play_both(name: &str) {
 
 #[test]
 #[ignore = "slow"]
-fn names_and_logins() {
+fn clients_choose_names_and_log_in() {
     play_both("login");
 }
 
 #[test]
 #[ignore = "slow"]
-fn rooms_and_people() {
+fn clients_use_rooms_and_see_their_members() {
     play_both("rooms");
 }
 
 #[test]
 #[ignore = "slow"]
-fn display_names_pauses_and_who_sets_the_topic() {
+fn clients_see_display_names_pauses_and_topic_permissions() {
     play_both("people");
 }
 
 #[test]
-fn messages_in_both_directions() {
+fn messages_pass_in_both_directions() {
     play_both("messages");
 }
 
@@ -130,6 +130,6 @@ fn incidents_are_triggered_acknowledged_and_resolved() {
 
 #[test]
 #[ignore = "slow"]
-fn what_was_missed() {
+fn clients_receive_missed_messages() {
     play_both("missed");
 }

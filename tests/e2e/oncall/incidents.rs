@@ -82,7 +82,7 @@ fn a_repeated_trigger_is_stored_only_if_its_text_has_changed() {
 }
 
 #[test]
-fn a_dedup_belongs_to_one_sender_in_one_room() {
+fn a_deduplication_key_belongs_to_one_sender_in_one_room() {
     let mut team = Team::new(&ONE_PAGE);
     let id = team.trigger("|disk|full");
     team.by("bob").expect("acknowledge|#ops|disk", "ok|acknowledge|0");

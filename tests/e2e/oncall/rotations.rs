@@ -131,7 +131,7 @@ fn an_override_covers_one_night_for_an_account_outside_the_rotation() {
 }
 
 #[test]
-fn of_overlapping_overrides_only_the_one_created_last_applies() {
+fn only_the_newest_of_overlapping_overrides_applies() {
     let mut team = Team::new(&["rotation|anna,bob,carol"]);
     for period in
         ["dave|2055-01-03|2055-01-05", "carol|2055-01-01|2055-01-04", "dave|2055-02-01|1d", "anna|2055-03-01|1d"]

@@ -7,7 +7,7 @@ use crate::harness::together;
 
 #[test]
 #[ignore = "slow"]
-fn failed_steps_go_round_the_order_one_escalation_time_apart_after_the_first_round() {
+fn failed_steps_are_one_escalation_time_apart_after_the_first_round() {
     let mut team = Team::new(&["rotation|anna,bob,carol", "escalate|1s"]);
     let id = team.trigger("||the command fails");
     team.expect_event("triggered|alerts", &id);

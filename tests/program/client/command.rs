@@ -34,7 +34,7 @@ async fn finish(mut child: Child) -> (Option<i32>, String, String) {
 }
 
 #[tokio::test]
-async fn every_reply_is_printed_in_order_and_the_end_of_input_is_the_end() {
+async fn the_client_prints_every_reply_in_order_and_exits_at_the_end_of_input() {
     let one = Fake::listen(1).await;
     let mut child = start(&[&one], &[]);
     type_in(&mut child, "\u{feff}2|alice\r\n\n5|bob|hi\n@mine|5|bob|ho\n0|\nwhat\n6").await;
@@ -69,7 +69,7 @@ async fn every_reply_is_printed_in_order_and_the_end_of_input_is_the_end() {
 }
 
 #[tokio::test]
-async fn a_refused_alert_does_not_end_with_0_nor_with_75() {
+async fn a_refused_request_gives_exit_code_1_and_later_requests_still_run() {
     let one = Fake::listen(1).await;
     let mut child = start(&[&one], &["--login", "cron"]);
     type_in(&mut child, "send|bbo|the disk is full\n0|\n").await;
@@ -117,7 +117,7 @@ async fn a_failover_is_reported_on_standard_error_and_shows_nothing_twice() {
 }
 
 #[tokio::test]
-async fn quit_ends_it_although_the_input_goes_on() {
+async fn quit_exits_although_more_input_follows() {
     let one = Fake::listen(1).await;
     let mut child = start(&[&one], &[]);
     type_in(&mut child, "quit\n").await;
@@ -130,7 +130,7 @@ async fn quit_ends_it_although_the_input_goes_on() {
 }
 
 #[tokio::test]
-async fn a_reader_that_goes_away_is_no_failure() {
+async fn a_closed_output_pipe_is_not_a_failure() {
     let one = Fake::listen(1).await;
     let mut child = start(&[&one], &[]);
     drop(child.stdout.take());

@@ -69,7 +69,7 @@ async fn several_lines_are_one_message_and_the_senders_mail_stays_undelivered() 
 }
 
 #[tokio::test]
-async fn a_replica_that_dies_with_the_message_is_followed_by_the_next_under_the_same_key() {
+async fn a_message_is_resent_with_the_same_key_when_its_replica_dies() {
     let one = Fake::listen(1).await;
     let two = Fake::listen(2).await;
     let ended = send(&[&one, &two], &["ops", "hi"], b"");
@@ -85,7 +85,7 @@ async fn a_replica_that_dies_with_the_message_is_followed_by_the_next_under_the_
 }
 
 #[tokio::test]
-async fn a_message_that_is_refused_ends_with_1_and_the_reason() {
+async fn a_refused_message_exits_with_1_and_the_reason() {
     let one = Fake::listen(1).await;
     let ended = send(&[&one], &["bbo", "hi"], b"");
     let mut peer = log_in(&one).await;
@@ -128,7 +128,7 @@ async fn full_replica() -> String {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn replicas_that_log_in_and_never_store_end_it_with_75_and_the_key_is_named() {
+async fn send_exits_with_75_and_prints_the_key_if_no_replica_stores_the_message() {
     let replicas = [full_replica().await, full_replica().await];
     let ended = run(command(&replicas, &["--wait", "3", "--key", "k1", "ops", "hi"]), b"");
     let (code, _, stderr) = ended.await.expect("no panic");
@@ -137,7 +137,7 @@ async fn replicas_that_log_in_and_never_store_end_it_with_75_and_the_key_is_name
 }
 
 #[tokio::test]
-async fn without_a_cluster_it_ends_with_69_and_gives_the_reason_once() {
+async fn send_exits_with_69_and_gives_the_reason_once_without_a_cluster() {
     let nobody = ["127.0.0.1:1".to_owned()];
     let ended = run(command(&nobody, &["--wait", "0.2", "ops", "hi"]), b"");
     let (code, _, stderr) = ended.await.expect("no panic");
@@ -146,7 +146,7 @@ async fn without_a_cluster_it_ends_with_69_and_gives_the_reason_once() {
 }
 
 #[tokio::test]
-async fn of_the_config_only_the_replicas_are_read() {
+async fn send_reads_only_the_replicas_from_the_config() {
     let one = Fake::listen(1).await;
     let folder = tempfile::tempdir().expect("a temporary folder");
     let (host, port) =

@@ -6,7 +6,7 @@ use super::{alone, client_at, cluster};
 
 #[test]
 #[ignore = "slow"]
-fn a_file_goes_from_one_folder_to_another() {
+fn one_user_sends_a_file_and_another_saves_it() {
     let _turn = alone();
     let cluster = cluster();
     let mut alice = client_at(&cluster, 1, "alice");

@@ -62,7 +62,7 @@ fn pushes() -> Vec<u8> {
 }
 
 #[test]
-fn nothing_that_a_hostile_replica_lets_through_reaches_the_terminal_as_a_command() {
+fn a_hostile_replica_cannot_control_the_terminal() {
     for raw in [false, true] {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
         let address = listener.local_addr().expect("bound").to_string();

@@ -5,7 +5,7 @@
 use super::{PATIENCE, alone, ask, bob, client, cluster};
 
 #[test]
-fn the_replica_is_killed_and_another_takes_over_where_it_ended() {
+fn the_client_continues_at_another_replica_when_its_own_is_killed() {
     let _turn = alone();
     let mut cluster = cluster();
     let mut bob = bob(&cluster);

@@ -100,7 +100,7 @@ fn two_hundred_pasted_lines_go_out_once_and_in_order_while_others_talk() {
 
 #[test]
 #[ignore = "slow"]
-fn what_arrives_in_a_paste_that_ends_with_quit_is_shown_or_stays_undelivered() {
+fn messages_that_arrive_during_a_paste_ending_in_quit_are_shown_or_stay_undelivered() {
     const TALK: usize = 60;
     let _turn = alone();
     let cluster = cluster();

@@ -4,7 +4,7 @@ use super::{PATIENCE, alone, ask, client_at, cluster};
 
 #[test]
 #[ignore = "slow"]
-fn the_first_hour_of_a_team() {
+fn a_team_creates_joins_uses_and_leaves_a_room() {
     let _turn = alone();
     let mut cluster = cluster();
     let mut alice = client_at(&cluster, 1, "alice");

@@ -58,7 +58,7 @@ fn lines_end_with_lf_and_one_cr_is_dropped() {
 }
 
 #[test]
-fn the_limit_counts_the_end() {
+fn the_line_limit_includes_the_line_ending() {
     assert_eq!(split([&b"123456789012345\n"[..]]), [line("123456789012345")]);
     assert_eq!(split([&b"12345678901234\r\n"[..]]), [line("12345678901234")]);
     assert_eq!(split([&b"1234567890123456\nnext\n"[..]]), [VisibleMessage::TooLong, line("next")]);
@@ -100,7 +100,7 @@ fn an_http_request_is_recognized_only_in_the_first_line() {
 }
 
 #[test]
-fn a_long_or_garbled_path_hides_no_http() {
+fn http_is_recognized_despite_a_long_or_garbled_path() {
     let path = [b'a'; 100];
     let chunks: [&[u8]; 5] = [b"POST /", &path, b" HTTP", b"/1", b".1\r\nHost: x\r\n\r\n"];
     assert_eq!(split(chunks)[0], VisibleMessage::Http);
@@ -160,7 +160,7 @@ fn debug_prints_no_line() {
 }
 
 #[test]
-fn what_windows_and_telnet_put_before_the_first_line_is_no_part_of_it() {
+fn a_leading_byte_order_mark_and_telnet_negotiation_are_stripped() {
     assert_eq!(split([&b"\xef\xbb\xbf2|bob\r\n"[..]]), [line("2|bob")]);
     let negotiation = b"\xff\xfb\x1f\xff\xfd\x03\xff\xf6";
     for size in [1, 3, 100] {

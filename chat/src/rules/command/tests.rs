@@ -45,7 +45,7 @@ fn operators(name: &str, change: AccountChange) -> Command {
 }
 
 #[test]
-fn printed_like_the_protocol_and_read_back() {
+fn commands_round_trip_in_protocol_syntax() {
     let hash = PasswordHash::from_stored("$argon2id$v=19$m=19456,t=2,p=1$c2FsdA$aGFzaA");
     let marks = vec![(AccountId(12), ranges(&[(70, 74), (77, 77)])), (AccountId(31), ranges(&[(5, 5)]))];
     for (printed, command) in [
@@ -111,14 +111,14 @@ const NO_COMMANDS: &[&str] = &[
 ];
 
 #[test]
-fn what_is_no_command() {
+fn malformed_commands_are_rejected() {
     for line in NO_COMMANDS {
         assert_eq!(Command::parse(line), None, "{line:?}");
     }
 }
 
 #[test]
-fn the_digest_is_of_the_requests_own_words() {
+fn the_request_digest_ignores_sender_key_and_ack_ranges() {
     let plain = send(principal("bob", 12), None, "alice", "hi");
     let keyed = send(principal("cyd", 99), Some("k1"), "alice", "hi");
     assert_eq!(plain.request_digest(), keyed.request_digest(), "neither speaker nor key");
@@ -264,7 +264,7 @@ proptest! {
 }
 
 #[test]
-fn rooms_are_changed_in_the_words_of_the_protocol() {
+fn room_commands_round_trip_in_protocol_syntax() {
     for line in [
         "bob#12|14|#ops",
         "bob#12|@k1|14|#ops|alice",

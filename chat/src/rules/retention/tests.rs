@@ -92,7 +92,7 @@ fn delivered_messages_expire_from_both_mailboxes() {
 }
 
 #[test]
-fn what_is_undelivered_stays_however_old() {
+fn undelivered_messages_never_expire() {
     let mut world = World::new();
     world.says("ann#1|5|bob|waits");
     world.passes_to(100);
@@ -102,7 +102,7 @@ fn what_is_undelivered_stays_however_old() {
 }
 
 #[test]
-fn before_format_9_a_later_mark_expires_its_whole_range_and_a_step_without_a_retention_takes_nothing() {
+fn before_format_9_a_later_mark_expires_its_whole_range_and_a_step_without_a_retention_removes_nothing() {
     let mut world = World::new();
     world.says("ann#1|5|bob|kept");
     world.says_under(&Quota::NONE, "|mark|2:1-3");
@@ -116,7 +116,7 @@ fn before_format_9_a_later_mark_expires_its_whole_range_and_a_step_without_a_ret
 }
 
 #[test]
-fn a_retention_that_is_changed_counts_at_once() {
+fn a_changed_retention_applies_at_once() {
     let mut world = World::new();
     world.says("ann#1|5|bob|x");
     world.says("|mark|2:1-3");
@@ -150,7 +150,7 @@ fn a_step_is_bounded_and_says_that_there_is_more() {
 }
 
 #[test]
-fn the_senders_copy_is_found_under_its_owner_alone() {
+fn expiry_handles_a_deleted_sender_and_a_message_to_oneself() {
     let mut world = World::new();
     world.says("ann#1|5|bob|from the first ann");
     world.says("|mark|2:1-3");
@@ -202,7 +202,7 @@ fn retention_counts_from_when_a_room_message_was_sent() {
 }
 
 #[test]
-fn a_million_messages_of_a_room_go_in_steps() {
+fn many_room_messages_expire_in_bounded_steps() {
     let mut world = World::new();
     world.says("ann#1|14|#ops");
     let step = EXPIRE_MESSAGES_MAX;
@@ -232,7 +232,7 @@ fn a_slow_clock_does_not_make_a_delivery_expire_early() {
 }
 
 #[test]
-fn a_step_that_comes_late_or_again_dates_nothing_that_came_meanwhile() {
+fn a_late_or_repeated_step_does_not_backdate_newer_deliveries() {
     let mut world = World::new();
     let late = format!("|expire|0|{}", world.index);
     // Its leader hangs for 40 days, and then has another one append it.
@@ -247,7 +247,7 @@ fn a_step_that_comes_late_or_again_dates_nothing_that_came_meanwhile() {
 }
 
 #[test]
-fn clocks_that_are_all_a_year_off_and_set_right_count_for_a_day() {
+fn a_temporary_clock_error_of_a_year_counts_as_one_day() {
     for wrong in [1_365, 635] {
         let mut world = World::new();
         world.day = 1_000;

@@ -29,7 +29,7 @@ fn waits(world: &World, account: u64) -> String {
 }
 
 #[test]
-fn a_suspended_account_keeps_all_and_takes_part_in_nothing() {
+fn a_suspended_account_keeps_its_data_but_cannot_take_part() {
     let mut world = team();
     let before = world.state.clone();
     assert_eq!(world.say("operator|@1|suspend|bob"), "ok|noted");
@@ -84,7 +84,7 @@ fn direct_messages_and_mentions_wait_until_they_are_read_or_answered() {
 }
 
 #[test]
-fn a_program_is_run_once_until_the_account_has_done_something() {
+fn the_away_command_runs_once_until_the_account_is_active_again() {
     let mut world = team();
     world.say("ann#1|5|bob|one");
     assert_eq!(world.say(&format!("|called|2:{},99:1", world.index)), "ok|noted");

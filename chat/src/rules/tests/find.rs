@@ -49,7 +49,7 @@ fn long_texts_are_searched_a_few_at_a_time() {
 }
 
 #[test]
-fn find_knows_words_phrases_beginnings_senders_and_chats() {
+fn find_supports_words_phrases_prefixes_senders_and_chats() {
     let mut world = World::default();
     world.state.set_format(2);
     for line in ["|expire|0|0", "|1|ann", "|1|bob", "|1|cyd", "ann#2|14|#ops", "bob#3|14|#ops"] {
@@ -99,7 +99,7 @@ fn find_knows_words_phrases_beginnings_senders_and_chats() {
 }
 
 #[test]
-fn find_wants_something_to_look_for() {
+fn find_rejects_empty_malformed_and_overlong_queries() {
     for typed in ["27", "27|", "27|  ", "27|--", "27|before:7", "27|from:", "27|x in:#", "27|x before:soon"] {
         assert!(parse(typed, true).request.is_err(), "{typed}");
     }

@@ -50,7 +50,7 @@ fn ann() -> Principal {
 }
 
 #[test]
-fn records_are_printed_as_they_are_read() {
+fn records_round_trip() {
     let file = format!("{} 3 image/png a/b.png", "ab".repeat(32));
     for step in [
         "begin|9|5|8192|0",
@@ -127,7 +127,7 @@ fn a_new_account_with_an_imported_name_gets_nothing_of_the_import() {
 }
 
 #[test]
-fn a_room_is_closed_until_it_has_its_members_and_nothing_in_it_is_unread() {
+fn a_room_is_private_until_it_has_its_members_and_nothing_in_it_is_unread() {
     let mut world = importing();
     let first = world.import("message|cyd|#ops|2016-01-15T05:55:52.000Z|4||||@ann look");
     world.import("react|bob|#ops|👍");
@@ -233,7 +233,7 @@ fn check_reads_by_time(kinds: &[u8], asked: u64, limit: usize) {
 
 proptest! {
     #[test]
-    fn history_and_find_go_by_each_message_s_own_time(kinds in vec(0..4_u8, 1..40), asked: u64, limit in 1..9_usize) {
+    fn history_and_find_use_the_original_time_of_each_message(kinds in vec(0..4_u8, 1..40), asked: u64, limit in 1..9_usize) {
         check_reads_by_time(&kinds, asked, limit);
     }
 }

@@ -52,7 +52,7 @@ fn told(world: &World) -> Vec<String> {
 
 /// The leader stamps its limits on the entry.
 #[test]
-fn an_edit_makes_no_mailbox_fuller_than_a_message_could() {
+fn an_edit_respects_the_byte_limit_of_the_mailbox() {
     let mut world = world();
     play(&mut world, &[("ann#2|5|bob|hi", "ok|sent|7")]);
     let limits = Quota { mailbox_bytes: Some(5), ..Quota::NONE };
@@ -89,7 +89,7 @@ fn an_edit_replaces_the_text_for_everybody_and_only_the_sender_can() {
 }
 
 #[test]
-fn who_is_removed_while_a_long_history_is_printed_reads_no_later_edit() {
+fn a_member_removed_during_a_long_history_sees_no_later_edit() {
     let mut world = world();
     play(&mut world, &[("ann#2|5|#ops|one", "ok|sent|7"), ("ann#2|5|#ops|two", "ok|sent|8")]);
     let account = AccountId(3);
@@ -138,7 +138,7 @@ fn there_are_at_most_twenty_kinds_of_reactions() {
 }
 
 #[test]
-fn a_message_mentions_who_can_read_it_and_never_its_sender() {
+fn a_message_mentions_only_its_readers_and_never_its_sender() {
     let mut world = world();
     let facts = |world: &World| {
         let (Effect::MessagePosted { facts, .. } | Effect::Push { facts, .. }) = &world.effects[0] else {
@@ -191,7 +191,7 @@ fn a_reply_goes_to_the_chat_of_its_message_and_mentions_its_sender() {
 }
 
 #[test]
-fn a_reply_has_its_first_answer_again_though_the_original_is_gone() {
+fn a_retried_reply_gets_its_first_answer_after_the_original_is_erased() {
     let mut world = world();
     let reply = ("bob#3|@k|26|#ops|7|yes", "ok|sent|8");
     play(&mut world, &[("ann#2|5|#ops|up?", "ok|sent|7"), reply, ("ann#2|8|7", "ok|erased|1")]);
@@ -255,7 +255,7 @@ fn unread_mentions_are_counted_by_chat() {
 }
 
 #[test]
-fn who_is_blocked_can_neither_write_nor_add_to_rooms() {
+fn a_blocked_account_can_neither_message_the_blocker_nor_add_it_to_rooms() {
     let mut world = world();
     play(
         &mut world,
@@ -284,7 +284,7 @@ fn who_is_blocked_can_neither_write_nor_add_to_rooms() {
 }
 
 #[test]
-fn a_file_goes_with_its_message_and_is_known_to_those_who_see_it() {
+fn a_file_is_visible_only_to_readers_of_its_message_and_is_erased_with_it() {
     let mut world = world();
     let file = format!("%{} 66 image/png a/b.png", "0a".repeat(32));
     play(
@@ -312,7 +312,7 @@ fn a_file_goes_with_its_message_and_is_known_to_those_who_see_it() {
 
 /// Otherwise an account at the limit could not block or mute anyone else.
 #[test]
-fn blocks_of_deleted_accounts_can_be_ended_and_make_room_for_others() {
+fn blocks_of_deleted_accounts_can_be_removed_to_make_room_for_others() {
     let mut world = world();
     for n in 0..crate::limits::CHOICES_MAX {
         let id = 7 + 3 * n;

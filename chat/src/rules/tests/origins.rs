@@ -34,7 +34,7 @@ fn with_rooms(world: &mut World, account_rooms: u64, line: &str) -> String {
 }
 
 #[test]
-fn a_hundred_junk_rooms_of_one_account_keep_nobody_out_of_those_of_another() {
+fn being_added_to_junk_rooms_does_not_keep_an_account_out_of_other_rooms() {
     let mut world = world();
     for n in 0..ADDED_ROOMS_MAX {
         world.say(&format!("eve#2|14|#junk{n}"));
@@ -69,7 +69,7 @@ fn an_account_that_has_left_is_not_added_again_by_the_same_one() {
 }
 
 #[test]
-fn only_the_owner_brings_back_whom_it_removed_from_a_closed_room() {
+fn only_the_owner_can_add_a_removed_member_to_a_private_room_again() {
     let mut world = world();
     play(
         &mut world,
@@ -157,7 +157,7 @@ fn the_name_of_a_closed_account_stays_taken_until_the_operator_creates_it_again(
 }
 
 #[test]
-fn an_operator_ends_any_room() {
+fn an_operator_can_delete_any_room() {
     let mut world = world();
     play(&mut world, &[("eve#2|14|#junk", "ok|joined|1"), ("operator|@1|21|#junk", "ok|ended")]);
     let [Effect::Ended(event)] = &world.effects[..] else { panic!("{:?}", world.effects) };

@@ -89,7 +89,7 @@ fn bob_has_left() -> World {
 const READD_BOB: &str = "cron#2|14|#ops|bob|again";
 
 #[test]
-fn the_owner_of_a_closed_room_adds_an_account_again_once_a_day() {
+fn the_owner_of_a_private_room_adds_an_account_again_once_a_day() {
     let mut world = bob_has_left();
     assert_eq!(world.say("cron#2|14|#ops|bob"), "err|FORBIDDEN", "entries of earlier formats keep their effect");
     let day = READD_INTERVAL_MILLIS;

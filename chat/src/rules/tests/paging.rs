@@ -301,7 +301,7 @@ fn a_repeat_with_the_same_key_gets_the_first_answer_even_if_another_build_finds_
 proptest! {
     /// Whatever is accepted from a client is read back from the log as the same command.
     #[test]
-    fn accepted_requests_survive_the_log(
+    fn accepted_requests_round_trip_through_the_log(
         line in "(3[4-8]|40|20\\|#a\\|(rotation|escalate|ack_timeout))(\\|(|#a|7|0|5m|fail|bob|a,é|a，b|@bob x|2027-01-04|2027-01-04T09:00\\[UTC\\])){1,4}",
     ) {
         if let Ok(Request::Change(change)) = requests::parse(&line, true).request {

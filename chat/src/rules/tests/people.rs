@@ -60,7 +60,7 @@ fn mentioned_by_here(world: &mut World) -> Vec<Fact> {
 }
 
 #[test]
-fn here_means_the_room_unless_a_member_has_that_name() {
+fn the_mention_here_addresses_the_room_unless_a_member_has_that_name() {
     let mut world = world(PEOPLE_FORMAT);
     assert_eq!(mentioned_by_here(&mut world), [Fact::Mentioned(OPS)]);
     play(&mut world, &["here#3|14|#ops"]);

@@ -82,7 +82,7 @@ fn members(world: &World, account: u64, after: Option<&str>, limit: usize) -> Re
 }
 
 #[test]
-fn a_room_that_does_not_exist_is_created_open_and_mine_and_joining_again_changes_nothing() {
+fn the_first_join_creates_an_open_room_with_an_owner_and_a_second_changes_nothing() {
     let mut world = two();
     assert_eq!(world.say("ann#1|14|#ops"), "ok|joined|1");
     assert_eq!(told(&world), ["joined|ann|"]);
@@ -97,7 +97,7 @@ fn a_room_that_does_not_exist_is_created_open_and_mine_and_joining_again_changes
 }
 
 #[test]
-fn any_member_brings_somebody_in_and_a_closed_room_is_entered_only_that_way() {
+fn a_private_room_is_entered_only_by_being_added_by_any_member() {
     let mut world = ops();
     play(
         &mut world,
@@ -163,7 +163,7 @@ fn an_open_room_without_members_is_kept_only_if_it_has_messages() {
 }
 
 #[test]
-fn the_last_member_of_a_closed_room_cannot_leave_it_and_end_ends_it() {
+fn the_last_member_of_a_private_room_can_delete_it_but_not_leave_it() {
     let mut world = two();
     play(
         &mut world,
@@ -224,7 +224,7 @@ fn messages_in_a_room_are_erased_for_everybody_by_their_sender_or_the_owner_all_
 }
 
 #[test]
-fn accounts_that_are_deleted_leave_their_rooms_and_a_closed_room_whose_last_member_ends_ends_too() {
+fn a_deleted_account_leaves_its_rooms_and_an_emptied_private_room_is_deleted() {
     let mut world = ops();
     play(
         &mut world,
@@ -259,7 +259,7 @@ fn an_account_in_a_thousand_rooms_is_deleted_in_steps() {
 }
 
 #[test]
-fn beyond_the_limits_it_is_too_many() {
+fn joins_beyond_the_limits_are_refused() {
     let mut world = ops();
     let limited = |limits| Quota::parse(limits).expect("a quota");
     assert_eq!(within(&mut world, limited("j1"), "ann#1|14|#a"), "err|TOO_MANY");
@@ -293,7 +293,7 @@ fn keys_work_for_rooms_and_repeat_the_first_answer() {
 }
 
 #[test]
-fn the_mark_begins_at_the_newest_message_when_i_join_and_never_moves_back() {
+fn the_read_mark_starts_at_the_newest_message_on_joining_and_never_moves_back() {
     let mut world = ops();
     play(
         &mut world,
@@ -320,7 +320,7 @@ fn the_mark_begins_at_the_newest_message_when_i_join_and_never_moves_back() {
 }
 
 #[test]
-fn chats_shows_rooms_and_people_the_newest_first() {
+fn chats_lists_rooms_and_people_newest_first() {
     let mut world = ops();
     play(
         &mut world,
@@ -364,7 +364,7 @@ fn chats_lists_an_unread_message_that_is_older_than_thousands_of_others() {
 }
 
 #[test]
-fn members_come_the_owner_first_then_by_name() {
+fn members_are_listed_owner_first_and_then_by_name() {
     let mut world = ops();
     play(&mut world, &[("cyd#3|14|#ops", "ok|joined|3"), ("ann#1|20|#ops|owner|bob", "ok|set")]);
     assert_eq!(members(&world, 1, None, 9), Ok(("*bob ann cyd".to_owned(), 3)));
@@ -415,7 +415,7 @@ fn a_member_sees_the_history_from_before_it_joined_by_id_or_time() {
 }
 
 #[test]
-fn an_id_beyond_the_newest_entry_counts_as_that_one() {
+fn a_read_mark_beyond_the_newest_entry_is_clamped() {
     let mut world = ops();
     assert_eq!(world.say("|mark||1:4:99;1:2:99"), "ok|marked");
     assert_eq!(told(&world), ["read|ann|6", "read|ann|6"]);

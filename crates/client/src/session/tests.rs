@@ -422,7 +422,7 @@ fn each_send_is_stored_once_and_each_message_is_shown_once() {
 }
 
 #[test]
-fn with_one_in_flight_order_holds_whatever_happens() {
+fn order_is_preserved_under_faults_with_one_request_in_flight() {
     for seed in 0..SEEDS {
         let world = run(seed, 1);
         let asked: Vec<String> = (1..=world.asked).map(|text| text.to_string()).collect();

@@ -273,7 +273,7 @@ mod tests {
     use crate::types::{Boot, Incarnation};
 
     #[test]
-    fn a_new_cluster_begins_with_what_all_founders_read() {
+    fn a_new_cluster_starts_with_a_format_that_all_founders_read() {
         let member = |id| Member { id: ReplicaId(id), incarnation: Incarnation(7) };
         let run = Run { boot: Boot(1), nonce: 0 };
         let founder = |id, reads| {

@@ -113,7 +113,7 @@ fn grants_vote(outputs: &[Output]) -> bool {
 }
 
 #[test]
-fn the_later_term_is_the_newer_log_and_then_the_longer_one() {
+fn logs_are_compared_by_last_term_and_then_by_length() {
     for (last, last_term, newer) in [(3, 2, true), (9, 1, false), (2, 3, true), (2, 2, false), (4, 2, true)] {
         let mut node = replica(3, 0);
         receive(&mut node, 2, append(2, (1, 0), 1, vec![entry(2, 1), entry(3, 2)]));
@@ -136,7 +136,7 @@ fn a_candidate_follows_the_leader_of_its_term() {
 }
 
 #[test]
-fn an_append_that_comes_late_or_twice_takes_nothing_back() {
+fn a_late_or_duplicate_append_removes_no_entries() {
     let mut node = replica(3, 0);
     receive(&mut node, 2, append(1, (1, 0), 1, vec![entry(2, 1), entry(3, 1), entry(4, 1)]));
     let outputs = receive(&mut node, 2, append(1, (1, 0), 1, vec![entry(2, 1)]));
@@ -158,7 +158,7 @@ fn a_follower_commits_no_further_than_the_last_entry_it_was_sent() {
 }
 
 #[test]
-fn what_was_read_before_it_was_truncated_is_not_sent() {
+fn entries_truncated_after_being_read_are_not_sent() {
     let mut node = replica(1, 0);
     node.step(0, Input::Campaign);
     answer(&mut node);
@@ -218,7 +218,7 @@ fn compaction_keeps_entries_that_the_durable_state_lacks() {
 }
 
 #[test]
-fn a_clock_that_was_a_day_ahead_for_a_moment_dates_no_later_entry() {
+fn a_clock_that_was_briefly_a_day_ahead_affects_no_later_timestamp() {
     let mut node = replica(1, 0);
     node.step(1_000, Input::Campaign);
     answer(&mut node);
@@ -235,7 +235,7 @@ fn a_clock_that_was_a_day_ahead_for_a_moment_dates_no_later_entry() {
 }
 
 #[test]
-fn of_two_rivals_the_higher_id_withdraws_but_only_once_for_a_term() {
+fn the_rival_candidate_with_the_higher_id_withdraws_at_most_once_per_term() {
     let mut node = replica_with_id(2, 3, 0);
     for campaigns_on in [false, true] {
         node.step(0, Input::Campaign);

@@ -69,7 +69,7 @@ fn refuses_an_endless_line_and_foreign_bytes() {
 }
 
 #[test]
-fn a_silent_server_is_a_timeout_and_a_bye_is_a_bye() {
+fn silence_and_a_bye_are_reported_as_distinct_errors() {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
     let address = listener.local_addr().expect("it is bound");
     assert!(matches!(LineClient::connect(address, Duration::from_millis(20)), Err(DrillError::Timeout { .. })));

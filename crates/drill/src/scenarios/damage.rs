@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn flips_exactly_one_bit_and_in_a_text_where_there_is_one() {
+    fn flip_changes_exactly_one_bit_inside_a_message_text() {
         let file = std::env::temp_dir().join(format!("plainsong-flip-{}", std::process::id()));
         let before = b"..................message 1..................".to_vec();
         for seed in 0..20 {

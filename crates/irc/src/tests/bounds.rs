@@ -111,7 +111,7 @@ fn pushes_before_a_reply_take_bounded_memory_and_come_once_and_in_order() {
 }
 
 #[test]
-fn skipped_pushes_are_asked_again_after_an_outage() {
+fn skipped_pushes_are_requested_again_after_an_outage() {
     let text = |id| format!("{id:0400}");
     let mut replica = FakeReplica::with("#ops", 11..=110, text);
     let mut rig = Rig::alice("batch");
@@ -139,7 +139,7 @@ fn direct_messages_wait_while_the_kernel_of_the_client_lacks_many() {
 }
 
 #[test]
-fn a_command_that_needs_no_request_makes_one() {
+fn a_command_without_a_request_still_counts_against_the_rate() {
     let mut rig = Rig::alice("batch");
     rig.counted = 0;
     rig.send("VERSION\nTIME\nNOSUCH\nPONG x\nPRIVMSG\nCAP LS\nPING x");

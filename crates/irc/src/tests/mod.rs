@@ -141,7 +141,7 @@ impl Rig {
 }
 
 #[test]
-fn a_login_that_the_cluster_does_not_decide_is_never_called_wrong() {
+fn an_undecided_login_is_never_reported_as_a_wrong_password() {
     for refusal in [None, Some("retry|SLOW_DOWN|wait")] {
         let mut rig = Rig::new(Rc::default(), Instant::now());
         rig.send("AUTHENTICATE PLAIN\nAUTHENTICATE AGFsaWNlAHdyb25n\nCAP END");
@@ -158,7 +158,7 @@ fn a_login_that_the_cluster_does_not_decide_is_never_called_wrong() {
 }
 
 #[test]
-fn a_silent_client_gets_a_ping_after_90_seconds_and_is_gone_60_later() {
+fn a_silent_client_is_pinged_after_90_seconds_and_disconnected_60_seconds_later() {
     let mut rig = Rig::alice("batch");
     for answers in [true, false] {
         assert_eq!(rig.translator.deadline(), rig.now + Duration::from_secs(90));
@@ -241,7 +241,7 @@ fn a_page_by_time_has_all_of_its_last_millisecond() {
 }
 
 #[test]
-fn one_connection_asks_who_for_all() {
+fn connections_share_one_who_request() {
     let mut rig = Rig::alice("away-notify");
     rig.answers("who", "user|alice\nok|who|1");
     assert_eq!(rig.lines(), [":bob AWAY :offline; messages wait"]);
@@ -269,7 +269,7 @@ fn a_file_is_shown_as_its_url_or_its_name() {
 }
 
 #[test]
-fn no_line_is_too_long_and_a_bad_one_costs_only_itself() {
+fn long_output_is_split_and_a_bad_input_line_affects_no_other() {
     let mut rig = Rig::alice("batch");
     let text = "größer als 😀 ".repeat(200) + &"ä".repeat(600);
     rig.pushes(&format!("msg|11|bob|#ops|TIME|/me {text}"));
@@ -287,7 +287,7 @@ fn no_line_is_too_long_and_a_bad_one_costs_only_itself() {
 }
 
 #[test]
-fn texts() {
+fn texts_are_split_and_their_formatting_and_mentions_are_converted() {
     assert_eq!(pieces("one two three", 7).collect::<Vec<_>>(), ["one two", "three"]);
     assert_eq!(pieces("äää", 3).collect::<Vec<_>>(), ["ä"; 3]);
     assert_eq!(without_colours("\x0304,12red\x03, \x02bold\x0f \x03123 \x04ff00aaz"), "red, bold 3 z");

@@ -241,7 +241,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_printed_is_read_back(body in body()) {
+        fn bodies_round_trip(body in body()) {
             let printed = line(&body).into_owned();
             prop_assert_eq!(parse(BodyKind::of(&body), printed.into()), Ok(body));
         }

@@ -156,7 +156,7 @@ mod tests {
 
     proptest! {
             #[test]
-            fn what_is_encoded_is_decoded(
+            fn payloads_round_trip(
                 origin in origin(),
                 command in "(|1[|]|b#1[|]5[|]).{0,40}",
                 online in any::<bool>(),
@@ -180,7 +180,7 @@ mod tests {
             }
 
             #[test]
-            fn what_is_nearly_a_payload_is_decoded_without_a_panic(text in "[+-]?[0-9]{0,20}[.][0-9a-f]{0,17}[.|]{1,3}[0-9]{0,20}[.;m|#5]{0,9}") {
+            fn nearly_valid_payloads_are_decoded_without_a_panic(text in "[+-]?[0-9]{0,20}[.][0-9a-f]{0,17}[.|]{1,3}[0-9]{0,20}[.;m|#5]{0,9}") {
                 let _ = (decode(text.as_bytes()), stamp(text.as_bytes(), Quota::NONE, |_| true));
             }
         }
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_payload_is_refused() {
+    fn malformed_payloads_are_refused() {
         let bad: [&[u8]; 12] = [
             b"+1.a0.7.41;x9|x",
             b"+1.a0.7;m9.41|x",

@@ -83,7 +83,7 @@ fn a_proposal_is_applied_once_and_in_its_order() {
 }
 
 #[test]
-fn a_newer_boot_begins_at_one_and_ends_the_older() {
+fn a_newer_boot_starts_at_sequence_one_and_supersedes_the_older_boot() {
     let mut log = Log::default();
     assert!(done(&log.create(origin(1, 5, 1))));
     assert_eq!(expected(&log.create(origin(1, 6, 2))), Some(1), "the newer boot has not begun");
@@ -138,7 +138,7 @@ fn the_digest_never_changes() {
 }
 
 #[test]
-fn the_digest_sees_every_part_of_an_entry() {
+fn the_digest_covers_every_part_of_an_entry() {
     let digest = |change: fn(&mut Entry)| {
         let body = Body::Command(payload::encode(origin(1, 1, 1), "|1|bob").freeze());
         let mut entry = Entry { index: Index(1), term: Term(1), time: 9, body };

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_printed_is_read_back() {
+    fn views_round_trip() {
         for text in
             ["7.1.a0.3|6.1.a0.3|1.a0.3.cafe,2.b1.9.beef", "1.3.ffffffffffffffff.1|0.0.0.0|3.ffffffffffffffff.1.0"]
         {

@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_was_put_back_is_the_next_one_and_holds_nothing_else() {
+    fn a_line_that_was_put_back_comes_next_and_retains_no_extra_memory() {
         let now = Instant::now();
         let mut input = LineInput::new(LINE_BYTES, false);
         input.add(&[&b"first\n"[..], &b"x".repeat(5_000), b"\nlast"].concat(), now);
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_say_when_they_came_also_after_a_long_wait() {
+    fn lines_keep_their_arrival_times_after_a_long_wait() {
         let start = Instant::now();
         let mut input = LineInput::new(LINE_BYTES, true);
         input.add(b"a\nb", start);

@@ -400,7 +400,7 @@ mod tests {
     use crate::machine::body::parse_address;
 
     #[test]
-    fn greetings_questions_and_books_are_read_back() {
+    fn greetings_requests_and_address_lists_round_trip() {
         assert_eq!(check_greeting(&greeting("here", 0xbeef), "here"), Ok(()));
         for question in [
             AdminRequest::MemberDirectory,
@@ -433,7 +433,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stranger_is_told_what_is_wrong() {
+    fn a_bad_greeting_is_refused_with_the_reason() {
         for line in ["", "admin", "admin||x|1", "admin|2|x|y", "admin|2|x|1|p", "hello|1|data"] {
             assert_eq!(check_greeting(line, "x"), Err(LinkRefusal::NotAReplica), "{line}");
         }

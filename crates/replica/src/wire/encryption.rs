@@ -22,7 +22,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_loopback_and_one_address_at_both_ends_are_one_machine() {
+    fn only_loopback_or_equal_addresses_count_as_the_same_host() {
         let one = |here: &str, there: &str| {
             let [here, there]: [IpAddr; 2] = [here, there].map(|text| text.parse().expect("an address"));
             assert_eq!(is_same_host(here, there), is_same_host(there, here), "both ends see the same");

@@ -128,7 +128,7 @@ fn samples() -> Vec<PeerLine> {
 }
 
 #[test]
-fn every_frame_survives_its_lines_however_the_bytes_are_cut() {
+fn every_frame_round_trips_however_the_bytes_are_split() {
     let mut bytes = BytesMut::new();
     for line in &samples() {
         encode(line, &mut bytes);
@@ -149,7 +149,7 @@ fn every_frame_survives_its_lines_however_the_bytes_are_cut() {
 }
 
 #[test]
-fn no_bytes_make_the_decoder_panic_and_none_are_kept_without_bound() {
+fn the_decoder_never_panics_and_buffers_a_bounded_number_of_bytes() {
     let mut random = fastrand::Rng::with_seed(7);
     let mut good = BytesMut::new();
     for line in &samples() {
@@ -194,7 +194,7 @@ fn a_line_over_the_limit_is_refused_however_it_arrives() {
 
 /// For example, the store cannot hold a boot count of 2^64 - 1.
 #[test]
-fn a_hello_has_no_number_that_the_store_could_not_keep() {
+fn a_hello_with_a_number_too_large_to_store_is_refused() {
     let good = "hello|2|data|plainsong|3|1.a0|7|dead|-|blank|beef|0|41|0|0|1234";
     assert!(Hello::parse(good).is_ok());
     for (from, to) in
@@ -206,7 +206,7 @@ fn a_hello_has_no_number_that_the_store_could_not_keep() {
 }
 
 #[test]
-fn a_chunk_that_is_spoiled_or_too_long_ends_the_link() {
+fn a_corrupt_or_oversized_chunk_ends_the_link() {
     let read = |lines: &[u8]| Decoder::new(4096).next(&mut BytesMut::from(lines));
     let mut good = BytesMut::new();
     let chunk = PeerLine::Chunk(Chunk { copy: 1, offset: 0, bytes: Bytes::from_static(b"hello") });
@@ -263,14 +263,14 @@ fn the_error_for_a_bad_line_does_not_quote_it() {
 }
 
 #[test]
-fn a_change_and_its_answer_have_one_form() {
+fn malformed_member_changes_and_verdicts_are_rejected() {
     for text in ["", "join", "join|6.a0|7 h:1 h:2", "join|6.a0|6 h:1", "remove|x", "remove|70000", "no|quorum|1|2"] {
         assert_eq!((parse::<MemberChange>(text), parse::<ChangeVerdict>(text)), (None, None), "{text}");
     }
 }
 
 #[test]
-fn a_hello_survives_its_line_and_what_is_wrong_with_it_is_named() {
+fn a_hello_round_trips_and_a_mismatch_is_refused_with_the_reason() {
     let members = [ReplicaId(1), ReplicaId(2)];
     let dialer = hello(2, 1);
     let acceptor = hello(1, 2);
@@ -324,7 +324,7 @@ fn conversation(secret: &str, nonces: (u128, u128)) -> Transcript {
 }
 
 #[test]
-fn a_proof_is_of_one_side_one_secret_and_one_connection() {
+fn a_proof_is_bound_to_its_side_secret_and_connection() {
     let transcript = conversation("friend", (1, 2));
     let line = transcript.clone().prove(Side::Dialer, "proof");
     assert_eq!(transcript.clone().check(Side::Dialer, &line), Ok("proof"));
@@ -371,7 +371,7 @@ fn a_fatal_refusal_needs_a_proof_of_the_secret() {
 
 /// Otherwise a small entry could keep a whole read buffer in memory.
 #[test]
-fn an_entry_keeps_nothing_of_the_buffer_that_it_was_read_into() {
+fn an_entry_does_not_retain_its_read_buffer() {
     let body = Body::Command(Bytes::from_static(b"+1.a0.7.41;a9|ann#1|5|bob|hi"));
     let entries = vec![Entry { index: Index(2), term: Term(1), time: 1, body }];
     let append = Frame::Append { term: Term(1), prev: Index(1), prev_term: Term(1), commit: Index(1), entries };

@@ -74,7 +74,7 @@ mod tests {
 
     /// The key and its thumbprint are the examples of RFC 9449, sections 4.1 and 6.1.
     #[test]
-    fn the_thumbprint_is_that_of_rfc_7638() {
+    fn the_thumbprint_follows_rfc_7638() {
         let coordinates =
             ["l8tFrhx-34tV3hRICRDY9zCkDlpBhF42UQUfWVAWBFs", "9VE4jf_Ok_o64zbTTlcuNJajHmt6v9TDVrU0CdvGRDA"];
         let [x, y] = coordinates.map(|text| Base64UrlUnpadded::decode_vec(text).expect("Base64"));

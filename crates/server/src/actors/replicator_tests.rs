@@ -115,7 +115,7 @@ async fn a_tick_before_the_action_targets_arrive_is_handled_like_any_other() {
 }
 
 #[actix_rt::test]
-async fn a_round_that_is_due_begins_before_what_clients_sent_earlier_is_handled() {
+async fn a_due_round_begins_before_earlier_client_requests_are_handled() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let Prepared { replicator, shared, action_targets, .. } = prepare(dir.path());
     replicator.do_send(action_targets);

@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn each_mistake_is_named() {
+    fn each_invalid_acme_setting_is_reported() {
         let accepted = "{ accept_terms: true }";
         let with = |settings: &str| format!("{{ accept_terms: true, {settings} }}");
         for (replica, acme, what) in [

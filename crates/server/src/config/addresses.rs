@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_needs_no_key_but_replicas() {
+    fn a_client_needs_only_the_replicas_setting() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let file = folder.path().join("c.yaml");
         let text = "replicas: [{host: chat.example, port: 5001}, {id: 9, host: '::1', port: 5002, later: x}]\n\
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn where_a_replica_speaks_tls_clients_know_of_no_other_port() {
+    fn clients_use_only_the_tls_port_of_a_replica_that_has_one() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let file = folder.path().join("c.yaml");
         let text = "replicas: [{host: a, port: 1}, {host: b, port: 2, tls_port: 3}]\n";

@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_belong_to_a_host_is_named() {
+    fn a_host_with_a_scheme_port_or_path_is_refused_with_advice() {
         for (host, alone) in [
             ("http://127.0.0.1", "127.0.0.1"),
             ("https://chat.example:8001/rooms", "chat.example"),

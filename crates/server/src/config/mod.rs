@@ -561,7 +561,7 @@ mod tests {
     }
 
     #[test]
-    fn replicas_come_out_by_id_and_all_else_has_a_default() {
+    fn replicas_are_sorted_by_id_and_other_settings_have_defaults() {
         let text = "replicas:\n- {id: 9, host: a, port: 1, internal_port: 2}\n- {id: 2, host: b, port: 1, internal_port: 2}\n\
                     secret: long-enough-to-be-one\n";
         let config = Config::parse(text.as_bytes()).expect("sound");
@@ -571,7 +571,7 @@ mod tests {
     }
 
     #[test]
-    fn a_relative_data_dir_starts_at_the_file_and_an_absolute_one_stays() {
+    fn only_a_relative_data_dir_is_resolved_against_the_config_file() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let file = folder.path().join("c.yaml");
         let replicas = "replicas: [{id: 1, host: localhost, port: 1, internal_port: 2}]\n";
@@ -586,7 +586,7 @@ mod tests {
     }
 
     #[test]
-    fn a_byte_order_mark_is_no_part_of_the_file() {
+    fn a_byte_order_mark_is_ignored() {
         let text = "\u{feff}replicas: [{id: 1, host: localhost, port: 1, internal_port: 2}]\ndata_dir: d\n";
         assert_eq!(Config::parse(text.as_bytes()).expect("sound").data_dir, Path::new("d"));
         let problems = Config::parse("\u{feff}replicsa: []".as_bytes()).expect_err("misspelt");

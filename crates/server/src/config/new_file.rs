@@ -24,7 +24,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_file_is_for_its_owner_alone_and_replaces_nothing() {
+    fn a_new_file_is_private_to_its_owner_and_overwrites_nothing() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let at = |name: &str| folder.path().join(name);
         write("first", &at("new")).expect("there was none");

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn secrets_are_told_from_the_names_of_missing_files() {
+    fn secrets_are_distinguished_from_the_names_of_missing_files() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let is_hidden = |value: &str| may_be_secret(folder.path(), Path::new(value));
         let pem = format!("-----BEGIN PRIVATE KEY-----\n{}\n-----END PRIVATE KEY-----\n", "MIGH".repeat(400));

@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_is_what_a_person_means_and_one_with_data_stays() {
+    fn a_tilde_is_expanded_and_other_shell_syntax_is_refused_unless_the_literal_path_exists() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let folder = folder.path();
         let meant = |named: &str| resolve(folder, Path::new(named));

@@ -117,7 +117,7 @@ oncall: { command: /page.sh, rooms: ['#ops', '#db'], min_seconds: 61 }
     }
 
     #[test]
-    fn what_is_printed_reads_as_the_same_config() {
+    fn a_printed_config_round_trips() {
         let keeps = ALL_KEYS.replace(
             "replication: primary-backup",
             "log: { keep_entries: 1001, keep_days: 1, forget_days: 2, archive: /old }",

@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_that_was_open_is_closed_and_a_link_is_not_followed() {
+    fn loose_permissions_of_a_secret_are_fixed_and_a_symlink_is_not_followed() {
         let folder = tempdir().expect("a temporary folder");
         let config = local(&folder);
         let secret = config.read_or_create_secret().expect("made");
@@ -413,7 +413,7 @@ mod tests {
 
     /// The same secret on three hosts, saved by three editors.
     #[test]
-    fn what_editors_leave_around_a_secret_does_not_count() {
+    fn characters_that_editors_add_around_a_secret_are_ignored() {
         let folder = tempdir().expect("a temporary folder");
         let file = folder.path().join("key");
         let config = Config { secret_file: file.clone(), ..local(&folder) };
@@ -434,7 +434,7 @@ mod tests {
     }
 
     #[test]
-    fn a_weak_secret_founds_no_cluster_and_stops_no_existing_one() {
+    fn a_weak_secret_is_refused_for_a_new_cluster_but_not_for_an_existing_one() {
         let folder = tempdir().expect("a temporary folder");
         let replicas =
             Config::parse(b"replicas: [{id: 1, host: localhost, port: 1, internal_port: 2}]").expect("sound");
@@ -474,7 +474,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_open_to_all_only_if_the_way_to_it_is() {
+    fn a_file_is_world_readable_only_if_its_folder_is_accessible() {
         let folder = tempdir().expect("a temporary folder");
         let file = folder.path().join("config.yaml");
         fs::write(&file, "").expect("written");
@@ -486,7 +486,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_never_prints_itself() {
+    fn a_secret_is_never_printed() {
         let config = Config { secret: "hush".into(), ..Config::default() };
         assert!(!format!("{config:?}").contains("hush"));
         assert_eq!(&*config.secret, "hush");

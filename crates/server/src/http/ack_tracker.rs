@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_piece_has_arrived_when_all_of_it_has() {
+    fn a_piece_is_acknowledged_only_when_all_its_bytes_are() {
         let mut ack_tracker = AckTracker::default();
         assert_eq!(ack_tracker.unacknowledged(400), 0, "a handshake went before");
         ack_tracker.sent(10, 512);
@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn many_pieces_take_no_more_memory_and_none_counts_too_early() {
+    fn many_pieces_take_bounded_memory_and_none_is_acknowledged_early() {
         let mut ack_tracker = AckTracker::default();
         for piece in 1..=10_000 {
             ack_tracker.sent(1, piece * 3);

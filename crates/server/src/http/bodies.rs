@@ -86,7 +86,7 @@ mod tests {
 
     /// Otherwise 64 slow uploads of one account would block every alert.
     #[test]
-    fn uploads_that_hold_all_memory_give_way_to_others_but_not_to_their_equals() {
+    fn uploads_that_hold_all_memory_are_evicted_for_other_users_or_smaller_bodies() {
         for (accounts, other, bytes) in [(1, user(99, 1), 1 << 20), (64, user(99, 2), 1 << 20), (1, user(0, 1), 2_000)]
         {
             let mut bodies = BodyBudget::default();

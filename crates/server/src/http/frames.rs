@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_is_a_line() {
+    fn an_incoming_message_becomes_one_line() {
         assert_eq!(heard(&[text(b"12|a"), text("5|bob|é|".as_bytes())].concat()).0, "12|a\n5|bob|é|\n");
         let parts = [frame(0x01, b"12|a"), frame(0x89, b"there?"), frame(0x00, b"b"), frame(0x80, b"")];
         let (lines, mut frames) = heard(&parts.concat());
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_line_is_one_request_that_is_refused() {
+    fn a_message_that_is_not_one_line_becomes_one_refused_request() {
         for (message, line) in [
             (text(b"5|bob|hi\n4"), "one message is one line\n"),
             (text(b"12|x\r\x0012|y"), "one message is one line\n"),
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_over_the_limit_is_one_line_over_the_limit() {
+    fn an_oversized_message_becomes_one_oversized_line_or_ends_the_connection() {
         let (lines, frames) = heard(&[text(&[b'x'; 5000]), text(b"12")].concat());
         assert_eq!(lines, format!("{}\n12\n", "x".repeat(100)), "with its LF it has a byte more than allowed");
         assert!(!frames.is_over());
@@ -415,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_is_a_message() {
+    fn an_outgoing_line_becomes_one_message() {
         let mut frames = WebSocketCodec::new(100);
         let mut wire = BytesMut::new();
         assert_eq!(frames.encode(b"ok|ping|a\nok|quit\n", &mut wire), 18);
@@ -430,7 +430,7 @@ mod tests {
     }
 
     #[test]
-    fn many_small_lines_go_in_pieces() {
+    fn many_small_lines_are_encoded_in_bounded_pieces() {
         let mut frames = WebSocketCodec::new(100);
         let mut wire = BytesMut::new();
         let output = b"x\n".repeat(100_000);

@@ -107,7 +107,7 @@ mod tests {
 
     /// With a LAN address as `host`, no client has a loopback address.
     #[test]
-    fn a_program_on_this_machine_reads_them_at_any_of_its_addresses() {
+    fn a_local_program_can_read_metrics_at_any_address_of_the_machine() {
         let readers = listed(&[]);
         for peer in [HERE, ALSO_HERE, "::ffff:10.0.0.2", "127.0.0.1", "::1"] {
             for host in ["", "10.0.0.2:8001", "127.0.0.1:8001", "[::1]", "localhost:9", "db1.lan:8001", "DB1.lan:8001"]
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn others_read_them_from_the_listed_addresses() {
+    fn other_machines_can_read_metrics_from_the_listed_addresses() {
         let readers = listed(&["10.0.0.9", "192.168.0.0/16"]);
         for (peer, may) in [("10.0.0.9", true), ("192.168.7.7", true), ("::ffff:10.0.0.9", true), ("10.0.0.8", false)] {
             assert_eq!(said(&readers, peer, "metrics.lan:8001", None).is_empty(), may, "{peer}");

@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_an_answer_over_tls_keeps_browsers_to_tls() {
+    fn hsts_is_sent_only_over_tls() {
         for is_secure in [true, false] {
             let mut response = text(StatusCode::OK, "ok");
             complete(&mut response, is_secure);

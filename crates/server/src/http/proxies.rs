@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn networks() {
+    fn networks_are_parsed_and_match_their_addresses() {
         let network = |text: &str| text.parse::<Network>();
         assert!(network("0.0.0.0/0").expect("all").holds(ip("9.9.9.9")));
         assert!(network("10.1.0.0/16").expect("one").holds(ip("10.1.255.1")));

@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_is_read_as_programs_and_people_save_it() {
+    fn text_is_decoded_as_programs_and_editors_save_it() {
         for (saved, text) in [
             (&b"disk 3 is full\n"[..], "disk 3 is full"),
             (b"\xef\xbb\xbfdisk 3 is full\r\n", "disk 3 is full"),
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_is_refused_with_the_reason() {
+    fn input_that_is_not_text_is_refused_with_the_reason() {
         for (saved, why) in [
             (&b"ok\nK\xf6ln: disk 3 is full"[..], NotText::Utf8 { line: 2, byte: 0xf6 }),
             (b"caf\xe9", NotText::Utf8 { line: 1, byte: 0xe9 }),
@@ -184,7 +184,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_replica_accepts_what_was_read(typed in any::<String>()) {
+        fn a_replica_accepts_any_decoded_text(typed in any::<String>()) {
             let line = one_line(&typed);
             prop_assert!(line.is_empty() || chat::Text::new(&line).is_ok(), "{line:?}");
         }

@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_huge_text_the_beginning_and_the_end_are_left() {
+    fn a_huge_text_keeps_its_beginning_and_its_end() {
         let lines: Vec<String> = (0..20_000).map(|at| format!("line {at}")).collect();
         let text = one_line(&lines.join("\n"));
         let short = shortened(&text);

@@ -82,7 +82,7 @@ fn replayed(data: &Path, archive: &Path) -> Result<u64, StorageError> {
 }
 
 #[test]
-fn archive_and_log_are_one_history_wherever_it_is_cut() {
+fn archive_and_log_form_one_history_wherever_the_log_is_compacted() {
     let data = dir();
     let old = dir();
     let archived = old.path().join("1");
@@ -112,7 +112,7 @@ fn archive_and_log_are_one_history_wherever_it_is_cut() {
 
 /// A kill can leave an unfinished file, or archived entries that are still in the log.
 #[test]
-fn a_kill_leaves_no_hole_and_nothing_twice() {
+fn interrupted_archiving_leaves_no_gap_and_no_duplicate() {
     let data = dir();
     let old = dir();
     let mut opened = filled(data.path());
@@ -131,7 +131,7 @@ fn a_kill_leaves_no_hole_and_nothing_twice() {
 
 #[test]
 #[ignore = "slow"]
-fn a_file_that_is_not_what_was_written_is_refused() {
+fn a_corrupt_archive_file_is_refused() {
     let data = dir();
     let old = dir();
     let mut opened = filled(data.path());
@@ -181,7 +181,7 @@ fn nothing_is_added_to_the_archive_of_another_history() {
 
 /// Replaying the archive must give the state that the log records for its base.
 #[test]
-fn an_archive_that_leads_elsewhere_is_not_taken_for_this_logs() {
+fn an_archive_of_a_diverging_history_is_refused() {
     let data = dir();
     let old = dir();
     let other = dir();
@@ -199,7 +199,7 @@ fn an_archive_that_leads_elsewhere_is_not_taken_for_this_logs() {
 }
 
 #[test]
-fn a_folder_that_cannot_be_written_is_named() {
+fn an_unwritable_folder_is_named_in_the_error() {
     let data = dir();
     let old = dir();
     let _opened = filled(data.path());

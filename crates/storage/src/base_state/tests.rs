@@ -63,7 +63,7 @@ fn first(dir: &Path) -> Option<(u64, u64)> {
 
 #[test]
 #[ignore = "slow"]
-fn a_log_that_is_cut_between_restarts_can_be_replayed_from_where_it_begins() {
+fn a_log_compacted_between_restarts_can_be_replayed_from_its_base() {
     let dir = dir();
     for round in 1..=4 {
         let mut opened = filled(dir.path(), round * 500);
@@ -82,7 +82,7 @@ fn a_log_that_is_cut_between_restarts_can_be_replayed_from_where_it_begins() {
 }
 
 #[test]
-fn a_log_that_was_cut_without_a_base_state_gets_a_copy_and_is_cut_there_later() {
+fn a_log_compacted_without_a_base_state_gets_one_and_is_later_compacted_up_to_it() {
     let dir = dir();
     let mut opened = filled(dir.path(), 500);
     cut(&mut opened, Checkpoint { index: Index(200), digest: digest_at(200) });
@@ -103,7 +103,7 @@ fn a_log_that_was_cut_without_a_base_state_gets_a_copy_and_is_cut_there_later() 
 }
 
 #[test]
-fn without_room_for_a_second_state_the_log_is_cut_all_the_same() {
+fn the_log_is_compacted_even_without_space_for_a_base_state() {
     let dir = dir();
     let base = BaseState::of(dir.path());
     drop(filled(dir.path(), 500));
@@ -141,7 +141,7 @@ fn the_log_waits_for_a_tool_that_reads_an_earlier_base_state() {
 }
 
 #[test]
-fn a_state_that_is_lost_is_derived_again_from_where_the_log_begins() {
+fn a_lost_state_is_rebuilt_from_the_base_of_the_log() {
     let dir = dir();
     let mut opened = filled(dir.path(), 500);
     let mark = advance(dir.path(), 200).expect("it can go");
@@ -176,7 +176,7 @@ fn a_damaged_base_state_is_recreated() {
 }
 
 #[test]
-fn the_limit_of_a_log_by_age_counts_its_own_times() {
+fn the_age_limit_is_measured_by_the_timestamps_in_the_log() {
     let dir = dir();
     let mut opened = filled(dir.path(), 500);
     let surplus = |upto: u64, seconds: u64, at_least: u64| {

@@ -105,7 +105,7 @@ fn views_are_read_back_and_a_flipped_bit_in_one_is_refused() {
 }
 
 #[test]
-fn a_new_log_is_blank_and_each_start_counts() {
+fn a_new_log_is_blank_and_each_start_increments_the_boot_count() {
     let dir = dir();
     let (log, first) = open(dir.path());
     drop(log);
@@ -117,14 +117,14 @@ fn a_new_log_is_blank_and_each_start_counts() {
 }
 
 #[test]
-fn two_new_logs_are_two_incarnations() {
+fn two_new_logs_have_different_incarnations() {
     let a = dir();
     let b = dir();
     assert_ne!(open(a.path()).1.me, open(b.path()).1.me);
 }
 
 #[test]
-fn every_kind_of_batch_is_there_after_a_reopen() {
+fn every_kind_of_batch_survives_a_reopen() {
     let dir = dir();
     let (mut log, blank) = open(dir.path());
     let membership = Membership {
@@ -222,7 +222,7 @@ fn any_bytes_are_kept() {
 }
 
 #[test]
-fn a_read_keeps_its_budget_and_gives_at_least_one() {
+fn a_read_respects_its_budget_but_returns_at_least_one_entry() {
     let dir = dir();
     let log = filled(dir.path(), 50);
     let size = history(50)[9].size();
@@ -237,7 +237,7 @@ fn a_read_keeps_its_budget_and_gives_at_least_one() {
 }
 
 #[test]
-fn a_write_is_one_commit_and_nothing_is_none() {
+fn a_write_commits_once_and_an_empty_write_does_not_commit() {
     let dir = dir();
     let (mut log, _) = open(dir.path());
     let commits = Arc::new(AtomicU64::new(0));
@@ -300,7 +300,7 @@ fn a_full_disk_changes_nothing_and_can_be_tried_again() {
 }
 
 #[test]
-fn a_crash_after_any_write_keeps_all_of_it() {
+fn a_completed_write_survives_a_crash() {
     let live = dir();
     let copy = dir();
     let mut log = filled(live.path(), 2);
@@ -315,7 +315,7 @@ fn a_crash_after_any_write_keeps_all_of_it() {
 /// Commits overwrite the preallocated zeros, and the zeros after the last commit are read as the end of the log.
 #[test]
 #[ignore = "slow"]
-fn a_reserved_write_ahead_log_reads_as_one_that_was_not_and_does_not_grow() {
+fn a_preallocated_write_ahead_log_recovers_normally_and_does_not_grow() {
     let live = dir();
     let copy = dir();
     let mut log = filled(live.path(), 2);
@@ -386,7 +386,7 @@ fn a_torn_write_ahead_log_leaves_a_prefix() {
 }
 
 #[test]
-fn a_changed_row_is_refused_by_its_index() {
+fn a_changed_row_is_refused_with_its_index() {
     let changes = [
         "UPDATE entries SET line = replace(line, 'text', 'TEXT') WHERE idx = 5",
         "UPDATE entries SET term = 2 WHERE idx = 5",
@@ -457,7 +457,7 @@ fn the_head_and_the_lists_are_checked_at_the_start() {
 }
 
 #[test]
-fn a_file_that_is_no_database_says_so() {
+fn a_file_that_is_not_a_database_is_reported_as_such() {
     let dir = dir();
     fs::write(dir.path().join("log.db"), vec![b'x'; 8192]).expect("the file is written");
     let error = super::open(dir.path(), ID, "plainsong").map(|_| ()).expect_err("it is no database");
@@ -500,7 +500,7 @@ fn scrubbing_goes_page_by_page_to_the_end() {
 }
 
 #[test]
-fn the_log_reads_beside_a_running_replica_and_after_it() {
+fn the_log_is_readable_while_a_replica_runs_and_after_it_stops() {
     let dir = dir();
     assert!(matches!(LogReader::open(dir.path()), Err(StorageError::NoLog(_))));
     let mut log = filled(dir.path(), 5);

@@ -155,7 +155,7 @@ fn a_state_behind_the_base_counts_as_wiped() {
 }
 
 #[test]
-fn a_copy_is_the_state_after_some_commit_while_its_writer_goes_on() {
+fn a_snapshot_taken_during_writes_holds_a_committed_state() {
     const COMMITS: u64 = 300;
     let dir = dir();
     let Opened { state, log: mut store, .. } = at(dir.path(), SOURCE);
@@ -230,7 +230,7 @@ fn is_installed(to: &Path, source: &Opened) {
 }
 
 #[test]
-fn an_installation_that_ends_after_any_step_is_finished_by_the_next_start() {
+fn an_installation_interrupted_after_any_step_is_finished_by_the_next_start() {
     let from = dir();
     let source = source(from.path());
     for step in 1..=4 {
@@ -256,7 +256,7 @@ fn an_installation_that_ends_after_any_step_is_finished_by_the_next_start() {
 }
 
 #[test]
-fn an_old_write_ahead_log_is_not_played_into_the_copy() {
+fn an_old_write_ahead_log_is_not_applied_to_an_installed_snapshot() {
     let from = dir();
     let to = dir();
     let source = source(from.path());
@@ -274,7 +274,7 @@ fn an_old_write_ahead_log_is_not_played_into_the_copy() {
 }
 
 #[test]
-fn a_log_that_holds_the_copys_entry_stays() {
+fn a_log_that_already_has_the_snapshots_last_entry_is_kept() {
     let from = dir();
     let to = dir();
     let source = source(from.path());
@@ -288,7 +288,7 @@ fn a_log_that_holds_the_copys_entry_stays() {
 }
 
 #[test]
-fn another_copy_is_not_taken_for_the_one_that_the_log_names() {
+fn a_snapshot_other_than_the_one_that_the_log_names_is_refused() {
     let from = dir();
     let to = dir();
     let mut source = source(from.path());
@@ -303,7 +303,7 @@ fn another_copy_is_not_taken_for_the_one_that_the_log_names() {
 }
 
 #[test]
-fn a_copy_that_is_not_what_was_offered_is_refused() {
+fn a_snapshot_that_differs_from_its_offer_is_refused() {
     let from = dir();
     let to = dir();
     let _source = source(from.path());

@@ -123,7 +123,7 @@ fn change(dir: &Path, sql: &str) {
 }
 
 #[test]
-fn what_is_not_changed_is_read() {
+fn an_undamaged_state_is_readable() {
     for is_filed in [false, true] {
         read(lived(is_filed).path()).expect("all is well");
     }
@@ -131,7 +131,7 @@ fn what_is_not_changed_is_read() {
 
 #[test]
 #[ignore = "slow"]
-fn a_changed_cell_is_damage_and_never_shown() {
+fn a_changed_cell_is_reported_as_damage_and_never_shown() {
     let changes = [
         "UPDATE messages SET text = 'never forgeT' WHERE id = 11",
         "UPDATE messages SET text = CAST(x'6e65766572ff' AS TEXT) WHERE id = 11",
@@ -182,7 +182,7 @@ fn a_changed_cell_is_damage_and_never_shown() {
 }
 
 #[test]
-fn a_key_row_that_leads_elsewhere_is_damage() {
+fn an_index_row_that_points_to_the_wrong_data_is_reported_as_damage() {
     let changes = [
         "UPDATE pages SET first = 9 WHERE account = 2",
         "UPDATE pages SET first = 11 WHERE account = 2",
@@ -205,7 +205,7 @@ fn a_key_row_that_leads_elsewhere_is_damage() {
 
 /// Marking a million messages must not read a million rows.
 #[test]
-fn no_message_is_read_to_mark_all_that_wait() {
+fn marking_all_undelivered_messages_reads_none_of_them() {
     let everything_after = |id| IdRange::new(MessageId(id), MessageId(u64::MAX));
     for (range, is_read) in [(ALL, false), (everything_after(12), false), (everything_after(13), true)] {
         let dir = lived(true);
@@ -231,7 +231,7 @@ fn no_message_is_read_to_mark_all_that_wait() {
 }
 
 #[test]
-fn a_file_that_is_no_database_any_more_is_damage() {
+fn a_file_that_is_no_longer_a_database_is_reported_as_damage() {
     for (at, with) in [(0, &b"SQLite fOrmat"[..]), (100, &[7; 40][..]), (100, &[255; 3000][..])] {
         let dir = lived(false);
         let conn = Connection::open(dir.path().join("state.db")).expect("it opens");
@@ -246,7 +246,7 @@ fn a_file_that_is_no_database_any_more_is_damage() {
 }
 
 #[test]
-fn a_state_of_another_schema_is_to_be_derived_again() {
+fn a_state_with_another_schema_must_be_rebuilt() {
     let dir = lived(false);
     change(dir.path(), "UPDATE meta SET schema = 1");
     let error = open(dir.path()).map(drop).expect_err("it is another schema");

@@ -54,7 +54,7 @@ fn name(typed: &str) -> Name {
 }
 
 #[test]
-fn keeps_the_contract() {
+fn the_sqlite_state_passes_the_conformance_checks() {
     for (what, check) in chat::conformance::checks() {
         println!("{what}");
         let dir = dir();
@@ -67,7 +67,7 @@ fn keeps_the_contract() {
 }
 
 #[test]
-fn a_count_beyond_2_63_is_refused_never_changed() {
+fn a_number_beyond_i64_max_fails_the_commit() {
     const BEYOND: u64 = i64::MAX as u64 + 1;
     let dir = dir();
     let mut state = open(dir.path());
@@ -380,7 +380,7 @@ fn lived(dir: &Path, seed: u64, entries: usize, batch: usize) -> (Vec<Entry>, Ma
 
 #[test]
 #[ignore = "slow"]
-fn a_state_that_lost_its_tail_is_some_earlier_one_and_catches_up() {
+fn a_state_that_lost_its_tail_reverts_to_an_earlier_commit_and_catches_up() {
     let live = dir();
     let copy = dir();
     let (history, model, state) = lived(live.path(), 77, 600, 10);
@@ -535,7 +535,7 @@ fn a_message_erased_in_the_memtable_stays_erased() {
 }
 
 #[test]
-fn the_oldest_key_is_forgotten_without_a_look_at_the_others() {
+fn the_oldest_key_is_evicted_without_scanning_the_others() {
     const KEYS: u64 = 1_000;
     let dir = dir();
     let state = open(dir.path());
@@ -583,7 +583,7 @@ const LATER: Formats = Formats {
 };
 
 #[test]
-fn a_state_grows_in_place_with_the_entry_that_allows_it_and_is_then_refused_by_the_build_before() {
+fn a_state_is_migrated_by_the_entry_that_allows_a_format_and_older_builds_then_refuse_it() {
     let dir = dir();
     let later = || StateStore::open_with_formats(dir.path(), ME, "plainsong", LATER);
     let earlier = || {

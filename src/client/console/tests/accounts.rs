@@ -46,7 +46,7 @@ fn a_new_account_with_a_known_name_is_announced() {
 }
 
 #[test]
-fn the_first_message_of_a_new_account_has_the_line_above_it() {
+fn the_first_message_of_a_new_account_is_preceded_by_a_notice() {
     let mut alice = TestUser::logged_in();
     alice.receives(&bob_is_new(60));
     let from = "bob".to_owned();

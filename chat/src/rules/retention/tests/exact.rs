@@ -72,7 +72,7 @@ fn a_room_without_members_is_deleted_only_with_its_last_message() {
 }
 
 #[test]
-fn deliveries_of_erased_messages_and_ended_rooms_remove_nothing_else() {
+fn deliveries_of_erased_messages_and_deleted_rooms_remove_nothing_else() {
     let mut world = World::with_room().upgraded();
     let erased = world.send(&MONTH, "#ops");
     let kept = world.send(&Quota::NONE, "#ops");

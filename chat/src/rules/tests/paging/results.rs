@@ -32,7 +32,7 @@ impl World {
 }
 
 #[test]
-fn a_failed_page_passes_on_at_once_only_in_the_first_round() {
+fn a_failed_page_escalates_at_once_only_in_the_first_round() {
     let mut world = rotation();
     let id = world.open("trigger|#ops|||disk");
     let at_once = [1, 2, 5, 1, 2].map(|account| {
@@ -114,13 +114,13 @@ fn a_step_is_overdue_a_minute_after_the_longest_pause_for_bundling() {
 }
 
 #[test]
-fn a_flapping_alert_goes_round_at_the_pace_of_one_incident() {
+fn a_flapping_alert_escalates_at_the_pace_of_one_incident() {
     let mut world = rotation();
     assert_eq!([(); 10].map(|()| world.flap(false)), [1, 1, 1, 2, 2, 2, 5, 5, 5, 1]);
 }
 
 #[test]
-fn an_alert_that_flaps_faster_than_its_pages_end_goes_round_too() {
+fn an_alert_that_flaps_faster_than_its_pages_end_still_escalates() {
     let mut world = rotation();
     let mut paged: Vec<u64> = (0..20).map(|_| world.flap(true)).collect();
     paged.dedup();

@@ -90,7 +90,7 @@ fn a_password_that_was_changed_during_an_outage_is_tried_once() {
 }
 
 #[test]
-fn a_client_was_logged_out_by_its_own_new_password() {
+fn a_client_logs_in_again_after_its_own_password_change_logs_it_out() {
     let mut alice = Client::alice(Remember::Password);
     alice.asks("passwd|new");
     alice.session.lost();

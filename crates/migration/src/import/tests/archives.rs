@@ -96,7 +96,7 @@ fn symbolic_links_are_not_followed() {
 }
 
 #[test]
-fn what_is_no_export_is_refused_with_the_cause() {
+fn input_that_is_not_an_export_is_refused_with_the_cause() {
     let file = |path: &str, text: &str| (path.to_owned(), text.as_bytes().to_vec());
     let slack = || with_messages(&json!([]));
     let mut broken_line = bulk(&[("team", json!({}))]);

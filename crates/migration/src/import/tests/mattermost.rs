@@ -73,7 +73,7 @@ fn users_threads_and_files_are_converted() {
 }
 
 #[test]
-fn the_channels_of_several_teams_are_closed_and_need_members() {
+fn the_channels_of_several_teams_are_private_and_need_members() {
     let post =
         |team| ("post", json!({ "team": team, "channel": "town", "user": "ann", "message": "x", "create_at": 1 }));
     let files = bulk(&[

@@ -99,7 +99,7 @@ mod tests {
     use plainsong_consensus::{Index, ReplicaId};
 
     #[test]
-    fn a_change_is_asked_again_until_it_is_answered() {
+    fn a_change_is_resent_until_it_is_answered() {
         let mut admin = PendingChanges::default();
         let start = Instant::now();
         admin.open(1, MemberChange::Remove(ReplicaId(3)), start);

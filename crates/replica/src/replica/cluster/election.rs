@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_end_of_its_leader_is_evidence_and_leads_to_a_few_campaigns_at_once() {
+    fn only_evidence_of_the_leaders_death_triggers_a_few_immediate_campaigns() {
         let start = Instant::now();
         let mut timers = follower(2, start);
         timers.living = (2..=5).map(ReplicaId).collect();

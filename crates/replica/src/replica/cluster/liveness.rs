@@ -438,7 +438,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_that_ends_is_evidence_unless_the_same_run_answers_and_only_a_refusal_is_proof() {
+    fn the_probe_after_a_broken_link_decides_whether_the_peer_is_alive_gone_or_dead() {
         for (result, evidence) in
             [(ProbeResult::Alive, ""), (ProbeResult::Unknown, "gone:2"), (ProbeResult::Dead, "dead:2 gone:2")]
         {
@@ -466,7 +466,7 @@ mod tests {
     }
 
     #[test]
-    fn a_death_is_proven_only_where_the_run_was_and_only_if_no_address_says_otherwise() {
+    fn a_refused_connection_proves_a_death_only_at_the_runs_address_and_if_all_probes_agree() {
         let here = AddressProbe::Refused { was_here: true };
         let elsewhere = AddressProbe::Refused { was_here: false };
         for (probes, evidence) in [

@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn read_marks_of_20_ms_take_two_commands_and_one_that_is_alone_waits_for_nobody() {
+    fn read_marks_within_20_ms_take_two_commands_and_the_first_is_sent_at_once() {
         let mut receipts = Receipts::default();
         let start = Instant::now();
         let ms = Duration::from_millis(1);

@@ -200,7 +200,7 @@ fn open_connections(registry: &mut Registry, connections: u64) -> BTreeMap<Sessi
 }
 
 #[test]
-fn a_connection_that_ends_while_a_message_goes_out_to_150_costs_the_others_nothing() {
+fn a_connection_that_closes_during_a_fanout_to_150_does_not_affect_the_others() {
     let mut registry = registry(&[]);
     let mut now = Instant::now();
     let mut shown = open_connections(&mut registry, 150);
@@ -225,7 +225,7 @@ fn a_connection_that_ends_while_a_message_goes_out_to_150_costs_the_others_nothi
 }
 
 #[test]
-fn after_another_login_a_session_learns_again_that_it_misses_something() {
+fn a_session_is_told_of_missed_updates_again_after_each_login() {
     let mut registry = registry(&["#ops"]);
     let joined = |at| Effect::Event(event(at, EventKind::Joined));
     let missed = |registry: &mut Registry| {
@@ -260,7 +260,7 @@ fn after_another_login_a_session_learns_again_that_it_misses_something() {
 
 /// Each member is compared with the accounts that have chosen a level.
 #[test]
-fn a_new_default_in_a_large_room_holds_up_nobody() {
+fn a_new_default_level_in_a_large_room_does_not_stall_the_replica() {
     const MEMBERS: u64 = 10_000;
     let mut registry = Registry::default();
     for n in 1..=MEMBERS {

@@ -56,7 +56,7 @@ mod tests {
     const BOB: AccountId = AccountId(2);
 
     #[test]
-    fn nothing_is_left_of_an_account_that_is_forgotten() {
+    fn removing_an_account_leaves_nothing_in_the_roster() {
         let ops = Name::from_stored("#ops");
         let dev = Name::from_stored("#dev");
         let mut roster = Roster::default();

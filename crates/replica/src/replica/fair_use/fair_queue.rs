@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cost_is_shared_and_not_the_number_of_jobs() {
+    fn shares_are_measured_by_cost_and_not_by_number_of_jobs() {
         let mut queue = FairQueue::default();
         for _ in 0..50 {
             push(&mut queue, "a", 10);
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_queue_gives_up_a_job_of_the_user_with_most() {
+    fn a_full_queue_evicts_a_job_of_the_user_with_the_most() {
         let mut queue = FairQueue::default();
         for n in 0..10 {
             queue.push(account(1), 1, n);

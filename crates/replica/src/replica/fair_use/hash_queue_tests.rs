@@ -149,7 +149,7 @@ impl World {
 /// Thousands of logins arrive together, and none may get `BUSY`.
 #[test]
 #[ignore = "slow"]
-fn a_company_that_reconnects_after_an_outage_gets_in() {
+fn all_logins_of_a_company_succeed_when_it_reconnects_after_an_outage() {
     const PEOPLE: usize = 3_000;
     for (is_office, is_one_account) in [(true, false), (false, false), (true, true)] {
         let mut world = World::new();
@@ -192,7 +192,7 @@ fn owner_beside(workers: usize, again: &mut impl FnMut(&mut World, usize)) -> (u
 }
 
 #[test]
-fn an_owner_logs_in_beside_a_guesser_at_his_address() {
+fn an_owner_can_log_in_while_a_guesser_shares_the_address() {
     let mut stay = |world: &mut World, client| world.ask(client, HashPurpose::Login(BOB), false);
     let mut reconnect = |world: &mut World, client| {
         world.reconnect(client);
@@ -304,7 +304,7 @@ fn a_flood_stops_no_login() {
 }
 
 #[test]
-fn a_full_queue_gives_up_a_job_of_the_flood() {
+fn a_full_queue_evicts_a_job_of_the_flood() {
     let mut world = World::new();
     let mut flooders = 0;
     while world.queue.len() < JOBS_MAX {

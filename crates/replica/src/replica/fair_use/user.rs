@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn one_subscriber_is_one_address() {
+    fn an_ipv6_subnet_counts_as_one_address_and_mapped_ipv4_as_ipv4() {
         assert_eq!(address("2001:db8::1"), address("2001:db8::ffff:1"));
         assert_ne!(address("2001:db8::1"), address("2001:db8:0:1::1"));
         assert_eq!(address("::ffff:10.0.0.1"), address("10.0.0.1"));

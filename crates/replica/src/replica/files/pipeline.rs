@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn little_queues_on_a_thin_link_and_nothing_on_a_lan() {
+    fn queueing_delay_is_short_on_a_slow_link_and_zero_on_a_lan() {
         let (_, queued) = fetch(160 * MS, 100_000.0);
         assert!(queued < 500 * MS, "{queued:?}");
         assert_eq!(fetch(MS, 1e8).1, Duration::ZERO);

@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hand_over_that_failed_long_ago_is_no_reason() {
+    fn an_old_failed_handover_is_not_given_as_the_reason_for_a_change() {
         let fresh = why(1, |seen, now| seen.record_hand_over("it stops", now));
         assert_eq!(fresh, (Witness::Predecessor, "replica 1 handed over, because it stops".to_owned()));
         assert_eq!(why(1, |seen, now| seen.record_hand_over("it stops", now - HAND_OVER_TIME)).0, Witness::Absent);
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_is_no_silence_if_the_election_is_faster_than_the_end_of_the_link() {
+    fn a_crash_is_not_reported_as_silence_if_the_election_ends_before_the_link_does() {
         let mut leadership = LeadershipHistory::default();
         let now = Instant::now();
         leadership.record_leader(TWO, ONE, Term(1), now, Millis(7));

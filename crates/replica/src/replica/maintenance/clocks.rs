@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn when_the_own_clock_jumps_the_others_have_not() {
+    fn a_jump_of_the_local_clock_is_reported_and_does_not_move_the_agreed_time() {
         let start = Instant::now();
         let mut clocks = clocks(start, &[NOON, NOON]);
         let later = start + Duration::from_millis(900);

@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn one_step_at_a_time_and_a_pause_once_there_is_no_more() {
+    fn steps_run_one_at_a_time_and_pause_when_nothing_is_left() {
         let mut world = World::new();
         world.due_after();
         world.now += 20 * MINUTE;

@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_operator_reads_once_for_which_replicas_the_founding_waits_and_why() {
+    fn a_warning_says_once_which_replicas_the_founding_awaits_and_why() {
         let mut warnings = Warnings::default();
         let start = Instant::now();
         let second = (ReplicaId(2), FoundingObstacle::ConfigMismatch);
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn the_leader_warns_once_that_no_replica_may_fail_and_again_after_it_was_better() {
+    fn the_leader_warns_once_each_time_the_last_spare_is_lost() {
         let mut warnings = Warnings::default();
         let start = Instant::now();
         let mut observe = |may_fail, missing: &[u16], seconds| {

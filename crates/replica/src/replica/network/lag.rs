@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_replica_is_behind_if_it_lacks_what_is_two_seconds_old() {
+    fn a_replica_is_behind_if_it_lacks_entries_that_are_two_seconds_old() {
         let mut tracker = LagTracker::default();
         let start = Instant::now();
         for tenth in 0..=50 {
@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_missed_before_a_start_or_during_an_outage_is_required_at_once() {
+    fn entries_missed_before_a_start_or_during_an_outage_count_as_lag_at_once() {
         let mut tracker = LagTracker::default();
         let start = Instant::now();
         tracker.record(Index(2_000), LAG_TIME_MAX, start);

@@ -209,7 +209,7 @@ fn no_more_rooms_are_woken_than_slots_are_free() {
 }
 
 #[test]
-fn a_room_is_not_looked_at_before_its_time() {
+fn a_room_is_not_checked_before_it_is_due() {
     let mut lane = Lane::default();
     lane.wakeups.add(ROOM, NOW);
     let before = Millis(NOW.0 - 1);

@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn only_after_a_round_with_many_the_next_one_waits_for_more() {
+    fn a_batch_waits_for_more_proposals_only_after_a_large_round() {
         let now = Instant::now();
         let after = |last: usize, next: usize, later: Duration| {
             let mut batcher = gathered(&vec![1; last], now);
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn proposals_are_for_their_term_alone() {
+    fn proposals_of_an_earlier_term_are_dropped() {
         let now = Instant::now();
         assert_eq!(gathered(&[1], now).take(Term(2), false, now), None);
         let mut batcher = gathered(&[1], now);

@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_takes_all_threads() {
+    fn no_user_occupies_all_threads() {
         let [eve, ann, bob] = [1, 2, 3].map(|n| User::from(IpAddr::from([10, 0, 0, n])));
         let mut prefetches = Prefetches::default();
         let push = |prefetches: &mut Prefetches<()>, user, count| {

@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn a_user_that_floods_the_state_waits_for_itself() {
+    fn a_flood_of_reads_delays_only_its_own_user() {
         let now = Instant::now();
         let mut reads = ReadQueue::default();
         let eve = User::from(core::net::IpAddr::from([10, 0, 0, 1]));

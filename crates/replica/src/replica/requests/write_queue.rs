@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_leader_is_sent_what_is_unresolved_in_order() {
+    fn unresolved_writes_are_sent_to_a_new_leader_in_order() {
         let now = Instant::now();
         let mut queue = queue([(1, now), (2, now), (3, now)]);
         assert_eq!(sent(&mut queue, usize::MAX, now), "1 2 3");
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_sends_again_once() {
+    fn writes_after_a_gap_are_resent_once() {
         let now = Instant::now();
         let mut queue = queue([(1, now), (2, now), (3, now), (4, now)]);
         sent(&mut queue, usize::MAX, now);

@@ -29,7 +29,7 @@ fn undelivered(world: &World) -> usize {
 
 /// Marking a million messages in one command would stall every replica.
 #[test]
-fn no_command_marks_more_than_so_many_messages() {
+fn a_command_marks_a_bounded_number_of_messages() {
     let mut world = shown();
     world.conns[1].send(format!("9|{LAST}\n5|eve|after it\n").as_bytes());
     let mut before = undelivered(&world);
@@ -47,7 +47,7 @@ fn no_command_marks_more_than_so_many_messages() {
 }
 
 #[test]
-fn a_part_of_what_was_shown_is_marked_up_to_its_id() {
+fn a_partial_ack_marks_shown_messages_up_to_its_id() {
     let mut world = shown();
     let id = FIRST + MESSAGES / 2;
     assert_eq!(world.say(1, &format!("9|{id}")), format!("ok|ack|{id}\n"));
@@ -59,7 +59,7 @@ fn a_part_of_what_was_shown_is_marked_up_to_its_id() {
 }
 
 #[test]
-fn a_key_is_looked_at_before_the_first_step_and_kept_with_the_last() {
+fn a_key_is_checked_before_the_first_step_and_stored_with_the_last() {
     let mut world = shown();
     assert!(world.say(1, "@k|5|eve|x").starts_with("@k|ok|sent|eve|"));
     let heard = world.say(1, &format!("@k|9|{LAST}"));

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_missed_grows_until_it_is_taken() {
+    fn the_missed_id_can_be_raised_until_it_is_taken() {
         let missed = Missed::new(MessageId(3));
         assert!(missed.raise(MessageId(5)));
         assert_eq!(missed.take(), MessageId(5));

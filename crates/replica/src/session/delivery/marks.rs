@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_read_while_nothing_can_be_marked_is_marked_in_parts() {
+    fn accumulated_receipts_are_submitted_in_bounded_batches() {
         let mut marks = PendingReceipts::default();
         let mut shown = 0;
         for _ in 0..10 {
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_acknowledged_is_ready_and_neighbours_join() {
+    fn only_acknowledged_ranges_are_ready_and_adjacent_ones_merge() {
         let mut marks = PendingReceipts::default();
         marks.shown(100, BOB, ids(11, 15));
         marks.shown(200, BOB, ids(16, 20));
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn backlog_and_pushes_stay_two_ranges_and_accounts_apart() {
+    fn ranges_stay_separate_for_backlog_and_pushes_and_for_each_account() {
         let mut marks = PendingReceipts::default();
         for (end, account, range) in [
             (1, BOB, ids(101, 110)),
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn the_answer_to_many_marks_is_awaited_because_pushes_need_their_room() {
+    fn a_large_batch_of_receipts_awaits_its_answer() {
         for (messages, expected) in [(READY_MAX / 2 - 1, false), (READY_MAX / 2, true)] {
             let ready = ReadyReceipts { account: BOB, ranges: vec![ids(1, messages as u64)], messages };
             let SessionOp::Mark { awaited, .. } = ready.submission(false) else { panic!("it marks") };
@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn room_is_bounded_and_comes_back() {
+    fn capacity_is_bounded_and_acknowledgements_free_it() {
         let mut marks = PendingReceipts::default();
         for n in 1..=UNACKNOWLEDGED_MAX as u64 {
             assert!(marks.has_room());
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_of_any_size_join_and_too_many_ranges_stop_it() {
+    fn adjacent_ranges_of_any_size_merge_and_the_number_of_ranges_is_bounded() {
         let mut marks = PendingReceipts::default();
         let mut end = 0;
         let mut id = 0;

@@ -130,7 +130,7 @@ fn a_burst_larger_than_the_output_buffer_is_pushed_in_parts_without_reading_the_
 /// Otherwise each `deliver` would scan all messages that the account has sent since its last push.
 #[test]
 #[ignore = "slow"]
-fn what_a_connection_sent_is_not_searched() {
+fn deliver_does_not_scan_the_messages_that_the_connection_sent() {
     let mut world = eve_and_bob();
     world.say(1, "2|bob");
     for has_push_behind in [true, false] {
@@ -171,7 +171,7 @@ fn a_sync_of_several_pages_is_finished_before_the_backlog() {
 }
 
 #[test]
-fn what_is_missed_and_not_in_the_mailbox_is_looked_for_and_then_given_up() {
+fn the_search_for_a_missed_message_that_is_not_in_the_mailbox_ends() {
     let mut world = eve_and_bob();
     world.say(1, "2|bob");
     let account = world.replica.account("bob").expect("bob");
@@ -199,7 +199,7 @@ fn what_is_missed_and_not_in_the_mailbox_is_looked_for_and_then_given_up() {
 }
 
 #[test]
-fn what_was_erased_is_not_left_to_deliver() {
+fn erased_messages_do_not_count_as_undelivered() {
     let mut world = eve_and_bob();
     world.say(0, "5|bob|a\n5|bob|b\n5|bob|c\n5|bob|d");
     assert_eq!(world.say(1, "9|0\n2|bob\n8|5"), "ok|ack|0\nok|login|bob|4\nok|erase|1\n");
@@ -208,7 +208,7 @@ fn what_was_erased_is_not_left_to_deliver() {
 }
 
 #[test]
-fn in_manual_mode_only_ack_marks() {
+fn in_manual_mode_only_ack_marks_messages_as_delivered() {
     let mut world = eve_and_bob();
     world.say(0, "5|bob|a\n5|bob|b\n5|bob|c");
     assert_eq!(world.say(1, "9|0\n2|bob"), "ok|ack|0\nok|login|bob|3\n");
@@ -240,7 +240,7 @@ fn an_ack_marks_only_what_was_shown() {
 }
 
 #[test]
-fn the_first_ack_takes_back_marks_that_were_not_submitted() {
+fn the_first_ack_cancels_marks_that_were_not_submitted() {
     let mut world = eve_and_bob();
     world.say(1, "2|bob");
     world.conns[1].drains = false;
@@ -302,7 +302,7 @@ fn coming_back_after_many_other_accounts_repeats_nothing() {
 /// Eve sends more than a page for each page that bob is shown. All pushes are late.
 #[test]
 #[ignore = "slow"]
-fn a_deliver_ends_however_fast_mail_comes() {
+fn a_deliver_ends_however_fast_messages_arrive() {
     for manual in [false, true] {
         let mut world = eve_and_bob();
         world.say(0, &"5|bob|backlog\n".repeat(3 * PAGE_MESSAGES));
@@ -345,7 +345,7 @@ fn a_deliver_ends_however_fast_mail_comes() {
 }
 
 #[test]
-fn after_logout_or_a_switch_no_push_for_the_account_before_comes() {
+fn pushes_for_the_previous_account_stop_after_a_logout_or_a_switch() {
     let mut world = eve_and_bob();
     world.say(1, "2|bob");
     for leave in ["3", "2|bob\n2|eve"] {

@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_that_acks_as_it_reads_never_has_many() {
+    fn a_client_that_acks_as_it_reads_never_needs_more_than_one_command() {
         let mut unacked = Unacked::default();
         for id in 1..100_000 {
             unacked.shown(MessageId(id));

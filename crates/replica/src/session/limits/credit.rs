@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_accepted_is_soon_pipelined_and_one_refusal_ends_that() {
+    fn accepted_writes_enable_pipelining_and_one_refusal_disables_it() {
         let mut credit = WriteCredit::default();
         rounds(&mut credit, 60, 7, true);
         assert_eq!(credit.verdict(200 * 1024, 60), CreditDecision::Go);

@@ -149,7 +149,7 @@ mod tests {
     const LINE_BYTES: [usize; 4] = [256, 8192, 20_000, 1 << 20];
 
     #[test]
-    fn the_lines_of_help_fit_the_room_that_a_request_starts_with() {
+    fn the_help_lines_fit_the_initial_budget_of_a_request() {
         let bytes: usize = chat::requests::help_lines().map(|line| "help|\n".len() + line.len()).sum();
         assert!(bytes <= DATA_BYTES_MAX, "{bytes}");
     }
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_is_held_what_comes_first_can_go_on_once_the_output_is_read() {
+    fn the_first_request_can_always_proceed_once_the_output_is_read() {
         for line_bytes in LINE_BYTES {
             let window = MemoryBudget::new(line_bytes);
             let behind_a_history = MemoryUsage { input: INPUT_BYTES_MAX, printing: 8000, ..MemoryUsage::default() };
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_taken_beyond_the_bound() {
+    fn an_exhausted_budget_admits_only_replies() {
         for line_bytes in LINE_BYTES {
             let window = MemoryBudget::new(line_bytes);
             let mut held = MemoryUsage::default();

@@ -20,7 +20,7 @@ fn converse(table: &[(&str, &str)]) {
 }
 
 #[test]
-fn accounts() {
+fn accounts_can_be_created_used_listed_and_deleted() {
     converse(&[
         ("1|Bob", "ok|create|bob"),
         ("1|bob", "err|NAME_TAKEN|…"),
@@ -48,7 +48,7 @@ fn accounts() {
 }
 
 #[test]
-fn local_ops_and_bad_lines() {
+fn local_requests_are_answered_and_bad_lines_are_refused() {
     converse(&[
         ("ping|a|b", "ok|ping|a|b"),
         ("@k|12", "@k|ok|ping|"),
@@ -108,7 +108,7 @@ fn replies_come_in_request_order_whatever_is_answered_first() {
 }
 
 #[test]
-fn what_changes_the_account_waits_and_is_waited_for() {
+fn a_request_that_changes_the_account_is_a_barrier() {
     let mut world = World::new(1);
     world.say(0, "1|bob\n1|eve");
     world.replica.asked.clear();
@@ -126,7 +126,7 @@ fn what_changes_the_account_waits_and_is_waited_for() {
 }
 
 #[test]
-fn a_refused_write_stops_neither_the_next_nor_the_order() {
+fn a_refused_write_neither_blocks_nor_reorders_later_ones() {
     let mut world = World::new(1);
     world.say(0, "1|bob");
     world.conns[0].send(b"5|bob|1\n5|bob|2\n");
@@ -138,7 +138,7 @@ fn a_refused_write_stops_neither_the_next_nor_the_order() {
 }
 
 #[test]
-fn a_create_that_cannot_enter_is_unknown_and_a_login_that_cannot_is_refused() {
+fn a_refused_login_step_makes_a_create_unknown_and_a_login_retryable() {
     let mut world = World::new(1);
     world.say(0, "1|eve");
     world.replica.refuse = Some(("enter", RetryCode::NoQuorum));
@@ -169,7 +169,7 @@ fn only_one_of_two_concurrent_deletions_succeeds() {
 }
 
 #[test]
-fn quit_ends_it_once_earlier_replies_are_out_and_later_lines_are_ignored() {
+fn quit_closes_the_connection_after_earlier_replies_and_ignores_later_lines() {
     let mut world = World::new(1);
     world.say(0, "1|bob");
     world.conns[0].send(b"5|bob|1\nquit\n5|bob|2\n");
@@ -199,7 +199,7 @@ fn a_half_closed_connection_is_offline_once_answered_and_closed_once_read() {
 }
 
 #[test]
-fn a_stopping_replica_finishes_what_is_begun_and_refuses_the_rest() {
+fn a_stopping_replica_finishes_started_requests_and_refuses_the_rest() {
     for (why, code) in [(ByeCode::Draining, "DRAINING"), (ByeCode::Removed, "REMOVED")] {
         let mut world = World::new(1);
         world.say(0, "1|bob");
@@ -265,7 +265,7 @@ fn the_window_closes_on_unanswered_requests_and_opens_again() {
 }
 
 #[test]
-fn what_is_too_fast_is_delayed_then_refused_then_cut_and_answered_in_order() {
+fn a_flooding_client_is_delayed_then_refused_then_disconnected_with_replies_in_order() {
     let mut world = World::new(0);
     let n = world.connect(SessionConfig { requests_per_second: NonZeroU32::new(10), ..config() });
     world.conns[n].core.at(Instant::now());
@@ -283,7 +283,7 @@ fn what_is_too_fast_is_delayed_then_refused_then_cut_and_answered_in_order() {
 }
 
 #[test]
-fn only_a_connection_that_never_logged_in_may_not_be_silent() {
+fn the_idle_timeout_applies_only_to_connections_that_never_logged_in() {
     const IDLE: Duration = Duration::from_secs(60);
     let mut world = World::new(0);
     let config = || SessionConfig { idle: Some(IDLE), ..config() };
@@ -305,7 +305,7 @@ fn only_a_connection_that_never_logged_in_may_not_be_silent() {
 }
 
 #[test]
-fn what_was_refused_for_now_is_tried_again_after_a_pause() {
+fn a_temporarily_refused_mark_is_retried_after_a_pause() {
     let mut world = World::new(2);
     let start = Instant::now();
     world.say(0, "1|eve");

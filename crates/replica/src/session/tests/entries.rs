@@ -74,7 +74,7 @@ fn other_bad_lines_and_a_refusal_for_lack_of_a_login_change_nothing() {
 }
 
 #[test]
-fn a_login_that_is_refused_for_now_or_by_pace_or_by_a_rule_fails_too() {
+fn a_login_refused_temporarily_or_by_a_rate_limit_or_rule_also_logs_out() {
     for (refused, code) in [("read", RetryCode::NoLeader), ("enter", RetryCode::NoQuorum)] {
         let mut world = World::new(1);
         world.say(0, "1|bob\n1|eve");
@@ -118,7 +118,7 @@ fn pushes_and_presence_end_before_the_final_line() {
 
 /// A request that has waited behind others still gets its full time.
 #[test]
-fn the_time_of_a_request_begins_when_it_is_begun() {
+fn the_timeout_of_a_request_excludes_its_time_in_the_queue() {
     let mut world = World::new(1);
     let start = Instant::now();
     world.conns[0].core.at(start);

@@ -44,7 +44,7 @@ fn a_file_is_kept_before_its_message_is_stored_and_again_before_the_answer() {
 
 /// This holds even if the recipient has since blocked the sender, or the space for files is used up.
 #[test]
-fn a_file_that_was_sent_under_its_key_is_let_in_again() {
+fn a_repeated_upload_with_a_known_key_is_accepted() {
     let mut world = world();
     let may = format!("@k|{}", FileRequest::May { to: name("eve"), text: Text::new("x").expect("a good text") });
     assert_eq!(world.say(1, &may), "@k|ok|file\n");
@@ -65,7 +65,7 @@ fn without_enough_replicas_that_have_the_file_nothing_is_stored() {
 }
 
 #[test]
-fn a_line_of_a_client_names_no_file() {
+fn file_requests_from_ordinary_clients_are_refused() {
     let mut world = world();
     let may = FileRequest::May { to: name("bob"), text: Text::new("x").expect("a good text") };
     for line in [sending(), may.to_string(), FileRequest::Of(MessageId(3)).to_string()] {

@@ -49,7 +49,7 @@ fn hidden_names_are_listed_only_after_a_login() {
 
 /// Neither the error code nor the response time may reveal which names exist.
 #[test]
-fn a_login_that_fails_is_answered_in_one_way_whether_the_account_exists_or_not() {
+fn a_failed_login_does_not_reveal_whether_the_account_exists() {
     let (mut world, ticket) = people();
     for require_password in [false, true] {
         let n = world.connect(SessionConfig { hides_names: true, require_password, ..config() });

@@ -47,7 +47,7 @@ fn drain(world: &mut World, n: usize) -> String {
 }
 
 #[test]
-fn history_is_of_both_directions_and_paged_both_ways() {
+fn history_has_sent_and_received_messages_and_paginates_both_ways() {
     let mut world = ann_and_bob();
     world.say(0, "5|bob|a\n5|ann|to myself");
     world.say(1, "5|ann|b");
@@ -83,7 +83,7 @@ fn history_is_of_both_directions_and_paged_both_ways() {
 }
 
 #[test]
-fn what_is_erased_is_gone_from_one_view_and_never_delivered() {
+fn an_erased_message_leaves_one_history_and_is_never_delivered() {
     let mut world = ann_and_bob();
     world.say(1, "3");
     world.say(2, "3");
@@ -100,7 +100,7 @@ fn what_is_erased_is_gone_from_one_view_and_never_delivered() {
 }
 
 #[test]
-fn a_new_password_is_the_only_one_and_the_session_that_set_it_stays() {
+fn a_new_password_replaces_the_old_one_and_its_session_stays_logged_in() {
     let mut world = ann_and_bob();
     assert_eq!(world.say(1, "13|a|b"), "ok|passwd|bob\n");
     assert_eq!(world.say(1, "5|ann|still here"), "ok|sent|ann|4|1970-01-01T00:00:00.000Z\n");
@@ -116,7 +116,7 @@ fn a_new_password_is_the_only_one_and_the_session_that_set_it_stays() {
 }
 
 #[test]
-fn nothing_overtakes_a_passwd() {
+fn no_request_overtakes_a_password_change() {
     let mut world = ann_and_bob();
     world.replica.asked.clear();
     world.conns[1].send(b"5|ann|1\n13|new\n2|bob|new\n7\n5|ann|2\n");
@@ -129,7 +129,7 @@ fn nothing_overtakes_a_passwd() {
 }
 
 #[test]
-fn who_is_online_needs_no_login_and_may_be_long() {
+fn listing_online_accounts_needs_no_login_and_handles_long_lists() {
     let mut world = ann_and_bob();
     let nobody = world.connect(crate::session::testkit::config());
     assert_eq!(world.say(nobody, "10"), "user|ann\nuser|bob\nok|who|2\n");
@@ -159,7 +159,7 @@ fn a_long_history_is_printed_as_the_socket_drains_and_nothing_comes_between() {
 }
 
 #[test]
-fn a_history_that_changes_while_it_is_printed_is_to_be_asked_again() {
+fn a_history_that_changes_while_it_is_printed_ends_with_retry() {
     let mut world = long_history(20, "7\n");
     let all = ids(&world.say(2, "7"));
     let erased = world.say(2, &format!("8|{},{}", all[0], all[19]));
@@ -172,7 +172,7 @@ fn a_history_that_changes_while_it_is_printed_is_to_be_asked_again() {
 }
 
 #[test]
-fn a_history_of_an_account_that_goes_ends_with_it() {
+fn a_history_is_aborted_when_its_account_is_deleted() {
     let mut world = long_history(20, "7\n13|new\n");
     assert!(world.say(2, "4").ends_with("ok|delete|bob\n"));
     let heard = drain(&mut world, 1);

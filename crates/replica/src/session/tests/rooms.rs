@@ -84,7 +84,7 @@ fn a_refused_change_of_a_room_costs_no_entry() {
 }
 
 #[test]
-fn all_rooms_are_searched_some_at_a_time() {
+fn a_room_search_covers_all_pages_of_rooms() {
     let mut world = World::new(1);
     world.say(0, "1|ann");
     let rooms = 2 * ROOMS_PER_PAGE + 1;
@@ -101,7 +101,7 @@ fn all_rooms_are_searched_some_at_a_time() {
 }
 
 #[test]
-fn an_open_room_after_hundreds_of_closed_ones_is_listed() {
+fn an_open_room_after_hundreds_of_private_ones_is_listed() {
     let mut world = World::new(2);
     world.say(0, "1|ann");
     world.say(1, "1|bob");

@@ -149,14 +149,14 @@ mod tests {
     }
 
     #[test]
-    fn what_fits_the_peers_kernel_is_acknowledged_though_nobody_reads() {
+    fn bytes_that_fit_the_peers_kernel_buffer_are_acknowledged_without_a_read() {
         let (mut server, _client) = pair();
         server.write_all(&[b'x'; 1000]).expect("room");
         assert_eq!(until(&server, |now| matches!(now, Ok(0))).expect("open"), 0);
     }
 
     #[test]
-    fn what_does_not_fit_is_not_acknowledged_until_it_is_read() {
+    fn bytes_beyond_the_peers_kernel_buffer_are_acknowledged_only_after_a_read() {
         let (mut server, mut client) = pair();
         let written = fill(&mut server);
         let left = unacknowledged(&server).expect("open");

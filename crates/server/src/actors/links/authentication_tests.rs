@@ -183,7 +183,7 @@ async fn through(
 }
 
 #[actix_rt::test]
-async fn a_relay_that_ends_tls_on_both_sides_is_refused_and_one_that_does_not_is_no_harm() {
+async fn a_relay_that_terminates_tls_is_refused_and_a_transparent_one_is_harmless() {
     let [one, three] = [1, 3].map(|id| replica_with(id, SECRETS[0], PeerTls::Always));
     let wire = async |mut near: TcpStream, beyond: String| {
         let mut far = TcpStream::connect(beyond).await.expect("it listens");

@@ -272,7 +272,7 @@ mod tests {
 
     /// The test sends more than the kernel accepts in one write.
     #[actix_rt::test]
-    async fn what_the_socket_does_not_take_follows_in_order() {
+    async fn bytes_left_after_a_partial_write_are_sent_in_order() {
         for peer_tls in [PeerTls::BetweenHosts, PeerTls::Always] {
             passes(pair(peer_tls).await, (0..200).map(|term| forward(term, 50_000)).collect()).await;
         }

@@ -63,7 +63,7 @@ async fn replicas_of_both_releases_are_linked_while_a_cluster_whose_secret_has_w
 }
 
 #[actix_rt::test]
-async fn white_space_around_a_secret_separates_no_replicas_and_nothing_else_is_overlooked() {
+async fn only_surrounding_white_space_is_ignored_when_secrets_are_compared() {
     let secrets = [BARE, WITH_MARK, WITH_SPACE, "0123456789abcdef0123456789abcdef\r\n\n"];
     let acceptors = secrets.map(|secret| replica(1, secret));
     for secret in secrets {

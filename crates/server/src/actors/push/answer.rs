@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn a_head_without_an_end_counts_by_its_status_line() {
+    fn an_unterminated_response_head_is_judged_by_its_status_line() {
         let status = |head: &str| ServiceAnswer::from_partial_head(head.as_bytes()).map(|answer| answer.status);
         assert_eq!(status("HTTP/1.1 201\r\nA: b"), Some(StatusCode::CREATED));
         for other in ["", "HTTP/1.1 201", "SSH-2.0 200\r\n\r\n", "HTTP/1.1 100 Continue\r\n"] {

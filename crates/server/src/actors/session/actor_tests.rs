@@ -46,7 +46,7 @@ fn after_five_wrong_passwords_checks_take_turns() {
 }
 
 #[test]
-fn marks_follow_the_kernel_within_a_tenth_of_a_second() {
+fn messages_are_marked_within_100_ms_of_the_kernels_acknowledgement() {
     run(async {
         let bench = Bench::new();
         let mut eve = bench.client("eve").await;
@@ -93,7 +93,7 @@ fn the_backlog_is_marked_before_its_final_line() {
 }
 
 #[test]
-fn what_is_pushed_into_a_reset_connection_stays_undelivered() {
+fn a_message_pushed_into_a_reset_connection_stays_undelivered() {
     run(async {
         let bench = Bench::new();
         let _eve = bench.client("eve").await;
@@ -124,7 +124,7 @@ fn what_is_pushed_into_a_reset_connection_stays_undelivered() {
 
 #[test]
 #[ignore = "slow"]
-fn a_reader_that_stops_falls_behind_and_is_neither_cut_nor_forgotten() {
+fn a_stalled_reader_stays_connected_and_catches_up_later() {
     run(async {
         let bench = Bench::new();
         let mut eve = bench.client("eve").await;
@@ -197,7 +197,7 @@ fn client_ports_limit_and_count_connections() {
 }
 
 #[test]
-fn a_gateway_pays_as_the_account_that_is_logged_in_and_else_as_its_address() {
+fn a_gateway_session_is_charged_to_its_account_or_else_to_its_address() {
     run(async {
         let bench = Bench::new();
         let (near, far) = tokio::io::duplex(1000);

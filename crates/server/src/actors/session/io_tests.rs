@@ -87,7 +87,7 @@ impl Watched {
 
 #[test]
 #[ignore = "slow"]
-fn a_connection_that_lingers_sleeps_and_is_given_up() {
+fn a_lingering_connection_sleeps_and_is_eventually_dropped() {
     run(async {
         let bench = Bench::new();
         // All but the last line is acknowledged: the kernel is watched closely when the session is over.
@@ -124,7 +124,7 @@ fn a_close_is_reported_once_the_kernel_has_acknowledged_all_pushes() {
 
 #[test]
 #[ignore = "slow"]
-fn a_drained_connection_that_takes_nothing_is_given_up() {
+fn a_drained_connection_whose_peer_does_not_read_is_dropped() {
     run(async {
         let bench = Bench::new();
         let mut client = Watched::start(&bench, 10, config());
@@ -184,7 +184,7 @@ fn a_peer_that_takes_a_byte_at_a_time_gets_every_reply() {
 }
 
 #[test]
-fn a_reset_is_noticed_by_a_connection_that_owes_nothing() {
+fn an_idle_connection_notices_a_reset() {
     run(async {
         let bench = Bench::new();
         let mut client = bench.tcp().await;
@@ -233,7 +233,7 @@ impl Kernel for Flood {
 }
 
 #[test]
-fn a_flood_leaves_its_thread_to_others_after_a_few_turns() {
+fn a_flooding_connection_yields_its_thread_after_a_few_turns() {
     run(async {
         let bench = Bench::new();
         let taken: Rc<Cell<u64>> = Rc::default();

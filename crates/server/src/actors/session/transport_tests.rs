@@ -163,7 +163,7 @@ fn delivered_means_the_same_on_every_transport() {
 }
 
 #[test]
-fn what_a_half_dead_client_never_got_stays_undelivered() {
+fn messages_that_an_unresponsive_client_never_received_stay_undelivered() {
     run(async {
         for (has_tls, has_frames) in [(true, false), (false, true), (true, true)] {
             let bench = Bench::new();
@@ -185,7 +185,7 @@ fn what_a_half_dead_client_never_got_stays_undelivered() {
 
 /// WebSockets that send only pings must not stall other connections.
 #[test]
-fn pings_take_turns_with_what_others_send() {
+fn a_flood_of_pings_takes_turns_with_other_clients() {
     run(async {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let mut near = TcpStream::connect(listener.local_addr().expect("bound")).await.expect("it listens");

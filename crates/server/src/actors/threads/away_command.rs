@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_program_gets_name_number_and_senders() {
+    async fn the_command_gets_the_name_the_unread_count_and_the_senders() {
         let folder = tempfile::tempdir().expect("a folder");
         let name = Name::from_stored;
         let waiting = UnreadSummary {

@@ -127,7 +127,7 @@ mod tests {
 
     /// Another replica's first part of a file arrives after a client has uploaded the whole file. No further part would be fetched.
     #[actix_rt::test]
-    async fn a_file_that_a_client_has_sent_is_not_begun_again_for_another_replica() {
+    async fn a_file_that_a_client_has_uploaded_is_not_fetched_again_from_a_replica() {
         let dir = tempfile::tempdir().expect("a folder");
         let (to, mut heard) = listener(&Arbiter::current());
         let (files, _) = FileThreads::start(dir.path(), to).expect("they start");

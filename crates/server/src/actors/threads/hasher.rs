@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hash_fits_its_password_alone() {
+    fn a_hash_matches_only_its_password() {
         let JobResult::Hash(hash) = perform(Work::Hash(password("geheim|1"))) else { panic!("no random bytes") };
         assert!(hash.as_str().starts_with("$argon2id$v=19$"), "{}", hash.as_str());
         assert_eq!(perform(Work::Verify(password("geheim|1"), hash.clone())), JobResult::Right);
@@ -207,7 +207,7 @@ mod tests {
 
     /// A password that is set on one system must also work on another.
     #[test]
-    fn a_password_fits_in_each_form_and_so_does_one_that_an_earlier_release_stored_as_typed() {
+    fn a_password_matches_in_every_unicode_form_and_as_stored_by_an_earlier_release() {
         let composed = "Gr\u{fc}\u{df}e 9!";
         let combining = "Gru\u{308}\u{df}e 9!";
         for chosen in [composed, combining] {
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hash_that_cannot_be_read_fits_nothing() {
+    fn a_malformed_hash_matches_no_password() {
         let broken = PasswordHash::new("$argon2id$broken").expect("fits a line");
         assert_eq!(perform(Work::Verify(password("x"), broken)), JobResult::Wrong);
     }

@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_a_certificate_is_noticed_two_weeks_before() {
+    fn the_expiry_of_a_certificate_is_noticed_two_weeks_ahead() {
         const DAY: u64 = 24 * 60 * 60;
         let mut params = params("chat.example");
         params.not_before = date_time_ymd(2030, 1, 1);
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_that_the_certificate_does_not_name_is_named() {
+    fn a_host_missing_from_the_certificate_is_reported() {
         let [_, middle, leaf] = certificates();
         let said = said(&[leaf, middle.clone()], &[middle], &["chat.example", "10.0.0.1", "[::1]"], UnixTime::now());
         let refused = |host: &str| format!("it does not name {host}, so clients refuse that replica");

@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn each_fault_of_the_files_is_told_apart_and_names_the_file() {
+    fn each_fault_has_its_own_error_that_names_the_file() {
         let pair = || {
             let CertifiedKey { cert, signing_key } = generate_simple_self_signed(["a".to_owned()]).expect("a pair");
             (cert.pem(), signing_key.serialize_pem())

@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_with_something_else_is_told_from_a_damaged_one() {
+    fn a_file_of_the_wrong_kind_is_distinguished_from_a_damaged_one() {
         let [cert, pem] = pair();
         assert_eq!(key(cert.as_bytes()), Err(BadPem::Missing(Item::Key)));
         assert_eq!(certificates(pem.as_bytes()), Err(BadPem::Missing(Item::Certificate)));

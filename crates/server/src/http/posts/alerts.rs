@@ -402,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn each_alert_is_one_line_and_what_fires_comes_first() {
+    fn each_alert_is_one_line_and_firing_alerts_come_first() {
         let full = r##"{"status":"firing","labels":{"severity":"page","alertname":"DiskFull","instance":"db1"},
             "annotations":{"description":"94 % used","summary":"disk 3\nis full"},"startsAt":"2026-12-20T09:30:00Z"}"##;
         let bare = r##"{"status":"resolved","labels":{"alertname":"Down"},"annotations":null}"##;
@@ -444,7 +444,7 @@ mod tests {
     }
 
     #[test]
-    fn all_that_fires_is_named_and_the_rest_is_counted() {
+    fn firing_alerts_are_listed_and_the_rest_are_counted() {
         let many: Vec<_> = (0..160)
             .map(|at| alert(if at % 4 == 0 { "resolved" } else { "firing" }, &format!("db{at}"), &"long ".repeat(400)))
             .collect();
@@ -457,7 +457,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_too_long_or_too_many() {
+    fn long_alerts_and_long_lists_of_alerts_are_truncated() {
         let huge = alert("firing", &"x".repeat(100_000), &"y".repeat(100_000));
         let one = lines(&huge, 1_000).remove(0);
         assert!(one.starts_with("FIRING DiskFull: yyy") && one.len() < 1_000, "{one}");
@@ -469,7 +469,7 @@ mod tests {
     }
 
     #[test]
-    fn grafana_s_title_and_message_are_shown_unless_they_are_the_defaults() {
+    fn grafanas_title_and_message_are_shown_unless_they_are_the_defaults() {
         let alert = serde_json::json!({
             "status": "firing",
             "labels": { "alertname": "High CPU", "zone": "eu-1" },
@@ -498,7 +498,7 @@ mod tests {
     }
 
     #[test]
-    fn a_notification_is_known_by_its_fields() {
+    fn a_notification_is_recognized_by_its_fields() {
         assert!(is_notification(&notification(&alert("firing", "db1", "full"))));
         for body in ["", "disk 3 is full", "{}", r##"{"alerts":[{}]}"##, "[1]", r##"{"text":"hi"}"##] {
             assert!(!is_notification(body.as_bytes()), "{body}");

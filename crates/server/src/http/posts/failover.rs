@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn dark_peers_are_left_out_and_an_unhealthy_replica_asks_itself_last() {
+    fn unreachable_peers_are_skipped_and_an_unhealthy_replica_asks_itself_last() {
         let up = |millis| LinkHealth::Up(Some(Duration::from_millis(millis)));
         let links = [(ReplicaId(2), up(90)), (ReplicaId(3), up(10)), (ReplicaId(4), LinkHealth::Down)];
         let [local, far, near] = TARGETS;

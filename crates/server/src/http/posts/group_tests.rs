@@ -27,7 +27,7 @@ fn fingerprints_never_change() {
 }
 
 #[test]
-fn only_some_fields_make_another_notification() {
+fn only_some_fields_distinguish_notifications() {
     for (field, value, expected) in [
         ("labels", json!({ "instance": "db2" }), [true, true]),
         ("startsAt", json!("2026-12-29T03:01:00Z"), [true, true]),

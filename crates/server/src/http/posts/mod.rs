@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_body_is_read_by_its_form() {
+    fn a_body_is_parsed_according_to_its_format() {
         let read = |body: &str, form| {
             post_content(body.as_bytes(), form, 8_000)
                 .map(|post_content| (post_content.text.to_string(), post_content.alert_group.is_some()))
@@ -200,13 +200,13 @@ mod tests {
     }
 
     #[test]
-    fn alertmanager_is_known_by_its_user_agent() {
+    fn alertmanager_is_recognized_by_its_user_agent() {
         let from = |agent| is_from_alertmanager(&HeaderMap::from_iter([(USER_AGENT, HeaderValue::from_static(agent))]));
         assert_eq!([from("Alertmanager/0.28.1"), from("curl/7.88.1")], [true, false]);
     }
 
     #[test]
-    fn only_what_may_be_stored_is_asked_again() {
+    fn a_post_is_retried_only_while_its_outcome_is_unknown() {
         let should_retry = |codes: &[Option<RetryCode>]| {
             let mut attempts = Attempts::default();
             let reply =

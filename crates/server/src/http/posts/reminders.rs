@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repeat_is_one_message_and_a_reminder_a_new_one() {
+    fn a_repeat_is_deduplicated_and_a_reminder_is_a_new_message() {
         let mut stored = Messages::default();
         let mut one = AlertDeduplicator::default();
         let mut other = AlertDeduplicator::default();
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_clock_stores_no_message_after_the_other() {
+    fn a_wrong_clock_does_not_cause_a_chain_of_reminders() {
         let mut stored = Messages::default();
         let mut replica = AlertDeduplicator::default();
         stored.post(&mut replica, 100);

@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn a_header_is_one_login_or_none() {
+    fn an_authorization_header_yields_exactly_one_login_or_is_refused() {
         assert_eq!(login("Cron:a|b:c"), Ok("login|cron|a|b:c".to_owned()));
         assert_eq!(login("cron:"), Ok("login|cron|".to_owned()));
         assert_eq!(login("cron"), Err(ErrCode::NotLoggedIn));

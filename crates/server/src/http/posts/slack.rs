@@ -215,7 +215,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_are_read_wherever_they_stand() {
+    fn text_is_extracted_from_all_parts_of_a_payload() {
         for (body, said) in [
             (r##"{"text":"disk 3 is full"}"##, "disk 3 is full"),
             ("payload=%7B%22text%22%3A%22disk+3+%26amp%3B+4%22%7D", "disk 3 & 4"),
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_words_is_refused() {
+    fn a_payload_without_text_is_refused() {
         for (body, code) in [
             ("", ErrCode::BadRequest),
             ("hi", ErrCode::BadRequest),

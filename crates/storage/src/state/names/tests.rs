@@ -45,7 +45,7 @@ fn read(view: &NamesView<'_>) -> BTreeSet<String> {
 
 #[test]
 #[ignore = "slow"]
-fn a_view_is_one_moment_and_not_older_than_the_question() {
+fn a_view_is_consistent_and_no_older_than_its_query() {
     for seed in 0..40 {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let mut rng = Rng::with_seed(seed);
@@ -104,7 +104,7 @@ fn names_are_read_from_their_index_alone() {
 }
 
 #[test]
-fn a_name_is_not_shown_without_a_whole_account() {
+fn the_name_of_a_damaged_or_missing_account_fails_the_check() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let mut state = open(dir.path());
     state.begin().expect("it begins");

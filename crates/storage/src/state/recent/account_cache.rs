@@ -197,7 +197,7 @@ mod tests {
     use plainsong_consensus::{Incarnation, Member, ReplicaId};
 
     #[test]
-    fn rooms_with_long_topics_are_not_kept_beyond_their_bytes() {
+    fn cached_rooms_with_long_topics_stay_within_the_byte_limit() {
         let mut conn = Connection::open_in_memory().expect("it opens");
         let me = Member { id: ReplicaId(1), incarnation: Incarnation(1) };
         schema::prepare(&mut conn, me, "plainsong").expect("it has tables");

@@ -248,7 +248,7 @@ mod tests {
 
     /// Applies the same random operations to the rows and to a `BTreeMap`.
     #[test]
-    fn it_is_a_sorted_map() {
+    fn account_rows_behave_like_a_sorted_map() {
         for seed in 0..300 {
             let mut rng = Rng::with_seed(seed);
             let mut rows = AccountRows::default();

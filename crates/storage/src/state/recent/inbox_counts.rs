@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_counted_is_not_read_again() {
+    fn counted_rows_are_not_read_again() {
         let conn = inbox((1..=1000).map(|n| 2 * n));
         let mut inbox_counts = InboxCountCache::default();
         for page in 1..=20 {
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_that_come_and_go_are_counted() {
+    fn counts_follow_inserted_and_removed_rows() {
         let conn = inbox([10, 20, 30, 40]);
         let mut inbox_counts = InboxCountCache::default();
         let mut count = |range| inbox_counts.count(&conn, ANN, range).expect("it counts");

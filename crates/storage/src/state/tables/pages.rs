@@ -308,7 +308,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read(page in page()) {
+        fn mailbox_pages_round_trip(page in page()) {
             let again = MailboxPage::parse(page.first, &page.body()).expect("it was written");
             prop_assert_eq!(again.entries, page.entries);
         }

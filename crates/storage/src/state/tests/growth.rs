@@ -24,7 +24,7 @@ fn fastest(mut look: impl FnMut()) -> Duration {
 }
 
 #[test]
-fn a_file_that_many_messages_have_is_listed_in_no_time() {
+fn a_file_shared_by_many_messages_is_listed_quickly() {
     let dir = dir();
     let state = state(&dir);
     let file = |byte| File {

@@ -118,7 +118,7 @@ const ANN: (&str, u64) = ("ann", 2);
 
 /// The index and the state agree on each of these, so a search reads nothing in vain.
 #[test]
-fn the_index_proposes_just_what_is_wanted() {
+fn the_index_returns_exactly_the_matching_messages() {
     let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "|1|cyd", "ann#2|14|#ops", "bob#3|14|#ops"]);
     world.play(&[
         "ann#2|5|bob|Disk full on db1",
@@ -146,7 +146,7 @@ fn the_index_proposes_just_what_is_wanted() {
 }
 
 #[test]
-fn the_index_follows_edits_and_forgets_what_was_erased() {
+fn the_index_follows_edits_and_erasures() {
     let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|5|bob|secret plan", "ann#2|5|bob|secret"])
         .in_small_parts();
     let mut finder = world.index();
@@ -164,7 +164,7 @@ fn the_index_follows_edits_and_forgets_what_was_erased() {
 }
 
 #[test]
-fn the_index_knows_korean_beginnings_and_emoji() {
+fn the_index_supports_korean_prefixes_and_emoji() {
     let world = World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|서버가 죽었습니다 🔥", "ann#2|5|ann|죽었다 서버"]);
     for (typed, ids) in [("서버", &[4, 3][..]), ("“서버 죽었”", &[3]), ("🔥", &[3]), ("서버 after:3", &[4])]
     {
@@ -173,7 +173,7 @@ fn the_index_knows_korean_beginnings_and_emoji() {
 }
 
 #[test]
-fn an_index_that_does_not_fit_is_built_again() {
+fn an_index_that_does_not_match_the_state_is_rebuilt() {
     let mut world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|5|bob|disk"]).in_small_parts();
     let file = world.dir.path().join(FILE);
     let harms = [
@@ -214,7 +214,7 @@ fn a_new_incarnation_has_a_new_index() {
 
 /// A member of one quiet room searches for a word that is in every third message. Without rooms in the index, all of those would be read.
 #[test]
-fn among_many_messages_a_search_takes_no_time() {
+fn a_search_among_many_messages_is_fast() {
     let mut world = World::new(&[
         "|expire|0|0",
         "|1|ann",
@@ -248,7 +248,7 @@ fn among_many_messages_a_search_takes_no_time() {
 }
 
 #[test]
-fn while_the_index_cannot_be_written_all_else_goes_on() {
+fn the_state_keeps_working_while_the_index_cannot_be_written() {
     let world = World::new(&["|expire|0|0", "|1|ann", "|1|bob", "ann#2|5|bob|disk"]);
     let file = world.dir.path().join(FILE);
     fs::create_dir(&file).expect("it is made");
@@ -296,7 +296,7 @@ fn the_scope_tells_whether_the_index_lacks_something() {
 }
 
 #[test]
-fn what_the_feed_has_dropped_is_read_from_the_file() {
+fn messages_dropped_from_the_feed_are_read_from_the_file() {
     let mut world = World::new(&["|expire|0|0", "|1|ann"]);
     let mut finder = world.index();
     world.play(&(0..700).map(|n| format!("ann#2|5|ann|w{} {}", n % 7, "x".repeat(8_000))).collect::<Vec<_>>());
@@ -306,7 +306,7 @@ fn what_the_feed_has_dropped_is_read_from_the_file() {
 
 /// In the mode `primary-backup`, an id begins with the number of its view.
 #[test]
-fn the_index_knows_the_largest_ids() {
+fn the_index_supports_the_largest_ids() {
     let mut world = World::new(&["|expire|0|0", "|1|ann", "ann#2|5|ann|disk full"]).in_small_parts();
     world.next = 1 << 62;
     world.play(&["ann#2|5|ann|disk full"]);
@@ -367,7 +367,7 @@ fn edits_of_one_message_leave_no_segments_behind() {
 /// Mixes messages, edits, erasures and restarts over many segments, with more matches than fit in one page of candidates.
 #[test]
 #[ignore = "slow"]
-fn the_index_proposes_all_that_the_state_confirms() {
+fn the_index_misses_no_match_after_random_changes() {
     const WORDS: [&str; 8] = ["disk", "disks", "full", "d", "障", "害", "internationalisation", "internationalisiert"];
     const SEARCHES: [&str; 10] = [
         "disk",

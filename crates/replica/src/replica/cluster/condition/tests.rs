@@ -70,7 +70,7 @@ fn without_a_leader_replicas_that_hang_do_not_count() {
 /// Replica 3 is wiped, and links as a new member before its old incarnation is removed. Counting it as a live voter would overstate the
 /// failures that the cluster survives.
 #[test]
-fn a_wiped_replica_is_not_counted_for_what_it_was() {
+fn a_wiped_replica_no_longer_counts_as_a_voter() {
     let now = Instant::now();
     let mut cluster = cluster(Some(2), now);
     let third = |cluster: &Cluster| {
@@ -109,7 +109,7 @@ fn writes_are_refused_when_full_disks_leave_no_majority() {
 
 /// `status` must not promise that the cluster survives a failure after which nothing can be stored.
 #[test]
-fn a_replica_that_is_full_or_far_behind_is_no_spare() {
+fn a_replica_that_is_full_or_far_behind_is_not_a_spare() {
     let now = Instant::now();
     let applied = Index(LAG_ENTRIES_MAX + 5);
     let mut cluster = cluster(Some(2), now);
@@ -166,7 +166,7 @@ fn a_follower_prints_what_the_leader_reports() {
 }
 
 #[test]
-fn a_replica_that_lacks_a_few_old_entries_is_no_spare() {
+fn a_replica_that_lacks_a_few_old_entries_is_not_a_spare() {
     let now = Instant::now();
     let front = Index(2_000);
     let mut cluster = cluster(Some(2), now);

@@ -110,7 +110,7 @@ fn a_transfer_from_far_away_continues_from_a_near_replica_when_the_holder_asks_a
 }
 
 #[test]
-fn a_replica_that_gives_way_fetches_when_it_is_asked_again_or_after_a_while() {
+fn a_deferred_fetch_starts_on_a_second_request_or_after_a_delay() {
     let now = Instant::now();
     let requester = FileWaiter::Replica(ReplicaId(2));
     let mut files = Files::default();
@@ -231,7 +231,7 @@ fn progress_on_other_files_extends_a_requests_timeout() {
 
 /// Only a few are fetched at a time, so the turn of a file can come late.
 #[test]
-fn a_file_for_which_somebody_waits_stays_while_others_are_on_their_way() {
+fn an_awaited_file_is_kept_while_others_are_being_fetched() {
     let start = Instant::now();
     let waiters = [session(FileDurability::Quorum), FileWaiter::Replica(ReplicaId(3))];
     for (waiter, held) in waiters.into_iter().zip([vec![(hash(1), 9)], Vec::new()]) {

@@ -210,7 +210,7 @@ fn no_account_is_checked_before_the_startup_scan_is_complete() {
 }
 
 #[test]
-fn an_answer_after_the_loss_of_leadership_is_asked_again_by_the_next_leadership() {
+fn a_query_answered_after_losing_leadership_is_repeated_on_regaining_it() {
     let start = Instant::now();
     let mut leader = Leader::new(start);
     leader.0.enable(false, false, start);

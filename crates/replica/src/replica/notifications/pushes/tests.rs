@@ -139,7 +139,7 @@ impl Leader {
 const NONE: [&str; 0] = [];
 
 #[test]
-fn a_burst_is_one_push_and_the_next_one_about_its_chat_waits() {
+fn a_burst_causes_one_push_and_the_next_push_for_its_chat_waits() {
     let mut leader = Leader::new();
     for n in 1..=100 {
         _ = leader.apply(&format!("ann#2|5|bob|m{n}"));
@@ -186,7 +186,7 @@ fn a_message_is_pushed_soon_after_quiet_hours_are_removed() {
 }
 
 #[test]
-fn the_level_of_a_room_says_what_is_pushed() {
+fn the_notification_level_of_a_room_decides_which_messages_are_pushed() {
     let plain = "ann#2|5|#ops|plain";
     let named = "ann#2|&bob|5|#ops|named";
     let all = "ann#2|&all|5|#ops|all";
@@ -244,7 +244,7 @@ fn failures_are_repeated_with_the_newest_message_and_refusals_are_not() {
 }
 
 #[test]
-fn a_new_leader_repeats_only_what_the_log_does_not_know() {
+fn a_new_leader_repeats_only_pushes_that_are_not_in_the_log() {
     let mut leader = Leader::new();
     leader.apply("ann#2|5|bob|noted");
     assert_eq!(leader.run(5).len(), 1);
@@ -405,7 +405,7 @@ fn a_blocked_account_is_in_no_push_count_or_away_command() {
 }
 
 #[test]
-fn a_pushed_message_that_is_taken_back_is_replaced_at_once_also_by_a_new_leader() {
+fn the_push_of_a_removed_message_is_replaced_at_once_even_by_a_new_leader() {
     for (line, chat) in [("ann#2|5|bob|oops", "ann"), ("ann#2|&bob|5|#ops|oops", "#ops")] {
         for changes_leader in [false, true] {
             let mut leader = Leader::new();
@@ -439,7 +439,7 @@ fn a_message_that_was_read_or_not_pushed_is_not_replaced() {
 }
 
 #[test]
-fn a_message_taken_back_during_its_push_is_replaced_afterwards_with_retries() {
+fn a_message_removed_during_its_push_is_replaced_afterwards_with_retries() {
     let mut leader = Leader::new();
     leader.end = None;
     let id = leader.apply("ann#2|5|bob|oops");

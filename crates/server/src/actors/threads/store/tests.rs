@@ -242,7 +242,7 @@ async fn damage_found_inline_is_reported_by_the_thread() {
 
 #[actix_rt::test]
 #[ignore = "slow"]
-async fn the_write_ahead_log_is_copied_beside_its_writer() {
+async fn the_write_ahead_log_is_checkpointed_concurrently_with_writes() {
     /// In one commit they are 3 MB of pages: enough for the copier, and too few for the writer.
     const MANY: u64 = 80_000;
     let (dir, opened) = logged(2);
@@ -263,7 +263,7 @@ async fn the_write_ahead_log_is_copied_beside_its_writer() {
 
 #[test]
 #[ignore = "needs a temporary directory on a disk"]
-fn what_was_prefetched_needs_no_disk() {
+fn prefetched_data_needs_no_disk_access() {
     // More than SQLite keeps in memory.
     const COUNT: u64 = 20_000;
     let text = "x".repeat(1_500);

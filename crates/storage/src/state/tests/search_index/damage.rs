@@ -172,7 +172,7 @@ fn a_segment_is_not_rebuilt_from_a_damaged_list_of_edited_messages() {
 }
 
 #[test]
-fn an_index_of_an_earlier_release_is_no_damage_and_is_rebuilt() {
+fn an_index_of_an_earlier_release_is_rebuilt_and_not_reported_as_damaged() {
     let fixture = Fixture::new();
     fixture.run_sql(
         "ALTER TABLE parts DROP crc; ALTER TABLE reached DROP crc; ALTER TABLE reached DROP guests; PRAGMA user_version = 3",
