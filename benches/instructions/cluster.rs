@@ -23,7 +23,7 @@ use plainsong_replica::session::SessionConfig;
 use plainsong_replica::session::core::SessionCore;
 use plainsong_replica::session::delivery::backlog::Backlog;
 use plainsong_replica::session::messages::SessionId;
-use plainsong_replica::wire::admin::Addresses;
+use plainsong_replica::wire::operator::Addresses;
 use plainsong_replica::wire::{self, Decoder, PeerLine};
 use plainsong_storage::{Opened, SearchIndex, WalCopier};
 

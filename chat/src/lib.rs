@@ -140,7 +140,7 @@ pub use types::page_result::{PAGE_RESULTS_FORMAT, PageResult};
 pub use types::paging::{
     Incident, IncidentEvent, JobHeartbeat, Override, PAGING_FORMAT, RoomPaging, Shifts, Step, Timer, TriggerResult,
 };
-pub use types::paging_fields::{Dedup, JobName, LocalStart, PagingDuration};
+pub use types::paging_fields::{Dedup, JobName, LocalStart, TimeSpan};
 pub use types::paging_records::{AlertId, Flapping, IncidentRecord, PagingCondition, PendingNotice, SeenNotifications};
 pub use types::password::{Password, PasswordFingerprint, PasswordHash, TicketText};
 pub use types::pattern::Pattern;

@@ -11,9 +11,9 @@ use chat::comma_separated;
 use futures_util::future::join_all;
 use hyper::header::DATE;
 use plainsong_client::{Connection, Tls};
-use plainsong_replica::wire::admin::AdminRequest;
+use plainsong_replica::wire::operator::OperatorRequest;
 use plainsong_server::config::{Config, ReplicaConfig};
-use plainsong_server::{PeerAccess, acme, admin, outbound};
+use plainsong_server::{PeerAccess, acme, operator, outbound};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
@@ -139,7 +139,8 @@ impl Reached<'_> {
     /// Checks that the replica has this machine's cluster name and secret.
     async fn secret(&self, internal_port: Option<SocketAddr>) -> Option<Finding> {
         let access = self.checker.access.as_ref()?;
-        let error = admin::ask(&internal_port?.to_string(), access, &AdminRequest::MemberDirectory).await.err()?;
+        let error =
+            operator::ask(&internal_port?.to_string(), access, &OperatorRequest::MemberDirectory).await.err()?;
         let what = if error.needs_operator() { "refuses this machine's config or secret" } else { "does not answer" };
         Some(self.finding(Level::Problem, &format!("`internal_port` {what}: {error}")))
     }

@@ -1,6 +1,6 @@
 //! Translates `/pause` and `/quiet` into the protocol's terms, and decides whether notifications are paused. This module is pure.
 
-use chat::{PagingDuration, QuietHours};
+use chat::{QuietHours, TimeSpan};
 use jiff::civil::Time;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
@@ -23,7 +23,7 @@ pub(super) fn pause_value(typed: &str, now: &ZonedDateTime) -> Result<String, &'
             let morning = morning.to_zoned_datetime(now.time_zone().clone()).map_err(|_| PAUSE_USAGE)?;
             Ok(morning.timestamp().strftime("%Y-%m-%dT%H:%M:%SZ").to_string())
         }
-        duration if PagingDuration::parse(duration).is_some() => Ok(duration.to_owned()),
+        duration if TimeSpan::parse(duration).is_some() => Ok(duration.to_owned()),
         _ => Err(PAUSE_USAGE),
     }
 }

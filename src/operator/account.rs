@@ -18,11 +18,11 @@ use std::path::{Path, PathBuf};
 
 use chat::{AccountChange, Name, Password, PasswordHash};
 use clap::{Args, ValueEnum, ValueHint};
-use plainsong_replica::wire::admin::AdminRequest;
+use plainsong_replica::wire::operator::OperatorRequest;
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 
-use super::admin_client::ask_any;
 use super::members::{OperatorArgs, access};
+use super::operator_client::ask_any;
 use super::{deletion, erasure, operate};
 use crate::access::first_line;
 use crate::terminal::output;
@@ -172,7 +172,7 @@ pub fn run(args: &AccountArgs, config: &Config, file: &Path) -> Result<(), Failu
     };
     if let (Some(file), Some(password)) = (&args.to, &generated_password) {
         // Check first that a member answers, so that no file is written for a change that cannot be made.
-        block_on(ask_any(&args.operator.contacts(config), &access, &AdminRequest::MemberDirectory))??;
+        block_on(ask_any(&args.operator.contacts(config), &access, &OperatorRequest::MemberDirectory))??;
         generated::store(password, file)?;
     }
     if let Err(failure) = operate(&args.operator, config, name, change) {

@@ -3,11 +3,11 @@
 
 use chat::{AccountChange, MessageId, Name, PlannedRemoval};
 use plainsong_consensus::{ChangeVerdict, Index};
-use plainsong_replica::wire::admin::AdminRequest;
-use plainsong_replica::wire::admin_reply::AdminReply;
+use plainsong_replica::wire::operator::OperatorRequest;
+use plainsong_replica::wire::operator_reply::OperatorReply;
 
-use super::admin_client::ask_any;
 use super::members::{OperatorArgs, access};
+use super::operator_client::ask_any;
 use super::paging_impact::{self, ImpactReport};
 use super::{operate, quoted};
 use crate::terminal::output;
@@ -82,10 +82,10 @@ fn count(
     let contacts = operator.contacts(config);
     Ok(block_on(async {
         for _ in 0..STEPS_MAX {
-            let request = AdminRequest::Count(name.to_string(), so_far.last_id);
+            let request = OperatorRequest::Count(name.to_string(), so_far.last_id);
             let answer = ask_any(&contacts, &access, &request).await.ok()?.answer;
             let ChangeVerdict::Done(applied) = answer.verdict else { return None };
-            let AdminReply::Count { messages: more, last: MessageId(last_id) } = answer.reply? else { return None };
+            let OperatorReply::Count { messages: more, last: MessageId(last_id) } = answer.reply? else { return None };
             so_far = MailboxCount { messages: so_far.messages + more, last_id, applied };
             if more == 0 {
                 return Some(so_far);

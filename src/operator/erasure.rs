@@ -12,11 +12,11 @@ use chat::{
     AccountChange, Command, Done, Erasure, ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget, MessageId,
     MessageIds, Millis, Name, PlannedRemoval, Reply,
 };
-use plainsong_replica::wire::admin::AdminRequest;
-use plainsong_replica::wire::admin_reply::AdminReply;
+use plainsong_replica::wire::operator::OperatorRequest;
+use plainsong_replica::wire::operator_reply::OperatorReply;
 
-use super::admin_client::ask_any;
 use super::members::{OperatorArgs, access};
+use super::operator_client::ask_any;
 use super::paging_impact::{self, ImpactReport};
 use super::{Submitted, describe, explain_if_outdated, operate, submit};
 use crate::terminal::output;
@@ -184,10 +184,10 @@ impl<'a> Search<'a> {
 
     fn next_page(&mut self) -> Result<ErasurePage, Failure> {
         let access = access(self.config)?;
-        let request = AdminRequest::Erasable(ErasureSearch { target: self.target.clone(), cursor: self.cursor });
+        let request = OperatorRequest::Erasable(ErasureSearch { target: self.target.clone(), cursor: self.cursor });
         if let Some(member) = self.member.clone()
             && let Ok(answered) = block_on(ask_any(&[member], &access, &request))?
-            && let Some(AdminReply::Erasable(page)) = answered.answer.reply
+            && let Some(OperatorReply::Erasable(page)) = answered.answer.reply
         {
             return Ok(page);
         }
@@ -195,11 +195,11 @@ impl<'a> Search<'a> {
             .map_err(|failure| explain_if_outdated(failure, self.operator, self.config))?;
         self.member = Some(answered.member);
         match (answered.answer.reply, &self.target) {
-            (Some(AdminReply::Erasable(page)), _) => Ok(page),
-            (Some(AdminReply::Refused { code, .. }), ErasureTarget::RoomBefore(room, _)) => {
+            (Some(OperatorReply::Erasable(page)), _) => Ok(page),
+            (Some(OperatorReply::Refused { code, .. }), ErasureTarget::RoomBefore(room, _)) => {
                 Err(Failure::new(Exit::Failed, format!("there is no room {room} ({code})")))
             }
-            (Some(AdminReply::Refused { code, .. }), ErasureTarget::SentBy(name)) => {
+            (Some(OperatorReply::Refused { code, .. }), ErasureTarget::SentBy(name)) => {
                 Err(Failure::new(Exit::Failed, format!("there is no account {name} ({code})")))
             }
             (other, _) => {

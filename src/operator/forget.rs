@@ -10,17 +10,17 @@ use clap::Args;
 use futures_util::future::join_all;
 use plainsong_client::Resolver;
 use plainsong_consensus::{Address, Index, ReplicaId};
-use plainsong_replica::wire::admin::AdminRequest;
-use plainsong_replica::wire::admin_reply::AdminReply;
 use plainsong_replica::wire::forget::NO_CUT_IN_PRIMARY_BACKUP;
+use plainsong_replica::wire::operator::OperatorRequest;
+use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::{Config, Replication};
 use plainsong_server::server::forget::{PROGRESS_ANSWER, PROGRESS_QUESTION};
-use plainsong_server::{PeerAccess, admin};
+use plainsong_server::{PeerAccess, operator};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::admin_client::{Recipients, ask_all};
 use super::members::{OperatorArgs, access};
+use super::operator_client::{Recipients, ask_all};
 use super::{explain_if_outdated, submit};
 use crate::terminal::output;
 use crate::{Exit, Failure, block_on};
@@ -76,7 +76,8 @@ pub fn run(ForgetArgs { operator }: &ForgetArgs, config: &Config) -> Result<(), 
 
 /// Returns the addresses of all members, according to the member that knows the newest ones.
 async fn members(contacts: &[String], access: &PeerAccess) -> Result<Vec<Address>, Failure> {
-    let answers = ask_all(contacts, Recipients::AllMembers, access, &AdminRequest::MemberDirectory, |_| false).await?;
+    let answers =
+        ask_all(contacts, Recipients::AllMembers, access, &OperatorRequest::MemberDirectory, |_| false).await?;
     let directories = answers.into_iter().map(|answered| answered.answer.members);
     Ok(directories.max_by_key(|directory| directory.at).expect("one has answered").addresses)
 }
@@ -88,7 +89,7 @@ fn refuse_unless_possible(observations: &BTreeMap<ReplicaId, Observation>) -> Re
         match observation {
             Observation::Impossible(why) => return Err(Failure::new(Exit::Failed, why.clone())),
             Observation::Serving(status) => {
-                if let Some(shortage) = status.room.shortage() {
+                if let Some(shortage) = status.space.shortage() {
                     shortages.push(format!("replica {id} cannot forget: {shortage}\n"));
                 }
             }
@@ -125,9 +126,9 @@ async fn observe_all(members: &[Address], access: &PeerAccess) -> BTreeMap<Repli
 
 async fn observe(member: &Address, access: &PeerAccess) -> Observation {
     let observed = timeout(ANSWER_TIMEOUT, async {
-        match admin::ask(&member.replicas, access, &AdminRequest::ForgetStatus).await.map(|answer| answer.reply) {
-            Ok(Some(AdminReply::Forgetting(status))) if status.id == member.id => Some(Observation::Serving(status)),
-            Ok(Some(AdminReply::Impossible(why))) => Some(Observation::Impossible(why)),
+        match operator::ask(&member.replicas, access, &OperatorRequest::ForgetStatus).await.map(|answer| answer.reply) {
+            Ok(Some(OperatorReply::Forgetting(status))) if status.id == member.id => Some(Observation::Serving(status)),
+            Ok(Some(OperatorReply::Impossible(why))) => Some(Observation::Impossible(why)),
             Ok(_) => None,
             Err(_) => step_of_turn(&member.replicas).await.map(Observation::InTurn),
         }

@@ -8,15 +8,15 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use plainsong_consensus::{ChangeRefusal, ChangeVerdict, ReplicaId};
-use plainsong_replica::wire::admin::AdminRequest;
+use plainsong_replica::wire::operator::OperatorRequest;
 
-use super::admin_client::{MemberAnswer, Recipients, ask_all, ask_for_change};
 use super::members::{access, verdict_to_failure};
+use super::operator_client::{MemberAnswer, Recipients, ask_all, ask_for_change};
 use crate::files::confirm;
 use crate::terminal::output;
 use crate::{DataArg, Failure, block_on};
-use plainsong_server::admin;
 use plainsong_server::config::{Config, ReplicaConfig};
+use plainsong_server::operator;
 
 /// How long to wait for the cluster to be founded, which takes some fsyncs and messages after the request.
 const FOUNDED_WITHIN: Duration = Duration::from_secs(10);
@@ -41,14 +41,14 @@ pub fn run(args: &FoundArgs, config: &Config) -> Result<(), Failure> {
 async fn found(args: &FoundArgs, config: &Config) -> Result<(), Failure> {
     let access = access(config)?;
     let all: Vec<String> = config.replicas.iter().map(ReplicaConfig::internal_address).collect();
-    let answers = ask_all(&all, Recipients::Contacts, &access, &AdminRequest::MemberDirectory, |_| false).await?;
+    let answers = ask_all(&all, Recipients::Contacts, &access, &OperatorRequest::MemberDirectory, |_| false).await?;
     let is_here =
         |replica: &&ReplicaConfig| answers.iter().any(|answered| answered.member == replica.internal_address());
     let (here, missing): (Vec<_>, Vec<_>) = config.replicas.iter().partition(is_here);
     output::print_stderr(&warning(&here, &missing));
     confirm("yes", args.yes)?;
     let ask = async |replica: &ReplicaConfig| {
-        ask_for_change(&[replica.internal_address()], &access, &AdminRequest::Found).await
+        ask_for_change(&[replica.internal_address()], &access, &OperatorRequest::Found).await
     };
     let mut change = ask(here.iter().min_by_key(|replica| replica.id).expect("one has answered")).await?;
     if let ChangeVerdict::Refused(ChangeRefusal::AskLowerId(ReplicaId(id))) = change.answered.answer.verdict
@@ -62,7 +62,7 @@ async fn found(args: &FoundArgs, config: &Config) -> Result<(), Failure> {
     }
     let until = Instant::now() + FOUNDED_WITHIN;
     while Instant::now() < until {
-        let asked = admin::ask(&contact, &access, &AdminRequest::Found).await;
+        let asked = operator::ask(&contact, &access, &OperatorRequest::Found).await;
         if asked.is_ok_and(|answer| answer.verdict == ChangeVerdict::Refused(ChangeRefusal::Founded)) {
             return Ok(output::print_advice(&done(&contact, &missing))?);
         }

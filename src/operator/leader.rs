@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use clap::Args;
 use plainsong_consensus::{ChangeVerdict, ReplicaId, Term};
-use plainsong_replica::wire::admin::{AdminRequest, LeaderChange};
-use plainsong_replica::wire::admin_reply::AdminReply;
+use plainsong_replica::wire::operator::{LeaderChange, OperatorRequest};
+use plainsong_replica::wire::operator_reply::OperatorReply;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
-use super::admin_client::{MemberAnswer, Recipients, STRAGGLERS_WAIT, ask_all, ask_any};
 use super::members::access;
+use super::operator_client::{MemberAnswer, Recipients, STRAGGLERS_WAIT, ask_all, ask_any};
 use crate::terminal::output;
 use crate::{DataArg, Exit, Failure, block_on};
 use plainsong_server::PeerAccess;
-use plainsong_server::admin::{self, AdminAnswer};
 use plainsong_server::config::{Config, ReplicaConfig};
+use plainsong_server::operator::{self, OperatorAnswer};
 
 pub(crate) const HELP: &str = "\
 This command needs the cluster's secret, so run it as the user that runs the replicas. Each replica remembers the last 100 changes of \
@@ -56,7 +56,7 @@ pub fn run(args: &LeaderArgs, config: &Config) -> Result<(), Failure> {
 /// Returns a table of the changes of leader that the members remember.
 pub(super) async fn history(config: &Config) -> Result<String, Failure> {
     let access = access(config)?;
-    let answers = ask_members(config, &access, &AdminRequest::Leaders, |_| false).await?;
+    let answers = ask_members(config, &access, &OperatorRequest::Leaders, |_| false).await?;
     if answers.is_empty() {
         return Err(Failure::new(
             Exit::Failed,
@@ -94,7 +94,7 @@ impl<'a> HandOverState<'a> {
 }
 
 fn refusal(answered: &MemberAnswer) -> Option<&str> {
-    if let Some(AdminReply::Impossible(why)) = &answered.answer.reply { Some(why) } else { None }
+    if let Some(OperatorReply::Impossible(why)) = &answered.answer.reply { Some(why) } else { None }
 }
 
 /// Asks until the replica leads, the leader refuses, or the time is up.
@@ -107,7 +107,7 @@ async fn hand_over(config: &Config, to: ReplicaId) -> Result<String, Failure> {
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     while deadline.is_none_or(|deadline| Instant::now() < deadline) {
         ticks.tick().await;
-        let answers = ask_members(config, &access, &AdminRequest::Lead(to), is_decisive).await?;
+        let answers = ask_members(config, &access, &OperatorRequest::Lead(to), is_decisive).await?;
         if answers.is_empty() {
             break;
         }
@@ -142,8 +142,10 @@ async fn wait_for_leader(member: &str, access: &PeerAccess, leader: ReplicaId) -
     let mut ticks = interval(POLL_INTERVAL);
     loop {
         ticks.tick().await;
-        let newest =
-            admin::ask(member, access, &AdminRequest::Leaders).await.ok().and_then(|answer| changes(&answer).last());
+        let newest = operator::ask(member, access, &OperatorRequest::Leaders)
+            .await
+            .ok()
+            .and_then(|answer| changes(&answer).last());
         if let Some(change) = newest.filter(|change| change.leader == leader) {
             return change.term;
         }
@@ -156,7 +158,7 @@ async fn wait_for_leader(member: &str, access: &PeerAccess, leader: ReplicaId) -
 async fn ask_members(
     config: &Config,
     access: &PeerAccess,
-    request: &AdminRequest,
+    request: &OperatorRequest,
     is_enough: impl Fn(&MemberAnswer) -> bool,
 ) -> Result<Vec<MemberAnswer>, Failure> {
     let contacts: Vec<String> = config.replicas.iter().map(ReplicaConfig::internal_address).collect();
@@ -164,7 +166,7 @@ async fn ask_members(
         Ok(answers) => Ok(answers),
         // Every release answers this, so it tells an earlier release from a cluster that is down.
         Err(failure) => {
-            match timeout(STRAGGLERS_WAIT, ask_any(&contacts, access, &AdminRequest::MemberDirectory)).await {
+            match timeout(STRAGGLERS_WAIT, ask_any(&contacts, access, &OperatorRequest::MemberDirectory)).await {
                 Ok(Ok(_)) => Ok(Vec::new()),
                 Ok(Err(_)) | Err(_) => Err(failure),
             }
@@ -172,8 +174,8 @@ async fn ask_members(
     }
 }
 
-fn changes(answer: &AdminAnswer) -> impl Iterator<Item = LeaderChange> {
-    let changes = if let Some(AdminReply::Leaders(changes)) = &answer.reply { &changes[..] } else { &[] };
+fn changes(answer: &OperatorAnswer) -> impl Iterator<Item = LeaderChange> {
+    let changes = if let Some(OperatorReply::Leaders(changes)) = &answer.reply { &changes[..] } else { &[] };
     changes.iter().cloned()
 }
 
@@ -205,13 +207,13 @@ mod tests {
     fn a_request_that_reaches_the_successor_late_does_not_hide_the_hand_over() {
         let answer = |member: &str, verdict, reply| MemberAnswer {
             member: member.to_owned(),
-            answer: AdminAnswer { verdict, members: Default::default(), reply: Some(reply) },
+            answer: OperatorAnswer { verdict, members: Default::default(), reply: Some(reply) },
         };
         let answers = [
-            answer("follower", ChangeVerdict::Later, AdminReply::NotLeader),
-            answer("deposed", ChangeVerdict::Later, AdminReply::Impossible("it is down".to_owned())),
-            answer("successor", ChangeVerdict::Done(Index(7)), AdminReply::LeaderMoves),
-            answer("leader", ChangeVerdict::Noted, AdminReply::LeaderMoves),
+            answer("follower", ChangeVerdict::Later, OperatorReply::NotLeader),
+            answer("deposed", ChangeVerdict::Later, OperatorReply::Impossible("it is down".to_owned())),
+            answer("successor", ChangeVerdict::Done(Index(7)), OperatorReply::LeaderMoves),
+            answer("leader", ChangeVerdict::Noted, OperatorReply::LeaderMoves),
         ];
         assert_eq!(HandOverState::of(&answers), HandOverState::Begun("leader"));
         assert_eq!(HandOverState::of(&answers[..3]), HandOverState::Leads("successor"));

@@ -8,9 +8,9 @@ use std::io::{self, IsTerminal as _};
 use clap::Args;
 use plainsong_consensus::majority::{majority, spare};
 use plainsong_consensus::{ChangeRefusal, ChangeVerdict, MemberChange, ReplicaId};
-use plainsong_replica::wire::admin::{Addresses, AdminRequest};
+use plainsong_replica::wire::operator::{Addresses, OperatorRequest};
 
-use super::admin_client::{MemberAnswer, Recipients, ask_all, ask_any, ask_for_change};
+use super::operator_client::{MemberAnswer, Recipients, ask_all, ask_any, ask_for_change};
 use crate::terminal::output;
 use crate::{DataArg, Exit, Failure, block_on};
 use plainsong_server::PeerAccess;
@@ -95,10 +95,10 @@ pub fn remove(args: &MemberArgs, config: &Config, runs: bool) -> Result<(), Fail
                 .any(|member_address| member_address.id == id && member_address.replicas == answered.member)
         };
         let answers = if runs {
-            ask_all(&contacts, Recipients::AllMembers, &access, &AdminRequest::MemberDirectory, is_leaving_replica)
+            ask_all(&contacts, Recipients::AllMembers, &access, &OperatorRequest::MemberDirectory, is_leaving_replica)
                 .await?
         } else {
-            vec![ask_any(&contacts, &access, &AdminRequest::MemberDirectory).await?]
+            vec![ask_any(&contacts, &access, &OperatorRequest::MemberDirectory).await?]
         };
         let directories = answers.iter().map(|answered| &answered.answer);
         let directory = directories.max_by_key(|directory| directory.members.at).expect("one has answered");
@@ -117,7 +117,7 @@ pub fn remove(args: &MemberArgs, config: &Config, runs: bool) -> Result<(), Fail
             .iter()
             .filter(|member_address| member_address.id != id)
             .map(|member_address| member_address.replicas.clone());
-        let (others, request): (Vec<String>, _) = (others.collect(), AdminRequest::Change(MemberChange::Remove(id)));
+        let (others, request): (Vec<String>, _) = (others.collect(), OperatorRequest::Change(MemberChange::Remove(id)));
         let change = match ask_for_change(&others, &access, &request).await {
             Ok(change) => change,
             Err(_) => ask_for_change(&contacts, &access, &request).await?,

@@ -3,7 +3,6 @@
 //! All attempts carry the same idempotency key, so the change takes effect once, however many members are asked.
 
 pub(super) mod account;
-mod admin_client;
 mod deletion;
 mod erasure;
 pub(super) mod forget;
@@ -12,6 +11,7 @@ pub(super) mod import;
 pub(super) mod leader;
 pub(super) mod members;
 pub(super) mod message;
+mod operator_client;
 mod paging_impact;
 pub(super) mod report;
 pub(super) mod room;
@@ -21,14 +21,14 @@ use std::time::Duration;
 
 use chat::{AccountChange, Command, Name, RetryCode};
 use plainsong_consensus::{ChangeVerdict, Index};
-use plainsong_replica::wire::admin::AdminRequest;
-use plainsong_replica::wire::admin_reply::AdminReply;
+use plainsong_replica::wire::operator::OperatorRequest;
+use plainsong_replica::wire::operator_reply::OperatorReply;
 use tokio::time::{Instant, sleep};
 
 use super::{Exit, Failure, block_on};
 use crate::terminal::output;
-use admin_client::{ChangeAnswer, ask_any, ask_for_change, is_being_enabled};
 use members::{OperatorArgs, access};
+use operator_client::{ChangeAnswer, ask_any, ask_for_change, is_being_enabled};
 use plainsong_server::config::Config;
 use plainsong_server::random_key;
 
@@ -41,8 +41,8 @@ const ENABLING_PAUSE: Duration = Duration::from_millis(100);
 fn print_all(
     operator: &OperatorArgs,
     config: &Config,
-    request: fn(String) -> AdminRequest,
-    page: impl Fn(&AdminReply) -> Option<Vec<(String, String)>>,
+    request: fn(String) -> OperatorRequest,
+    page: impl Fn(&OperatorReply) -> Option<Vec<(String, String)>>,
 ) -> Result<(), Failure> {
     let access = access(config)?;
     let mut after = String::new();
@@ -64,7 +64,7 @@ fn print_all(
 fn explain_if_outdated(failure: Failure, operator: &OperatorArgs, config: &Config) -> Failure {
     let answers = |access| {
         let contacts = operator.contacts(config);
-        matches!(block_on(ask_any(&contacts, &access, &AdminRequest::MemberDirectory)), Ok(Ok(_)))
+        matches!(block_on(ask_any(&contacts, &access, &OperatorRequest::MemberDirectory)), Ok(Ok(_)))
     };
     if failure.exit() == Exit::Unavailable && access(config).is_ok_and(answers) {
         let why = "the replicas did not take the request, probably because they run an earlier release";
@@ -74,7 +74,7 @@ fn explain_if_outdated(failure: Failure, operator: &OperatorArgs, config: &Confi
 }
 
 /// Returns the line of a reply that is not the expected one, for an error message.
-fn describe(reply: Option<AdminReply>) -> String {
+fn describe(reply: Option<OperatorReply>) -> String {
     reply.map(|reply| reply.to_string()).unwrap_or_default()
 }
 
@@ -109,7 +109,7 @@ struct Submitted {
 /// Has the members append an operator's command to the log, and waits until it is applied.
 fn submit(operator: &OperatorArgs, config: &Config, command: Command) -> Result<Submitted, Failure> {
     let access = access(config)?;
-    let request = AdminRequest::Account(command);
+    let request = OperatorRequest::Account(command);
     let (answer, is_repeat) = block_on(async {
         let mut deadline = None;
         let mut was_repeated = false;
@@ -125,11 +125,11 @@ fn submit(operator: &OperatorArgs, config: &Config, command: Command) -> Result<
         }
     })??;
     match answer.reply {
-        Some(AdminReply::Changed(reply)) if let ChangeVerdict::Done(entry) = answer.verdict => {
+        Some(OperatorReply::Changed(reply)) if let ChangeVerdict::Done(entry) = answer.verdict => {
             Ok(Submitted { entry, is_repeat, reply })
         }
-        Some(AdminReply::Refused { code, text }) => Err(Failure::new(Exit::Failed, format!("{text} ({code})"))),
-        Some(AdminReply::Retry { code, text }) if code != RetryCode::Unknown.as_str() => {
+        Some(OperatorReply::Refused { code, text }) => Err(Failure::new(Exit::Failed, format!("{text} ({code})"))),
+        Some(OperatorReply::Retry { code, text }) if code != RetryCode::Unknown.as_str() => {
             Err(Failure::new(Exit::Temporary, format!("{text} ({code})")))
         }
         other => {

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use chat::{AccountId, ImpactKind, ImpactSearch, PagingImpact, PlannedRemoval};
-use plainsong_replica::wire::admin::AdminRequest;
-use plainsong_replica::wire::admin_reply::AdminReply;
+use plainsong_replica::wire::operator::OperatorRequest;
+use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::config::Config;
 use plainsong_server::text::LINE_SEPARATOR;
 
-use super::admin_client::ask_any;
 use super::members::{OperatorArgs, access};
+use super::operator_client::ask_any;
 use crate::terminal::output;
 use crate::{Exit, Failure, block_on};
 
@@ -40,9 +40,9 @@ impl ImpactReport {
         let mut report = Self::default();
         let mut after = AccountId(0);
         for _ in 0..STEPS_MAX {
-            let request = AdminRequest::PagingImpact(ImpactSearch { removal: removal.clone(), after });
+            let request = OperatorRequest::PagingImpact(ImpactSearch { removal: removal.clone(), after });
             let Ok(answered) = block_on(ask_any(&contacts, &access, &request))? else { break };
-            let Some(AdminReply::PagingImpact(found)) = answered.answer.reply else { break };
+            let Some(OperatorReply::PagingImpact(found)) = answered.answer.reply else { break };
             for impact in found.impacts {
                 report.add(impact);
             }

@@ -2,8 +2,8 @@
 
 use chat::{AccountChange, Name, RoomOverview};
 use clap::{Args, Subcommand};
-use plainsong_replica::wire::admin::AdminRequest;
-use plainsong_replica::wire::admin_reply::AdminReply;
+use plainsong_replica::wire::operator::OperatorRequest;
+use plainsong_replica::wire::operator_reply::OperatorReply;
 
 use super::members::OperatorArgs;
 use super::{deletion, explain_if_outdated, operate, print_all};
@@ -31,7 +31,7 @@ pub struct RoomArgs {
 
 #[derive(Debug, Subcommand)]
 enum RoomAction {
-    /// List all rooms, including closed ones: name, number of members, `open` or `closed`, creator, time of the newest message, and topic
+    /// List all rooms, including private ones: name, number of members, `open` or `closed`, creator, time of the newest message, and topic
     #[command(after_help = "Example:\n  plainsong room list | grep '^#test'")]
     List(OperatorArgs),
     /// Give a room to another of its members, for example because its owner is suspended
@@ -84,8 +84,8 @@ fn set_owner(operator: &OperatorArgs, config: &Config, room: &Name, owner: &Name
 }
 
 fn list(operator: &OperatorArgs, config: &Config) -> Result<(), Failure> {
-    print_all(operator, config, AdminRequest::Rooms, |reply| {
-        let AdminReply::Rooms(rooms) = reply else { return None };
+    print_all(operator, config, OperatorRequest::Rooms, |reply| {
+        let OperatorReply::Rooms(rooms) = reply else { return None };
         Some(rooms.iter().map(|room| (row(room), room.name.clone())).collect())
     })
 }

@@ -6,7 +6,7 @@
 use plainsong_consensus::{FoundingState, Mode, NodeRole};
 use plainsong_replica::machine::MachineStorage as _;
 use plainsong_replica::replica::events::Event as ReplicaEvent;
-use plainsong_replica::wire::admin::AdminRequest;
+use plainsong_replica::wire::operator::OperatorRequest;
 
 use super::disk::Disk;
 use super::links::USER_TIMEOUT;
@@ -220,7 +220,7 @@ impl World {
         self.checkers.service.record_handover();
         for host in 0..self.scenario.hosts {
             self.sessions += 1;
-            self.post_to_current(host, ReplicaEvent::AdminRequest(self.sessions, AdminRequest::Lead(id(to))));
+            self.post_to_current(host, ReplicaEvent::OperatorRequest(self.sessions, OperatorRequest::Lead(id(to))));
         }
     }
 

@@ -13,8 +13,8 @@ use plainsong_replica::replica::ForgetSettings;
 use plainsong_replica::replica::events::Event as ReplicaEvent;
 use plainsong_replica::replica::forgetting::schedule::{FOUNDING_ENTRIES, founding_time};
 use plainsong_replica::wire::PeerLine;
-use plainsong_replica::wire::admin::AdminRequest;
-use plainsong_replica::wire::forget::{ForgetLine, ForgetPhase, ForgetReport, Room};
+use plainsong_replica::wire::forget::{ForgetLine, ForgetPhase, ForgetReport, FreeSpace};
+use plainsong_replica::wire::operator::OperatorRequest;
 
 use super::checkers::ensure;
 use super::world::{Event, MS, SECOND, Time, World, id};
@@ -57,7 +57,7 @@ impl World {
         self.note(|| format!("{} is asked to have all replicas forget", id(contact)));
         self.post_to_current(
             contact,
-            ReplicaEvent::AdminRequest(self.sessions, AdminRequest::Account(Command::Forget)),
+            ReplicaEvent::OperatorRequest(self.sessions, OperatorRequest::Account(Command::Forget)),
         );
     }
 
@@ -75,8 +75,8 @@ impl World {
     }
 
     /// Returns the disk space for a turn, which is too little while the disk is full.
-    pub fn measure_room(&self, host: usize) -> Room {
-        Room { needed: 1, free: u64::from(self.hosts[host].full_disk_until <= self.now) }
+    pub fn measure_space(&self, host: usize) -> FreeSpace {
+        FreeSpace { needed: 1, free: u64::from(self.hosts[host].full_disk_until <= self.now) }
     }
 
     /// Checks the beginning of a turn, if `lines` announce one.

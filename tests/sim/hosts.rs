@@ -11,7 +11,7 @@ use plainsong_consensus::mode::Core;
 use plainsong_consensus::{Address, ClusterId, Incarnation, Index, Member, ReplicaId, Run, Settings, Snapshot};
 use plainsong_replica::machine::{self, MachineStorage, MapMachine};
 use plainsong_replica::replica::events::{Event as ReplicaEvent, LogJob};
-use plainsong_replica::wire::admin::Addresses;
+use plainsong_replica::wire::operator::Addresses;
 
 use super::disk::Disk;
 use super::files::FilesOnDisk;

@@ -4,7 +4,7 @@
 
 use plainsong_consensus::{Address, MemberChange};
 use plainsong_replica::replica::events::Event as ReplicaEvent;
-use plainsong_replica::wire::admin as wire;
+use plainsong_replica::wire::operator as wire;
 
 use super::checkers::ensure;
 use super::world::{Event, MS, SECOND, Time, World, id};
@@ -108,7 +108,7 @@ impl World {
 
 /// A membership change that was requested from a process.
 #[derive(Clone, Debug)]
-pub struct AdminRequest {
+pub struct OperatorRequest {
     pub change: MemberChange,
     pub host: usize,
     pub life: u64,
@@ -124,7 +124,7 @@ fn request_change(world: &mut World, contact: usize, change: MemberChange, joine
     if world.hosts[contact].replica.is_some() {
         let life = world.hosts[contact].life;
         let asked = change.clone();
-        world.admin_requests.push(AdminRequest { change: asked, host: contact, life, number, joiner });
-        world.post_to_current(contact, ReplicaEvent::AdminRequest(number, wire::AdminRequest::Change(change)));
+        world.admin_requests.push(OperatorRequest { change: asked, host: contact, life, number, joiner });
+        world.post_to_current(contact, ReplicaEvent::OperatorRequest(number, wire::OperatorRequest::Change(change)));
     }
 }

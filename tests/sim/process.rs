@@ -16,7 +16,7 @@ use plainsong_replica::replica::maintenance::log_retention::LogRetentionLimits;
 use plainsong_replica::replica::{Now, Replica, ReplicaSettings};
 use plainsong_replica::session::delivery::backlog::Backlog;
 use plainsong_replica::session::messages::SessionId;
-use plainsong_replica::wire::admin::Addresses;
+use plainsong_replica::wire::operator::Addresses;
 use plainsong_replica::wire::paging::PagingSetup;
 
 use super::oncall::WATCHDOG_INTERVAL;

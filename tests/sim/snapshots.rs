@@ -33,8 +33,8 @@ impl World {
             }
             TransferJob::Fetch(from, snapshot) => self.fetch(host, life, from, snapshot),
             TransferJob::Write(from, chunk) => self.write_chunk(host, life, from, &chunk),
-            TransferJob::MeasureRoom => {
-                self.post_transfer_event(host, life, ReplicaEvent::RoomMeasured(self.measure_room(host)));
+            TransferJob::MeasureSpace => {
+                self.post_transfer_event(host, life, ReplicaEvent::SpaceMeasured(self.measure_space(host)));
             }
             TransferJob::Discard => self.hosts[host].incoming = None,
         }

@@ -20,7 +20,7 @@ use super::clients::Client;
 use super::faults::Fault;
 use super::forgetting::Turn;
 use super::hosts::Host;
-use super::members::AdminRequest;
+use super::members::OperatorRequest;
 use super::net::{Net, Wire};
 use super::oncall::ChannelEnd;
 use super::operator::Operator;
@@ -130,7 +130,7 @@ pub struct World {
     /// A counter that provides unique numbers for sessions, admin requests and message texts.
     pub sessions: u64,
     /// Membership changes that were requested and are not answered yet.
-    pub admin_requests: Vec<AdminRequest>,
+    pub admin_requests: Vec<OperatorRequest>,
     pub operator: Operator,
     /// The tokens of all links that terminals were given.
     pub link_tokens: Vec<String>,

@@ -10,8 +10,8 @@ use crate::grammar::number;
 use crate::limits::{DISPLAY_NAME_BYTES_MAX, PASSWORD_RESETS_MAX, PAUSE_MILLIS_MAX, PEOPLE_MAX};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, DisplayName, Effect, ErrCode, EventKind, Millis, Name, OkLine, Outcome, PEOPLE_FORMAT, PagingDuration,
-    PasswordReset, Principal, QuietHours, Quota, Refusal, Storage, Until, split_field,
+    AccountId, DisplayName, Effect, ErrCode, EventKind, Millis, Name, OkLine, Outcome, PEOPLE_FORMAT, PasswordReset,
+    Principal, QuietHours, Quota, Refusal, Storage, TimeSpan, Until, split_field,
 };
 
 pub(super) const PEOPLE: Op = Op {
@@ -70,7 +70,7 @@ pub(super) const PROFILE: Op = Op {
 };
 
 fn end_of_pause(typed: &str) -> Result<Until, Refusal> {
-    let until = PagingDuration::parse(typed).map(Until::After).or_else(|| Millis::parse_typed(typed).map(Until::Time));
+    let until = TimeSpan::parse(typed).map(Until::After).or_else(|| Millis::parse_typed(typed).map(Until::Time));
     until.ok_or_else(|| {
         let forms = "write a duration such as 30m, 1h or 2d, or a time such as 2027-01-04T09:00:00Z";
         Refusal::bad_request(format!("{} is not the end of a pause; {forms}", Quoted(typed)))
@@ -108,7 +108,7 @@ impl Rule for ProfileChange {
             ("pause", "") => Self::Pause(None),
             ("pause", until) => Self::Pause(Some(match number::parse(until) {
                 Some(time) => Until::Time(Millis(time)),
-                None => Until::After(PagingDuration::parse(until)?),
+                None => Until::After(TimeSpan::parse(until)?),
             })),
             ("quiet", "") => Self::QuietHours(None),
             ("quiet", hours) => Self::QuietHours(Some(QuietHours::parse(hours)?)),

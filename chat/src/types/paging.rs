@@ -5,7 +5,7 @@
 //! Where a step pages `@all`, the id of the room stands for the account, as it does in a mention.
 
 use crate::grammar::code::{codes, tokens};
-use crate::{AccountId, Code, Dedup, JobName, LocalStart, MessageId, Millis, PagingDuration};
+use crate::{AccountId, Code, Dedup, JobName, LocalStart, MessageId, Millis, TimeSpan};
 
 /// The first log format with on-call paging.
 pub const PAGING_FORMAT: u64 = 11;
@@ -18,9 +18,9 @@ pub struct RoomPaging {
     /// When the rotation advances, or `None` if its order is fixed.
     pub shifts: Option<Shifts>,
     /// How long an unacknowledged incident waits before it pages the next account.
-    pub escalate: PagingDuration,
+    pub escalate: TimeSpan,
     /// How long acknowledging an incident pauses its paging, or `None` if an acknowledgement never expires.
-    pub ack_timeout: Option<PagingDuration>,
+    pub ack_timeout: Option<TimeSpan>,
     /// The overrides, in the order of their creation. Some that have ended are kept, to show who was on call in the past.
     pub overrides: Vec<Override>,
     /// The accounts that were paged recently, each with the time at which that was logged. An account is not paged
@@ -33,8 +33,8 @@ impl Default for RoomPaging {
         Self {
             rotation: Vec::new(),
             shifts: None,
-            escalate: PagingDuration::parse("5m").expect("it is a duration"),
-            ack_timeout: PagingDuration::parse("1h"),
+            escalate: TimeSpan::parse("5m").expect("it is a duration"),
+            ack_timeout: TimeSpan::parse("1h"),
             overrides: Vec::new(),
             recent_pages: Vec::new(),
         }
@@ -53,7 +53,7 @@ impl RoomPaging {
 
     /// Returns `ack_timeout` as it was set.
     pub fn ack_timeout_text(&self) -> &str {
-        self.ack_timeout.as_ref().map_or(Self::NEVER, PagingDuration::as_str)
+        self.ack_timeout.as_ref().map_or(Self::NEVER, TimeSpan::as_str)
     }
 }
 
@@ -61,7 +61,7 @@ impl RoomPaging {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shifts {
     /// The length of one shift.
-    pub length: PagingDuration,
+    pub length: TimeSpan,
     /// The start of the first shift.
     pub start: LocalStart,
 }
@@ -186,7 +186,7 @@ pub struct JobHeartbeat {
     /// The heartbeat's name, which is unique in its room.
     pub name: JobName,
     /// How long the job may stay silent.
-    pub timeout: PagingDuration,
+    pub timeout: TimeSpan,
     /// The account that reported last.
     pub reporter: AccountId,
     /// The time of the last report.

@@ -16,12 +16,12 @@ const ZONE_BYTES_MAX: usize = 64;
 
 /// A duration from one second to 366 days, such as `90s` or `2w`. It prints exactly as it was typed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PagingDuration {
+pub struct TimeSpan {
     text: SmolStr,
     millis: u64,
 }
 
-impl PagingDuration {
+impl TimeSpan {
     /// Parses a number with one of the units `s`, `m`, `h`, `d` and `w`.
     pub fn parse(text: &str) -> Option<Self> {
         let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
@@ -157,7 +157,7 @@ macro_rules! display_as_str {
     )*};
 }
 
-display_as_str!(PagingDuration, LocalStart, Dedup, JobName);
+display_as_str!(TimeSpan, LocalStart, Dedup, JobName);
 
 #[cfg(test)]
 mod tests {
@@ -168,13 +168,13 @@ mod tests {
         for (text, seconds) in
             [("1s", 1), ("090s", 90), ("5m", 300), ("8h", 28_800), ("366d", 31_622_400), ("2w", 1_209_600)]
         {
-            let duration = PagingDuration::parse(text).expect(text);
+            let duration = TimeSpan::parse(text).expect(text);
             assert_eq!((duration.as_str(), duration.millis()), (text, seconds * 1_000));
         }
         for text in
             ["", "5", "m", "0s", "367d", "53w", "1.5h", "-1h", "1h30m", "5 m", "5M", "5é", "99999999999999999999w"]
         {
-            assert_eq!(PagingDuration::parse(text), None, "{text}");
+            assert_eq!(TimeSpan::parse(text), None, "{text}");
         }
     }
 

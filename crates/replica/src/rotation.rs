@@ -116,7 +116,7 @@ impl Handoffs {
 
 #[cfg(test)]
 mod tests {
-    use chat::{LocalStart, Override, PagingDuration, RoomPaging};
+    use chat::{LocalStart, Override, RoomPaging, TimeSpan};
     use proptest::prelude::*;
 
     use super::*;
@@ -128,10 +128,8 @@ mod tests {
 
     /// Returns a schedule in which accounts 1, 2 and 3 take turns, and account 4 is available too.
     fn schedule(length: &str, start: &str) -> Schedule {
-        let shifts = Shifts {
-            length: PagingDuration::parse(length).expect(length),
-            start: LocalStart::parse(start).expect(start),
-        };
+        let shifts =
+            Shifts { length: TimeSpan::parse(length).expect(length), start: LocalStart::parse(start).expect(start) };
         let paging =
             RoomPaging { rotation: [1, 2, 3].map(AccountId).into(), shifts: Some(shifts), ..RoomPaging::default() };
         Schedule { paging, available: [1, 2, 3, 4].map(AccountId).into(), ..Schedule::default() }

@@ -17,7 +17,7 @@ pub mod text;
 
 // What commands share with a replica.
 pub use actors::clients::irc::IrcListener;
-pub use actors::links::admin;
+pub use actors::links::operator;
 pub use actors::links::peer_stream::PeerAccess;
 pub use actors::threads::hasher::hash as hash_password;
 pub use actors::web::certificates::Certificates;

@@ -36,7 +36,7 @@ use plainsong_replica::replica::cluster::releases::RELEASE;
 use plainsong_replica::replica::delivery::receipts::RECEIPTS_BYTES_MAX;
 use plainsong_replica::replica::events::StopReason;
 use plainsong_replica::wire;
-use plainsong_replica::wire::admin::Addresses;
+use plainsong_replica::wire::operator::Addresses;
 use plainsong_storage::{BaseState, LogStore, Opened, Reserve, StateStore, StorageError};
 use tokio::sync::{oneshot, watch};
 

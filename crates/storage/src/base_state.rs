@@ -32,7 +32,7 @@ use super::archive::History;
 use super::dir::{ignore_not_found, rename, sync_dir, sync_file};
 use super::error::StorageError;
 use super::log::{LogOwner, LogReader};
-use super::snapshot::require_room;
+use super::snapshot::require_space;
 use super::state::{self, StateStore};
 use super::{DataDir, db};
 
@@ -116,7 +116,7 @@ impl BaseState {
     fn copy_live_state(&self, owner: &LogOwner, should_stop: ShouldStop<'_>) -> Result<Checkpoint, StorageError> {
         let from = self.data.join(state::FILE);
         let folder = self.folder();
-        require_room(&self.data, fs::metadata(&from).map_err(StorageError::io("inspect", &from))?.len())?;
+        require_space(&self.data, fs::metadata(&from).map_err(StorageError::io("inspect", &from))?.len())?;
         let (source, at) = hold(&from, owner)?;
         fs::create_dir_all(&folder).map_err(StorageError::io("create", &folder))?;
         let part = folder.join(PART);
@@ -156,7 +156,7 @@ impl BaseState {
             if should_stop() {
                 return Err(StorageError::Stopping);
             }
-            require_room(&self.data, ROOM_BYTES)?;
+            require_space(&self.data, ROOM_BYTES)?;
             apply_some(&log, &mut state, to)?;
             if pages % TRANSACTIONS_PER_SYNC == 0 {
                 state.checkpoint_and_sync()?;

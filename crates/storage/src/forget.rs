@@ -26,7 +26,7 @@ use std::time::Duration;
 use chat::ForgetRecord;
 use plainsong_consensus::{Checkpoint, Index, Member, ReplicaId};
 use plainsong_replica::machine::MachineStorage as _;
-use plainsong_replica::wire::forget::Room;
+use plainsong_replica::wire::forget::FreeSpace;
 
 use crate::base_state::BaseState;
 use crate::dir::{self, rename, sync_dir};
@@ -88,10 +88,10 @@ fn marker_line(index: Index, member: Member) -> String {
 ///
 /// The turn writes one new copy of the state at a time, and deletes the old file afterwards. So it needs space for one copy of the state,
 /// which the new base state then takes. The new log is small, because only entries that are not applied yet remain.
-pub fn room_to_forget(data: &Path) -> Result<Room, StorageError> {
+pub fn space_to_forget(data: &Path) -> Result<FreeSpace, StorageError> {
     let file = data.join(state::FILE);
     let bytes = [db::wal_path(&file), file].iter().filter_map(|path| fs::metadata(path).ok()).map(|it| it.len()).sum();
-    snapshot::room_for(data, bytes)
+    snapshot::space_for(data, bytes)
 }
 
 /// Takes the turn of a stopped replica, whose stores must have been dropped. `archive` is its folder in the archive. `on_step` is called
@@ -106,7 +106,7 @@ pub fn forget(
     cluster_name: &str,
     on_step: &mut dyn FnMut(ForgetStep) -> Result<(), StorageError>,
 ) -> Result<(), StorageError> {
-    if let Some(shortage) = room_to_forget(data)?.shortage() {
+    if let Some(shortage) = space_to_forget(data)?.shortage() {
         return Err(StorageError::CannotForget(shortage));
     }
     let Opened { dir: _lock, log, mut state, recovered } = crate::open(data, id, cluster_name)?;

@@ -69,7 +69,7 @@ pub use db::WalCopier;
 pub use dir::{DataDir, restrict_to_owner};
 pub use error::StorageError;
 pub use files::{FileStore, PartialFile};
-pub use forget::{ForgetStep, forget, forgotten_up_to, room_to_forget};
+pub use forget::{ForgetStep, forget, forgotten_up_to, space_to_forget};
 #[doc(hidden)]
 pub use log::LogRow;
 pub use log::{LogOwner, LogReader, LogStore, ScrubProgress};

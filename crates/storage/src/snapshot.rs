@@ -33,7 +33,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::{Bytes, BytesMut};
 use plainsong_consensus::{Base, Index, Snapshot};
-use plainsong_replica::wire::forget::Room;
+use plainsong_replica::wire::forget::FreeSpace;
 use rusqlite::Connection;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -89,7 +89,7 @@ impl OutgoingSnapshot {
         let path = dir.join(OUTGOING);
         db::remove(&part)?;
         let from = dir.join(state::FILE);
-        make_room(dir, fs::metadata(&from).map_err(StorageError::io("inspect", &from))?.len())?;
+        make_space(dir, fs::metadata(&from).map_err(StorageError::io("inspect", &from))?.len())?;
         let position = |source: &Connection| state::position(source, None);
         let (applied, digest) = db::copy(&from, &part, position).map_err(StorageError::of_state)?;
         let log = LogReader::open(dir)?;
@@ -174,23 +174,23 @@ pub(super) fn checksum(path: &Path) -> Result<(u64, u64), StorageError> {
 
 /// Checks that a snapshot of `bytes` fits on the disk, and deletes the base state if it does not: another replica needs the snapshot more
 /// than the tools need the base state.
-fn make_room(dir: &Path, bytes: u64) -> Result<(), StorageError> {
-    require_room(dir, bytes).or_else(|_| {
+fn make_space(dir: &Path, bytes: u64) -> Result<(), StorageError> {
+    require_space(dir, bytes).or_else(|_| {
         BaseState::of(dir).remove()?;
-        require_room(dir, bytes)
+        require_space(dir, bytes)
     })
 }
 
 /// Fails with `NoRoom` unless `bytes` can be written and still leave space for the log.
-pub(super) fn require_room(dir: &Path, bytes: u64) -> Result<(), StorageError> {
-    let Room { needed, free } = room_for(dir, bytes)?;
+pub(super) fn require_space(dir: &Path, bytes: u64) -> Result<(), StorageError> {
+    let FreeSpace { needed, free } = space_for(dir, bytes)?;
     if free < needed { Err(StorageError::NoRoom { needed: needed >> 20, free: free >> 20 }) } else { Ok(()) }
 }
 
 /// Returns the disk space that is needed to write `bytes` and still leave space for the log, and the space that is free.
-pub(super) fn room_for(dir: &Path, bytes: u64) -> Result<Room, StorageError> {
+pub(super) fn space_for(dir: &Path, bytes: u64) -> Result<FreeSpace, StorageError> {
     let disk = rustix::fs::statvfs(dir).map_err(|error| StorageError::io("inspect", dir)(error.into()))?;
-    Ok(Room { needed: bytes.saturating_add(FREE_BYTES_MIN), free: disk.f_bavail.saturating_mul(disk.f_frsize) })
+    Ok(FreeSpace { needed: bytes.saturating_add(FREE_BYTES_MIN), free: disk.f_bavail.saturating_mul(disk.f_frsize) })
 }
 
 /// Deletes all snapshots of a stopped replica, whether they are complete or not.

@@ -1,8 +1,8 @@
 //! `plainsong account list`.
 
 use chat::AccountOverview;
-use plainsong_replica::wire::admin::AdminRequest;
-use plainsong_replica::wire::admin_reply::AdminReply;
+use plainsong_replica::wire::operator::OperatorRequest;
+use plainsong_replica::wire::operator_reply::OperatorReply;
 
 use crate::Failure;
 use crate::operator::members::OperatorArgs;
@@ -12,9 +12,9 @@ use plainsong_server::config::Config;
 
 /// Prints all accounts or only the admins, fetching one page of the list after another.
 pub fn run(operator: &OperatorArgs, config: &Config, only_admins: bool) -> Result<(), Failure> {
-    let request = if only_admins { AdminRequest::Admins } else { AdminRequest::Accounts };
+    let request = if only_admins { OperatorRequest::Admins } else { OperatorRequest::Accounts };
     print_all(operator, config, request, |reply| {
-        let AdminReply::Accounts(accounts) = reply else { return None };
+        let OperatorReply::Accounts(accounts) = reply else { return None };
         Some(accounts.iter().map(|account| (row(account), account.name.clone())).collect())
     })
 }

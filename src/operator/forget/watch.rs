@@ -79,7 +79,7 @@ impl Watch {
                     // A replica that was wiped has to take another turn.
                     progress.is_done = false;
                     let failure = Some(status.failure.clone()).filter(|failure| !failure.is_empty());
-                    match status.room.shortage().or(failure) {
+                    match status.space.shortage().or(failure) {
                         Some(why) => {
                             obstacles.push(format!("replica {id} cannot forget now, and will try again: {why}"))
                         }
@@ -136,13 +136,13 @@ fn name_all(ids: &[ReplicaId]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use plainsong_replica::wire::forget::Room;
+    use plainsong_replica::wire::forget::FreeSpace;
 
     use super::*;
 
     fn serving(done: u64, failure: &str) -> Observation {
         let failure = failure.to_owned();
-        Observation::Serving(ForgetStatus { id: ReplicaId(0), done: Index(done), room: Room::default(), failure })
+        Observation::Serving(ForgetStatus { id: ReplicaId(0), done: Index(done), space: FreeSpace::default(), failure })
     }
 
     /// Passes rounds to a watch for entry 9, each at its second, and returns the result of the last.

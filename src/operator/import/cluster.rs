@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use chat::{FileHash, ImportId, ImportInquiry, ImportProgress, ImportSurvey, RetryCode, SurveyPage};
 use plainsong_migration::import::Destination;
-use plainsong_replica::wire::admin::AdminRequest;
-use plainsong_replica::wire::admin_reply::AdminReply;
+use plainsong_replica::wire::operator::OperatorRequest;
+use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_server::PeerAccess;
 use plainsong_server::config::Config;
 use tokio::time::{Instant, sleep};
 
-use crate::operator::admin_client::{ask_any, ask_for_change, upload};
 use crate::operator::members::{OperatorArgs, access};
+use crate::operator::operator_client::{ask_any, ask_for_change, upload};
 use crate::operator::{ENABLED_WITHIN, describe, explain_if_outdated};
 use crate::{Exit, Failure, block_on};
 
@@ -37,18 +37,18 @@ impl<'a> Cluster<'a> {
 
     /// Returns the bytes that the cluster's files count towards `limits.files_total`.
     pub fn file_usage(&self) -> Result<u64, Failure> {
-        match self.read(&AdminRequest::FileUsage)? {
-            Some(AdminReply::FileUsage(bytes)) => Ok(bytes),
+        match self.read(&OperatorRequest::FileUsage)? {
+            Some(OperatorReply::FileUsage(bytes)) => Ok(bytes),
             other => Err(unfinished(other)),
         }
     }
 
-    fn read(&self, request: &AdminRequest) -> Result<Option<AdminReply>, Failure> {
+    fn read(&self, request: &OperatorRequest) -> Result<Option<OperatorReply>, Failure> {
         let ask = async || Ok(ask_any(&self.contacts, &self.access, request).await?.answer.reply);
         let reply = block_on(async {
             // It is no use to wait for a cluster that is not running.
             match ask().await? {
-                Some(AdminReply::Retry { .. }) => repeat(READ_PATIENCE, ask).await,
+                Some(OperatorReply::Retry { .. }) => repeat(READ_PATIENCE, ask).await,
                 reply => Ok(reply),
             }
         })?;
@@ -56,12 +56,12 @@ impl<'a> Cluster<'a> {
     }
 
     /// Sends a change, and retries it for a limited time until a member gives a final reply.
-    pub async fn write(&self, request: &AdminRequest) -> Result<Option<AdminReply>, Failure> {
+    pub async fn write(&self, request: &OperatorRequest) -> Result<Option<OperatorReply>, Failure> {
         repeat(WRITE_PATIENCE, async || self.write_once(request).await).await
     }
 
     /// Sends a change to one member after the other, until one can answer it. It makes only one such round.
-    pub async fn write_once(&self, request: &AdminRequest) -> Result<Option<AdminReply>, Failure> {
+    pub async fn write_once(&self, request: &OperatorRequest) -> Result<Option<OperatorReply>, Failure> {
         Ok(ask_for_change(&self.contacts, &self.access, request).await?.answered.answer.reply)
     }
 
@@ -69,7 +69,7 @@ impl<'a> Cluster<'a> {
     pub async fn upload(&self, file: &File, hash: FileHash, bytes: u64) -> Result<(), Failure> {
         let send = async || Ok(upload(&self.contacts, &self.access, file, hash, bytes).await?.answered.answer.reply);
         match repeat(WRITE_PATIENCE, send).await? {
-            Some(AdminReply::FileKept) => Ok(()),
+            Some(OperatorReply::FileKept) => Ok(()),
             other => Err(unfinished(other)),
         }
     }
@@ -79,15 +79,15 @@ impl Destination for Cluster<'_> {
     type Error = Failure;
 
     fn progress(&self, import: ImportId) -> Result<ImportProgress, Failure> {
-        match self.read(&AdminRequest::ImportStatus(ImportInquiry { import, names: Vec::new() }))? {
-            Some(AdminReply::ImportStatus(status)) => Ok(status.progress),
+        match self.read(&OperatorRequest::ImportStatus(ImportInquiry { import, names: Vec::new() }))? {
+            Some(OperatorReply::ImportStatus(status)) => Ok(status.progress),
             other => Err(unfinished(other)),
         }
     }
 
     fn survey(&self, survey: ImportSurvey) -> Result<SurveyPage, Failure> {
-        match self.read(&AdminRequest::ImportSurvey(survey))? {
-            Some(AdminReply::ImportSurvey(page)) => Ok(page),
+        match self.read(&OperatorRequest::ImportSurvey(survey))? {
+            Some(OperatorReply::ImportSurvey(page)) => Ok(page),
             other => Err(unfinished(other)),
         }
     }
@@ -96,14 +96,14 @@ impl Destination for Cluster<'_> {
 /// Repeats `ask` while no member answers, or the reply is a temporary failure. The time counts from the first failure.
 async fn repeat(
     patience: Duration,
-    ask: impl AsyncFn() -> Result<Option<AdminReply>, Failure>,
-) -> Result<Option<AdminReply>, Failure> {
+    ask: impl AsyncFn() -> Result<Option<OperatorReply>, Failure>,
+) -> Result<Option<OperatorReply>, Failure> {
     let mut failing_since = None;
     loop {
         let result = ask().await;
         let patience = match &result {
             Ok(Some(reply)) if reply.is_retry(RetryCode::Upgrading) => ENABLED_WITHIN,
-            Ok(Some(AdminReply::Retry { .. })) | Err(_) => patience,
+            Ok(Some(OperatorReply::Retry { .. })) | Err(_) => patience,
             Ok(_) => return result,
         };
         if failing_since.get_or_insert_with(Instant::now).elapsed() >= patience {
@@ -114,9 +114,9 @@ async fn repeat(
 }
 
 /// Creates the temporary failure for a reply that says that the cluster cannot continue the import at present.
-pub(super) fn unfinished(reply: Option<AdminReply>) -> Failure {
+pub(super) fn unfinished(reply: Option<OperatorReply>) -> Failure {
     let why = match reply {
-        Some(AdminReply::Retry { code, text }) => format!("{text} ({code})"),
+        Some(OperatorReply::Retry { code, text }) => format!("{text} ({code})"),
         other => describe(other),
     };
     Failure::new(

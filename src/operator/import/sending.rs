@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 use chat::{ErrCode, ImportRecord, ImportStep};
 use futures_util::future::{join_all, try_join_all};
 use plainsong_migration::import::{Destination as _, Inventory, Plan, PlannedFile, Records};
-use plainsong_replica::wire::admin::{AdminRequest, ImportBatch};
-use plainsong_replica::wire::admin_reply::AdminReply;
 use plainsong_replica::wire::limits::IMPORT_BATCH_RECORDS_MAX;
+use plainsong_replica::wire::operator::{ImportBatch, OperatorRequest};
+use plainsong_replica::wire::operator_reply::OperatorReply;
 
 use super::cluster::{Cluster, unfinished};
 use super::passwords::Passwords;
@@ -140,12 +140,12 @@ impl Sender<'_> {
     /// Sends records until all are applied. The cluster ignores those that it has.
     async fn send_records(&mut self, records: Vec<ImportRecord>) -> Result<(), Failure> {
         let last = records.last().map_or(0, |record| record.number);
-        let mut request = AdminRequest::Import(ImportBatch(records));
+        let mut request = OperatorRequest::Import(ImportBatch(records));
         let mut fruitless = 0;
         while self.applied < last {
             let applied = match self.cluster.write(&request).await? {
-                Some(AdminReply::Imported(applied)) => applied,
-                Some(AdminReply::Refused { code, .. }) if code == ErrCode::NameTaken.as_str() => self.applied,
+                Some(OperatorReply::Imported(applied)) => applied,
+                Some(OperatorReply::Refused { code, .. }) if code == ErrCode::NameTaken.as_str() => self.applied,
                 other => return Err(unfinished(other)),
             };
             fruitless = if applied > self.applied { 0 } else { fruitless + 1 };
@@ -154,7 +154,7 @@ impl Sender<'_> {
                 return Err(Failure::new(Exit::Temporary, format!("{why}: repeat the command, which names it")));
             }
             self.applied = applied;
-            if let AdminRequest::Import(ImportBatch(records)) = &mut request
+            if let OperatorRequest::Import(ImportBatch(records)) = &mut request
                 && applied < last
             {
                 records.retain(|record| record.number > applied);
@@ -176,8 +176,8 @@ impl Sender<'_> {
     async fn confirm_files(&mut self, files: &[PlannedFile]) -> Result<(), Failure> {
         for some in files.chunks(UPLOADS_MAX) {
             let is_kept = async |file: &PlannedFile| {
-                let reply = self.cluster.write_once(&AdminRequest::KeepFile(file.hash, file.bytes)).await;
-                matches!(reply, Ok(Some(AdminReply::FileKept)))
+                let reply = self.cluster.write_once(&OperatorRequest::KeepFile(file.hash, file.bytes)).await;
+                matches!(reply, Ok(Some(OperatorReply::FileKept)))
             };
             let kept = join_all(some.iter().map(is_kept)).await;
             let lost: Vec<_> =

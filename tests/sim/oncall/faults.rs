@@ -2,7 +2,7 @@
 
 use chat::{AccountChange, Command, Key};
 use plainsong_replica::replica::events::Event as ReplicaEvent;
-use plainsong_replica::wire::admin::AdminRequest;
+use plainsong_replica::wire::operator::OperatorRequest;
 
 use crate::sim::clients::name;
 use crate::sim::world::{Event, MS, SECOND, World};
@@ -76,7 +76,7 @@ impl World {
     pub(super) fn change_account(&mut self, contact: usize, account: &str, change: AccountChange) {
         self.sessions += 1;
         let key = Key::new(&format!("o{}", self.sessions)).expect("a key");
-        let request = AdminRequest::Account(Command::Operator { key, name: name(account), change });
-        self.post_to_current(contact, ReplicaEvent::AdminRequest(self.sessions, request));
+        let request = OperatorRequest::Account(Command::Operator { key, name: name(account), change });
+        self.post_to_current(contact, ReplicaEvent::OperatorRequest(self.sessions, request));
     }
 }

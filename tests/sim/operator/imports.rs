@@ -1,8 +1,8 @@
 //! Small imports into a cluster that is in use. Their batches overlap, come twice and leave gaps, as after lost answers.
 
 use chat::ImportRecord;
-use plainsong_replica::wire::admin::{AdminRequest, ImportBatch};
-use plainsong_replica::wire::admin_reply::AdminReply;
+use plainsong_replica::wire::operator::{ImportBatch, OperatorRequest};
+use plainsong_replica::wire::operator_reply::OperatorReply;
 
 use super::Purpose;
 use crate::sim::world::World;
@@ -31,13 +31,13 @@ impl World {
         let Some(import) = &self.operator.import else { return };
         let first = if self.rng.u8(..5) == 0 { self.rng.usize(..import.records.len()) } else { import.applied };
         let batch = import.records[first..].iter().take(self.rng.usize(1..8)).cloned().collect();
-        self.send_operator_request(AdminRequest::Import(ImportBatch(batch)), Purpose::Import(import.id));
+        self.send_operator_request(OperatorRequest::Import(ImportBatch(batch)), Purpose::Import(import.id));
     }
 
-    pub(super) fn on_import_answer(&mut self, id: u64, reply: &AdminReply) {
+    pub(super) fn on_import_answer(&mut self, id: u64, reply: &OperatorReply) {
         let Some(import) = self.operator.import.as_mut().filter(|import| import.id == id) else { return };
         match *reply {
-            AdminReply::Imported(applied) if applied as usize > import.applied => {
+            OperatorReply::Imported(applied) if applied as usize > import.applied => {
                 import.applied = applied as usize;
                 import.stalls = 0;
             }

@@ -5,10 +5,10 @@ mod imports;
 use std::collections::{BTreeMap, BTreeSet};
 
 use plainsong_consensus::{ChangeVerdict, Index};
-use plainsong_replica::replica::cluster::admin::AdminAnswer;
+use plainsong_replica::replica::cluster::operator_changes::OperatorAnswer;
 use plainsong_replica::replica::events::Event as ReplicaEvent;
-use plainsong_replica::wire::admin::AdminRequest;
-use plainsong_replica::wire::admin_reply::AdminReply;
+use plainsong_replica::wire::operator::OperatorRequest;
+use plainsong_replica::wire::operator_reply::OperatorReply;
 
 use self::imports::RunningImport;
 use super::checkers::{EntryResult, Expected, ensure};
@@ -84,19 +84,19 @@ impl World {
     }
 
     fn send_operator_line(&mut self, line: &str, purpose: Purpose) {
-        let request = AdminRequest::parse(line).unwrap_or_else(|| panic!("{line} is no request"));
+        let request = OperatorRequest::parse(line).unwrap_or_else(|| panic!("{line} is no request"));
         self.send_operator_request(request, purpose);
     }
 
-    fn send_operator_request(&mut self, request: AdminRequest, purpose: Purpose) {
+    fn send_operator_request(&mut self, request: OperatorRequest, purpose: Purpose) {
         self.sessions += 1;
         self.operator.pending.insert(self.sessions, (purpose, self.checkers.requests.floor));
         let contact = self.rng.usize(..self.scenario.hosts);
-        self.post_to_current(contact, ReplicaEvent::AdminRequest(self.sessions, request));
+        self.post_to_current(contact, ReplicaEvent::OperatorRequest(self.sessions, request));
     }
 
     /// Checks the answer to one of the operator's requests, and acts on it.
-    pub fn on_operator_answer(&mut self, number: u64, answer: &AdminAnswer) {
+    pub fn on_operator_answer(&mut self, number: u64, answer: &OperatorAnswer) {
         let Some((purpose, floor)) = self.operator.pending.remove(&number) else { return };
         let (ChangeVerdict::Done(at), Some(reply)) = (answer.verdict, &answer.reply) else { return };
         self.note(|| format!("the operator hears {reply:?} as of {at}"));
@@ -111,15 +111,15 @@ impl World {
         }
     }
 
-    fn check_operator_write(&mut self, reply: &AdminReply, at: Index) {
+    fn check_operator_write(&mut self, reply: &OperatorReply, at: Index) {
         let result = self.checkers.model.result_at(at);
         let is_correct = match result {
             Some(EntryResult::Done(expected)) => match (expected, reply) {
-                (Expected::Refused(expected), AdminReply::Refused { code, .. }) => expected == code,
-                (Expected::Counted(expected), AdminReply::Imported(applied)) => expected == applied,
-                (Expected::Erased(count), AdminReply::Changed(line)) => *line == format!("ok|erase|{count}"),
+                (Expected::Refused(expected), OperatorReply::Refused { code, .. }) => expected == code,
+                (Expected::Counted(expected), OperatorReply::Imported(applied)) => expected == applied,
+                (Expected::Erased(count), OperatorReply::Changed(line)) => *line == format!("ok|erase|{count}"),
                 (Expected::Refused(_) | Expected::Counted(_), _) => false,
-                _ => matches!(reply, AdminReply::Changed(_)),
+                _ => matches!(reply, OperatorReply::Changed(_)),
             },
             _ => false,
         };
@@ -128,10 +128,10 @@ impl World {
     }
 
     /// Checks the first page of a search, and erases it. The batch also names a random message, which must stay unless it belongs there.
-    fn erase_found(&mut self, of: &str, reply: &AdminReply, at: Index) {
+    fn erase_found(&mut self, of: &str, reply: &OperatorReply, at: Index) {
         let mut expected = self.checkers.model.erasable(of, at);
         let mut found = Vec::new();
-        if let AdminReply::Erasable(page) = reply {
+        if let OperatorReply::Erasable(page) = reply {
             expected.retain(|id| page.is_last || *id <= page.cursor.after.0);
             found.extend(page.ids.iter().map(|id| id.0));
         }

@@ -16,8 +16,8 @@ use crate::requests::change::Rule;
 use crate::requests::numbers::ADMIN;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, ErrCode, Link, LinkId, LinkPurpose, LinkState, Millis, Name, OkLine, Outcome, PagingDuration,
-    PasswordFingerprint, Principal, Quota, Refusal, Storage, TicketHash, split_field,
+    AccountId, ErrCode, Link, LinkId, LinkPurpose, LinkState, Millis, Name, OkLine, Outcome, PasswordFingerprint,
+    Principal, Quota, Refusal, Storage, TicketHash, TimeSpan, split_field,
 };
 
 /// The link that an admin asks for.
@@ -26,7 +26,7 @@ pub enum LinkRequest {
     /// `admin|invite`: an invitation.
     Invitation {
         /// How long it is valid.
-        lifetime: PagingDuration,
+        lifetime: TimeSpan,
         /// How many people can use it.
         uses: u32,
         /// The rooms to which it adds them.
@@ -100,7 +100,7 @@ impl Rule for Box<NewLink> {
                 }
                 let uses = number::parse(uses)?.try_into().ok()?;
                 (
-                    LinkRequest::Invitation { lifetime: PagingDuration::parse(lifetime)?, uses, rooms },
+                    LinkRequest::Invitation { lifetime: TimeSpan::parse(lifetime)?, uses, rooms },
                     password_fingerprint,
                     hash,
                 )

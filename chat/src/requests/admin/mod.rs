@@ -17,8 +17,8 @@ use super::{Op, OpKind, Request};
 use crate::limits::{INVITATION_MILLIS_MAX, LINK_ROOMS_MAX, LINK_USES_MAX};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    Account, AccountId, ErrCode, LinkId, LinkToken, Name, Outcome, PagingDuration, Password, Principal, Refusal, Room,
-    Storage, split_field,
+    Account, AccountId, ErrCode, LinkId, LinkToken, Name, Outcome, Password, Principal, Refusal, Room, Storage,
+    TimeSpan, split_field,
 };
 
 pub(super) const ADMIN: Op = Op {
@@ -81,8 +81,7 @@ pub(super) const REDEEM: Op = Op {
 fn invitation(args: &str) -> Result<LinkRequest, BadArguments> {
     let (lifetime, args) = pair(args, "lifetime", "number of uses")?;
     let (uses, typed_rooms) = split_field(args).unwrap_or((args, ""));
-    let Some(lifetime) = PagingDuration::parse(lifetime).filter(|lifetime| lifetime.millis() <= INVITATION_MILLIS_MAX)
-    else {
+    let Some(lifetime) = TimeSpan::parse(lifetime).filter(|lifetime| lifetime.millis() <= INVITATION_MILLIS_MAX) else {
         return Err(Refusal::bad_request("invalid lifetime; write one such as 12h or 7d, of at most 30d").into());
     };
     let Ok(Some(uses)) = count(uses, LINK_USES_MAX) else {

@@ -1,6 +1,6 @@
 //! The arguments of the on-call requests.
 
-use crate::{Dedup, Mentions, MessageId, Millis, Name, PagingDuration, Shifts, Text};
+use crate::{Dedup, Mentions, MessageId, Millis, Name, Shifts, Text, TimeSpan};
 
 /// An on-call setting of a room, with its new value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,9 +13,9 @@ pub enum PagingSetting {
         shifts: Option<Shifts>,
     },
     /// How long an unacknowledged incident waits before it pages the next account.
-    Escalate(PagingDuration),
+    Escalate(TimeSpan),
     /// How long an acknowledgement lasts, or `None` if it never expires.
-    AckTimeout(Option<PagingDuration>),
+    AckTimeout(Option<TimeSpan>),
 }
 
 /// The period of an override, as it was requested.
@@ -33,7 +33,7 @@ pub enum Until {
     /// The override or pause ends at this time.
     Time(Millis),
     /// The override or pause ends this long after its start.
-    After(PagingDuration),
+    After(TimeSpan),
 }
 
 /// The text of an incident's message.
@@ -78,7 +78,7 @@ pub enum IncidentScope {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JobAction {
     /// The job has run. A duration, if given, becomes its new timeout.
-    Report(Option<PagingDuration>),
+    Report(Option<TimeSpan>),
     /// The job has failed, which triggers an incident with this text.
     Fail(Alert),
     /// The job is not watched any more.

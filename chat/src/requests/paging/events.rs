@@ -4,7 +4,7 @@ use crate::limits::INCIDENT_EVENTS_MAX;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     AccountId, Effect, ErrCode, EventDetail, EventKind, Fact, Incident, IncidentEvent, MessageEvent, MessageId, Name,
-    PageFields, PageResult, PagingDuration, Room, RoomPaging, Storage, Timer,
+    PageFields, PageResult, Room, RoomPaging, Storage, TimeSpan, Timer,
 };
 
 impl From<IncidentEvent> for EventKind {
@@ -46,7 +46,7 @@ impl ApplyContext<'_> {
     }
 
     /// Returns whether a duration is at least `oncall.min_seconds`.
-    pub(super) fn allows_duration(&self, duration: &PagingDuration) -> bool {
+    pub(super) fn allows_duration(&self, duration: &TimeSpan) -> bool {
         duration.millis() >= self.quota.paging_min_seconds.unwrap_or_default().saturating_mul(1_000)
     }
 

@@ -10,7 +10,7 @@ use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     AccountId, Dedup, Effect, ErrCode, EventKind, Fact, Incident, IncidentEvent, JobName, MessageExtras, MessageId,
-    Name, Outcome, PAGING_FORMAT, PagingDuration, Principal, Room, Storage, Text, TriggerResult,
+    Name, Outcome, PAGING_FORMAT, Principal, Room, Storage, Text, TimeSpan, TriggerResult,
 };
 
 /// What a trigger is going to do.
@@ -199,7 +199,7 @@ pub(super) fn acknowledge<S: Storage>(
     entry: &mut ApplyContext<'_>,
     me: &Principal,
     which: &IncidentSelector,
-    duration: Option<&PagingDuration>,
+    duration: Option<&TimeSpan>,
 ) -> OrRefused<Outcome, S> {
     let (room, incidents) = select(storage, me, which)?;
     let paging = storage.room_paging(room.id)?.unwrap_or_default();

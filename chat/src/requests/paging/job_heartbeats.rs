@@ -9,7 +9,7 @@ use crate::limits::JOB_HEARTBEATS_MAX;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    ErrCode, Incident, JobHeartbeat, JobName, Mentions, Name, Outcome, PagingDuration, Principal, Room, Storage, Text,
+    ErrCode, Incident, JobHeartbeat, JobName, Mentions, Name, Outcome, Principal, Room, Storage, Text, TimeSpan,
 };
 
 /// The timeout of a heartbeat whose first report names none. It gives a daily job an hour of slack.
@@ -48,10 +48,10 @@ pub(super) fn apply<S: Storage>(
     let (room, known) = check(storage, me, room, name, action)?;
     let room_id = room.id;
     let incident = unresolved_incident(storage, known.as_ref())?;
-    let reported_now = |timeout: Option<&PagingDuration>| JobHeartbeat {
+    let reported_now = |timeout: Option<&TimeSpan>| JobHeartbeat {
         room: room_id,
         name: name.clone(),
-        timeout: timeout.cloned().or_else(|| PagingDuration::parse(DEFAULT_TIMEOUT)).expect("the default is valid"),
+        timeout: timeout.cloned().or_else(|| TimeSpan::parse(DEFAULT_TIMEOUT)).expect("the default is valid"),
         reporter: me.id,
         reported: entry.time,
         since: entry.time,

@@ -33,7 +33,7 @@ use super::{Op, OpKind, Request};
 use crate::grammar::control::Quoted;
 use crate::limits::ROTATION_NAMES_MAX;
 use crate::{
-    Dedup, ErrCode, JobName, LocalStart, Millis, Name, PagingDuration, Refusal, RoomPaging, Shifts, Text, split_field,
+    Dedup, ErrCode, JobName, LocalStart, Millis, Name, Refusal, RoomPaging, Shifts, Text, TimeSpan, split_field,
 };
 
 /// The settings of `set` that belong to paging.
@@ -94,7 +94,7 @@ pub(super) const ACKNOWLEDGE: Op = Op {
     read: |args| {
         let [first, second] = fields(args)?;
         if let Ok(id) = id(first) {
-            let duration = given(second).map(PagingDuration::new).transpose()?;
+            let duration = given(second).map(TimeSpan::new).transpose()?;
             return Ok(change(PagingRequest::Acknowledge { which: IncidentSelector::Id(id), duration }));
         }
         let dedup = given(second).map(Dedup::new).transpose()?;
@@ -170,7 +170,7 @@ pub(super) const HEARTBEAT: Op = Op {
             ("fail", "") => JobAction::Fail(Alert::new(Text::new(&format!("heartbeat {name} failed"))?)),
             ("fail", text) => JobAction::Fail(Alert::new(Text::new(&format!("heartbeat {name} failed: {text}"))?)),
             ("0", "") => JobAction::Remove,
-            (timeout, "") => JobAction::Report(given(timeout).map(PagingDuration::new).transpose()?),
+            (timeout, "") => JobAction::Report(given(timeout).map(TimeSpan::new).transpose()?),
             _ => return Err(BadArguments::TooMany),
         };
         Ok(change(PagingRequest::Heartbeat { room: parse_room(room)?, name, action }))
@@ -181,9 +181,9 @@ pub(super) const HEARTBEAT: Op = Op {
 pub(super) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Request, BadArguments> {
     let setting = match what {
         "rotation" => parse_rotation(value)?,
-        "escalate" => PagingSetting::Escalate(PagingDuration::new(value)?),
+        "escalate" => PagingSetting::Escalate(TimeSpan::new(value)?),
         _ if value == RoomPaging::NEVER => PagingSetting::AckTimeout(None),
-        _ => PagingSetting::AckTimeout(Some(PagingDuration::new(value)?)),
+        _ => PagingSetting::AckTimeout(Some(TimeSpan::new(value)?)),
     };
     Ok(change(PagingRequest::Set { room: Name::fold_room(room)?, setting }))
 }
@@ -196,9 +196,7 @@ fn parse_rotation(value: &str) -> Result<PagingSetting, Refusal> {
         ["", "", ""] => return Ok(PagingSetting::Rotation { names: Vec::new(), shifts: None }),
         [names, "", ""] => (names, None),
         parts if parts.contains(&"") => return Err(wrong_form()),
-        [names, length, start] => {
-            (names, Some(Shifts { length: PagingDuration::new(length)?, start: parse_start(start)? }))
-        }
+        [names, length, start] => (names, Some(Shifts { length: TimeSpan::new(length)?, start: parse_start(start)? })),
     };
     if typed_names.split(',').count() > ROTATION_NAMES_MAX {
         return Err(Refusal::new(ErrCode::TooMany, format!("a rotation has at most {ROTATION_NAMES_MAX} names")));
@@ -223,7 +221,7 @@ fn parse_start(typed: &str) -> Result<LocalStart, Refusal> {
 
 fn parse_period(from: &str, until: &str) -> Result<Period, Refusal> {
     let from = given(from).map(parse_time).transpose()?;
-    let until = match (Millis::parse_typed(until), PagingDuration::parse(until)) {
+    let until = match (Millis::parse_typed(until), TimeSpan::parse(until)) {
         (Some(time), _) if from.is_some_and(|from| time <= from) => {
             return Err(Refusal::bad_request("an override must end after it begins"));
         }

@@ -18,8 +18,8 @@ use crate::requests::change::Rule;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
-    AccountId, Dedup, ErrCode, IncidentRecord, Millis, Name, OkLine, Outcome, PagingDuration, Principal, Quota,
-    Refusal, Storage, split_field,
+    AccountId, Dedup, ErrCode, IncidentRecord, Millis, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage,
+    TimeSpan, split_field,
 };
 
 /// The op of a [`MonitorRequest`].
@@ -43,7 +43,7 @@ pub(crate) struct MonitorDetails {
     /// When the newest alert began or, in a resolve, ended, by the monitor's clock.
     time: Option<Millis>,
     /// The timeout that a job's failure gives to its heartbeat.
-    timeout: Option<PagingDuration>,
+    timeout: Option<TimeSpan>,
 }
 
 impl MonitorDetails {
@@ -56,7 +56,7 @@ impl MonitorDetails {
         let details = Self {
             fingerprint: optional(fingerprint, storable)?,
             time: optional(time, storable)?.map(Millis),
-            timeout: optional(timeout, PagingDuration::parse)?,
+            timeout: optional(timeout, TimeSpan::parse)?,
         };
         Some((details, request))
     }

@@ -21,8 +21,8 @@ use crate::requests::change::Rule;
 use crate::requests::numbers::{ACKNOWLEDGE, ESCALATE, HEARTBEAT, OVERRIDE, RESOLVE, SET, TRIGGER};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    Dedup, Done, ErrCode, JobName, LocalStart, Mentions, MessageId, Millis, Name, OkLine, Outcome, PagingDuration,
-    Principal, Quota, Refusal, RoomPaging, Shifts, Storage, Text, split_field,
+    Dedup, Done, ErrCode, JobName, LocalStart, Mentions, MessageId, Millis, Name, OkLine, Outcome, Principal, Quota,
+    Refusal, RoomPaging, Shifts, Storage, Text, TimeSpan, split_field,
 };
 
 /// A request that changes the on-call state of a room.
@@ -38,7 +38,7 @@ pub enum PagingRequest {
     /// `only` is set, the incident pages that member instead of whoever is on call.
     Trigger { room: Name, only: Option<Name>, dedup: Option<Dedup>, alert: Alert },
     /// `acknowledge` (op 36): pauses the paging of incidents for `duration`, or else for the room's `ack_timeout`.
-    Acknowledge { which: IncidentSelector, duration: Option<PagingDuration> },
+    Acknowledge { which: IncidentSelector, duration: Option<TimeSpan> },
     /// `escalate` (op 37): makes the incident with this id page the next account immediately.
     Escalate(MessageId),
     /// `resolve` (op 38): closes an incident, which stops its paging.
@@ -81,7 +81,7 @@ impl PagingRequest {
     }
 
     /// Returns the duration that the request contains, which must not be shorter than `oncall.min_seconds`.
-    fn duration(&self) -> Option<&PagingDuration> {
+    fn duration(&self) -> Option<&TimeSpan> {
         match self {
             Self::Set { setting, .. } => match setting {
                 PagingSetting::Rotation { shifts, .. } => shifts.as_ref().map(|shifts| &shifts.length),
@@ -116,7 +116,7 @@ impl Rule for Box<PagingRequest> {
             }
             ACKNOWLEDGE => match read_id(first) {
                 Some(id) => {
-                    let duration = optional(rest, PagingDuration::parse)?;
+                    let duration = optional(rest, TimeSpan::parse)?;
                     PagingRequest::Acknowledge { which: IncidentSelector::Id(id), duration }
                 }
                 None => PagingRequest::Acknowledge { which: read_selector(first, rest)?, duration: None },
@@ -129,7 +129,7 @@ impl Rule for Box<PagingRequest> {
                 let action = match rest.strip_prefix("fail|") {
                     Some(alert) => JobAction::Fail(read_alert(alert)?),
                     None if rest == "0" => JobAction::Remove,
-                    None => JobAction::Report(optional(rest, PagingDuration::parse)?),
+                    None => JobAction::Report(optional(rest, TimeSpan::parse)?),
                 };
                 PagingRequest::Heartbeat { room: read_room(first)?, name: JobName::new(name).ok()?, action }
             }
@@ -326,13 +326,13 @@ fn read_setting(setting: &str) -> Option<PagingSetting> {
                 optional(names, |names| names.split(' ').map(read_name).collect())?.unwrap_or_default();
             let shifts = optional(shifts, |shifts| {
                 let (length, start) = split_field(shifts)?;
-                Some(Shifts { length: PagingDuration::parse(length)?, start: LocalStart::parse(start)? })
+                Some(Shifts { length: TimeSpan::parse(length)?, start: LocalStart::parse(start)? })
             })?;
             (names.len() <= ROTATION_NAMES_MAX).then_some(PagingSetting::Rotation { names, shifts })?
         }
-        ("escalate", duration) => PagingSetting::Escalate(PagingDuration::parse(duration)?),
+        ("escalate", duration) => PagingSetting::Escalate(TimeSpan::parse(duration)?),
         ("ack_timeout", RoomPaging::NEVER) => PagingSetting::AckTimeout(None),
-        ("ack_timeout", duration) => PagingSetting::AckTimeout(Some(PagingDuration::parse(duration)?)),
+        ("ack_timeout", duration) => PagingSetting::AckTimeout(Some(TimeSpan::parse(duration)?)),
         _ => return None,
     })
 }
@@ -340,7 +340,7 @@ fn read_setting(setting: &str) -> Option<PagingSetting> {
 fn read_period(period: &str) -> Option<Period> {
     let (from, until) = split_field(period)?;
     let read_time = |digits: &str| number::parse(digits).map(Millis);
-    let until = read_time(until).map(Until::Time).or_else(|| PagingDuration::parse(until).map(Until::After))?;
+    let until = read_time(until).map(Until::Time).or_else(|| TimeSpan::parse(until).map(Until::After))?;
     Some(Period { from: optional(from, read_time)?, until })
 }
 

@@ -11,8 +11,8 @@ use plainsong_consensus::{
     Batch, Checkpoint, ClusterId, Entry, Index, Member, NodeStatus, Reader, ReplicaId, Run, Snapshot, Ticket,
 };
 
-use crate::replica::cluster::admin;
 use crate::replica::cluster::members::MemberDirectory;
+use crate::replica::cluster::operator_changes;
 use crate::replica::fair_use::user::User;
 use crate::replica::maintenance::log_retention::CompactionRange;
 use crate::replica::network::map::LinkMap;
@@ -21,8 +21,8 @@ use crate::replica::notifications::pushes::{OutgoingPush, PushEnd, Subscriber};
 use crate::replica::paging::page::{Page, PageId, PagePush};
 use crate::session::delivery::backlog::Backlog;
 use crate::session::messages::{SessionId, SessionRequest, SessionUpdate};
-use crate::wire::admin::{Addresses, AdminRequest};
-use crate::wire::forget::Room;
+use crate::wire::forget::FreeSpace;
+use crate::wire::operator::{Addresses, OperatorRequest};
 use crate::wire::{Chunk, FetchChunk, PeerLine};
 
 /// An input of a replica. The caller must call `Replica::turn` after an event to get the resulting actions, but one call may follow many
@@ -94,8 +94,8 @@ pub enum Event {
     PushTestEnded(Subscriber, PushEnd),
     /// Compaction is prepared, so the log can be cut up to this checkpoint. `None` means that no entries may be removed yet.
     CutPrepared(Option<Checkpoint>),
-    /// The disk space that [`TransferJob::MeasureRoom`] asked for.
-    RoomMeasured(Room),
+    /// The disk space that [`TransferJob::MeasureSpace`] asked for.
+    SpaceMeasured(FreeSpace),
     /// A client connected.
     Opened {
         /// The new session.
@@ -110,7 +110,7 @@ pub enum Event {
     /// A session has submitted these requests, in the order of its client's lines.
     Submit(SessionId, Vec<SessionRequest>),
     /// An administrative request from a member or an operator's command. The answer carries the same number.
-    AdminRequest(u64, AdminRequest),
+    OperatorRequest(u64, OperatorRequest),
     /// Shut down in good order, and give clients this reason.
     Stop(ByeCode),
     /// The addresses of all members, from a member that was asked to add this replica.
@@ -157,7 +157,7 @@ pub enum Action {
     /// Send these updates to sessions. One action covers all sessions, because there can be thousands in a turn.
     NotifySessions(Vec<(SessionId, Vec<SessionUpdate>)>),
     /// Answer the administrative request with this number.
-    Answer(u64, admin::AdminAnswer),
+    Answer(u64, operator_changes::OperatorAnswer),
     /// The members or their addresses changed.
     Publish(MemberDirectory),
     /// The cluster has this id. It never changes. The replica reports it once after each start.
@@ -293,7 +293,7 @@ pub enum TransferJob {
     /// Delete the downloaded snapshot, which is not needed any more.
     Discard,
     /// Measure how much disk space a turn to forget needs, and how much is free.
-    MeasureRoom,
+    MeasureSpace,
 }
 
 /// A job for the threads that read and write attached files.

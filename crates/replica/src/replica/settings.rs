@@ -7,7 +7,7 @@ use plainsong_consensus::{Boot, Format, Index, Member, ReplicaId};
 
 use super::maintenance::log_retention::LogRetentionLimits;
 use crate::machine;
-use crate::wire::admin::Addresses;
+use crate::wire::operator::Addresses;
 use crate::wire::paging::PagingSetup;
 
 /// The current time, by both clocks of this machine.

@@ -15,7 +15,7 @@ use crate::machine::Formats;
 use crate::replica::ExpiryPace;
 use crate::replica::maintenance::log_retention::LogRetentionLimits;
 use crate::replica::settings::ForgetSettings;
-use crate::wire::admin::Addresses;
+use crate::wire::operator::Addresses;
 
 /// Creates the only replica of a cluster, already elected leader, whose build knows these log formats.
 pub fn leader(formats: Formats) -> (Replica, Now) {

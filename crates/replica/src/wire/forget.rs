@@ -46,19 +46,19 @@ pub struct ForgetStatus {
     /// The index of the newest `forget` entry that the replica has carried out, or 0.
     pub done: Index,
     /// The disk space that a turn needs, and the space that is free.
-    pub room: Room,
+    pub space: FreeSpace,
     /// Why the replica's last turn failed. It is empty if none failed, or the pause after it is over.
     pub failure: String,
 }
 
 /// The disk space for a turn, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Room {
+pub struct FreeSpace {
     pub needed: u64,
     pub free: u64,
 }
 
-impl Room {
+impl FreeSpace {
     /// Describes the lack of space for an operator, or returns `None` if there is enough.
     pub fn shortage(self) -> Option<String> {
         let needed = self.needed.div_ceil(1 << 20);
@@ -82,7 +82,7 @@ variants!(ForgetPhase {
 
 records! {
     ForgetReport { id, done, phase }
-    Room { needed, free }
+    FreeSpace { needed, free }
 }
 
 /// The failure is the last field, so it may contain `|`.
@@ -90,12 +90,12 @@ impl PeerField for ForgetStatus {
     fn write(&self, out: &mut bytes::BytesMut) {
         self.id.write(out);
         self.done.write(out);
-        self.room.write(out);
+        self.space.write(out);
         put(out, &self.failure.replace(['\r', '\n'], " "));
     }
 
     fn read(from: &mut PeerFields<'_>) -> Option<Self> {
-        Some(Self { id: from.read()?, done: from.read()?, room: from.read()?, failure: from.rest()?.to_owned() })
+        Some(Self { id: from.read()?, done: from.read()?, space: from.read()?, failure: from.rest()?.to_owned() })
     }
 }
 
@@ -112,8 +112,8 @@ mod tests {
             assert_eq!(parse(&print("", &line)), Some(line));
         }
         for failure in ["", "cannot write a|b"] {
-            let room = Room { needed: 5, free: 9 };
-            let status = ForgetStatus { id: ReplicaId(2), done: Index(0), room, failure: failure.to_owned() };
+            let space = FreeSpace { needed: 5, free: 9 };
+            let status = ForgetStatus { id: ReplicaId(2), done: Index(0), space, failure: failure.to_owned() };
             assert_eq!(parse(&print("", &status)), Some(status));
         }
     }

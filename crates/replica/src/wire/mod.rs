@@ -27,8 +27,6 @@
 #[macro_use]
 mod fields;
 
-pub mod admin;
-pub mod admin_reply;
 mod decode;
 mod encode;
 pub mod encryption;
@@ -36,6 +34,8 @@ pub mod forget;
 pub mod handshake;
 pub mod limits;
 mod lines;
+pub mod operator;
+pub mod operator_reply;
 pub mod paging;
 #[cfg(any(test, feature = "testing"))]
 pub mod testkit;

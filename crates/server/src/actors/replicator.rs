@@ -11,8 +11,8 @@ use actix::{Actor, AsyncContext, Context, Handler, MessageResult, Recipient};
 use foldhash::HashMap;
 use plainsong_consensus::ReplicaId;
 use plainsong_consensus::mode::Core;
-use plainsong_replica::replica::cluster::admin::AdminAnswer;
 use plainsong_replica::replica::cluster::duplicates::DuplicateDetector;
+use plainsong_replica::replica::cluster::operator_changes::OperatorAnswer;
 use plainsong_replica::replica::events::{Action, Event, StopReason};
 use plainsong_replica::replica::{Replica, ReplicaSettings};
 use plainsong_replica::session::messages::SessionId;
@@ -23,8 +23,8 @@ use super::messages::{ActionTargets, ConditionRequest, SessionOpened, SessionUpd
 use super::stopwatch::Stopwatch;
 use super::timer::{Timer, now};
 use crate::actors::envelope::Envelope;
-use crate::actors::links::admin::AdminCall;
 use crate::actors::links::open_link::OpenLink;
+use crate::actors::links::operator::OperatorCall;
 
 /// The maximum number of messages that the Replicator handles between two turns.
 const TURN_INPUTS_MAX: usize = 256;
@@ -35,7 +35,7 @@ pub struct Replicator {
     action_targets: Option<ActionTargets>,
     sessions: HashMap<SessionId, Recipient<SessionUpdates>>,
     /// The channels for the answers to pending admin requests, by request number.
-    asked: BTreeMap<u64, oneshot::Sender<AdminAnswer>>,
+    asked: BTreeMap<u64, oneshot::Sender<OperatorAnswer>>,
     last_question: u64,
     /// The open data links, by replica. `links/data_links.rs` manages them.
     pub(super) links: BTreeMap<ReplicaId, OpenLink>,
@@ -211,13 +211,13 @@ impl Handler<SessionOpened> for Replicator {
     }
 }
 
-impl Handler<AdminCall> for Replicator {
+impl Handler<OperatorCall> for Replicator {
     type Result = ();
 
-    fn handle(&mut self, AdminCall { request, answer }: AdminCall, ctx: &mut Self::Context) {
+    fn handle(&mut self, OperatorCall { request, answer }: OperatorCall, ctx: &mut Self::Context) {
         self.last_question += 1;
         self.asked.insert(self.last_question, answer);
-        self.handle_event(Event::AdminRequest(self.last_question, request), ctx);
+        self.handle_event(Event::OperatorRequest(self.last_question, request), ctx);
     }
 }
 

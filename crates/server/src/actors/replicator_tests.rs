@@ -14,7 +14,7 @@ use plainsong_replica::replica::ReplicaSettings;
 use plainsong_replica::replica::events::{Event, ToHeartbeat};
 use plainsong_replica::replica::maintenance::log_retention::LogRetentionLimits;
 use plainsong_replica::session::messages::SessionId;
-use plainsong_replica::wire::admin::Addresses;
+use plainsong_replica::wire::operator::Addresses;
 use plainsong_storage::{Opened, Reserve};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot;

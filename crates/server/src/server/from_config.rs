@@ -5,7 +5,7 @@ use std::time::Duration;
 use plainsong_consensus::{Address, ExtraAddresses, Index, Mode, ReplicaId};
 use plainsong_replica::machine::body::mode_name;
 use plainsong_replica::replica::maintenance::log_retention::{CUT_MARGIN, LogRetentionLimits};
-use plainsong_replica::wire::admin::Addresses;
+use plainsong_replica::wire::operator::Addresses;
 
 use crate::actors::web::WebSettings;
 use crate::config::{Config, LogConfig, ReplicaConfig, Replication, Signup};

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use plainsong_consensus::{Base, Member, Snapshot};
 
-use super::{INCOMING, INCOMING_AS, INCOMING_PART, checksum, make_room, position_of};
+use super::{INCOMING, INCOMING_AS, INCOMING_PART, checksum, make_space, position_of};
 use crate::dir::{remove, rename, sync_dir, sync_file};
 use crate::error::StorageError;
 use crate::{db, state};
@@ -44,7 +44,7 @@ impl IncomingSnapshot {
         let path = dir.join(INCOMING_PART);
         let as_path = dir.join(INCOMING_AS);
         Self::discard(dir)?;
-        make_room(dir, snapshot.bytes)?;
+        make_space(dir, snapshot.bytes)?;
         let create = |path: &Path| OpenOptions::new().write(true).create_new(true).open(path);
         let file = create(&path).map_err(StorageError::io("create", &path))?;
         let mut marks = create(&as_path).map_err(StorageError::io("create", &as_path))?;

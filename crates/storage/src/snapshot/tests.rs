@@ -408,5 +408,5 @@ fn a_failed_snapshot_leaves_no_file() {
     fs::write(dir.path().join("state.db"), &old[..old.len() / 2]).expect("written");
     OutgoingSnapshot::create(dir.path()).expect_err("it is damaged");
     assert!(!dir.path().join(OUTGOING_PART).exists());
-    assert!(matches!(require_room(dir.path(), u64::MAX / 2), Err(StorageError::NoRoom { .. })));
+    assert!(matches!(require_space(dir.path(), u64::MAX / 2), Err(StorageError::NoRoom { .. })));
 }

@@ -71,12 +71,12 @@ impl Replica {
 pub fn crowds(clients: usize) -> anyhow::Result<bool> {
     let mut is_kept = true;
     for (count, is_irc) in [(clients, false), (clients, true), (2 * clients, true)] {
-        is_kept &= measure_room(proc::raise_descriptor_limit(count)?, is_irc)?;
+        is_kept &= measure_space(proc::raise_descriptor_limit(count)?, is_irc)?;
     }
     Ok(is_kept)
 }
 
-fn measure_room(count: usize, is_irc: bool) -> anyhow::Result<bool> {
+fn measure_space(count: usize, is_irc: bool) -> anyhow::Result<bool> {
     let mut replica = Replica::start()?;
     let names = (0..count).map(|n| format!("client{n}")).chain(["sender".to_owned()]);
     replica.client.request_all(names.flat_map(|name| [format!("create|{name}"), "join|#all".to_owned()]))?;

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use plainsong_consensus::mode::Core;
 use plainsong_consensus::{Address, Member, Membership, ReplicaId};
 
-use crate::wire::admin::Addresses;
+use crate::wire::operator::Addresses;
 
 /// The replicas of the cluster and their addresses, as far as this replica knows them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

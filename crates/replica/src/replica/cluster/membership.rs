@@ -3,12 +3,12 @@
 use plainsong_consensus::mode::Core;
 use plainsong_consensus::{Input, Mode};
 
-use super::admin::PendingChanges;
 use super::members::MemberDirectory;
+use super::operator_changes::PendingChanges;
 use crate::replica::context::Context;
 use crate::replica::events::Action;
 use crate::replica::settings::ReplicaSettings;
-use crate::wire::admin::Addresses;
+use crate::wire::operator::Addresses;
 
 /// The membership as this replica last published it, and the changes that it was asked for.
 #[derive(Debug)]

@@ -1,6 +1,5 @@
 //! The other replicas: who they are, which of them are alive, what they report, and how the membership changes.
 
-pub mod admin;
 pub mod certificate;
 pub(super) mod condition;
 pub mod duplicates;
@@ -13,6 +12,7 @@ pub(super) mod heartbeats;
 pub mod liveness;
 pub mod members;
 pub(super) mod membership;
+pub mod operator_changes;
 pub(super) mod operators;
 pub(crate) mod paging_setups;
 pub(super) mod peers;

@@ -4,9 +4,9 @@
 use chat::{Answer, Command, ImpactKind, MessageId, Name, Outcome, Query, Refusal, Reply};
 use plainsong_consensus::{ChangeVerdict, Index, Input, Mode};
 
-use super::admin::AdminAnswer;
 use super::members;
 use super::membership::Members;
+use super::operator_changes::OperatorAnswer;
 use crate::machine::formats::{NOTICES, SAFEGUARDS};
 use crate::replica::context::Context;
 use crate::replica::events::Action;
@@ -16,9 +16,9 @@ use crate::replica::requests::Requests;
 use crate::replica::requests::read_queue::{QueuedRead, ReadWaiter};
 use crate::replica::requests::write_queue::{WriteRequest, WriteWaiter};
 use crate::session::messages::RetryLater;
-use crate::wire::admin::{AdminRequest, ImportBatch};
-use crate::wire::admin_reply::AdminReply;
 use crate::wire::forget::NO_CUT_IN_PRIMARY_BACKUP;
+use crate::wire::operator::{ImportBatch, OperatorRequest};
+use crate::wire::operator_reply::OperatorReply;
 
 /// The maximum number of rooms or accounts in one answer to an operator.
 const LISTED: usize = 256;
@@ -32,14 +32,14 @@ pub(crate) fn on_request(
     members: &mut Members,
     leadership: &mut Leadership,
     number: u64,
-    request: AdminRequest,
+    request: OperatorRequest,
 ) {
     match request {
-        AdminRequest::MemberDirectory => {
+        OperatorRequest::MemberDirectory => {
             let at = members::known_addresses(&cx.node, &cx.settings.given).at;
             answer(cx, number, ChangeVerdict::Done(at), None);
         }
-        AdminRequest::Found => {
+        OperatorRequest::Found => {
             let verdict = cx.node.may_found();
             if verdict == ChangeVerdict::Noted {
                 log::warn!("the cluster is founded without the missing replicas, as the operator requested");
@@ -47,47 +47,47 @@ pub(crate) fn on_request(
             }
             answer(cx, number, verdict, None);
         }
-        AdminRequest::Change(change) => members.changes.open(number, change, cx.now.at),
-        AdminRequest::ForgetStatus | AdminRequest::KeepFile(..) | AdminRequest::FileUsage => {
+        OperatorRequest::Change(change) => members.changes.open(number, change, cx.now.at),
+        OperatorRequest::ForgetStatus | OperatorRequest::KeepFile(..) | OperatorRequest::FileUsage => {
             unreachable!("it is routed to the part that owns its subject")
         }
-        AdminRequest::Import(batch) => import(cx, requests, number, batch),
-        AdminRequest::ImportSurvey(survey) => read(cx, requests, number, Query::ImportSurvey(survey)),
-        AdminRequest::ImportStatus(inquiry) => read(cx, requests, number, Query::ImportStatus(inquiry)),
-        AdminRequest::Account(Command::Forget) if cx.node.mode() == Mode::PrimaryBackup => {
+        OperatorRequest::Import(batch) => import(cx, requests, number, batch),
+        OperatorRequest::ImportSurvey(survey) => read(cx, requests, number, Query::ImportSurvey(survey)),
+        OperatorRequest::ImportStatus(inquiry) => read(cx, requests, number, Query::ImportStatus(inquiry)),
+        OperatorRequest::Account(Command::Forget) if cx.node.mode() == Mode::PrimaryBackup => {
             let code = chat::ErrCode::Forbidden.as_str().to_owned();
-            let reply = AdminReply::Refused { code, text: NO_CUT_IN_PRIMARY_BACKUP.to_owned() };
+            let reply = OperatorReply::Refused { code, text: NO_CUT_IN_PRIMARY_BACKUP.to_owned() };
             answer(cx, number, ChangeVerdict::Noted, Some(reply));
         }
-        AdminRequest::Account(command) => change_account(cx, requests, number, command),
-        AdminRequest::Rooms(after) => {
+        OperatorRequest::Account(command) => change_account(cx, requests, number, command),
+        OperatorRequest::Rooms(after) => {
             read(cx, requests, number, Query::AllRooms { after: Name::fold_room(&after).ok(), limit: LISTED });
         }
-        AdminRequest::Accounts(after) => {
+        OperatorRequest::Accounts(after) => {
             // The list shows the last login of each account, and the log can record logins only in this format.
             cx.request_format(NOTICES);
             read(cx, requests, number, Query::AllAccounts { after: Name::fold(&after).ok(), limit: LISTED });
         }
-        AdminRequest::Admins(after) => {
+        OperatorRequest::Admins(after) => {
             read(cx, requests, number, Query::Admins { after: Name::fold(&after).ok(), limit: LISTED })
         }
-        AdminRequest::Count(name, after) => match Name::fold_either(&name) {
+        OperatorRequest::Count(name, after) => match Name::fold_either(&name) {
             Ok(name) => read(cx, requests, number, Query::Count { name, after: MessageId(after), limit: COUNTED }),
-            Err(bad) => answer(cx, number, ChangeVerdict::Later, Some(AdminReply::Impossible(bad.to_string()))),
+            Err(bad) => answer(cx, number, ChangeVerdict::Later, Some(OperatorReply::Impossible(bad.to_string()))),
         },
-        AdminRequest::Erasable(search) => read(cx, requests, number, Query::Erasable(search)),
-        AdminRequest::PagingImpact(search) => read(cx, requests, number, Query::PagingImpact(search)),
-        AdminRequest::Leaders => {
+        OperatorRequest::Erasable(search) => read(cx, requests, number, Query::Erasable(search)),
+        OperatorRequest::PagingImpact(search) => read(cx, requests, number, Query::PagingImpact(search)),
+        OperatorRequest::Leaders => {
             let changes = leadership.history.changes().cloned().collect();
-            answer(cx, number, ChangeVerdict::Done(cx.node.commit()), Some(AdminReply::Leaders(changes)));
+            answer(cx, number, ChangeVerdict::Done(cx.node.commit()), Some(OperatorReply::Leaders(changes)));
         }
-        AdminRequest::Lead(to) => {
+        OperatorRequest::Lead(to) => {
             let (verdict, reply) = match leadership.move_to(cx, to) {
-                LeaderMove::Unneeded => (ChangeVerdict::Done(cx.node.commit()), AdminReply::LeaderMoves),
-                LeaderMove::Begun => (ChangeVerdict::Noted, AdminReply::LeaderMoves),
-                LeaderMove::NotNow => (ChangeVerdict::Later, AdminReply::NotLeader),
+                LeaderMove::Unneeded => (ChangeVerdict::Done(cx.node.commit()), OperatorReply::LeaderMoves),
+                LeaderMove::Begun => (ChangeVerdict::Noted, OperatorReply::LeaderMoves),
+                LeaderMove::NotNow => (ChangeVerdict::Later, OperatorReply::NotLeader),
                 LeaderMove::Refused(why) => {
-                    (ChangeVerdict::Later, AdminReply::Impossible(format!("replica {to} {why}")))
+                    (ChangeVerdict::Later, OperatorReply::Impossible(format!("replica {to} {why}")))
                 }
             };
             answer(cx, number, verdict, Some(reply));
@@ -96,14 +96,14 @@ pub(crate) fn on_request(
 }
 
 /// Answers the request `number`.
-pub(crate) fn answer(cx: &mut Context, number: u64, verdict: ChangeVerdict, reply: Option<AdminReply>) {
+pub(crate) fn answer(cx: &mut Context, number: u64, verdict: ChangeVerdict, reply: Option<OperatorReply>) {
     let members = members::known_addresses(&cx.node, &cx.settings.given);
-    cx.act(Action::Answer(number, AdminAnswer { verdict, members, reply }));
+    cx.act(Action::Answer(number, OperatorAnswer { verdict, members, reply }));
 }
 
 /// Answers a request whose read or write was refused.
 pub(crate) fn refuse(cx: &mut Context, number: u64, why: &RetryLater) {
-    let reply = AdminReply::retry(why.code, &why.text);
+    let reply = OperatorReply::retry(why.code, &why.text);
     answer(cx, number, ChangeVerdict::Later, Some(reply));
 }
 
@@ -138,9 +138,10 @@ pub(crate) fn on_account_changed(
         // An account in many rooms leaves them in steps.
         change_account(cx, requests, number, command);
     } else if let (Command::Import(_), Outcome::Counted(applied)) = (&command, outcome) {
-        answer(cx, number, ChangeVerdict::Done(index), Some(AdminReply::Imported(*applied)));
+        answer(cx, number, ChangeVerdict::Done(index), Some(OperatorReply::Imported(*applied)));
     } else {
-        let reply = outcome.reply(&command).map_or_else(|| AdminReply::Unreadable(String::new()), AdminReply::from);
+        let reply =
+            outcome.reply(&command).map_or_else(|| OperatorReply::Unreadable(String::new()), OperatorReply::from);
         answer(cx, number, ChangeVerdict::Done(index), Some(reply));
     }
 }
@@ -153,19 +154,19 @@ fn read(cx: &mut Context, requests: &mut Requests, number: u64, query: Query) {
 /// Sends an operator the state's answer to a query: a count, or a page of a list.
 pub(crate) fn on_listed(cx: &mut Context, number: u64, found: Answer, applied: Index) {
     let reply = match found {
-        Answer::AllRooms(rooms) => AdminReply::Rooms(rooms),
-        Answer::AllAccounts(accounts) => AdminReply::Accounts(accounts),
-        Answer::Count { messages, last } => AdminReply::Count { messages: messages as u64, last },
-        Answer::Erasable(page) => AdminReply::Erasable(page),
+        Answer::AllRooms(rooms) => OperatorReply::Rooms(rooms),
+        Answer::AllAccounts(accounts) => OperatorReply::Accounts(accounts),
+        Answer::Count { messages, last } => OperatorReply::Count { messages: messages as u64, last },
+        Answer::Erasable(page) => OperatorReply::Erasable(page),
         Answer::PagingImpact(mut found) => {
             if cx.voters_without(SAFEGUARDS).is_empty() {
                 // The deletion will enable the format first.
                 found.impacts.retain(|impact| impact.kind != ImpactKind::HistoryEnds);
             }
-            AdminReply::PagingImpact(found)
+            OperatorReply::PagingImpact(found)
         }
-        Answer::ImportSurvey(page) => AdminReply::ImportSurvey(page),
-        Answer::ImportStatus(status) => AdminReply::ImportStatus(status),
+        Answer::ImportSurvey(page) => OperatorReply::ImportSurvey(page),
+        Answer::ImportStatus(status) => OperatorReply::ImportStatus(status),
         Answer::Refused(code) => Reply::from(Refusal::of(code)).into(),
         _ => unreachable!("operators ask for nothing else"),
     };
@@ -195,7 +196,7 @@ mod tests {
         let key = Key::from_stored("k");
         let name = Name::from_stored("bob");
         let close = Command::Operator { key, name, change: AccountChange::Close };
-        replica.handle(now, Event::AdminRequest(1, AdminRequest::Account(close)));
+        replica.handle(now, Event::OperatorRequest(1, OperatorRequest::Account(close)));
         for (n, outcome) in (1..).zip([Outcome::DeletionPending, Outcome::DeletionPending, Outcome::Deleted]) {
             let (entries, others) = run_until_idle(&mut replica, now);
             assert_eq!((entries.len(), reply(others)), (1, None), "step {n}");

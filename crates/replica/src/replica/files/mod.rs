@@ -52,7 +52,7 @@ use super::requests::read_queue::{QueuedRead, ReadWaiter};
 use super::requests::refusals::retry;
 use crate::machine::formats::FILES;
 use crate::session::messages::{AsOf, FileDurability, RetryLater, SessionId, SessionResponse, Slot};
-use crate::wire::admin_reply::AdminReply;
+use crate::wire::operator_reply::OperatorReply;
 use crate::wire::{FileLine, PeerLine};
 use fetching::MUCH_NEARER;
 use pipeline::FileSource;
@@ -96,7 +96,7 @@ impl FileReplication {
     /// Tells an operator how many bytes count towards `limits.files_total`.
     pub fn report_usage(&self, cx: &mut Context, number: u64) {
         let verdict = ChangeVerdict::Done(cx.node.applied());
-        operators::answer(cx, number, verdict, Some(AdminReply::FileUsage(self.stats().taken())));
+        operators::answer(cx, number, verdict, Some(OperatorReply::FileUsage(self.stats().taken())));
     }
 
     fn wait_for(&mut self, cx: &mut Context, waiter: FileWaiter, hash: FileHash, bytes: u64) -> Result<(), RetryLater> {
@@ -203,7 +203,7 @@ impl FileReplication {
                     registry.answer(session, slot, Ok(SessionResponse::Kept), AsOf::default());
                 }
                 FileWaiter::Operator(number) => {
-                    operators::answer(cx, number, ChangeVerdict::Done(upto), Some(AdminReply::FileKept));
+                    operators::answer(cx, number, ChangeVerdict::Done(upto), Some(OperatorReply::FileKept));
                 }
                 FileWaiter::Replica(id) => cx.send_to_peer(id, PeerLine::File(FileLine::Kept { hash, upto })),
             }

@@ -36,8 +36,8 @@ use super::settings::ForgetSettings;
 use crate::machine::formats::FORGET;
 use crate::session::messages::DetailStatus;
 use crate::wire::PeerLine;
-use crate::wire::admin_reply::AdminReply;
-use crate::wire::forget::{ForgetLine, ForgetPhase, ForgetReport, ForgetStatus, NO_CUT_IN_PRIMARY_BACKUP, Room};
+use crate::wire::forget::{ForgetLine, ForgetPhase, ForgetReport, ForgetStatus, FreeSpace, NO_CUT_IN_PRIMARY_BACKUP};
+use crate::wire::operator_reply::OperatorReply;
 use own_turn::OwnTurn;
 use permissions::{Permissions, can_spare_a_replica};
 use reports::Reports;
@@ -120,7 +120,7 @@ impl Forgetting {
         }
         let must_forget = self.own.done < self.requested;
         if must_forget && self.own.take_room_check_due(cx.now.at) {
-            cx.act(Action::Transfer(TransferJob::MeasureRoom));
+            cx.act(Action::Transfer(TransferJob::MeasureSpace));
         }
         self.announce(cx);
         let Some((_, leader)) = cx.destination().filter(|_| must_forget && self.own.is_ready(cx.now.at)) else {
@@ -145,24 +145,24 @@ impl Forgetting {
     /// Handles an operator's request for this replica's status. It is answered when the disk space has been measured.
     pub fn on_status_request(&mut self, cx: &mut Context, number: u64) {
         if cx.node.mode() == Mode::PrimaryBackup {
-            let reply = AdminReply::Impossible(NO_CUT_IN_PRIMARY_BACKUP.to_owned());
+            let reply = OperatorReply::Impossible(NO_CUT_IN_PRIMARY_BACKUP.to_owned());
             return operators::answer(cx, number, ChangeVerdict::Later, Some(reply));
         }
         if self.status_requests.is_empty() {
-            cx.act(Action::Transfer(TransferJob::MeasureRoom));
+            cx.act(Action::Transfer(TransferJob::MeasureSpace));
         }
         self.status_requests.push(number);
     }
 
     /// Records how much disk space a turn needs and how much is free, and answers the status requests that waited for it.
-    pub fn on_room_measured(&mut self, cx: &mut Context, room: Room) {
+    pub fn on_space_measured(&mut self, cx: &mut Context, space: FreeSpace) {
         if self.own.done < self.requested {
-            self.own.on_room_measured(room, cx.now.at);
+            self.own.on_space_measured(space, cx.now.at);
         }
-        let status = ForgetStatus { id: cx.id(), done: self.own.done, room, failure: self.own.failure(cx.now.at) };
+        let status = ForgetStatus { id: cx.id(), done: self.own.done, space, failure: self.own.failure(cx.now.at) };
         for number in std::mem::take(&mut self.status_requests) {
             let verdict = ChangeVerdict::Done(cx.node.applied());
-            operators::answer(cx, number, verdict, Some(AdminReply::Forgetting(status.clone())));
+            operators::answer(cx, number, verdict, Some(OperatorReply::Forgetting(status.clone())));
         }
     }
 

@@ -7,7 +7,7 @@ use plainsong_consensus::Index;
 use super::permissions::grant_lifetime;
 use crate::replica::context::Context;
 use crate::replica::settings::FailedTurns;
-use crate::wire::forget::{ForgetPhase, Room};
+use crate::wire::forget::{ForgetPhase, FreeSpace};
 
 /// How often a replica that waits for its turn measures its disk space.
 const ROOM_CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -23,8 +23,8 @@ pub(super) struct OwnTurn {
     /// The index of the newest `forget` entry that this replica's files have carried out, or 0.
     pub done: Index,
     /// The last measurement of the disk space.
-    room: Option<Room>,
-    next_room_check_at: Instant,
+    space: Option<FreeSpace>,
+    next_space_check_at: Instant,
     /// Why the last turn failed, and when the next one may begin.
     failed: Option<(String, Instant)>,
     /// The number and the time of the last request to the leader.
@@ -38,22 +38,22 @@ impl OwnTurn {
             let pause = RETRY_PAUSE_MIN.saturating_mul(2_u32.saturating_pow(count.saturating_sub(1)));
             (reason, now + pause.min(RETRY_PAUSE_MAX))
         });
-        Self { done, room: None, next_room_check_at: now, failed, request: None, has_begun: false }
+        Self { done, space: None, next_space_check_at: now, failed, request: None, has_begun: false }
     }
 
     /// Returns whether it is time to measure the disk space, and if so, schedules the next measurement.
     pub fn take_room_check_due(&mut self, now: Instant) -> bool {
-        let is_due = self.next_room_check_at <= now;
+        let is_due = self.next_space_check_at <= now;
         if is_due {
-            self.next_room_check_at = now + ROOM_CHECK_INTERVAL;
+            self.next_space_check_at = now + ROOM_CHECK_INTERVAL;
         }
         is_due
     }
 
-    pub fn on_room_measured(&mut self, room: Room, now: Instant) {
-        let was_short = self.room.replace(room).and_then(Room::shortage).is_some();
-        self.next_room_check_at = now + ROOM_CHECK_INTERVAL;
-        if let Some(shortage) = room.shortage().filter(|_| !was_short) {
+    pub fn on_space_measured(&mut self, space: FreeSpace, now: Instant) {
+        let was_short = self.space.replace(space).and_then(FreeSpace::shortage).is_some();
+        self.next_space_check_at = now + ROOM_CHECK_INTERVAL;
+        if let Some(shortage) = space.shortage().filter(|_| !was_short) {
             log::error!("this replica cannot forget: {shortage}; free some space, and it continues");
         }
     }
@@ -68,7 +68,7 @@ impl OwnTurn {
         let is_paused = self.failed.as_ref().is_some_and(|(_, retry_at)| now < *retry_at);
         if self.has_begun {
             ForgetPhase::InTurn
-        } else if is_paused || self.room.and_then(Room::shortage).is_some() {
+        } else if is_paused || self.space.and_then(FreeSpace::shortage).is_some() {
             ForgetPhase::Blocked
         } else {
             ForgetPhase::Serving
@@ -77,7 +77,7 @@ impl OwnTurn {
 
     /// Returns whether a turn could begin: the disk has enough space, no turn has begun, and the pause after a failure is over.
     pub fn is_ready(&self, now: Instant) -> bool {
-        self.room.is_some() && self.phase(now) == ForgetPhase::Serving
+        self.space.is_some() && self.phase(now) == ForgetPhase::Serving
     }
 
     /// Returns the number of a new request for a turn, if one is due.

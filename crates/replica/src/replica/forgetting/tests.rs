@@ -11,7 +11,7 @@ use crate::replica::events::{Event, StopReason};
 use crate::replica::testkit::{leader, run_until_idle};
 use crate::replica::{FailedTurns, Now, Replica};
 
-const ENOUGH: Room = Room { needed: 1, free: 1 };
+const ENOUGH: FreeSpace = FreeSpace { needed: 1, free: 1 };
 
 /// Returns the only replica of a cluster, which has applied a `forget` entry.
 fn replica_that_must_forget(failures: Option<FailedTurns>) -> (Replica, Now) {
@@ -22,12 +22,12 @@ fn replica_that_must_forget(failures: Option<FailedTurns>) -> (Replica, Now) {
 }
 
 /// Lets `seconds` pass on a disk with this room, and returns why the replica stopped, if it did.
-fn stop_within(replica: &mut Replica, now: &mut Now, seconds: u64, room: Room) -> Option<StopReason> {
+fn stop_within(replica: &mut Replica, now: &mut Now, seconds: u64, space: FreeSpace) -> Option<StopReason> {
     for _ in 0..4 * seconds {
         now.at += Duration::from_millis(250);
         for action in run_until_idle(replica, *now).1 {
             match action {
-                Action::Transfer(TransferJob::MeasureRoom) => replica.handle(*now, Event::RoomMeasured(room)),
+                Action::Transfer(TransferJob::MeasureSpace) => replica.handle(*now, Event::SpaceMeasured(space)),
                 Action::End(reason) => return Some(reason),
                 _ => {}
             }
@@ -39,7 +39,7 @@ fn stop_within(replica: &mut Replica, now: &mut Now, seconds: u64, room: Room) -
 #[test]
 fn a_turn_waits_until_the_disk_has_room() {
     let (mut replica, mut now) = replica_that_must_forget(None);
-    assert_eq!(stop_within(&mut replica, &mut now, 20, Room { free: 0, ..ENOUGH }), None);
+    assert_eq!(stop_within(&mut replica, &mut now, 20, FreeSpace { free: 0, ..ENOUGH }), None);
     assert_eq!(stop_within(&mut replica, &mut now, 7, ENOUGH), Some(StopReason::Forget));
 }
 
@@ -63,7 +63,7 @@ fn a_grant_counts_only_for_the_last_request_and_not_for_long() {
     let (mut replica, now) = leader(Formats::RELEASED);
     let cx = &mut replica.cx;
     let mut own = OwnTurn::new(Index(0), None, now.at);
-    own.on_room_measured(ENOUGH, now.at);
+    own.on_space_measured(ENOUGH, now.at);
     let number = own.take_request_due(cx).expect("the first request is due");
     assert!(own.is_grant_valid(cx, number) && !own.is_grant_valid(cx, number + 1));
     cx.now.at += Duration::from_secs(1);

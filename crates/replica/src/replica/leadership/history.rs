@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use chat::Millis;
 use plainsong_consensus::{Frame, ReplicaId, Term};
 
-use crate::wire::admin::{LeaderChange, Witness};
+use crate::wire::operator::{LeaderChange, Witness};
 
 /// The maximum number of leader changes that a replica remembers.
 const CHANGES_MAX: usize = 100;

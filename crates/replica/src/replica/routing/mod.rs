@@ -14,7 +14,7 @@ use super::Replica;
 use super::cluster::operators;
 use super::events::Event;
 use crate::wire::PeerLine;
-use crate::wire::admin::AdminRequest;
+use crate::wire::operator::OperatorRequest;
 
 impl Replica {
     pub(super) fn route(&mut self, event: Event) {
@@ -68,7 +68,7 @@ impl Replica {
             }
             Event::SnapshotFetched(snapshot) => self.snapshots.on_fetched(cx, snapshot),
             Event::CutPrepared(checkpoint) => self.snapshots.retention.on_prepared(checkpoint),
-            Event::RoomMeasured(room) => self.forgetting.on_room_measured(cx, room),
+            Event::SpaceMeasured(space) => self.forgetting.on_space_measured(cx, space),
             Event::File(event) => self.files.on_event(cx, event),
             Event::AwayCommandEnded(account, result) => {
                 self.tasks.notifier.run(cx, &mut self.requests, &self.clients.online, |notifier, cx| {
@@ -99,12 +99,14 @@ impl Replica {
             }
             Event::Closed(session) => self.clients.close(cx, session),
             Event::Submit(session, requests) => self.on_session_requests(session, requests),
-            Event::AdminRequest(number, AdminRequest::ForgetStatus) => self.forgetting.on_status_request(cx, number),
-            Event::AdminRequest(number, AdminRequest::KeepFile(hash, bytes)) => {
+            Event::OperatorRequest(number, OperatorRequest::ForgetStatus) => {
+                self.forgetting.on_status_request(cx, number)
+            }
+            Event::OperatorRequest(number, OperatorRequest::KeepFile(hash, bytes)) => {
                 self.files.store_for_operator(cx, number, hash, bytes);
             }
-            Event::AdminRequest(number, AdminRequest::FileUsage) => self.files.report_usage(cx, number),
-            Event::AdminRequest(number, request) => {
+            Event::OperatorRequest(number, OperatorRequest::FileUsage) => self.files.report_usage(cx, number),
+            Event::OperatorRequest(number, request) => {
                 let Self { requests, members, leadership, .. } = self;
                 operators::on_request(cx, requests, members, leadership, number, request);
             }

@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use plainsong_consensus::{Address, ChangeRefusal, ChangeVerdict, ClusterId, Member, MemberChange};
 use plainsong_replica::replica::events::Event;
-use plainsong_replica::wire::admin::{Addresses, AdminRequest};
 use plainsong_replica::wire::handshake::LinkKind;
+use plainsong_replica::wire::operator::{Addresses, OperatorRequest};
 
-use super::admin;
-use super::admin::AdminAnswer;
+use super::operator;
+use super::operator::OperatorAnswer;
 use super::peer_stream::PeerAccess;
 use super::{Identity, LinkError};
 use crate::actors::directory::MemberDirectory;
@@ -48,27 +48,27 @@ pub async fn ask_to_join(
     (me, at): (Member, &Address),
     cluster: Option<ClusterId>,
 ) -> Result<Addresses, JoinRefused> {
-    let question = AdminRequest::Change(MemberChange::Join(me, at.clone()));
+    let question = OperatorRequest::Change(MemberChange::Join(me, at.clone()));
     let mut last_logged = String::new();
     loop {
-        let waits = match admin::ask(contact, access, &question).await {
-            Ok(AdminAnswer { members, .. })
+        let waits = match operator::ask(contact, access, &question).await {
+            Ok(OperatorAnswer { members, .. })
                 if cluster.is_some() && members.cluster.is_some() && members.cluster != cluster =>
             {
                 return Err(JoinRefused::OtherCluster(contact.to_owned()));
             }
-            Ok(AdminAnswer { verdict: ChangeVerdict::Done(_) | ChangeVerdict::Noted, mut members, .. }) => {
+            Ok(OperatorAnswer { verdict: ChangeVerdict::Done(_) | ChangeVerdict::Noted, mut members, .. }) => {
                 members.addresses.retain(|known| known.id != at.id);
                 members.addresses.push(at.clone());
                 return Ok(members);
             }
-            Ok(AdminAnswer {
+            Ok(OperatorAnswer {
                 verdict: ChangeVerdict::Refused(ChangeRefusal::ChangeInProgress) | ChangeVerdict::Later,
                 ..
             }) => {
                 format!("{contact} knows no leader, or another membership change is in progress")
             }
-            Ok(AdminAnswer { verdict: ChangeVerdict::Refused(why), .. }) => return Err(JoinRefused::Refused(why)),
+            Ok(OperatorAnswer { verdict: ChangeVerdict::Refused(why), .. }) => return Err(JoinRefused::Refused(why)),
             Err(error @ (LinkError::Refused(_) | LinkError::RefusedByPeer(_))) => {
                 return Err(JoinRefused::Differs(format!("{contact}: {error}")));
             }
@@ -90,7 +90,7 @@ pub async fn request_address_update(
     contact: Option<String>,
     replicator: ActorSender<Event>,
 ) {
-    let question = AdminRequest::Change(MemberChange::Join(me, at.clone()));
+    let question = OperatorRequest::Change(MemberChange::Join(me, at.clone()));
     let mut directory = identity.shared.directory.subscribe();
     let mut last_logged = String::new();
     for turn in 0_usize.. {
@@ -109,12 +109,14 @@ pub async fn request_address_update(
             contact.iter().cloned().chain(others).chain([at.replicas.clone()]).collect()
         };
         let to = &members[turn % members.len()];
-        let problem = match admin::ask(to, &identity.access, &question).await {
-            Ok(AdminAnswer { verdict: ChangeVerdict::Refused(why), .. }) if why != ChangeRefusal::ChangeInProgress => {
+        let problem = match operator::ask(to, &identity.access, &question).await {
+            Ok(OperatorAnswer { verdict: ChangeVerdict::Refused(why), .. })
+                if why != ChangeRefusal::ChangeInProgress =>
+            {
                 why.to_string()
             }
             Err(error) if error.needs_operator() => format!("{to}: {error}"),
-            Ok(AdminAnswer { members, .. }) => {
+            Ok(OperatorAnswer { members, .. }) => {
                 replicator.do_send(Event::Members(members));
                 continue;
             }

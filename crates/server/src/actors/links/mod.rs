@@ -3,14 +3,14 @@
 //! Each pair of replicas has a *heartbeat link*, and a *data link* for everything else. The higher id dials each, and both use it. So both
 //! agree on when the link is up, and nothing that is sent over it is lost while it is.
 
-pub mod admin;
-mod admin_bodies;
 pub(super) mod data_links;
 mod dialer_handshake;
 pub mod dialing;
 pub mod joining;
 mod member_names;
 pub mod open_link;
+pub mod operator;
+mod operator_bodies;
 pub mod peer_listener;
 pub mod peer_stream;
 mod probing;
@@ -25,10 +25,10 @@ use futures_util::StreamExt;
 use plainsong_consensus::{ClusterId, ReplicaId};
 use plainsong_replica::replica::events::StopReason;
 use plainsong_replica::wire;
-use plainsong_replica::wire::admin::AdminOpening;
 use plainsong_replica::wire::handshake::{
     DUPLICATE_ID, Hello, LinkKind, LinkRefusal, REMOVED, Side, Transcript, print_nonce,
 };
+use plainsong_replica::wire::operator::OperatorOpening;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -99,7 +99,7 @@ pub enum Caller {
     /// A replica of a different cluster that has the same name as this one. It has been told why it is refused.
     ForeignReplica(ReplicaId, ClusterId, LinkRefusal),
     /// A caller with an admin request: an operator's command, or a replica that wants to join.
-    Admin(AdminOpening),
+    Operator(OperatorOpening),
 }
 
 impl Identity {
@@ -193,15 +193,15 @@ impl Identity {
             }
             line => line?,
         };
-        let is_admin = line.starts_with("admin|");
-        if (is_admin || line.starts_with("hello|")) && !self.access.encryption.suffices(stream)? {
+        let is_operator = line.starts_with("admin|");
+        if (is_operator || line.starts_with("hello|")) && !self.access.encryption.suffices(stream)? {
             return Err(LinkRefusal::Plain.into());
         }
         let mut transcript = self.access.transcript(stream)?;
         transcript.add(&line);
-        if is_admin {
+        if is_operator {
             let cluster = &self.access.credentials.cluster_name;
-            return admin::accept_admin_request(stream, &line, cluster, transcript).await.map(Caller::Admin);
+            return operator::accept_operator_request(stream, &line, cluster, transcript).await.map(Caller::Operator);
         }
         let theirs = Hello::parse(&line)?;
         let mine = self.hello(theirs.kind, theirs.who.member.id);

@@ -15,19 +15,19 @@ use chat::RetryCode;
 use plainsong_consensus::{Address, ChangeRefusal, ChangeVerdict, Member, MemberChange, ReplicaId};
 use plainsong_replica::replica::cluster::handshakes::{HANDSHAKES_PER_GROUP_MAX, HandshakeId, Handshakes};
 use plainsong_replica::replica::events::Event;
-use plainsong_replica::wire::admin::{Addresses, AdminOpening, AdminRequest};
-use plainsong_replica::wire::admin_reply::AdminReply;
 use plainsong_replica::wire::handshake::{Hello, LinkKind, LinkRefusal};
+use plainsong_replica::wire::operator::{Addresses, OperatorOpening, OperatorRequest};
+use plainsong_replica::wire::operator_reply::OperatorReply;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use super::admin::{AdminAnswer, AdminCall};
+use super::operator::{OperatorAnswer, OperatorCall};
 use super::peer_stream::PeerStream;
 use super::relay::{RelayHandler, answer_calls};
 use super::{Caller, Identity, LinkError};
-use super::{admin, admin_bodies, member_names};
+use super::{member_names, operator, operator_bodies};
 use crate::actors::clients::accept::accept;
 use crate::actors::envelope::ActorSender;
 use crate::actors::messages::AttachLink;
@@ -46,7 +46,7 @@ const WARN_INTERVAL: Duration = Duration::from_secs(60);
 pub struct PeerRecipients {
     pub data: Recipient<AttachLink>,
     pub heartbeat: Recipient<AttachLink>,
-    pub questions: Recipient<AdminCall>,
+    pub questions: Recipient<OperatorCall>,
     pub events: ActorSender<Event>,
     /// The threads that store the files which `plainsong import` uploads.
     pub files: FileThreads,
@@ -119,7 +119,7 @@ impl PeerListener {
                     peer_listener.recipients.events.do_send(Event::ForeignReplica(id, cluster));
                     Err(why.into())
                 }
-                Ok((stream, Caller::Admin(opening))) => peer_listener.answer_admin(stream, from, opening).await,
+                Ok((stream, Caller::Operator(opening))) => peer_listener.answer_operator(stream, from, opening).await,
                 Err(error) => Err(error),
             };
             if let Err(error) = done {
@@ -175,45 +175,50 @@ impl PeerListener {
         !is_due || probe().await.is_ok_and(|(_, hello)| hello.who.member == member)
     }
 
-    async fn answer_admin(
+    async fn answer_operator(
         &self,
         mut stream: PeerStream,
         from: SocketAddr,
-        opening: AdminOpening,
+        opening: OperatorOpening,
     ) -> Result<(), LinkError> {
-        let answer = |verdict, reply| AdminAnswer { verdict, members: Addresses::default(), reply };
+        let answer = |verdict, reply| OperatorAnswer { verdict, members: Addresses::default(), reply };
         let (is_write, is_member_change) = match &opening {
-            AdminOpening::Request(request) => (request.is_write(), matches!(request, AdminRequest::Change(_))),
-            AdminOpening::Body(_) => (true, false),
+            OperatorOpening::Request(request) => (request.is_write(), matches!(request, OperatorRequest::Change(_))),
+            OperatorOpening::Body(_) => (true, false),
         };
         // Only a change takes time. The Replicator answers the rest in its next turn.
         let permit = (is_write || is_member_change).then(|| self.admins.try_acquire());
         if let Some(Err(_)) = permit {
             let reply = is_write.then(|| {
-                AdminReply::retry(RetryCode::Busy, "this replica is busy with other operators; try again in a moment")
+                OperatorReply::retry(
+                    RetryCode::Busy,
+                    "this replica is busy with other operators; try again in a moment",
+                )
             });
-            return admin::reply(&mut stream, &answer(ChangeVerdict::Later, reply)).await;
+            return operator::reply(&mut stream, &answer(ChangeVerdict::Later, reply)).await;
         }
         let request = match opening {
-            AdminOpening::Request(request) => request,
-            AdminOpening::Body(body) => match admin_bodies::receive(&mut stream, body, &self.recipients.files).await? {
+            OperatorOpening::Request(request) => request,
+            OperatorOpening::Body(body) => match operator_bodies::receive(&mut stream, body, &self.recipients.files)
+                .await?
+            {
                 Ok(request) => request,
-                Err(reply) => return admin::reply(&mut stream, &answer(ChangeVerdict::Later, Some(reply))).await,
+                Err(reply) => return operator::reply(&mut stream, &answer(ChangeVerdict::Later, Some(reply))).await,
             },
         };
         let level = if request.is_routine() { log::Level::Debug } else { log::Level::Info };
         log::log!(level, "{from} asks: {}", request.describe());
-        if let AdminRequest::Change(MemberChange::Join(member, at)) = &request
+        if let OperatorRequest::Change(MemberChange::Join(member, at)) = &request
             && !self.is_found_at(*member, at).await
         {
             let verdict = ChangeVerdict::Refused(ChangeRefusal::NotFoundAt(member.id));
-            return admin::reply(&mut stream, &answer(verdict, None)).await;
+            return operator::reply(&mut stream, &answer(verdict, None)).await;
         }
         let (answer, answered) = oneshot::channel();
-        self.recipients.questions.do_send(AdminCall { request, answer });
+        self.recipients.questions.do_send(OperatorCall { request, answer });
         // Dropped unanswered only when this replica ends.
         if let Ok(answer) = answered.await {
-            admin::reply(&mut stream, &answer).await?;
+            operator::reply(&mut stream, &answer).await?;
         }
         Ok(())
     }

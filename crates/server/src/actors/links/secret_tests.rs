@@ -2,8 +2,8 @@
 //! these characters for a part of the secret.
 
 use plainsong_consensus::ChangeVerdict;
-use plainsong_replica::wire::admin::{Addresses, AdminRequest};
 use plainsong_replica::wire::handshake::Credentials;
+use plainsong_replica::wire::operator::{Addresses, OperatorRequest};
 use tokio::net::TcpListener;
 
 use super::authentication_tests::replica;
@@ -27,16 +27,19 @@ async fn reaches(dialer: &Identity, acceptor: &Identity) -> bool {
     let accepting = async {
         loop {
             let accepted = acceptor.accept(listener.accept().await.expect("a connection comes").0).await;
-            if let Ok((mut stream, Caller::Admin(_))) = accepted {
-                let answer =
-                    admin::AdminAnswer { verdict: ChangeVerdict::Later, members: Addresses::default(), reply: None };
-                admin::reply(&mut stream, &answer).await.expect("it listens");
+            if let Ok((mut stream, Caller::Operator(_))) = accepted {
+                let answer = operator::OperatorAnswer {
+                    verdict: ChangeVerdict::Later,
+                    members: Addresses::default(),
+                    reply: None,
+                };
+                operator::reply(&mut stream, &answer).await.expect("it listens");
             }
         }
     };
     let dialing = async {
         let linked = dialer.dial(&address, ReplicaId(1), LinkKind::Data).await.map(drop);
-        let asked = admin::ask(&address, &dialer.access, &AdminRequest::MemberDirectory).await.map(drop);
+        let asked = operator::ask(&address, &dialer.access, &OperatorRequest::MemberDirectory).await.map(drop);
         for ended in [&linked, &asked] {
             assert!(matches!(ended, Ok(()) | Err(LinkError::RefusedByPeer(_))), "{ended:?}");
         }

@@ -81,10 +81,10 @@ impl SnapshotTransfer {
                 Ok(TransferJob::Discard) => {
                     IncomingSnapshot::discard_complete(&self.dir).unwrap_or_else(|error| log::error!("{error}"))
                 }
-                Ok(TransferJob::MeasureRoom) => {
+                Ok(TransferJob::MeasureSpace) => {
                     // If the disk cannot be inspected, the turn itself reports why.
-                    let room = plainsong_storage::room_to_forget(&self.dir).unwrap_or_default();
-                    self.to.do_send(Event::RoomMeasured(room));
+                    let space = plainsong_storage::space_to_forget(&self.dir).unwrap_or_default();
+                    self.to.do_send(Event::SpaceMeasured(space));
                 }
                 Err(RecvTimeoutError::Timeout) => self.remove_unused(Instant::now()),
                 Err(RecvTimeoutError::Disconnected) => return,

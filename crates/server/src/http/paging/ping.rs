@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use chat::{ErrCode, JobName, Key, Name, PagingDuration, Refusal};
+use chat::{ErrCode, JobName, Key, Name, Refusal, TimeSpan};
 use hyper::{Response, StatusCode};
 use percent_encoding::percent_decode_str;
 
@@ -58,7 +58,7 @@ pub struct Ping {
     pub signal: Signal,
     room: Name,
     job: JobName,
-    timeout: Option<PagingDuration>,
+    timeout: Option<TimeSpan>,
 }
 
 impl Ping {
@@ -89,7 +89,7 @@ impl Ping {
             for (name, value) in form_urlencoded::parse(query.as_bytes()) {
                 // Only a checked duration may reach the request, where `0` and `fail` in its place are other forms.
                 if name == "timeout" {
-                    timeout = Some(PagingDuration::new(&value)?);
+                    timeout = Some(TimeSpan::new(&value)?);
                 }
             }
         }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use chat::{Millis, PagingDuration};
+use chat::{Millis, TimeSpan};
 use sha2::{Digest as _, Sha256};
 
 /// A hash below 2^63 by which copies of a notification are recognized. It is stored, so every release must compute the same one.
@@ -42,7 +42,7 @@ pub struct MonitorPrefix {
     /// When its newest alert began or ended, by the sender's clock.
     pub time: Option<Millis>,
     /// The timeout that a job's failure gives to its heartbeat.
-    pub timeout: Option<PagingDuration>,
+    pub timeout: Option<TimeSpan>,
 }
 
 impl MonitorPrefix {

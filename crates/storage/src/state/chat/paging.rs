@@ -4,7 +4,7 @@
 
 use chat::{
     AccountId, Dedup, Incident, JobHeartbeat, JobName, LocalStart, MessageId, Millis, Override, PAGING_FORMAT,
-    PagingDuration, PagingStorage, RoomPaging, Shifts, StorageBase as _, Timer, TimerSummary,
+    PagingStorage, RoomPaging, Shifts, StorageBase as _, TimeSpan, Timer, TimerSummary,
 };
 use rusqlite::Params;
 
@@ -50,8 +50,7 @@ pub(super) fn account(id: u64) -> Option<AccountId> {
 
 fn room_paging(_: [u64; 1], texts: [&str; 7]) -> Option<RoomPaging> {
     let [rotation, length, start, escalate, ack_timeout, overrides, recent_pages] = texts;
-    let shifts =
-        |length: &str| Some(Shifts { length: PagingDuration::parse(length)?, start: LocalStart::parse(start)? });
+    let shifts = |length: &str| Some(Shifts { length: TimeSpan::parse(length)?, start: LocalStart::parse(start)? });
     let one_override = |[account, from, until]: [u64; 3]| Override {
         account: AccountId(account),
         from: Millis(from),
@@ -60,8 +59,8 @@ fn room_paging(_: [u64; 1], texts: [&str; 7]) -> Option<RoomPaging> {
     Some(RoomPaging {
         rotation: split(rotation, |[id]| AccountId(id))?,
         shifts: optional(length, shifts)?,
-        escalate: PagingDuration::parse(escalate)?,
-        ack_timeout: optional(ack_timeout, PagingDuration::parse)?,
+        escalate: TimeSpan::parse(escalate)?,
+        ack_timeout: optional(ack_timeout, TimeSpan::parse)?,
         overrides: split(overrides, one_override)?,
         recent_pages: split(recent_pages, |[account, time]| (AccountId(account), Millis(time)))?,
     })
@@ -106,7 +105,7 @@ fn job_heartbeat(numbers: [u64; 6], [name, timeout]: [&str; 2]) -> Option<JobHea
     Some(JobHeartbeat {
         room: AccountId(room),
         name: JobName::new(name).ok()?,
-        timeout: PagingDuration::parse(timeout)?,
+        timeout: TimeSpan::parse(timeout)?,
         reporter: AccountId(reporter),
         reported: Millis(reported),
         since: Millis(since),
@@ -158,7 +157,7 @@ impl PagingStorage for StateStore {
             shifts.as_ref().map_or("", |shifts| shifts.length.as_str()),
             shifts.as_ref().map_or("", |shifts| shifts.start.as_str()),
             escalate.as_str(),
-            ack_timeout.as_ref().map_or("", PagingDuration::as_str),
+            ack_timeout.as_ref().map_or("", TimeSpan::as_str),
             &join(overrides.iter().map(|one| [one.account.0, one.from.0, one.until.0])),
             &join(recent_pages.iter().map(|(account, time)| [account.0, time.0])),
         ];

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use plainsong_consensus::{ChangeRefusal, ChangeVerdict, MemberChange};
 
-use crate::wire::admin::Addresses;
-use crate::wire::admin_reply::AdminReply;
+use crate::wire::operator::Addresses;
+use crate::wire::operator_reply::OperatorReply;
 
 /// How long an operator's membership change may wait for the leader's answer, before the operator is told to try again
 /// later.
@@ -16,13 +16,13 @@ const ASK_AGAIN: Duration = Duration::from_millis(100);
 
 /// A replica's answer to an operator's request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AdminAnswer {
+pub struct OperatorAnswer {
     /// Whether the request was carried out, postponed or refused.
     pub verdict: ChangeVerdict,
     /// The present address of each replica.
     pub members: Addresses,
     /// The result, for the requests that have one besides their verdict.
-    pub reply: Option<AdminReply>,
+    pub reply: Option<OperatorReply>,
 }
 
 /// The membership changes that operators have asked this replica for, until the leader answers them.

@@ -7,10 +7,10 @@ use std::io;
 use std::time::Duration;
 
 use chat::{FileHash, RetryCode};
-use plainsong_replica::wire::admin::{AdminBody, AdminRequest, BodyKind};
-use plainsong_replica::wire::admin_reply::AdminReply;
 use plainsong_replica::wire::handshake::LinkRefusal;
 use plainsong_replica::wire::limits::IMPORT_BATCH_BYTES_MAX;
+use plainsong_replica::wire::operator::{BodyKind, OperatorBody, OperatorRequest};
+use plainsong_replica::wire::operator_reply::OperatorReply;
 use plainsong_storage::StorageError;
 use sha2::{Digest as _, Sha256};
 use tokio::io::AsyncReadExt as _;
@@ -28,31 +28,31 @@ pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(20);
 /// Receives a body, and returns the complete request. The inner error is the reply to send if this replica cannot store the file.
 pub(super) async fn receive(
     stream: &mut PeerStream,
-    body: AdminBody,
+    body: OperatorBody,
     files: &FileThreads,
-) -> Result<Result<AdminRequest, AdminReply>, LinkError> {
+) -> Result<Result<OperatorRequest, OperatorReply>, LinkError> {
     match body.kind {
         BodyKind::Records => receive_records(stream, body).await.map(Ok),
         BodyKind::File => receive_file(stream, body, files).await,
     }
 }
 
-async fn receive_records(stream: &mut PeerStream, body: AdminBody) -> Result<AdminRequest, LinkError> {
+async fn receive_records(stream: &mut PeerStream, body: OperatorBody) -> Result<OperatorRequest, LinkError> {
     let length = usize::try_from(body.bytes).ok().filter(|length| *length <= IMPORT_BATCH_BYTES_MAX);
     let mut bytes = vec![0; length.ok_or(LinkRefusal::NotAReplica)?];
     for step in bytes.chunks_mut(STEP_BYTES) {
         read_step(stream, step).await?;
     }
     check_hash(body, FileHash(Sha256::digest(&bytes).into()))?;
-    let request = str::from_utf8(&bytes).ok().and_then(AdminRequest::parse);
-    Ok(request.filter(|request| matches!(request, AdminRequest::Import(_))).ok_or(LinkRefusal::NotAReplica)?)
+    let request = str::from_utf8(&bytes).ok().and_then(OperatorRequest::parse);
+    Ok(request.filter(|request| matches!(request, OperatorRequest::Import(_))).ok_or(LinkRefusal::NotAReplica)?)
 }
 
 async fn receive_file(
     stream: &mut PeerStream,
-    body: AdminBody,
+    body: OperatorBody,
     files: &FileThreads,
-) -> Result<Result<AdminRequest, AdminReply>, LinkError> {
+) -> Result<Result<OperatorRequest, OperatorReply>, LinkError> {
     let mut part = files.receive().await;
     let mut left = body.bytes;
     // After an error of the disk the rest is read all the same, because a caller that is still writing would not get the reply.
@@ -72,14 +72,14 @@ async fn receive_file(
         Ok((hash, bytes, _)) => {
             // No message will have a wrong file, so it is deleted soon.
             check_hash(body, hash)?;
-            Ok(AdminRequest::KeepFile(hash, bytes))
+            Ok(OperatorRequest::KeepFile(hash, bytes))
         }
         Err(StorageError::Full) => {
-            Err(AdminReply::retry(RetryCode::DiskFull, "the disk of this replica has no space for files"))
+            Err(OperatorReply::retry(RetryCode::DiskFull, "the disk of this replica has no space for files"))
         }
         Err(error) => {
             log::error!("a file cannot be stored: {error}");
-            Err(AdminReply::retry(RetryCode::Busy, "this replica cannot store files now"))
+            Err(OperatorReply::retry(RetryCode::Busy, "this replica cannot store files now"))
         }
     })
 }
@@ -89,7 +89,7 @@ async fn read_step(stream: &mut PeerStream, into: &mut [u8]) -> Result<(), LinkE
     Ok(())
 }
 
-fn check_hash(body: AdminBody, found: FileHash) -> io::Result<()> {
+fn check_hash(body: OperatorBody, found: FileHash) -> io::Result<()> {
     if found == body.hash {
         Ok(())
     } else {

@@ -7,13 +7,13 @@ use chat::{
     RetryCode, RoomOverview, SurveyPage,
 };
 
-use super::admin::{AdminRequest, LeaderChange};
 use super::fields;
 use super::forget::ForgetStatus;
+use super::operator::{LeaderChange, OperatorRequest};
 
 /// The result of an operator's request, for the requests that have one besides their verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum AdminReply {
+pub enum OperatorReply {
     /// An account or a room was changed. This holds the `ok` line that a client would get for the same change.
     Changed(String),
     /// The chat's rules refused a change.
@@ -69,7 +69,7 @@ pub enum AdminReply {
     Unreadable(String),
 }
 
-impl AdminReply {
+impl OperatorReply {
     /// Creates the reply for a temporary failure.
     pub fn retry(code: RetryCode, text: &str) -> Self {
         Self::from(Reply::retry(code, text))
@@ -80,9 +80,9 @@ impl AdminReply {
         matches!(self, Self::Retry { code, .. } if code == wanted.as_str())
     }
 
-    /// Returns whether the answer to `request` includes an `AdminReply` besides its verdict.
-    pub fn follows(request: &AdminRequest) -> bool {
-        !matches!(request, AdminRequest::MemberDirectory | AdminRequest::Found | AdminRequest::Change(_))
+    /// Returns whether the answer to `request` includes an `OperatorReply` besides its verdict.
+    pub fn follows(request: &OperatorRequest) -> bool {
+        !matches!(request, OperatorRequest::MemberDirectory | OperatorRequest::Found | OperatorRequest::Change(_))
     }
 
     /// Returns whether `line` is a row of a list, after which the reply has more lines.
@@ -91,32 +91,32 @@ impl AdminReply {
     }
 
     /// Parses the reply to `request` from its `rows` and its `last` line. Rows that this release cannot read are skipped.
-    pub fn parse(request: &AdminRequest, rows: &[String], last: &str) -> Self {
+    pub fn parse(request: &OperatorRequest, rows: &[String], last: &str) -> Self {
         fn parse_all<T>(rows: &[String], parse: impl Fn(&str) -> Option<T>) -> Vec<T> {
             rows.iter().filter_map(|row| parse(row)).collect()
         }
         let (status, rest) = last.split_once('|').unwrap_or((last, ""));
         let reply = match (request, status) {
-            (AdminRequest::Rooms(_), "ok") => Some(Self::Rooms(parse_all(rows, RoomOverview::parse))),
-            (AdminRequest::Accounts(_) | AdminRequest::Admins(_), "ok") => {
+            (OperatorRequest::Rooms(_), "ok") => Some(Self::Rooms(parse_all(rows, RoomOverview::parse))),
+            (OperatorRequest::Accounts(_) | OperatorRequest::Admins(_), "ok") => {
                 Some(Self::Accounts(parse_all(rows, AccountOverview::parse)))
             }
-            (AdminRequest::Leaders, "ok") => Some(Self::Leaders(parse_all(rows, LeaderChange::parse))),
-            (AdminRequest::Count(..), "ok") => Self::parse_count(rest),
-            (AdminRequest::Erasable(_), "ok") => ErasurePage::parse(rest).map(Self::Erasable),
-            (AdminRequest::PagingImpact(_), "ok") => rest.parse().ok().map(|next| {
+            (OperatorRequest::Leaders, "ok") => Some(Self::Leaders(parse_all(rows, LeaderChange::parse))),
+            (OperatorRequest::Count(..), "ok") => Self::parse_count(rest),
+            (OperatorRequest::Erasable(_), "ok") => ErasurePage::parse(rest).map(Self::Erasable),
+            (OperatorRequest::PagingImpact(_), "ok") => rest.parse().ok().map(|next| {
                 let impacts = parse_all(rows, PagingImpact::parse);
                 Self::PagingImpact(PagingImpacts { impacts, next: (next > 0).then_some(AccountId(next)) })
             }),
-            (AdminRequest::Lead(_), "ok") => Some(Self::LeaderMoves),
-            (AdminRequest::Lead(_), "retry") => Some(Self::NotLeader),
-            (AdminRequest::ForgetStatus, "ok") => fields::parse(rest).map(Self::Forgetting),
-            (AdminRequest::ImportStatus(_), "ok") => ImportStatus::parse(rest).map(Self::ImportStatus),
-            (AdminRequest::ImportSurvey(_), "ok") => SurveyPage::parse(rest).map(Self::ImportSurvey),
-            (AdminRequest::Import(_), "ok") => rest.parse().ok().map(Self::Imported),
-            (AdminRequest::KeepFile(..), "ok") => Some(Self::FileKept),
-            (AdminRequest::FileUsage, "ok") => rest.parse().ok().map(Self::FileUsage),
-            (AdminRequest::Count(..) | AdminRequest::Lead(_) | AdminRequest::ForgetStatus, "err") => {
+            (OperatorRequest::Lead(_), "ok") => Some(Self::LeaderMoves),
+            (OperatorRequest::Lead(_), "retry") => Some(Self::NotLeader),
+            (OperatorRequest::ForgetStatus, "ok") => fields::parse(rest).map(Self::Forgetting),
+            (OperatorRequest::ImportStatus(_), "ok") => ImportStatus::parse(rest).map(Self::ImportStatus),
+            (OperatorRequest::ImportSurvey(_), "ok") => SurveyPage::parse(rest).map(Self::ImportSurvey),
+            (OperatorRequest::Import(_), "ok") => rest.parse().ok().map(Self::Imported),
+            (OperatorRequest::KeepFile(..), "ok") => Some(Self::FileKept),
+            (OperatorRequest::FileUsage, "ok") => rest.parse().ok().map(Self::FileUsage),
+            (OperatorRequest::Count(..) | OperatorRequest::Lead(_) | OperatorRequest::ForgetStatus, "err") => {
                 Some(Self::Impossible(rest.to_owned()))
             }
             _ => Reply::parse(last).map(Self::from),
@@ -130,7 +130,7 @@ impl AdminReply {
     }
 }
 
-impl From<Reply<'_>> for AdminReply {
+impl From<Reply<'_>> for OperatorReply {
     fn from(reply: Reply<'_>) -> Self {
         match reply {
             Reply::Ok(_) => Self::Changed(reply.to_string()),
@@ -141,7 +141,7 @@ impl From<Reply<'_>> for AdminReply {
 }
 
 /// Prints the reply's lines, without the last LF.
-impl fmt::Display for AdminReply {
+impl fmt::Display for OperatorReply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fn write_rows(f: &mut fmt::Formatter<'_>, rows: &[impl fmt::Display]) -> fmt::Result {
             rows.iter().try_for_each(|row| writeln!(f, "{row}"))
@@ -187,56 +187,57 @@ mod tests {
     use super::*;
 
     /// Parses the lines of a reply, and checks that it is printed as the same lines, which earlier releases exchange too.
-    fn parse(request: &AdminRequest, text: &str) -> AdminReply {
+    fn parse(request: &OperatorRequest, text: &str) -> OperatorReply {
         let mut rows: Vec<String> = text.split('\n').map(str::to_owned).collect();
         let last = rows.pop().expect("there is a line");
-        assert!(rows.iter().all(|row| AdminReply::is_row(row)) && !AdminReply::is_row(&last), "{text}");
-        let reply = AdminReply::parse(request, &rows, &last);
+        assert!(rows.iter().all(|row| OperatorReply::is_row(row)) && !OperatorReply::is_row(&last), "{text}");
+        let reply = OperatorReply::parse(request, &rows, &last);
         assert_eq!(reply.to_string(), text);
         reply
     }
 
     #[test]
     fn the_reply_to_a_change_of_an_account_is_a_clients_reply() {
-        let request = AdminRequest::Account(Command::parse("operator|@k|4|bob").expect("a command"));
-        assert!(matches!(parse(&request, "ok|delete|bob"), AdminReply::Changed(_)));
-        let refused = AdminReply::Refused { code: "NEW_CODE".to_owned(), text: "a|b".to_owned() };
+        let request = OperatorRequest::Account(Command::parse("operator|@k|4|bob").expect("a command"));
+        assert!(matches!(parse(&request, "ok|delete|bob"), OperatorReply::Changed(_)));
+        let refused = OperatorReply::Refused { code: "NEW_CODE".to_owned(), text: "a|b".to_owned() };
         assert_eq!(parse(&request, "err|NEW_CODE|a|b"), refused);
-        assert!(!AdminReply::retry(RetryCode::Busy, "a\nb").to_string().contains('\n'), "a text cannot add a line");
+        assert!(!OperatorReply::retry(RetryCode::Busy, "a\nb").to_string().contains('\n'), "a text cannot add a line");
         assert!(parse(&request, "retry|UPGRADING|wait").is_retry(RetryCode::Upgrading));
         assert!(!parse(&request, "retry|BUSY|wait").is_retry(RetryCode::Upgrading));
-        assert_eq!(parse(&request, ""), AdminReply::Unreadable(String::new()));
+        assert_eq!(parse(&request, ""), OperatorReply::Unreadable(String::new()));
     }
 
     #[test]
     fn lists_and_counts_are_read_back() {
         let (name, topic) = ("#ops".to_owned(), "a|b".to_owned());
         let room = RoomOverview { name, members: 3, open: true, creator: None, newest: None, topic };
-        let rooms = AdminRequest::Rooms(String::new());
-        assert_eq!(parse(&rooms, &format!("{room}\n{room}\nok|2")), AdminReply::Rooms(vec![room.clone(), room]));
+        let rooms = OperatorRequest::Rooms(String::new());
+        assert_eq!(parse(&rooms, &format!("{room}\n{room}\nok|2")), OperatorReply::Rooms(vec![room.clone(), room]));
         assert!(parse(&rooms, "retry|NO_LEADER|wait").is_retry(RetryCode::NoLeader));
-        assert_eq!(parse(&AdminRequest::Accounts(String::new()), "ok|0"), AdminReply::Accounts(Vec::new()));
-        let leaders = parse(&AdminRequest::Leaders, "leader|4|2|2026-01-02T03:04:05.006Z|1|replica 1 handed over\nok");
-        assert!(matches!(leaders, AdminReply::Leaders(changes) if changes.len() == 1));
-        let count = AdminRequest::Count("#ops".to_owned(), 0);
-        assert_eq!(parse(&count, "ok|7|41"), AdminReply::Count { messages: 7, last: MessageId(41) });
-        assert_eq!(parse(&count, "err|bad name"), AdminReply::Impossible("bad name".to_owned()));
+        assert_eq!(parse(&OperatorRequest::Accounts(String::new()), "ok|0"), OperatorReply::Accounts(Vec::new()));
+        let leaders =
+            parse(&OperatorRequest::Leaders, "leader|4|2|2026-01-02T03:04:05.006Z|1|replica 1 handed over\nok");
+        assert!(matches!(leaders, OperatorReply::Leaders(changes) if changes.len() == 1));
+        let count = OperatorRequest::Count("#ops".to_owned(), 0);
+        assert_eq!(parse(&count, "ok|7|41"), OperatorReply::Count { messages: 7, last: MessageId(41) });
+        assert_eq!(parse(&count, "err|bad name"), OperatorReply::Impossible("bad name".to_owned()));
     }
 
     #[test]
     fn pages_of_messages_to_erase_are_read_back() {
-        let request = AdminRequest::parse("erasable|0:0|sender|bob").expect("a request");
+        let request = OperatorRequest::parse("erasable|0:0|sender|bob").expect("a request");
         for (line, ids) in [("ok|12:57|false|true|52,57", 2), ("ok|12:57|true|false|", 0)] {
-            assert!(matches!(parse(&request, line), AdminReply::Erasable(page) if page.ids.len() == ids), "{line}");
+            assert!(matches!(parse(&request, line), OperatorReply::Erasable(page) if page.ids.len() == ids), "{line}");
         }
-        assert!(matches!(parse(&request, "err|NO_SUCH_USER|no"), AdminReply::Refused { .. }));
+        assert!(matches!(parse(&request, "err|NO_SUCH_USER|no"), OperatorReply::Refused { .. }));
     }
 
     #[test]
     fn the_replies_to_a_move_of_the_leader_are_read_back() {
-        let request = AdminRequest::Lead(ReplicaId(2));
-        assert_eq!(parse(&request, "ok"), AdminReply::LeaderMoves);
-        assert_eq!(parse(&request, "retry"), AdminReply::NotLeader);
-        assert_eq!(parse(&request, "err|replica 2 lags"), AdminReply::Impossible("replica 2 lags".to_owned()));
+        let request = OperatorRequest::Lead(ReplicaId(2));
+        assert_eq!(parse(&request, "ok"), OperatorReply::LeaderMoves);
+        assert_eq!(parse(&request, "retry"), OperatorReply::NotLeader);
+        assert_eq!(parse(&request, "err|replica 2 lags"), OperatorReply::Impossible("replica 2 lags".to_owned()));
     }
 }

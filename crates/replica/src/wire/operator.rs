@@ -85,7 +85,7 @@ pub fn check_greeting(line: &str, cluster_name: &str) -> Result<(), LinkRefusal>
 
 /// An administrative request from an operator's command or a joining replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum AdminRequest {
+pub enum OperatorRequest {
     /// Asks only for the addresses of all members. The answers to all other requests include them too.
     MemberDirectory,
     /// Asks to create the cluster, at its first start, from the replicas that are up.
@@ -117,7 +117,7 @@ pub enum AdminRequest {
     ImportStatus(ImportInquiry),
     /// Asks for a page of what an import must not add again.
     ImportSurvey(ImportSurvey),
-    /// Asks to append the next records of an import. It is sent as an [`AdminBody`].
+    /// Asks to append the next records of an import. It is sent as an [`OperatorBody`].
     Import(ImportBatch),
     /// Asks to be answered once enough replicas store the file with this hash and length.
     KeepFile(FileHash, u64),
@@ -169,16 +169,16 @@ impl PeerField for ImportInquiry {
 
 /// The line with which a caller proves that it knows the secret: a request, or the announcement of one that is too large for that line.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum AdminOpening {
+pub enum OperatorOpening {
     /// The request itself.
-    Request(AdminRequest),
+    Request(OperatorRequest),
     /// The description of bytes that follow once both sides have proved that they know the secret.
-    Body(AdminBody),
+    Body(OperatorBody),
 }
 
 /// Describes the bytes that follow the opening line of an admin connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct AdminBody {
+pub struct OperatorBody {
     /// What the bytes are.
     pub kind: BodyKind,
     /// The number of bytes.
@@ -190,9 +190,9 @@ pub struct AdminBody {
 /// What the body of an admin connection contains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BodyKind {
-    /// A printed [`AdminRequest::Import`].
+    /// A printed [`OperatorRequest::Import`].
     Records,
-    /// The contents of a file. The answer is that to [`AdminRequest::KeepFile`].
+    /// The contents of a file. The answer is that to [`OperatorRequest::KeepFile`].
     File,
 }
 
@@ -201,12 +201,12 @@ variants!(BodyKind {
     "file" File {},
 });
 
-variants!(AdminOpening {
+variants!(OperatorOpening {
     "body" Body(body),
     else Request
 });
 
-variants!(AdminRequest {
+variants!(OperatorRequest {
     "book" MemberDirectory {},
     "found" Found {},
     "account" Account(command),
@@ -259,7 +259,7 @@ impl PeerField for ImpactSearch {
     }
 }
 
-impl AdminRequest {
+impl OperatorRequest {
     /// Prints the request as a line, without LF.
     pub fn print(&self) -> String {
         print("", self)
@@ -312,7 +312,7 @@ impl AdminRequest {
         matches!(self, Self::Account(_) | Self::Import(_) | Self::KeepFile(..))
     }
 
-    /// Reads what [`AdminRequest::print`] printed.
+    /// Reads what [`OperatorRequest::print`] printed.
     pub fn parse(line: &str) -> Option<Self> {
         fields::parse(line)
     }
@@ -376,7 +376,7 @@ pub struct Addresses {
 
 records! {
     Addresses { cluster, at, addresses }
-    AdminBody { kind, bytes, hash }
+    OperatorBody { kind, bytes, hash }
 }
 
 impl Addresses {
@@ -403,27 +403,27 @@ mod tests {
     fn greetings_requests_and_address_lists_round_trip() {
         assert_eq!(check_greeting(&greeting("here", 0xbeef), "here"), Ok(()));
         for question in [
-            AdminRequest::MemberDirectory,
-            AdminRequest::Found,
-            AdminRequest::Change(MemberChange::Remove(ReplicaId(3))),
-            AdminRequest::Count("#ops".to_owned(), 7),
-            AdminRequest::Erasable(ErasureSearch::parse("0:0|ids|52,57").expect("a search")),
-            AdminRequest::Erasable(ErasureSearch::parse("7:41|room|#ops|1767225600000").expect("a search")),
-            AdminRequest::Erasable(ErasureSearch::parse("12:41|sender|bob").expect("a search")),
-            AdminRequest::Account(Command::parse("operator|erase|#ops|52,57").expect("a command")),
-            AdminRequest::PagingImpact(ImpactSearch::parse("0|delete|#ops").expect("a search")),
-            AdminRequest::PagingImpact(ImpactSearch::parse("7|erase|12:41|sender|bob").expect("a search")),
-            AdminRequest::Leaders,
-            AdminRequest::Lead(ReplicaId(2)),
+            OperatorRequest::MemberDirectory,
+            OperatorRequest::Found,
+            OperatorRequest::Change(MemberChange::Remove(ReplicaId(3))),
+            OperatorRequest::Count("#ops".to_owned(), 7),
+            OperatorRequest::Erasable(ErasureSearch::parse("0:0|ids|52,57").expect("a search")),
+            OperatorRequest::Erasable(ErasureSearch::parse("7:41|room|#ops|1767225600000").expect("a search")),
+            OperatorRequest::Erasable(ErasureSearch::parse("12:41|sender|bob").expect("a search")),
+            OperatorRequest::Account(Command::parse("operator|erase|#ops|52,57").expect("a command")),
+            OperatorRequest::PagingImpact(ImpactSearch::parse("0|delete|#ops").expect("a search")),
+            OperatorRequest::PagingImpact(ImpactSearch::parse("7|erase|12:41|sender|bob").expect("a search")),
+            OperatorRequest::Leaders,
+            OperatorRequest::Lead(ReplicaId(2)),
         ] {
-            assert_eq!(AdminRequest::parse(&question.print()), Some(question));
+            assert_eq!(OperatorRequest::parse(&question.print()), Some(question));
         }
         let change = Command::parse("operator|@k|13|bob|$argon2id$x").expect("a command");
-        let question = AdminRequest::Account(change);
+        let question = OperatorRequest::Account(change);
         assert!(!question.describe().contains("argon2"), "{}", question.describe());
         assert!(question.describe().contains(" account "), "{}", question.describe());
-        assert_eq!(AdminRequest::parse(&question.print()), Some(question));
-        assert_eq!(AdminRequest::parse("account|bob#1|4"), None, "nobody else is spoken for");
+        assert_eq!(OperatorRequest::parse(&question.print()), Some(question));
+        assert_eq!(OperatorRequest::parse("account|bob#1|4"), None, "nobody else is spoken for");
         let address = Address::new(ReplicaId(1), "h:1", "[::1]:2");
         let places = Addresses { cluster: Some(ClusterId(7)), at: Index(41), addresses: vec![address.clone()] };
         let printed = places.print();

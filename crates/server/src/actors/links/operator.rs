@@ -1,4 +1,4 @@
-//! Both ends of the admin protocol of [`plainsong_replica::wire::admin`]: sending a request, such as a change of members or of an account, to a member,
+//! Both ends of the admin protocol of [`plainsong_replica::wire::operator`]: sending a request, such as a change of members or of an account, to a member,
 //! and answering it.
 
 use std::fs::File;
@@ -11,19 +11,19 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 pub use super::LinkError;
-use super::admin_bodies::{STEP_BYTES, STEP_TIMEOUT};
 use super::dialer_handshake::ChallengedConnection;
+use super::operator_bodies::{STEP_BYTES, STEP_TIMEOUT};
 use super::peer_stream::{PeerAccess, PeerStream};
 use super::{challenge, random_bits, receive_line, receive_line_up_to, send_line};
 use crate::actors::messages::one_way;
-pub use plainsong_replica::replica::cluster::admin::AdminAnswer;
+pub use plainsong_replica::replica::cluster::operator_changes::OperatorAnswer;
 use plainsong_replica::wire;
-use plainsong_replica::wire::admin::{
-    Addresses, AdminBody, AdminOpening, AdminRequest, BodyKind, check_greeting, greeting,
-};
-use plainsong_replica::wire::admin_reply::AdminReply;
 use plainsong_replica::wire::handshake::{LinkRefusal, Side, Transcript};
 use plainsong_replica::wire::limits::ADMIN_LINE_BYTES;
+use plainsong_replica::wire::operator::{
+    Addresses, BodyKind, OperatorBody, OperatorOpening, OperatorRequest, check_greeting, greeting,
+};
+use plainsong_replica::wire::operator_reply::OperatorReply;
 
 /// The time limit for an answer: the member's own limit plus the round trip.
 const ASK_TIMEOUT: Duration = Duration::from_secs(13);
@@ -32,23 +32,23 @@ const KEEP_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// An admin request that the listener passes to the Replicator, with a channel for the answer. At most [`super::peer_listener::ADMINS_MAX`]
 /// changes are pending at a time.
-pub(crate) struct AdminCall {
-    pub request: AdminRequest,
-    pub answer: oneshot::Sender<AdminAnswer>,
+pub(crate) struct OperatorCall {
+    pub request: OperatorRequest,
+    pub answer: oneshot::Sender<OperatorAnswer>,
 }
 
-one_way!(AdminCall);
+one_way!(OperatorCall);
 
 /// Sends an admin request to the replica whose internal port is at `address`, and returns its answer.
-pub async fn ask(address: &str, access: &PeerAccess, request: &AdminRequest) -> Result<AdminAnswer, LinkError> {
-    AdminConnection::open(address, access).await?.ask(request).await
+pub async fn ask(address: &str, access: &PeerAccess, request: &OperatorRequest) -> Result<OperatorAnswer, LinkError> {
+    OperatorConnection::open(address, access).await?.ask(request).await
 }
 
 /// A connection for one admin request, to a replica that has responded but has not been asked anything yet. Dropping it has no effect on
 /// the cluster.
-pub struct AdminConnection(ChallengedConnection);
+pub struct OperatorConnection(ChallengedConnection);
 
-impl AdminConnection {
+impl OperatorConnection {
     /// Connects to the replica whose internal port is at `address`.
     pub async fn open(address: &str, access: &PeerAccess) -> Result<Self, LinkError> {
         ChallengedConnection::open(access, address, &|| greet(access)).await.map(Self)
@@ -56,34 +56,35 @@ impl AdminConnection {
 
     /// Sends the admin request and returns the answer. Call it soon after `open`, because the replica waits only a few
     /// seconds for the request.
-    pub async fn ask(self, request: &AdminRequest) -> Result<AdminAnswer, LinkError> {
+    pub async fn ask(self, request: &OperatorRequest) -> Result<OperatorAnswer, LinkError> {
         let line = request.print();
-        if !matches!(request, AdminRequest::Import(_)) {
+        if !matches!(request, OperatorRequest::Import(_)) {
             return await_answer(self.prove(&line).await?, request).await;
         }
         let hash = FileHash(Sha256::digest(&line).into());
-        let mut stream = self.announce(AdminBody { kind: BodyKind::Records, bytes: line.len() as u64, hash }).await?;
+        let mut stream =
+            self.announce(OperatorBody { kind: BodyKind::Records, bytes: line.len() as u64, hash }).await?;
         for step in line.as_bytes().chunks(STEP_BYTES) {
             send_step(&mut stream, step).await?;
         }
         await_answer(stream, request).await
     }
 
-    /// Uploads a file with this hash and length, and returns the answer to [`AdminRequest::KeepFile`]. It reads the file with blocking
+    /// Uploads a file with this hash and length, and returns the answer to [`OperatorRequest::KeepFile`]. It reads the file with blocking
     /// calls.
-    pub async fn upload(self, file: &File, hash: FileHash, bytes: u64) -> Result<AdminAnswer, LinkError> {
-        let mut stream = self.announce(AdminBody { kind: BodyKind::File, bytes, hash }).await?;
+    pub async fn upload(self, file: &File, hash: FileHash, bytes: u64) -> Result<OperatorAnswer, LinkError> {
+        let mut stream = self.announce(OperatorBody { kind: BodyKind::File, bytes, hash }).await?;
         let mut buffer = vec![0; STEP_BYTES];
         for offset in (0..bytes).step_by(STEP_BYTES) {
             let step = &mut buffer[..(bytes - offset).min(STEP_BYTES as u64) as usize];
             file.read_exact_at(step, offset)?;
             send_step(&mut stream, step).await?;
         }
-        await_answer(stream, &AdminRequest::KeepFile(hash, bytes)).await
+        await_answer(stream, &OperatorRequest::KeepFile(hash, bytes)).await
     }
 
-    async fn announce(self, body: AdminBody) -> Result<PeerStream, LinkError> {
-        self.prove(&wire::print("", &AdminOpening::Body(body))).await
+    async fn announce(self, body: OperatorBody) -> Result<PeerStream, LinkError> {
+        self.prove(&wire::print("", &OperatorOpening::Body(body))).await
     }
 
     async fn prove(self, line: &str) -> Result<PeerStream, LinkError> {
@@ -96,8 +97,8 @@ async fn send_step(stream: &mut PeerStream, bytes: &[u8]) -> Result<(), LinkErro
     Ok(timeout(STEP_TIMEOUT, stream.send(bytes)).await.map_err(|_| LinkError::Timeout)??)
 }
 
-async fn await_answer(stream: PeerStream, request: &AdminRequest) -> Result<AdminAnswer, LinkError> {
-    let limit = if matches!(request, AdminRequest::KeepFile(..)) { KEEP_TIMEOUT } else { ASK_TIMEOUT };
+async fn await_answer(stream: PeerStream, request: &OperatorRequest) -> Result<OperatorAnswer, LinkError> {
+    let limit = if matches!(request, OperatorRequest::KeepFile(..)) { KEEP_TIMEOUT } else { ASK_TIMEOUT };
     timeout(limit, receive_answer(stream, request)).await.unwrap_or(Err(LinkError::Timeout))
 }
 
@@ -105,24 +106,24 @@ fn greet(access: &PeerAccess) -> String {
     greeting(&access.credentials.cluster_name, random_bits())
 }
 
-async fn receive_answer(mut stream: PeerStream, request: &AdminRequest) -> Result<AdminAnswer, LinkError> {
+async fn receive_answer(mut stream: PeerStream, request: &OperatorRequest) -> Result<OperatorAnswer, LinkError> {
     let verdict = wire::parse(&receive_line(&mut stream).await?).ok_or(LinkRefusal::NotAReplica)?;
     let (mut members, count) =
         Addresses::parse_head(&receive_line(&mut stream).await?).ok_or(LinkRefusal::NotAReplica)?;
     for _ in 0..count {
         members.addresses.push(wire::parse(&receive_line(&mut stream).await?).ok_or(LinkRefusal::NotAReplica)?);
     }
-    let reply = if AdminReply::follows(request) { Some(receive_reply(&mut stream, request).await?) } else { None };
-    Ok(AdminAnswer { verdict, members, reply })
+    let reply = if OperatorReply::follows(request) { Some(receive_reply(&mut stream, request).await?) } else { None };
+    Ok(OperatorAnswer { verdict, members, reply })
 }
 
 /// Receives a reply: the rows of a list, if it is one, and a final line.
-async fn receive_reply(stream: &mut PeerStream, request: &AdminRequest) -> Result<AdminReply, LinkError> {
+async fn receive_reply(stream: &mut PeerStream, request: &OperatorRequest) -> Result<OperatorReply, LinkError> {
     let mut rows = Vec::new();
     loop {
         let line = receive_line_up_to(stream, ADMIN_LINE_BYTES).await?;
-        if !AdminReply::is_row(&line) {
-            return Ok(AdminReply::parse(request, &rows, &line));
+        if !OperatorReply::is_row(&line) {
+            return Ok(OperatorReply::parse(request, &rows, &line));
         }
         rows.push(line);
     }
@@ -130,12 +131,12 @@ async fn receive_reply(stream: &mut PeerStream, request: &AdminRequest) -> Resul
 
 /// Authenticates the sender of an admin request, whose greeting was the line `first`, and returns the parsed line that opens its request.
 /// `transcript` must already include `first`.
-pub(crate) async fn accept_admin_request(
+pub(crate) async fn accept_operator_request(
     stream: &mut PeerStream,
     first: &str,
     cluster_name: &str,
     mut transcript: Transcript,
-) -> Result<AdminOpening, LinkError> {
+) -> Result<OperatorOpening, LinkError> {
     check_greeting(first, cluster_name)?;
     let request = challenge(stream, &mut transcript, random_bits(), ADMIN_LINE_BYTES).await?;
     send_line(stream, &transcript.prove(Side::Acceptor, "proof")).await?;
@@ -143,7 +144,7 @@ pub(crate) async fn accept_admin_request(
 }
 
 /// Sends the answer to an admin request.
-pub(crate) async fn reply(stream: &mut PeerStream, answer: &AdminAnswer) -> Result<(), LinkError> {
+pub(crate) async fn reply(stream: &mut PeerStream, answer: &OperatorAnswer) -> Result<(), LinkError> {
     send_line(stream, &wire::print("", &answer.verdict)).await?;
     send_line(stream, &answer.members.print()).await?;
     if let Some(reply) = &answer.reply {

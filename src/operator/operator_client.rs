@@ -10,12 +10,12 @@ use chat::{FileHash, RetryCode};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use plainsong_consensus::ChangeVerdict;
-use plainsong_replica::wire::admin::AdminRequest;
+use plainsong_replica::wire::operator::OperatorRequest;
 use tokio::time::{Instant, timeout_at};
 
 use crate::{Exit, Failure};
 use plainsong_server::PeerAccess;
-use plainsong_server::admin::{self, AdminAnswer, AdminConnection, LinkError};
+use plainsong_server::operator::{self, LinkError, OperatorAnswer, OperatorConnection};
 
 /// How long to wait for the other members after one has answered. A request takes four round trips, of up to 400 ms each.
 pub(super) const STRAGGLERS_WAIT: Duration = Duration::from_millis(1_800);
@@ -24,7 +24,7 @@ pub(super) const STRAGGLERS_WAIT: Duration = Duration::from_millis(1_800);
 pub(super) struct MemberAnswer {
     /// The internal address of the replica that answered.
     pub member: String,
-    pub answer: AdminAnswer,
+    pub answer: OperatorAnswer,
 }
 
 /// Sends a read-only admin request to all addresses in `contacts`. Returns the first answer whose verdict is not `Later`, or else any
@@ -32,7 +32,7 @@ pub(super) struct MemberAnswer {
 pub(super) async fn ask_any(
     contacts: &[String],
     access: &PeerAccess,
-    request: &AdminRequest,
+    request: &OperatorRequest,
 ) -> Result<MemberAnswer, Failure> {
     let mut asking: FuturesUnordered<_> = contacts.iter().map(|at| ask_one(at.clone(), access, request)).collect();
     let mut later = None;
@@ -62,7 +62,7 @@ pub(super) async fn ask_all(
     contacts: &[String],
     recipients: Recipients,
     access: &PeerAccess,
-    request: &AdminRequest,
+    request: &OperatorRequest,
     is_enough: impl Fn(&MemberAnswer) -> bool,
 ) -> Result<Vec<MemberAnswer>, Failure> {
     let mut asked = contacts.to_vec();
@@ -106,7 +106,7 @@ pub(super) struct ChangeAnswer {
 pub(super) async fn ask_for_change(
     contacts: &[String],
     access: &PeerAccess,
-    request: &AdminRequest,
+    request: &OperatorRequest,
 ) -> Result<ChangeAnswer, Failure> {
     ask_in_turn(contacts, access, request.is_write(), async |connection| connection.ask(request).await).await
 }
@@ -127,7 +127,7 @@ async fn ask_in_turn(
     contacts: &[String],
     access: &PeerAccess,
     is_write: bool,
-    ask: impl AsyncFn(AdminConnection) -> Result<AdminAnswer, LinkError>,
+    ask: impl AsyncFn(OperatorConnection) -> Result<OperatorAnswer, LinkError>,
 ) -> Result<ChangeAnswer, Failure> {
     let mut left = contacts.to_vec();
     let mut later = None;
@@ -157,7 +157,7 @@ async fn ask_in_turn(
 }
 
 /// Returns whether a change was refused because the members are still enabling the log format that it needs.
-pub(super) fn is_being_enabled(answer: &AdminAnswer) -> bool {
+pub(super) fn is_being_enabled(answer: &OperatorAnswer) -> bool {
     answer.reply.as_ref().is_some_and(|reply| reply.is_retry(RetryCode::Upgrading))
 }
 
@@ -166,8 +166,8 @@ async fn open_any(
     left: &mut Vec<String>,
     access: &PeerAccess,
     failures: &mut Vec<(String, LinkError)>,
-) -> Option<(String, AdminConnection)> {
-    let open = async |member: String| (AdminConnection::open(&member, access).await, member);
+) -> Option<(String, OperatorConnection)> {
+    let open = async |member: String| (OperatorConnection::open(&member, access).await, member);
     let mut opening: FuturesUnordered<_> = left.iter().cloned().map(open).collect();
     while let Some((opened, member)) = opening.next().await {
         left.retain(|other| *other != member);
@@ -182,9 +182,9 @@ async fn open_any(
 async fn ask_one(
     member: String,
     access: &PeerAccess,
-    request: &AdminRequest,
+    request: &OperatorRequest,
 ) -> Result<MemberAnswer, (String, LinkError)> {
-    match admin::ask(&member, access, request).await {
+    match operator::ask(&member, access, request).await {
         Ok(answer) => Ok(MemberAnswer { member, answer }),
         Err(error) => Err((member, error)),
     }
