@@ -10,12 +10,13 @@ use chat::comma_separated;
 use clap::Args;
 use plainsong_replica::replica::cluster::health::{BACKUP_DETAIL, CONFIG_DETAIL};
 use plainsong_server::acme::AccountKey;
-use plainsong_server::config::{Config, program_problem};
+use plainsong_server::config::{Config, FIREWALL_FILE, program_problem};
 
 use super::bundle::Bundle;
+use super::hosts::look_up;
 use super::install::{ServiceArgs, Target, load_cluster};
 use super::local::{Step, find_replica};
-use super::rollout;
+use super::{firewall, rollout};
 use crate::access::Servers;
 use crate::files::program_files::{programs, sibling_name};
 use crate::operator::upgrade::command::{self, ReplicaLocation};
@@ -108,6 +109,9 @@ fn check<'a>(args: &ApplyArgs, file: &Path, config: &'a Config, edits: &Bundle) 
         let shell = Shell::find(config, &ReplicaLocation::of(replica), args.via.as_deref())?;
         let mut bundle = Bundle::collect(file, config, replica)?;
         bundle.overlay(edits);
+        if let Some(rules) = bundle.get(FIREWALL_FILE).filter(|_| !args.services.no_firewall && targets.is_empty()) {
+            check_firewall(rules, config)?;
+        }
         let target = Target::reach(replica, shell, bundle, args.services.no_firewall).map_err(|failure| {
             Failure::new(
                 failure.exit(),
@@ -138,6 +142,25 @@ fn check_files(file: &Path, config: &Config) -> Result<(), Failure> {
         if let Some(why) = program_problem(&program) {
             return Err(Failure::new(Exit::Config, format!("{} {why}", program.display())));
         }
+    }
+    Ok(())
+}
+
+/// Fails if the rules would cut a replica off or expose it. All hosts load them at once, so a mistake could cost the majority.
+fn check_firewall(rules: &str, config: &Config) -> Result<(), Failure> {
+    for replica in &config.replicas {
+        let addresses = look_up(&replica.host).unwrap_or_default();
+        let problem = if config.replicas.len() > 1 && firewall::shuts_out(rules, &addresses) {
+            format!("does not admit {} ({})", replica.host, comma_separated(&addresses))
+        } else if firewall::leaves_open(rules, replica.internal_port) {
+            format!("does not close the internal port {}", replica.internal_port)
+        } else {
+            continue;
+        };
+        return Err(Failure::new(
+            Exit::Config,
+            format!("{FIREWALL_FILE} {problem}: correct it, or use a host that has the current files"),
+        ));
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Changes the addresses that firewall.nft admits, and keeps what the operator has added to it. Pure.
+//! Checks and changes the addresses that firewall.nft admits, and keeps what the operator has added to it. Pure.
 
 use std::net::IpAddr;
 
@@ -23,6 +23,28 @@ fn format_rule(family: &str, entries: &[&str], comment: &str) -> String {
 pub(super) fn mentions(rules: &str, address: IpAddr) -> bool {
     let code = rules.lines().filter_map(|line| line.split('#').next());
     code.flat_map(|line| line.split([' ', '\t', ',', '{', '}'])).any(|word| word.parse() == Ok(address))
+}
+
+/// Returns whether the rules certainly keep out a host with these addresses. With networks or rules of other forms, that is unknown.
+pub(super) fn shuts_out(rules: &str, addresses: &[IpAddr]) -> bool {
+    let code = || rules.lines().filter_map(|line| line.split('#').next());
+    let is_plain = |line| {
+        parse_rule(line).is_some_and(|(_, entries, _)| entries.iter().all(|entry| entry.parse::<IpAddr>().is_ok()))
+    };
+    code().any(|line| line.contains(" drop"))
+        && code().filter(|line| line.contains("accept")).all(is_plain)
+        && !addresses.is_empty()
+        && !addresses.iter().any(|address| address.is_loopback() || mentions(rules, *address))
+}
+
+/// Returns whether the rules close only lists of single ports, and `port` is in none of them.
+pub(super) fn leaves_open(rules: &str, port: u16) -> bool {
+    let parse_ports = |line: &str| -> Option<Vec<u16>> {
+        let (list, _) = line.trim_start().strip_prefix("tcp dport {")?.split_once('}')?;
+        list.split(',').map(|port| port.trim().parse().ok()).collect()
+    };
+    let closed: Option<Vec<_>> = rules.lines().filter(|line| line.contains(" drop")).map(parse_ports).collect();
+    closed.is_some_and(|lists| !lists.is_empty() && !lists.concat().contains(&port))
 }
 
 /// Returns rules that admit `added` and no longer `removed`. Fails if they are not in the form that `plainsong init` writes.
@@ -77,5 +99,17 @@ mod tests {
         assert!(change(rules, &[], &new).expect_err("no place").contains("admit 192.0.2.4 by hand"));
         assert!(change(rules, &old, &[]).expect_err("unknown form").contains("remove 192.0.2.1 by hand"));
         assert_eq!(change(rules, &new, &old).as_deref(), Ok(rules));
+    }
+
+    #[test]
+    fn a_missing_host_or_port_is_found_only_in_plain_rules() {
+        let rules = "ip saddr { 192.0.2.1 } accept\n  tcp dport { 5001, 7001 } iif != lo drop\n";
+        let hosts = ["192.0.2.2", "192.0.2.1 2001:db8::1", "127.0.1.1", ""].map(addresses);
+        assert_eq!(hosts.each_ref().map(|host| shuts_out(rules, host)), [true, false, false, false]);
+        assert_eq!([7001, 7002].map(|port| leaves_open(rules, port)), [false, true]);
+        for own in ["iifname wg0 accept", "ip saddr { 192.0.2.0/24 } accept"] {
+            assert!(!shuts_out(&format!("{own}\n{rules}"), &hosts[0]));
+        }
+        assert!(!leaves_open(&format!("{rules}tcp dport 7000-7009 drop"), 7002));
     }
 }
