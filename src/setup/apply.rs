@@ -77,6 +77,15 @@ pub(super) fn apply(args: &ApplyArgs, file: &Path, config: &Config, mut edits: B
     for step in [Step::Copy, Step::Start] {
         targets.iter().try_for_each(|target| target.install(Some(step)))?;
     }
+    let isolated = rollout::isolated(&query(file)?, &config.digest(file));
+    for target in targets.iter().filter(|target| isolated.contains(&target.replica.id.into())) {
+        let id = target.replica.id;
+        output::print_stderr(&format!(
+            "restarting replica {id}, which has other settings and no contact with the leader"
+        ));
+        // If this fails, the following wait names the replica.
+        target.shell.command(&format!("systemctl restart plainsong@{id}")).status()?;
+    }
     let ids: Vec<u64> = targets.iter().map(|target| target.replica.id.into()).collect();
     let mut reports = Vec::new();
     wait_for("all replicas to vote", args.timeout, "`plainsong check-config --online` looks for the cause", || {

@@ -56,6 +56,15 @@ pub(super) fn to_restart(reports: &[Report], digest: &str) -> Vec<u64> {
     outdated.map(|report| report.answered_by).collect()
 }
 
+/// Returns the outdated replicas that the leader serves without. Their settings may be what keeps them from voting.
+pub(super) fn isolated(reports: &[Report], digest: &str) -> Vec<u64> {
+    let Some(best) = leading(reports) else { return Vec::new() };
+    let has_no_leader = |id| reports.iter().any(|own| own.answered_by == id && own.leader.is_none());
+    let mut outdated = to_restart(reports, digest);
+    outdated.retain(|id| has_no_leader(*id) && best.voters().any(|voter| voter == (*id, false)));
+    outdated
+}
+
 /// Returns what is missing until all replicas `ids` vote in one cluster.
 pub(super) fn obstacle(ids: &[u64], reports: &[Report]) -> Option<String> {
     if let Some(id) = ids.iter().find(|id| reports.iter().all(|report| report.answered_by != **id)) {
@@ -135,5 +144,16 @@ mod tests {
     fn a_member_that_the_config_lacks_is_found() {
         let unlisted = |third| unlisted_member(&config(), &[report(1, &["leader", "follower", third], None)]);
         assert_eq!([unlisted("follower"), unlisted("learner")], [Some(3), None]);
+    }
+
+    #[test]
+    fn an_outdated_replica_is_restarted_first_only_if_the_leader_serves_without_it() {
+        for (health, digest, expected) in [("down", "old", vec![2]), ("up", "old", vec![]), ("down", "new", vec![])] {
+            let lines =
+                ["replica|1|leader|h1:1|up|9|0", &format!("replica|2|follower|h2:1|{health}|9|0"), "ok|status|1|1|7|0"]
+                    .map(str::to_owned);
+            let leader = Report::parse("00ff", &lines).expect("well-formed");
+            assert_eq!(isolated(&[leader, report(2, &[], Some(digest))], "new"), expected);
+        }
     }
 }
