@@ -1,5 +1,6 @@
 //! The steps that set up this machine as the host of a replica. Each can be repeated.
 
+use std::fs;
 use std::io::{ErrorKind, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -12,6 +13,7 @@ use plainsong_client::Resolver;
 use plainsong_server::config::{
     Config, FIREWALL_FILE, PACKAGED_FILE, ReplicaConfig, program_problem, resolve, without_padding,
 };
+use plainsong_storage::LogReader;
 
 use super::bundle::{Bundle, CONFIG_FILE};
 use super::rollout::{self, Peer};
@@ -130,12 +132,29 @@ fn check_files(file: &Path, config: &Config, id: u16, bundle: &Bundle) -> Result
         return Err(format!("{} is missing: install it; {rule}", missing.display()));
     }
     let new_dir = installed(&config.replica_dir(id));
+    // Where the operator has edited the file, only the running replica's data shows what it said before.
+    if fs::read_to_string(file).ok().as_deref() == bundle.get(CONFIG_FILE) && service::is_running(id) {
+        check_data(&new_dir, &config.cluster)?;
+    }
     match Config::load(file).map(|old| old.replica_dir(id)) {
         Ok(old_dir) if old_dir.exists() && !new_dir.exists() => Err(format!(
             "`data_dir` has changed: stop the replica, and move {} to {}",
             old_dir.display(),
             new_dir.display()
         )),
+        _ => Ok(()),
+    }
+}
+
+/// Fails unless a running replica would find its data in `dir` after a restart.
+fn check_data(dir: &Path, cluster: &str) -> Result<(), String> {
+    if !dir.exists() {
+        return Err(format!("`data_dir` has changed: stop the replica, and move its data to {}", dir.display()));
+    }
+    match LogReader::open(dir).and_then(|log| log.owner()) {
+        Ok(owner) if owner.cluster != cluster => {
+            Err(format!("a cluster cannot be renamed: write `cluster: {}` in the config", owner.cluster))
+        }
         _ => Ok(()),
     }
 }
@@ -194,4 +213,21 @@ fn check_no_other_cluster(file: &Path, new: &Config, bundle: &Bundle) -> Result<
         )
     };
     Err(Failure::new(Exit::Failed, why))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_running_replica_keeps_its_directory_and_its_cluster_name() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let _running =
+            plainsong_storage::open(dir.path(), plainsong_consensus::ReplicaId(1), "choir").expect("it is new");
+        assert_eq!(check_data(dir.path(), "choir"), Ok(()));
+        assert!(check_data(dir.path(), "band").is_err_and(|why| why.contains("`cluster: choir`")));
+        assert!(
+            check_data(&dir.path().join("other"), "choir").is_err_and(|why| why.contains("`data_dir` has changed"))
+        );
+    }
 }
