@@ -58,6 +58,11 @@ pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
             "this replica is not serving: the backup has only what is on its disk, and may lack newer acknowledged messages",
         );
     }
+    if args.keep.is_some() {
+        // A timer would otherwise fill the disks of all hosts in the same night.
+        plainsong_storage::require_backup_space(&dir, &args.to)
+            .map_err(|error| Failure::from(error).within("no backup was taken"))?;
+    }
     let name = series::new_name();
     let to = if args.keep.is_some() { args.to.join(&name) } else { args.to.clone() };
     let patience = if serves { FETCHED_WITHIN } else { Duration::ZERO };
@@ -75,7 +80,9 @@ pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
             .map_err(|error| Failure::from(error).within("the backup has all messages, but not the config"))?;
     }
     if let Some(keep) = args.keep {
-        series::prune(&args.to, &name, keep)
+        let has_missing_file =
+            |old: &Path| missing.iter().any(|(hash, _)| old.join("files").join(hash.to_string()).exists());
+        series::prune(&args.to, &name, keep, has_missing_file)
             .map_err(|error| Failure::from(error).within("the backup is complete, but an old one cannot be deleted"))?;
     }
     let to = to.display();

@@ -35,7 +35,7 @@ use super::files::FileStore;
 use super::log::{self, LogReader};
 use super::replay::{ReplaySources, ReplayTarget, replay};
 use super::scratch::ScratchDir;
-use super::snapshot::checksum;
+use super::snapshot::{checksum, require_space};
 use super::state::{StateStore, StateView};
 use super::{db, state};
 
@@ -99,6 +99,15 @@ pub fn backup(
     let _ = fs::remove_file(data.join(MARK));
     let _ = File::create_new(data.join(MARK));
     Ok(created)
+}
+
+/// Creates `folder`, and fails unless a backup fits there twice. The disk may be the replica's, which needs space to grow and for snapshots.
+pub fn require_backup_space(data: &Path, folder: &Path) -> Result<(), StorageError> {
+    fs::create_dir_all(folder).map_err(StorageError::io("create", folder))?;
+    let databases: u64 =
+        FILES.iter().filter_map(|name| fs::metadata(data.join(name)).ok()).map(|file| file.len()).sum();
+    let files: u64 = files_of(data)?.into_iter().map(|(_, bytes)| bytes).sum();
+    require_space(folder, 2 * (databases + files))
 }
 
 /// Returns the age of the newest backup of this data directory, or `None` if no backup is recorded.

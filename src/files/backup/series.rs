@@ -14,12 +14,17 @@ pub(super) fn new_name() -> String {
     Timestamp::now().strftime(NAME_FORMAT).to_string()
 }
 
-/// Deletes the oldest backups of the series in `folder`, after the backup `newest` is complete.
-pub(super) fn prune(folder: &Path, newest: &str, keep: NonZeroUsize) -> io::Result<()> {
+/// Deletes the oldest backups of the series in `folder`, after the backup `newest` is complete. One that `is_needed` stays.
+pub(super) fn prune(
+    folder: &Path,
+    newest: &str,
+    keep: NonZeroUsize,
+    is_needed: impl Fn(&Path) -> bool,
+) -> io::Result<()> {
     let mut names = Vec::new();
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        if plainsong_storage::is_backup(&entry.path()) {
+        if plainsong_storage::is_backup(&entry.path()) && !is_needed(&entry.path()) {
             names.extend(entry.file_name().into_string());
         }
     }
@@ -46,5 +51,17 @@ mod tests {
         assert_eq!(expire(names[0], 2), [names[1]]);
         assert!(expire(names[0], 3).is_empty());
         assert_eq!(expire(names[1], 1), [names[2], names[0]]);
+    }
+
+    #[test]
+    fn a_backup_that_is_still_needed_is_not_deleted() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let names = ["2030-01-01-000000", "2030-01-02-000000", "2030-01-03-000000"];
+        for name in names {
+            fs::create_dir(folder.path().join(name)).expect("the folder is ours");
+            fs::write(folder.path().join(name).join("backup.txt"), "").expect("the folder is ours");
+        }
+        prune(folder.path(), names[2], NonZeroUsize::MIN, |old| old.ends_with(names[0])).expect("the folder is ours");
+        assert_eq!(names.map(|name| folder.path().join(name).exists()), [true, false, true]);
     }
 }
