@@ -110,7 +110,7 @@ impl Tickets {
 
 /// Returns the hash of a token, as the log prints it.
 pub fn sha256(token: &str) -> String {
-    Sha256::digest(token).iter().map(|byte| format!("{byte:02x}")).collect()
+    chat::TicketHash(Sha256::digest(token).into()).to_string()
 }
 
 /// Returns the fingerprint of a password as commands carry it: the FNV-1a hash of the stored value.
