@@ -98,7 +98,9 @@ impl<'a> Passwords<'a> {
                 "the import is complete; give each person the password in {}, and then delete it",
                 file.display()
             ),
-            None => "the import is complete; to let a new account log in: plainsong account password NAME".to_owned(),
+            None => "the import is complete; to let a new account log in: plainsong account password NAME\n\
+                `plainsong account list` shows the suspended ones, which also need `plainsong account resume NAME`"
+                .to_owned(),
         }
     }
 }
