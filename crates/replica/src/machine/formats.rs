@@ -27,13 +27,13 @@
 //! | 7 | subscriptions to Web Push, the key for it, and what was pushed |
 //! | 8 | a sender takes a message back; a room is offered to its next member |
 //! | 9 | the retention removes only what was delivered, or sent to a room, while it was in force |
-//! | 10 | a member declines to inherit a room; the owner of a closed room adds an account again; no mention of an account that blocks the sender |
+//! | 10 | a member declines to inherit a room; the owner of a private room adds an account again; no mention of an account that blocks the sender |
 //! | 11 | on-call paging: rotations, overrides, incidents and job heartbeats |
 //! | 12 | an operator erases messages, and gives a room to another owner |
 //! | 13 | the `forget` entry |
 //! | 14 | the records of an import |
 //! | 15 | profiles, admins, links and pins; members set a topic; `@here` passes over an account of that name outside the room |
-//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links |
+//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links; traces of imports |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of it. A released
 //! format never changes either.
