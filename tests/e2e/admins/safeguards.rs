@@ -2,7 +2,11 @@
 
 use std::fs;
 
+use chat::ImportRecord;
 use drill::{Cluster, ClusterOptions, wait_until};
+use plainsong_replica::wire::operator::{ImportBatch, OperatorRequest};
+use plainsong_server::config::Config;
+use plainsong_server::{PeerAccess, operator};
 use serde_json::json;
 
 use super::{PASSWORD, create_admin, create_link};
@@ -40,6 +44,17 @@ fn founded_with_format_15(replicas: u16) -> Installed {
     installed
 }
 
+/// Sends the records that the import of release 0.5.0 would. Those of this release need format 16.
+fn import_room_without_traces(cluster: &Cluster) {
+    let steps = ["1|begin|3|0|8192|0", "2|room|#old|", "3|open|#old"];
+    let records = steps.map(|step| ImportRecord::parse(&format!("{:016}|{step}", 1)).expect("a record"));
+    let request = OperatorRequest::Import(ImportBatch(records.into()));
+    let access = PeerAccess::of(&Config::load(&cluster.config()).expect("a config")).expect("the secret is readable");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    runtime.block_on(operator::ask(&cluster.internal_address(1).to_string(), &access, &request)).expect("an answer");
+    assert!(says(cluster, 0, &["room", "list"]).contains("#old"));
+}
+
 fn import_archived_channel(cluster: &Cluster) {
     let export = cluster.dir().join("slack");
     fs::create_dir_all(export.join("old")).expect("the directory is ours");
@@ -75,7 +90,7 @@ fn closing_the_only_reader_of_an_archived_channel_keeps_its_history() {
 fn an_upgrade_enables_the_safeguards_for_earlier_data() {
     let _turn = together();
     let preparations: [fn(&Cluster); 3] = [
-        import_archived_channel,
+        import_room_without_traces,
         |cluster| drop(create_admin(cluster, "ann")),
         |cluster| drop(says(cluster, 0, &["account", "suspend", "bob"])),
     ];
