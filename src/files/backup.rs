@@ -60,8 +60,11 @@ pub fn backup(args: &BackupArgs, config: &Path) -> Result<(), Failure> {
     }
     if args.keep.is_some() {
         // A timer would otherwise fill the disks of all hosts in the same night.
-        plainsong_storage::require_backup_space(&dir, &args.to)
-            .map_err(|error| Failure::from(error).within("no backup was taken"))?;
+        plainsong_storage::require_backup_space(&dir, &args.to).map_err(|error| {
+            let failure = Failure::from(error);
+            let next = format!("if old backups fill {}, delete some, and keep fewer", args.to.display());
+            Failure::new(failure.exit(), format!("no backup was taken: {failure}\n{next}"))
+        })?;
     }
     let name = series::new_name();
     let to = if args.keep.is_some() { args.to.join(&name) } else { args.to.clone() };

@@ -34,7 +34,7 @@ use super::error::StorageError;
 use super::files::FileStore;
 use super::log::{self, LogReader};
 use super::replay::{ReplaySources, ReplayTarget, replay};
-use super::scratch::ScratchDir;
+use super::scratch::{ScratchDir, UNLOCKED_MAX, remove_abandoned};
 use super::snapshot::{checksum, require_space};
 use super::state::{StateStore, StateView};
 use super::{db, state};
@@ -104,6 +104,7 @@ pub fn backup(
 /// Creates `folder`, and fails unless a backup fits there twice. The disk may be the replica's, which needs space to grow and for snapshots.
 pub fn require_backup_space(data: &Path, folder: &Path) -> Result<(), StorageError> {
     fs::create_dir_all(folder).map_err(StorageError::io("create", folder))?;
+    remove_abandoned(folder, UNLOCKED_MAX);
     let databases: u64 =
         FILES.iter().filter_map(|name| fs::metadata(data.join(name)).ok()).map(|file| file.len()).sum();
     let files: u64 = files_of(data)?.into_iter().map(|(_, bytes)| bytes).sum();
