@@ -2,6 +2,7 @@
 //!
 //! It keeps no record of its progress. Each stage compares what it finds with the config, so an interrupted run is simply repeated.
 
+use std::net::IpAddr;
 use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -10,7 +11,7 @@ use chat::comma_separated;
 use clap::Args;
 use plainsong_replica::replica::cluster::health::{BACKUP_DETAIL, CONFIG_DETAIL};
 use plainsong_server::acme::AccountKey;
-use plainsong_server::config::{Config, FIREWALL_FILE, program_problem};
+use plainsong_server::config::{Config, FIREWALL_FILE, is_local, program_problem};
 
 use super::bundle::Bundle;
 use super::hosts::look_up;
@@ -119,7 +120,7 @@ fn check<'a>(args: &ApplyArgs, file: &Path, config: &'a Config, edits: &Bundle) 
         let mut bundle = Bundle::collect(file, config, replica)?;
         bundle.overlay(edits);
         if let Some(rules) = bundle.get(FIREWALL_FILE).filter(|_| !args.services.no_firewall && targets.is_empty()) {
-            check_firewall(rules, config)?;
+            check_firewall(rules, config, &args.skip)?;
         }
         let target = Target::reach(replica, shell, bundle, args.services.no_firewall).map_err(|failure| {
             Failure::new(
@@ -156,9 +157,12 @@ fn check_files(file: &Path, config: &Config) -> Result<(), Failure> {
 }
 
 /// Fails if the rules would cut a replica off or expose it. All hosts load them at once, so a mistake could cost the majority.
-fn check_firewall(rules: &str, config: &Config) -> Result<(), Failure> {
-    for replica in &config.replicas {
-        let addresses = look_up(&replica.host).unwrap_or_default();
+fn check_firewall(rules: &str, config: &Config, skipped: &[u16]) -> Result<(), Failure> {
+    for replica in config.replicas.iter().filter(|replica| !skipped.contains(&replica.id)) {
+        let mut addresses = look_up(&replica.host).unwrap_or_default();
+        // Behind a NAT, the others know this machine by another address than it does.
+        addresses
+            .retain(|address| !matches!(address, IpAddr::V4(own) if own.is_private() && is_local((*own, 0).into())));
         let problem = if config.replicas.len() > 1 && firewall::shuts_out(rules, &addresses) {
             format!("does not admit {} ({})", replica.host, comma_separated(&addresses))
         } else if firewall::leaves_open(rules, replica.internal_port) {
@@ -252,4 +256,21 @@ fn take_first_backup(target: &Target<'_>) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::new(Exit::Failed, format!("the backup on {host} has failed: `journalctl -u {unit}` there says why")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_firewall_must_admit_every_host_that_is_not_skipped() {
+        let replicas =
+            comma_separated((1..=2).map(|id| format!("{{id: {id}, host: 192.0.2.{id}, port: 1, internal_port: 2}}")));
+        let config = Config::parse(format!("secret_file: s\nreplicas: [{replicas}]").as_bytes()).expect("it is valid");
+        let rules = "ip saddr { 192.0.2.1 } accept\ntcp dport { 1, 2 } iif != lo drop\n";
+        assert!(
+            check_firewall(rules, &config, &[]).is_err_and(|why| why.to_string().contains("does not admit 192.0.2.2"))
+        );
+        assert!(check_firewall(rules, &config, &[2]).is_ok());
+    }
 }
