@@ -58,7 +58,7 @@ const EVENTS_MAX: usize = 256;
 #[derive(Args, Debug)]
 pub struct UpgradeArgs {
     /// The shell command that restarts one replica. The placeholders {id}, {host} and {address} (host:port) are replaced with that
-    /// replica's values [default: restart the service plainsong@ID]
+    /// replica's values. By default, the service plainsong@ID is restarted
     #[arg(long, value_name = "COMMAND")]
     pub run: Option<String>,
     /// The prefix that runs a command as root on another host; {host} stands for its name [default: ssh {host}]

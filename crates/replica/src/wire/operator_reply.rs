@@ -1,4 +1,4 @@
-//! The part of an answer to an operator that follows the verdict and the addresses. [`super::admin`] shows the whole exchange.
+//! The part of an answer to an operator that follows the verdict and the addresses. [`super::operator`] shows the whole exchange.
 
 use std::fmt;
 
