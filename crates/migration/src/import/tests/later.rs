@@ -312,7 +312,9 @@ fn a_new_channel_does_not_get_the_room_of_a_renamed_one_after_two_imports() {
     cluster.import(&export("pay", &[]));
     cluster.import(&export("pay", &[post(3, "again", &Value::Null)]));
     let third = export("pay-old", &[post(3, "again", &Value::Null), channel("pay", "")]);
-    assert_eq!(cluster.conflicts(&third), ["#pay Taken"]);
+    let report = cluster.import(&third);
+    assert!(report.contains("renamed|#pay-old|#pay\nrenamed|#pay|#pay-2\n"), "{report}");
+    assert_eq!(cluster.messages().len(), 3);
 }
 
 #[test]
