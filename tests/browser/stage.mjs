@@ -93,6 +93,10 @@ function serve(request, response, { release, status, isDead, hangs }) {
     'Plainsong-Files': renamed(files.filter((file) => !['index.html', 'worker.js'].includes(file)).join(' ')),
   });
   if (name.endsWith('.png')) return response.end(readFileSync(new URL(name, FOLDER)));
+  if (name === 'style.css') {
+    const sheets = [name, ...files.filter((file) => /\/.*\.css$/.test(file)).sort()];
+    return response.end(Buffer.concat(sheets.map((file) => readFileSync(new URL(file, FOLDER)))));
+  }
   const note = name.endsWith('.js') && name !== 'worker.js' ? `(self.releases ??= new Set()).add('${release}');` : '';
   response.end(renamed(readFileSync(new URL(name, FOLDER), 'utf8')) + note);
 }
