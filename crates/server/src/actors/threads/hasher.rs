@@ -1,7 +1,7 @@
 //! Hashes and checks passwords on separate threads: one Argon2id hash costs some 25 ms and 19 MiB.
 //!
 //! The actor has the queue ([`HashQueue`] decides the order), and gives each thread one job at a time. So a flood of logins costs at
-//! most [`THREADS`] cores and [`THREADS`] × 19 MiB. The threads have the lowest priority, or else they would halve what a
+//! most [`THREADS`] cores and [`THREADS`] × 19 MiB. The threads have a lower priority, or else they would halve what a
 //! machine of two cores has left for all sends. So they never hold a lock that the serving thread could wait for.
 //!
 //! Each job is answered once by [`JobEnded`], unless the session is gone. A password is never printed, and is dropped when its job
@@ -22,12 +22,15 @@ use plainsong_replica::replica::fair_use::hash_queue::{HashQueue, HashRequest, T
 use plainsong_replica::session::jobs::JobResult;
 use plainsong_replica::session::messages::Slot;
 
-use super::worker::{LOWEST, lower_priority};
+use super::worker::lower_priority;
 use crate::actors::messages::{JobEnded, one_way};
 use crate::actors::timer::Timer;
 use crate::memory;
 
 const THREADS: usize = 2;
+
+/// On a core that it shares with one busy thread, a thread with this niceness gets a quarter of the time.
+const NICENESS: i32 = 5;
 
 /// Bytes of random salt: what RFC 9106 recommends.
 const SALT_BYTES: usize = 16;
@@ -139,7 +142,7 @@ impl Handler<HashFinished> for Hasher {
 }
 
 fn serve(queue: &Mutex<Receiver<HashJob>>, hasher: &Addr<Hasher>) {
-    lower_priority(LOWEST, "many logins");
+    lower_priority(NICENESS, "many logins");
     loop {
         // One thread waits for the queue, and the other for the lock.
         let Ok(HashJob { slot, request, work, to }) = queue.lock().unwrap_or_else(PoisonError::into_inner).recv()
