@@ -2,6 +2,7 @@
 //!
 //! A user is charged afterwards, for the time that its work took. The I/O layer measures that time and reports it.
 
+pub mod anonymous;
 pub(super) mod cost;
 pub mod decaying_counts;
 pub mod fair_queue;

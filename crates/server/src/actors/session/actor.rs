@@ -10,6 +10,7 @@ use std::time::Instant;
 use actix::{Actor, ActorContext, Addr, AsyncContext, Context, Handler};
 use chat::requests::Ops;
 use plainsong_replica::replica::events::Event;
+use plainsong_replica::replica::fair_use::anonymous::AnonymousUse;
 use plainsong_replica::replica::fair_use::hash_queue::HashHistory;
 use plainsong_replica::replica::fair_use::user::User;
 use plainsong_replica::session::SessionConfig;
@@ -49,6 +50,7 @@ pub struct Session {
     /// For a gateway in front of this session: the user that pays for the gateway's time.
     gateway_user: Option<Rc<Cell<User>>>,
     pub(super) hashed: HashHistory,
+    anonymous: AnonymousUse,
     /// Whether the Replicator has been told that this session is closed.
     closed: bool,
 }
@@ -83,6 +85,7 @@ impl Session {
                 peer,
                 gateway_user,
                 hashed: HashHistory::default(),
+                anonymous: AnonymousUse::default(),
                 closed: false,
             }
         })
@@ -110,8 +113,17 @@ impl Session {
         }
         let ops = self.core.take_ops();
         if has_input || ops != Ops::default() {
-            turns::record_work(self.user(), stopwatch.lap(|| format!("a turn of a connection ({ops})")));
+            let time = stopwatch.lap(|| format!("a turn of a connection ({ops})"));
+            turns::record_work(self.user(), time);
+            if self.core.account().is_none() {
+                turns::record_anonymous_work(&mut self.anonymous, time, stopwatch.now());
+            }
         }
+    }
+
+    /// Returns when the connection may read again, if it has not logged in and must leave the processor to others.
+    pub(super) fn paused_until(&self, now: Instant) -> Option<Instant> {
+        self.anonymous.paused_until(now).filter(|_| self.core.account().is_none())
     }
 
     fn carry_out(&mut self, ctx: &mut Context<Self>) {

@@ -81,7 +81,7 @@ where
             // client that keeps up would fall behind, and its mailbox would be read instead.
             self.write(session, &mut TurnBudget::new(), ctx, task)?;
         }
-        while !budget.is_spent() && self.take_turn(session, ctx, task)? {
+        while !budget.is_spent() && session.paused_until(now).is_none() && self.take_turn(session, ctx, task)? {
             // Each turn begins with the progress.
             has_progress = false;
             self.write(session, &mut budget, ctx, task)?;
@@ -108,7 +108,7 @@ where
         } else {
             self.writer.next_poll_at(&session.outgoing, session.core.watch(), now)
         };
-        self.alarm.set([deadline, next_poll_at].into_iter().flatten().min(), now, task);
+        self.alarm.set([deadline, next_poll_at, session.paused_until(now)].into_iter().flatten().min(), now, task);
         Ok(())
     }
 

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::task::{Poll, Waker};
 use std::time::{Duration, Instant};
 
+use plainsong_replica::replica::fair_use::anonymous::{AnonymousShare, AnonymousUse};
 use plainsong_replica::replica::fair_use::pass_scheduler::PassScheduler;
 use plainsong_replica::replica::fair_use::user::User;
 
@@ -18,12 +19,14 @@ type Parked = Rc<(Waker, Cell<bool>)>;
 thread_local! {
     /// The scheduler for the connections of this thread.
     static PASSES: RefCell<PassScheduler<Parked>> = RefCell::default();
+    static ANONYMOUS: RefCell<AnonymousShare> = RefCell::default();
 }
 
 /// Empties this thread's scheduler of client connections. Call it when the thread's runtime has ended. Otherwise the
 /// connections of the next runtime would queue behind connections that are gone, with no task left to resume them.
 pub fn reset_scheduler() {
     PASSES.take();
+    ANONYMOUS.take();
 }
 
 /// A connection's entry in its thread's scheduler.
@@ -54,6 +57,16 @@ impl SchedulerEntry {
 /// Charges `user` for the time that one of its connections has run on this thread, so that scheduling stays fair.
 pub(in crate::actors) fn record_work(user: User, time: Duration) {
     PASSES.with_borrow_mut(|passes| passes.record_work(user, time));
+}
+
+/// Charges a turn of a connection that has not logged in to their common share.
+pub(super) fn record_anonymous_work(connection: &mut AnonymousUse, time: Duration, now: Instant) {
+    ANONYMOUS.with_borrow_mut(|share| share.charge(connection, time, now));
+}
+
+/// Tells this thread's connections whether any password is being hashed.
+pub(in crate::actors) fn set_hashing(is_hashing: bool) {
+    ANONYMOUS.with_borrow_mut(|share| share.set_hashing(is_hashing));
 }
 
 /// Runs `work` for a connection that is not a session. Each poll waits until the scheduler lets `user` run, and is charged to that user.

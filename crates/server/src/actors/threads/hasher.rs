@@ -24,6 +24,7 @@ use plainsong_replica::session::messages::Slot;
 
 use super::worker::lower_priority;
 use crate::actors::messages::{JobEnded, one_way};
+use crate::actors::session::turns;
 use crate::actors::timer::Timer;
 use crate::memory;
 
@@ -93,6 +94,7 @@ impl Hasher {
             self.under_way += 1;
             self.jobs.send(job).expect("the threads live as long as this actor");
         }
+        turns::set_hashing(self.under_way > 0);
         if !self.queue.is_empty() {
             self.timer.set(now + TICK, ctx, Self::tick);
         }
