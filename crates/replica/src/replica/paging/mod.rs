@@ -70,8 +70,11 @@ struct Leading {
     term: Term,
     /// The room after which the search for rooms with timers continues. `None` while a query is in flight, and when the search is over.
     scan_after: Option<AccountId>,
-    /// The earliest timer that entries have started in each room since the last tick. So a storm of entries causes one read for each tick.
+    /// The earliest timer that entries have started in each room since the last tick.
     announced: BTreeMap<AccountId, Timer>,
+    /// The rooms that have just become due for the first time since the last tick. They are read at once. Later entries wait for the
+    /// next tick, so a storm causes two reads for each tick.
+    newly_due: Vec<AccountId>,
     /// The rooms without the command, and those with it.
     lanes: [Lane; 2],
     /// The ids of the rooms with the command, as far as they are known.
@@ -120,6 +123,17 @@ impl Pager {
         self.dispatcher.counts
     }
 
+    /// Reads the rooms that the last batch of entries has made due, so that their pages do not wait for a tick.
+    #[inline]
+    pub fn read_newly_due(&mut self, cx: &mut Cx<'_>) {
+        let Some(leading) = self.leading.as_mut().filter(|leading| !leading.newly_due.is_empty()) else { return };
+        for room in std::mem::take(&mut leading.newly_due) {
+            leading.wake(room, now(cx));
+        }
+        self.follow_leadership(cx);
+        self.advance(cx);
+    }
+
     /// Starts afresh in each term that this replica leads.
     fn follow_leadership(&mut self, cx: &Cx<'_>) {
         let term = (cx.is_active_leader() && cx.formats.allowed >= PAGING).then(|| cx.node.status().term);
@@ -131,6 +145,7 @@ impl Pager {
             term,
             scan_after: Some(AccountId(0)),
             announced: BTreeMap::new(),
+            newly_due: Vec::new(),
             lanes: Default::default(),
             command_rooms: BTreeSet::new(),
             reading: BTreeMap::new(),
@@ -260,6 +275,9 @@ impl LeaderTask for Pager {
         if let Effect::PagingTimer { room, timer, .. } = effect
             && let Some(leading) = &mut self.leading
         {
+            if timer.millis == 0 && leading.announced.get(room).is_none_or(|earlier| earlier.millis > 0) {
+                leading.newly_due.push(*room);
+            }
             let earliest = leading.announced.entry(*room).or_insert(*timer);
             *earliest = std::cmp::min_by_key(*earliest, *timer, |timer| timer.due());
             self.is_busy = true;

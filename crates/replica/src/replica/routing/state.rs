@@ -41,6 +41,9 @@ impl Replica {
         self.tasks
             .paging_watch
             .run(&mut self.cx, &mut self.requests, &self.clients.online, |watch, cx| watch.read_news(cx));
+        self.tasks
+            .pager
+            .run(&mut self.cx, &mut self.requests, &self.clients.online, |pager, cx| pager.read_newly_due(cx));
         let mut own = own.into_iter().peekable();
         for effect in effects {
             while let Some(result) = own.next_if(|result| self.cx.message_id_at(result.index) <= effect.at()) {
