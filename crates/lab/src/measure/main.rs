@@ -9,6 +9,7 @@
 //! figures come from outside the replicas: clients, `/proc`, and the sizes of files.
 
 mod cold;
+mod compare;
 mod crowds;
 mod failover;
 mod files;
@@ -45,6 +46,8 @@ enum What {
     Cold(cold::Args),
     /// How long messages take at a steady rate, while three logs and three states share a disk.
     Commits(stores::Commits),
+    /// Throughput compared with Redis at five loads; needs `redis-server`.
+    Compare(compare::Args),
     /// Many connections at one replica, each of its own account: what one costs, and a message to each.
     Connections(crowds::Args),
     /// Open pages at one replica, all in one room: what one costs, and how soon a message reaches them all.
@@ -89,6 +92,7 @@ fn main() -> anyhow::Result<()> {
     match what {
         What::Cold(args) => cold::run(&args),
         What::Commits(args) => stores::commits(&args),
+        What::Compare(args) => compare::run(&args),
         What::Connections(args) => crowds::run(crowds::ClientKind::Connections, &args),
         What::Pages(args) => crowds::run(crowds::ClientKind::Pages, &args),
         What::Fanout(args) => crowds::run(crowds::ClientKind::Fanout, &args),

@@ -1,0 +1,136 @@
+//! Compares Plainsong's throughput with that of Redis, and optionally with that of another build.
+//!
+//! Each system runs as three nodes on loopback, and acknowledges a message of 100 bytes when two of them have it. The systems take turns
+//! in each round, on fresh data, so that a change in the machine's speed affects all alike.
+
+mod chart;
+mod generator;
+mod redis;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use drill::{Cluster, ClusterOptions, Host};
+
+use super::times::quantile;
+use super::{binary, proc};
+use generator::{Protocol, Sample, Target, Workload};
+use redis::Redis;
+
+#[derive(clap::Args)]
+pub struct Args {
+    /// How often each system runs each load. The median counts.
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=100))]
+    rounds: u16,
+    /// How long each run is measured, after a second of warming up.
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=60))]
+    seconds: u64,
+    /// Another build of Plainsong to compare with, such as the last release.
+    #[arg(long, value_name = "PROGRAM")]
+    baseline: Option<PathBuf>,
+    /// Draws the rates into this SVG file.
+    #[arg(long, value_name = "FILE")]
+    chart: Option<PathBuf>,
+}
+
+const NODES: u16 = 3;
+const WORKLOADS: [Workload; 5] = [
+    Workload { in_flight: 1, connections: 1 },
+    Workload { in_flight: 16, connections: 16 },
+    Workload { in_flight: 256, connections: 256 },
+    Workload { in_flight: 1_000, connections: 1_000 },
+    Workload { in_flight: 1_000, connections: 10 },
+];
+/// From this many connections on, they are spread over all replicas. Fewer all go to the leader.
+const SPREAD_CONNECTIONS: usize = 16;
+
+/// One sample for each of [`WORKLOADS`].
+type Round = Vec<Sample>;
+
+pub fn run(args: &Args) -> anyhow::Result<()> {
+    let program = binary()?;
+    let baseline = args.baseline.as_deref().map(Path::canonicalize).transpose().context("--baseline")?;
+    let time = Duration::from_secs(args.seconds);
+    proc::raise_descriptor_limit(WORKLOADS.iter().map(|workload| workload.connections).sum())?;
+    let mut of_plainsong = Vec::new();
+    let mut of_redis = Vec::new();
+    let mut of_baseline = Vec::new();
+    for round in 1..=args.rounds {
+        eprintln!("round {round} of {}", args.rounds);
+        of_redis.push(measure_redis(time)?);
+        of_plainsong.push(measure_plainsong("plainsong", &program, time)?);
+        if let Some(baseline) = &baseline {
+            of_baseline.push(measure_plainsong("baseline", baseline, time)?);
+        }
+    }
+    let plainsong = medians(&of_plainsong);
+    let redis = medians(&of_redis);
+    print_ratios(&plainsong, "redis", &redis);
+    if baseline.is_some() {
+        print_ratios(&plainsong, "baseline", &medians(&of_baseline));
+    }
+    if let Some(path) = &args.chart {
+        let svg = chart::draw(&WORKLOADS, &plainsong, &redis);
+        std::fs::write(path, svg).with_context(|| format!("cannot write {}", path.display()))?;
+    }
+    Ok(())
+}
+
+fn measure_redis(time: Duration) -> anyhow::Result<Round> {
+    let redis = Redis::start(NODES.into())?;
+    measure_round("redis", time, |_| {
+        Ok(Target { protocol: Protocol::Redis, addresses: vec![redis.primary], pids: redis.pids() })
+    })
+}
+
+fn measure_plainsong(name: &str, program: &Path, time: Duration) -> anyhow::Result<Round> {
+    let options = ClusterOptions { replicas: NODES, ..ClusterOptions::default() };
+    let cluster = Cluster::start_on(program, &options, &Host::loopback(NODES), |_| Ok(()))?;
+    let mut pids = Vec::new();
+    for id in cluster.ids() {
+        pids.push(cluster.pid(id)?.as_raw_nonzero().to_string());
+    }
+    measure_round(name, time, |workload| {
+        let leader = cluster.await_leader()?;
+        let ids = if workload.connections < SPREAD_CONNECTIONS { vec![leader] } else { cluster.ids() };
+        Ok(Target { protocol: Protocol::Plainsong, addresses: cluster.addresses(&ids), pids: pids.clone() })
+    })
+}
+
+fn measure_round(
+    name: &str,
+    time: Duration,
+    target: impl Fn(Workload) -> anyhow::Result<Target>,
+) -> anyhow::Result<Round> {
+    proc::settle_disk()?;
+    let mut round = Round::new();
+    for workload in WORKLOADS {
+        let sample =
+            generator::measure(&target(workload)?, workload, time).with_context(|| format!("{name} at {workload}"))?;
+        eprintln!("{name} at {workload}: {:.0} a second, {:.0} µs of CPU each", sample.rate, sample.cpu_micros);
+        round.push(sample);
+    }
+    Ok(round)
+}
+
+fn medians(rounds: &[Round]) -> Round {
+    let median = |at: usize, figure: fn(&Sample) -> f64| {
+        quantile(&Vec::from_iter(rounds.iter().map(|round| figure(&round[at]))), 0.5)
+    };
+    (0..WORKLOADS.len())
+        .map(|at| Sample { rate: median(at, |sample| sample.rate), cpu_micros: median(at, |sample| sample.cpu_micros) })
+        .collect()
+}
+
+fn print_ratios(plainsong: &[Sample], name: &str, other: &[Sample]) {
+    for ((workload, ours), theirs) in WORKLOADS.iter().zip(plainsong).zip(other) {
+        println!(
+            "compare|with={name}|load={workload}|rate={:.0}|rate_ratio={:.2}|cpu_us={:.0}|cpu_ratio={:.2}",
+            ours.rate,
+            ours.rate / theirs.rate,
+            ours.cpu_micros,
+            ours.cpu_micros / theirs.cpu_micros
+        );
+    }
+}
