@@ -77,6 +77,15 @@ pub const HISTORY_MESSAGES_DEFAULT: u32 = 20;
 /// The maximum number of messages that one `history` request can ask for.
 pub const HISTORY_MESSAGES_MAX: u32 = 1000;
 
+/// The maximum number of messages that one `thread` request can ask for.
+pub const THREAD_PAGE_MAX: u32 = 200;
+
+/// The maximum number of ids in one `threads` request.
+pub const THREAD_IDS_MAX: usize = 100;
+
+/// How many replies of a thread are counted, and searched for replies of their own.
+pub const THREAD_WALK_MAX: usize = 1000;
+
 /// The maximum number of ids in one `erase`: as many as one `history` shows. Every replica erases them all at once.
 pub const ERASE_IDS_MAX: usize = HISTORY_MESSAGES_MAX as usize;
 

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use super::{Check, XorShift, enter, name, ok};
 use crate::prelude::*;
 use crate::{
-    AccountId, ActivityRecord, Choice, Fact, File, FileHash, FileKind, FileName, Level, MapStorage, MessageId, Millis,
-    PasswordHash, Reaction, Room, Storage, Text,
+    AccountId, ActivityRecord, Choice, Fact, File, FileHash, FileKind, FileName, HistoryPage, Level, MapStorage,
+    MessageId, Millis, PasswordHash, Reaction, Room, Storage, Text,
 };
 
 pub(super) fn checks<S: Storage>() -> Vec<(&'static str, Check<S>)> {
     vec![
         ("what is known about a message goes with its last copy", facts_go_with_their_message),
+        ("replies are paged in both directions, and outlive their original", replies_are_paged),
         ("many accounts react to one message", many_react_to_one_message),
         ("a text is replaced in both mailboxes, and counted where it waits", a_text_is_replaced),
         ("files are listed once, as long as a message has them", files_go_with_their_messages),
@@ -79,6 +80,27 @@ fn facts_go_with_their_message<S: Storage>(storage: &mut S) {
     assert_eq!(*ok(storage.facts(MessageId(5))), left, "the other mailbox has it");
     ok(storage.erase(bob.id, MessageId(5)));
     assert!(ok(storage.facts(MessageId(5))).count() == 0 && ok(storage.mentions(bob.id, MessageId(0), 9)).is_empty());
+}
+
+fn replies_are_paged<S: Storage>(storage: &mut S) {
+    let ann = enter(storage, 1, "ann");
+    send(storage, 5, ann.id, ann.id, "x");
+    for (id, original) in [(6, 5), (7, 6), (8, 5), (9, 5), (10, 5)] {
+        send(storage, id, ann.id, ann.id, "x");
+        ok(storage.set_fact(MessageId(id), &Fact::Replied(MessageId(original)), true));
+    }
+    ok(storage.set_fact(MessageId(7), &Fact::Edited(Millis(5)), true));
+    ok(storage.erase(ann.id, MessageId(5)));
+    ok(storage.erase(ann.id, MessageId(9)));
+    for (page, expected) in [
+        (HistoryPage::After(MessageId(0)), [6, 8]),
+        (HistoryPage::After(MessageId(6)), [8, 10]),
+        (HistoryPage::Before(MessageId::MAX), [8, 10]),
+        (HistoryPage::Before(MessageId(10)), [6, 8]),
+    ] {
+        assert_eq!(ok(storage.replies(MessageId(5), page, 2)), expected.map(MessageId), "{page:?}");
+    }
+    assert_eq!([7, 9].map(|id| ok(storage.original(MessageId(id)))), [Some(MessageId(6)), None]);
 }
 
 fn files_go_with_their_messages<S: Storage>(storage: &mut S) {

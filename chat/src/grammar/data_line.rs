@@ -41,6 +41,8 @@ pub enum DataLine<'a> {
     ProfileQuiet { hours: &'a str },
     /// For `profile`: a reset of the account's password.
     PasswordReset { by: &'a str, time: Millis },
+    /// For `threads`: the first message of a thread, and the number of its replies.
+    Thread { root: MessageId, replies: u64 },
     /// For `mentions`: a name that has alerted no one.
     Unmatched { name: &'a str, has_account: bool },
     /// For `admin|links`: `targets` are the rooms of an invitation, or the account of a reset.
@@ -61,6 +63,7 @@ lines! { extensible DataLine {
     "profile|pause" ProfilePause { until: OrEmpty },
     "profile|quiet" ProfileQuiet { hours: Rest },
     "reset" PasswordReset { by, time },
+    "thread" Thread { root, replies },
     "unmatched" Unmatched { name, has_account: Outside },
     "link" Link { id, kind, creator, expires, uses_left, targets: Spaces },
     else |out| {}
@@ -181,6 +184,7 @@ mod tests {
             ("profile|pause|", DataLine::ProfilePause { until: None }),
             ("profile|quiet|22:00-07:00[UTC]", DataLine::ProfileQuiet { hours: "22:00-07:00[UTC]" }),
             ("reset|@operator|TIME", DataLine::PasswordReset { by: "@operator", time }),
+            ("thread|7|2", DataLine::Thread { root: id, replies: 2 }),
             ("unmatched|bob|outside", DataLine::Unmatched { name: "bob", has_account: true }),
             ("unmatched|bob|unknown", DataLine::Unmatched { name: "bob", has_account: false }),
             (

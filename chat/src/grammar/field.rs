@@ -181,6 +181,19 @@ optional_times! {
     OrEmpty: "";
 }
 
+impl As<'_, Option<MessageId>> for OrEmpty {
+    fn write(value: &Option<MessageId>, out: &mut Formatter<'_>) -> fmt::Result {
+        value.map_or(Ok(()), |id| write!(out, "{id}"))
+    }
+
+    fn read(from: &mut Fields<'_>) -> Option<Option<MessageId>> {
+        match from.word()? {
+            "" => Some(None),
+            id => number::parse(id).map(|id| Some(MessageId(id))),
+        }
+    }
+}
+
 /// The encoding of a list of names as one field.
 pub(super) struct Separated<const BY: char>;
 pub(super) type Commas = Separated<','>;

@@ -33,6 +33,10 @@ pub enum OkLine<'a> {
     Unpin { id: MessageId },
     /// Ends the pinned messages of a room.
     Pins { room: &'a str, count: u64, members_set_topic: bool },
+    /// Ends a page of a thread. `next` is the position of the next page in the same direction, if there is one.
+    Thread { root: MessageId, count: u64, next: Option<MessageId> },
+    /// Ends a list of threads.
+    Threads { count: u64 },
     /// Ends the results of a search.
     Find { count: u64 },
     /// Ends the unmatched mentions of a message.
@@ -115,6 +119,8 @@ lines! { extensible OkLine {
     "pin" Pin { id },
     "unpin" Unpin { id },
     "pins" Pins { room, count, members_set_topic: TopicBy },
+    "thread" Thread { root, count, next: OrEmpty },
+    "threads" Threads { count },
     "find" Find { count },
     "mentions" Mentions { count },
     "notify" RoomLevels { room, own, default },
@@ -208,6 +214,9 @@ mod tests {
             ("unpin|7", OkLine::Unpin { id }),
             ("pins|#ops|2|members", OkLine::Pins { room: "#ops", count: 2, members_set_topic: true }),
             ("pins|#ops|0|owner", OkLine::Pins { room: "#ops", count: 0, members_set_topic: false }),
+            ("thread|7|2|", OkLine::Thread { root: id, count: 2, next: None }),
+            ("thread|7|1|7", OkLine::Thread { root: id, count: 1, next: Some(id) }),
+            ("threads|2", OkLine::Threads { count: 2 }),
             ("find|2", OkLine::Find { count: 2 }),
             ("mentions|2", OkLine::Mentions { count: 2 }),
             ("notify|#ops|all|nothing", OkLine::RoomLevels { room: "#ops", own: Level::All, default: Level::Nothing }),

@@ -72,6 +72,10 @@ pub enum Answer {
     RoomLevels { own: Level, default: Level },
     /// The blocked accounts for [`Query::Blocked`], sorted by name.
     Blocked(Vec<Name>),
+    /// A page of a thread, whose messages are in `mailbox`. `next` is the position of the next page, if there is one.
+    Thread { root: MessageId, mailbox: AccountId, ids: Vec<MessageId>, next: Option<MessageId> },
+    /// The roots of threads, each with its number of replies. The ids in `rest` were not looked at.
+    ReplyCounts { counts: Vec<(MessageId, u64)>, rest: Vec<MessageId> },
     /// The answer to a [`Query::Paging`].
     Paging(PagingAnswer),
     /// The answer to a [`Query::People`].

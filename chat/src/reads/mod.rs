@@ -29,6 +29,7 @@ mod search;
 pub(super) mod shown;
 #[cfg(test)]
 mod tests;
+mod threads;
 mod undelivered;
 pub(super) mod unpushed;
 
@@ -84,6 +85,8 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
         Query::HistoryRest { account, mailbox, ids, noted, bytes_max } => {
             history::render(storage, *account, *mailbox, ids, *noted, Vec::new(), *bytes_max)?
         }
+        Query::Thread { account, id, page, limit } => threads::thread(storage, *account, *id, *page, *limit)?,
+        Query::ReplyCounts { account, ids } => threads::reply_counts(storage, *account, ids)?,
         Query::Partner { account, id, key } => {
             Answer::Partner(metadata::partner(storage, *account, *id, key.as_ref())?)
         }

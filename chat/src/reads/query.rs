@@ -126,6 +126,10 @@ pub enum Query {
     Paging(PagingQuery),
     /// A query about profiles, pins, unmatched mentions or links.
     People(PeopleQuery),
+    /// Selects a page of the thread that contains the message `id`.
+    Thread { account: AccountId, id: MessageId, page: HistoryPage<MessageId>, limit: usize },
+    /// The number of replies in the threads of these messages.
+    ReplyCounts { account: AccountId, ids: Vec<MessageId> },
     /// The first half of `read`: finds how far the account has read the chat.
     Read { account: AccountId, chat: Name, up_to: HistoryPosition },
     /// For an `ack` of many messages, which is applied in batches: finds where the next batch towards the id `to` ends. One batch covers at
@@ -153,6 +157,8 @@ impl Query {
             Query::Subscription(_) | Query::Subscriptions { .. } | Query::Listeners { .. } | Query::Unpushed(..) => {
                 "push"
             }
+            Query::Thread { .. } => "thread",
+            Query::ReplyCounts { .. } => "threads",
             Query::Members { .. } => "members",
             Query::Chats { .. } => "chats",
             Query::Partner { .. } => "reply",

@@ -48,6 +48,7 @@ pub(crate) mod pruning;
 pub(crate) mod rooms;
 mod settings;
 pub(crate) mod successors;
+mod threads;
 pub(crate) mod tickets;
 pub(crate) mod visible;
 
@@ -182,6 +183,10 @@ pub enum Request {
     Link(LinkToken),
     /// `redeem` (op 50): uses a link, and logs in. It becomes [`crate::Command::Redeem`].
     Redeem { token: LinkToken, name: Name, password: Password },
+    /// `thread` (op 51): prints a page of the thread that contains the message `id`. It becomes [`crate::Query::Thread`].
+    Thread { id: MessageId, page: HistoryPage<MessageId>, limit: u32 },
+    /// `threads` (op 52): counts the replies in the threads of these messages. It becomes [`crate::Query::ReplyCounts`].
+    Threads(Vec<MessageId>),
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
     /// `quit`, which closes the connection after the replies to earlier requests.
@@ -297,6 +302,8 @@ ops! {
     "48" ADMIN: admin,
     "49" LINK: admin,
     "50" REDEEM: admin,
+    "51" THREAD: threads,
+    "52" THREADS: threads,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

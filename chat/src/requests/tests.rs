@@ -153,7 +153,7 @@ fn every_op_has_the_kind_that_the_protocol_promises() {
     let token = token.as_str();
     let reads = format!(
         "list history who status ping rooms members|#a chats find|x notify notify|#a block oncall|#a incidents heartbeat|#a \
-         heartbeat|#a| people whois|a profile pins|#a mentions|1 admin|Links link|{token} help"
+         heartbeat|#a| people whois|a profile pins|#a mentions|1 thread|1|>0|5 threads|1,2 admin|Links link|{token} help"
     );
     let keyed = "send|a|x erase|1 ack|1 join|#a leave|#a set|#a|topic|x set|#a|escalate|5m end|#a edit|1|x react|1|x unreact|1|x \
                  reply|1|x notify|#a|all block|a unblock|a unsend|1 override|#a|a trigger|#a|||x acknowledge|1 escalate|1 \
@@ -221,7 +221,7 @@ fn without_a_login_most_requests_are_refused_after_their_syntax_and_before_their
 fn help_lists_exactly_what_is_served() {
     let lines: Vec<String> = help_lines().collect();
     let numbers: Vec<&str> = lines.iter().map(|line| line.split('|').next().expect("a word")).collect();
-    let served: Vec<String> = (0..=50).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
+    let served: Vec<String> = (0..=52).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
     assert_eq!(numbers, served);
     for line in lines {
         let mut words = line.splitn(3, '|');

@@ -18,6 +18,7 @@ mod paging;
 mod people;
 mod rooms;
 mod safeguards;
+mod threads;
 use crate::{HistoryPage, IdRange, Key, MapStorage, Name, Password, PasswordHash, Principal};
 
 /// A state and the next index: says commands as lines, as the log would hold them.

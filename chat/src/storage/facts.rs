@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::base::StorageBase;
-use crate::{AccountId, Fact, Facts, FileHash, MessageId};
+use crate::{AccountId, Fact, Facts, FileHash, HistoryPage, MessageId};
 
 /// Stores the metadata ("facts") of messages: replies, mentions, files, edits and reactions.
 pub trait FactStorage: StorageBase {
@@ -17,6 +17,13 @@ pub trait FactStorage: StorageBase {
 
     /// Returns up to `limit` messages after `after` that mention this account or room, newest first. Requires log format 2.
     fn mentions(&self, account: AccountId, after: MessageId, limit: usize) -> Result<Vec<MessageId>, Self::Error>;
+
+    /// Returns the message to which `reply` replies, without reading its other facts.
+    fn original(&self, reply: MessageId) -> Result<Option<MessageId>, Self::Error>;
+
+    /// Returns a page of up to `limit` direct replies to the message `to`, which may be gone, in ascending order.
+    fn replies(&self, to: MessageId, page: HistoryPage<MessageId>, limit: usize)
+    -> Result<Vec<MessageId>, Self::Error>;
 
     /// Returns the pinned messages of an existing room, in ascending order. There are none before log format 15.
     fn pins(&self, room: AccountId) -> Result<Vec<MessageId>, Self::Error>;

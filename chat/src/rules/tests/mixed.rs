@@ -128,6 +128,9 @@ impl Run {
                 return self.read_all(me, Query::Among { principal, wanted, ids });
             }
             Request::Chats { after, .. } => return self.read_all(me, Query::Chats { principal, after, limit: LIMIT }),
+            Request::Thread { id, page, .. } => {
+                return self.read_all(me, Query::Thread { account, id, page, limit: LIMIT });
+            }
             Request::Pins(room) => return self.read_all(me, Query::People(PeopleQuery::Pins { account, room })),
             Request::Incidents { scope, .. } => {
                 return self.read_all(me, Query::Paging(PagingQuery::IncidentIds { account, scope }));
@@ -152,6 +155,7 @@ impl Run {
             | Request::Whois(_)
             | Request::Profile
             | Request::Mentions(_)
+            | Request::Threads(_)
             | Request::Links
             | Request::Link(_)
             | Request::Help
@@ -166,6 +170,7 @@ impl Run {
         let rest = |mailbox, ids| Query::HistoryRest { account, mailbox, ids, noted: 0, bytes_max: BYTES };
         let next = match self.read(me, &query) {
             Answer::SearchResult { found, .. } => rest(None, found),
+            Answer::Thread { mailbox, ids, .. } => rest(Some(mailbox), ids),
             Answer::People(PeopleAnswer::Pins { room, ids, .. }) => rest(Some(room), ids),
             Answer::Paging(PagingAnswer::IncidentIds(ids)) => {
                 Query::Paging(PagingQuery::IncidentLines { account, ids, with_details: true, bytes_max: BYTES })

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{MapResult, MapStorage};
-use crate::{AccountId, Fact, FactStorage, Facts, FileHash, MessageId};
+use crate::{AccountId, Fact, FactStorage, Facts, FileHash, HistoryPage, MessageId};
 
 /// The facts about all messages, ordered by message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -64,6 +64,21 @@ impl FactStorage for MapStorage {
 
     fn mentions(&self, account: AccountId, after: MessageId, limit: usize) -> MapResult<Vec<MessageId>> {
         Ok(self.facts.mentions(account, after).take(limit).collect())
+    }
+
+    fn original(&self, reply: MessageId) -> MapResult<Option<MessageId>> {
+        let original = |fact: &Fact| if let Fact::Replied(to) = fact { Some(*to) } else { None };
+        Ok(self.facts.of(reply).non_reactions().iter().find_map(original))
+    }
+
+    fn replies(&self, to: MessageId, page: HistoryPage<MessageId>, limit: usize) -> MapResult<Vec<MessageId>> {
+        let all = self.facts.0.iter().filter(|(_, fact)| *fact == Fact::Replied(to)).map(|(id, _)| *id);
+        let mut found: Vec<MessageId> = match page {
+            HistoryPage::Before(before) => all.rev().filter(|id| *id < before).take(limit).collect(),
+            HistoryPage::After(after) => all.filter(|id| *id > after).take(limit).collect(),
+        };
+        found.sort_unstable();
+        Ok(found)
     }
 
     fn pins(&self, room: AccountId) -> MapResult<Vec<MessageId>> {

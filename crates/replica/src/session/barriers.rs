@@ -9,7 +9,7 @@ use super::handlers::tickets::hash;
 use super::handlers::{
     blocked, calendar, chats, create, create_link, describe_link, file, find, handle_change, history, incidents,
     job_heartbeats, levels, list, list_links, login, logout, members, mentions, oncall, passwd, people, pins, profile,
-    push, read, redeem, reply, revoke, room_levels, rooms, status, ticket, who, whois,
+    push, read, redeem, reply, revoke, room_levels, rooms, status, thread, threads, ticket, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -67,6 +67,11 @@ impl SessionCore {
                 let query = Query::History { account, with, page, limit: limit as usize, bytes_max };
                 self.start_handler(|ctx| history(ctx, account, query));
             }
+            (Request::Thread { id, page, limit }, Some(Principal { id: account, .. })) => {
+                let query = Query::Thread { account, id, page, limit: limit as usize };
+                self.start_handler(|ctx| thread(ctx, account, query));
+            }
+            (Request::Threads(ids), Some(Principal { id, .. })) => self.start_handler(|ctx| threads(ctx, id, ids)),
             (Request::Reply { id, text }, Some(principal)) => {
                 self.start_handler(|ctx| reply(ctx, principal, key, id, text))
             }
@@ -209,6 +214,7 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::Members { .. }
             | Request::Chats { .. }
             | Request::History { .. }
+            | Request::Threads(_)
             | Request::Levels
             | Request::RoomLevels(_)
             | Request::Blocked

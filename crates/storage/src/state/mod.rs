@@ -125,7 +125,9 @@ impl StateStore {
 
     fn prepare(mut conn: Connection, me: Member, cluster: &str, formats: Formats) -> Result<Self, StorageError> {
         tables::schema::prepare(&mut conn, me, cluster)?;
-        Self::load(conn, formats)
+        let store = Self::load(conn, formats)?;
+        tables::schema::add_local_indexes(&store.conn)?;
+        Ok(store)
     }
 
     fn load(conn: Connection, formats: Formats) -> Result<Self, StorageError> {
@@ -343,6 +345,7 @@ impl MachineStorage for StateStore {
         for step in steps.iter() {
             self.conn.execute_batch(step)?;
         }
+        tables::schema::add_local_indexes(&self.conn)?;
         self.progress.format = format;
         Ok(())
     }

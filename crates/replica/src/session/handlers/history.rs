@@ -47,7 +47,11 @@ pub async fn pins(ctx: HandlerContext, account: AccountId, name: Name) -> Handle
 }
 
 /// Writes the metadata of the messages, such as edits and reactions, and then the messages. Returns the number of messages.
-async fn print(ctx: &HandlerContext, account: AccountId, mut next: SessionOp) -> Result<u64, Reply<'static>> {
+pub(super) async fn print(
+    ctx: &HandlerContext,
+    account: AccountId,
+    mut next: SessionOp,
+) -> Result<u64, Reply<'static>> {
     let mut count = 0;
     loop {
         let (about, messages, ids, noted, mailbox) = match ctx.answer(next).await? {

@@ -23,6 +23,7 @@ mod people;
 pub(super) mod printing;
 mod rooms;
 mod status;
+mod threads;
 pub(super) mod tickets;
 
 pub(super) use changes::{blocked, handle_change, levels, reply, room_levels};
@@ -36,4 +37,5 @@ pub(super) use paging::{calendar, incidents, job_heartbeats, oncall};
 pub(super) use people::{mentions, people, profile, whois};
 pub(super) use rooms::{chats, members, read, rooms};
 pub(super) use status::status;
+pub(super) use threads::{thread, threads};
 pub(super) use tickets::{push::push, revoke, ticket};

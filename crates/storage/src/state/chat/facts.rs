@@ -4,8 +4,8 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use chat::{
-    AccountId, Fact, FactStorage, Facts, File, FileHash, FileName, IncidentEvent, Message, MessageId, Millis,
-    PageResult, Reaction, StorageBase as _,
+    AccountId, Fact, FactStorage, Facts, File, FileHash, FileName, HistoryPage, IncidentEvent, Message, MessageId,
+    Millis, PageResult, Reaction, StorageBase as _,
 };
 use rusqlite::params;
 
@@ -21,7 +21,7 @@ pub(super) const FACTS_SINCE: u64 = 2;
 /// The first format in which messages can have files.
 const FILES_SINCE: u64 = 4;
 
-/// A value of `kind` in `notes`, the table of facts, like the four constants below. The index `mentions` hard-codes `MENTIONED`.
+/// A value of `kind` in `notes`, the table of facts, like the four constants below. Indexes hard-code `REPLIED` and `MENTIONED`.
 const REPLIED: u64 = 1;
 
 const MENTIONED: u64 = 2;
@@ -126,6 +126,40 @@ impl FactStorage for StateStore {
             "INDEXED BY mentions WHERE kind = 2 AND account = ?1 AND message > ?2 ORDER BY message DESC LIMIT ?3";
         let within = [account.0, after.0, limit as u64].map(Num::bound);
         rows::NOTES.all(&self.conn, which, within, |[message, ..], _| MessageId(message))
+    }
+
+    fn original(&self, reply: MessageId) -> Result<Option<MessageId>, StorageError> {
+        if self.format_version() < FACTS_SINCE {
+            return Ok(None);
+        }
+        let which = "WHERE message = ?1 AND kind = 1";
+        Ok(NOTES.all(&self.conn, which, [Num::bound(reply.0)], |[.., original], _| MessageId(original))?.pop())
+    }
+
+    fn replies(
+        &self,
+        to: MessageId,
+        page: HistoryPage<MessageId>,
+        limit: usize,
+    ) -> Result<Vec<MessageId>, StorageError> {
+        let mut found = Vec::new();
+        if self.format_version() < FACTS_SINCE || limit == 0 {
+            return Ok(found);
+        }
+        let (which, position) = match page {
+            HistoryPage::Before(id) => {
+                ("INDEXED BY replies WHERE kind = 1 AND number = ?1 AND message < ?2 ORDER BY message DESC", id)
+            }
+            HistoryPage::After(id) => {
+                ("INDEXED BY replies WHERE kind = 1 AND number = ?1 AND message > ?2 ORDER BY message", id)
+            }
+        };
+        NOTES.visit(&self.conn, which, [to.0, position.0].map(Num::bound), |[message, ..], _| {
+            found.push(MessageId(message));
+            Ok(found.len() < limit)
+        })?;
+        found.sort_unstable();
+        Ok(found)
     }
 
     fn pins(&self, room: AccountId) -> Result<Vec<MessageId>, StorageError> {

@@ -119,6 +119,15 @@ pub(crate) fn prepare(conn: &mut Connection, me: Member, cluster: &str) -> Resul
     Ok(tx.commit()?)
 }
 
+/// Creates the indexes that belong to no log format, if they are missing. They change the effect of no entry, and SQLite keeps them up to
+/// date under an earlier release too, so they do not prevent a rollback.
+pub(crate) fn add_local_indexes(conn: &Connection) -> Result<(), StorageError> {
+    if conn.table_exists(None, "notes")? {
+        conn.execute_batch("CREATE INDEX IF NOT EXISTS replies ON notes (number, message) WHERE kind = 1")?;
+    }
+    Ok(())
+}
+
 /// Returns a state's applied index and digest. Fails if this release cannot read the state, or if `cluster` is given and differs.
 pub(crate) fn position(conn: &Connection, cluster: Option<&str>) -> Result<(Index, u64), StorageError> {
     let (owner, progress) = load(conn)?;

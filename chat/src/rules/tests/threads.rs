@@ -1,0 +1,86 @@
+//! Which messages form a thread, and who may read and count them.
+
+use super::*;
+use crate::limits::THREAD_WALK_MAX;
+use crate::{Answer, ErrCode, Fact, HistoryPage, PEOPLE_FORMAT, Query};
+
+const ANN: u64 = 1;
+const BOB: u64 = 2;
+const OUTSIDER: u64 = 3;
+const OLDEST: HistoryPage<MessageId> = HistoryPage::After(MessageId(0));
+const NEWEST: HistoryPage<MessageId> = HistoryPage::Before(MessageId::MAX);
+
+/// Returns a state in which ann has sent message 6 to `chat`, and then one reply to each of `originals`.
+fn world(chat: &str, originals: &[u64]) -> World {
+    let mut world = World::default();
+    world.state.set_format(PEOPLE_FORMAT);
+    let send = format!("ann#1|5|{chat}|x");
+    for line in ["|1|ann", "|1|bob", "|1|cyd", "ann#1|14|#ops", "bob#2|14|#ops", &send] {
+        world.say(line);
+    }
+    for original in originals {
+        world.say(&send);
+        let Ok(()) = world.state.set_fact(MessageId(world.index), &Fact::Replied(MessageId(*original)), true);
+    }
+    world
+}
+
+/// The root, the messages, and the position of the next page.
+type Page = (u64, Vec<u64>, Option<u64>);
+
+fn read(world: &World, account: u64, id: u64, page: HistoryPage<MessageId>, limit: usize) -> Option<Page> {
+    match crate::answer(&world.state, &Query::Thread { account: AccountId(account), id: MessageId(id), page, limit }) {
+        Ok(Answer::Thread { root, ids, next, .. }) => {
+            Some((root.0, ids.iter().map(|id| id.0).collect(), next.map(|id| id.0)))
+        }
+        Ok(Answer::Refused(ErrCode::NoSuchMessage)) => None,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn count(world: &World, account: u64, ids: &[u64]) -> Vec<(u64, u64)> {
+    let query = Query::ReplyCounts { account: AccountId(account), ids: ids.iter().copied().map(MessageId).collect() };
+    let Ok(Answer::ReplyCounts { counts, .. }) = crate::answer(&world.state, &query) else { panic!("no counts") };
+    counts.into_iter().map(|(root, replies)| (root.0, replies)).collect()
+}
+
+#[test]
+fn a_thread_has_replies_of_any_depth_in_order() {
+    let world = world("#ops", &[6, 7, 6, 8]);
+    assert_eq!(read(&world, BOB, 10, OLDEST, 5), Some((6, vec![6, 7, 8, 9, 10], None)));
+    assert_eq!(read(&world, BOB, 6, OLDEST, 2), Some((6, vec![6, 7], Some(7))));
+    assert_eq!(read(&world, BOB, 6, NEWEST, 3), Some((6, vec![8, 9, 10], Some(8))));
+    assert_eq!(read(&world, BOB, 6, HistoryPage::Before(MessageId(8)), 3), Some((6, vec![6, 7], None)));
+    assert_eq!(count(&world, BOB, &[10, 7, 6, 99]), [(6, 4)]);
+}
+
+#[test]
+fn an_outsider_learns_nothing_about_a_thread() {
+    for chat in ["#ops", "bob"] {
+        let world = world(chat, &[6]);
+        assert_eq!(read(&world, OUTSIDER, 6, OLDEST, 5), None);
+        assert_eq!(count(&world, OUTSIDER, &[6, 7]), []);
+    }
+}
+
+#[test]
+fn a_thread_outlives_its_root() {
+    let mut world = world("#ops", &[6, 6]);
+    world.say("ann#1|8|6");
+    assert_eq!(read(&world, BOB, 6, OLDEST, 5), Some((6, vec![7, 8], None)));
+}
+
+#[test]
+fn a_direct_thread_leaves_out_what_the_reader_has_erased() {
+    let mut world = world("bob", &[6, 6]);
+    world.say("bob#2|8|7");
+    assert_eq!(read(&world, BOB, 6, OLDEST, 2), Some((6, vec![6], Some(7))));
+    assert_eq!((count(&world, ANN, &[6]), count(&world, BOB, &[6])), (vec![(6, 2)], vec![(6, 1)]));
+}
+
+#[test]
+fn a_long_thread_is_counted_up_to_the_limit_and_read_to_its_end() {
+    let world = world("#ops", &[6; THREAD_WALK_MAX + 5]);
+    assert_eq!(count(&world, BOB, &[6]), [(6, THREAD_WALK_MAX as u64)]);
+    assert_eq!(read(&world, BOB, 6, NEWEST, 1), Some((6, vec![world.index], Some(world.index))));
+}
