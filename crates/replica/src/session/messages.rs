@@ -261,8 +261,8 @@ pub enum FileRequest {
     /// Asks whether a message with a file would be refused. The answer ends with `known` if there was a request with the same idempotency
     /// key.
     May { to: Name, text: Text },
-    /// Sends a message with this file, which is already on this replica's disk.
-    Send { file: File, to: Name, text: Text },
+    /// Sends a message with this file, which is already on this replica's disk. It may reply to a message of its chat.
+    Send { file: File, replies_to: Option<MessageId>, to: Name, text: Text },
     /// Asks for the file of a message. It is answered once this replica has the file.
     Of(MessageId),
 }
@@ -282,8 +282,10 @@ impl FileRequest {
             }
             "send" => {
                 let (file, args) = split_field(args)?;
+                let (original, args) = split_field(args)?;
+                let replies_to = if original.is_empty() { None } else { Some(MessageId(original.parse().ok()?)) };
                 let (to, text) = addressed(args)?;
-                Self::Send { file: File::parse(file)?, to, text }
+                Self::Send { file: File::parse(file)?, replies_to, to, text }
             }
             "of" => Self::Of(MessageId(args.parse().ok()?)),
             _ => return None,
@@ -306,7 +308,8 @@ impl fmt::Display for FileRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::May { to, text } => write!(f, "file|may|{to}|{text}"),
-            Self::Send { file, to, text } => write!(f, "file|send|{file}|{to}|{text}"),
+            Self::Send { file, replies_to: None, to, text } => write!(f, "file|send|{file}||{to}|{text}"),
+            Self::Send { file, replies_to: Some(id), to, text } => write!(f, "file|send|{file}|{id}|{to}|{text}"),
             Self::Of(id) => write!(f, "file|of|{id}"),
         }
     }

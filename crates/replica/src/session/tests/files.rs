@@ -28,7 +28,7 @@ fn world() -> World {
 
 fn sending() -> String {
     let text = Text::new("a text | with a pipe").expect("a good text");
-    FileRequest::Send { file: file(), to: name("bob"), text }.to_string()
+    FileRequest::Send { file: file(), replies_to: None, to: name("bob"), text }.to_string()
 }
 
 #[test]
@@ -48,7 +48,12 @@ fn a_repeated_upload_with_a_known_key_is_accepted() {
     let mut world = world();
     let may = format!("@k|{}", FileRequest::May { to: name("eve"), text: Text::new("x").expect("a good text") });
     assert_eq!(world.say(1, &may), "@k|ok|file\n");
-    let file = FileRequest::Send { file: file(), to: name("eve"), text: Text::new("x").expect("a good text") };
+    let file = FileRequest::Send {
+        file: file(),
+        replies_to: None,
+        to: name("eve"),
+        text: Text::new("x").expect("a good text"),
+    };
     let sent = world.say(1, &format!("@k|{file}"));
     world.say(0, "2|eve\n29|bob");
     assert_eq!(world.say(1, &may), "@k|ok|file|known\n");

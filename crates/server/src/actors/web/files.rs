@@ -78,6 +78,7 @@ async fn take(
     let to = to.map_err(Refusal::from)?;
     let name = FileName::new(given)?;
     let text = text_with(query.text.as_deref(), &name)?;
+    let replies_to = query.replies_to()?;
     let config = listener.session_factory.limits().session;
     let mut posting = PostContext { listener, client, config: &config, sender, is_begun: false };
     let mut session = posting.log_in().await?;
@@ -101,7 +102,7 @@ async fn take(
         listener.files.finish(part).await.map_err(refused_by_disk)?
     };
     let key = own_key.clone().unwrap_or_else(random_key);
-    let send = format!("@{key}|{}", FileRequest::Send { file: File { hash, bytes, kind, name }, to, text });
+    let send = format!("@{key}|{}", FileRequest::Send { file: File { hash, bytes, kind, name }, replies_to, to, text });
     for tries in 1.. {
         let sending = posting.store(&mut session, &send, own_key.is_none());
         let Ok(last) = timeout(KEPT_WITHIN, sending).await else { return Err(posting.late().into()) };

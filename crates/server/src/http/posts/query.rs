@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-use chat::{ErrCode, Name, Refusal};
+use chat::limits::MESSAGE_ID_MAX;
+use chat::{ErrCode, MessageId, Name, Refusal};
 
 use super::sender::PostCredentials;
 
@@ -29,6 +30,7 @@ pub struct PostParameters<'q> {
     pub text: Option<Cow<'q, str>>,
     /// The deduplication key of an incident.
     pub dedup: Option<Cow<'q, str>>,
+    reply: Option<Cow<'q, str>>,
     name: Option<Cow<'q, str>>,
     ticket: Option<Cow<'q, str>>,
 }
@@ -43,6 +45,7 @@ impl<'q> PostParameters<'q> {
                 "slack" => found.form = BodyFormat::Slack,
                 "file" => found.file = Some(value),
                 "text" => found.text = Some(value),
+                "reply" => found.reply = Some(value),
                 "dedup" => found.dedup = Some(value),
                 "as" => found.name = Some(value),
                 "ticket" => found.ticket = Some(value),
@@ -50,6 +53,15 @@ impl<'q> PostParameters<'q> {
             }
         }
         found
+    }
+
+    /// Returns the message to which the attached file replies, if any.
+    pub fn replies_to(&self) -> Result<Option<MessageId>, Refusal> {
+        let Some(digits) = &self.reply else { return Ok(None) };
+        match digits.parse() {
+            Ok(id) if id <= MESSAGE_ID_MAX => Ok(Some(MessageId(id))),
+            _ => Err(Refusal::new(ErrCode::BadRequest, "the parameter reply takes the id of a message")),
+        }
     }
 
     /// Returns the sender's name and ticket from the query, if it has them, for programs that cannot set a header. A password is refused,
