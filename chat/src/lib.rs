@@ -34,9 +34,10 @@ pub mod limits;
 /// The traits that [`Storage`] combines. Import them to call storage methods on a concrete type.
 pub mod prelude {
     pub use crate::{
-        AccountStorage, ActivityStorage, ChoiceStorage, FactStorage, ImportStorage, InboxStorage, KeyStorage,
-        LinkStorage, MailboxStorage, MemberStorage, MessageStorage, PagingRecordStorage, PagingStorage, ProfileStorage,
-        RetentionStorage, RoomStorage, StorageBase, SubscriptionStorage, TicketStorage,
+        AccountStorage, ActivityStorage, ChoiceStorage, FactStorage, ImportStorage, InboxStorage,
+        IncidentArchiveStorage, KeyStorage, LinkStorage, MailboxStorage, MemberStorage, MessageStorage,
+        PagingRecordStorage, PagingStorage, ProfileStorage, RetentionStorage, RoomStorage, StorageBase,
+        SubscriptionStorage, TicketStorage,
     };
 }
 
@@ -59,6 +60,7 @@ pub use reads::away::{RecentMessage, UnreadSummary};
 pub use reads::erasable::{ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget};
 pub use reads::import_survey::{Fingerprint, HolderState, ImportSurvey, NameHolder, SurveyList, SurveyPage, SurveyRow};
 pub use reads::imports::{ImportInquiry, ImportStatus};
+pub use reads::look_back::LookBackAnswer;
 pub use reads::paging::{ConfirmedPage, DueWork, PagingAnswer, PagingQuery, Schedule};
 pub use reads::paging_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};
 pub use reads::paging_problems::PagingProblem;
@@ -78,7 +80,9 @@ pub use requests::choices::{ChoiceAction, ChoiceRequest, LevelSummary};
 pub use requests::find::{Phrase, SEARCH_RESULTS_MAX, SearchQuery, SearchScope};
 pub use requests::message_changes::{MessageChange, MessageRequest};
 pub use requests::names::NameCollector;
-pub use requests::paging::actions::{Alert, IncidentScope, IncidentSelector, JobAction, PagingSetting, Period, Until};
+pub use requests::paging::actions::{
+    Alert, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period, Until,
+};
 pub use requests::paging::leader_entries::{LeaderEntry, LeaderRecord};
 pub use requests::paging::monitors::MonitorRequest;
 pub use requests::paging::request::PagingRequest;
@@ -110,6 +114,7 @@ pub use storage::choices::ChoiceStorage;
 pub use storage::facts::FactStorage;
 pub use storage::imports::ImportStorage;
 pub use storage::inboxes::InboxStorage;
+pub use storage::incident_archives::IncidentArchiveStorage;
 pub use storage::keys::{IdempotencyRecord, KeyStorage, OPERATOR};
 pub use storage::links::LinkStorage;
 pub use storage::mailboxes::{HistoryPage, HistoryPosition, MailboxItem, MailboxStorage, Received};
@@ -131,6 +136,7 @@ pub use types::import::{
     IMPORT_FORMAT, ImportId, ImportProgress, ImportRecord, ImportSettings, ImportStep, ImportedMessage,
 };
 pub use types::import_trace::{ImportOrigin, ImportTrace};
+pub use types::incident_archive::{IncidentArchive, IncidentPosition};
 pub use types::key::{BadKey, Key};
 pub use types::link::{Link, LinkId, LinkKind, LinkPurpose, LinkState, LinkToken};
 pub use types::mention::Mentions;
@@ -150,6 +156,7 @@ pub use types::room::{
     ConversationEvent, Departure, EventKind, MemberRecord, ReadMark, Room, RoomChange, RoomMember, UNKNOWN_ADDER,
     topic_by_word,
 };
+pub use types::severity::Severity;
 pub use types::subscription::{Device, Endpoint, PushKey, Subscription, SubscriptionId};
 pub use types::terms::each_term;
 pub use types::text::{BadText, Text};

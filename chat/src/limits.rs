@@ -198,8 +198,23 @@ pub const DEDUP_BYTES_MAX: usize = 255;
 /// The number of steps after which an incident stops paging. The count restarts when someone escalates it, or an acknowledgement expires.
 pub const INCIDENT_STEPS_MAX: u64 = 300;
 
-/// The number of an incident's newest events that are kept, besides its first one.
+/// The number of an incident's newest events that stay with its message, besides its first one.
 pub const INCIDENT_EVENTS_MAX: usize = 20;
+
+/// The maximum number of further events in an incident's archive. All of them are deleted in the same step as its message.
+pub const ARCHIVED_EVENTS_MAX: u64 = 200;
+
+/// An archive with this many events takes only acknowledgements, so that pages cannot crowd those out.
+pub const ARCHIVED_EVENTS_OF_ANY_KIND: u64 = 100;
+
+/// The maximum number of ids in an `acknowledge` or a `resolve`. Like a step, each sends an event to every member.
+pub const INCIDENT_IDS_MAX: usize = STEPS_PER_ENTRY_MAX;
+
+/// The maximum number of resolved incidents in one reply.
+pub const RESOLVED_INCIDENTS_LISTED_MAX: u64 = 500;
+
+/// The maximum length of a severity.
+pub const SEVERITY_BYTES_MAX: usize = 24;
 
 /// The maximum number of accounts that one round of an incident remembers. Only a rotation that changes meanwhile can reach it.
 pub const ROUND_ACCOUNTS_MAX: usize = ROTATION_NAMES_MAX + OVERRIDES_MAX;

@@ -10,6 +10,7 @@ pub(super) mod choices;
 pub(super) mod facts;
 pub(super) mod imports;
 pub(super) mod inboxes;
+pub(super) mod incident_archives;
 pub(super) mod keys;
 pub(super) mod links;
 pub(super) mod mailboxes;
@@ -32,6 +33,7 @@ use choices::ChoiceStorage;
 use facts::FactStorage;
 use imports::ImportStorage;
 use inboxes::InboxStorage;
+use incident_archives::IncidentArchiveStorage;
 use keys::KeyStorage;
 use links::LinkStorage;
 use mailboxes::MailboxStorage;
@@ -60,6 +62,7 @@ pub trait Storage:
     + FactStorage
     + ImportStorage
     + InboxStorage
+    + IncidentArchiveStorage
     + KeyStorage
     + LinkStorage
     + MailboxStorage

@@ -29,6 +29,24 @@ pub enum DataLine<'a> {
     Incident { id: MessageId, room: &'a str, is_acknowledged: bool, account: &'a str, text: &'a str },
     /// For `incidents`: follows the incident's line. `paged` and `page` describe its last page, and are empty if there is none.
     IncidentDetails { id: MessageId, acknowledged: Acknowledgement, paged: &'a str, page: PageFields<'a> },
+    /// For `incidents`: follows the details of an incident that has a severity.
+    IncidentSeverity { id: MessageId, word: &'a str, rank: u64 },
+    /// For a look back: an incident with its first acknowledgement and its end. `alert` is equal for the incidents of a recurring alert.
+    IncidentSummary {
+        id: MessageId,
+        room: &'a str,
+        severity: &'a str,
+        rank: u64,
+        triggered: Millis,
+        acknowledged: Option<Millis>,
+        acknowledged_by: &'a str,
+        resolved: Option<Millis>,
+        resolved_by: &'a str,
+        alert: &'a str,
+        text: &'a str,
+    },
+    /// For a timeline: an event. `page` is empty unless it is a page with a result.
+    IncidentEvent { time: Millis, what: &'a str, account: &'a str, page: PageFields<'a> },
     /// For `heartbeat`: a watched job.
     Heartbeat { job: &'a str, timeout: &'a str, reported: Millis, is_up: bool },
     /// For `profile`: the display name, which may be empty.
@@ -57,6 +75,11 @@ lines! { extensible DataLine {
     "shift" Shift { name, from, until: OrDash },
     "incident" Incident { id, room, is_acknowledged: Acknowledged, account, text: Rest },
     "incident_details" IncidentDetails { id, acknowledged, paged, page },
+    "incident_severity" IncidentSeverity { id, word, rank },
+    "incident_summary" IncidentSummary {
+        id, room, severity, rank, triggered, acknowledged: OrEmpty, acknowledged_by, resolved: OrEmpty, resolved_by, alert, text: Rest
+    },
+    "incident_event" IncidentEvent { time, what, account, page },
     "heartbeat" Heartbeat { job, timeout, reported, is_up: Up },
     "profile|name" ProfileName { display_name: Rest },
     "profile|role" ProfileRole { is_admin: Admin },

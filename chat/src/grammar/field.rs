@@ -145,6 +145,8 @@ words! {
     Admin: "admin", "member" else Some(false);
     /// Encodes whether an incident is acknowledged.
     Acknowledged: "acknowledged", "triggered" else Some(false);
+    /// Encodes whether a timeline accounts for all events.
+    Complete: "complete", "partial" else Some(false);
     /// Encodes whether a job has reported in time.
     Up: "up", "down" else Some(false);
     /// Encodes whether an unmatched mention names an account.

@@ -35,6 +35,8 @@ pub enum EventDetail<'a> {
     Pinned,
     /// The message is an incident, for which a page has ended.
     PageResult(PageFields<'a>),
+    /// The message is an incident, which has this severity now.
+    Severity { word: &'a str, rank: u64 },
 }
 
 /// A [`PageResult`](crate::PageResult) as the last two fields of a line.
@@ -70,6 +72,7 @@ impl<'a> MessageEvent<'a> {
             EventKind::Unreacted => EventDetail::Unreacted { reaction: from.word()?, count: Plain::read(from)? },
             EventKind::Pinned => EventDetail::Pinned,
             EventKind::PageResult => EventDetail::PageResult(Plain::read(from)?),
+            EventKind::Severity => EventDetail::Severity { word: from.word()?, rank: Plain::read(from)? },
             _ => return None,
         };
         Some(Self { id, detail })
@@ -86,6 +89,7 @@ impl<'a> MessageEvent<'a> {
             EventDetail::Unreacted { .. } => EventKind::Unreacted,
             EventDetail::Pinned => EventKind::Pinned,
             EventDetail::PageResult(_) => EventKind::PageResult,
+            EventDetail::Severity { .. } => EventKind::Severity,
         }
     }
 }
@@ -101,6 +105,7 @@ impl fmt::Display for MessageEvent<'_> {
             EventDetail::Reacted { reaction, count } | EventDetail::Unreacted { reaction, count } => {
                 write!(f, "|{reaction}|{count}")
             }
+            EventDetail::Severity { word, rank } => write!(f, "|{word}|{rank}"),
             EventDetail::PageResult(page) => {
                 f.write_str("|")?;
                 Plain::write(&page, f)
@@ -123,6 +128,7 @@ mod tests {
             ("edited", "7|a|b", EventDetail::Edited { text: Some("a|b") }),
             ("reacted", "7|+1|2", EventDetail::Reacted { reaction: "+1", count: 2 }),
             ("unreacted", "7|+1|0", EventDetail::Unreacted { reaction: "+1", count: 0 }),
+            ("severity", "7|error|3", EventDetail::Severity { word: "error", rank: 3 }),
             ("pinned", "7", EventDetail::Pinned),
             ("page_result", "7|accepted|", EventDetail::PageResult(PageFields { outcome: "accepted", reason: "" })),
         ] {

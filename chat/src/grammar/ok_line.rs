@@ -73,6 +73,10 @@ pub enum OkLine<'a> {
     Resolve { matched: u64 },
     /// Ends the list of incidents.
     Incidents { count: u64 },
+    /// Ends a page of resolved incidents. Unless it is the last, `next` is the end of the period for the next one.
+    ResolvedIncidents { count: u64, next: Option<&'a str> },
+    /// Ends the timeline of an incident.
+    Timeline { count: u64, omitted: u64, is_complete: bool },
     /// The room watches this many jobs.
     Heartbeat { room: &'a str, jobs: u64 },
     /// Ends a page of people. Unless it is the last, the next one begins after the name.
@@ -138,6 +142,8 @@ lines! { extensible OkLine {
     "acknowledge" Acknowledge { matched },
     "escalate" Escalate { matched },
     "resolve" Resolve { matched },
+    "incidents|resolved" ResolvedIncidents { count, next },
+    "incidents|timeline" Timeline { count, omitted, is_complete: Complete },
     "incidents" Incidents { count },
     "heartbeat" Heartbeat { room, jobs },
     "people" People { count, next_after },
@@ -238,6 +244,8 @@ mod tests {
             ("acknowledge|2", OkLine::Acknowledge { matched: 2 }),
             ("escalate|1", OkLine::Escalate { matched: 1 }),
             ("resolve|0", OkLine::Resolve { matched: 0 }),
+            ("incidents|resolved|2|", OkLine::ResolvedIncidents { count: 2, next: None }),
+            ("incidents|timeline|21|0|partial", OkLine::Timeline { count: 21, omitted: 0, is_complete: false }),
             ("incidents|2", OkLine::Incidents { count: 2 }),
             ("heartbeat|#ops|2", OkLine::Heartbeat { room: "#ops", jobs: 2 }),
             ("people|2|bob", OkLine::People { count: 2, next_after: Some("bob") }),

@@ -110,5 +110,8 @@ fn write_details<S: Storage>(storage: &S, incident: &Incident, out: &mut BytesMu
     } else {
         DataLine::IncidentDetails { id, acknowledged, paged: "", page: PageFields::default() }.write(out);
     }
+    if let Some(severity) = storage.incident_archive(id)?.severity {
+        DataLine::IncidentSeverity { id, word: severity.as_str(), rank: severity.rank() }.write(out);
+    }
     Ok(())
 }

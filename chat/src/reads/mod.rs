@@ -18,6 +18,7 @@ pub(super) mod import_survey;
 pub(super) mod imports;
 mod incidents;
 mod login;
+pub(super) mod look_back;
 mod metadata;
 pub(super) mod paging;
 pub(super) mod paging_impact;

@@ -3,15 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::incidents::{self, beginning};
+use super::look_back::{self, LookBackAnswer};
 use super::paging_problems::{self, PagingProblem};
-use crate::limits::PAGED_ALL_MAX;
+use crate::limits::{INCIDENT_IDS_MAX, PAGED_ALL_MAX};
 use crate::requests::paging::notices::is_program;
 use crate::requests::paging::records::records_results;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, Incident, IncidentScope, JobHeartbeat, JobName, MessageId, Millis, Name, PushKey, RoomPaging, Step,
-    Storage, Subscribed, Subscription, Timer,
+    AccountId, Incident, IncidentScope, JobHeartbeat, JobName, LookBack, MessageId, Millis, Name, PushKey, RoomPaging,
+    Step, Storage, Subscribed, Subscription, Timer,
 };
 
 /// A query about on-call paging. `account` is the account that asks.
@@ -24,6 +25,8 @@ pub enum PagingQuery {
     IncidentIds { account: AccountId, scope: IncidentScope },
     /// For `incidents`: prints these incidents in order, until the lines reach `bytes_max`.
     IncidentLines { account: AccountId, ids: Vec<MessageId>, with_details: bool, bytes_max: usize },
+    /// For `incidents`: prints a timeline, or up to `limit` resolved incidents until the lines reach `bytes_max`.
+    LookBack { account: AccountId, wanted: LookBack, limit: usize, bytes_max: usize },
     /// For `heartbeat` with only a room: lists its job heartbeats.
     JobHeartbeats { account: AccountId, room: Name },
     /// For a new leader: lists up to `limit` rooms after `after` that may have timers, and looks up the rooms with these `names`.
@@ -42,7 +45,7 @@ impl PagingQuery {
     pub(super) fn name(&self) -> &'static str {
         match self {
             Self::Schedule { .. } => "oncall",
-            Self::IncidentIds { .. } | Self::IncidentLines { .. } => "incidents",
+            Self::IncidentIds { .. } | Self::IncidentLines { .. } | Self::LookBack { .. } => "incidents",
             Self::JobHeartbeats { .. } => "heartbeat",
             Self::Rooms { .. } | Self::DueWork { .. } | Self::ConfirmPage { .. } | Self::Problems { .. } => "paging",
         }
@@ -58,6 +61,8 @@ pub enum PagingAnswer {
     IncidentIds(Vec<MessageId>),
     /// The lines, the number of their incidents, and the ids that did not fit. An incident that was resolved meanwhile has no line.
     IncidentLines(bytes::Bytes, u64, Vec<MessageId>),
+    /// A timeline, or some resolved incidents.
+    LookBack(LookBackAnswer),
     /// The job heartbeats, ordered by name.
     JobHeartbeats(Vec<JobHeartbeat>),
     /// The ids of the listed rooms in ascending order, and those of the named rooms that exist.
@@ -119,6 +124,8 @@ pub struct ConfirmedPage {
     pub text: String,
     /// The number of incidents whose steps are still to be taken.
     pub count: usize,
+    /// The oldest of those incidents, as many as one request can acknowledge.
+    pub incidents: Vec<MessageId>,
     /// The account's Web Push subscriptions.
     pub subscriptions: Vec<Subscription>,
     /// The cluster's key for Web Push, if it has one.
@@ -142,6 +149,9 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
         PagingQuery::IncidentLines { account, ids, with_details, bytes_max } => {
             let (lines, count, rest) = incidents::lines(storage, *account, ids, *with_details, *bytes_max)?;
             PagingAnswer::IncidentLines(lines.freeze(), count, rest)
+        }
+        PagingQuery::LookBack { account, wanted, limit, bytes_max } => {
+            PagingAnswer::LookBack(look_back::answer(storage, *account, wanted, *limit, *bytes_max)?)
         }
         PagingQuery::Problems { rooms, now } => PagingAnswer::Problems(paging_problems::find(storage, rooms, *now)?),
         PagingQuery::JobHeartbeats { account, room } => {
@@ -265,7 +275,8 @@ fn confirm_page<S: Storage>(
             open.push(step.incident);
         }
     }
-    let Some(oldest) = open.iter().copied().min() else { return Ok(None) };
+    open.sort_unstable();
+    let Some(&oldest) = open.first() else { return Ok(None) };
     let Some(mut message) = storage.message_in_mailbox(room, oldest)? else { return Ok(None) };
     // The overflow incident pages for its newest alert.
     if storage.paging_condition(room)?.overflow == Some(oldest)
@@ -284,6 +295,7 @@ fn confirm_page<S: Storage>(
         text: beginning(&message.text).to_owned(),
         from: message.from,
         count: open.len(),
+        incidents: open.iter().copied().take(INCIDENT_IDS_MAX).collect(),
         subscriptions: storage.subscriptions(Subscribed::Account(account))?,
         key: storage.push_key()?,
     }))

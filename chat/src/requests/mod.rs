@@ -20,7 +20,7 @@ use std::num::NonZeroU32;
 
 use crate::grammar::control::Quoted;
 use crate::{
-    ErrCode, HistoryPage, HistoryPosition, IncidentScope, Key, LinkToken, MessageId, MessageIds, Millis,
+    ErrCode, HistoryPage, HistoryPosition, IncidentScope, Key, LinkToken, LookBack, MessageId, MessageIds, Millis,
     MonitorRequest, Name, Password, Pattern, Refusal, Text, TicketHash, split_field,
 };
 use admin::links::LinkRequest;
@@ -162,6 +162,8 @@ pub enum Request {
     OnCall { room: Name, at: Option<Millis> },
     /// `incidents` (op 39): lists unresolved incidents. It becomes [`crate::PagingQuery::IncidentIds`].
     Incidents { scope: IncidentScope, with_details: bool },
+    /// `incidents` (op 39) with `resolved` or `timeline`. It becomes [`crate::PagingQuery::LookBack`].
+    LookBack(LookBack),
     /// `heartbeat` (op 40) with only a room: lists the scheduled jobs that the room monitors. It becomes
     /// [`crate::PagingQuery::JobHeartbeats`].
     JobHeartbeats(Name),

@@ -263,7 +263,7 @@ fn a_usage_error_names_the_mistake_and_then_the_remedy() {
         ("send|bob", "missing text", "usage: send|name|text or send|#room|text"),
         ("13|", "missing password", "usage: passwd|new"),
         ("notify|bob", "missing level", "usage: notify|name|level or notify|#room|level or notify|#room or notify"),
-        ("resolve|#ops", "missing deduplication key", "usage: resolve|id or resolve|#room|dedup"),
+        ("resolve|#ops", "missing deduplication key", "usage: resolve|id[,id...] or resolve|#room|dedup"),
         ("pin|last", "'last' is not an id", "usage: pin|id"),
         ("chats|0", "'0' is not a number from 1 to 1000", "usage: chats or chats|n or chats|>after|n"),
         ("quit|now", "too many arguments", "usage: quit"),

@@ -8,6 +8,7 @@ mod choices;
 mod facts;
 mod imports;
 mod inboxes;
+mod incident_archives;
 mod keys;
 mod links;
 mod mailboxes;
@@ -34,6 +35,7 @@ pub struct MapStorage {
     format: u64,
     accounts: accounts::Accounts,
     activity: activity::Activity,
+    archives: incident_archives::Archives,
     choices: choices::Choices,
     /// The mailbox of each existing account and room, with the account's keys and tickets.
     mailboxes: BTreeMap<AccountId, mailboxes::MapMailbox>,

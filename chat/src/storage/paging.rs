@@ -41,6 +41,9 @@ pub trait PagingStorage: StorageBase {
     /// Returns all unresolved incidents of a room, oldest first.
     fn incidents(&self, room: AccountId) -> Result<Vec<Incident>, Self::Error>;
 
+    /// Returns the unresolved incidents of a room that are not acknowledged, oldest first.
+    fn triggered_incidents(&self, room: AccountId) -> Result<Vec<Incident>, Self::Error>;
+
     /// Returns the number of unresolved incidents of a room.
     fn incidents_count(&self, room: AccountId) -> Result<u64, Self::Error>;
 

@@ -108,6 +108,14 @@ impl Facts {
         self.facts.iter().filter(|fact| matches!(fact, Fact::Incident { .. }))
     }
 
+    /// Returns the account and the time of an incident's first event of this kind.
+    pub(crate) fn first_event(&self, kind: IncidentEvent) -> Option<(AccountId, Millis)> {
+        self.facts.iter().find_map(|fact| match *fact {
+            Fact::Incident { what, by, time, .. } if what == kind => Some((by, time)),
+            _ => None,
+        })
+    }
+
     pub(crate) fn file(&self) -> Option<&File> {
         self.facts.iter().find_map(|fact| if let Fact::File(file) = fact { Some(file) } else { None })
     }

@@ -171,6 +171,8 @@ tokens! {
         Paged = "paged",
         /// A page to `by` has ended. `value` is the id of the incident, the result, and its reason.
         PageResult = "page_result",
+        /// `by` gave an incident a severity. `value` is the id of the incident, the severity, and its rank.
+        Severity = "severity",
         /// `by` acknowledged the incident `value`.
         Acknowledged = "acknowledged",
         /// `by` escalated the incident `value`.

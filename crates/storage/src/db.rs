@@ -41,7 +41,7 @@ pub(super) use wal::{reserve, rewrite_cached_data};
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The capacity of a connection's cache of prepared statements. No store has this many, so each is prepared only once.
-const STATEMENTS_CACHED: usize = 96;
+const STATEMENTS_CACHED: usize = 128;
 
 /// After this many pages, a commit also copies the write-ahead log into the file: 16 MiB. More would make a start after
 /// a crash slower, less would cost more writes.

@@ -1,6 +1,6 @@
 //! The arguments of the on-call requests.
 
-use crate::{Dedup, Mentions, MessageId, Millis, Name, Shifts, Text, TimeSpan};
+use crate::{Dedup, IncidentPosition, Mentions, MessageId, MessageIds, Millis, Name, Shifts, Text, TimeSpan};
 
 /// An on-call setting of a room, with its new value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,6 +57,8 @@ impl Alert {
 pub enum IncidentSelector {
     /// The incident with this id.
     Id(MessageId),
+    /// Those of two or more ids that are unresolved incidents in the account's rooms. Requires log format 16.
+    Ids(MessageIds),
     /// The incident that the requesting account has triggered in this room with this deduplication key.
     Dedup(Name, Dedup),
     /// All incidents of this room that are in the state `triggered`.
@@ -72,6 +74,22 @@ pub enum IncidentScope {
     Room(Name),
     /// The one with this id.
     One(MessageId),
+}
+
+/// What `incidents` shows of the past.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LookBack {
+    /// The resolved incidents that were triggered in a period, newest first.
+    Resolved {
+        /// The room of the incidents.
+        room: Name,
+        /// The first instant of the period.
+        from: Millis,
+        /// The end of the period, or the last incident of the previous page.
+        before: IncidentPosition,
+    },
+    /// The events of the incident with this id.
+    Timeline(MessageId),
 }
 
 /// What a `heartbeat` request says about a job.

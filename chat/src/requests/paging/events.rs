@@ -1,5 +1,6 @@
 //! What all on-call rules share: the events of incidents, and waking the leader's pager.
 
+use super::archives;
 use crate::limits::INCIDENT_EVENTS_MAX;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
@@ -60,7 +61,7 @@ impl ApplyContext<'_> {
         storage.set_incident(incident)
     }
 
-    /// Stores an event with an incident's message, and notifies the room. The first event is kept, and the newest others.
+    /// Stores an event with an incident's message, and notifies the room. The first event and the newest others stay with the message.
     pub(super) fn record_incident_event<S: Storage>(
         &mut self,
         storage: &mut S,
@@ -87,6 +88,7 @@ impl ApplyContext<'_> {
         };
         if let Some(oldest) = oldest {
             storage.set_fact(id, &oldest, false)?;
+            archives::add(storage, id, &oldest)?;
         }
         storage.set_fact(id, &Fact::Incident { at: MessageId(self.index), what, by, time: self.time, result }, true)?;
         if let Some(name) = storage.paged_name(by)? {

@@ -1,6 +1,7 @@
 //! The rules of `trigger`, `acknowledge`, `escalate` and `resolve`.
 
 use super::actions::{Alert, IncidentSelector};
+use super::archives;
 use super::events::{named_member, register_room};
 use super::notices::register_monitor;
 use super::records::{self, records_results};
@@ -131,6 +132,7 @@ pub(super) fn open<S: Storage>(
     if incident.dedup.is_some() && only.is_none() {
         register_monitor(storage, room.id, me.id)?;
     }
+    archives::open(storage, id)?;
     records::open(storage, &mut incident, entry.time)?;
     storage.set_incident(&incident)?;
     entry.store_room_message(storage, me, room, &alert.text, facts)?;
@@ -165,32 +167,60 @@ pub(super) fn repeat<S: Storage>(
     Ok(TriggerResult::Changed)
 }
 
-/// Returns the room of the selected incidents. Refuses if `me` is not a member, or if an id is not that of an incident.
-pub(super) fn room_of<S: Storage>(storage: &S, me: &Principal, which: &IncidentSelector) -> OrRefused<Room, S> {
-    let id = match which {
-        IncidentSelector::Id(id) => *id,
-        IncidentSelector::Dedup(room, _) | IncidentSelector::Triggered(room) => {
-            return Ok(room_and_membership(storage, me.id, room)?.0);
-        }
-    };
+/// Returns the room of an incident, resolved or not. Refuses if the id is not that of an incident, or the account is not a member.
+pub(crate) fn room_of_incident<S: Storage>(storage: &S, account: AccountId, id: MessageId) -> OrRefused<Room, S> {
     let no_incident = || Refused(ErrCode::NoSuchMessage);
     let (room, _) = storage.room_and_sender(id)?.ok_or_else(no_incident)?;
     storage.facts(id)?.incident_events().next().ok_or_else(no_incident)?;
-    storage.member(room, me.id)?.ok_or(Refused(ErrCode::NotAMember))?;
+    storage.member(room, account)?.ok_or(Refused(ErrCode::NotAMember))?;
     storage.room(room)?.ok_or_else(no_incident)
 }
 
-/// Returns the selected incidents that are unresolved, and their room.
-fn select<S: Storage>(storage: &S, me: &Principal, which: &IncidentSelector) -> OrRefused<(Room, Vec<Incident>), S> {
-    let room = room_of(storage, me, which)?;
-    let incidents = match which {
-        IncidentSelector::Id(id) => Vec::from_iter(storage.incident(*id)?),
-        IncidentSelector::Dedup(_, dedup) => Vec::from_iter(storage.incident_with_dedup(room.id, me.id, dedup)?),
-        IncidentSelector::Triggered(_) => {
-            storage.incidents(room.id)?.into_iter().filter(|incident| incident.acknowledged_by.is_none()).collect()
+/// Refuses what [`select`] would refuse.
+pub(super) fn check_selector<S: Storage>(storage: &S, me: &Principal, which: &IncidentSelector) -> OrRefused<(), S> {
+    match which {
+        IncidentSelector::Id(id) => room_of_incident(storage, me.id, *id).map(drop),
+        IncidentSelector::Ids(_) => Ok(()),
+        IncidentSelector::Dedup(room, _) | IncidentSelector::Triggered(room) => {
+            room_and_membership(storage, me.id, room).map(drop)
         }
-    };
-    Ok((room, incidents))
+    }
+}
+
+/// Returns the selected incidents that are unresolved, oldest first. Neighbours of the same room form a group.
+fn select<S: Storage>(
+    storage: &S,
+    me: &Principal,
+    which: &IncidentSelector,
+) -> OrRefused<Vec<(Room, Vec<Incident>)>, S> {
+    let mut groups = Vec::new();
+    match which {
+        IncidentSelector::Id(id) => {
+            groups.push((room_of_incident(storage, me.id, *id)?, Vec::from_iter(storage.incident(*id)?)));
+        }
+        IncidentSelector::Dedup(room, dedup) => {
+            let (room, _) = room_and_membership(storage, me.id, room)?;
+            let incident = storage.incident_with_dedup(room.id, me.id, dedup)?;
+            groups.push((room, Vec::from_iter(incident)));
+        }
+        IncidentSelector::Triggered(room) => {
+            let (room, _) = room_and_membership(storage, me.id, room)?;
+            let incidents = storage.triggered_incidents(room.id)?;
+            groups.push((room, incidents));
+        }
+        // An incident that was erased meanwhile must not keep the others paging, so nothing is refused.
+        IncidentSelector::Ids(ids) => {
+            for id in ids.as_slice() {
+                let Some(incident) = storage.incident(*id)? else { continue };
+                if let Some((_, incidents)) = groups.last_mut().filter(|(room, _)| room.id == incident.room) {
+                    incidents.push(incident);
+                } else if storage.member(incident.room, me.id)?.is_some() {
+                    groups.extend(storage.room(incident.room)?.map(|room| (room, vec![incident])));
+                }
+            }
+        }
+    }
+    Ok(groups)
 }
 
 /// Stops the steps of the selected incidents for `duration`, or else for the room's `ack_timeout`.
@@ -201,21 +231,23 @@ pub(super) fn acknowledge<S: Storage>(
     which: &IncidentSelector,
     duration: Option<&TimeSpan>,
 ) -> OrRefused<Outcome, S> {
-    let (room, incidents) = select(storage, me, which)?;
-    let paging = storage.room_paging(room.id)?.unwrap_or_default();
-    let timer = duration.or(paging.ack_timeout.as_ref()).map(|duration| entry.timer(duration.millis()));
-    let count = incidents.len() as u64;
-    for mut incident in incidents {
-        incident.acknowledged_by = Some(me.id);
-        incident.is_escalation_pending = false;
-        incident.timer = timer;
-        incident.version = entry.index;
-        storage.set_incident(&incident)?;
-        records::answer(storage, &incident)?;
-        entry.record_incident_event(storage, &room, incident.id, IncidentEvent::Acknowledged, me.id)?;
-    }
-    if let Some(timer) = timer.filter(|_| count > 0) {
-        entry.announce_timer(room.id, timer.millis);
+    let mut count = 0;
+    for (room, incidents) in select(storage, me, which)?.into_iter().filter(|(_, incidents)| !incidents.is_empty()) {
+        let paging = storage.room_paging(room.id)?.unwrap_or_default();
+        let timer = duration.or(paging.ack_timeout.as_ref()).map(|duration| entry.timer(duration.millis()));
+        count += incidents.len() as u64;
+        for mut incident in incidents {
+            incident.acknowledged_by = Some(me.id);
+            incident.is_escalation_pending = false;
+            incident.timer = timer;
+            incident.version = entry.index;
+            storage.set_incident(&incident)?;
+            records::answer(storage, &incident)?;
+            entry.record_incident_event(storage, &room, incident.id, IncidentEvent::Acknowledged, me.id)?;
+        }
+        if let Some(timer) = timer {
+            entry.announce_timer(room.id, timer.millis);
+        }
     }
     Ok(Outcome::Counted(count))
 }
@@ -227,8 +259,8 @@ pub(super) fn escalate<S: Storage>(
     me: &Principal,
     id: MessageId,
 ) -> OrRefused<Outcome, S> {
-    let (room, mut incidents) = select(storage, me, &IncidentSelector::Id(id))?;
-    let Some(mut incident) = incidents.pop() else { return Ok(Outcome::Counted(0)) };
+    let room = room_of_incident(storage, me.id, id)?;
+    let Some(mut incident) = storage.incident(id)? else { return Ok(Outcome::Counted(0)) };
     if incident.acknowledged_by.is_none() && incident.timer.is_some_and(|timer| timer.due() <= entry.time) {
         // A page may be on its way. It must still count, or the same account would be paged again instead of the next one.
         incident.is_escalation_pending = true;
@@ -244,29 +276,33 @@ pub(super) fn escalate<S: Storage>(
     Ok(Outcome::Counted(1))
 }
 
-/// Resolves the selected incident.
+/// Resolves the selected incidents.
 pub(super) fn resolve<S: Storage>(
     storage: &mut S,
     entry: &mut ApplyContext<'_>,
     me: &Principal,
     which: &IncidentSelector,
 ) -> OrRefused<Outcome, S> {
-    let (room, incidents) = select(storage, me, which)?;
-    for incident in &incidents {
-        if let IncidentSelector::Id(_) = which {
-            records::answer(storage, incident)?;
+    let mut count = 0;
+    for (room, incidents) in select(storage, me, which)? {
+        count += incidents.len() as u64;
+        for incident in &incidents {
+            if let IncidentSelector::Id(_) | IncidentSelector::Ids(_) = which {
+                records::answer(storage, incident)?;
+            }
+            entry.resolve_incident(storage, &room, incident, me.id)?;
         }
-        entry.resolve_incident(storage, &room, incident, me.id)?;
+        // The sender says that the alert has ended, so its next notification is not a copy, even if it is identical.
+        if let IncidentSelector::Dedup(_, dedup) = which
+            && let Some(mut record) =
+                storage.latest_incident_record(room.id, records::alert_id(me.id, dedup.as_str()))?
+            && !record.seen.triggers.is_empty()
+        {
+            record.seen.triggers.clear();
+            storage.set_incident_record(&record)?;
+        }
     }
-    // The sender says that the alert has ended, so its next notification is not a copy, even if it is identical.
-    if let IncidentSelector::Dedup(_, dedup) = which
-        && let Some(mut record) = storage.latest_incident_record(room.id, records::alert_id(me.id, dedup.as_str()))?
-        && !record.seen.triggers.is_empty()
-    {
-        record.seen.triggers.clear();
-        storage.set_incident_record(&record)?;
-    }
-    Ok(Outcome::Counted(incidents.len() as u64))
+    Ok(Outcome::Counted(count))
 }
 
 impl ApplyContext<'_> {

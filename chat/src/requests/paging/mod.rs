@@ -13,8 +13,9 @@
 //! on call, because that needs a time zone database, in which replicas may differ.
 
 pub(crate) mod actions;
+mod archives;
 mod events;
-mod incidents;
+pub(crate) mod incidents;
 mod job_heartbeats;
 pub(crate) mod leader_entries;
 pub(crate) mod monitors;
@@ -24,16 +25,17 @@ pub(crate) mod request;
 mod schedules;
 pub(crate) mod steps;
 
-use actions::{Alert, IncidentScope, IncidentSelector, JobAction, PagingSetting, Period, Until};
+use actions::{Alert, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period, Until};
 use request::PagingRequest;
 
 use super::arguments::{BadArguments, given, id, required};
 use super::change::Change;
 use super::{Op, OpKind, Request};
 use crate::grammar::control::Quoted;
-use crate::limits::ROTATION_NAMES_MAX;
+use crate::limits::{INCIDENT_IDS_MAX, ROTATION_NAMES_MAX};
 use crate::{
-    Dedup, ErrCode, JobName, LocalStart, Millis, Name, Refusal, RoomPaging, Shifts, Text, TimeSpan, split_field,
+    Dedup, ErrCode, IncidentPosition, JobName, LocalStart, MessageId, MessageIds, Millis, Name, Refusal, RoomPaging,
+    Shifts, Text, TimeSpan, split_field,
 };
 
 /// The settings of `set` that belong to paging.
@@ -90,12 +92,12 @@ pub(super) const ACKNOWLEDGE: Op = Op {
     name: "acknowledge",
     needs_login: true,
     kind: |_| OpKind::Keyed,
-    help: "acknowledge|id[|duration] or acknowledge|#room[|dedup]: stops the paging for a while",
+    help: "acknowledge|id[,id...][|duration] or acknowledge|#room[|dedup]: stops the paging for a while",
     read: |args| {
         let [first, second] = fields(args)?;
-        if let Ok(id) = id(first) {
+        if first.split(',').next().is_some_and(|first| id(first).is_ok()) {
             let duration = given(second).map(TimeSpan::new).transpose()?;
-            return Ok(change(PagingRequest::Acknowledge { which: IncidentSelector::Id(id), duration }));
+            return Ok(change(PagingRequest::Acknowledge { which: parse_ids(first)?, duration }));
         }
         let dedup = given(second).map(Dedup::new).transpose()?;
         let room = parse_room_in_place_of_id(first, "an id or a room")?;
@@ -119,11 +121,11 @@ pub(super) const RESOLVE: Op = Op {
     name: "resolve",
     needs_login: true,
     kind: |_| OpKind::Keyed,
-    help: "resolve|id or resolve|#room|dedup: ends the incident",
+    help: "resolve|id[,id...] or resolve|#room|dedup: ends the incidents",
     read: |args| {
         let which = match fields(args)? {
             [room, ""] if room.starts_with('#') => return Err(BadArguments::Missing("deduplication key")),
-            [first, ""] => IncidentSelector::Id(id(first)?),
+            [first, ""] => parse_ids(first)?,
             [room, dedup] => {
                 let dedup = Dedup::new(dedup)?;
                 IncidentSelector::Dedup(parse_room_in_place_of_id(room, "a room")?, dedup)
@@ -137,8 +139,14 @@ pub(super) const INCIDENTS: Op = Op {
     name: "incidents",
     needs_login: true,
     kind: |_| OpKind::Read,
-    help: "incidents[|#room]: the unresolved incidents; incidents|[#room or id]|details: with their last page and acknowledgement",
+    help: "incidents[|#room]: the unresolved incidents; incidents|[#room or id]|details: with their last page; \
+           incidents|#room|resolved|from|until: past ones; incidents|id|timeline: its events",
     read: |args| {
+        match args.split('|').nth(1) {
+            Some("resolved") => return parse_resolved(args),
+            Some("timeline") => return Ok(Request::LookBack(LookBack::Timeline(id(fields::<2>(args)?[0])?))),
+            _ => {}
+        }
         let (first, with_details) = args.strip_suffix("|details").map_or((args, false), |first| (first, true));
         let [first] = fields(first)?;
         let scope = match id(first) {
@@ -186,6 +194,33 @@ pub(super) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Reque
         _ => PagingSetting::AckTimeout(Some(TimeSpan::new(value)?)),
     };
     Ok(change(PagingRequest::Set { room: Name::fold_room(room)?, setting }))
+}
+
+/// Parses one id, or several with commas between them.
+fn parse_ids(typed: &str) -> Result<IncidentSelector, BadArguments> {
+    let ids = typed.split(',').map(id).collect::<Result<_, _>>()?;
+    let ids = MessageIds::new(ids).expect("a split has at least one part");
+    match ids.as_slice() {
+        [id] => Ok(IncidentSelector::Id(*id)),
+        all if all.len() <= INCIDENT_IDS_MAX => Ok(IncidentSelector::Ids(ids)),
+        _ => {
+            Err(Refusal::new(ErrCode::TooMany, format!("a request names at most {INCIDENT_IDS_MAX} incidents")).into())
+        }
+    }
+}
+
+/// Parses `#room|resolved|from|until[,id]`.
+fn parse_resolved(args: &str) -> Result<Request, BadArguments> {
+    let [room, _, from, until] = fields(args)?;
+    let from = parse_time(required(from, "start of the period")?)?;
+    let before = match required(until, "end of the period")?.split_once(',') {
+        Some((time, last)) => IncidentPosition { time: parse_time(time)?, id: id(last)? },
+        None => IncidentPosition { time: parse_time(until)?, id: MessageId(0) },
+    };
+    if before.time < from {
+        return Err(Refusal::bad_request("a period must end after it begins").into());
+    }
+    Ok(Request::LookBack(LookBack::Resolved { room: parse_room(room)?, from, before }))
 }
 
 /// Parses `names[|shift|start]`.

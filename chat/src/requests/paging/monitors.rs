@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! monitor|7301|1798513200000||35|#ops||db1||FIRING HostDown     fingerprint, time, timeout, and the request
+//! monitor||||severity=critical|35|#ops||db1||down               a severity, if there is one, precedes the request
 //! ```
 //!
 //! A monitor sends each notification to several replicas, and repeats it. The state recognises the copies, because only the state knows
@@ -18,8 +19,8 @@ use crate::requests::change::Rule;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
-    AccountId, Dedup, ErrCode, IncidentRecord, Millis, Name, OkLine, Outcome, Principal, Quota, Refusal, Storage,
-    TimeSpan, split_field,
+    AccountId, Dedup, ErrCode, IncidentRecord, Millis, Name, OkLine, Outcome, Principal, Quota, Refusal, Severity,
+    Storage, TimeSpan, split_field,
 };
 
 /// The op of a [`MonitorRequest`].
@@ -44,6 +45,7 @@ pub(crate) struct MonitorDetails {
     time: Option<Millis>,
     /// The timeout that a job's failure gives to its heartbeat.
     timeout: Option<TimeSpan>,
+    severity: Option<Severity>,
 }
 
 impl MonitorDetails {
@@ -53,16 +55,43 @@ impl MonitorDetails {
         let (fingerprint, args) = split_field(args)?;
         let (time, args) = split_field(args)?;
         let (timeout, request) = split_field(args)?;
+        let (severity, request) = request.strip_prefix("severity=").map_or(Some(("", request)), split_field)?;
         let details = Self {
             fingerprint: optional(fingerprint, storable)?,
             time: optional(time, storable)?.map(Millis),
             timeout: optional(timeout, TimeSpan::parse)?,
+            severity: optional(severity, Severity::parse)?,
         };
         Some((details, request))
     }
 }
 
 impl MonitorRequest {
+    /// Applies the inner request, and gives the severity to the incident that it has opened or repeated.
+    fn apply_with_severity<S: Storage>(
+        &self,
+        storage: &mut S,
+        me: &Principal,
+        entry: &mut ApplyContext<'_>,
+        room: AccountId,
+    ) -> OrRefused<Outcome, S> {
+        let outcome = self.request.apply(storage, me, entry)?;
+        let Some((severity, room_name)) = self.details.severity.as_ref().zip(self.request.room()) else {
+            return Ok(outcome);
+        };
+        let incident = match (&outcome, &*self.request) {
+            (Outcome::Triggered { id, .. }, _) => Some(*id),
+            (_, PagingRequest::Heartbeat { name, .. }) => {
+                storage.job_heartbeat(room, name)?.and_then(|job| job.incident)
+            }
+            _ => None,
+        };
+        if let Some(id) = incident {
+            entry.set_severity(storage, room_name, &me.name, id, severity)?;
+        }
+        Ok(outcome)
+    }
+
     /// Applies a firing notification, unless it is a copy. That gets the reply of the original.
     fn trigger<S: Storage>(
         &self,
@@ -80,7 +109,7 @@ impl MonitorRequest {
         {
             return Ok(Outcome::Triggered { id: record.id, result, time });
         }
-        let outcome = self.request.apply(storage, me, entry)?;
+        let outcome = self.apply_with_severity(storage, me, entry, room)?;
         if let Outcome::Triggered { result, time, .. } = outcome
             && let Some(incident) = storage.incident_with_dedup(room, me.id, dedup)?
         {
@@ -147,8 +176,11 @@ impl Rule for Box<MonitorRequest> {
     }
 
     fn write(&self, out: &mut impl Write) -> fmt::Result {
-        let MonitorDetails { fingerprint, time, timeout } = &self.details;
+        let MonitorDetails { fingerprint, time, timeout, severity } = &self.details;
         write!(out, "{MONITOR}|{}|{}|{}|", OrEmpty(fingerprint), OrEmpty(&time.map(|time| time.0)), OrEmpty(timeout))?;
+        if let Some(severity) = severity {
+            write!(out, "severity={severity}|")?;
+        }
         self.request.write(out)
     }
 
@@ -173,7 +205,7 @@ impl Rule for Box<MonitorRequest> {
             (PagingRequest::Resolve(IncidentSelector::Dedup(_, dedup)), Some(fingerprint)) => {
                 self.resolve(storage, me, entry, (room, dedup), fingerprint)?
             }
-            _ => self.request.apply(storage, me, entry)?,
+            _ => self.apply_with_severity(storage, me, entry, room)?,
         };
         // A failure must page even if its timeout is too short, so that is not a reason to refuse it.
         if let PagingRequest::Heartbeat { name, action: JobAction::Fail(_), .. } = &*self.request

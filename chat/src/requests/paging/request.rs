@@ -14,11 +14,13 @@ use super::actions::{Alert, IncidentSelector, JobAction, PagingSetting, Period, 
 use super::{incidents, job_heartbeats, schedules};
 use crate::grammar::number;
 use crate::limits::{
-    INCIDENTS_MAX, JOB_HEARTBEATS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX, OVERRIDES_MAX, ROTATION_NAMES_MAX,
+    INCIDENT_IDS_MAX, INCIDENTS_MAX, JOB_HEARTBEATS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX, OVERRIDES_MAX,
+    ROTATION_NAMES_MAX,
 };
 use crate::requests::arguments::given;
 use crate::requests::change::Rule;
 use crate::requests::numbers::{ACKNOWLEDGE, ESCALATE, HEARTBEAT, OVERRIDE, RESOLVE, SET, TRIGGER};
+use crate::rules::command::parse_ids;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     Dedup, Done, ErrCode, JobName, LocalStart, Mentions, MessageId, Millis, Name, OkLine, Outcome, Principal, Quota,
@@ -56,10 +58,20 @@ impl PagingRequest {
             | Self::Trigger { room, .. }
             | Self::Heartbeat { room, .. } => Some(room),
             Self::Acknowledge { which, .. } | Self::Resolve(which) => match which {
-                IncidentSelector::Id(_) => None,
+                IncidentSelector::Id(_) | IncidentSelector::Ids(_) => None,
                 IncidentSelector::Dedup(room, _) | IncidentSelector::Triggered(room) => Some(room),
             },
             Self::Escalate(_) => None,
+        }
+    }
+
+    /// Returns the ids of a request that names several incidents.
+    pub fn several_ids(&self) -> Option<&[MessageId]> {
+        match self {
+            Self::Acknowledge { which: IncidentSelector::Ids(ids), .. } | Self::Resolve(IncidentSelector::Ids(ids)) => {
+                Some(ids.as_slice())
+            }
+            _ => None,
         }
     }
 
@@ -114,15 +126,15 @@ impl Rule for Box<PagingRequest> {
                 let dedup = optional(dedup, |dedup| Dedup::new(dedup).ok())?;
                 PagingRequest::Trigger { room: read_room(first)?, only, dedup, alert: read_alert(alert)? }
             }
-            ACKNOWLEDGE => match read_id(first) {
-                Some(id) => {
+            ACKNOWLEDGE => match read_ids(first) {
+                Some(which) => {
                     let duration = optional(rest, TimeSpan::parse)?;
-                    PagingRequest::Acknowledge { which: IncidentSelector::Id(id), duration }
+                    PagingRequest::Acknowledge { which, duration }
                 }
                 None => PagingRequest::Acknowledge { which: read_selector(first, rest)?, duration: None },
             },
             ESCALATE => PagingRequest::Escalate(read_id(args)?),
-            RESOLVE if rest.is_empty() => PagingRequest::Resolve(IncidentSelector::Id(read_id(args)?)),
+            RESOLVE if rest.is_empty() => PagingRequest::Resolve(read_ids(args)?),
             RESOLVE => PagingRequest::Resolve(read_selector(first, rest)?),
             HEARTBEAT => {
                 let (name, rest) = split_field(rest).unwrap_or((rest, ""));
@@ -184,9 +196,9 @@ impl Rule for Box<PagingRequest> {
                 incidents::check_trigger(storage, me, room, only.as_ref(), dedup.as_ref()).map(drop)
             }
             PagingRequest::Acknowledge { which, .. } | PagingRequest::Resolve(which) => {
-                incidents::room_of(storage, me, which).map(drop)
+                incidents::check_selector(storage, me, which)
             }
-            PagingRequest::Escalate(id) => incidents::room_of(storage, me, &IncidentSelector::Id(*id)).map(drop),
+            PagingRequest::Escalate(id) => incidents::room_of_incident(storage, me.id, *id).map(drop),
             PagingRequest::Heartbeat { room, name, action } => {
                 job_heartbeats::check(storage, me, room, name, action).map(drop)
             }
@@ -279,7 +291,7 @@ impl Rule for Box<PagingRequest> {
             PagingRequest::Acknowledge { which: IncidentSelector::Triggered(_), .. }
             | PagingRequest::Set { setting: PagingSetting::Escalate(_), .. } => INCIDENTS_MAX as u32,
             PagingRequest::Set { .. } | PagingRequest::Override { .. } => ROTATION_NAMES_MAX as u32,
-            _ => MENTIONS_MAX as u32,
+            _ => self.several_ids().map_or(MENTIONS_MAX, |ids| ids.len() * MENTIONS_MAX) as u32,
         }
     }
 }
@@ -308,6 +320,7 @@ fn write_setting(setting: &PagingSetting, out: &mut impl Write) -> fmt::Result {
 fn write_selector(op: &str, which: &IncidentSelector, out: &mut impl Write) -> fmt::Result {
     match which {
         IncidentSelector::Id(id) => write!(out, "{op}|{id}"),
+        IncidentSelector::Ids(ids) => write!(out, "{op}|{ids}"),
         IncidentSelector::Dedup(room, dedup) => write!(out, "{op}|{room}|{dedup}"),
         IncidentSelector::Triggered(room) => write!(out, "{op}|{room}"),
     }
@@ -355,6 +368,13 @@ fn read_selector(room: &str, dedup: &str) -> Option<IncidentSelector> {
 fn read_alert(alert: &str) -> Option<Alert> {
     let (mentions, text) = split_field(alert)?;
     Some(Alert { mentions: optional(mentions, Mentions::parse)?.unwrap_or_default(), text: Text::new(text).ok()? })
+}
+
+fn read_ids(list: &str) -> Option<IncidentSelector> {
+    if !list.contains(',') {
+        return read_id(list).map(IncidentSelector::Id);
+    }
+    parse_ids(list).filter(|ids| ids.as_slice().len() <= INCIDENT_IDS_MAX).map(IncidentSelector::Ids)
 }
 
 fn read_id(digits: &str) -> Option<MessageId> {

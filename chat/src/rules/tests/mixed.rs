@@ -135,6 +135,10 @@ impl Run {
             Request::Incidents { scope, .. } => {
                 return self.read_all(me, Query::Paging(PagingQuery::IncidentIds { account, scope }));
             }
+            Request::LookBack(wanted) => {
+                let query = PagingQuery::LookBack { account, wanted, limit: LIMIT, bytes_max: BYTES };
+                return self.read_all(me, Query::Paging(query));
+            }
             // These neither change a chat nor show a message.
             Request::List { .. }
             | Request::Logout

@@ -61,6 +61,7 @@ impl MapStorage {
             if !self.is_in_any_mailbox(id) {
                 self.parties.remove(&id);
                 self.facts.forget(id);
+                self.archives.remove(&id);
             }
         }
     }

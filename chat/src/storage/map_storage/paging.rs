@@ -71,6 +71,10 @@ impl PagingStorage for MapStorage {
         Ok(self.paging.incidents_of(room).cloned().collect())
     }
 
+    fn triggered_incidents(&self, room: AccountId) -> MapResult<Vec<Incident>> {
+        Ok(self.paging.incidents_of(room).filter(|incident| incident.acknowledged_by.is_none()).cloned().collect())
+    }
+
     fn incidents_count(&self, room: AccountId) -> MapResult<u64> {
         Ok(self.paging.incidents_of(room).count() as u64)
     }

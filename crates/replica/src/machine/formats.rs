@@ -33,7 +33,7 @@
 //! | 13 | the `forget` entry |
 //! | 14 | the records of an import |
 //! | 15 | profiles, admins, links and pins; members set a topic; `@here` passes over an account of that name outside the room |
-//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links; traces of imports |
+//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links; traces of imports; archives and severities of incidents, and requests for several |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of it. A released
 //! format never changes either.
@@ -178,6 +178,17 @@ const STEPS: [&str; 16] = [
         CREATE TABLE paging_conditions (
             room INTEGER PRIMARY KEY, failed_at INTEGER NOT NULL, overflow INTEGER NOT NULL, omitted INTEGER NOT NULL,
             failure TEXT NOT NULL, monitors TEXT NOT NULL, lines TEXT NOT NULL, mentions TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE INDEX triggered_incidents ON incidents (room) WHERE acknowledged_by = 0;
+        CREATE TABLE incident_archives (
+            message INTEGER PRIMARY KEY, from_start INTEGER NOT NULL, events INTEGER NOT NULL, omitted INTEGER NOT NULL,
+            acknowledged_by INTEGER NOT NULL, acknowledged INTEGER NOT NULL, severity TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE TABLE archived_events (
+            message INTEGER NOT NULL, kind INTEGER NOT NULL, account INTEGER NOT NULL, number INTEGER NOT NULL, word TEXT NOT NULL,
+            crc INTEGER NOT NULL, PRIMARY KEY (message, kind, account, word)) STRICT, WITHOUT ROWID;
+        CREATE TABLE resolved_incidents (message INTEGER PRIMARY KEY, room INTEGER NOT NULL, time INTEGER NOT NULL) STRICT;
+        INSERT OR IGNORE INTO resolved_incidents
+            SELECT id, recipient, time FROM notes CROSS JOIN messages ON id = message WHERE kind = 6 AND word LIKE '% resolved';
+        CREATE INDEX incidents_by_time ON resolved_incidents (room, time, message);
         CREATE TABLE import_traces (
             import INTEGER NOT NULL, entry INTEGER NOT NULL, kind INTEGER NOT NULL, subject INTEGER NOT NULL, object INTEGER NOT NULL,
             value INTEGER NOT NULL, crc INTEGER NOT NULL, PRIMARY KEY (import, entry)) STRICT, WITHOUT ROWID;
@@ -225,6 +236,7 @@ fn change_needs(change: &Change) -> Format {
         Change::Choice(_) => Format(2),
         Change::PruneBlocks(_) => PRUNE_BLOCKS,
         Change::Push(_) => PUSHES,
+        Change::Paging(request) if request.several_ids().is_some() => PAGE_RESULTS,
         Change::Paging(_) => PAGING,
         Change::Monitor(_) => PAGE_RESULTS,
         Change::Profile(_) | Change::Pin(_) | Change::Admin(_) | Change::NewLink(_) => PEOPLE,

@@ -8,8 +8,8 @@ use super::core::SessionCore;
 use super::handlers::tickets::hash;
 use super::handlers::{
     blocked, calendar, chats, create, create_link, describe_link, file, find, handle_change, history, incidents,
-    job_heartbeats, levels, list, list_links, login, logout, members, mentions, oncall, passwd, people, pins, profile,
-    push, read, redeem, reply, revoke, room_levels, rooms, status, thread, threads, ticket, who, whois,
+    job_heartbeats, levels, list, list_links, login, logout, look_back, members, mentions, oncall, passwd, people,
+    pins, profile, push, read, redeem, reply, revoke, room_levels, rooms, status, thread, threads, ticket, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -86,6 +86,9 @@ impl SessionCore {
             }
             (Request::Incidents { scope, with_details }, Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| incidents(ctx, id, scope, with_details))
+            }
+            (Request::LookBack(wanted), Some(Principal { id, .. })) => {
+                self.start_handler(|ctx| look_back(ctx, id, wanted))
             }
             (Request::JobHeartbeats(room), Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| job_heartbeats(ctx, id, room))
@@ -220,6 +223,7 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::Blocked
             | Request::OnCall { .. }
             | Request::Incidents { .. }
+            | Request::LookBack(_)
             | Request::JobHeartbeats(_)
             | Request::People { .. }
             | Request::Whois(_)

@@ -16,10 +16,10 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::tables::pages;
 use super::tables::rows::{
-    self, ACCOUNTS, BACKDATED, CHOICES, DATES, DELIVERIES, DEPARTURES, FALLS, FROM_RECIPIENT, FROM_SENDER,
-    IMPORT_TRACES, IMPORTED_IDS, IMPORTS, INCIDENT_RECORDS, INCIDENTS, JOB_HEARTBEATS, KEYS, LINKS, MEMBER_RECORDS,
-    MEMBERS, MESSAGE, MessageRow, NOTES, NOTICES, PAGING_CONDITIONS, PAGING_ROOMS, PROFILES, PROTECTED_RANGES,
-    PUSH_KEY, QUIET_RANGES, READS, ROOMS, SUBSCRIPTIONS, TICKETS, Table,
+    self, ACCOUNTS, ARCHIVED_EVENTS, BACKDATED, CHOICES, DATES, DELIVERIES, DEPARTURES, FALLS, FROM_RECIPIENT,
+    FROM_SENDER, IMPORT_TRACES, IMPORTED_IDS, IMPORTS, INCIDENT_ARCHIVES, INCIDENT_RECORDS, INCIDENTS, JOB_HEARTBEATS,
+    KEYS, LINKS, MEMBER_RECORDS, MEMBERS, MESSAGE, MessageRow, NOTES, NOTICES, PAGING_CONDITIONS, PAGING_ROOMS,
+    PROFILES, PROTECTED_RANGES, PUSH_KEY, QUIET_RANGES, READS, ROOMS, SUBSCRIPTIONS, TICKETS, Table,
 };
 use super::{StateProgress, StateStore};
 use crate::error::StorageError;
@@ -160,6 +160,10 @@ impl<'a> ComparedState<'a> {
         }
         if format >= chat::PAGE_RESULTS_FORMAT {
             all.push(self.table(&IMPORT_TRACES, Some)?);
+            all.push(self.table(&INCIDENT_ARCHIVES, |row| self.has_message(MessageId(row[0])).then_some(row))?);
+            all.push(self.table(&ARCHIVED_EVENTS, |row| self.has_message(MessageId(row[0])).then_some(row))?);
+            let sql = "SELECT room, time, message FROM resolved_incidents ORDER BY 1, 2, 3";
+            all.push(self.merged::<3>("resolved_incidents", sql, Vec::new(), |row| Ok(vec![columns(row)?]))?);
             all.push(self.table(&INCIDENT_RECORDS, |row| self.account_exists(row[1]).then_some(row))?);
             all.push(self.table(&PAGING_CONDITIONS, |row| self.account_exists(row[0]).then_some(row))?);
         }

@@ -14,6 +14,7 @@ const OTHER_REQUESTS: &str = "list login|NAME logout delete deliver history eras
     set|ROOM|topic|x set|ROOM|rotation|NAME end|ROOM ticket edit|ID|corrected react|ID|yes unreact|ID|yes reply|ID|TEXT find|text \
     notify|CHAT|all block|NAME unblock|NAME push unsend|ID oncall|ROOM override|ROOM|NAME||1h trigger|ROOM|||TEXT acknowledge|ID \
     escalate|ID resolve|ID incidents incidents|ROOM heartbeat|ROOM|job|1h heartbeat|ROOM|job|fail people whois|NAME profile|name|x \
+    resolve|IDS acknowledge|IDS incidents|ID|timeline incidents|ROOM|resolved|1970-01-01|2100-01-01 \
     pin|ID unpin|ID pins|ROOM mentions|ID admin|reset|NAME admin|revoke|ID admin|suspend|NAME admin|resume|NAME admin|erase|ID \
     admin|owner|ROOM|NAME link|TOKEN thread|ID threads|ID help quit";
 
@@ -77,6 +78,7 @@ impl Run {
             "ROOM" => ROOMS[self.rng.usize(..ROOMS.len())].to_owned(),
             "ACCOUNT" => self.account().map_or_else(|| "ann|1".to_owned(), |who| format!("{}|{}", who.name, who.id)),
             "ID" => self.rng.choice(&self.oracle.copies).map_or(1, |(_, id)| id.0).to_string(),
+            "IDS" => format!("{},{}", self.fill("ID"), self.fill("ID")),
             "TEXT" => format!("@{} text {}{index}", self.fill("NAME"), oracle::MARKER),
             "TIME" => Millis(index).to_string(),
             "KEY" => format!("@k{index}"),

@@ -26,6 +26,8 @@ pub struct Page {
     pub text: String,
     /// The number of incidents in the page.
     pub count: usize,
+    /// The oldest of those incidents, which a button on the page acknowledges.
+    pub incidents: Vec<MessageId>,
     /// The room's time between two steps, after which the page is outdated.
     pub escalate: Duration,
 }

@@ -42,10 +42,10 @@ impl Standby {
     pub fn on_confirmation<Tag>(&mut self, cx: &mut TaskContext<'_, Tag>, id: PageId, answer: Option<PagingAnswer>) {
         match answer {
             Some(PagingAnswer::ConfirmPage(Some(confirmed))) => {
-                let ConfirmedPage { account, incident, from, text, count, .. } = *confirmed;
+                let ConfirmedPage { account, incident, from, text, count, incidents, .. } = *confirmed;
                 let room = self.0[&id].room.clone();
                 // Only Web Push needs `escalate`, and the leader has sent that.
-                let page = Page { id, account, room, incident, from, text, count, escalate: Duration::ZERO };
+                let page = Page { id, account, room, incident, from, text, count, incidents, escalate: Duration::ZERO };
                 cx.act(Action::RunPageCommand(Arc::new(page)));
             }
             Some(_) => self.end(cx, id, AttemptEnd::Obsolete),

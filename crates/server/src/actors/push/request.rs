@@ -94,11 +94,16 @@ fn payload(chat: &Name, content: &PushContent) -> Vec<u8> {
 }
 
 /// Builds the JSON of a page for the service worker. A worker of an earlier release shows it like a message.
-fn page_payload(Page { room, incident, from, text, count, .. }: &Page) -> Vec<u8> {
+fn page_payload(Page { room, incident, from, text, count, incidents, .. }: &Page) -> Vec<u8> {
     let from = from.as_str();
     let text = notification_text(from, text);
-    let fields =
+    let mut fields =
         json!({ "chat": room.as_str(), "id": incident.0, "from": from, "text": text, "count": count, "page": true });
+    if *count > 1 {
+        let free_bytes = PLAIN_BYTES_MAX.saturating_sub(fields.to_string().len() + r#","ids":[]"#.len());
+        let id_bytes = incidents.last().unwrap_or(incident).to_string().len() + 1;
+        fields["ids"] = incidents.iter().take(free_bytes / id_bytes).map(|id| id.0).collect();
+    }
     fields.to_string().into_bytes()
 }
 
@@ -146,12 +151,14 @@ mod tests {
                 from: name.clone(),
                 text: letter.repeat(TEXT_CHARS_MAX),
                 count: usize::MAX,
+                incidents: vec![MessageId(u64::MAX); chat::limits::INCIDENT_IDS_MAX],
                 escalate: Duration::from_secs(300),
             };
             let plain = page_payload(&page);
             assert!(plain.len() <= PLAIN_BYTES_MAX, "{letter:?} takes {} bytes", plain.len());
             let fields: serde_json::Value = serde_json::from_slice(&plain).expect("it is JSON");
             assert_eq!(fields["text"], page.text);
+            assert_eq!(fields["ids"][50], u64::MAX);
         }
     }
 

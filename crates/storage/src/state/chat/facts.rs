@@ -40,7 +40,7 @@ const INCIDENT: u64 = 6;
 const PINNED: u64 = 7;
 
 /// Returns the columns `kind`, `account`, `number` and `word` of a fact's row.
-fn row(fact: &Fact) -> ([u64; 3], Cow<'_, str>) {
+pub(super) fn row(fact: &Fact) -> ([u64; 3], Cow<'_, str>) {
     match fact {
         Fact::Replied(to) => ([REPLIED, 0, to.0], "".into()),
         Fact::Mentioned(account) => ([MENTIONED, account.0, 0], "".into()),
@@ -58,7 +58,7 @@ fn row(fact: &Fact) -> ([u64; 3], Cow<'_, str>) {
     }
 }
 
-fn fact([_, kind, account, number]: [u64; 4], [word]: [&str; 1]) -> Option<Fact> {
+pub(super) fn fact([_, kind, account, number]: [u64; 4], [word]: [&str; 1]) -> Option<Fact> {
     match kind {
         REPLIED => Some(Fact::Replied(MessageId(number))),
         MENTIONED => Some(Fact::Mentioned(AccountId(account))),
@@ -112,6 +112,9 @@ impl FactStorage for StateStore {
         }
         let ([kind, account, number], word) = row(fact);
         if exists {
+            if let Fact::Incident { what: IncidentEvent::Resolved, .. } = fact {
+                self.index_resolved_incident(id)?;
+            }
             return NOTES.put(&self.conn, [id.0, kind, account, number], [&word]);
         }
         let sql = "DELETE FROM notes WHERE message = ?1 AND kind = ?2 AND account = ?3 AND word = ?4";

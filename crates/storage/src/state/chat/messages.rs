@@ -207,7 +207,10 @@ impl StateStore {
     pub(in crate::state) fn delete_message(&self, id: MessageId) -> Result<(), StorageError> {
         if self.format_version() >= FACTS_SINCE {
             self.facts_cache.borrow_mut().forget(id);
-            db::execute(&self.conn, "DELETE FROM notes WHERE message = ?1", [Num(id.0)])?;
+            // A message without facts is not an incident.
+            if self.conn.prepare_cached("DELETE FROM notes WHERE message = ?1")?.execute([Num(id.0)])? > 0 {
+                self.delete_incident_archive(id)?;
+            }
             search_index::changed(&self.conn, id)?;
         }
         rows::delete_message(&self.conn, id)

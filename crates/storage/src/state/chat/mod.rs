@@ -17,6 +17,7 @@ mod choices;
 mod facts;
 mod imports;
 mod inboxes;
+mod incident_archives;
 pub(super) mod keys;
 mod links;
 mod mailboxes;

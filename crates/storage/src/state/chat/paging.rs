@@ -203,6 +203,13 @@ impl PagingStorage for StateStore {
         self.paging_rows(&INCIDENTS, which, [Num::bound(room.0)], incident)
     }
 
+    fn triggered_incidents(&self, room: AccountId) -> Result<Vec<Incident>, StorageError> {
+        let index =
+            if self.format_version() < chat::PAGE_RESULTS_FORMAT { "room_incidents" } else { "triggered_incidents" };
+        let which = format!("INDEXED BY {index} WHERE room = ?1 AND acknowledged_by = 0 ORDER BY id");
+        self.paging_rows(&INCIDENTS, &which, [Num::bound(room.0)], incident)
+    }
+
     fn incidents_count(&self, room: AccountId) -> Result<u64, StorageError> {
         let sql = "SELECT count(*) FROM incidents INDEXED BY room_incidents WHERE room = ?1";
         Ok(self.paging_number(sql, [Num::bound(room.0)])?.unwrap_or(0))

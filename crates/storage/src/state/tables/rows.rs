@@ -4,7 +4,7 @@
 //! - These functions return what was written. Anything else, whatever the cells contain, is [`StorageError::Corrupt`]:
 //!   never a panic, and never shown.
 //!
-//! Rows that consist only of keys (`conversations`, `inbox`, `purges`, the indexes) have no crc. They are checked
+//! Rows that consist only of keys (`conversations`, `inbox`, `purges`, `resolved_incidents`, the indexes) have no crc. They are checked
 //! against the rows to which they lead, so a row that leads nowhere can be missed. Mailboxes have their own module,
 //! [`super::pages`].
 
@@ -99,6 +99,12 @@ pub(crate) const PAGING_CONDITIONS: Table<4, 4> = Table {
     name: "paging_conditions",
     columns: "room, failed_at, overflow, omitted, failure, monitors, lines, mentions",
 };
+/// Requires log format 16, like [`ARCHIVED_EVENTS`].
+pub(crate) const INCIDENT_ARCHIVES: Table<6, 1> = Table {
+    name: "incident_archives",
+    columns: "message, from_start, events, omitted, acknowledged_by, acknowledged, severity",
+};
+pub(crate) const ARCHIVED_EVENTS: Table<4, 1> = Table { name: "archived_events", columns: NOTES.columns };
 /// The table of the progress of each import. Requires log format 14, like the other import tables.
 pub(crate) const IMPORTS: Table<7, 0> =
     Table { name: "imports", columns: "id, applied, records, oldest, text_bytes, file_bytes, last_message" };
