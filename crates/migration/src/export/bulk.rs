@@ -10,7 +10,7 @@ use chat::{
 use plainsong_server::text::{LINE_SEPARATOR, one_line};
 use serde_json::{Map, Value, json};
 
-use super::incidents::describe_event;
+use super::incidents::{describe_event, with_archive};
 use super::names::mail_address;
 use super::survey::{Survey, parties};
 use crate::archive::paths;
@@ -205,8 +205,8 @@ where
         let mut post = json!({ "user": self.user(envelope.from), "message": text, "create_at": message.time.0 });
         let facts = self.survey.state.facts(envelope.id)?;
         let mut replies_to = None;
-        let mut events = Vec::new();
-        for fact in facts.non_reactions() {
+        let (all_facts, mut events) = with_archive(self.survey.state, envelope.id, &facts)?;
+        for fact in &all_facts {
             match fact {
                 Fact::Replied(original) if Some(*original) != nested_in => replies_to = Some(original.0),
                 Fact::Edited(time) => post["edit_at"] = time.0.into(),

@@ -4,7 +4,7 @@ use std::io::Write;
 
 use chat::{Fact, HistoryPage, Message, MessageId, Millis, Name, Storage};
 
-use super::incidents::describe_event;
+use super::incidents::{describe_event, with_archive};
 use super::literal::{after_label, inline};
 use crate::error::{MigrationError, Result};
 
@@ -61,8 +61,8 @@ where
 fn details<S: Storage>(state: &S, id: MessageId) -> std::result::Result<Vec<String>, S::Error> {
     let name = |account| state.paged_name(account).map(|name| name.map(|name| inline(name.as_str())));
     let facts = state.facts(id)?;
-    let mut lines = Vec::new();
-    for fact in facts.non_reactions() {
+    let (all_facts, mut lines) = with_archive(state, id, &facts)?;
+    for fact in &all_facts {
         match fact {
             Fact::Replied(original) => lines.push(format!("reply to {original}")),
             Fact::File(file) => lines.push(format!("file: {}", inline(file.name.as_str()))),
