@@ -81,7 +81,9 @@ impl Post<'_> {
         for (at, line) in lines.iter().enumerate() {
             assert!(keys.insert(requests::key(line).expect("it has a key").to_string()), "{lines:?}");
             let is_trigger = must_page && at == 0;
-            match (self.parse_request(line), &line.splitn(10, '|').collect::<Vec<_>>()[..]) {
+            let has_severity = line.split('|').nth(5).is_some_and(|field| field.starts_with("severity="));
+            let fields = line.splitn(10 + usize::from(has_severity), '|').skip(usize::from(has_severity));
+            match (self.parse_request(line), &fields.collect::<Vec<_>>()[..]) {
                 (Request::Send { to: recipient, text, .. }, _) if recipient == *to && !is_trigger => {
                     sent += text.as_str()
                 }

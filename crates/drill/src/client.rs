@@ -22,7 +22,7 @@ const READ_BYTES: usize = 64 * 1024;
 const AT_ONCE: usize = 200;
 
 /// The first field of each kind of line that belongs to a reply and precedes its final line.
-const DATA_LINES: [&str; 21] = [
+const DATA_LINES: [&str; 24] = [
     "user",
     "past",
     "replica",
@@ -38,6 +38,9 @@ const DATA_LINES: [&str; 21] = [
     "oncall",
     "incident",
     "incident_details",
+    "incident_severity",
+    "incident_summary",
+    "incident_event",
     "heartbeat",
     "person",
     "profile",

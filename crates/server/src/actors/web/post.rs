@@ -60,9 +60,11 @@ pub(super) async fn send(
         let from = posting.sender.name.clone();
         let dedup = query.dedup.as_deref().map(str::to_owned);
         let format = posting.progress(&session).format;
+        let severity = query.severity.clone();
         let has_key = own_key.is_some();
         let read = move |body: &[u8]| {
-            let content = posts::post_content(body, form, text_bytes_max(line_bytes))?;
+            let mut content = posts::post_content(body, form, text_bytes_max(line_bytes))?;
+            content.severity = content.severity.or(severity);
             let submission = Submission::new(kind, to, content, dedup.as_deref(), line_bytes, format);
             // Accounts have keys of their own, and so chains of their own.
             let first =

@@ -14,7 +14,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use chat::{Dedup, ErrCode, Key, Name, Refusal, Reply, RetryCode};
+use chat::{Dedup, ErrCode, Key, Name, Refusal, Reply, RetryCode, Severity};
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::{Response, StatusCode};
 use serde::Deserialize;
@@ -45,7 +45,7 @@ pub struct Event {
 
 #[derive(Debug)]
 enum Action {
-    Trigger { text: String },
+    Trigger { text: String, severity: Option<Severity> },
     Acknowledge,
     Resolve,
 }
@@ -72,7 +72,10 @@ impl Event {
     pub fn parse(body: &[u8], text_bytes: usize, random: &Key) -> Result<Self, Refusal> {
         let event: Value = parse_json(body)?;
         let action = match event["event_action"].as_str() {
-            Some("trigger") => Action::Trigger { text: trigger_text(&event, text_bytes)? },
+            Some("trigger") => Action::Trigger {
+                text: trigger_text(&event, text_bytes)?,
+                severity: event["payload"]["severity"].as_str().and_then(Severity::new),
+            },
             Some("acknowledge") => Action::Acknowledge,
             Some("resolve") => Action::Resolve,
             _ => return Err(Refusal::new(ErrCode::BadRequest, "event_action must be trigger, acknowledge or resolve")),
@@ -98,7 +101,9 @@ impl Event {
         let dedup = &self.dedup;
         let prefix = MonitorPrefix::default();
         match &self.action {
-            Action::Trigger { text } => trigger_line(key, &prefix, room, Some(dedup), text),
+            Action::Trigger { text, severity } => {
+                trigger_line(key, &MonitorPrefix { severity: severity.clone(), ..prefix }, room, Some(dedup), text)
+            }
             Action::Acknowledge => format!("@{key}|acknowledge|{room}|{dedup}"),
             Action::Resolve => format!("@{key}|{prefix}|resolve|{room}|{dedup}"),
         }
@@ -237,7 +242,7 @@ mod tests {
         });
         let text = "disk 3 | full\nsource: db1\ndisks: [3,{\"a\":null}]\nfiring: Labels:\n - a = b\nused: 94.5\n\
                     Runbook https://runbooks.example/disk\nhttp://b\nhttps://monitor.example/7";
-        assert_eq!(request(&event), format!("@k|monitor||||trigger|#ops||db1|{text}"));
+        assert_eq!(request(&event), format!("@k|monitor||||severity=info|trigger|#ops||db1|{text}"));
     }
 
     #[test]

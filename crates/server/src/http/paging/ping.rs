@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use chat::{ErrCode, JobName, Key, Name, Refusal, TimeSpan};
+use chat::{ErrCode, JobName, Key, Name, Refusal, Severity, TimeSpan};
 use hyper::{Response, StatusCode};
 use percent_encoding::percent_decode_str;
 
@@ -59,6 +59,7 @@ pub struct Ping {
     room: Name,
     job: JobName,
     timeout: Option<TimeSpan>,
+    severity: Option<Severity>,
 }
 
 impl Ping {
@@ -81,6 +82,7 @@ impl Ping {
             return Err(Refusal::new(ErrCode::BadRequest, why));
         };
         let mut timeout = None;
+        let mut severity = None;
         // After its suffix, borgmatic may append a second query: `?timeout=8d/fail?create=1`.
         for (query, appended) in query.unwrap_or_default().split('?').map(split_suffix) {
             if signal == Signal::Success {
@@ -90,15 +92,17 @@ impl Ping {
                 // Only a checked duration may reach the request, where `0` and `fail` in its place are other forms.
                 if name == "timeout" {
                     timeout = Some(TimeSpan::new(&value)?);
+                } else if name == "severity" {
+                    severity = Severity::new(&value);
                 }
             }
         }
-        Ok((Self { signal, room: key.room.clone(), job, timeout }, key))
+        Ok((Self { signal, room: key.room.clone(), job, timeout, severity }, key))
     }
 
     /// Returns the `heartbeat` request for this ping. Only a failure uses the job's `output`, which must be empty or a valid text.
     pub fn request(&self, key: &Key, output: &str) -> String {
-        let Self { signal, room, job, timeout } = self;
+        let Self { signal, room, job, timeout, severity } = self;
         let arguments = match (signal, output) {
             (Signal::Success, _) => timeout.as_ref().map(|timeout| format!("|{timeout}")).unwrap_or_default(),
             (Signal::Failure(None), "") => "|fail".to_owned(),
@@ -109,7 +113,7 @@ impl Ping {
             (Signal::Progress, _) => return format!("heartbeat|{room}"),
         };
         let timeout = timeout.clone().filter(|_| *signal != Signal::Success);
-        let prefix = MonitorPrefix { timeout, ..MonitorPrefix::default() };
+        let prefix = MonitorPrefix { timeout, severity: severity.clone(), ..MonitorPrefix::default() };
         // A report needs the key too: a late attempt at another replica must not resolve a failure that came after it.
         format!("@{key}|{prefix}|heartbeat|{room}|{job}{arguments}")
     }

@@ -16,7 +16,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use chat::{ErrCode, Millis, Refusal};
+use chat::{ErrCode, Millis, Refusal, Severity};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
@@ -77,6 +77,8 @@ pub struct AlertGroup {
     pub fingerprint: Fingerprint,
     /// When the newest firing alert began, or when the last alert of a resolved group ended.
     pub time: Option<Millis>,
+    /// The highest label `severity` among the firing alerts.
+    pub severity: Option<Severity>,
 }
 
 #[derive(Deserialize)]
@@ -191,7 +193,10 @@ impl Notification {
             end.map(|end| self.alerts.iter().filter_map(start).fold(end, Millis::max))
         };
         let key = self.group_key.as_str().unwrap_or_default().to_owned();
-        AlertGroup { key, is_firing, content, fingerprint, time }
+        let labels =
+            self.firing_alerts().flat_map(Alert::labels).filter(|(name, _)| name.eq_ignore_ascii_case("severity"));
+        let severity = labels.filter_map(|(_, value)| Severity::new(value)).max_by_key(Severity::rank);
+        AlertGroup { key, is_firing, content, fingerprint, time, severity }
     }
 
     fn text(&self, detail: DetailLevel, message_bytes: usize) -> String {

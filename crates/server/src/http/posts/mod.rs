@@ -19,7 +19,7 @@ pub mod submission;
 use std::borrow::Cow;
 
 use bytes::Bytes;
-use chat::{Code, ErrCode, Refusal, Reply, RetryCode, Text};
+use chat::{Code, ErrCode, Refusal, Reply, RetryCode, Severity, Text};
 use hyper::header::{ACCESS_CONTROL_EXPOSE_HEADERS, HeaderMap, HeaderName, HeaderValue, USER_AGENT};
 use hyper::{Response, StatusCode};
 
@@ -38,6 +38,8 @@ pub struct PostContent {
     pub text: Text,
     /// The alerts' group, if the body is a notification of Alertmanager or a similar program, which retries until it gets an answer.
     pub alert_group: Option<AlertGroup>,
+    /// The sender's severity, which only an incident keeps.
+    pub severity: Option<Severity>,
 }
 
 /// Parses a `POST` body in the given format. An Alertmanager notification is laid out for messages of at most `text_bytes`.
@@ -45,15 +47,18 @@ pub fn post_content(body: &[u8], form: BodyFormat, text_bytes: usize) -> Result<
     let json = json_bytes(body)?;
     let is_notification =
         form == BodyFormat::Alertmanager || form == BodyFormat::Text && alerts::is_notification(&json);
-    let (text, alert_group) = match form {
+    let (text, severity, alert_group) = match form {
         _ if is_notification => {
             let (text, group) = alerts::read(&json, text_bytes)?;
-            (text::one_line(&text), Some(group))
+            (text::one_line(&text), group.severity.clone(), Some(group))
         }
-        BodyFormat::Slack => (text::one_line(&slack::text(&json)?), None),
-        BodyFormat::Text | BodyFormat::Alertmanager => (text::read(body)?, None),
+        BodyFormat::Slack => {
+            let (text, severity) = slack::read(&json)?;
+            (text::one_line(&text), severity, None)
+        }
+        BodyFormat::Text | BodyFormat::Alertmanager => (text::read(body)?, None, None),
     };
-    Ok(PostContent { text: Text::new(&text::shortened(&text))?, alert_group })
+    Ok(PostContent { text: Text::new(&text::shortened(&text))?, alert_group, severity })
 }
 
 /// Prepares a body for a JSON parser. Programs on Windows write JSON with a byte order mark, in UTF-8 or UTF-16.

@@ -1,8 +1,9 @@
-//! The prefix `monitor|FINGERPRINT|TIME|TIMEOUT|`, which marks a request as a monitor's, and adds what the line protocol cannot say.
+//! The prefix `monitor|FINGERPRINT|TIME|TIMEOUT|[severity=WORD|]`, which marks a request as a monitor's, and adds what the line protocol
+//! cannot say.
 
 use std::fmt;
 
-use chat::{Millis, TimeSpan};
+use chat::{Millis, Severity, TimeSpan};
 use sha2::{Digest as _, Sha256};
 
 /// A hash below 2^63 by which copies of a notification are recognized. It is stored, so every release must compute the same one.
@@ -43,17 +44,20 @@ pub struct MonitorPrefix {
     pub time: Option<Millis>,
     /// The timeout that a job's failure gives to its heartbeat.
     pub timeout: Option<TimeSpan>,
+    /// The severity of a trigger, or of a job's failure.
+    pub severity: Option<Severity>,
 }
 
 impl MonitorPrefix {
     /// The maximum length of a trigger's prefix, whose two numbers have up to 19 digits.
-    pub const BYTES_MAX: usize = "monitor||||".len() + 2 * 19;
+    pub const BYTES_MAX: usize = "monitor||||severity=|".len() + 2 * 19 + chat::limits::SEVERITY_BYTES_MAX;
 }
 
 impl fmt::Display for MonitorPrefix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let time = self.time.map(|time| time.0);
-        write!(f, "monitor|{}|{}|{}", or_empty(self.fingerprint), or_empty(time), or_empty(self.timeout.as_ref()))
+        write!(f, "monitor|{}|{}|{}", or_empty(self.fingerprint), or_empty(time), or_empty(self.timeout.as_ref()))?;
+        self.severity.iter().try_for_each(|severity| write!(f, "|severity={severity}"))
     }
 }
 

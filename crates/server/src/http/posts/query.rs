@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use chat::limits::MESSAGE_ID_MAX;
-use chat::{ErrCode, MessageId, Name, Refusal};
+use chat::{ErrCode, MessageId, Name, Refusal, Severity};
 
 use super::sender::PostCredentials;
 
@@ -31,6 +31,8 @@ pub struct PostParameters<'q> {
     /// The deduplication key of an incident.
     pub dedup: Option<Cow<'q, str>>,
     reply: Option<Cow<'q, str>>,
+    /// The severity of an incident whose body has none.
+    pub severity: Option<Severity>,
     name: Option<Cow<'q, str>>,
     ticket: Option<Cow<'q, str>>,
 }
@@ -47,6 +49,7 @@ impl<'q> PostParameters<'q> {
                 "text" => found.text = Some(value),
                 "reply" => found.reply = Some(value),
                 "dedup" => found.dedup = Some(value),
+                "severity" => found.severity = Severity::new(&value),
                 "as" => found.name = Some(value),
                 "ticket" => found.ticket = Some(value),
                 _ => {}

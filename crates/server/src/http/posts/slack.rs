@@ -3,7 +3,7 @@
 //! Many programs know only that form: JSON, or a form with it in the field `payload`. This reads all words and addresses in `text`,
 //! `blocks` and `attachments`, each at its place. Colours and icons are left out.
 
-use chat::{ErrCode, Refusal};
+use chat::{ErrCode, Refusal, Severity};
 use serde_json::{Map, Value};
 
 use super::mrkdwn::{self, Paragraph, format_link};
@@ -28,6 +28,11 @@ const LINKS: [&str; 4] = ["url", "title_url", "video_url", "image_url"];
 
 /// Converts the body of a Slack webhook request to the text of a message.
 pub fn text(body: &[u8]) -> Result<String, Refusal> {
+    read(body).map(|(text, _)| text)
+}
+
+/// Returns the text of a Slack webhook request, and the highest severity in its attachments' fields of that name.
+pub fn read(body: &[u8]) -> Result<(String, Option<Severity>), Refusal> {
     // A link in JSON can contain `&payload=`.
     let is_json = body.trim_ascii_start().starts_with(b"{");
     let form = if is_json { None } else { form_urlencoded::parse(body).find(|(name, _)| name == "payload") };
@@ -35,7 +40,12 @@ pub fn text(body: &[u8]) -> Result<String, Refusal> {
     let payload = serde_json::from_slice::<Map<_, _>>(json).map(Value::Object).map_err(|error| {
         Refusal::new(ErrCode::BadRequest, format!("this is not a message in Slack's format: {error}"))
     })?;
-    message_text(&payload).ok_or_else(|| {
+    let severity = each(&payload["attachments"])
+        .flat_map(|attachment| each(&attachment["fields"]))
+        .filter(|field| literal(&field["title"]).eq_ignore_ascii_case("severity"))
+        .filter_map(|field| Severity::new(&literal(&field["value"])))
+        .max_by_key(Severity::rank);
+    message_text(&payload).map(|text| (text, severity)).ok_or_else(|| {
         Refusal::new(ErrCode::BadText, "the message has no `text`, `blocks` or `attachments` with words")
     })
 }

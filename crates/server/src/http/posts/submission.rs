@@ -97,8 +97,13 @@ impl Submission {
     }
 
     fn prefix(&self) -> MonitorPrefix {
-        let Some(group) = &self.content.alert_group else { return MonitorPrefix::default() };
-        MonitorPrefix { fingerprint: Some(group.fingerprint), time: group.time, timeout: None }
+        let group = self.content.alert_group.as_ref();
+        MonitorPrefix {
+            fingerprint: group.map(|group| group.fingerprint),
+            time: group.and_then(|group| group.time),
+            timeout: None,
+            severity: self.content.severity.clone().filter(|_| matches!(self.action, Action::Trigger(_))),
+        }
     }
 
     /// Returns whether only [`Self::notification_key`] keeps copies from repeating the first request.
