@@ -35,8 +35,8 @@ pub mod limits;
 pub mod prelude {
     pub use crate::{
         AccountStorage, ActivityStorage, ChoiceStorage, FactStorage, ImportStorage, InboxStorage,
-        IncidentArchiveStorage, KeyStorage, LinkStorage, MailboxStorage, MemberStorage, MessageStorage,
-        PagingRecordStorage, PagingStorage, ProfileStorage, RetentionStorage, RoomStorage, StorageBase,
+        IncidentArchiveStorage, IntegrationStorage, KeyStorage, LinkStorage, MailboxStorage, MemberStorage,
+        MessageStorage, PagingRecordStorage, PagingStorage, ProfileStorage, RetentionStorage, RoomStorage, StorageBase,
         SubscriptionStorage, TicketStorage,
     };
 }
@@ -60,6 +60,7 @@ pub use reads::away::{RecentMessage, UnreadSummary};
 pub use reads::erasable::{ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget};
 pub use reads::import_survey::{Fingerprint, HolderState, ImportSurvey, NameHolder, SurveyList, SurveyPage, SurveyRow};
 pub use reads::imports::{ImportInquiry, ImportStatus};
+pub use reads::integrations::{IntegrationQuery, NamedIntegration};
 pub use reads::look_back::LookBackAnswer;
 pub use reads::paging::{ConfirmedPage, DueWork, PagingAnswer, PagingQuery, Schedule};
 pub use reads::paging_impact::{ImpactKind, ImpactSearch, PagingImpact, PagingImpacts, PlannedRemoval};
@@ -78,6 +79,7 @@ pub use requests::change::Change;
 pub use requests::chats::ChatSummary;
 pub use requests::choices::{ChoiceAction, ChoiceRequest, LevelSummary};
 pub use requests::find::{Phrase, SEARCH_RESULTS_MAX, SearchQuery, SearchScope};
+pub use requests::integrations::changes::{IntegrationAction, IntegrationChange, NewIntegration, ONLY_KEY_MANAGERS};
 pub use requests::message_changes::{MessageChange, MessageRequest};
 pub use requests::names::NameCollector;
 pub use requests::paging::actions::{
@@ -115,6 +117,7 @@ pub use storage::facts::FactStorage;
 pub use storage::imports::ImportStorage;
 pub use storage::inboxes::InboxStorage;
 pub use storage::incident_archives::IncidentArchiveStorage;
+pub use storage::integrations::{IntegrationFilter, IntegrationStorage};
 pub use storage::keys::{IdempotencyRecord, KeyStorage, OPERATOR};
 pub use storage::links::LinkStorage;
 pub use storage::mailboxes::{HistoryPage, HistoryPosition, MailboxItem, MailboxStorage, Received};
@@ -137,6 +140,7 @@ pub use types::import::{
 };
 pub use types::import_trace::{ImportOrigin, ImportTrace};
 pub use types::incident_archive::{IncidentArchive, IncidentPosition};
+pub use types::integration::{INTEGRATIONS_FORMAT, Integration, IntegrationId, IntegrationKey, KeyLogin, KeyPurpose};
 pub use types::key::{BadKey, Key};
 pub use types::link::{Link, LinkId, LinkKind, LinkPurpose, LinkState, LinkToken};
 pub use types::mention::Mentions;

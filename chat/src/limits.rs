@@ -276,6 +276,15 @@ pub const INVITATION_MILLIS_MAX: u64 = 30 * RESET_LINK_MILLIS;
 /// The lifetime of a link that resets a password: one day.
 pub const RESET_LINK_MILLIS: u64 = 24 * 60 * 60 * 1_000;
 
+/// The maximum number of integration keys of one room.
+pub const ROOM_KEYS_MAX: usize = 50;
+
+/// The maximum number of integration keys with one name, in all rooms together.
+pub const PROGRAM_KEYS_MAX: usize = 1_000;
+
+/// The number of program accounts that someone who is not an admin can create, so that nobody can use up the cluster's accounts.
+pub const CREATED_PROGRAMS_MAX: u64 = 100;
+
 /// The length of `u64::MAX` in decimal.
 const NUMBER_DIGITS_MAX: usize = 20;
 /// The length of a printed time, such as `2026-01-02T03:04:05.678Z`.

@@ -19,7 +19,8 @@
 
 use crate::limits::{KEYS_PER_ACCOUNT_MAX, OPERATOR_KEYS_MAX};
 use crate::requests::change::Change;
-use crate::requests::{accounts, message_changes, messages, rooms, tickets};
+use crate::requests::integrations::access::{POSTING, room_for};
+use crate::requests::{accounts, message_changes, messages, tickets};
 use crate::{
     Account, AccountId, Command, ConversationEvent, ErrCode, EventKind, Fact, FileHash, IdempotencyRecord, Message,
     MessageId, Millis, Name, OPERATOR, Outcome, PasswordFingerprint, Quota, ReadMark, Storage, StorageBase,
@@ -305,7 +306,7 @@ fn check<S: Storage>(storage: &S, quota: &Quota, command: &Command) -> OrRefused
         Command::Redeem(redemption) => redemption.check(storage, quota).map(drop),
         Command::Send { principal, to, text, context, .. } => {
             let to = match to.is_room() {
-                true => rooms::room_and_membership(storage, principal.id, to)?.0.id,
+                true => room_for(storage, principal.id, to, POSTING)?.id,
                 false => messages::recipient(storage, principal.id, to, text, quota)?,
             };
             context.facts(storage, principal, to).map(drop)

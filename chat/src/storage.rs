@@ -11,6 +11,7 @@ pub(super) mod facts;
 pub(super) mod imports;
 pub(super) mod inboxes;
 pub(super) mod incident_archives;
+pub(super) mod integrations;
 pub(super) mod keys;
 pub(super) mod links;
 pub(super) mod mailboxes;
@@ -34,6 +35,7 @@ use facts::FactStorage;
 use imports::ImportStorage;
 use inboxes::InboxStorage;
 use incident_archives::IncidentArchiveStorage;
+use integrations::IntegrationStorage;
 use keys::KeyStorage;
 use links::LinkStorage;
 use mailboxes::MailboxStorage;
@@ -63,6 +65,7 @@ pub trait Storage:
     + ImportStorage
     + InboxStorage
     + IncidentArchiveStorage
+    + IntegrationStorage
     + KeyStorage
     + LinkStorage
     + MailboxStorage

@@ -142,7 +142,7 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             | Command::RevokeLinks
             | Command::Import(_) => EntryKind::Operator,
             Command::Ack { .. } => EntryKind::Ack,
-            Command::Change { change: Change::Room(_), .. } => EntryKind::Room,
+            Command::Change { change: Change::Room(_) | Change::Integration(_), .. } => EntryKind::Room,
             Command::Change { change: Change::Message(_) | Change::Pin(_), .. } => EntryKind::Message,
             Command::Change { change: Change::Choice(_) | Change::PruneBlocks(_) | Change::Profile(_), .. } => {
                 EntryKind::Choice

@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use chat::{AccountChange, Change, Command, ImportStep, PushChange, TicketHash};
+use chat::{AccountChange, Change, Command, ImportStep, IntegrationAction, PushChange, TicketHash};
 use plainsong_consensus::Body;
 use plainsong_replica::machine::body;
 
@@ -51,6 +51,9 @@ fn ends_with_hash(command: &Command) -> bool {
         | Command::Ticket { .. }
         | Command::Redeem(_)
         | Command::Change { change: Change::NewLink(_), .. } => true,
+        Command::Change { change: Change::Integration(change), .. } => {
+            matches!(change.action, IntegrationAction::Create(_))
+        }
         Command::Import(record) => matches!(record.step, ImportStep::Account { .. }),
         Command::Delete { .. }
         | Command::Send { .. }

@@ -8,7 +8,7 @@ use std::fmt::{self, Formatter, Write};
 use bytes::BytesMut;
 
 use super::field::{As, Fields, Plain, lines};
-use crate::{Level, LinkId, LinkKind, MessageId, Millis, PageFields};
+use crate::{IntegrationId, KeyPurpose, Level, LinkId, LinkKind, MessageId, Millis, PageFields};
 
 /// A line of a reply before its final line. `Display` prints it without the LF.
 #[expect(missing_docs, reason = "the protocol page describes the fields")]
@@ -63,6 +63,15 @@ pub enum DataLine<'a> {
     Thread { root: MessageId, replies: u64 },
     /// For `mentions`: a name that has alerted no one.
     Unmatched { name: &'a str, has_account: bool },
+    /// For `integration`: a key, which posts as `name`.
+    Integration {
+        id: IntegrationId,
+        purpose: KeyPurpose,
+        name: &'a str,
+        creator: &'a str,
+        created: Millis,
+        used: Option<Millis>,
+    },
     /// For `admin|links`: `targets` are the rooms of an invitation, or the account of a reset.
     Link { id: LinkId, kind: LinkKind, creator: &'a str, expires: Millis, uses_left: u64, targets: Vec<&'a str> },
 }
@@ -88,6 +97,7 @@ lines! { extensible DataLine {
     "reset" PasswordReset { by, time },
     "thread" Thread { root, replies },
     "unmatched" Unmatched { name, has_account: Outside },
+    "integration" Integration { id, purpose, name, creator, created, used: OrDash },
     "link" Link { id, kind, creator, expires, uses_left, targets: Spaces },
     else |out| {}
 } }

@@ -7,8 +7,8 @@ use super::control::write_escaped;
 use super::number;
 use crate::limits::HUMAN_TEXT_BYTES_MAX;
 use crate::{
-    ByeCode, Code, File, Level, LinkId, LinkKind, LinkState, LinkToken, MessageId, Millis, NoteCode, TicketText,
-    TriggerResult,
+    ByeCode, Code, File, IntegrationId, IntegrationKey, KeyPurpose, Level, LinkId, LinkKind, LinkState, LinkToken,
+    MessageId, Millis, NoteCode, TicketText, TriggerResult,
 };
 
 /// Splits `line` at its first `|`. Returns `None` if it has none.
@@ -77,6 +77,9 @@ field! {
     LinkKind: kind => kind, word => LinkKind::from_token(word);
     LinkState: state => state, word => LinkState::from_token(word);
     LinkToken: token => token.as_str(), word => LinkToken::new(word).ok();
+    IntegrationId: id => id, word => number::parse(word).map(IntegrationId);
+    IntegrationKey: key => key.as_str(), word => IntegrationKey::parse(word);
+    KeyPurpose: purpose => purpose, word => KeyPurpose::from_token(word);
     File: file => file, word => File::parse(word);
     // An empty field stands for `None`.
     Option<&'a str>: text => text.unwrap_or_default(), word => Some((!word.is_empty()).then_some(word));

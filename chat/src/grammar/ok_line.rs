@@ -9,7 +9,8 @@ use bytes::BytesMut;
 
 use super::field::lines;
 use crate::{
-    Code, Done, File, Key, Level, LinkId, LinkKind, LinkState, LinkToken, MessageId, Millis, Reply, TriggerResult,
+    Code, Done, File, IntegrationId, IntegrationKey, Key, Level, LinkId, LinkKind, LinkState, LinkToken, MessageId,
+    Millis, Reply, TriggerResult,
 };
 
 /// The content of an `ok` line. `Display` prints the text after `ok|`.
@@ -103,6 +104,14 @@ pub enum OkLine<'a> {
     AdminOwner { room: &'a str },
     /// Describes a link. While it is valid, `targets` are the rooms of an invitation, or the account of a reset.
     Link { kind: LinkKind, state: LinkState, creator: &'a str, expires: Millis, targets: Vec<&'a str> },
+    /// An integration key was created.
+    IntegrationCreated { id: IntegrationId, key: IntegrationKey },
+    /// The integration key was revoked.
+    IntegrationRevoked { id: IntegrationId },
+    /// Ends the integration keys of a room.
+    Integrations { room: &'a str, count: u64 },
+    /// For the web port: the integration key is valid, and acts in `room` as the program `name`.
+    KeyAccepted { id: IntegrationId, room: &'a str, name: &'a str },
     /// For the web port: ends the shifts of a room.
     Calendar { count: u64 },
     /// For the web port: the key of the upload was used before.
@@ -158,6 +167,10 @@ lines! { extensible OkLine {
     "admin|erase" AdminErase { id },
     "admin|owner" AdminOwner { room },
     "link" Link { kind, state, creator, expires, targets: Spaces },
+    "integration" IntegrationCreated { id, key },
+    "integration|revoke" IntegrationRevoked { id },
+    "integration" Integrations { room, count },
+    "key" KeyAccepted { id, room, name },
     "calendar" Calendar { count },
     "file|known" FileKnown {},
     "file" File { file },
@@ -253,6 +266,13 @@ mod tests {
             ("whois|2", OkLine::Whois { count: 2 }),
             ("profile|4", OkLine::Profile { count: 4 }),
             ("profile|pause", OkLine::ProfileSet { setting: "pause" }),
+            (
+                "integration|7|00000000000000000000000000000001",
+                OkLine::IntegrationCreated { id: IntegrationId(7), key: IntegrationKey::from_bits(1) },
+            ),
+            ("integration|revoke|7", OkLine::IntegrationRevoked { id: IntegrationId(7) }),
+            ("integration|#ops|2", OkLine::Integrations { room: "#ops", count: 2 }),
+            ("key|7|#ops|cron", OkLine::KeyAccepted { id: IntegrationId(7), room: "#ops", name: "cron" }),
             ("admin|links|2", OkLine::AdminLinks { count: 2 }),
             (
                 "admin|invite|3|TOKEN",

@@ -12,8 +12,8 @@ use super::people::PeopleAnswer;
 use super::unpushed::Unpushed;
 use crate::{
     Account, AccountId, AccountOverview, ChatSummary, ErrCode, File, FileHash, IdRange, Level, LevelSummary,
-    MemberSummary, MessageId, Name, NamesSnapshot, Outcome, Principal, PushKey, ReadMark, Room, RoomOverview,
-    SearchScope, Subscription, SubscriptionId,
+    MemberSummary, MessageId, Name, NamedIntegration, NamesSnapshot, Outcome, Principal, PushKey, ReadMark, Room,
+    RoomOverview, SearchScope, Subscription, SubscriptionId,
 };
 #[cfg(doc)]
 use crate::{Query, predict_outcome};
@@ -80,6 +80,8 @@ pub enum Answer {
     Paging(PagingAnswer),
     /// The answer to a [`Query::People`].
     People(PeopleAnswer),
+    /// The integration keys that were found, the oldest first.
+    Integrations(Vec<NamedIntegration>),
     /// The query is refused with this code, for example because its room or ticket does not exist.
     Refused(ErrCode),
     /// The rooms for [`Query::Rooms`], sorted by name. `next` is the last name that was examined, or `None` if there are no more.

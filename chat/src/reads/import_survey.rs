@@ -201,6 +201,8 @@ fn holder<S: Storage>(storage: &S, id: AccountId) -> Result<Option<NameHolder>, 
     let Some(name) = storage.name_of(id)?.filter(|name| *name != Name::pager()) else { return Ok(None) };
     let state = if storage.account_id(&name)? != Some(id) {
         if storage.is_name_reserved(&name)? { HolderState::Reserved } else { HolderState::Deleted }
+    } else if storage.account(&name)?.is_some_and(|account| account.is_program()) {
+        HolderState::Reserved
     } else if let Some(room) = storage.room(id)? {
         if room.open { HolderState::Open } else { HolderState::Protected }
     } else if storage.account(&name)?.and_then(|account| account.password?.without_suspension()).is_none() {

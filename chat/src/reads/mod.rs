@@ -17,6 +17,7 @@ mod history;
 pub(super) mod import_survey;
 pub(super) mod imports;
 mod incidents;
+pub(super) mod integrations;
 mod login;
 pub(super) mod look_back;
 mod metadata;
@@ -102,6 +103,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
         Query::Levels(principal) => Answer::Levels(choices::levels(storage, principal)?),
         Query::RoomLevels(account, room) => choices::room_levels(storage, *account, room)?,
         Query::Paging(query) => Answer::Paging(paging::answer(storage, query)?),
+        Query::Integrations(query) => Answer::Integrations(integrations::answer(storage, query)?),
         Query::People(query) => Answer::People(people::answer(storage, query)?),
         Query::Blocked(account) => Answer::Blocked(choices::blocked(storage, *account)?),
         Query::Rooms { account, after, limit } => {

@@ -6,13 +6,13 @@ use super::incidents::{self, beginning};
 use super::look_back::{self, LookBackAnswer};
 use super::paging_problems::{self, PagingProblem};
 use crate::limits::{INCIDENT_IDS_MAX, PAGED_ALL_MAX};
+use crate::requests::integrations::access::{PAGING, room_for};
 use crate::requests::paging::notices::is_program;
 use crate::requests::paging::records::records_results;
-use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, Incident, IncidentScope, JobHeartbeat, JobName, LookBack, MessageId, Millis, Name, PushKey, RoomPaging,
-    Step, Storage, Subscribed, Subscription, Timer,
+    AccountId, Incident, IncidentScope, JobHeartbeat, JobName, KeyPurpose, LookBack, MessageId, Millis, Name, PushKey,
+    RoomPaging, Step, Storage, Subscribed, Subscription, Timer,
 };
 
 /// A query about on-call paging. `account` is the account that asks.
@@ -133,10 +133,12 @@ pub struct ConfirmedPage {
 }
 
 pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<PagingAnswer, S> {
-    let room_id = |account: &AccountId, room| room_and_membership(storage, *account, room).map(|(room, _)| room.id);
+    let room_id = |account: &AccountId, room, purposes: &[KeyPurpose]| {
+        room_for(storage, *account, room, purposes).map(|room| room.id)
+    };
     Ok(match query {
         PagingQuery::Schedule { account, room } => {
-            let schedule = schedule(storage, room_id(account, room)?)?;
+            let schedule = schedule(storage, room_id(account, room, &[KeyPurpose::Calendar])?)?;
             let mut subscriptions = BTreeMap::new();
             for account in &schedule.available {
                 subscriptions.insert(*account, storage.subscriptions(Subscribed::Account(*account))?.len());
@@ -155,7 +157,7 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
         }
         PagingQuery::Problems { rooms, now } => PagingAnswer::Problems(paging_problems::find(storage, rooms, *now)?),
         PagingQuery::JobHeartbeats { account, room } => {
-            PagingAnswer::JobHeartbeats(storage.job_heartbeats(room_id(account, room)?)?)
+            PagingAnswer::JobHeartbeats(storage.job_heartbeats(room_id(account, room, PAGING)?)?)
         }
         PagingQuery::Rooms { after, limit, names } => {
             let named =

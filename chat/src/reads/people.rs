@@ -151,6 +151,9 @@ fn search<S: Storage>(storage: &S, after: Option<&Name>, text: &str, limit: usiz
         if examined == EXAMINED_MAX || examined > 0 && found.len() >= limit {
             return Ok(PeopleAnswer::People { found, next: Some(names[examined - 1].clone()) });
         }
+        if storage.account(name)?.is_some_and(|account| account.is_program()) {
+            continue;
+        }
         found.extend(account_profile(storage, name)?.filter(|AccountProfile { profile, .. }| {
             let display_name = profile.display_name.as_ref().map_or("", |name| name.as_str());
             [name.as_str(), display_name].iter().any(|name| searchable(name).contains(&wanted))

@@ -10,7 +10,7 @@ use super::paging_impact::ImpactSearch;
 use super::people::PeopleQuery;
 use super::unpushed::PushProgress;
 use crate::{
-    AccountId, ActivityRecord, Command, FileHash, HistoryPage, HistoryPosition, Key, MessageId, Name,
+    AccountId, ActivityRecord, Command, FileHash, HistoryPage, HistoryPosition, IntegrationQuery, Key, MessageId, Name,
     PasswordFingerprint, Principal, Quota, SearchQuery, ShownRanges, SubscriptionId, TicketHash,
 };
 
@@ -126,6 +126,8 @@ pub enum Query {
     Paging(PagingQuery),
     /// A query about profiles, pins, unmatched mentions or links.
     People(PeopleQuery),
+    /// A query about integration keys.
+    Integrations(IntegrationQuery),
     /// Selects a page of the thread that contains the message `id`.
     Thread { account: AccountId, id: MessageId, page: HistoryPage<MessageId>, limit: usize },
     /// The number of replies in the threads of these messages.
@@ -167,6 +169,7 @@ impl Query {
             Query::Levels(_) | Query::RoomLevels(..) => "notify",
             Query::Blocked(_) => "block",
             Query::Paging(query) => query.name(),
+            Query::Integrations(_) => "integration",
             Query::People(query) => query.name(),
             Query::Read { .. } => "read",
             Query::AckStep { .. } => "ack",

@@ -108,6 +108,9 @@ pub(crate) fn delete<S: Storage>(
     if entry.leave_some_rooms(storage, account.id)? || entry.release_abandoned_rooms(storage, me)? {
         return Ok(Outcome::DeletionPending);
     }
+    for key in entry.tell_rooms_of_keys(storage, account.id, "was deleted, so its keys are revoked")? {
+        storage.remove_integration(key.id)?;
+    }
     storage.remove_account(&account)?;
     entry.effects.push(Effect::Gone { at: MessageId(entry.index), account: account.id });
     Ok(Outcome::Deleted)
@@ -142,6 +145,7 @@ pub(super) fn set_suspended<S: Storage>(
     }
     storage.set_password(account, Some(&PasswordHash::suspended(password.as_ref())))?;
     entry.effects.push(Effect::Suspended { at: MessageId(entry.index), account });
+    entry.tell_rooms_of_keys(storage, account, "is suspended, so its keys are refused")?;
     entry.report_loss(storage, account, Loss::Access)?;
     entry.revoke_links_of(storage, account)
 }
@@ -169,6 +173,9 @@ pub(crate) fn apply_operator_change<S: Storage>(
             if was_deleted { Ok(Outcome::Deleted) } else { Err(Refused(ErrCode::NoSuchUser)) }
         }
         (_, None) => Err(Refused(ErrCode::NoSuchUser)),
+        (AccountChange::Password(_) | AccountChange::Admin(true), Some(account)) if account.is_program() => {
+            Err(Refused(ErrCode::BadName))
+        }
         (AccountChange::Password(password), Some(Account { id: account, .. })) => {
             // A suspended account stays so.
             let marked = storage.is_suspended(account)?.then(|| PasswordHash::suspended(Some(password)));

@@ -6,6 +6,7 @@ use std::fmt::{self, Write};
 use super::admin::actions::AdminAction;
 use super::admin::links::NewLink;
 use super::choices::ChoiceRequest;
+use super::integrations::changes::IntegrationChange;
 use super::message_changes::MessageRequest;
 use super::paging::monitors::MonitorRequest;
 use super::paging::request::PagingRequest;
@@ -117,6 +118,8 @@ changes! {
     Profile(ProfileChange),
     /// The pinning of a message, or the removal of its pin.
     Pin(PinRequest),
+    /// A change to a room's integration keys.
+    Integration(Box<IntegrationChange>),
     /// An action that only an admin may take.
     Admin(AdminAction),
     /// An admin's creation of an invitation or a reset link.

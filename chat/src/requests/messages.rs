@@ -7,8 +7,8 @@ use crate::limits::{DELIVER_MESSAGES_MAX, ERASE_IDS_MAX};
 use crate::rules::retention::{self, EXACT_RETENTION_FORMAT};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Effect, ErrCode, IdRange, Message, MessageExtras, MessageId, MessageIds, Name, Outcome, Principal,
-    Quota, Storage, Text,
+    Account, AccountId, Effect, ErrCode, IdRange, Message, MessageExtras, MessageId, MessageIds, Name, Outcome,
+    Principal, Quota, Storage, Text,
 };
 
 pub(super) const SEND: Op = Op {
@@ -110,8 +110,8 @@ pub(crate) fn recipient<S: Storage>(
     text: &Text,
     quota: &Quota,
 ) -> OrRefused<AccountId, S> {
-    let recipient = storage.account_id(to)?.ok_or(Refused(ErrCode::NoSuchUser))?;
-    if has_blocked(storage, recipient, from)? || storage.is_suspended(recipient)? {
+    let Account { id: recipient, password, .. } = storage.account(to)?.ok_or(Refused(ErrCode::NoSuchUser))?;
+    if has_blocked(storage, recipient, from)? || password.is_some_and(|hash| hash.is_suspended() || hash.is_program()) {
         return Err(Refused(ErrCode::Forbidden));
     }
     if has_room(storage, recipient, text, quota)? { Ok(recipient) } else { Err(Refused(ErrCode::MailboxFull)) }

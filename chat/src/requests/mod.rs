@@ -20,8 +20,8 @@ use std::num::NonZeroU32;
 
 use crate::grammar::control::Quoted;
 use crate::{
-    ErrCode, HistoryPage, HistoryPosition, IncidentScope, Key, LinkToken, LookBack, MessageId, MessageIds, Millis,
-    MonitorRequest, Name, Password, Pattern, Refusal, Text, TicketHash, split_field,
+    ErrCode, HistoryPage, HistoryPosition, IncidentScope, Key, KeyPurpose, LinkToken, LookBack, MessageId, MessageIds,
+    Millis, MonitorRequest, Name, Password, Pattern, Refusal, Text, TicketHash, split_field,
 };
 use admin::links::LinkRequest;
 use arguments::BadArguments;
@@ -38,6 +38,7 @@ pub(crate) mod choices;
 mod connection;
 pub(crate) mod find;
 mod history;
+pub(crate) mod integrations;
 pub(crate) mod message_changes;
 pub(crate) mod messages;
 pub(crate) mod names;
@@ -189,6 +190,10 @@ pub enum Request {
     Thread { id: MessageId, page: HistoryPage<MessageId>, limit: u32 },
     /// `threads` (op 52): counts the replies in the threads of these messages. It becomes [`crate::Query::ReplyCounts`].
     Threads(Vec<MessageId>),
+    /// `integration` (op 53) with only a room: lists its keys. It becomes [`crate::Query::Integrations`].
+    Integrations(Name),
+    /// `integration|#room|create` (op 53), which becomes [`Change::Integration`] once a key has been drawn.
+    CreateIntegration { room: Name, purpose: KeyPurpose, name: Name },
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
     /// `quit`, which closes the connection after the replies to earlier requests.
@@ -211,7 +216,15 @@ pub enum OpKind {
 impl Request {
     /// Returns whether the request becomes a command that carries its idempotency key.
     fn carries_key(&self) -> bool {
-        matches!(self, Self::Send { .. } | Self::Reply { .. } | Self::Erase { .. } | Self::Ack { .. } | Self::Change(_))
+        matches!(
+            self,
+            Self::Send { .. }
+                | Self::Reply { .. }
+                | Self::Erase { .. }
+                | Self::Ack { .. }
+                | Self::Change(_)
+                | Self::CreateIntegration { .. }
+        )
     }
 }
 
@@ -306,6 +319,7 @@ ops! {
     "50" REDEEM: admin,
     "51" THREAD: threads,
     "52" THREADS: threads,
+    "53" INTEGRATION: integrations,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

@@ -158,7 +158,7 @@ fn every_op_has_the_kind_that_the_protocol_promises() {
     let keyed = "send|a|x erase|1 ack|1 join|#a leave|#a set|#a|topic|x set|#a|escalate|5m end|#a edit|1|x react|1|x unreact|1|x \
                  reply|1|x notify|#a|all block|a unblock|a unsend|1 override|#a|a trigger|#a|||x acknowledge|1 escalate|1 \
                  resolve|1 heartbeat|#a|job profile|name| pin|1 unpin|1 admin|revoke|1 admin|suspend|a admin|resume|a \
-                 admin|erase|1 admin|owner|#a|a";
+                 admin|erase|1 admin|owner|#a|a integration|#a|create|page|a integration|#a|revoke|1";
     let unkeyed = format!(
         "create|a login|a logout delete deliver ack|0 ack|00 passwd|x push push|end admin|invite|1d|1 admin|Reset|a \
          redeem|{token}|a|x quit"
@@ -221,7 +221,7 @@ fn without_a_login_most_requests_are_refused_after_their_syntax_and_before_their
 fn help_lists_exactly_what_is_served() {
     let lines: Vec<String> = help_lines().collect();
     let numbers: Vec<&str> = lines.iter().map(|line| line.split('|').next().expect("a word")).collect();
-    let served: Vec<String> = (0..=52).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
+    let served: Vec<String> = (0..=53).map(|number| number.to_string()).chain(["help".into(), "quit".into()]).collect();
     assert_eq!(numbers, served);
     for line in lines {
         let mut words = line.splitn(3, '|');

@@ -1,5 +1,6 @@
 //! Looks up a message on behalf of an account, which finds only messages that it may see.
 
+use crate::requests::integrations::access::{PAGING, has_key};
 use crate::requests::rooms::abandoned::account_exists;
 use crate::rules::{ApplyContext, OrRefused, Refused, catch_refusal};
 use crate::{AccountId, Effect, ErrCode, EventKind, Message, MessageId, Name, Storage};
@@ -20,6 +21,18 @@ pub(crate) fn visible_message<S: Storage>(storage: &S, me: AccountId, id: Messag
         .message_in_mailbox(mailbox, id)?
         .map(|message| VisibleMessage { message, from, to })
         .ok_or(Refused(ErrCode::NoSuchMessage))
+}
+
+/// Looks up the message to which `me` replies. A program account sees no message, but its repeated alert replies to its incident.
+pub(crate) fn replied_message<S: Storage>(storage: &S, me: AccountId, id: MessageId) -> OrRefused<VisibleMessage, S> {
+    match catch_refusal(visible_message(storage, me, id))? {
+        Ok(seen) => Ok(seen),
+        Err(code) => {
+            let (from, to) = storage.sender_and_recipient(id)?.ok_or(Refused(code))?;
+            let message = if has_key(storage, me, to, PAGING)? { storage.message_in_mailbox(to, id)? } else { None };
+            message.map(|message| VisibleMessage { message, from, to }).ok_or(Refused(code))
+        }
+    }
 }
 
 /// Looks up a message like [`visible_message`], but also finds a direct message that `me` sent and that only its recipient still has.

@@ -58,8 +58,8 @@ pub(crate) fn apply<S: Storage>(
             }
         }
         ImportStep::Account { name, is_suspended, may_merge, display_name, password } => {
-            let id = match storage.account_id(name)? {
-                Some(existing) if *may_merge => existing,
+            let id = match storage.account(name)? {
+                Some(existing) if *may_merge && !existing.is_program() => existing.id,
                 Some(_) => return Err(Refused(ErrCode::NameTaken)),
                 None if storage.format_version() >= PAGE_RESULTS_FORMAT && storage.is_name_reserved(name)? => {
                     return Err(Refused(ErrCode::NameTaken));

@@ -2,7 +2,7 @@
 
 use crate::requests::choices::has_blocked;
 use crate::requests::rooms::ownership::MEMBER_RECORDS_FORMAT;
-use crate::requests::visible::visible_message;
+use crate::requests::visible::replied_message;
 use crate::rules::{MESSAGE_FACTS_FORMAT, OrRefused, Refused, catch_refusal};
 use crate::types::name::ALL;
 use crate::{
@@ -32,7 +32,7 @@ impl MessageExtras {
         let is_room = storage.room(to)?.is_some();
         let mut mentioned = Vec::new();
         if let Some(id) = replies_to {
-            let seen = visible_message(storage, me.id, *id)?;
+            let seen = replied_message(storage, me.id, *id)?;
             // The original was looked up before this entry, and its chat may have been deleted since.
             if !catch_refusal(seen.chat_of(storage, me.id))?.is_ok_and(|(chat, _)| chat == to) {
                 return Err(Refused(if is_room { ErrCode::NoSuchRoom } else { ErrCode::NoSuchUser }));

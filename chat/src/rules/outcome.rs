@@ -157,6 +157,15 @@ impl Outcome {
                     .into(),
                 );
             }
+            (
+                Outcome::Refused(Refusal { code: code @ ErrCode::BadName, .. }),
+                Command::Operator { name, change: AccountChange::Password(_) | AccountChange::Admin(_), .. },
+            ) => {
+                let text = format!(
+                    "{name} is an integration, as which nobody can log in; the owner of a room manages its keys"
+                );
+                return Some(Refusal::new(*code, text).into());
+            }
             (Outcome::Refused(refusal), _) => return Some(refusal.into()),
             (Outcome::Created(_), Command::Create { name, .. } | Command::Operator { name, .. }) => {
                 Done::Create { name: name.as_str() }

@@ -13,7 +13,7 @@ use std::fmt::{self, Write as _};
 use super::command;
 use crate::grammar::number;
 use crate::requests::numbers::{
-    ACK, ACKNOWLEDGE, CREATE, EDIT, HEARTBEAT, JOIN, OVERRIDE, REDEEM, REPLY, SEND, SET, TRIGGER,
+    ACK, ACKNOWLEDGE, CREATE, EDIT, HEARTBEAT, INTEGRATION, JOIN, OVERRIDE, REDEEM, REPLY, SEND, SET, TRIGGER,
 };
 use crate::requests::paging::{self, leader_entries::LeaderEntry, monitors::MONITOR};
 use crate::types::import::IMPORT;
@@ -81,6 +81,7 @@ impl Quota {
             Some((true, SEND | REPLY, args)) if !args.starts_with('#') => {
                 Self { mailbox_messages, mailbox_bytes, ..Self::NONE }
             }
+            Some((true, INTEGRATION, _)) => Self { accounts: self.invited_accounts.or(accounts), ..Self::NONE },
             Some((true, EDIT, _)) => Self { mailbox_bytes, ..Self::NONE },
             Some((true, SEND | REPLY | ACK | IMPORT, _) | (false, "mark" | "expire", _)) => {
                 Self { retention, ..Self::NONE }

@@ -14,6 +14,14 @@ pub struct Account {
     pub password: Option<PasswordHash>,
 }
 
+impl Account {
+    /// Returns whether this is a program account, as which only integration keys can act.
+    #[inline]
+    pub fn is_program(&self) -> bool {
+        self.password.as_ref().is_some_and(PasswordHash::is_program)
+    }
+}
+
 /// Stores accounts, and the names that accounts and rooms have had.
 pub trait AccountStorage: StorageBase {
     /// Returns the account with this name, if there is one.

@@ -19,6 +19,8 @@ pub enum ActivityRecord {
     ForgetTime,
     /// Present if the account was created with a name, such as `here`, that already meant `@all`. Requires log format 16.
     NewerThanAlias,
+    /// The number of program accounts that the account has created. Requires log format 16.
+    CreatedPrograms,
 }
 
 /// Stores the activity records of accounts, such as the last login.

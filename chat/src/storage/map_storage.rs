@@ -9,6 +9,7 @@ mod facts;
 mod imports;
 mod inboxes;
 mod incident_archives;
+mod integrations;
 mod keys;
 mod links;
 mod mailboxes;
@@ -24,7 +25,9 @@ mod tickets;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 
-use crate::{AccountId, Link, LinkId, MessageId, Name, Profile, Room, Storage, StorageBase};
+use crate::{
+    AccountId, Integration, IntegrationId, Link, LinkId, MessageId, Name, Profile, Room, Storage, StorageBase,
+};
 
 /// The result of an operation on maps, which cannot fail.
 type MapResult<T> = Result<T, Infallible>;
@@ -51,6 +54,7 @@ pub struct MapStorage {
     operator_keys: keys::Keys,
     paging: paging::Paging,
     profiles: BTreeMap<AccountId, Profile>,
+    integrations: BTreeMap<IntegrationId, Integration>,
     links: BTreeMap<LinkId, Link>,
     retention: retention::Retention,
     subscriptions: subscriptions::Subscriptions,

@@ -5,6 +5,7 @@ pub(super) mod file;
 pub(super) mod import;
 pub(super) mod import_trace;
 pub(super) mod incident_archive;
+pub(super) mod integration;
 pub(super) mod key;
 pub(super) mod link;
 pub(super) mod mention;

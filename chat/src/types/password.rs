@@ -110,6 +110,9 @@ impl fmt::Debug for TicketText<'_> {
 /// The prefix of the password hash of a suspended account, like `!` in `/etc/shadow`. No PHC string begins with it.
 const SUSPENDED: &str = "$suspended";
 
+/// The password hash of every program account. It is like [`PasswordHash::unmatchable`], but has a salt of its own.
+const PROGRAM: &str = "$argon2id$v=19$m=19456,t=2,p=1$aW50ZWdyYXRpb24$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
+
 /// An Argon2id hash in PHC form (`$argon2id$v=19$…`), with everything that is needed to check a password.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct PasswordHash(Arc<str>);
@@ -153,6 +156,17 @@ impl PasswordHash {
     /// Returns a hash that no known password matches: its output is all zeros. A check against it takes as long as any other.
     pub fn unmatchable() -> Self {
         Self("$argon2id$v=19$m=19456,t=2,p=1$bm8gcGFzc3dvcmQ$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA".into())
+    }
+
+    /// Returns the hash that marks a program account. No password matches it.
+    pub(crate) fn program() -> Self {
+        Self(PROGRAM.into())
+    }
+
+    /// Returns whether this is the hash of a program account, which may be suspended.
+    #[inline]
+    pub fn is_program(&self) -> bool {
+        self.0.ends_with(PROGRAM)
     }
 
     /// Returns the hash as a string in PHC format (`$argon2id$v=19$…`).

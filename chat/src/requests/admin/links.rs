@@ -13,6 +13,7 @@ use super::{ONLY_ADMINS, managed_account, require_admin, visible_room};
 use crate::grammar::number;
 use crate::limits::{LINK_ROOMS_MAX, RESET_LINK_MILLIS, STORED_LINKS_MAX, VALID_LINKS_MAX};
 use crate::requests::change::Rule;
+use crate::requests::integrations::access::refuse_program;
 use crate::requests::numbers::ADMIN;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
@@ -78,6 +79,7 @@ impl NewLink {
             }
             LinkRequest::Reset(name) => {
                 let account = managed_account(storage, name)?.id;
+                refuse_program(storage, name)?;
                 if storage.is_suspended(account)? {
                     return Err(Refused(ErrCode::Forbidden));
                 }

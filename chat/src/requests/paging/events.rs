@@ -107,7 +107,7 @@ pub(super) fn named_member<S: Storage>(storage: &S, room: &Room, name: &Name) ->
 }
 
 /// Gives a room the default settings if it has none. A new leader looks for timers only in rooms that have settings.
-pub(super) fn register_room<S: Storage>(storage: &mut S, room: AccountId) -> Result<(), S::Error> {
+pub(crate) fn register_room<S: Storage>(storage: &mut S, room: AccountId) -> Result<(), S::Error> {
     match storage.room_paging(room)? {
         Some(_) => Ok(()),
         None => storage.set_room_paging(room, &RoomPaging::default()),

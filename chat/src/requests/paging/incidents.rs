@@ -7,6 +7,7 @@ use super::notices::register_monitor;
 use super::records::{self, records_results};
 use crate::limits::INCIDENTS_MAX;
 use crate::requests::choices::has_blocked;
+use crate::requests::integrations::access::{PAGING, room_for};
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
@@ -40,7 +41,7 @@ pub(super) fn check_trigger<S: Storage>(
     only: Option<&Name>,
     dedup: Option<&Dedup>,
 ) -> OrRefused<TriggerPlan, S> {
-    let (room, _) = room_and_membership(storage, me.id, room)?;
+    let room = room_for(storage, me.id, room, PAGING)?;
     let only = only.map(|name| named_member(storage, &room, name)).transpose()?;
     if let Some(dedup) = dedup
         && let Some(incident) = storage.incident_with_dedup(room.id, me.id, dedup)?
@@ -181,9 +182,8 @@ pub(super) fn check_selector<S: Storage>(storage: &S, me: &Principal, which: &In
     match which {
         IncidentSelector::Id(id) => room_of_incident(storage, me.id, *id).map(drop),
         IncidentSelector::Ids(_) => Ok(()),
-        IncidentSelector::Dedup(room, _) | IncidentSelector::Triggered(room) => {
-            room_and_membership(storage, me.id, room).map(drop)
-        }
+        IncidentSelector::Dedup(room, _) => room_for(storage, me.id, room, PAGING).map(drop),
+        IncidentSelector::Triggered(room) => room_and_membership(storage, me.id, room).map(drop),
     }
 }
 
@@ -199,7 +199,7 @@ fn select<S: Storage>(
             groups.push((room_of_incident(storage, me.id, *id)?, Vec::from_iter(storage.incident(*id)?)));
         }
         IncidentSelector::Dedup(room, dedup) => {
-            let (room, _) = room_and_membership(storage, me.id, room)?;
+            let room = room_for(storage, me.id, room, PAGING)?;
             let incident = storage.incident_with_dedup(room.id, me.id, dedup)?;
             groups.push((room, Vec::from_iter(incident)));
         }

@@ -6,7 +6,7 @@ use super::incidents::{self, Origin};
 use super::notices::register_monitor;
 use super::records::records_results;
 use crate::limits::JOB_HEARTBEATS_MAX;
-use crate::requests::rooms::room_and_membership;
+use crate::requests::integrations::access::{PAGING, has_key, room_for};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
     ErrCode, Incident, JobHeartbeat, JobName, Mentions, Name, Outcome, Principal, Room, Storage, Text, TimeSpan,
@@ -23,7 +23,7 @@ pub(super) fn check<S: Storage>(
     name: &JobName,
     action: &JobAction,
 ) -> OrRefused<(Room, Option<JobHeartbeat>), S> {
-    let (room, _) = room_and_membership(storage, me.id, room)?;
+    let room = room_for(storage, me.id, room, PAGING)?;
     let heartbeat = storage.job_heartbeat(room.id, name)?;
     let creates = heartbeat.is_none() && *action != JobAction::Remove;
     if creates && storage.job_heartbeats_count(room.id)? >= JOB_HEARTBEATS_MAX as u64 {
@@ -119,8 +119,13 @@ pub(super) fn miss<S: Storage>(
         (None, Some(owner)) => storage.member(room.id, owner)?,
         (reporter, _) => reporter,
     };
+    let sender = if has_key(storage, heartbeat.reporter, room.id, PAGING)? {
+        storage.name_of(heartbeat.reporter)?.map(|name| Principal { name, id: heartbeat.reporter })
+    } else {
+        sender.map(|member| Principal { name: member.name, id: member.account })
+    };
     let sender = match sender {
-        Some(member) => Principal { name: member.name, id: member.account },
+        Some(sender) => sender,
         None if records_results(storage) => entry.pager(storage)?,
         None => {
             // The room has no members. Someone may have joined when the timeout has passed again.

@@ -14,7 +14,7 @@
 
 pub(crate) mod actions;
 mod archives;
-mod events;
+pub(crate) mod events;
 pub(crate) mod incidents;
 mod job_heartbeats;
 pub(crate) mod leader_entries;

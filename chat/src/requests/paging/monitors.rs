@@ -16,7 +16,7 @@ use super::{notices, records};
 use crate::grammar::number;
 use crate::limits::{MESSAGE_ID_MAX, SEEN_NOTIFICATIONS_MAX};
 use crate::requests::change::Rule;
-use crate::requests::rooms::room_and_membership;
+use crate::requests::integrations::access::{PAGING, room_for};
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
     AccountId, Dedup, ErrCode, IncidentRecord, Millis, Name, OkLine, Outcome, Principal, Quota, Refusal, Severity,
@@ -197,7 +197,7 @@ impl Rule for Box<MonitorRequest> {
         let Some(room) = self.request.room().filter(|_| records::records_results(storage)) else {
             return self.request.apply(storage, me, entry);
         };
-        let room = room_and_membership(storage, me.id, room)?.0.id;
+        let room = room_for(storage, me.id, room, PAGING)?.id;
         let outcome = match (&*self.request, self.details.fingerprint) {
             (PagingRequest::Trigger { dedup: Some(dedup), .. }, Some(fingerprint)) => {
                 self.trigger(storage, me, entry, (room, dedup), fingerprint)?

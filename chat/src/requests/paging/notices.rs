@@ -82,7 +82,7 @@ pub(super) fn register_monitor<S: Storage>(
 
 impl ApplyContext<'_> {
     /// Queues a line for the room's next notice.
-    pub(super) fn tell_room<S: Storage>(
+    pub(crate) fn tell_room<S: Storage>(
         &mut self,
         storage: &mut S,
         room: AccountId,

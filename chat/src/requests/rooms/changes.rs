@@ -10,6 +10,7 @@ use super::plan::{Plan, other_member, plan};
 use crate::limits::{LEAVE_BATCH_ROOMS_MAX, READD_INTERVAL_MILLIS, TOPIC_BYTES_MAX};
 use crate::requests::change::Rule;
 use crate::requests::choices;
+use crate::requests::integrations::access::refuse_program;
 use crate::requests::numbers::{END, JOIN, LEAVE, SET};
 use crate::requests::paging::notices::Loss;
 use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused, SAFEGUARDS_FORMAT};
@@ -238,6 +239,7 @@ impl ApplyContext<'_> {
         let room = super::room(storage, room)?;
         if room.members == 0 && storage.format_version() >= SAFEGUARDS_FORMAT {
             let id = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
+            refuse_program(storage, name)?;
             let newcomer = Principal { name: name.clone(), id };
             self.enter(storage, &newcomer, room, &newcomer)?;
         }

@@ -1,7 +1,7 @@
 //! The rules of the messages in a room: posting and erasing them.
 
-use super::room_and_membership;
 use crate::limits::EVENT_IDS_MAX;
+use crate::requests::integrations::access::{POSTING, room_for};
 use crate::rules::retention::EXACT_RETENTION_FORMAT;
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
@@ -19,13 +19,13 @@ impl ApplyContext<'_> {
         text: &Text,
         context: &MessageExtras,
     ) -> OrRefused<Outcome, S> {
-        let (room, _) = room_and_membership(storage, me.id, to)?;
+        let room = room_for(storage, me.id, to, POSTING)?;
         let facts = context.facts(storage, me, room.id)?;
         self.store_room_message(storage, me, room, text, facts)?;
         Ok(Outcome::Sent { id: MessageId(self.index), online: true, time: self.time })
     }
 
-    /// Stores a message with these facts in a room of which the sender is a member, and pushes it to the members.
+    /// Stores a message with these facts in a room to which the sender may post, and pushes it to the members.
     #[inline]
     pub fn store_room_message<S: Storage>(
         &mut self,

@@ -5,6 +5,7 @@
 use super::{members_set_topic, room, room_and_membership};
 use crate::limits::ADDED_ROOMS_MAX;
 use crate::requests::choices;
+use crate::requests::integrations::access::refuse_program;
 use crate::rules::{OrRefused, ROOM_ORIGINS_FORMAT, Refused, catch_refusal};
 use crate::types::room::access_word;
 use crate::{
@@ -115,6 +116,7 @@ fn add<S: Storage>(
     if storage.member(room.id, id)?.is_some() {
         return Ok(Plan::Stay(room));
     }
+    refuse_program(storage, name)?;
     if choices::has_blocked(storage, id, by.id)? {
         return Err(Refused(ErrCode::Forbidden));
     }

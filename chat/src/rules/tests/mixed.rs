@@ -12,8 +12,8 @@ use fastrand::Rng;
 use super::*;
 use crate::requests::{self, Request};
 use crate::{
-    Answer, Mentions, MessageExtras, NewLink, PagingAnswer, PagingQuery, PeopleAnswer, PeopleQuery, Query, ShownRanges,
-    TicketHash, answer,
+    Answer, IntegrationAction, IntegrationChange, Mentions, MessageExtras, NewIntegration, NewLink, PagingAnswer,
+    PagingQuery, PeopleAnswer, PeopleQuery, Query, ShownRanges, TicketHash, answer,
 };
 use oracle::Oracle;
 
@@ -107,6 +107,16 @@ impl Run {
                 let link = NewLink { request, password_fingerprint, hash: TicketHash([self.rng.u8(..); 32]) };
                 Command::Change { principal, key, change: Change::NewLink(Box::new(link)) }
             }
+            Request::CreateIntegration { room, purpose, name } => {
+                let password_fingerprint = PasswordFingerprint::of(Some(&password));
+                let hash = TicketHash([self.rng.u8(..); 32]);
+                let action = IntegrationAction::Create(NewIntegration { purpose, name, password_fingerprint, hash });
+                Command::Change {
+                    principal,
+                    key,
+                    change: Change::Integration(Box::new(IntegrationChange { room, action })),
+                }
+            }
             Request::Redeem { name, .. } => {
                 let Ok(links) = self.world.state.links();
                 let Some(link) = self.rng.choice(links) else { return };
@@ -160,6 +170,7 @@ impl Run {
             | Request::Profile
             | Request::Mentions(_)
             | Request::Threads(_)
+            | Request::Integrations(_)
             | Request::Links
             | Request::Link(_)
             | Request::Help

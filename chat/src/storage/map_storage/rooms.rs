@@ -54,6 +54,7 @@ impl RoomStorage for MapStorage {
         self.drop_orphans(gone.into_iter().flat_map(|mailbox| mailbox.messages.into_keys()));
         self.members.forget_room(room.id);
         self.choices.forget_room(room.id);
+        self.integrations.retain(|_, key| key.room != room.id);
         self.paging.forget_room(room.id);
         Ok(())
     }

@@ -33,7 +33,7 @@
 //! | 13 | the `forget` entry |
 //! | 14 | the records of an import |
 //! | 15 | profiles, admins, links and pins; members set a topic; `@here` passes over an account of that name outside the room |
-//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links; traces of imports; archives and severities of incidents, and requests for several |
+//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links; traces of imports; integration keys; archives and severities of incidents, and requests for several |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of it. A released
 //! format never changes either.
@@ -189,6 +189,12 @@ const STEPS: [&str; 16] = [
         INSERT OR IGNORE INTO resolved_incidents
             SELECT id, recipient, time FROM notes CROSS JOIN messages ON id = message WHERE kind = 6 AND word LIKE '% resolved';
         CREATE INDEX incidents_by_time ON resolved_incidents (room, time, message);
+        CREATE TABLE integrations (
+            id INTEGER PRIMARY KEY, room INTEGER NOT NULL, program INTEGER NOT NULL, creator INTEGER NOT NULL, created INTEGER NOT NULL,
+            is_used INTEGER NOT NULL, used INTEGER NOT NULL, purpose TEXT NOT NULL, hash TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE INDEX room_integrations ON integrations (room);
+        CREATE INDEX program_integrations ON integrations (program);
+        CREATE INDEX integration_hashes ON integrations (hash);
         CREATE TABLE import_traces (
             import INTEGER NOT NULL, entry INTEGER NOT NULL, kind INTEGER NOT NULL, subject INTEGER NOT NULL, object INTEGER NOT NULL,
             value INTEGER NOT NULL, crc INTEGER NOT NULL, PRIMARY KEY (import, entry)) STRICT, WITHOUT ROWID;
@@ -235,6 +241,7 @@ fn change_needs(change: &Change) -> Format {
         },
         Change::Choice(_) => Format(2),
         Change::PruneBlocks(_) => PRUNE_BLOCKS,
+        Change::Integration(_) => Format(chat::INTEGRATIONS_FORMAT),
         Change::Push(_) => PUSHES,
         Change::Paging(request) if request.several_ids().is_some() => PAGE_RESULTS,
         Change::Paging(_) => PAGING,

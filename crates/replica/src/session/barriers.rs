@@ -1,15 +1,16 @@
 //! Starts barriers: the requests that read or change the connection's state, and so run alone. Most of them have an `async` handler
 //! ([`super::handlers`]).
 
-use chat::{Answer, Command, ErrCode, Key, LineItem, Name, Outcome, Principal, Query, Reply, Request};
+use chat::{Answer, Command, ErrCode, Key, KeyLogin, LineItem, Name, Outcome, Principal, Query, Reply, Request};
 
 use super::barrier::{Deliver, Step};
 use super::core::SessionCore;
 use super::handlers::tickets::hash;
 use super::handlers::{
-    blocked, calendar, chats, create, create_link, describe_link, file, find, handle_change, history, incidents,
-    job_heartbeats, levels, list, list_links, login, logout, look_back, members, mentions, oncall, passwd, people,
-    pins, profile, push, read, redeem, reply, revoke, room_levels, rooms, status, thread, threads, ticket, who, whois,
+    accept_key, blocked, calendar, chats, create, create_integration, create_link, describe_link, file, find,
+    handle_change, history, incidents, job_heartbeats, levels, list, list_integrations, list_links, login, logout,
+    look_back, members, mentions, oncall, passwd, people, pins, profile, push, read, redeem, reply, revoke,
+    room_levels, rooms, status, thread, threads, ticket, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -105,6 +106,13 @@ impl SessionCore {
                 let password_fingerprint = self.password_fingerprint;
                 self.start_handler(|ctx| create_link(ctx, principal, password_fingerprint, request));
             }
+            (Request::Integrations(room), Some(Principal { id, .. })) => {
+                self.start_handler(|ctx| list_integrations(ctx, id, room))
+            }
+            (Request::CreateIntegration { room, purpose, name }, Some(principal)) => {
+                let password_fingerprint = self.password_fingerprint;
+                self.start_handler(|ctx| create_integration(ctx, principal, password_fingerprint, room, purpose, name));
+            }
             (Request::Delete, Some(principal)) => self.begin_delete(principal),
             (Request::Deliver { limit }, Some(_)) => self.barrier().step = Step::Deliver(Deliver::new(limit)),
             (
@@ -147,6 +155,16 @@ impl SessionCore {
         self.open_barrier(None, 0, false);
         self.start_handler(|ctx| calendar(ctx, account, room));
         true
+    }
+
+    /// Starts the HTTP listener's check of an integration key. Returns `false` if it must wait, like [`Self::begin_file`].
+    pub(super) fn begin_key_login(&mut self, login: KeyLogin) -> bool {
+        self.next_line_is_blocked = !self.replies.is_empty();
+        if !self.next_line_is_blocked {
+            self.open_barrier(None, 0, true);
+            self.start_handler(|ctx| accept_key(ctx, login));
+        }
+        !self.next_line_is_blocked
     }
 
     pub(super) fn barrier_answered(&mut self, result: Result<SessionResponse, RetryLater>) {
@@ -229,6 +247,7 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::Whois(_)
             | Request::Profile
             | Request::Mentions(_)
+            | Request::Integrations(_)
             | Request::Links
             | Request::Link(_)
     )

@@ -16,8 +16,8 @@ use std::sync::LazyLock;
 use bytes::{Bytes, BytesMut};
 use chat::requests;
 use chat::{
-    ByeCode, Command, Done, ErrCode, Key, LineItem, Mentions, MessageExtras, MessageId, Name, Outcome, Parsed, Reply,
-    Request, RetryCode, ServerLine,
+    ByeCode, Command, Done, ErrCode, Key, KeyLogin, LineItem, Mentions, MessageExtras, MessageId, Name, Outcome,
+    Parsed, Reply, Request, RetryCode, ServerLine,
 };
 
 use super::barriers::{expects_page, is_pipelined};
@@ -161,6 +161,11 @@ impl SessionCore {
             && let Some(Ok(room)) = line.strip_prefix("calendar|").map(Name::fold_room)
         {
             return self.begin_calendar(item, room);
+        }
+        if self.config.send_only
+            && let Some(login) = KeyLogin::parse(line)
+        {
+            return self.begin_key_login(login);
         }
         // No barrier is under way, so the login is that of all earlier requests.
         let is_logged_in = self.principal.is_some();

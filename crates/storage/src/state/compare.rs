@@ -17,9 +17,9 @@ use xxhash_rust::xxh3::Xxh3;
 use super::tables::pages;
 use super::tables::rows::{
     self, ACCOUNTS, ARCHIVED_EVENTS, BACKDATED, CHOICES, DATES, DELIVERIES, DEPARTURES, FALLS, FROM_RECIPIENT,
-    FROM_SENDER, IMPORT_TRACES, IMPORTED_IDS, IMPORTS, INCIDENT_ARCHIVES, INCIDENT_RECORDS, INCIDENTS, JOB_HEARTBEATS,
-    KEYS, LINKS, MEMBER_RECORDS, MEMBERS, MESSAGE, MessageRow, NOTES, NOTICES, PAGING_CONDITIONS, PAGING_ROOMS,
-    PROFILES, PROTECTED_RANGES, PUSH_KEY, QUIET_RANGES, READS, ROOMS, SUBSCRIPTIONS, TICKETS, Table,
+    FROM_SENDER, IMPORT_TRACES, IMPORTED_IDS, IMPORTS, INCIDENT_ARCHIVES, INCIDENT_RECORDS, INCIDENTS, INTEGRATIONS,
+    JOB_HEARTBEATS, KEYS, LINKS, MEMBER_RECORDS, MEMBERS, MESSAGE, MessageRow, NOTES, NOTICES, PAGING_CONDITIONS,
+    PAGING_ROOMS, PROFILES, PROTECTED_RANGES, PUSH_KEY, QUIET_RANGES, READS, ROOMS, SUBSCRIPTIONS, TICKETS, Table,
 };
 use super::{StateProgress, StateStore};
 use crate::error::StorageError;
@@ -159,6 +159,7 @@ impl<'a> ComparedState<'a> {
             all.extend([self.table(&PROFILES, Some)?, self.table(&LINKS, Some)?]);
         }
         if format >= chat::PAGE_RESULTS_FORMAT {
+            all.push(self.table(&INTEGRATIONS, Some)?);
             all.push(self.table(&IMPORT_TRACES, Some)?);
             all.push(self.table(&INCIDENT_ARCHIVES, |row| self.has_message(MessageId(row[0])).then_some(row))?);
             all.push(self.table(&ARCHIVED_EVENTS, |row| self.has_message(MessageId(row[0])).then_some(row))?);

@@ -151,6 +151,8 @@ pub(crate) enum HandlerOutcome {
     Ticket(Password),
     /// The final line is written. The session records that the connection is logged in with this new password.
     Password(PasswordFingerprint),
+    /// The final line is written. The session of an HTTP request acts as this program account from now on.
+    KeyAccepted(Principal),
     /// The session logs the connection in, and then writes the final line.
     LoginConfirmed(CompletedLogin),
     /// The session logs the connection out of this account, and then writes the final line.

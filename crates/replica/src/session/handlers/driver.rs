@@ -70,6 +70,10 @@ impl SessionCore {
                 self.close_barrier();
                 self.password_fingerprint = Some(mark);
             }
+            HandlerOutcome::KeyAccepted(program) => {
+                self.close_barrier();
+                self.principal = Some(program);
+            }
             HandlerOutcome::LoginConfirmed(login) => self.entered(login),
             HandlerOutcome::Left(name) => {
                 self.log_out_locally();

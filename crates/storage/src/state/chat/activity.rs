@@ -20,6 +20,7 @@ fn kind(what: ActivityRecord) -> u64 {
         ActivityRecord::ForgetIndex => 4,
         ActivityRecord::ForgetTime => 5,
         ActivityRecord::NewerThanAlias => 6,
+        ActivityRecord::CreatedPrograms => 7,
     }
 }
 

@@ -18,6 +18,7 @@ mod facts;
 mod imports;
 mod inboxes;
 mod incident_archives;
+mod integrations;
 pub(super) mod keys;
 mod links;
 mod mailboxes;

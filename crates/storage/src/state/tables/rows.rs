@@ -122,6 +122,9 @@ pub(crate) const PROFILES: Table<3, 3> =
 /// The table of invitations and reset links. Requires log format 15.
 pub(crate) const LINKS: Table<6, 2> =
     Table { name: "links", columns: "id, creator, expires, uses_left, revoked, reset_account, hash, rooms" };
+/// The table of integration keys. Requires log format 16.
+pub(crate) const INTEGRATIONS: Table<7, 2> =
+    Table { name: "integrations", columns: "id, room, program, creator, created, is_used, used, purpose, hash" };
 pub(crate) const READS: Table<3, 0> = Table { name: "reads", columns: "account, name_id, up_to" };
 pub(crate) const KEYS: Table<4, 2> = Table { name: "keys", columns: "account, at, time, request, key, outcome" };
 pub(crate) const TICKETS: Table<2, 1> = Table { name: "tickets", columns: "account, at, hash" };

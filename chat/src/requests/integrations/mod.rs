@@ -1,0 +1,52 @@
+//! The `integration` request, which manages the keys of a room. This file parses it.
+//!
+//! A key acts as a *program account*: an account that no password matches, and that is never a member of a room. So it cannot read, own a
+//! room or be paged, and no rule for members needs an exception for it. The few requests that it may make ask [`access::room_for`].
+//!
+//! The account is created with the first key of its name, and outlasts its keys. Incidents and idempotency keys belong to the account, so a
+//! new key of the same name continues where a revoked one stopped.
+
+pub(crate) mod access;
+pub(crate) mod changes;
+
+use super::arguments::{BadArguments, id, pair, required};
+use super::{Op, OpKind, Request};
+use crate::{Change, IntegrationId, KeyPurpose, Name, split_field};
+use changes::{IntegrationAction, IntegrationChange};
+
+pub(super) const INTEGRATION: Op = Op {
+    name: "integration",
+    needs_login: true,
+    kind: |args| match split_field(args) {
+        None | Some((_, "")) => OpKind::Read,
+        Some(_) => OpKind::Keyed,
+    },
+    help: "integration|#room[|revoke|id] or integration|#room|create|page, post or calendar|name: the keys of programs",
+    read: |args| {
+        let (room, args) = split_field(args).unwrap_or((args, ""));
+        let room = required(room, "room")?;
+        if args.is_empty() {
+            return Ok(Request::Integrations(Name::fold_room(room)?));
+        }
+        match split_field(args).unwrap_or((args, "")) {
+            ("create", args) => parse_create(room, args),
+            ("revoke", digits) => {
+                let action = IntegrationAction::Revoke(IntegrationId(id(digits)?.0));
+                Ok(Request::Change(Change::Integration(Box::new(IntegrationChange {
+                    room: Name::fold_room(room)?,
+                    action,
+                }))))
+            }
+            (other, _) => Err(BadArguments::unknown("action", other, ["create", "revoke"])),
+        }
+    },
+};
+
+fn parse_create(room: &str, args: &str) -> Result<Request, BadArguments> {
+    let (purpose, name) = pair(args, "purpose", "name")?;
+    let purpose =
+        KeyPurpose::from_token(purpose).ok_or_else(|| BadArguments::unknown("purpose", purpose, KeyPurpose::ALL))?;
+    let name = Name::fold(required(name, "name")?)?;
+    name.check_new_name()?;
+    Ok(Request::CreateIntegration { room: Name::fold_room(room)?, purpose, name })
+}

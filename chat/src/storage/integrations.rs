@@ -1,0 +1,38 @@
+//! The storage of integration keys.
+
+use super::base::StorageBase;
+use crate::{AccountId, Integration, IntegrationId, TicketHash};
+
+/// Selects integration keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IntegrationFilter {
+    /// The keys of this room.
+    Room(AccountId),
+    /// The keys of this program account, in all rooms.
+    Program(AccountId),
+    /// The key with this hash.
+    Hash(TicketHash),
+}
+
+impl IntegrationFilter {
+    /// Returns whether the filter selects this key.
+    pub fn matches(&self, integration: &Integration) -> bool {
+        match self {
+            Self::Room(room) => integration.room == *room,
+            Self::Program(program) => integration.program == *program,
+            Self::Hash(hash) => integration.hash == *hash,
+        }
+    }
+}
+
+/// Stores integration keys, which are removed with their room. Before log format 16 there are none, and none can be stored.
+pub trait IntegrationStorage: StorageBase {
+    /// Returns the selected keys, the oldest first.
+    fn integrations(&self, filter: IntegrationFilter) -> Result<Vec<Integration>, Self::Error>;
+
+    /// Stores a new key, or the changes of one.
+    fn set_integration(&mut self, integration: &Integration) -> Result<(), Self::Error>;
+
+    /// Removes a key.
+    fn remove_integration(&mut self, id: IntegrationId) -> Result<(), Self::Error>;
+}

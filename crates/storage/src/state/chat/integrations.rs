@@ -1,0 +1,69 @@
+//! Stores integration keys in SQLite.
+
+use chat::{
+    AccountId, INTEGRATIONS_FORMAT, Integration, IntegrationFilter, IntegrationId, IntegrationStorage, KeyPurpose,
+    Millis, StorageBase as _, TicketHash,
+};
+use rusqlite::ToSql;
+
+use crate::db;
+use crate::error::StorageError;
+use crate::number::Num;
+use crate::state::StateStore;
+use crate::state::tables::rows::{INTEGRATIONS, damaged};
+
+fn from_row(
+    [id, room, program, creator, created, is_used, used]: [u64; 7],
+    [purpose, hash]: [&str; 2],
+) -> Option<Integration> {
+    Some(Integration {
+        id: IntegrationId(id),
+        hash: TicketHash::parse(hash)?,
+        room: AccountId(room),
+        purpose: KeyPurpose::from_token(purpose)?,
+        program: AccountId(program),
+        creator: AccountId(creator),
+        created: Millis(created),
+        used: (is_used == 1).then_some(Millis(used)),
+    })
+}
+
+impl IntegrationStorage for StateStore {
+    fn integrations(&self, filter: IntegrationFilter) -> Result<Vec<Integration>, StorageError> {
+        if self.format_version() < INTEGRATIONS_FORMAT {
+            return Ok(Vec::new());
+        }
+        let select = |column: &str, value: &dyn ToSql| {
+            INTEGRATIONS.all(&self.conn, &format!("WHERE {column} = ?1 ORDER BY id"), [value], from_row)
+        };
+        let rows = match filter {
+            IntegrationFilter::Room(room) => select("room", &Num::bound(room.0))?,
+            IntegrationFilter::Program(program) => select("program", &Num::bound(program.0))?,
+            IntegrationFilter::Hash(hash) => select("hash", &hash.to_string())?,
+        };
+        // An index has no checksum, so a damaged one must not lead to another key.
+        let found: Option<Vec<_>> = rows.into_iter().map(|row| row.filter(|found| filter.matches(found))).collect();
+        found.ok_or_else(|| damaged("an integration key cannot be read"))
+    }
+
+    fn set_integration(&mut self, integration: &Integration) -> Result<(), StorageError> {
+        let Integration { id, hash, room, purpose, program, creator, created, used } = integration;
+        let numbers =
+            [id.0, room.0, program.0, creator.0, created.0, used.is_some().into(), used.unwrap_or_default().0];
+        INTEGRATIONS.put(self.writer(), numbers, [purpose.as_str(), &hash.to_string()])
+    }
+
+    fn remove_integration(&mut self, id: IntegrationId) -> Result<(), StorageError> {
+        db::execute(self.writer(), "DELETE FROM integrations WHERE id = ?1", [Num(id.0)])
+    }
+}
+
+impl StateStore {
+    /// Removes the keys of a deleted room. They cannot wait for the purge, because they are also found by their hash.
+    pub(super) fn forget_integrations(&mut self, room: AccountId) -> Result<(), StorageError> {
+        if self.format_version() < INTEGRATIONS_FORMAT {
+            return Ok(());
+        }
+        db::execute(self.writer(), "DELETE FROM integrations WHERE room = ?1", [Num(room.0)])
+    }
+}
