@@ -4,6 +4,7 @@ type Connection = import('./assets/connection/socket.js').Connection;
 type Keep = import('./assets/store/keep.js').Keep;
 type Link = import('./assets/connection/link.js').Link;
 type Log = import('./assets/store/log.js').Log;
+type Pane = import('./assets/views/panes.js').Pane;
 type Talk = import('./assets/store/talk.js').Talk;
 
 /** A message. */
@@ -11,18 +12,18 @@ type Line = { id: number; from: string; to: string; text: string; time: number }
 /** `calls` is the newest message in it that mentions this person. */
 type Chat = { name: string; newest: number; read: number; unread: number; topic: string; calls?: number };
 
-/** One's own line without an answer. Its id will be greater than `after`. It may reply to an `original`. */
-type Unsent = { key: string; chat: string; text: string; after: number; time: number; error?: string; original?: number; isBegun?: boolean };
+/** One's own line without an answer. Its id will be greater than `after`. It may reply to an `original`, in the panel of a `thread`. */
+type Unsent = { key: string; chat: string; text: string; after: number; time: number; error?: string; original?: number; thread?: number; isBegun?: boolean };
 /**
  * A file that is to be sent to a chat, with a `text`. `body`: its bytes, once they were checked. `done`: the part that is sent, from
  * 0 to 1. `error`: why it is not sent. It was refused, or no replica has answered. `forms`: a photo as it was drawn again, and its original.
  * `earlierLines`: the keys of its chat's lines that had no answer when it was sent. `isSlow`: it was sent a while ago.
- * `isInterrupted`: a failure has held it up.
+ * `isInterrupted`: a failure has held it up. `pane`: the key of the pane that shows it. It may reply to an `original`.
  */
 type Upload = {
   key: string; chat: string; file: File; name: string; text: string; done: number; body?: Blob; isSent?: boolean; isRefused?: boolean;
   error?: string; stop?: () => void; forms?: { body: Blob; name: string }[];
-  earlierLines?: string[]; isSlow?: boolean; isInterrupted?: boolean;
+  earlierLines?: string[]; isSlow?: boolean; isInterrupted?: boolean; pane?: string; original?: number;
 };
 /** Some accounts that have reacted, and the number of `others`. */
 type Reaction = { kind: string; names: string[]; others: number };
@@ -33,7 +34,7 @@ type Known = { reactions: Reaction[]; file?: Attached; original?: number; isCall
 /** A line. Or a note, a day or a separator: each has only some of these. */
 type Item = Line & Partial<Known> & {
   key?: string; note?: string; day?: string; isNew?: boolean; begun?: number; state?: string; error?: string; isNext?: boolean;
-  isMine?: boolean; quoted?: Line | null; replies?: Line[]; isUnfolded?: boolean; by?: string; names?: string[]; mentioned?: string[];
+  isMine?: boolean; quoted?: Line | null; replies?: number; isRoot?: boolean; by?: string; names?: string[]; mentioned?: string[];
   incident?: { state: string; label: string; pages: StepLabel[] }; displayName?: string; isPinned?: boolean; everyone?: string[];
 };
 
@@ -84,6 +85,8 @@ type Done = (reply: Reply) => unknown;
 type Flight = {
   fields: (string | number)[]; done: Done; key: string; due?: number; isAct?: boolean; isEntry?: boolean; isOnce?: boolean;
   failsDuringUpgrade?: boolean; lost?: () => void;
+  /** The log that the answer is for. */
+  log?: Log;
 };
 
 /** The page, as the conversation sees it. `leave` is about this replica, `ended` about the login. */
@@ -101,7 +104,7 @@ type Pusher = { isWanted(): boolean; subscribe(key: string): Promise<string[]>; 
 /** What the parts of the page ask of the whole. `fail` tells a problem, `sent` shows the newest line. */
 type Acts = {
   changed(): void; fail(problem: string): void; go(name: string, id?: number): void; sent(): void; signOut(): void;
-  showOnCall(): void; showIncidents(): void;
+  showOnCall(): void; showIncidents(): void; showThread(chat: string, id: number): void;
 };
 /** A slash command, which gets the text after its name. It resolves with the reason if it has failed. */
 type Command = (talk: Talk, acts: Acts, typed: string) => Promise<string>;

@@ -196,11 +196,12 @@ testEach('the answers to an alert were not found after 50 lines', async (hand) =
   bob(`reply|${id}|it is up again`);
   await button(page, '2 replies').scrollIntoViewIfNeeded();
   await hand.press(button(page, '2 replies'));
-  const listed = page.locator('.replies .quote');
+  // This server does not know the request `thread`, so the panel shows what the chat has.
+  const listed = page.locator('#thread .text');
   await seen(listed.last());
-  assert.deepEqual(await listed.allInnerTexts(), ['\u2068bob\u2069: on it', '\u2068bob\u2069: it is up again']);
-  await (hand.isTouch ? listed.first().tap() : press(page, 'Tab', 'Enter'));
-  await seen(line(page, 'on it'));
+  assert.deepEqual(await listed.allInnerTexts(), ['db1 is down', 'on it', 'it is up again']);
+  await (hand.isTouch ? button(page, 'Close the thread').tap() : press(page, 'Escape'));
+  await seen(button(page, '2 replies'));
   bob(`erase|${fake.said.at(-1)?.id}`);
   await button(page, '1 reply').waitFor();
 });

@@ -48,7 +48,10 @@ async function tour(hand, colorScheme) {
   carol(`react|${id}|👀`, `reply|${id}|that was me, @alice. ~~Today~~ *Now*:\u2028- turn debug off\u2028- rotate the log`);
   heidi(`reply|${id}|${LONG}`, 'send|#general|Filesystem  Size  Used  Available  Mounted on\u2028/dev/sda1   100G   94G         6G  /var/lib/plainsong');
   await hand.press(button(page, '2 replies'));
-  await look('chat', page.locator('.replies .quote').first());
+  await look('thread', page.locator('#thread .line').first());
+  await hand.press(button(page, 'Close the thread'));
+  await page.locator('#thread').waitFor({ state: 'hidden' });
+  await look('chat', button(page, '2 replies'));
   await line(page, LONG)[hand.isTouch ? 'tap' : 'hover']({ position: { x: 9, y: 9 } });
   await look('tools', button(page, 'Reply'));
   await hand.press(button(page, 'Add a reaction'));

@@ -613,7 +613,12 @@ test('behind thousands of unread lines, the first one is found', () => {
   const items = ann.shown();
   assert.ok(isThere);
   assert.equal(items[items.findIndex(({ isNew }) => isNew) + 1].text, 'line 0');
-  assert.equal(items.filter(({ text }) => text).length, 2000, 'and no line is missing behind it');
+  assert.equal(ann.texts().length, 60, 'only one page is fetched');
+  for (let page = 0; page < 40; page++) {
+    ann.talk.logs.newer();
+    ann.settle();
+  }
+  assert.deepEqual(ann.texts(), Array.from({ length: 2000 }, (_, at) => `line ${at}`), 'and no line is missing behind it');
 });
 
 test('what a closed tab has left is there in the next one', () => {

@@ -121,7 +121,7 @@ export class Page {
 
   shown() {
     const { talk } = this;
-    const log = talk.logs.get(talk.open) ?? new Log();
+    const log = talk.log ?? new Log();
     return view(log, talk.outbox.lines.filter(({ chat }) => chat === talk.open), talk.me, talk.marks.mark, this.now);
   }
 

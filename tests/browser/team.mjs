@@ -344,7 +344,7 @@ test('messages got reactions, replies and corrections, by keys alone', async () 
   await say(bob, 'who has the key?');
   await line(page, 'who has the key?').waitFor();
   await box(page, 'Message').press('Shift+Tab');
-  for (const key of [...Array(6).fill('ArrowLeft'), 'Enter']) await page.keyboard.press(key);
+  for (const key of [...Array(7).fill('ArrowLeft'), 'Enter']) await page.keyboard.press(key);
   await bob.getByTitle('ann', { exact: true }).getByText('✅ 1').click();
   const both = page.getByRole('log').getByRole('button', { name: '✅ 2' });
   await both.waitFor();

@@ -53,11 +53,13 @@ function save(name, blob) {
   setTimeout(() => URL.revokeObjectURL(href), PATIENCE);
 }
 
-/** @param {Talk} talk @param {Keep} tab @param {Link} link @param {Acts} page */
-export function setUpFiles(talk, tab, link, { fail }) {
+/** @param {Talk} talk @param {Pane[]} panes the chat's, and the thread's @param {Keep} tab @param {Link} link @param {Acts} page */
+export function setUpFiles(talk, panes, tab, link, { fail }) {
   let isBusy = false;
   const isServed = () => talk.isIn && talk.hasQuorum;
-  const focus = () => isTouch() || $('message').focus();
+  const focus = (/** @type {Pane} */ pane) => isTouch() || pane.part('message').focus();
+  /** The pane for which files are pasted or dropped. */
+  const paneOf = (/** @type {Event} */ event) => panes[Number(event.composedPath().includes($('thread')) || (panes[1].isVisible && !panes[0].isVisible))];
   const pictures = setUpPictures(talk, load, save);
 
   // ---- requests
@@ -163,19 +165,19 @@ export function setUpFiles(talk, tab, link, { fail }) {
     return '';
   }
 
-  /** Puts files above the message field. @param {File[]} files */
-  async function add(files, isPasted = false) {
+  /** Puts files above a message field. @param {Pane} pane @param {File[]} files */
+  async function add(pane, files, isPasted = false) {
     const { open: chat } = talk;
     if (!chat) return fail('Open a chat first.');
     const time = new Date().toLocaleString('sv').slice(0, 16).replace(':', '.');
     const fresh = files.map((file) => {
       const name = fileName(isPasted && file.name === 'image.png' ? `picture ${time}.png` : file.name);
-      return /** @type {Upload} */ ({ key: talk.shell.key(), chat, file, name, text: '', done: 0 });
+      return /** @type {Upload} */ ({ key: talk.shell.key(), chat, pane: pane.key, file, name, text: '', done: 0 });
     });
     talk.uploads.push(...fresh);
     fail('');
     draw();
-    focus();
+    focus(pane);
     const http = await ask('/files');
     // Without an answer, the upload itself finds out.
     const most = http?.status === 200 ? Number(await http.response.text()) : http ? 0 : Infinity;
@@ -190,12 +192,12 @@ export function setUpFiles(talk, tab, link, { fail }) {
     pump();
   }
 
-  /** Sends what was typed, and the files that wait in this chat. @param {string} typed @param {number} [original] */
-  function send(typed, original) {
-    const waiting = talk.uploads.filter(({ chat, isSent }) => chat === talk.open && !isSent);
-    // Only a text can be a reply.
+  /** Sends what was typed, and the files that wait in this pane. @param {Pane} pane @param {string} typed @param {number} [original] */
+  function send(pane, typed, original) {
+    const waiting = talk.uploads.filter((upload) => upload.pane === pane.key && !upload.isSent);
+    // The text is a reply of its own, because an earlier release stores no file as one.
     if (!waiting.length || (original && typed.trim())) {
-      if (!talk.outbox.say(typed, Date.now(), original)) return false;
+      if (!talk.outbox.say(typed, Date.now(), original, pane.log?.root || undefined)) return false;
       typed = '';
     }
     const text = talk.outbox.checked(typed);
@@ -204,6 +206,7 @@ export function setUpFiles(talk, tab, link, { fail }) {
     if (text) waiting[isLong(text) ? waiting.length - 1 : 0].text = text;
     for (const upload of waiting) {
       upload.isSent = true;
+      upload.original = original;
       upload.isInterrupted = !isServed();
       upload.earlierLines = talk.outbox.lines.filter(({ chat }) => chat === upload.chat).map(({ key }) => key);
       setTimeout(() => {
@@ -211,7 +214,7 @@ export function setUpFiles(talk, tab, link, { fail }) {
         pump();
       }, LINE_WAIT);
     }
-    talk.marks.mark = Infinity;
+    if (!pane.isThread) talk.marks.mark = Infinity;
     // Another try for those that no replica has answered.
     talk.uploads.forEach((upload) => !upload.isRefused && (upload.error = ''));
     draw();
@@ -228,7 +231,8 @@ export function setUpFiles(talk, tab, link, { fail }) {
     const { chat, name, text } = upload;
     const to = chat.startsWith('#') ? `rooms/${encodeURIComponent(chat.slice(1))}` : `users/${encodeURIComponent(chat)}`;
     const more = text && !isLong(text) ? `&text=${encodeURIComponent(text)}` : '';
-    const http = await ask(`/${to}?file=${encodeURIComponent(name)}${more}`, (part) => {
+    const reply = upload.original ? `&reply=${upload.original}` : '';
+    const http = await ask(`/${to}?file=${encodeURIComponent(name)}${more}${reply}`, (part) => {
       upload.done = part;
       draw();
     }, upload);
@@ -244,7 +248,8 @@ export function setUpFiles(talk, tab, link, { fail }) {
       upload.error = http ? sentence(http.status === 413 ? 'TOO_LONG' : code, own) : 'No server answers.';
       // Nothing was stored: the next try is an upload of its own.
       if (http) Object.assign(upload, { isRefused: true, key: talk.shell.key() });
-      if (chat !== talk.open) fail(`${inside(name)} was not sent to ${inside(chat)}. ${upload.error}`);
+      if (code === 'NO_SUCH_MESSAGE') upload.original = undefined;
+      if (!panes.some((pane) => pane.key === upload.pane && pane.isVisible)) fail(`${inside(name)} was not sent to ${inside(chat)}. ${upload.error}`);
     }
     draw();
     pump();
@@ -274,8 +279,8 @@ export function setUpFiles(talk, tab, link, { fail }) {
     $('message').oninput();
   }
 
-  /** @param {Upload} upload */
-  function makeRow(upload) {
+  /** @param {Upload} upload @param {Pane} pane */
+  function makeRow(upload, pane) {
     const { file } = upload;
     const src = isPicture(file.type) && URL.createObjectURL(file);
     const preview = src ? [el('img', { src, alt: '' })] : [];
@@ -289,7 +294,7 @@ export function setUpFiles(talk, tab, link, { fail }) {
       draw();
       pump();
     };
-    const act = (/** @type {string} */ text, /** @type {() => void} */ deed) => button(text, { onclick: () => (deed(), focus()) });
+    const act = (/** @type {string} */ text, /** @type {() => void} */ deed) => button(text, { onclick: () => (deed(), focus(pane)) });
     const choice = el('input', { type: 'checkbox', onchange: () => (Object.assign(upload, upload.forms?.[Number(choice.checked)]), draw()) });
     choice.checked = Boolean(upload.forms) && upload.body === upload.forms?.[1].body;
     const label = el('label', { title: 'It is larger, and may tell where it was taken' }, choice, ' Send the original');
@@ -310,14 +315,14 @@ export function setUpFiles(talk, tab, link, { fail }) {
   function draw() {
     // The browser asks before it leaves the page.
     window.onbeforeunload = talk.uploads.length ? (event) => event.preventDefault() : null;
-    sync($('files'), talk.uploads.filter(({ chat }) => chat === talk.open), makeRow, updateRow);
+    for (const pane of panes) sync(pane.part('files'), talk.uploads.filter((upload) => upload.pane === pane.key), (upload) => makeRow(upload, pane), updateRow);
     pictures.tidy();
   }
 
   // ---- in the conversation
 
-  /** The file of a message. @param {Item} item */
-  function show({ id, file }) {
+  /** The file of a message. @param {Pane} pane @param {Item} item */
+  function show(pane, { id, file }) {
     const { type, bytes, name } = /** @type {Attached} */ (file);
     const saver = button('Save');
     let isSaving = false;
@@ -331,14 +336,20 @@ export function setUpFiles(talk, tab, link, { fail }) {
       else save(name, found);
     };
     const row = [icon('file'), el('div', {}, said('span', '', name), ' ', el('small', {}, sizeOf(bytes))), ' ', saver];
-    return isPicture(type) ? pictures.show(id, { type, bytes, name }, sizeOf(bytes), row) : el('div', { className: 'file' }, ...row);
+    return isPicture(type) ? pictures.show(pane, id, { type, bytes, name }, sizeOf(bytes), row) : el('div', { className: 'file' }, ...row);
   }
 
   // ---- what people do
 
-  $('attach').onclick = () => $('file').click();
+  let [choosing] = panes;
+  for (const pane of panes) {
+    pane.part('attach').onclick = () => {
+      choosing = pane;
+      $('file').click();
+    };
+  }
   $('file').onchange = () => {
-    add([...($('file').files ?? [])]);
+    add(choosing, [...($('file').files ?? [])]);
     $('file').value = '';
   };
   addEventListener('paste', (event) => {
@@ -346,7 +357,7 @@ export function setUpFiles(talk, tab, link, { fail }) {
     // A copied table is a text and a picture of it.
     if (!talk.open || !data?.files.length || (data.getData('text') && data.getData('text/html'))) return;
     event.preventDefault();
-    add([...data.files], true);
+    add(paneOf(event), [...data.files], true);
   });
   const hover = (/** @type {boolean} */ isOver) => document.body.classList.toggle('dropping', isOver);
   addEventListener('dragover', (event) => {
@@ -361,7 +372,7 @@ export function setUpFiles(talk, tab, link, { fail }) {
     if (!files.length) return;
     // Otherwise the browser leaves the page, and opens the file.
     event.preventDefault();
-    add(files);
+    add(paneOf(event), files);
   });
   addEventListener('pagehide', () => talk.uploads.forEach(giveBack));
 

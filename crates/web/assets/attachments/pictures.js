@@ -35,14 +35,14 @@ export function setUpPictures(talk, load, save) {
     image.removeAttribute('src');
   }
 
-  /** @param {number} id @param {Blob} [known] */
-  async function enlarge(id, known) {
-    const fileOf = (/** @type {number} */ of) => talk.log?.about.get(of)?.file;
-    const ids = talk.log?.lines.map((line) => line.id).filter((one) => isPicture(`${fileOf(one)?.type}`)) ?? [];
+  /** @param {Pane} pane @param {number} id @param {Blob} [known] */
+  async function enlarge(pane, id, known) {
+    const fileOf = (/** @type {number} */ of) => pane.log?.about.get(of)?.file;
+    const ids = pane.log?.lines.map((line) => line.id).filter((one) => isPicture(`${fileOf(one)?.type}`)) ?? [];
     const name = fileOf(id)?.name ?? '';
     for (const [side, other] of Object.entries({ previous: ids.findLast((one) => one < id), next: ids.find((one) => one > id) })) {
       // A button that is disabled would lose the focus, and the dialog its keys.
-      Object.assign($(side), { ariaDisabled: `${!other}`, onclick: () => other && enlarge(other) });
+      Object.assign($(side), { ariaDisabled: `${!other}`, onclick: () => other && enlarge(pane, other) });
     }
     wanted.abort();
     const { signal } = (wanted = new AbortController());
@@ -66,9 +66,9 @@ export function setUpPictures(talk, load, save) {
 
   /**
    * A box that has its size before the picture is there. `row` offers it as a file.
-   * @param {number} id @param {Attached} file @param {string} size @param {(Node | string)[]} row
+   * @param {Pane} pane @param {number} id @param {Attached} file @param {string} size @param {(Node | string)[]} row
    */
-  function show(id, { name, bytes }, size, row) {
+  function show(pane, id, { name, bytes }, size, row) {
     const image = el('img', { alt: name });
     const opener = button(image, { className: 'face', title: name });
     const place = el('div', { className: 'file picture' }, opener);
@@ -100,7 +100,7 @@ export function setUpPictures(talk, load, save) {
       loaded.set(place, release);
     };
     if (!isWanted) place.replaceChildren(button(`${inside(name)}, ${size}\nLoad the picture`, { className: 'face', onclick }));
-    opener.onclick = () => blob && enlarge(id, blob);
+    opener.onclick = () => blob && enlarge(pane, id, blob);
     // A long picture shows its top, because the whole of it would be a thin strip.
     image.onload = () => image.classList.toggle('long', image.naturalHeight > TALL * image.naturalWidth);
     // The browser does not know the format, or the file is damaged.
@@ -111,7 +111,7 @@ export function setUpPictures(talk, load, save) {
       asked?.abort();
       asked = undefined;
       if (loaded.size > LOADED) loaded.get(place)?.();
-    }, { root: $('log') }).observe(place);
+    }, { root: pane.part('log') }).observe(place);
     return place;
   }
 

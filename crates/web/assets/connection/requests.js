@@ -79,8 +79,7 @@ export class Requests {
     for (const { fields, key } of talk.tab.get('acts', /** @type {{ fields: string[], key: string }[]} */ ([]))) {
       const [op, id, value] = fields;
       const done = (/** @type {Reply} */ { code }) => {
-        const log = [...talk.logs.all.values()].find(({ lines }) => lines.some((line) => line.id === Number(id)));
-        if (!code) log?.learn(SAID[op], talk.me, `${id}|${value}`);
+        for (const log of talk.logs.list()) if (!code && log.find(Number(id))) log.learn(SAID[op], talk.me, `${id}|${value}`);
         if (!code && op === 'edit') talk.logs.amend([Number(id)], value);
         this.keepActs();
       };

@@ -22,19 +22,20 @@ export class About {
     if (what === 'notify') talk.alerts.levels.set(name, value);
     if (!ABOUT.includes(what)) return what === 'notify';
     if (what === 'mentioned') talk.alerts.mentions.add(parseInt(value));
-    const log = talk.logs.get(name);
-    log?.learn(what, by, value);
+    for (const log of talk.logs.list(name)) log.learn(what, by, value);
     // In a history, `edited` has no text.
     const [, id, text] = (what === 'edited' && value.match(/^(\d+)\|(.+)/s)) || [];
     if (text) talk.logs.amend([Number(id)], text);
-    if (log?.asked) log.events.push(event);
+    // The events of an answer for another log would look like changes.
+    const filling = talk.requests.flights[0]?.log;
+    for (const log of talk.logs.list(name)) if (log.asked && (filling ?? log) === log) log.events.push(event);
     return true;
   }
 
   /** Adds a reaction of this person, spelled as others have spelled it, or takes it back. @param {number} id @param {string} kind */
   react(id, kind) {
-    const { log, me } = this.talk;
-    const same = log?.about.get(id)?.reactions.filter((one) => plain(one.kind) === plain(kind) && one.names.length + one.others) ?? [];
+    const { logs, me } = this.talk;
+    const same = logs.holding(id)?.about.get(id)?.reactions.filter((one) => plain(one.kind) === plain(kind) && one.names.length + one.others) ?? [];
     const own = same.filter(({ names }) => names.includes(me));
     own.forEach((one) => this.change(id, one.kind, 'unreact', 'react'));
     if (!own.length) this.change(id, same[0]?.kind ?? kind, 'react', 'unreact');
@@ -43,8 +44,8 @@ export class About {
   /** @param {number} id @param {string} kind @param {string} op @param {string} other what undoes it */
   change(id, kind, op, other) {
     const { talk } = this;
-    const log = talk.log;
-    const show = (/** @type {string} */ what) => log?.learn(`${what}ed`, talk.me, `${id}|${kind}`);
+    const { open } = talk;
+    const show = (/** @type {string} */ what) => talk.logs.list(open).forEach((log) => log.learn(`${what}ed`, talk.me, `${id}|${kind}`));
     show(op);
     talk.act([op, id, kind], ({ code }) => {
       // A history that was asked for before may have hidden it.
@@ -61,19 +62,19 @@ export class About {
   edit(id, typed) {
     const { talk } = this;
     const text = asText(typed);
-    const log = talk.log;
+    const { open } = talk;
     const isLong = pieces(text).length > 1;
     const isSecret = mayHoldPassword(text);
     if (isLong || isSecret) talk.fail(`Not saved. ${isSecret ? 'Others would read the password.' : sentence('TOO_LONG')}`);
     if (!text || isLong || isSecret) return false;
-    const before = log?.lines.find((line) => line.id === id)?.text;
+    const before = talk.logs.holding(id)?.find(id)?.text;
     if (text === before) return true;
-    if (log) log.know(id).fresh = text;
+    for (const log of talk.logs.list(open)) log.know(id).fresh = text;
     talk.shell.changed();
     talk.act(['edit', id, text], ({ code }) => {
-      if (log) log.know(id).fresh = undefined;
+      for (const log of talk.logs.list(open)) log.know(id).fresh = undefined;
       if (code) return talk.fail(sentence(code, BLOCKED));
-      log?.learn('edited', talk.me, `${id}`);
+      for (const log of talk.logs.list(open)) log.learn('edited', talk.me, `${id}`);
       talk.logs.amend([id], text);
       talk.search.checkEdit(before ?? '', text);
     });

@@ -1,6 +1,9 @@
 // @ts-check
 // The lines of the chats that were open last: fetches the newest, older ones, and those that were missed. Pure.
 //
+// Each chat has a live log of its newest lines. While a person reads far back, the open chat shows a second log, the *window*, which
+// grows in both directions. The open thread is a third. All of them follow edits and reactions, and none grows without limit.
+//
 // A line that was erased or corrected does not come back: not from the browser's storage, and not from an answer that its event
 // has overtaken.
 
@@ -14,8 +17,11 @@ const GAP = 500;
 const KEPT = 200;
 /** Chats whose lines are kept. */
 const LOGS_MAX = 20;
-/** More lines of the open chat are forgotten once the newest one is in view. */
+/** A log with more lines keeps only so many on each side of the one in view. */
 const SHOWN_MAX = 1000;
+const SIDE = 350;
+/** The most lines that the request `thread` gives. */
+const THREAD_PAGE_MAX = 200;
 /** Chats that are not open are checked so far apart: after a replica has failed, all its pages check theirs. */
 const CHECK_EVERY = 2000;
 /** So many erased messages are remembered. */
@@ -24,6 +30,10 @@ const ERASED_MAX = 2000;
 export class Logs {
   /** The chat that was open last comes last. @type {Map<string, Log>} */
   all = new Map();
+  /** @type {Log | undefined} */
+  window;
+  /** The next window, until its first lines are there. @type {Log | undefined} */
+  sought;
   /** Changes when the open chat has to be stored again. */
   stored = '';
   /** Chats whose lines may have changed without an event. @type {Set<string>} */
@@ -39,11 +49,23 @@ export class Logs {
 
   get = (/** @type {string} */ name) => this.all.get(name);
 
+  /** The logs of one chat, or of all. @param {string} [name] */
+  list(name) {
+    const logs = [...this.all.values(), this.window, this.sought, this.talk.threads.log];
+    return logs.flatMap((log) => (log && (name === undefined || log.chat === name) ? [log] : []));
+  }
+
+  /** The log in which a person sees this line of the open chat. @param {number} id */
+  holding(id) {
+    const { log, threads } = this.talk;
+    return threads.log?.find(id) && !log?.find(id) ? threads.log : log;
+  }
+
   /** Makes room for the lines of a chat. @param {string} name */
   open(name) {
     // Older lines are fetched when they are looked for.
     const isFar = Number(this.talk.chats.get(name)?.unread) > GAP;
-    const log = (!isFar && this.get(name)) || new Log();
+    const log = (!isFar && this.get(name)) || new Log(name);
     this.all.delete(name);
     this.all.set(name, log);
     if (this.all.size > LOGS_MAX) this.all.delete([...this.all.keys()].find((other) => other !== this.talk.open) ?? '');
@@ -51,6 +73,8 @@ export class Logs {
 
   /** The open chat is left. */
   close() {
+    this.window = this.sought = undefined;
+    this.talk.threads.close();
     this.talk.log?.trim(KEPT);
   }
 
@@ -61,18 +85,28 @@ export class Logs {
     save(this.talk.keep, name);
   }
 
-  /** A message was pushed. @param {string} name @param {Line} line */
+  /** A message was pushed or sent. @param {string} name @param {Item} line */
   add(name, line) {
-    const log = this.get(name);
-    log?.add(line);
-    if (name === this.talk.open) this.fetchOriginals([line]);
-    else log?.trim(KEPT);
+    const { talk } = this;
+    const original = this.get(name)?.about.get(line.id)?.original;
+    if (original && name === talk.open) talk.threads.onReply(original);
+    for (const log of this.list(name)) {
+      log.offer(line);
+      if (log.asked && log.overtaking.push(line) > SHOWN_MAX) {
+        log.overtaking = [];
+        this.checkNext(name);
+      }
+      if (log === this.get(name) && log !== talk.log) log.trim(KEPT);
+      if (!log.asked && log.about.size > log.lines.length + 2 * SHOWN_MAX) log.prune(line.id);
+      if (original && log.find(line.id)) this.fetchOriginals(log, [line]);
+    }
   }
 
   /** These messages have a new text, or are erased: wherever the page has them. @param {number[]} ids @param {string} [text] */
   amend(ids, text) {
     if (!text) this.erased = [...this.erased, ...ids].slice(-ERASED_MAX);
-    this.all.forEach((log) => log.amend(ids, text));
+    if (!text) this.talk.threads.recount();
+    this.list().forEach((log) => log.amend(ids, text));
     amend(this.talk.keep, ids, text);
     this.talk.incidents.amend(ids, text);
     this.talk.pins.amend(ids, text);
@@ -82,7 +116,8 @@ export class Logs {
   check() {
     const { keep, open, now } = this.talk;
     for (const name of [...this.all.keys(), ...Object.keys(saved(keep))]) this.unchecked.add(name);
-    this.all.forEach((log) => log.originals.clear());
+    this.list().forEach((log) => log.originals.clear());
+    this.talk.threads.recount();
     this.checkedAt ||= now;
     this.refresh(open);
   }
@@ -94,7 +129,7 @@ export class Logs {
 
   tick() {
     const [name] = this.unchecked;
-    if (!name || this.get(name)?.asked || this.talk.now - this.checkedAt < CHECK_EVERY) return;
+    if (!name || this.list(name).some((log) => log.asked) || this.talk.now - this.checkedAt < CHECK_EVERY) return;
     this.checkedAt = this.talk.now;
     if (name !== this.talk.open) this.open(name);
     this.refresh(name);
@@ -102,102 +137,189 @@ export class Logs {
 
   /** No answer comes to what was asked. */
   down() {
-    for (const log of this.all.values()) {
+    for (const log of this.list()) {
       log.originals.forEach((line, id) => line === undefined && log.originals.delete(id));
-      Object.assign(log, { asked: 0, events: [] });
+      Object.assign(log, { asked: 0, events: [], overtaking: [] });
     }
   }
 
-  /** Fetches what is new in a chat, and finds out what was erased, from its oldest line on. @param {string} name */
-  refresh(name, from = this.all.get(name)?.from) {
-    const log = this.all.get(name);
-    if (!log) return;
-    if (from === log.from) this.unchecked.delete(name);
+  /** Fetches what is new in a chat, and finds out what was erased. @param {string} name */
+  refresh(name) {
+    this.unchecked.delete(name);
+    for (const log of this.list(name)) this.reload(log);
+  }
+
+  /** Fetches the first lines of a log, or its range again. @param {Log} log */
+  reload(log) {
+    // With two answers about the same lines on their way, it is not known which one an event has overtaken.
+    if (log.asked) this.checkNext(log.chat);
+    if (log.from !== undefined) this.fetchAgain(log, log.from, log.lines.length + GAP);
+    else if (log.anchor === undefined) this.fetchNewest(log);
+    else this.fetchAround(log, log.anchor);
+  }
+
+  /** @param {Log} log */
+  fetchNewest(log) {
     const known = log.newest;
-    if (from === undefined) {
-      const unread = (name === this.talk.open && this.talk.chats.get(name)?.unread) || 0;
-      const count = Math.min(Math.max(PAGE, unread + 20), GAP);
-      return this.history(log, [name, '', count], (lines) => {
-        log.isWhole = lines.length < count;
-        log.from = log.isWhole ? 1 : lines[0].id;
-        // Lines from the storage may have been added since this was asked.
-        log.fill(lines, 0, Math.max(known, log.restored, lines.at(-1)?.id ?? 0));
-      });
-    }
-    this.history(log, [name, `>${from - 1}`, GAP], (lines) => {
-      const isAll = lines.length < GAP;
-      log.fill(lines, from, isAll ? known : Number(lines.at(-1)?.id));
-      if (!isAll) this.refresh(name, Number(lines.at(-1)?.id) + 1);
+    const unread = (log === this.talk.log && this.talk.chats.get(log.chat)?.unread) || 0;
+    const count = unread > KEPT ? PAGE : Math.max(PAGE, unread + 20);
+    this.fetchPage(log, '', count, (lines, next) => {
+      log.startAt(next);
+      // Lines from the storage may have been added since this was asked.
+      log.fill(lines, 0, Math.max(known, log.restored, lines.at(-1)?.id ?? 0));
+    });
+  }
+
+  /** Fetches the lines on both sides of an id, in one round trip. @param {Log} log @param {number} id */
+  fetchAround(log, id) {
+    /** Where the older and the newer lines continue. A request that is repeated is answered late. @type {number[]} */
+    const ends = [];
+    const finish = () => {
+      if (ends[0] === undefined || ends[1] === undefined) return;
+      log.startAt(ends[0]);
+      log.to = ends[1] || Infinity;
+      log.fill([], log.to + 1, Infinity);
+    };
+    this.fetchPage(log, id + 1, PAGE, (lines, next) => {
+      log.fill(lines, 0, id);
+      ends[0] = next;
+      finish();
+    });
+    this.fetchPage(log, `>${id}`, PAGE, (lines, next) => {
+      log.fill(lines, id + 1, Infinity);
+      ends[1] = next;
+      finish();
+    });
+  }
+
+  /** Fetches a log from an id to its end. After about `most` lines, the log ends there. @param {Log} log @param {number} from @param {number} most */
+  fetchAgain(log, from, most) {
+    const known = log.newest;
+    const count = Math.min(log.root ? THREAD_PAGE_MAX : GAP, log.isLive ? Infinity : log.lines.length + 1);
+    this.fetchPage(log, `>${from - 1}`, count, (lines, next) => {
+      log.fill(lines.filter(({ id }) => id <= log.to), from, next || known);
+      if (!next || next >= log.to) return;
+      if (most > count) return this.fetchAgain(log, next + 1, most - count);
+      log.to = next;
+      log.fill([], next + 1, Infinity);
+      if (log !== this.get(log.chat)) return;
+      // Too much was missed. Whoever reads these lines keeps them as the window.
+      if (log === this.talk.log) this.setWindow(log);
+      const newest = new Log(log.chat);
+      this.all.set(log.chat, newest);
+      this.fetchNewest(newest);
     });
   }
 
   /** Fetches what was said before the oldest line. */
-  older(count = PAGE) {
-    const log = this.talk.log;
+  older(log = this.talk.log) {
     if (!this.talk.isIn || !log?.from || log.isWhole || log.asked) return;
     const { from } = log;
-    this.history(log, [this.talk.open, from, count], (lines) => {
+    this.fetchPage(log, from, PAGE, (lines, next) => {
       // An earlier answer has moved the beginning: these lines would leave a gap.
       if (log.from !== from) return;
-      log.isWhole = lines.length < count;
-      log.from = lines[0]?.id ?? log.from;
+      log.startAt(next);
       lines.forEach((line) => log.add(line));
     });
   }
 
-  /** Whether the open chat has its lines from this id on. If not, the next older ones are fetched. @param {number} [id] */
-  reach(id) {
-    const log = this.talk.log;
-    if (!log?.from) return false;
-    // An answer that is on its way may bring it.
-    if (this.isReached(log, id)) return !log.asked || log.lines.some((line) => line.id === id);
-    this.older(GAP);
-    return false;
-  }
-
-  /** Whether the first unread line is there, if there is one. */
-  isReached = (/** @type {Log} */ log, id = this.talk.marks.mark) => log.isWhole || !(Number(log.from) > Number(id));
-
-  /** @param {Log} log @param {Fields} fields @param {(lines: Line[]) => void} done */
-  history(log, fields, done) {
-    const { talk } = this;
-    const name = `${fields[0]}`;
-    // With two answers on their way, it is not known which one an event has overtaken.
-    if (log.asked++) this.checkNext(name);
-    talk.ask(['history', ...fields], ({ data, code }) => {
-      log.asked = Math.max(0, log.asked - 1);
-      if (log !== this.get(name)) return;
-      if (code === 'NOT_A_MEMBER') talk.chats.stayOutside(name);
-      if (code === 'NO_SUCH_ROOM') talk.chats.gone(name, name === talk.open ? sentence(code) : '');
-      if (code) return;
-      const lines = data.map(message);
-      if (!log.renew(lines)) this.checkNext(name);
-      done(lines);
-      log.amend(this.erased);
-      talk.chats.newest = Math.max(talk.chats.newest, log.newest);
-      if (log.asked) return;
-      if (!this.unchecked.has(name)) save(talk.keep, name, copyOf(log));
-      if (name === talk.open) this.fetchOriginals();
+  /** Fetches what was said after the newest line. */
+  newer(log = this.talk.log) {
+    if (!this.talk.isIn || !log?.from || log.isLive || log.asked) return;
+    const { to } = log;
+    this.fetchPage(log, `>${to}`, PAGE, (lines, next) => {
+      if (log.to !== to) return;
+      log.to = next || Infinity;
+      lines.forEach((line) => log.add(line));
     });
   }
 
-  /** The end of the open chat is in view, so older lines can be forgotten, unless they are being fetched. */
-  shorten() {
-    const log = this.talk.log;
-    if (!log || log.lines.length <= SHOWN_MAX) return;
-    log.trim(SHOWN_MAX / 2);
-    this.fetchOriginals();
+  /** @param {Log} [log] */
+  setWindow(log) {
+    this.window = log;
+    this.talk.threads.recount();
+    if (this.talk.log) this.fetchOriginals(this.talk.log);
   }
 
-  /** Fetches the originals of replies that are older than the lines of the open chat. */
-  fetchOriginals(lines = this.talk.log?.lines ?? []) {
-    const { isIn, open, log } = this.talk;
-    if (!isIn || !log) return;
+  /** Makes the open chat show the lines around an id, and returns whether it does yet. @param {number} [id] */
+  reach(id) {
+    const { open, isIn } = this.talk;
+    if (id === undefined) return false;
+    const newest = this.get(open);
+    const log = [this.window, newest, this.sought].find((one) => one?.covers(id));
+    if (!log) {
+      if (!isIn || this.sought?.anchor === id || id === Infinity) return false;
+      this.sought = new Log(open, id);
+      this.reload(this.sought);
+      return false;
+    }
+    // An answer that is still to come may bring it.
+    if (log.newest < id && (log.asked || !isIn)) return false;
+    this.sought = undefined;
+    if (log !== this.talk.log) this.setWindow(log === newest ? undefined : log);
+    return true;
+  }
+
+  /** Whether the first unread line is not older than a log, if there is one. */
+  isReached = (/** @type {Log} */ log) => log.isWhole || !(Number(log.from) > Number(this.talk.marks.mark));
+
+  /**
+   * Fetches one page of a chat or thread. `done` gets the position of the next page in the same direction, or 0 at the end.
+   * @param {Log} log @param {string | number} position @param {number} count @param {(lines: Line[], next: number) => void} done
+   */
+  fetchPage(log, position, count, done) {
+    const { talk } = this;
+    const name = log.chat;
+    log.asked++;
+    talk.ask([...(log.root ? ['thread', log.root] : ['history', name]), position, count], ({ data, code, fields = [] }) => {
+      log.asked = Math.max(0, log.asked - 1);
+      if (!this.list(name).includes(log)) return;
+      if (code === 'NOT_A_MEMBER') talk.chats.stayOutside(name);
+      if (code === 'NO_SUCH_ROOM') talk.chats.gone(name, name === talk.open ? sentence(code) : '');
+      if (code) return log.root && talk.threads.onRefused(log, code);
+      const lines = data.map(message);
+      if (!log.renew(lines)) this.checkNext(name);
+      if (log.root) {
+        log.root = Number(fields[2]);
+        talk.threads.problem = '';
+        done(lines, Number(fields[4]));
+      } else {
+        done(lines, lines.length < count ? 0 : lines[`${position}`.startsWith('>') ? count - 1 : 0].id);
+      }
+      for (const line of log.overtaking) if (line.id > log.newest || (log.root && log.covers(line.id) && !log.find(line.id))) log.offer(line);
+      log.amend(this.erased);
+      talk.chats.newest = Math.max(talk.chats.newest, log.newest);
+      if (log.asked) return;
+      log.overtaking = [];
+      if (log === this.get(name) && !this.unchecked.has(name)) save(talk.keep, name, copyOf(log));
+      this.fetchOriginals(log);
+    }, { log });
+  }
+
+  /** Forgets the lines of a long log that are far from the one in view, unless some are being fetched. @param {Log} log @param {number} [inView] */
+  shorten(log, inView = Infinity) {
+    if (log.lines.length <= SHOWN_MAX || log.asked || !log.from) return;
+    const at = log.lines.findLastIndex(({ id }) => id <= inView);
+    if (log === this.get(log.chat) && at + SIDE < log.lines.length) {
+      const window = log.copy();
+      log.trim(KEPT);
+      this.setWindow(window);
+      log = window;
+    }
+    log.crop(at - SIDE, at + SIDE);
+    log.prune(this.talk.chats.newest);
+    this.fetchOriginals(log);
+  }
+
+  /** Fetches the originals of replies that are older than the lines of a log, if it is shown. @param {Log} log */
+  fetchOriginals(log, lines = log.lines) {
+    const { talk } = this;
+    if (!talk.isIn || (log !== talk.log && log !== talk.threads.log)) return;
     for (const { id } of lines) {
       const original = log.about.get(id)?.original;
       if (!original || !log.from || original >= log.from || log.originals.has(original)) continue;
       log.originals.set(original, undefined);
-      this.talk.ask(['history', open, original + 1, 1], ({ data }) => {
+      talk.ask(['history', log.chat, original + 1, 1], ({ data }) => {
         const line = data.map(message).find((found) => found.id === original && !this.erased.includes(original));
         log.originals.set(original, line ?? null);
       });
@@ -207,7 +329,7 @@ export class Logs {
   /** Stores the newest lines of the open chat, or shows them without a majority. */
   remember() {
     const { talk } = this;
-    const log = talk.log;
+    const log = this.get(talk.open);
     if (!log || talk.keep.get('name') !== talk.me) return;
     if (talk.isIn && talk.hasQuorum) {
       // Only what is up to date: another tab may have removed an erased line from the storage.

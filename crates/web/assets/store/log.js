@@ -1,5 +1,5 @@
 // @ts-check
-// The lines of one chat, in the order of their ids, and what a person sees of them. Pure.
+// A range of the lines of one chat or thread, in the order of their ids, and what a person sees of them. Pure.
 
 import { inside, unturned } from '../connection/wire.js';
 
@@ -14,12 +14,16 @@ export class Log {
    * @type {number | undefined}
    */
   from;
+  /** Up to this id no line is missing. A log without such an end is *live*: it takes new lines as they come. */
+  to = Infinity;
   /** There is nothing older. */
   isWhole = false;
   /** Histories that were asked for and have not come. */
   asked = 0;
   /** Events about messages that came meanwhile: those of an answer are part of it. @type {string[][]} */
   events = [];
+  /** Lines that were pushed meanwhile. Only the answer shows whether they belong here. @type {Item[]} */
+  overtaking = [];
   /** The newest line that came from the storage of the browser. */
   restored = 0;
   /** Ids at which an account of this name began: smaller ones were exchanged with an earlier account. @type {number[]} */
@@ -28,8 +32,54 @@ export class Log {
   about = new Map();
   /** Lines before `from` that were replied to. `null`: it is gone. @type {Map<number, Line | null | undefined>} */
   originals = new Map();
-  /** Lines whose replies are listed. @type {Set<number>} */
-  unfolded = new Set();
+  /** The server's numbers of replies, by the ids of lines. @type {Map<number, number>} */
+  replyCounts = new Map();
+  /** Whether a line was shown under the name of the one before it. Older lines must not regroup those in view. @type {WeakMap<Item, boolean>} */
+  grouped = new WeakMap();
+
+  /**
+   * @param {string} chat
+   * @param {number} [anchor] the id around which the first lines are fetched, instead of the newest ones
+   * @param {number} root that of its thread, or 0 for the whole chat
+   */
+  constructor(chat = '', anchor = undefined, root = 0) {
+    this.chat = chat;
+    this.anchor = anchor;
+    this.root = root;
+  }
+
+  get isLive() {
+    return this.to === Infinity;
+  }
+
+  /** Whether a line with this id would be here. @param {number} id */
+  covers(id) {
+    return (this.isWhole || Number(this.from) <= id) && id <= this.to;
+  }
+
+  /** @param {number} id */
+  find(id) {
+    return this.lines.findLast((line) => line.id === id);
+  }
+
+  /** Follows the known replies back from a line. Each step leads to a smaller id. @param {number} id */
+  findRoot(id) {
+    for (let original; (original = this.about.get(id)?.original); ) id = original;
+    return id;
+  }
+
+  /** No line is missing from this id on, or none at all for 0. @param {number} id */
+  startAt(id) {
+    this.isWhole = !id;
+    this.from = id || 1;
+  }
+
+  /** Adds a line of the chat if it belongs here. @param {Item} line */
+  offer(line) {
+    const original = Number(this.about.get(line.id)?.original);
+    const belongs = !this.root || line.id === this.root || original === this.root || this.find(original);
+    if (belongs && line.id <= this.to) this.add(line);
+  }
 
   get newest() {
     return this.lines.at(-1)?.id ?? 0;
@@ -65,7 +115,7 @@ export class Log {
 
   /** The accounts that began where no line is missing. */
   get begun() {
-    return this.accounts.filter((id) => this.isWhole || id >= Number(this.from));
+    return this.accounts.filter((id) => !this.root && this.covers(id));
   }
 
   /**
@@ -124,7 +174,7 @@ export class Log {
   /** These lines have a new text, or are erased. So are their quotes. @param {number[]} ids @param {string} [text] */
   amend(ids, text) {
     const all = new Set(ids);
-    for (const line of [...this.lines, ...this.originals.values()]) {
+    for (const line of [...this.lines, ...this.overtaking, ...this.originals.values()]) {
       if (!line || !all.has(line.id)) continue;
       if (text) line.text = text;
       else if (this.originals.has(line.id)) this.originals.set(line.id, null);
@@ -145,9 +195,43 @@ export class Log {
   /** Forgets all but the newest lines, unless some are being fetched. @param {number} most */
   trim(most) {
     if (this.lines.length <= most || this.from === undefined || this.asked) return;
-    this.lines = this.lines.slice(-most);
-    this.from = Math.ceil(this.lines[0].id);
-    this.isWhole = false;
+    this.crop(this.lines.length - most, Infinity);
+  }
+
+  /** Keeps only the lines at the positions from `start` to before `end`. @param {number} start @param {number} end */
+  crop(start, end) {
+    if (start > 0) this.startAt(Math.ceil(this.lines[start].id));
+    if (end < this.lines.length) this.to = Math.floor(this.lines[end - 1].id);
+    this.lines = this.lines.slice(Math.max(0, start), end);
+  }
+
+  /** Forgets what is known about lines that are not here. The events of a line newer than `newest` come before it. @param {number} newest */
+  prune(newest) {
+    const needed = new Set(this.lines.flatMap(({ id }) => [id, this.about.get(id)?.original]));
+    for (const known of [this.about, this.originals, this.replyCounts]) {
+      for (const id of known.keys()) if (id <= newest && !needed.has(id)) known.delete(id);
+    }
+  }
+
+  /** Returns a log with the same lines. */
+  copy() {
+    const { from, to, isWhole, accounts, grouped } = this;
+    const originals = new Map([...this.originals].filter(([, line]) => line !== undefined));
+    return Object.assign(new Log(this.chat), { from, to, isWhole, accounts, grouped, originals, lines: [...this.lines], about: structuredClone(this.about) });
+  }
+
+  /** Returns the numbers of replies, by the roots of their threads. */
+  countReplies() {
+    /** @type {Map<number, number>[]} */
+    const [roots, counts] = [new Map(), new Map()];
+    for (const { id } of this.lines) {
+      const original = this.about.get(id)?.original;
+      if (!original) continue;
+      const root = roots.get(original) ?? original;
+      roots.set(id, root);
+      counts.set(root, (counts.get(root) ?? 0) + 1);
+    }
+    return this.isLive ? counts : new Map([...counts, ...this.replyCounts]);
   }
 }
 
@@ -198,13 +282,7 @@ export function view(log, waiting, me, mark, now) {
   // The day of the last line, from its first moment to that of the next.
   let [dawn, night] = [0, 0];
   const byId = new Map(log.lines.map((line) => [line.id, line]));
-  // All lines behind one that is shown are there, and so all its replies.
-  /** @type {Map<number, Line[]>} */
-  const replies = new Map();
-  for (const line of log.lines) {
-    const original = log.about.get(line.id)?.original;
-    if (original) replies.set(original, [...(replies.get(original) ?? []), line]);
-  }
+  const replies = log.root ? undefined : log.countReplies();
   /** @type {Partial<Item>} */
   let last = {};
   // If older lines are missing, the first unread one may be among them.
@@ -229,12 +307,17 @@ export function view(log, waiting, me, mark, now) {
       items.push({ key: `new ${mark}`, isNew: true });
       last = {};
     }
-    const isNext = line.from !== undefined && line.from === last.from && line.time - Number(last.time) < TOGETHER;
+    const canFollow = line.from !== undefined && line.from === last.from && last.id !== log.root && line.time - Number(items.at(-1)?.time) < TOGETHER;
+    const isNext = canFollow && (log.grouped.get(line) ?? line.time - Number(last.time) < TOGETHER);
+    if (log.from && (canFollow || line === log.lines[0])) log.grouped.set(line, isNext);
     const { fresh, ...about } = log.about.get(line.id) ?? {};
     const item = Object.assign({ isNext, isMine: line.from === me }, line, about, more);
     if (item.reactions) item.reactions = merged(item.reactions);
     if (fresh) Object.assign(item, { text: fresh, state: 'sending' });
-    if (replies.has(line.id)) Object.assign(item, { replies: replies.get(line.id), isUnfolded: log.unfolded.has(line.id) });
+    if (replies?.get(line.id)) item.replies = replies.get(line.id);
+    if (line.id === log.root) item.isRoot = true;
+    // In a thread, only a reply to another reply needs its quote.
+    if (item.original === log.root) delete item.original;
     const { original } = item;
     // One that should be among the lines was erased.
     if (original) item.quoted = byId.get(original) ?? (original >= Number(log.from) ? null : log.originals.get(original));
@@ -246,7 +329,7 @@ export function view(log, waiting, me, mark, now) {
     add(line, { key: line.key ?? `${line.id}` });
   }
   begin(Infinity);
-  for (const { key, text, time, error, original } of waiting) {
+  for (const { key, text, time, error, original } of log.isLive ? waiting : []) {
     // A clock that is behind must not put it under yesterday.
     add(/** @type {Item} */ ({ key, text, original, time: Math.max(time, last.time ?? 0), from: me }), { state: error ? 'failed' : 'sending', error });
   }

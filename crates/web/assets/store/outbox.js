@@ -23,14 +23,14 @@ export class Outbox {
   }
 
   /**
-   * Whether it is on its way. Otherwise it stays in the box. It may reply to the message `original`.
-   * @param {string} typed @param {number} time @param {number} [original]
+   * Whether it is on its way. Otherwise it stays in the box. It may reply to the message `original`, in the panel of a `thread`.
+   * @param {string} typed @param {number} time @param {number} [original] @param {number} [thread]
    */
-  say(typed, time, original) {
+  say(typed, time, original, thread) {
     const text = this.checked(typed);
     // An answer shows that the chat was read.
-    if (text) this.talk.marks.mark = Infinity;
-    if (text) this.queue(text, this.talk.open, time, original);
+    if (text && !thread) this.talk.marks.mark = Infinity;
+    if (text) this.queue(text, this.talk.open, time, original, thread);
     return Boolean(text);
   }
 
@@ -54,11 +54,11 @@ export class Outbox {
     return isAgain ? text.slice(1) : text;
   }
 
-  /** Sends a text to a chat, in parts if it is long. @param {string} text @param {string} chat @param {number} time @param {number} [original] */
-  queue(text, chat, time, original) {
+  /** Sends a text to a chat, in parts if it is long. @param {string} text @param {string} chat @param {number} time @param {number} [original] @param {number} [thread] */
+  queue(text, chat, time, original, thread) {
     for (const piece of pieces(text)) {
-      this.lines.push({ key: this.talk.shell.key(), chat, text: piece, after: this.talk.chats.newest, time, original });
-      original = undefined;
+      this.lines.push({ key: this.talk.shell.key(), chat, text: piece, after: this.talk.chats.newest, time, original, thread });
+      if (!thread) original = undefined;
     }
     this.store();
   }
@@ -87,11 +87,12 @@ export class Outbox {
     return this.lines.some(({ key, error }) => !error && upload.earlierLines?.includes(key));
   }
 
-  /** What one has said last in the open chat, to correct it. */
-  last() {
+  /** What one has said last in the open chat or in a thread of it, to correct it. @param {Log} [thread] */
+  last(thread) {
     const { talk } = this;
+    const unsent = this.lines.filter((line) => line.chat === talk.open && (!thread || line.thread === thread.root));
     /** @type {Partial<Item>[]} */
-    const lines = [...(talk.log?.lines ?? []), ...this.lines.filter(({ chat }) => chat === talk.open)];
+    const lines = [...((thread ?? talk.logs.get(talk.open))?.lines ?? []), ...unsent];
     return lines.findLast((line) => line.text && (line.from ?? talk.me) === talk.me);
   }
 
@@ -125,9 +126,8 @@ export class Outbox {
       this.lines = this.lines.filter((own) => own !== line);
       // Those behind it are sent only now: an older line of the same text is none of them.
       this.lines.forEach((own) => (own.after = Math.max(own.after, said.id)));
-      const log = talk.logs.get(to);
-      if (line.original) log?.learn('replied', talk.me, `${id}|${line.original}`);
-      log?.add(said);
+      if (line.original) for (const log of talk.logs.list(to)) log.learn('replied', talk.me, `${id}|${line.original}`);
+      talk.logs.add(to, said);
       talk.chats.count(said);
       warnAboutMentions(talk, said);
     }

@@ -39,7 +39,7 @@ export class Marks {
     const { talk } = this;
     const chat = talk.chats.get(talk.open);
     const log = talk.log;
-    if (!talk.isIn || !chat || !log || log.asked || this.isBehind || this.mark === undefined || !chat.unread) return;
+    if (!talk.isIn || !chat || !log?.isLive || log.asked || this.isBehind || this.mark === undefined || !chat.unread) return;
     Object.assign(chat, { read: chat.newest, unread: 0, calls: 0 });
     this.toRead = chat;
     this.seen = chat.read;

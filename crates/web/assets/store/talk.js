@@ -21,6 +21,7 @@ import { Push } from '../notifications/push-subscription.js';
 import { CUT_OFF, Requests } from '../connection/requests.js';
 import { Schedule } from '../oncall/schedule.js';
 import { Search } from './search.js';
+import { Threads } from '../threads/threads.js';
 import { chatOf, inside, message, read } from '../connection/wire.js';
 
 /** After all addresses were tried in vain, the page stays this long with each. Behind a proxy, one address leads to other replicas. */
@@ -35,6 +36,7 @@ export class Talk {
   outbox = new Outbox(this);
   chats = new Chats(this);
   logs = new Logs(this);
+  threads = new Threads(this);
   marks = new Marks(this);
   presence = new Presence(this);
   alerts = new Alerts(this);
@@ -220,7 +222,7 @@ export class Talk {
     if (what === 'profile') return this.profile.fetch();
     this.schedule.onEvent(event);
     const chat = this.chats.get(name);
-    const log = this.logs.get(name);
+    const logs = this.logs.list(name).filter((log) => !log.root);
     // The event may overtake a list of chats that does not know it.
     if (['erased', 'read', 'topic'].includes(what)) this.chats.doubt();
     if (what === 'erased') {
@@ -229,7 +231,7 @@ export class Talk {
       return chat?.unread && this.chats.list();
     }
     if (what === 'read') return chat && this.chats.wasRead(chat, Number(value));
-    if (what === 'created') return log?.begin(Number(value));
+    if (what === 'created') return logs.forEach((log) => log.begin(Number(value)));
     const isMe = (value || by) === this.me;
     if (what === 'joined' && isMe) return this.chats.list();
     if (what === 'ended' || (isMe && (what === 'left' || what === 'removed'))) {
@@ -247,8 +249,10 @@ export class Talk {
       access: `${who} made the room ${value === 'closed' ? 'private' : 'public'}`,
       owner: `${whom} owns the room now`,
     };
-    if (what === 'joined') log?.joined(value || by, value && by, Date.parse(time));
-    if (said[what]) log?.note(said[what], Date.parse(time));
+    for (const log of logs.filter(({ isLive }) => isLive)) {
+      if (what === 'joined') log.joined(value || by, value && by, Date.parse(time));
+      if (said[what]) log.note(said[what], Date.parse(time));
+    }
     if (name === this.open) this.presence.lookSoon();
   }
 
@@ -282,9 +286,9 @@ export class Talk {
     this.shell.changed();
   }
 
-  /** The log of the open chat. */
+  /** The log that the open chat shows. */
   get log() {
-    return this.logs.get(this.open);
+    return this.logs.window ?? this.logs.get(this.open);
   }
 
   /** Whether a replica is needed. */

@@ -12,6 +12,7 @@ import { Notes } from '../notifications/notes.js';
 import { setUpIncidents } from '../oncall/incident-list.js';
 import { setUpOnCall } from '../oncall/panel.js';
 import { setUpPins } from '../pins/panel.js';
+import { setUpThreadPanel } from '../threads/panel.js';
 import { drawChatHeader } from './chat-header.js';
 import { setUpMessage } from './composer.js';
 import { confirmLoss, help, pickEmoji, question } from './dialogs.js';
@@ -20,6 +21,7 @@ import { addIcons } from './icons.js';
 import { setUpTools } from './message-actions.js';
 import { setUpRows } from './message-list.js';
 import { setUpPanels } from './panels.js';
+import { Pane } from './panes.js';
 import { setUpRouter } from './router.js';
 import { setUpSearch } from './search-results.js';
 import { setUpSide } from './sidebar.js';
@@ -42,12 +44,13 @@ export function setUpApp(talk, connection, changed) {
       rows.seek(id);
       incidents.seek(id);
     },
+    seekInThread: (id) => threadRows.seek(id),
     opened: (name) => (wantsFocus = Boolean(name) && !isTouch()),
   });
   const { go } = router;
   const notes = new Notes(talk, router.follow);
   /** @type {Acts} */
-  const acts = { changed, fail, go, sent, signOut, showOnCall: () => onCall.show(), showIncidents: () => incidents.show() };
+  const acts = { changed, fail, go, sent, signOut, showThread, showOnCall: () => onCall.show(), showIncidents: () => incidents.show() };
   const incidents = setUpIncidents(talk, acts, (pages) => canNotify(keep) && notes.showPage(pages));
   const onCall = setUpOnCall(talk, acts);
   const search = setUpSearch(talk, acts);
@@ -55,9 +58,13 @@ export function setUpApp(talk, connection, changed) {
   const drawPanels = setUpPanels(talk, acts);
   const drawPins = setUpPins(talk, acts);
   const drawAdmin = setUpAdmin(talk, acts);
-  const files = setUpFiles(talk, tab, link, acts);
-  const message = setUpMessage(talk, tab, acts, files, erase);
-  const rows = setUpRows(talk, changed, files.show);
+  const [chatPane, threadPane] = [new Pane(talk, false), new Pane(talk, true)];
+  const files = setUpFiles(talk, [chatPane, threadPane], tab, link, acts);
+  const message = setUpMessage(talk, chatPane, tab, acts, files, erase);
+  const rows = setUpRows(talk, chatPane, changed, (item) => files.show(chatPane, item));
+  const threadRows = setUpRows(talk, threadPane, changed, (item) => files.show(threadPane, item));
+  const threadMessage = setUpMessage(talk, threadPane, tab, { ...acts, sent: threadRows.pin }, files, erase);
+  const drawThread = setUpThreadPanel(talk, () => router.goToThread());
   const away = setUpAway(talk, link, changed);
   const drawGate = setUpSignIn(talk, connection, acts);
 
@@ -98,6 +105,8 @@ export function setUpApp(talk, connection, changed) {
     history.replaceState(null, '', location.pathname);
     rows.draw();
     message.draw();
+    threadRows.draw();
+    threadMessage.draw();
     forget();
     search.forget();
     incidents.forget();
@@ -124,14 +133,18 @@ export function setUpApp(talk, connection, changed) {
     drawSide();
     search.draw();
     if (open) drawChatHeader(talk);
+    drawThread();
     message.draw();
     rows.draw();
-    moveTools();
+    threadMessage.draw();
+    threadRows.draw();
+    if (isInThread()) moveThreadTools();
+    else moveTools();
     drawPanels();
     drawPins();
     drawAdmin();
     $('app').classList.toggle('old', !talk.canReact);
-    if (wantsFocus) $('message').focus();
+    if (wantsFocus && !talk.threads.log) $('message').focus();
     wantsFocus = false;
   }
 
@@ -149,7 +162,8 @@ export function setUpApp(talk, connection, changed) {
 
   /** @param {Line} line */
   function tell(line) {
-    const isSeen = document.hasFocus() && !$('app').hidden && rows.isPinned() && chatOf(line, talk.me) === talk.open;
+    const isShown = rows.showsNewest() || (threadRows.showsNewest() && threadPane.log?.find(line.id));
+    const isSeen = document.hasFocus() && !$('app').hidden && isShown && chatOf(line, talk.me) === talk.open;
     if (isSeen) notes.seen(line);
     else if (canNotify(keep)) notes.tell(line);
   }
@@ -166,6 +180,19 @@ export function setUpApp(talk, connection, changed) {
     if (!isTouch()) $('message').focus();
   };
 
+  $('thread-down').onclick = () => {
+    threadRows.pin();
+    if (!isTouch()) $('thread-message').focus();
+  };
+
+  const isInThread = () => $('thread').contains(document.activeElement);
+
+  /** Opens a chat at a message, together with its thread. @param {string} chat @param {number} id */
+  function showThread(chat, id) {
+    go(chat, id);
+    router.goToThread(id);
+  }
+
   /** Deletes one's own message after a question. Resolves with whether the answer was yes. @param {{ id: number, to: string }} line */
   async function erase({ id, to }) {
     const isRoom = to.startsWith('#');
@@ -181,17 +208,16 @@ export function setUpApp(talk, connection, changed) {
     if (isSure) fail(await eraseAsAdmin(talk, id));
   }
 
-  const moveTools = setUpTools({
+  /** @type {Deeds} */
+  const deeds = {
     erase: (item) => (item.isMine ? erase(item) : moderate(item)),
     pin: async ({ id, isPinned }) => fail(await talk.pins.setPinned(talk.open, id, !isPinned)),
     drop: (item, key) => talk.outbox.drop(key),
     again: (item, key) => talk.outbox.again(key),
     react: ({ id }, kind) => talk.about.react(id, kind),
     more: ({ id }) => pickEmoji('Add a reaction', (kind) => talk.about.react(id, kind)),
-    replies({ id }) {
-      if (!talk.log?.unfolded.delete(id)) talk.log?.unfolded.add(id);
-      changed();
-    },
+    replies: ({ id }) => router.goToThread(id),
+    thread: ({ id }) => router.goToThread(id),
     reply: message.answer,
     edit: message.correct,
     unread: ({ id }) => talk.marks.markUnread(id),
@@ -203,10 +229,12 @@ export function setUpApp(talk, connection, changed) {
     },
     quote: (item, id) => go(talk.open, Number(id)),
     who: ({ from }) => find(from),
-  });
+  };
+  const moveTools = setUpTools(chatPane, deeds);
+  const moveThreadTools = setUpTools(threadPane, { ...deeds, reply: threadMessage.answer, edit: threadMessage.correct, quote: (item, id) => router.goToThread(Number(id)) });
 
-  // A room in a text opens. It is joined only after a question.
-  $('talk').addEventListener('click', (event) => {
+  /** A room in a text opens. It is joined only after a question. @param {Event} event */
+  function followLink(event) {
     const { href = '' } = /** @type {Partial<HTMLAnchorElement>} */ (around(event, '[href]') ?? {});
     const [page, chat] = href.split('#');
     if (chat?.includes('/') && [...link.doors, ...keep.get('sites', [])].includes(page.replace(/\/$/, ''))) {
@@ -218,7 +246,9 @@ export function setUpApp(talk, connection, changed) {
     if (!target || talk.chats.all.has(room)) return;
     event.preventDefault();
     offer(room);
-  });
+  }
+  $('talk').addEventListener('click', followLink);
+  $('thread').addEventListener('click', followLink);
 
   /** A link may lead to a message in the room. @param {string} room @param {number} [id] */
   function offer(room, id) {
@@ -242,9 +272,9 @@ export function setUpApp(talk, connection, changed) {
       $('query').focus();
       $('query').select();
     }
-    if (event.key === 'Escape' && talk.open) $('message').focus();
+    if (event.key === 'Escape' && talk.open && !isInThread()) $('message').focus();
     // No name and no search begins with it.
-    if (event.key !== '?' || around(event, '#message, input:not(:placeholder-shown)')) return;
+    if (event.key !== '?' || around(event, 'textarea, input:not(:placeholder-shown)')) return;
     event.preventDefault();
     help();
   });
@@ -271,6 +301,7 @@ export function setUpApp(talk, connection, changed) {
   function emojiLoaded() {
     // Rows may have been drawn without the table.
     $('log').replaceChildren();
+    $('thread-log').replaceChildren();
     if (talk.me) router.route();
   }
 

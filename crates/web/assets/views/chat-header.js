@@ -23,7 +23,7 @@ export function drawChatHeader(talk) {
   drawChatLabel($('title').firstChild, talk, open);
   drawTopic($('topic'), talk.chats.get(open)?.topic ?? '');
   const count = here?.people.filter((person) => person.isHere).length;
-  const presence = `${talk.log?.isUnmet(talk.me) ? 'new account, ' : ''}${online.has(open) ? 'online' : 'offline'}`;
+  const presence = `${talk.logs.get(open)?.isUnmet(talk.me) ? 'new account, ' : ''}${online.has(open) ? 'online' : 'offline'}`;
   const pause = isRoom ? '' : describePause(talk.people.get(open), Date.now());
   put($('here'), isRoom ? `${count ?? 0} online` : `${presence}${pause && ' · paused'}`);
   $('here').title = pause;

@@ -1,10 +1,10 @@
 // @ts-check
-// The message field: it sends, replies and corrects. What is not sent yet is kept for each chat, also over a reload.
+// The message field: it sends, replies and corrects. What is not sent yet is kept for each chat and thread, also over a reload.
 
 import { findCommands, runCommand } from './commands.js';
 import { pickEmoji } from './dialogs.js';
 import { setUpLongText } from './long-text.js';
-import { $, isComposing, isTouch, put } from './dom.js';
+import { isComposing, isTouch, put } from './dom.js';
 import { findEmoji } from '../text/emoji.js';
 import { findTypedMention } from '../text/mentions.js';
 import { suggest } from './suggestions.js';
@@ -35,13 +35,14 @@ function hasKeys() {
 
 /**
  * `files.send` sends what was typed, with the files that wait. `remove` deletes a message after a question.
- * @param {Talk} talk @param {Keep} tab @param {Acts} acts
- * @param {{ send(typed: string, original?: number): boolean, add(files: File[]): Promise<unknown> }} files
+ * @param {Talk} talk @param {Pane} pane @param {Keep} tab @param {Acts} acts
+ * @param {{ send(pane: Pane, typed: string, original?: number): boolean, add(pane: Pane, files: File[]): Promise<unknown> }} files
  * @param {(line: { id: number, to: string }) => Promise<boolean>} remove
  */
-export function setUpMessage(talk, tab, acts, files, remove) {
-  const message = $('message');
-  const drawLongText = setUpLongText(talk, files.add);
+export function setUpMessage(talk, pane, tab, acts, files, remove) {
+  const message = pane.part('message');
+  const drawLongText = setUpLongText(talk, pane, (added) => files.add(pane, added));
+  /** The key of the pane that the field was filled for. */
   let chat = '';
   /** The message that is answered. Its text is not kept: it may be erased. @type {{ id: number, from: string } | undefined} */
   let reply;
@@ -57,16 +58,16 @@ export function setUpMessage(talk, tab, acts, files, remove) {
   }
 
   function draw() {
-    if (chat !== talk.open) {
-      chat = talk.open;
+    if (chat !== pane.key) {
+      chat = pane.key;
       [reply, edit] = [tab.get(`reply ${chat}`), tab.get(`edit ${chat}`)];
       if (chat) fill();
     }
     const task = edit ?? reply;
-    const text = task && talk.log?.lines.find(({ id }) => id === task.id)?.text;
-    $('task').hidden = !task;
-    put($('task').firstChild, task ? `${edit ? 'Editing' : `Reply to ${reply?.from}`}${text ? `: ${flat(text)}` : ''}` : '');
-    $('task').lastChild.ariaLabel = `Cancel the ${edit ? 'edit' : 'reply'}`;
+    const text = task && talk.logs.list(talk.open).map((log) => log.find(task.id)).find(Boolean)?.text;
+    pane.part('task').hidden = !task;
+    put(pane.part('task').firstChild, task ? `${edit ? 'Editing' : `Reply to ${reply?.from}`}${text ? `: ${flat(text)}` : ''}` : '');
+    pane.part('task').lastChild.ariaLabel = `Cancel the ${edit ? 'edit' : 'reply'}`;
   }
 
   /** @param {Item} item */
@@ -93,7 +94,7 @@ export function setUpMessage(talk, tab, acts, files, remove) {
 
   /** Saving an edit without a text offers to delete the message. @param {{ id: number }} edited */
   async function removeEdited(edited) {
-    const isRemoved = await remove({ id: edited.id, to: chat });
+    const isRemoved = await remove({ id: edited.id, to: talk.open });
     if (isRemoved && edit === edited) end();
   }
 
@@ -107,26 +108,27 @@ export function setUpMessage(talk, tab, acts, files, remove) {
     if (chat === typedIn && !message.value && !edit) fill(typed);
   }
 
-  $('say').onsubmit = (event) => {
+  pane.part('say').onsubmit = (event) => {
     event.preventDefault();
     const typed = message.value.trim();
     if (edit && !typed) return removeEdited(edit);
+    const original = reply?.id ?? (pane.isThread ? talk.threads.target : undefined);
     // As a reply, a question mark is a question.
-    const command = !edit && runCommand(talk, acts, typed === '?' && !reply ? '/help' : typed);
+    const command = !edit && runCommand(talk, acts, typed === '?' && !original ? '/help' : typed);
     if (command) return followCommand(command, typed);
-    if (!(edit ? talk.about.edit(edit.id, message.value) : files.send(message.value, reply?.id))) return;
+    if (!(edit ? talk.about.edit(edit.id, message.value) : files.send(pane, message.value, original))) return;
     message.value = '';
     if (!edit) acts.sent();
     end();
   };
-  $('emoji').onclick = () => pickEmoji('Insert an emoji', (emoji) => {
+  pane.part('emoji').onclick = () => pickEmoji('Insert an emoji', (emoji) => {
     message.setRangeText(emoji, message.selectionStart, message.selectionEnd, 'end');
     message.focus();
     message.dispatchEvent(new Event('input'));
   });
-  $('task').lastChild.onclick = () => end();
+  pane.part('task').lastChild.onclick = () => end();
   // The keyboard of a phone stays open.
-  $('send').onpointerdown = (event) => event.preventDefault();
+  pane.part('send').onpointerdown = (event) => event.preventDefault();
   message.oninput = () => {
     const text = mayHoldPassword(message.value) ? '' : message.value;
     if (edit) edit.text = text;
@@ -134,26 +136,28 @@ export function setUpMessage(talk, tab, acts, files, remove) {
     tab.set(`edit ${chat}`, edit);
     drawLongText(Boolean(edit));
     // While the field is measured, the chat above it must not grow: it would scroll away from its end.
-    $('say').style.minHeight = `${$('say').offsetHeight}px`;
+    pane.part('say').style.minHeight = `${pane.part('say').offsetHeight}px`;
     message.style.height = 'auto';
     message.style.height = `${message.scrollHeight}px`;
-    $('say').style.minHeight = '';
+    pane.part('say').style.minHeight = '';
   };
   message.onkeydown = (event) => {
     if (isComposing(event)) return;
     if (event.key === 'Enter' && !event.shiftKey && (event.ctrlKey || event.metaKey || hasKeys())) {
       event.preventDefault();
-      $('say').requestSubmit();
-    } else if (event.key === 'Escape') end();
-    else if (event.key === 'ArrowUp' && !message.value && !edit) {
+      pane.part('say').requestSubmit();
+    } else if (event.key === 'Escape') {
+      if (edit || reply) event.preventDefault();
+      end();
+    } else if (event.key === 'ArrowUp' && !message.value && !edit) {
       event.preventDefault();
-      const last = talk.outbox.last();
+      const last = talk.outbox.last(pane.isThread ? pane.log : undefined);
       if (last?.id && talk.canReact) return correct(last);
       // What a replica may have stored is corrected once it has its answer.
       if (last && !last.id && !talk.outbox.takeBack(`${last.key}`)) return;
       fill(last?.text?.replaceAll(BREAK, '\n') ?? '');
     } else if (event.key === 'PageUp' || event.key === 'PageDown') {
-      $('log').scrollBy(0, (event.key === 'PageUp' ? -0.8 : 0.8) * $('log').clientHeight);
+      pane.part('log').scrollBy(0, (event.key === 'PageUp' ? -0.8 : 0.8) * pane.part('log').clientHeight);
     }
   };
 

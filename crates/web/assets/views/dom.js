@@ -122,9 +122,10 @@ function body(item, me) {
     place.replaceChildren(...show(all()));
     text.classList.remove('tall');
     more.remove();
-    $('log').focus({ preventScroll: true });
+    const list = /** @type {HTMLElement | null} */ (text.closest('[role=log]'));
+    list?.focus({ preventScroll: true });
     // The newest line may be out of view now.
-    $('log').dispatchEvent(new Event('scroll'));
+    list?.dispatchEvent(new Event('scroll'));
   };
   if (isTall) return [text, more];
   place.append(more, ...show(last));
@@ -171,10 +172,13 @@ function kinds(reactions, me) {
   }));
 }
 
-/** How many replies a message has, and on request which. @param {Line[]} replies */
-function answers(replies, isUnfolded = false) {
-  const head = button(counting(replies.length, 'reply', 'replies'), { name: 'replies', ariaExpanded: `${isUnfolded}` });
-  return el('div', { className: 'replies' }, head, ...(isUnfolded ? replies.map((line) => Object.assign(quote(line), { tabIndex: 0 })) : []));
+/** The server counts no more replies of a thread. */
+const REPLIES_MAX = 1000;
+
+/** Opens the thread of a message. An incident has this button even without replies. @param {number} replies */
+function threadButton(replies) {
+  const count = replies < REPLIES_MAX ? counting(replies, 'reply', 'replies') : `${REPLIES_MAX - 1}+ replies`;
+  return el('div', { className: 'replies' }, el('button', { type: 'button', name: 'replies' }, icon('thread'), replies ? count : 'Start a thread'));
 }
 
 /** A coloured label for the state of an incident. @param {{ state: string, label: string }} incident */
@@ -193,10 +197,11 @@ export const stepRow = ({ label, isFailure }) => (isFailure ? el('li', { classNa
  */
 export function updateItem(node, item, me, showFile) {
   if (!item.text) return;
-  const { id, state, isNext, isMine, isCall, text, time, error, isEdited, original, quoted, file, reactions = [], replies, isUnfolded, incident } = item;
-  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, isUnfolded, item.mentioned, incident, item.everyone, item.displayName, item.isPinned]);
+  const { id, state, isNext, isMine, isCall, text, time, error, isEdited, original, quoted, file, reactions = [], replies, incident } = item;
+  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.isRoot, item.mentioned, incident, item.everyone, item.displayName, item.isPinned]);
   if (node.sign === sign) return;
   const look = ['line', state, isNext && 'next', isMine && 'mine', isCall && 'call', isAction(text) && 'action', isNotice(text) && 'notice', isEdited && 'edited'];
+  if (item.isRoot) look.push('root');
   if (item.from === PAGER) look.push('system');
   const [content] = node.getElementsByClassName('body');
   // What was unfolded or selected stays so, unless the text changed.
@@ -211,7 +216,7 @@ export function updateItem(node, item, me, showFile) {
     incident?.pages.length ? el('ol', { className: 'incident-pages', ariaLabel: 'Pages' }, ...incident.pages.map(stepRow)) : '',
     item.isPinned ? el('div', { className: 'pinmark' }, icon('pin'), 'Pinned') : '',
     reactions.length ? kinds(reactions, me) : '',
-    replies ? answers(replies, isUnfolded) : '',
+    replies === undefined ? '' : threadButton(replies),
   );
   // A button that was made again keeps the focus.
   const isTwin = (/** @type {HTMLButtonElement} */ { name, value }) => name === focused.name && value === focused.value;

@@ -5,9 +5,9 @@ import { $, all, around, isTouch, visible } from './dom.js';
 
 const LINE = '.line:not(.note)';
 
-/** @param {Deeds} deeds */
-export function setUpTools(deeds) {
-  const box = $('log');
+/** Both panes share the buttons. Returns the function that draws them. @param {Pane} pane @param {Deeds} deeds */
+export function setUpTools(pane, deeds) {
+  const box = pane.part('log');
   const tools = $('tools');
 
   /** Names the pin button after what it would do to the line that has the buttons. */
@@ -30,7 +30,7 @@ export function setUpTools(deeds) {
     else tools.dataset.side = hasRoom ? 'above' : 'below';
   }
 
-  tools.addEventListener('focusin', (event) => place(/** @type {Row} */ (around(event, LINE))));
+  tools.addEventListener('focusin', (event) => box.contains(tools) && place(/** @type {Row} */ (around(event, LINE))));
   box.onpointerover = (event) => {
     const row = around(event, LINE);
     if (row && event.pointerType === 'mouse' && !tools.className) place(row);
@@ -46,7 +46,7 @@ export function setUpTools(deeds) {
     if (around(event, '.who, .avatar') && !row.matches('.mine, .system')) return deeds.who(row.item, '');
     // On a touch screen there is no pointer that rests on a line.
     if (!isTouch() || around(event, 'a')) return;
-    const wasAtEnd = $('down').hidden;
+    const wasAtEnd = pane.part('down').hidden;
     row.append(tools);
     labelPin();
     tools.className = isOpen ? '' : 'picked';
@@ -65,16 +65,18 @@ export function setUpTools(deeds) {
     if (side) return own[own.indexOf(button) + side]?.focus();
     const rows = all(LINE, box);
     const next = rows[rows.indexOf(row) + (key === 'ArrowUp' ? -1 : 1)];
-    if (!next) return key === 'ArrowDown' && $('message').focus();
+    if (!next) return key === 'ArrowDown' && pane.part('message').focus();
     next.append(tools);
     const there = visible('button', tools);
     (there.includes(button) ? button : there.at(-1))?.focus();
   };
 
   /** Shift+Tab goes to the newest line, unless another one is in use, perhaps by a dialog. */
-  return () => {
+  function rest() {
     const row = tools.closest('.line');
     if (!row?.isConnected || !(tools.className || row.matches(':hover, :focus-within') || all('dialog[open]')[0])) all(LINE, box).at(-1)?.append(tools);
     labelPin();
-  };
+  }
+  pane.part('message').addEventListener('focus', rest);
+  return rest;
 }

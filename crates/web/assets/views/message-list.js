@@ -1,8 +1,9 @@
 // @ts-check
-// The rows of the open chat: which of them are in the page, and which are in view. Each row in the page makes every key slower.
+// The rows of a pane: which of them are in the page, and which are in view. Each row in the page makes every key slower.
 
 import { describeAccess, makeChatIntro } from './chat-header.js';
-import { $, makeItem, sync, updateItem } from './dom.js';
+import { around, makeItem, sync, updateItem } from './dom.js';
+import { sentence } from '../connection/wire.js';
 import { Log, view } from '../store/log.js';
 import { describePages, describeState } from '../oncall/wording.js';
 import { findMentions, mayMention } from '../text/mentions.js';
@@ -14,44 +15,55 @@ const AHEAD = 600;
 /** So many rows are in the page at the end of a chat. Elsewhere, so many on each side of the first one in view. */
 const ROWS = 150;
 
-/** @param {Talk} talk @param {() => void} changed @param {(item: Item) => Node} showFile */
-export function setUpRows(talk, changed, showFile) {
-  const box = $('log');
-  let chat = '';
+/** @param {Talk} talk @param {Pane} pane @param {() => void} changed @param {(item: Item) => Node} showFile */
+export function setUpRows(talk, pane, changed, showFile) {
+  const box = pane.part('log');
+  let paneKey = '';
   /** The end of the chat is in view, and stays so. */
   let isPinned = true;
-  /** Whether the log has rows above and below those in the page, and whether a person has scrolled near them. */
-  let [hasAbove, hasBelow, wantsMore] = [false, false, false];
+  /** Whether the log has rows above and below those in the page. */
+  let [hasAbove, hasBelow] = [false, false];
   /** The message that is to come into view, or the unread line. @type {number | 'new' | undefined} */
   let wanted;
   /** Whether the chat has an unread line, and which one has been in view. */
   let hasNew = false;
   let seenNew = '';
+  /** The row that was last sought or clicked. @type {Row | null} */
+  let chosen = null;
+  /** Where the reader was when the list had this width. @type {{ row?: Row, offset: number, width: number }} */
+  let place = { offset: 0, width: 0 };
 
   function draw() {
-    const { open, me, log = new Log() } = talk;
-    if (chat !== open) {
-      chat = open;
+    const { open, me } = talk;
+    if (paneKey !== pane.key) {
+      paneKey = pane.key;
       box.replaceChildren();
       isPinned = true;
     }
-    if (!open) return;
-    box.ariaLabel = open;
-    const goal = wanted && talk.logs.reach(wanted === 'new' ? talk.marks.mark : wanted) ? wanted : undefined;
-    box.ariaBusy = String(log.asked > 0 || log.from === undefined);
-    const items = view(log, talk.outbox.lines.filter((line) => line.chat === open), me, talk.marks.mark, Date.now());
+    if (!paneKey) return;
+    if (!pane.isThread) box.ariaLabel = open;
+    followWidth();
+    const goalId = wanted === 'new' ? talk.marks.mark : wanted;
+    const goal = wanted && (pane.isThread ? pane.log?.from : talk.logs.reach(goalId)) ? wanted : undefined;
+    if (!wanted) adjustLog();
+    const { log = new Log() } = pane;
+    box.ariaBusy = String(log.asked > 0 || log.from === undefined || wanted !== goal);
+    const items = view(log, pane.unsent, me, pane.isThread ? undefined : talk.marks.mark, Date.now());
     const intro = `top ${describeAccess(talk, open)}`;
-    if (log.isWhole) items.unshift(/** @type {Item} */ ({ key: intro }));
+    if (log.isWhole && !pane.isThread) items.unshift(/** @type {Item} */ ({ key: intro }));
     hasNew = items.some(({ isNew }) => isNew) || !talk.logs.isReached(log);
-    const goalAt = goal ? items.findIndex(({ id, text, isNew }) => (goal === 'new' ? isNew : id === goal && text)) : -1;
+    const foundAt = goal ? items.findIndex(({ id, text, isNew }) => (goal === 'new' ? isNew : id === goal && text)) : -1;
+    // A message that is gone leads to the place where it was.
+    const goalAt = goal && foundAt < 0 ? items.findIndex(({ id }) => id > Number(goalId)) : foundAt;
+    if (typeof goal === 'number' && foundAt < 0 && !pane.isThread) talk.fail(sentence('NO_SUCH_MESSAGE'));
     const places = new Map(items.map(({ key }, at) => [key, at]));
     const rows = [...box.children].filter(({ key }) => places.has(key));
-    // What a person reads stays where it is, whatever comes above it.
-    const anchor = isPinned ? undefined : rows.find((row) => row.item && row.offsetTop + row.offsetHeight > box.scrollTop);
-    const top = Number(anchor?.offsetTop);
+    const anchor = findAnchor(rows);
+    const offset = Number(anchor?.offsetTop) - box.scrollTop;
     const from = cut(goalAt, places.get(anchor?.key), places.get(rows[0]?.key)) ?? Math.max(0, items.length - ROWS);
     const shown = items.slice(from, from + 2 * ROWS);
-    [hasAbove, hasBelow, wantsMore] = [from > 0, from + shown.length < items.length, false];
+    [hasAbove, hasBelow] = [from > 0, from + shown.length < items.length];
+    if (!pane.isThread) talk.threads.fetchCounts(log, shown);
     // Until a replica says which messages mention this person, the text decides.
     if (!talk.canReact) for (const item of shown) item.isCall ||= !item.isMine && mayMention(item.text ?? '', me);
     const { everyone } = talk.directory;
@@ -63,6 +75,7 @@ export function setUpRows(talk, changed, showFile) {
       item.isPinned = talk.pins.has(open, item.id);
       const incident = talk.incidents.get(item.id);
       if (!incident) continue;
+      if (!pane.isThread) item.replies ??= 0;
       const { state, label } = describeState(incident, me, Date.now());
       item.incident = { state, label: `Incident ${item.id} · ${label}`, pages: describePages(incident, Date.now()) };
     }
@@ -71,13 +84,44 @@ export function setUpRows(talk, changed, showFile) {
     if (goal) wanted = undefined;
     if (row) {
       isPinned = false;
-      row.scrollIntoView({ block: goal === 'new' ? 'start' : 'center' });
-      if (goal !== 'new') row.animate([{ background: 'var(--call)' }, {}], 3000);
+      chosen = row;
+      row.scrollIntoView({ block: goal === 'new' || row.offsetHeight > box.clientHeight ? 'start' : 'center' });
+      if (goal !== 'new' && foundAt >= 0 && goal !== log.root) row.animate([{ background: 'var(--call)' }, {}], 3000);
     } else if (isPinned) box.scrollTop = box.scrollHeight;
-    else if (anchor && anchor.offsetTop !== top) box.scrollTop += anchor.offsetTop - top;
+    else if (anchor && anchor.offsetTop - box.scrollTop !== offset) box.scrollTop = anchor.offsetTop - offset;
     // Where nothing scrolls, no event says that the end is in view.
     isPinned ||= isAtEnd();
     scrolled();
+  }
+
+  /** Returns to the newest lines if the end is to be in view, and forgets those that are far away. */
+  function adjustLog() {
+    const { log } = pane;
+    if (!log) return;
+    if (!isPinned || log.isLive) talk.logs.shorten(log, findAnchor()?.item.id);
+    else if (pane.isThread) talk.threads.open(log.root, true);
+    else talk.logs.setWindow();
+  }
+
+  /** Returns the row that a person reads. It stays where it is, whatever comes above it. */
+  function findAnchor(rows = [...box.children]) {
+    if (isPinned) return undefined;
+    const isReached = (/** @type {Row} */ row) => row.item && row.offsetTop + row.offsetHeight > box.scrollTop;
+    if (chosen && rows.includes(chosen) && isReached(chosen) && chosen.offsetTop < box.scrollTop + box.clientHeight) return chosen;
+    return rows.find(isReached);
+  }
+
+  function notePlace() {
+    const row = findAnchor();
+    place = { row, offset: Number(row?.offsetTop) - box.scrollTop, width: box.clientWidth };
+  }
+
+  /** Keeps the reader's place when the lines wrap anew, as they do when a thread opens. */
+  function followWidth() {
+    if (place.width === box.clientWidth) return;
+    place.width = box.clientWidth;
+    if (isPinned) box.scrollTop = box.scrollHeight;
+    else if (place.row?.isConnected) box.scrollTop = place.row.offsetTop - place.offset;
   }
 
   /**
@@ -88,35 +132,47 @@ export function setUpRows(talk, changed, showFile) {
     if (goal >= 0) return Math.max(0, goal - ROWS);
     if (anchor === undefined) return undefined;
     // Rows that change under a finger stop its swing.
-    return wantsMore || anchor - first > 1.5 * ROWS ? Math.max(0, anchor - ROWS) : first;
+    return box.scrollTop < AHEAD || below() < AHEAD || anchor - first > 1.5 * ROWS ? Math.max(0, anchor - ROWS) : first;
   }
 
   const below = () => box.scrollHeight - box.scrollTop - box.clientHeight;
-  const isAtEnd = () => !hasBelow && below() < NEAR;
+  const isAtEnd = () => !hasBelow && Boolean(pane.log?.isLive) && below() < NEAR;
 
-  function scrolled() {
-    $('down').hidden = isPinned;
+  const showsNewest = () => isPinned && !wanted && pane.isVisible;
+
+  function followReadMark() {
     const [mark] = box.getElementsByClassName('new');
     const sign = `${talk.open} ${talk.marks.mark}`;
-    if (mark?.offsetTop >= box.scrollTop) seenNew = sign;
-    $('unread').hidden = !hasNew || seenNew === sign;
-    if (isPinned && !wanted) talk.logs.shorten();
-    if (isPinned && document.hasFocus()) talk.marks.see();
+    if (mark?.offsetTop >= box.scrollTop && pane.isVisible) seenNew = sign;
+    pane.part('unread').hidden = !hasNew || seenNew === sign;
+    if (showsNewest() && document.hasFocus()) talk.marks.see();
     else talk.marks.miss();
-    if (box.clientHeight && box.scrollTop < AHEAD && !hasAbove) talk.logs.older();
+  }
+
+  function scrolled() {
+    pane.part('down').hidden = isPinned;
+    notePlace();
+    if (!pane.isThread) followReadMark();
+    if (!box.clientHeight || wanted || !pane.log) return;
+    if (box.scrollTop < AHEAD && !hasAbove) talk.logs.older(pane.log);
+    if (below() < AHEAD && !hasBelow) talk.logs.newer(pane.log);
   }
 
   box.onscroll = () => {
+    followWidth();
     isPinned = isAtEnd();
     scrolled();
-    wantsMore = !isPinned && ((hasAbove && box.scrollTop < AHEAD) || (hasBelow && below() < AHEAD));
-    if (wantsMore) changed();
+    if (!isPinned && ((hasAbove && box.scrollTop < AHEAD) || (hasBelow && below() < AHEAD))) changed();
   };
-  new ResizeObserver(() => isPinned && (box.scrollTop = box.scrollHeight)).observe(box);
+  box.addEventListener('click', (event) => {
+    chosen = around(event, '.line');
+    notePlace();
+  });
+  new ResizeObserver(() => (isPinned ? (box.scrollTop = box.scrollHeight) : followWidth())).observe(box);
 
   return {
     draw,
-    isPinned: () => isPinned,
+    showsNewest,
     /** Brings a message or the unread line into view, once it is fetched. @param {number | 'new'} [goal] */
     seek(goal) {
       wanted = goal;
@@ -125,6 +181,8 @@ export function setUpRows(talk, changed, showFile) {
     /** Shows the newest line. */
     pin() {
       [isPinned, wanted] = [true, undefined];
+      // At once, because a scroll event would find that the end is not in view.
+      draw();
       changed();
     },
   };

@@ -1,18 +1,46 @@
 // @ts-check
-// Keeps the open chat and the page's address in step, so that links, *Back* and a reload work.
+// Keeps the open chat and the page's address in step, so that links, *Back* and a reload work. The open thread is part of
+// the browser's history entry, and not of the address.
 
 import { addressOf, messageIn, nameIn } from '../connection/wire.js';
 
 /**
- * `seek` scrolls to a message, and `opened` is told of each chat that is opened.
- * @param {Talk} talk @param {{ seek(id?: number): void, opened(name: string): void }} view
+ * `seek` and `seekInThread` scroll to a message, and `opened` is told of each chat that is opened.
+ * @param {Talk} talk @param {{ seek(id?: number): void, seekInThread(id?: number): void, opened(name: string): void }} view
  */
 export function setUpRouter(talk, view) {
+  /** The message at which the thread was opened. @type {number | undefined} */
+  let threadId;
+  /** The address when the last thread was opened or closed. */
+  let threadAddress = '';
+
   /** Opens a chat. The address says which one, so that *Back* and a reload work. @param {string} name @param {number} [id] */
   function go(name, id) {
-    const isThere = name === talk.open && id === messageIn(location.hash);
+    const isThere = name === talk.open && id === messageIn(location.hash) && !history.state?.thread;
     if (!isThere) history.pushState({ of: talk.me }, '', addressOf(name, id));
     route();
+  }
+
+  /** Opens the thread of a message, or closes the open one. The chat stays where it is. @param {number} [id] */
+  function goToThread(id) {
+    if (id !== history.state?.thread) history.pushState({ of: talk.me, thread: id }, '');
+    showThread(id);
+  }
+
+  /** @param {number} [id] */
+  function showThread(id) {
+    threadId = id;
+    threadAddress = location.hash;
+    if (id && talk.open) talk.threads.open(id);
+    else talk.threads.close();
+    view.seekInThread(id);
+  }
+
+  /** *Back* or *Forward* was used. If that only closes or opens a thread, the chat must not scroll. */
+  function travel() {
+    const { of, thread } = history.state ?? {};
+    if (of === talk.me && thread !== threadId && location.hash === threadAddress && nameIn(location.hash) === talk.open) showThread(thread);
+    else route();
   }
 
   /** A notification was tapped. Before the login is accepted, its address waits in that of the page. @param {string} address */
@@ -29,9 +57,12 @@ export function setUpRouter(talk, view) {
     // At once: the address belongs to another account.
     if (of !== talk.me) history.replaceState(null, '', location.pathname);
     view.seek(messageIn(location.hash));
-    if (!talk.me || name === talk.open) return;
-    talk.show(name);
-    view.opened(name);
+    if (!talk.me) return;
+    if (name !== talk.open) {
+      talk.show(name);
+      view.opened(name);
+    }
+    if (history.state?.thread !== threadId || !talk.threads.log) showThread(history.state?.thread);
   }
 
   /** After a login, returns to the chat that was open when the account's last login in this tab ended. */
@@ -49,8 +80,8 @@ export function setUpRouter(talk, view) {
     if (!isThere || history.state?.of !== talk.me) history.replaceState({ of: talk.me }, '', addressOf(talk.open, id));
   }
 
-  addEventListener('popstate', route);
+  addEventListener('popstate', travel);
   addEventListener('hashchange', route);
   navigator.serviceWorker?.addEventListener('message', ({ data }) => follow(data));
-  return { go, follow, route, resume, updateAddress };
+  return { go, goToThread, follow, route, resume, updateAddress };
 }
