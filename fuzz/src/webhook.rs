@@ -6,13 +6,13 @@
 use std::collections::HashSet;
 
 use chat::limits::{LINE_BYTES_DEFAULT, LINE_BYTES_MIN};
-use chat::{Change, Key, MessageId, Millis, Name, Refusal, Reply, Request, requests};
+use chat::{Change, Key, KeyLogin, KeyPurpose, MessageId, Millis, Name, Refusal, Reply, Request, requests};
 use hyper::{Method, StatusCode};
 use plainsong_replica::machine::formats::PAGE_RESULTS;
 use plainsong_server::http::paging::pagerduty::{self, Event};
 use plainsong_server::http::paging::ping::{JobOutput, Ping, failure_text};
 use plainsong_server::http::posts::query::{BodyFormat, PostParameters};
-use plainsong_server::http::posts::sender::PostCredentials;
+use plainsong_server::http::posts::sender::Sender;
 use plainsong_server::http::posts::submission::{PostKind, Stored, Submission, TRIGGER_EXTRA_BYTES, text_bytes_max};
 use plainsong_server::http::posts::{PostContent, post_content};
 use plainsong_server::http::route::{Route, route};
@@ -37,7 +37,7 @@ pub fn run(input: &[u8]) {
     let body = parts.next().unwrap_or_default();
     let (target, authorization) = split_off(&head, ' ');
     let (path, query) = split_off(target, '?');
-    match PostParameters::parse(query).sender().unwrap_or_else(|| PostCredentials::parse(authorization)) {
+    match PostParameters::parse(query).identify(authorization, Some((KeyPurpose::Post, &room_of_keys()))) {
         Ok(sender) => check_login(&sender),
         Err(refusal) => check_refusal(refusal),
     }
@@ -57,6 +57,11 @@ pub fn run(input: &[u8]) {
             return check_refusal(refusal);
         }
     }
+}
+
+/// Returns the room to which every integration key is taken to belong.
+fn room_of_keys() -> Name {
+    Name::from_stored("#ops")
 }
 
 fn split_off(text: &str, separator: char) -> (&str, Option<&str>) {
@@ -121,7 +126,7 @@ impl Post<'_> {
         let routing = pagerduty::routing_key(self.body)?;
         check_login(&routing.sender);
         let event = Event::parse(self.body, text_bytes_max(self.line_bytes), &self.key)?;
-        let request = self.parse_request(&event.request(&self.key, &routing.room));
+        let request = self.parse_request(&event.request(&self.key, &routing.room.unwrap_or_else(room_of_keys)));
         assert!(matches!(request, Request::Change(Change::Paging(_) | Change::Monitor(_))), "{request:?}");
         let response: Value = serde_json::from_slice(event.success().body()).expect("the response is JSON");
         assert!(response["dedup_key"].is_string() || response["dedup_key"].is_number(), "{response}");
@@ -143,7 +148,7 @@ impl Post<'_> {
             });
         assert_eq!(whole, cut);
         assert!(whole.len() <= text_bytes, "{whole:?}");
-        self.parse_request(&ping.request(&self.key, &whole));
+        self.parse_request(&ping.request(&self.key, &routing.room.unwrap_or_else(room_of_keys), &whole));
         Ok(())
     }
 
@@ -156,9 +161,13 @@ impl Post<'_> {
 }
 
 /// Checks that credentials give one line, which can log in only to their own account.
-fn check_login(sender: &PostCredentials) {
+fn check_login(sender: &Sender) {
     let line = sender.login();
     assert!(!line.contains(['\n', '\r', '\0']), "{line:?}");
+    let sender = match sender {
+        Sender::Account(credentials) => credentials,
+        Sender::Key(login) => return assert_eq!(KeyLogin::parse(&line).as_ref(), Some(login)),
+    };
     if let Ok(request) = requests::parse(&line, false).request {
         assert!(matches!(request, Request::Login { name, .. } if name == sender.name), "{line:?}");
     }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use bytes::Bytes;
 use chat::limits::KEYS_PER_ACCOUNT_MAX;
-use chat::{AccountId, Code, Key, Millis, Refusal, Reply, RetryCode};
+use chat::{AccountId, Code, IntegrationId, Key, Millis, Name, OkLine, Refusal, Reply, RetryCode};
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
 use plainsong_replica::replica::fair_use::user::User;
@@ -27,10 +27,11 @@ use crate::actors::threads::bodies::BodyThread;
 use crate::http::posts::failover::{busy, unknown};
 use crate::http::posts::rate_limit::PostRateLimiter;
 use crate::http::posts::reminders::AlertDeduplicator;
-use crate::http::posts::sender::PostCredentials;
+use crate::http::posts::sender::Sender;
 use crate::http::posts::submission::Stored;
-use crate::http::posts::{Attempts, is_ok, status};
+use crate::http::posts::{Attempts, status};
 use crate::http::text;
+use crate::text::key_of;
 
 /// The maximum size of a `POST` body, which is enough for about 600 alerts.
 const BODY_BYTES_MAX: usize = 1 << 20;
@@ -120,18 +121,80 @@ pub(super) struct PostContext<'a> {
     pub(super) listener: &'a HttpListener,
     pub(super) client: IpAddr,
     pub(super) config: &'a SessionConfig,
-    pub(super) sender: PostCredentials,
+    sender: Sender,
+    /// What the login has found out about the sender's integration key.
+    accepted: OnceCell<AcceptedKey>,
     /// Whether the message has been submitted, and so may have been stored.
-    pub(super) is_begun: bool,
+    is_begun: bool,
 }
 
-impl PostContext<'_> {
+struct AcceptedKey {
+    id: IntegrationId,
+    room: Name,
+    name: Name,
+}
+
+impl<'a> PostContext<'a> {
+    pub(super) fn new(listener: &'a HttpListener, client: IpAddr, config: &'a SessionConfig, sender: Sender) -> Self {
+        Self { listener, client, config, sender, accepted: OnceCell::new(), is_begun: false }
+    }
+
+    /// Takes the final line of the login, and returns it as the error unless that has succeeded.
+    fn finish_login(&self, line: String) -> Result<(), String> {
+        match (&self.sender, OkLine::parse(&line)) {
+            (Sender::Account(_), Some(_)) => Ok(()),
+            (Sender::Key(_), Some(OkLine::KeyAccepted { id, room, name })) => {
+                self.accepted.get_or_init(|| AcceptedKey {
+                    id,
+                    room: Name::from_stored(room),
+                    name: Name::from_stored(name),
+                });
+                Ok(())
+            }
+            (Sender::Key(_), Some(_)) => Err(busy()),
+            (_, None) => Err(line),
+        }
+    }
+
+    fn accepted(&self) -> &AcceptedKey {
+        self.accepted.get().expect("the sender has logged in with an integration key")
+    }
+
+    /// Returns the name under which the sender posts. It must have logged in.
+    pub(super) fn name(&self) -> &Name {
+        match &self.sender {
+            Sender::Account(credentials) => &credentials.name,
+            Sender::Key(_) => &self.accepted().name,
+        }
+    }
+
+    /// Returns the room of the sender's routing key, which is `named` in it unless it is an integration key.
+    pub(super) fn routed_room(&self, named: Option<Name>) -> Name {
+        named.unwrap_or_else(|| self.accepted().room.clone())
+    }
+
+    /// Makes the sender's idempotency key private to it. The state keeps those of all programs of a room together.
+    pub(super) fn scope_key(&self, key: Key) -> Key {
+        match &self.sender {
+            Sender::Account(_) => key,
+            Sender::Key(_) => key_of(&[&"program", &self.name().as_str(), &key.as_str()]),
+        }
+    }
+
+    /// Returns under which label the sender's limits are counted. Each key has its own, because other rooms can use the same name.
+    fn limit_label(&self) -> String {
+        match &self.sender {
+            Sender::Account(credentials) => credentials.name.to_string(),
+            Sender::Key(_) => format!("@{}", self.accepted().id),
+        }
+    }
+
     /// Opens a session and logs in as the sender. The error is the final reply line for the client.
     pub(super) async fn log_in(&self) -> Result<SessionPipe, String> {
         let entering = async {
             let mut session = SessionPipe::open(&self.listener.session_factory, self.client, self.config);
             let entered = session.ask(&self.sender.login()).await.unwrap_or_else(|| self.late());
-            if is_ok(&entered) { Ok(session) } else { Err(entered) }
+            self.finish_login(entered).map(|()| session)
         };
         timeout(OUTCOME_MAX, entering).await.unwrap_or_else(|_| Err(self.late()))
     }
@@ -140,7 +203,7 @@ impl PostContext<'_> {
     pub(super) async fn log_in_monitor(&self) -> Result<PostSession, String> {
         let mut session = MonitorSession::new(&self.listener.relay, self.client, self.sender.login());
         let entered = session.ask(self.listener, self.config, None).await;
-        if is_ok(&entered) { Ok(PostSession::Monitor(session)) } else { Err(entered) }
+        self.finish_login(entered).map(|()| PostSession::Monitor(session))
     }
 
     /// Returns the progress of the log at the replica that serves `session`.
@@ -153,7 +216,7 @@ impl PostContext<'_> {
 
     /// Returns the user that is charged for the body's memory and time. The web port knows an account only by its name.
     pub(super) fn user(&self) -> User {
-        User::from(self.client).logged_in(AccountId(xxh3_64(self.sender.name.as_str().as_bytes())))
+        User::from(self.client).logged_in(AccountId(xxh3_64(self.limit_label().as_bytes())))
     }
 
     /// Receives the body, and parses it with `read`. A long body is parsed on another thread.
@@ -245,7 +308,7 @@ impl PostContext<'_> {
         let Some(rate) = self.config.requests_per_second else { return Ok(()) };
         let came = Instant::now();
         loop {
-            let verdict = self.listener.posts.paces.borrow_mut().next(&self.sender.name, rate, came, Instant::now());
+            let verdict = self.listener.posts.paces.borrow_mut().next(&self.limit_label(), rate, came, Instant::now());
             match verdict {
                 RateDecision::Begin => return Ok(()),
                 RateDecision::Wait(until) => sleep_until(until.into()).await,

@@ -9,7 +9,8 @@ use std::time::Duration;
 use bytes::{BufMut as _, Bytes};
 use chat::limits::FILE_TEXT_BYTES_MAX;
 use chat::{
-    BadName, Code, ErrCode, File, FileKind, FileName, MessageId, Name, OkLine, Refusal, Reply, RetryCode, Text,
+    BadName, Code, ErrCode, File, FileKind, FileName, KeyPurpose, MessageId, Name, OkLine, Refusal, Reply, RetryCode,
+    Text,
 };
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use http_body_util::{BodyExt as _, StreamBody};
@@ -66,7 +67,7 @@ async fn take(
     body: &mut Incoming,
 ) -> Result<String, RefusedPost> {
     let query = PostParameters::parse(head.uri.query());
-    let (sender, own_key) = addressed(&head.headers, &query)?;
+    let (sender, own_key) = addressed(&head.headers, &query, to.as_ref().ok().map(|to| (KeyPurpose::Post, to)))?;
     if is_multipart(&head.headers) {
         let why = "the body is a form, and not the file alone; curl sends a file with --data-binary @FILE";
         return Err(Refusal::new(ErrCode::BadRequest, why).into());
@@ -80,8 +81,9 @@ async fn take(
     let text = text_with(query.text.as_deref(), &name)?;
     let replies_to = query.replies_to()?;
     let config = listener.session_factory.limits().session;
-    let mut posting = PostContext { listener, client, config: &config, sender, is_begun: false };
+    let mut posting = PostContext::new(listener, client, &config, sender);
     let mut session = posting.log_in().await?;
+    let own_key = own_key.map(|key| posting.scope_key(key));
     let may = FileRequest::May { to: to.clone(), text: text.clone() };
     let may = own_key.as_ref().map_or_else(|| may.to_string(), |key| format!("@{key}|{may}"));
     let answer = posting.ask(&mut session, &may).await;
@@ -208,8 +210,8 @@ pub(super) async fn show(listener: &HttpListener, client: IpAddr, id: MessageId,
     let query = PostParameters::parse(head.uri.query());
     let config = listener.session_factory.limits().session;
     let finding = async {
-        let (sender, _) = addressed(&head.headers, &query)?;
-        let posting = PostContext { listener, client, config: &config, sender, is_begun: false };
+        let (sender, _) = addressed(&head.headers, &query, None)?;
+        let posting = PostContext::new(listener, client, &config, sender);
         let mut session = posting.log_in().await?;
         posting.pace().await?;
         for _ in 0..SHOW_TRIES {

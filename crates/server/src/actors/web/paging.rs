@@ -1,13 +1,13 @@
 //! Serves PagerDuty events, the pings of jobs, and the on-call calendar. [`crate::http::paging`] parses and prints them.
 //!
-//! The URL of a ping and the body of an event contain a ticket, so neither may ever be logged.
+//! The URL of a ping and the body of an event contain a key or a ticket, so neither may ever be logged.
 
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::SystemTime;
 
 use bytes::Bytes;
-use chat::{BadName, Millis, Name, Refusal};
+use chat::{BadName, KeyPurpose, Millis, Name, Refusal};
 use hyper::body::Incoming;
 use hyper::http::request::Parts;
 use hyper::{Request, Response};
@@ -49,13 +49,14 @@ async fn process_event(listener: &HttpListener, client: IpAddr, body: &mut Incom
     let reading = BodyMemory::lend(&state.bodies, address, async |memory| {
         let body = Arc::new(arrive(body, memory, pagerduty::BODY_BYTES_MAX).await?);
         let key = state.parse(address, Arc::clone(&body), pagerduty::routing_key).await?;
-        let posting = PostContext { listener, client, config: &config, sender: key.sender, is_begun: false };
+        let posting = PostContext::new(listener, client, &config, key.sender);
         let session = posting.log_in_monitor().await?;
         let random = random_key();
         let event = state.parse(posting.user(), body, move |body| Event::parse(body, text_bytes, &random)).await?;
         Ok((posting, session, key.room, event))
     });
     let (mut posting, mut session, room, event) = reading.await?;
+    let room = posting.routed_room(room);
     require_ok(posting.submit(&mut session, &event.request(&random_key(), &room), true).await)?;
     Ok(event)
 }
@@ -77,13 +78,14 @@ async fn process_ping(
     refuse_preview(&head.method, &head.headers)?;
     let (ping, key) = Ping::parse(head.uri.path(), head.uri.query())?;
     let config = listener.session_factory.limits().session;
-    let mut posting = PostContext { listener, client, config: &config, sender: key.sender, is_begun: false };
+    let mut posting = PostContext::new(listener, client, &config, key.sender);
     let mut session = posting.log_in_monitor().await?;
     let output = match ping.signal {
         Signal::Failure(_) => read_job_output(&posting, body).await?,
         Signal::Success | Signal::Progress => String::new(),
     };
-    require_ok(posting.submit(&mut session, &ping.request(&random_key(), &output), true).await)
+    let room = posting.routed_room(key.room);
+    require_ok(posting.submit(&mut session, &ping.request(&random_key(), &room, &output), true).await)
 }
 
 /// Receives the output of a failed job, and returns it as the text of one message.
@@ -116,9 +118,10 @@ pub(super) async fn show_calendar(
 ) -> Response<Bytes> {
     let config = listener.session_factory.limits().session;
     let reading = async {
-        let (sender, _) = addressed(&head.headers, &PostParameters::parse(head.uri.query()))?;
+        let scope = room.as_ref().ok().map(|room| (KeyPurpose::Calendar, room));
+        let (sender, _) = addressed(&head.headers, &PostParameters::parse(head.uri.query()), scope)?;
         let room = room.map_err(Refusal::from)?;
-        let posting = PostContext { listener, client, config: &config, sender, is_begun: false };
+        let posting = PostContext::new(listener, client, &config, sender);
         let mut session = posting.log_in().await?;
         posting.pace().await?;
         require_ok(posting.ask(&mut session, &calendar::request(&room)).await)?;

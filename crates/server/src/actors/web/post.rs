@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::net::IpAddr;
 
 use bytes::Bytes;
-use chat::{BadName, ErrCode, Key, Name, Refusal};
+use chat::{BadName, ErrCode, Key, KeyPurpose, Name, Refusal};
 use hyper::body::Incoming;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Request, Response};
@@ -14,7 +14,7 @@ use super::body::discard_body;
 use super::context::{PostContext, PostSession, RefusedPost};
 use crate::http::posts;
 use crate::http::posts::query::{BodyFormat, PostParameters};
-use crate::http::posts::sender::PostCredentials;
+use crate::http::posts::sender::{KeyScope, Sender};
 use crate::http::posts::submission::{PostKind, Stored, Submission, text_bytes_max};
 use crate::text::key_of;
 
@@ -36,7 +36,11 @@ pub(super) async fn send(
     let config = listener.session_factory.limits().session;
     let is_notification = Cell::new(query.form == BodyFormat::Alertmanager);
     let sending = async {
-        let (sender, own_key) = addressed(&head.headers, &query)?;
+        let purpose = match kind {
+            PostKind::Message => KeyPurpose::Post,
+            PostKind::Incident => KeyPurpose::Page,
+        };
+        let (sender, own_key) = addressed(&head.headers, &query, to.as_ref().ok().map(|to| (purpose, to)))?;
         let to = to.map_err(Refusal::from)?;
         if kind == PostKind::Incident && query.file.is_some() {
             return Err(Refusal::new(
@@ -49,7 +53,7 @@ pub(super) async fn send(
             let why = "the body is a form, and not the text alone; curl sends a text with -d TEXT, and not with -F";
             return Err(Refusal::new(ErrCode::BadRequest, why).into());
         }
-        let mut posting = PostContext { listener, client, config: &config, sender, is_begun: false };
+        let mut posting = PostContext::new(listener, client, &config, sender);
         // Only an account may fill memory with a body.
         let mut session = match kind {
             PostKind::Message => PostSession::Local(posting.log_in().await?),
@@ -57,7 +61,8 @@ pub(super) async fn send(
         };
         let form = query.form;
         let line_bytes = config.line_bytes;
-        let from = posting.sender.name.clone();
+        let from = posting.name().clone();
+        let own_key = own_key.map(|key| posting.scope_key(key));
         let dedup = query.dedup.as_deref().map(str::to_owned);
         let format = posting.progress(&session).format;
         let severity = query.severity.clone();
@@ -122,12 +127,10 @@ pub fn random_key() -> Key {
 pub(super) fn addressed(
     headers: &HeaderMap,
     query: &PostParameters<'_>,
-) -> Result<(PostCredentials, Option<Key>), Refusal> {
+    scope: KeyScope<'_>,
+) -> Result<(Sender, Option<Key>), Refusal> {
     let header = |name: HeaderName| headers.get(name).map(|value| str::from_utf8(value.as_bytes()).unwrap_or_default());
-    let sender = match (header(AUTHORIZATION), query.sender()) {
-        (None, Some(sender)) => sender?,
-        (header, _) => PostCredentials::parse(header)?,
-    };
+    let sender = query.identify(header(AUTHORIZATION), scope)?;
     let key = match headers.get(IDEMPOTENCY_KEY) {
         Some(long) if long.len() > chat::limits::KEY_BYTES_MAX => Some(key_of(&[long])),
         _ => header(IDEMPOTENCY_KEY).map(Key::new).transpose()?,

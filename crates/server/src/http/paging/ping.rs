@@ -56,7 +56,6 @@ fn split_suffix(query: &str) -> (&str, Option<Signal>) {
 pub struct Ping {
     /// What the ping says about its job.
     pub signal: Signal,
-    room: Name,
     job: JobName,
     timeout: Option<TimeSpan>,
     severity: Option<Severity>,
@@ -97,12 +96,12 @@ impl Ping {
                 }
             }
         }
-        Ok((Self { signal, room: key.room.clone(), job, timeout, severity }, key))
+        Ok((Self { signal, job, timeout, severity }, key))
     }
 
     /// Returns the `heartbeat` request for this ping. Only a failure uses the job's `output`, which must be empty or a valid text.
-    pub fn request(&self, key: &Key, output: &str) -> String {
-        let Self { signal, room, job, timeout, severity } = self;
+    pub fn request(&self, key: &Key, room: &Name, output: &str) -> String {
+        let Self { signal, job, timeout, severity } = self;
         let arguments = match (signal, output) {
             (Signal::Success, _) => timeout.as_ref().map(|timeout| format!("|{timeout}")).unwrap_or_default(),
             (Signal::Failure(None), "") => "|fail".to_owned(),
@@ -184,7 +183,9 @@ mod tests {
     fn request(rest: &str, output: &str) -> Result<String, ErrCode> {
         let (path, query) = rest.split_once('?').map_or((rest, None), |(path, query)| (path, Some(query)));
         let parsed = Ping::parse(&format!("/ping/ops:cron:ticket-1f{path}"), query);
-        parsed.map(|(ping, _)| ping.request(&Key::new("k").expect("a key"), output)).map_err(|refusal| refusal.code)
+        parsed
+            .map(|(ping, key)| ping.request(&Key::new("k").expect("a key"), &key.room.expect("a room"), output))
+            .map_err(|refusal| refusal.code)
     }
 
     #[test]

@@ -1,22 +1,22 @@
-//! Parses a routing key, such as `ops:alerts:ticket-…`, for monitoring systems that can be given only a URL or a single key.
+//! Parses a routing key, for monitoring systems that can be given only a URL or a single key.
 
 use std::borrow::Cow;
 
-use chat::{ErrCode, Name, Refusal, TICKET_PREFIX};
+use chat::{ErrCode, IntegrationKey, KeyLogin, KeyPurpose, Name, Refusal, TICKET_PREFIX};
 use percent_encoding::percent_decode_str;
 
-use crate::http::posts::sender::PostCredentials;
+use crate::http::posts::sender::{PostCredentials, Sender};
 
 /// The maximum length of a routing key. Two names of the greatest length fit, even if they are percent-encoded.
 const ROUTING_KEY_BYTES_MAX: usize = 1024;
 
-/// A key that names a room, an account and that account's ticket. It does not implement `Debug`, so that no log line can contain the
-/// ticket.
+/// An integration key, or a room, an account and its ticket, as in `ops:alerts:ticket-…`. It does not implement `Debug`, so that no log line
+/// can contain it.
 pub struct RoutingKey {
-    /// The room, with its `#`.
-    pub room: Name,
-    /// The account and its ticket.
-    pub sender: PostCredentials,
+    /// The room, with its `#`. That of an integration key is known only after the login.
+    pub room: Option<Name>,
+    /// The integration key, or the account and its ticket.
+    pub sender: Sender,
 }
 
 impl RoutingKey {
@@ -24,10 +24,19 @@ impl RoutingKey {
     /// quotes the key.
     pub fn parse(given: &str) -> Result<Self, Refusal> {
         let malformed = || {
-            Refusal::new(ErrCode::BadRequest, "a routing key is a room, an account and a ticket: ops:alerts:ticket-…")
+            Refusal::new(
+                ErrCode::BadRequest,
+                "a routing key is an integration key of 32 hexadecimal digits, or a room, an account and a ticket: ops:alerts:ticket-…",
+            )
         };
         if given.len() > ROUTING_KEY_BYTES_MAX {
             return Err(malformed());
+        }
+        if let Some(key) = IntegrationKey::parse(given) {
+            return Ok(Self {
+                room: None,
+                sender: Sender::Key(KeyLogin { purpose: KeyPurpose::Page, chat: None, key }),
+            });
         }
         // A program that encodes the whole key also encodes its colons. Otherwise an encoded colon is part of a name.
         let parts: Vec<String> = if given.contains(':') {
@@ -47,7 +56,7 @@ impl RoutingKey {
             let why = "a routing key takes a ticket, not a password: ops:alerts:ticket-…";
             return Err(Refusal::new(ErrCode::NotLoggedIn, why));
         }
-        Ok(Self { room, sender: PostCredentials::new(account, ticket)? })
+        Ok(Self { room: Some(room), sender: Sender::Account(PostCredentials::new(account, ticket)?) })
     }
 }
 
@@ -61,7 +70,8 @@ mod tests {
     use super::*;
 
     fn parse(given: &str) -> Result<String, Refusal> {
-        RoutingKey::parse(given).map(|key| format!("{} {}", key.room, key.sender.login()))
+        RoutingKey::parse(given)
+            .map(|key| format!("{} {}", key.room.as_ref().map_or("-", Name::as_str), key.sender.login()))
     }
 
     #[test]
@@ -72,6 +82,7 @@ mod tests {
             ("ops%3Aalerts%3aticket-1f", "#ops login|alerts|ticket-1f"),
             ("köln:caf%C3%A9:ticket-1f", "#köln login|café|ticket-1f"),
             ("a%2Fb:old%3Aname:ticket-1f", "#a/b login|old:name|ticket-1f"),
+            ("0123456789ABCDEF0123456789abcdef\n", "- key|page||0123456789abcdef0123456789abcdef"),
             ("100%:alerts:ticket-1f", "#100% login|alerts|ticket-1f"),
         ] {
             assert_eq!(parse(given).as_deref(), Ok(parsed), "{given}");

@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 
 use chat::limits::MESSAGE_ID_MAX;
-use chat::{ErrCode, MessageId, Name, Refusal, Severity};
+use chat::{ErrCode, IntegrationKey, MessageId, Name, Refusal, Severity};
 
-use super::sender::PostCredentials;
+use super::sender::{KeyScope, PostCredentials, Sender};
 
 /// The format of a `POST` body.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -35,6 +35,7 @@ pub struct PostParameters<'q> {
     pub severity: Option<Severity>,
     name: Option<Cow<'q, str>>,
     ticket: Option<Cow<'q, str>>,
+    key: Option<Cow<'q, str>>,
 }
 
 impl<'q> PostParameters<'q> {
@@ -51,6 +52,7 @@ impl<'q> PostParameters<'q> {
                 "dedup" => found.dedup = Some(value),
                 "severity" => found.severity = Severity::new(&value),
                 "as" => found.name = Some(value),
+                "key" => found.key = Some(value),
                 "ticket" => found.ticket = Some(value),
                 _ => {}
             }
@@ -64,6 +66,21 @@ impl<'q> PostParameters<'q> {
         match digits.parse() {
             Ok(id) if id <= MESSAGE_ID_MAX => Ok(Some(MessageId(id))),
             _ => Err(Refusal::new(ErrCode::BadRequest, "the parameter reply takes the id of a message")),
+        }
+    }
+
+    /// Finds the sender in the `Authorization` header, or else in the query. An account precedes `key=`, which earlier releases ignored.
+    pub fn identify(&self, authorization: Option<&str>, scope: KeyScope<'_>) -> Result<Sender, Refusal> {
+        if let Some((scheme, key)) = authorization.and_then(|header| header.split_once(' '))
+            && scheme.eq_ignore_ascii_case("bearer")
+            && IntegrationKey::parse(key).is_some()
+        {
+            return Sender::from_key(key, scope);
+        }
+        match (authorization, self.sender(), &self.key) {
+            (None, Some(account), _) => account.map(Sender::Account),
+            (None, None, Some(key)) => Sender::from_key(key, scope),
+            (header, ..) => PostCredentials::parse(header).map(Sender::Account),
         }
     }
 

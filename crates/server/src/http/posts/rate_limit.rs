@@ -1,11 +1,10 @@
-//! Limits how often an account may post: `limits.requests_per_second`, over all its connections, because each `POST`
+//! Limits how often an account or an integration key may post: `limits.requests_per_second`, over all its connections, because each `POST`
 //! may have its own.
 
 use std::collections::HashMap;
 use std::num::NonZeroU32;
 use std::time::Instant;
 
-use chat::Name;
 use plainsong_replica::session::limits::pace::{RateDecision, RequestRateLimiter};
 
 /// At this size, accounts that have not posted for a second are removed from the table.
@@ -13,16 +12,16 @@ const ACCOUNTS_MAX: usize = 1024;
 
 /// Limits the rate of each account's `POST` requests, over all its connections.
 #[derive(Debug, Default)]
-pub struct PostRateLimiter(HashMap<Name, RequestRateLimiter>);
+pub struct PostRateLimiter(HashMap<String, RequestRateLimiter>);
 
 impl PostRateLimiter {
     /// Decides whether a request that arrived at `came` may begin, must wait or is refused, at `rate` requests per second. If it may begin,
     /// it is counted against the limit.
-    pub fn next(&mut self, account: &Name, rate: NonZeroU32, came: Instant, now: Instant) -> RateDecision {
+    pub fn next(&mut self, account: &impl ToString, rate: NonZeroU32, came: Instant, now: Instant) -> RateDecision {
         if self.0.len() >= ACCOUNTS_MAX {
             self.0.retain(|_, pace| !pace.is_full(now));
         }
-        let pace = self.0.entry(account.clone()).or_insert_with(|| RequestRateLimiter::new(rate, now));
+        let pace = self.0.entry(account.to_string()).or_insert_with(|| RequestRateLimiter::new(rate, now));
         if pace.rate() != rate.get() {
             *pace = RequestRateLimiter::new(rate, now);
         }
@@ -37,6 +36,8 @@ impl PostRateLimiter {
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
+
+    use chat::Name;
 
     use super::*;
 

@@ -1,7 +1,37 @@
-//! The account that sends a `POST`.
+//! The account or the integration key that sends a `POST`.
 
 use base64ct::{Base64, Encoding};
-use chat::{ErrCode, Name, Refusal};
+use chat::{ErrCode, IntegrationKey, KeyLogin, KeyPurpose, Name, Refusal};
+
+/// What an HTTP request has presented to prove who sends it.
+#[derive(Clone, PartialEq, Eq)]
+pub enum Sender {
+    /// An account's password or ticket.
+    Account(PostCredentials),
+    /// An integration key, with what the route asks of it.
+    Key(KeyLogin),
+}
+
+/// The purpose and the chat that a key must have to be accepted at a route, or `None` if the route accepts no key.
+pub type KeyScope<'a> = Option<(KeyPurpose, &'a Name)>;
+
+impl Sender {
+    /// Reads the text that a request has given as its key. No refusal quotes it.
+    pub fn from_key(given: &str, scope: KeyScope<'_>) -> Result<Self, Refusal> {
+        let key = IntegrationKey::parse(given).ok_or_else(IntegrationKey::unknown)?;
+        let (purpose, chat) =
+            scope.ok_or_else(|| Refusal::new(ErrCode::NotLoggedIn, "an integration key does not work at this URL"))?;
+        Ok(Self::Key(KeyLogin { purpose, chat: Some(chat.clone()), key }))
+    }
+
+    /// Returns the request line that proves the sender to a session.
+    pub fn login(&self) -> String {
+        match self {
+            Self::Account(credentials) => credentials.login(),
+            Self::Key(login) => login.line(),
+        }
+    }
+}
 
 /// The account name and password of a `POST`'s sender, usually from HTTP Basic authentication.
 #[derive(Clone, PartialEq, Eq)]
