@@ -47,6 +47,10 @@ pub struct IncidentDetails {
     pub ack_expiry: Option<AckExpiry>,
     /// The newest result of a page, if one is recorded.
     pub last_page: Option<PageResult>,
+    /// The sender's word for how serious the incident is, or an empty string. Escape it before you print it.
+    pub severity: String,
+    /// A number for sorting by severity, from 4 for the most serious down to 0 for none.
+    pub severity_rank: u64,
 }
 
 impl PageResult {
@@ -89,7 +93,11 @@ impl IncidentDetails {
             Acknowledgement::Until(time) => Some(AckExpiry::At(time)),
             Acknowledgement::Forever => Some(AckExpiry::Never),
         };
-        (of == id).then(|| IncidentDetails { ack_expiry, last_page: PageResult::from_fields(id, paged, page) })
+        (of == id).then(|| IncidentDetails {
+            ack_expiry,
+            last_page: PageResult::from_fields(id, paged, page),
+            ..Self::default()
+        })
     }
 }
 
@@ -112,7 +120,15 @@ impl Reply {
         self.data.iter().enumerate().filter_map(|(at, line)| {
             let incident = Incident::parse(line)?;
             let details = self.data.get(at + 1).and_then(|next| IncidentDetails::parse(next, incident.id));
-            Some((incident, details.unwrap_or_default()))
+            let mut details = details.unwrap_or_default();
+            if let Some(DataLine::IncidentSeverity { id, word, rank }) =
+                self.data.get(at + 2).and_then(|line| DataLine::parse(line))
+                && id == incident.id
+            {
+                details.severity = word.to_owned();
+                details.severity_rank = rank;
+            }
+            Some((incident, details))
         })
     }
 }

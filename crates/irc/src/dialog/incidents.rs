@@ -50,7 +50,8 @@ fn describe_listed(incident: &Incident, details: &IncidentDetails, me: &str) -> 
         (false, _) => format!("triggered, paged {account}"),
     };
     let result = details.last_page.as_ref().map(|result| format!(" ({})", result.describe(me))).unwrap_or_default();
-    format!("incident {id} in {room}, {state}{result}: {}", text.replace(LINE_BREAK, " / "))
+    let severity = if details.severity.is_empty() { String::new() } else { format!(" [{}]", details.severity) };
+    format!("incident {id}{severity} in {room}, {state}{result}: {}", text.replace(LINE_BREAK, " / "))
 }
 
 impl Dialog {
@@ -65,6 +66,9 @@ impl Dialog {
             return;
         }
         self.send_paging_notice(chat, *time, &describe(what, by, value, &self.me));
+        if let Some(id) = event.incident() {
+            self.note_shown_event(chat, what, id);
+        }
         if let Some(id) = event.incident().filter(|_| what == "acknowledged") {
             let is_first = self.last_acknowledged.replace(*time) != Some(*time);
             // While a reply is awaited, a backlog of events can overflow the queue, and one of them may be a page.
@@ -76,11 +80,27 @@ impl Dialog {
     }
 
     pub(super) fn send_page_result(&mut self, room: &str, time: Millis, result: &PageResult) {
+        self.shown_incidents.add(result.incident, room, self.now());
         self.send_paging_notice(room, time, &format!("incident {}: {}", result.incident, result.describe(&self.me)));
     }
 
+    fn note_shown_event(&mut self, room: &str, what: &str, id: MessageId) {
+        match what {
+            "acknowledged" | "resolved" => self.shown_incidents.remove(id),
+            _ => self.shown_incidents.add(id, room, self.now()),
+        }
+    }
+
+    pub(super) async fn show_listed(&mut self, target: &str, incident: &Incident, details: &IncidentDetails) {
+        self.wait_for_room().await;
+        self.send_paging_notice(target, self.date(), &describe_listed(incident, details, &self.me));
+        if !incident.is_acknowledged {
+            self.shown_incidents.add(incident.id, &incident.room, self.now());
+        }
+    }
+
     /// Says how long an incident stays acknowledged, if it still is and the replica can tell.
-    async fn show_ack_expiry(&mut self, id: MessageId, time: Millis) {
+    pub(super) async fn show_ack_expiry(&mut self, id: MessageId, time: Millis) {
         let Ok(reply) = self.ask(format!("incidents|{id}|details")).await else { return };
         if let Some((incident, IncidentDetails { ack_expiry: Some(expiry), .. })) =
             reply.incidents_with_details().next()
@@ -106,8 +126,7 @@ impl Dialog {
         };
         let mut shown = 0_u64;
         for (incident, details) in reply.incidents_with_details() {
-            self.wait_for_room().await;
-            self.send_paging_notice(&room, self.date(), &describe_listed(&incident, &details, &self.me));
+            self.show_listed(&room, &incident, &details).await;
             shown += 1;
         }
         let all = match reply.final_line.ok_line() {
@@ -145,13 +164,14 @@ impl Dialog {
     }
 
     /// Writes a notice to a room, or to the user if the client does not know the room.
-    fn send_paging_notice(&mut self, room: &str, time: Millis, text: &str) {
+    pub(super) fn send_paging_notice(&mut self, room: &str, time: Millis, text: &str) {
         let target = if self.rooms.contains_key(room) { room } else { &self.me };
         self.out.line(Author::at("", time), &["NOTICE", target], Some(text));
     }
 
     /// Confirms the user's own change with the notice that the other members get.
-    fn confirm(&mut self, room: &str, time: Millis, what: &str, id: MessageId) {
+    pub(super) fn confirm(&mut self, room: &str, time: Millis, what: &str, id: MessageId) {
+        self.note_shown_event(room, what, id);
         self.send_paging_notice(room, time, &describe(what, &self.me, &id.to_string(), &self.me));
     }
 
@@ -180,37 +200,11 @@ impl Dialog {
         }
     }
 
-    /// Handles `ACK #room`, which acknowledges the room's triggered incidents.
+    /// Handles `ACK #room`, which acknowledges the triggered incidents that the user has seen.
     pub(super) async fn acknowledge_room(&mut self, typed: &str) {
         if let Err(last) = self.try_acknowledge_room(typed).await {
             self.refuse_paging("ACK", typed, &last);
         }
-    }
-
-    async fn try_acknowledge_room(&mut self, typed: &str) -> ReplyResult<()> {
-        let room = room_name(typed)?;
-        // The reply to `acknowledge` has only a count, so the ids come from a list.
-        let triggered = |incident: Incident| (!incident.is_acknowledged).then_some(incident.id);
-        let ids: Vec<MessageId> =
-            self.ask(format!("incidents|{room}")).await?.incidents().filter_map(triggered).collect();
-        let last = self.change(format!("acknowledge|{room}")).await?.final_line;
-        let count = last.incidents_matched().ok_or(last)?;
-        if count == 0 {
-            self.send_paging_notice(room.as_str(), self.date(), &format!("no incident in {room} is triggered"));
-        } else if count == ids.len() as u64 {
-            for &id in &ids {
-                self.wait_for_room().await;
-                self.confirm(room.as_str(), self.date(), "acknowledged", id);
-            }
-        } else {
-            // The list was truncated, or has changed since.
-            let text = format!("{} acknowledged {count} incident{}", self.me, if count == 1 { "" } else { "s" });
-            self.send_paging_notice(room.as_str(), self.date(), &text);
-        }
-        if let Some(&id) = ids.last().filter(|_| count > 0) {
-            self.show_ack_expiry(id, self.date()).await;
-        }
-        Ok(())
     }
 
     /// Handles `ACK` or `RESOLVE` with the id of an incident.

@@ -21,6 +21,7 @@ mod pushes;
 mod real_names;
 mod render;
 mod rooms;
+mod storms;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -134,6 +135,7 @@ pub(crate) struct Dialog {
     is_stale: bool,
     /// The time of the last `acknowledged` event. The events of one request share it, and need only one lookup of their expiry.
     last_acknowledged: Option<Millis>,
+    shown_incidents: storms::ShownIncidents,
     compared_at: Option<Instant>,
     /// When the lists of members that were taken on trust are compared with exact ones.
     verifies_at: Option<Instant>,
@@ -166,6 +168,7 @@ impl Dialog {
             rooms: BTreeMap::new(),
             is_stale: false,
             last_acknowledged: None,
+            shown_incidents: storms::ShownIncidents::default(),
             compared_at: None,
             verifies_at: None,
             presence: ReportedPresence::default(),

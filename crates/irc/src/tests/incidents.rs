@@ -25,15 +25,20 @@ fn each_event_is_a_notice_and_only_a_page_for_the_reader_begins_with_the_name() 
 #[test]
 fn a_confirmation_names_no_id_or_room_that_the_list_did_not_have() {
     let mut rig = Rig::alice("batch");
+    for id in [52, 998] {
+        rig.pushes(&format!("event|#ops|TIME|paged|bob|{id}"));
+    }
+    rig.lines();
     rig.send("ACK #ops");
     rig.answers("incidents|#ops", "incident|52|#ops|triggered|bob|full\nok|incidents|900");
-    rig.answers("acknowledge|#ops", "ok|acknowledge|900");
-    rig.answers("incidents|52|details", "err|BAD_REQUEST|an earlier release");
+    rig.answers("acknowledge|52,998", "ok|acknowledge|1");
+    rig.answers("incidents|998|details", "err|BAD_REQUEST|an earlier release");
     rig.send("RESOLVE 999");
     rig.answers("incidents", "incident|52|#ops|acknowledged|alice|full\nok|incidents|900");
     rig.answers("resolve|999", "ok|resolve|1");
     let expected = [
-        ":chat.irc NOTICE #ops :alice acknowledged 900 incidents",
+        ":chat.irc NOTICE #ops :alice acknowledged 1 incident",
+        ":chat.irc NOTICE #ops :#ops has more incidents than a list can show here; those that you were not shown still page",
         ":chat.irc NOTICE alice :alice resolved incident 999",
     ];
     assert_eq!(rig.lines(), expected);
@@ -107,4 +112,21 @@ fn only_a_user_in_the_schedule_is_warned_after_parting() {
         let warning = ":chat.irc NOTICE alice :alice: you are in the on-call schedule of #ops";
         assert_eq!(rig.lines().iter().any(|line| line.starts_with(warning)), is_warned, "{line}");
     }
+}
+
+#[test]
+fn acknowledging_a_room_first_shows_unseen_incidents_and_works_with_an_earlier_release() {
+    let list = "incident|52|#ops|triggered||full\nincident|53|#ops|triggered||slow\nok|incidents|2";
+    let mut rig = Rig::alice("batch");
+    rig.send("ACK #ops");
+    rig.answers("incidents|#ops", list);
+    assert!(rig.actions.is_empty());
+    assert_eq!(rig.lines()[1], ":chat.irc NOTICE #ops :incident 53 in #ops, triggered: slow");
+    rig.send("ACK #ops");
+    rig.answers("incidents|#ops", list);
+    rig.answers("acknowledge|52,53", "err|BAD_REQUEST|an earlier release");
+    rig.answers("acknowledge|52", "ok|acknowledge|1");
+    rig.answers("acknowledge|53", "ok|acknowledge|1");
+    rig.answers("incidents|53|details", "err|BAD_REQUEST|an earlier release");
+    assert_eq!(rig.lines(), [52, 53].map(|id| format!(":chat.irc NOTICE #ops :alice acknowledged incident {id}")));
 }
