@@ -53,11 +53,13 @@ pub(super) const SLASH_COMMANDS: &[(&str, &str, &str)] = &[
     ("/pins", "[#ROOM]", "list the pinned messages of the room"),
     ("/topicby", "members", "let all members set the topic, or: /topicby owner"),
     ("/page", "[@NAME] TEXT", "page whoever is on call in the room, or one member"),
-    ("/ack", "[ID [2h]]", "acknowledge an incident, or all triggered in the room"),
+    ("/ack", "[ID…] [2h]", "acknowledge incidents, or those of the room you have seen"),
     ("/escalate", "ID", "page the next person now"),
-    ("/resolve", "ID", "end an incident"),
+    ("/resolve", "ID…|all", "end incidents, or those of the room that you have seen"),
     ("/oncall", "[#ROOM]", "show who is on call, the rotation and the overrides"),
-    ("/incidents", "[#ROOM]", "list the unresolved incidents of all your rooms, or one"),
+    ("/incidents", "[#ROOM]", "list unresolved incidents; /incidents severity sorts them"),
+    ("/review", "[#ROOM] [7d]", "look back at resolved incidents, with figures"),
+    ("/timeline", "ID", "show the pages, answers and replies of an incident"),
     ("/override", "NAME 8h|off", "put someone on call for a while, or undo that"),
 ];
 

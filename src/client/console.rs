@@ -9,6 +9,7 @@
 
 mod acknowledgements;
 mod files;
+mod look_back;
 mod message_actions;
 mod oncall;
 mod password_check;
@@ -19,6 +20,7 @@ mod replies;
 mod rooms;
 mod search;
 mod slash_commands;
+mod storms;
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -45,11 +47,13 @@ use plainsong_server::text::{LINE_SEPARATOR, one_line, split_message};
 use acknowledgements::WantedExpiries;
 pub(super) use files::FileTransfer;
 use files::PendingTransfer;
+use look_back::LookBackRequest;
 use message_actions::ShownMessages;
 use oncall::{IncidentTexts, OnCallRequest};
 use people::PeopleRequest;
 use pins::PinRequest;
 use profile::{OwnProfile, ProfileRequest};
+use storms::ShownIncidents;
 
 /// How long to wait for each outstanding reply when the user quits.
 const QUIT_WAIT_MAX: Duration = Duration::from_secs(2);
@@ -95,6 +99,8 @@ enum PendingRequest {
     Topic(String),
     /// A request of on-call paging.
     OnCall(OnCallRequest),
+    /// A request for `/review` or `/timeline`.
+    LookBack(LookBackRequest),
     /// A lookup of how long acknowledgements last.
     Expiries(WantedExpiries),
     /// A request about other accounts.
@@ -145,6 +151,7 @@ pub(super) struct Console {
     chats: ChatStates,
     recent: ShownMessages,
     incident_texts: IncidentTexts,
+    shown_incidents: ShownIncidents,
     wanted_expiries: WantedExpiries,
     /// Whether the user has been told that the oldest pending request waits for an upgrade of the cluster.
     is_upgrade_reported: bool,
@@ -288,6 +295,9 @@ impl Console {
     }
 
     pub(super) fn press(&mut self, key: Keystroke, now: Instant) {
+        if self.editor.text().is_empty() {
+            self.shown_incidents.begin_line();
+        }
         match key {
             // Exit at once, without waiting for outstanding replies.
             Keystroke::Interrupt | Keystroke::EndOfInput if self.quit_deadline.is_some() => {

@@ -25,6 +25,7 @@ mod editor;
 mod escape;
 mod history_file;
 mod keys;
+mod look_back;
 mod names;
 mod oncall;
 mod outages;

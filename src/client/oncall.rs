@@ -1,6 +1,6 @@
 //! Describes the events and replies of on-call paging in words. This module is pure. Callers escape its lines for the terminal.
 
-use chat::{Code, DataLine, Millis, OkLine, TriggerResult};
+use chat::{Code, DataLine, EventDetail, MessageEvent, Millis, OkLine, TriggerResult};
 use plainsong_client::{AckExpiry, ChatEvent, Incident, IncidentDetails, Reply};
 use plainsong_server::text::LINE_SEPARATOR;
 
@@ -18,6 +18,9 @@ pub(super) fn is_page_for(name: &str, me: &str) -> bool {
 pub(super) fn describe_event(event: &ChatEvent, me: &str) -> String {
     if let Some(result) = event.page_result() {
         return format!("incident {}: {}", result.incident, result.describe(me));
+    }
+    if let Some(MessageEvent { id, detail: EventDetail::Severity { word, .. } }) = event.about_message() {
+        return format!("incident {id} has the severity {word}");
     }
     let ChatEvent { what, by, value: id, .. } = event;
     let who = if by == me { "you" } else { by };
@@ -50,8 +53,8 @@ pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Opt
         OkLine::OnCall { room, next_change } => return Some(describe_schedule(room, next_change, reply, local)),
         OkLine::Incidents { count: 0 } => "no unresolved incidents".to_owned(),
         OkLine::Incidents { count } => {
-            for (incident, IncidentDetails { ack_expiry, last_page, .. }) in reply.incidents_with_details() {
-                lines.push(describe_incident(&incident));
+            for (incident, IncidentDetails { ack_expiry, last_page, severity, .. }) in reply.incidents_with_details() {
+                lines.push(describe_incident(&incident, &severity));
                 lines.extend(last_page.map(|result| format!("{INDENT}{}", result.describe(""))));
                 lines.extend(
                     ack_expiry
@@ -84,13 +87,29 @@ pub(super) fn describe_reply(reply: &Reply, formatter: &MessageFormatter) -> Opt
     Some(lines)
 }
 
-fn describe_incident(Incident { id, room, is_acknowledged, account, text, .. }: &Incident) -> String {
+/// Returns what precedes the text of an incident with this severity, which may be empty.
+pub(super) fn severity_label(severity: &str) -> String {
+    if severity.is_empty() { String::new() } else { format!("[{severity}] ") }
+}
+
+/// Puts the most serious incidents of a list first.
+pub(super) fn sort_by_severity(list: &Reply) -> Reply {
+    let ranks = list.incidents_with_details().map(|(_, details)| std::cmp::Reverse(details.severity_rank));
+    let mut groups = Vec::from_iter(ranks.zip(list.data.chunk_by(|_, next| !next.starts_with("incident|"))));
+    groups.sort_by_key(|(rank, _)| *rank);
+    Reply { data: groups.into_iter().flat_map(|(_, lines)| lines).cloned().collect(), ..list.clone() }
+}
+
+pub(super) fn describe_incident(
+    Incident { id, room, is_acknowledged, account, text, .. }: &Incident,
+    severity: &str,
+) -> String {
     let state = match (is_acknowledged, account.as_str()) {
         (true, _) => format!("acknowledged by {account}"),
         (false, "") => "triggered".to_owned(),
         (false, _) => format!("triggered, paged {account}"),
     };
-    format!("  {id}  {room}  {state}: {}", on_one_line(text))
+    format!("  {id}  {room}  {state}: {}{}", severity_label(severity), on_one_line(text))
 }
 
 /// Formats the reply to `oncall`. `local` converts a time of the protocol to the user's time zone.

@@ -21,8 +21,6 @@ const LISTED_MAX: usize = 10;
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct WantedExpiries {
     incidents: BTreeSet<MessageId>,
-    /// The rooms in which the user has acknowledged all incidents. The reply to that has no ids.
-    rooms: BTreeSet<String>,
 }
 
 impl WantedExpiries {
@@ -32,18 +30,10 @@ impl WantedExpiries {
         }
     }
 
-    pub(super) fn add_room(&mut self, room: &str) {
-        self.rooms.insert(room.to_owned());
-    }
-
     /// Returns a request that covers all of them, or `None` if there are none.
     fn request(&self) -> Option<String> {
-        let scope = match (self.incidents.len(), self.rooms.len()) {
-            (0, 0) => return None,
-            (1, 0) => self.incidents.first()?.to_string(),
-            (0, 1) => self.rooms.first()?.clone(),
-            _ => String::new(),
-        };
+        let first = self.incidents.first()?;
+        let scope = if self.incidents.len() == 1 { first.to_string() } else { String::new() };
         Some(format!("incidents|{scope}|details"))
     }
 }
@@ -64,8 +54,7 @@ impl Console {
     pub(super) fn print_expiries(&mut self, wanted: &WantedExpiries, reply: &Reply) {
         let mut by_expiry: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (incident, details) in reply.incidents_with_details() {
-            let is_own = self.account.as_ref() == Some(&incident.account);
-            let is_wanted = wanted.incidents.contains(&incident.id) || is_own && wanted.rooms.contains(&incident.room);
+            let is_wanted = wanted.incidents.contains(&incident.id);
             if let Some(expiry) = details.ack_expiry.filter(|_| is_wanted) {
                 by_expiry.entry(describe_expiry(expiry, &self.formatter)).or_default().push(incident.id.to_string());
             }

@@ -1,6 +1,6 @@
 //! On-call paging: `/page`, `/ack` and the related commands, the events of incidents, and the bell for a page.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use chat::{ErrCode, MessageId, Name, RetryCode};
@@ -8,11 +8,12 @@ use plainsong_client::{ChatEvent, FinalLine, Message, Reply, Verdict};
 use plainsong_server::text::one_line;
 
 use super::slash_commands::without_at_sign;
+use super::storms::{Action, Batch};
 use super::{Console, PendingRequest};
 use crate::client::editor::TypedLine;
-use crate::client::oncall::{describe_event, is_page_for, on_one_line};
+use crate::client::oncall::{describe_event, is_page_for, on_one_line, sort_by_severity};
 use crate::client::passwords::login_at;
-use crate::client::render::{INDENT, counted, refusal, server_error_text};
+use crate::client::render::{INDENT, refusal, server_error_text};
 use crate::client::rooms::is_room;
 
 /// The maximum number of incidents whose text is remembered. The oldest are forgotten first.
@@ -28,12 +29,14 @@ pub(super) enum OnCallRequest {
     Page { room: String, account: Option<Name>, text: String },
     /// `/ack`, `/escalate` or `/resolve` with an id. `what` is the name of the event that the other members get.
     Change { what: &'static str, id: MessageId },
-    /// `/ack` without an incident id, in the given room.
-    AcknowledgeRoom(String),
+    /// `/ack` or `/resolve` with several ids.
+    Batch(Batch),
+    /// The list for `/ack` without an id, or for `/resolve all`. `seen` is filled in when the request is submitted.
+    ListForAction { room: String, action: Action, seen: BTreeSet<MessageId> },
     /// `/override`. Without a duration, it removes the account's overrides.
     Override { room: String, account: Name, duration: Option<String> },
     /// `/incidents`. A replica before release 0.6.0 refuses to add details, and is then sent the request `plain`.
-    DetailedList { plain: String },
+    DetailedList { plain: String, by_severity: bool },
     /// `/oncall`, or `/incidents` without details. The reply is printed.
     List,
     /// A request for the list of incidents, sent after events may have been lost. Only the incidents that have paged
@@ -105,12 +108,14 @@ fn usage(command: &str) -> String {
     let forms = match command {
         "/page" => "/page TEXT pages whoever is on call, and /page @NAME TEXT pages one member",
         "/ack" => {
-            "/ack acknowledges the room's triggered incidents, /ack ID one incident, and /ack ID 2h for that long"
+            "/ack acknowledges the room's incidents that you have seen, /ack ID… those incidents, and /ack ID… 2h for that long"
         }
         "/escalate" => "/escalate ID; /incidents lists the ids",
-        "/resolve" => "/resolve ID; /incidents lists the ids",
+        "/resolve" => {
+            "/resolve ID…, or /resolve all for the room's incidents that you have seen; /incidents lists the ids"
+        }
         "/oncall" => "/oncall, or /oncall #ROOM",
-        "/incidents" => "/incidents, or /incidents #ROOM",
+        "/incidents" => "/incidents, or /incidents #ROOM; /incidents severity puts the most serious first",
         _ => "/override NAME 8h puts someone on call from now on, and /override NAME off removes their overrides",
     };
     format!("usage: {forms}")
@@ -118,19 +123,16 @@ fn usage(command: &str) -> String {
 
 /// Translates a command into a request. `open` is the open room.
 fn translate(command: &str, rest: &str, open: Option<&str>) -> Translation {
-    let (first, others) = split_word(rest);
-    let change = |line: String, what, id| Ok((line, OnCallRequest::Change { what, id }));
-    match (command, parse_id(first), others) {
-        ("/ack", Some(id), "") => change(format!("acknowledge|{id}"), "acknowledged", id),
-        ("/ack", Some(id), _) if is_duration(others) => {
-            change(format!("acknowledge|{id}|{others}"), "acknowledged", id)
+    match (command, rest) {
+        ("/ack" | "/resolve", _) => translate_answer(command, rest, open),
+        ("/escalate", _) => {
+            let id = parse_id(rest.trim_end()).ok_or_else(|| usage(command))?;
+            Ok((format!("escalate|{id}"), OnCallRequest::Change { what: "escalated", id }))
         }
-        ("/escalate", Some(id), "") => change(format!("escalate|{id}"), "escalated", id),
-        ("/resolve", Some(id), "") => change(format!("resolve|{id}"), "resolved", id),
-        ("/escalate" | "/resolve", ..) | ("/ack", Some(_), _) => Err(usage(command)),
-        ("/incidents", ..) if rest.is_empty() => {
-            Ok(("incidents||details".to_owned(), OnCallRequest::DetailedList { plain: "incidents".to_owned() }))
-        }
+        ("/incidents", "" | "severity") => Ok((
+            "incidents||details".to_owned(),
+            OnCallRequest::DetailedList { plain: "incidents".to_owned(), by_severity: !rest.is_empty() },
+        )),
         _ => {
             let (room, rest) = room_and_rest(command, rest, open)?;
             translate_in_room(command, room, rest)
@@ -138,14 +140,41 @@ fn translate(command: &str, rest: &str, open: Option<&str>) -> Translation {
     }
 }
 
+/// Translates `/ack` or `/resolve`.
+fn translate_answer(command: &str, rest: &str, open: Option<&str>) -> Translation {
+    let words = Vec::from_iter(rest.split([' ', ',']).filter(|word| !word.is_empty()));
+    let ids = Vec::from_iter(words.iter().map_while(|word| parse_id(word)));
+    let parse_action = |words: &[&str]| match (command, words) {
+        ("/resolve", []) => Ok(Action::Resolve),
+        ("/ack", []) => Ok(Action::Acknowledge(None)),
+        ("/ack", [duration]) if chat::TimeSpan::parse(duration).is_some() => {
+            Ok(Action::Acknowledge(Some((*duration).to_owned())))
+        }
+        _ => Err(usage(command)),
+    };
+    if ids.is_empty() {
+        if command == "/resolve" && !words.contains(&"all") {
+            return Err(usage(command));
+        }
+        let (room, rest) = room_and_rest(command, rest, open)?;
+        let action = parse_action(&Vec::from_iter(rest.split_whitespace().filter(|word| *word != "all")))?;
+        return Ok((format!("incidents|{room}"), OnCallRequest::ListForAction { room, action, seen: BTreeSet::new() }));
+    }
+    let batch = Batch::new(parse_action(&words[ids.len()..])?, ids.clone());
+    let what = if command == "/ack" { "acknowledged" } else { "resolved" };
+    Ok((
+        batch.request(),
+        if let [id] = ids[..] { OnCallRequest::Change { what, id } } else { OnCallRequest::Batch(batch) },
+    ))
+}
+
 fn translate_in_room(command: &str, room: String, rest: &str) -> Translation {
     let (first, others) = split_word(rest);
     match (command, rest) {
-        ("/ack", "") => Ok((format!("acknowledge|{room}"), OnCallRequest::AcknowledgeRoom(room))),
         ("/oncall", "") => Ok((format!("oncall|{room}"), OnCallRequest::List)),
-        ("/incidents", "") => Ok((
+        ("/incidents", "" | "severity") => Ok((
             format!("incidents|{room}|details"),
-            OnCallRequest::DetailedList { plain: format!("incidents|{room}") },
+            OnCallRequest::DetailedList { plain: format!("incidents|{room}"), by_severity: !rest.is_empty() },
         )),
         ("/page", _) if first.starts_with('@') && !others.is_empty() => {
             let account = account_name(first.trim_end_matches([':', ',']))?;
@@ -202,7 +231,10 @@ impl Console {
             Ok((_, OnCallRequest::Page { text, .. })) if login_at(&text).is_some() => {
                 self.refuse(TypedLine { text, is_pasted: true });
             }
-            Ok((line, request)) => {
+            Ok((line, mut request)) => {
+                if let OnCallRequest::ListForAction { seen, .. } = &mut request {
+                    *seen = self.shown_incidents.seen();
+                }
                 self.submit_as(line, PendingRequest::OnCall(request), now);
                 if !self.outages.has_no_reported_outage() {
                     self.print_notice("not sent yet: waiting for a connection");
@@ -226,19 +258,22 @@ impl Console {
         let is_unmatched = last.incidents_matched() == Some(0);
         let notice = match request {
             OnCallRequest::MissedPages => return self.report_missed_pages(reply),
-            OnCallRequest::DetailedList { plain } if matches!(last.verdict(), Verdict::Err(_)) => {
+            OnCallRequest::Batch(batch) => return self.on_batch_reply(batch, reply, now),
+            OnCallRequest::DetailedList { plain, .. } if matches!(last.verdict(), Verdict::Err(_)) => {
                 return self.submit_as(plain, PendingRequest::OnCall(OnCallRequest::List), now);
             }
             OnCallRequest::Page { .. } if matches!(last.verdict(), Verdict::Err(_)) => {
                 format!("nobody was paged: {}", explain_refusal(&request, last))
             }
             _ if last.verdict() != Verdict::Ok => format!("error: {}", explain_refusal(&request, last)),
+            OnCallRequest::DetailedList { by_severity: true, .. } => return self.print_reply(&sort_by_severity(reply)),
             OnCallRequest::List | OnCallRequest::DetailedList { .. } => return self.print_reply(reply),
             OnCallRequest::Page { room, text, .. } => {
                 let Some(triggered) = last.triggered() else { return self.print_reply(reply) };
                 let from = self.account.clone().unwrap_or_default();
                 let message = Message { id: triggered.id, from, to: room, time: triggered.time, text };
                 self.incident_texts.add(&message);
+                self.shown_incidents.add(message.id);
                 self.remember_message(&message);
                 format!("you triggered incident {} in {}", message.id, message.to)
             }
@@ -249,12 +284,8 @@ impl Console {
                 }
                 format!("you {what} incident {id}")
             }
-            OnCallRequest::AcknowledgeRoom(room) if is_unmatched => {
-                format!("no incident in {room} is triggered; /incidents lists those of all your rooms")
-            }
-            OnCallRequest::AcknowledgeRoom(room) => {
-                self.wanted_expiries.add_room(&room);
-                format!("you acknowledged {} in {room}", counted(last.incidents_matched().unwrap_or(0), "incident"))
+            OnCallRequest::ListForAction { room, action, seen } => {
+                return self.act_on_seen(action, room, &seen, reply, now);
             }
             OnCallRequest::Override { room, account, duration: Some(duration) } => {
                 format!("{account} is on call in {room} for the next {duration}")
@@ -272,6 +303,7 @@ impl Console {
             reply.incidents().filter(|incident| !incident.is_acknowledged && is_page_for(&incident.account, &me));
         let Some(oldest) = waiting.next() else { return };
         let (room, id, text) = (&oldest.room, oldest.id, on_one_line(&oldest.text));
+        self.shown_incidents.add(id);
         self.screen.ring();
         self.print_alert(&format!("{room}: incident {id} is waiting for you: {text}; /ack {id} acknowledges it"));
         let more = waiting.count();
@@ -288,6 +320,7 @@ impl Console {
         let line = format!("{time} {room}{}", describe_event(event, &me));
         match (event.what.as_str(), event.incident()) {
             ("paged", Some(id)) if is_page_for(&event.by, &me) => {
+                self.shown_incidents.add(id);
                 let text = self.incident_texts.0.get(&id).filter(|text| !text.is_empty());
                 let text = text.map(|text| format!(": {text}")).unwrap_or_default();
                 self.screen.ring();
@@ -299,7 +332,13 @@ impl Console {
                 return;
             }
             ("acknowledged", Some(id)) => self.wanted_expiries.add_incident(id),
-            ("triggered", Some(id)) => self.incident_texts.on_triggered(id),
+            ("triggered", Some(id)) => {
+                self.incident_texts.on_triggered(id);
+                // Its text is shown only in the open room.
+                if room.is_empty() {
+                    self.shown_incidents.add(id);
+                }
+            }
             ("resolved", Some(id)) => drop(self.incident_texts.0.remove(&id)),
             _ => {}
         }
@@ -320,6 +359,7 @@ impl Console {
             events.iter().filter(|event| event.related_incident() == Some(message.id)).map(describe).collect();
         if !lines.is_empty() {
             self.incident_texts.add(message);
+            self.shown_incidents.add(message.id);
         }
         let last_step = events.iter().rfind(|event| event.incident() == Some(message.id));
         if last_step.is_some_and(|event| event.what == "acknowledged") {

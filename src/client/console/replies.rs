@@ -29,6 +29,7 @@ impl Console {
             Event::Happened(event) if event.what == "oncall" || event.related_incident().is_some() => {
                 self.on_paging_event(event)
             }
+            Event::Happened(event) if event.what == "severity" => self.on_paging_event(event),
             Event::Happened(event) if event.what == "profile" => self.refresh_profile(now),
             Event::Happened(ChatEvent { chat, what, by, value, .. }) => self.on_room_event(chat, what, by, value),
             Event::Chats(chats) => {
@@ -231,6 +232,7 @@ impl Console {
             (PendingRequest::Search(search), Some(_)) => self.on_search_results(search, reply),
             (PendingRequest::Topic(room), Some(_)) => self.print_topic(&room),
             (PendingRequest::OnCall(request), _) => self.on_oncall_reply(request, reply, now),
+            (PendingRequest::LookBack(request), _) => self.on_look_back_reply(request, reply, now),
             (PendingRequest::Expiries(wanted), _) => self.print_expiries(&wanted, reply),
             (PendingRequest::People(request), _) => self.on_people_reply(request, reply, now),
             (PendingRequest::Profile(request), _) => self.on_profile_reply(&request, reply, now),
@@ -267,6 +269,9 @@ impl Console {
 
     /// Prints the data lines of a reply, and its result in words.
     pub(super) fn print_reply(&mut self, reply: &Reply) {
+        for incident in reply.incidents() {
+            self.shown_incidents.add(incident.id);
+        }
         let reply = self.with_facts(reply);
         for line in self.formatter.reply(&reply) {
             self.screen.print(&line);

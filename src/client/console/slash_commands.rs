@@ -86,6 +86,8 @@ impl Console {
                 self.run_oncall_command(word, rest, now);
             }
             "/name" | "/pause" | "/resume" | "/quiet" => self.run_profile_command(word, rest, now),
+            "/review" => self.review(rest, now),
+            "/timeline" => self.show_timeline(rest, now),
             "/people" => self.search_people(rest, now),
             "/pin" | "/unpin" => self.change_pin(word, rest, now),
             "/file" => self.send_file(rest, now),

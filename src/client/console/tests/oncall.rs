@@ -15,8 +15,8 @@ fn commands_become_requests_and_are_confirmed_in_words() {
         ("/page disk | full", "trigger|#ops|||disk | full", triggered, "you triggered incident 52 in #ops"),
         ("/page @Bob: wake up", "trigger|#ops|bob||wake up", triggered, "you triggered incident 52 in #ops"),
         ("/page #lunch is down", "trigger|#ops|||#lunch is down", triggered, "you triggered incident 52 in #ops"),
-        ("/ack", "acknowledge|#ops", "acknowledge|2", "you acknowledged 2 incidents in #ops"),
-        ("/ack #lunch", "acknowledge|#lunch", "acknowledge|0", "no incident in #lunch is triggered"),
+        ("/ack 52 53", "acknowledge|52,53", "acknowledge|2", "you acknowledged 2 incidents"),
+        ("/ack #lunch", "incidents|#lunch", "incidents|0", "no incident in #lunch is triggered"),
         ("/ack 52", "acknowledge|52", "acknowledge|1", "you acknowledged incident 52"),
         ("/ack 52 2h", "acknowledge|52|2h", "acknowledge|1", "you acknowledged incident 52"),
         ("/escalate 52", "escalate|52", "escalate|1", "you escalated incident 52"),
@@ -143,7 +143,7 @@ fn the_commands_have_help_and_completion() {
     alice.types("/help\r");
     assert!(alice.console.text().contains("/help oncall explains /page /ack /escalate"));
     alice.types("/help oncall\r");
-    assert!(alice.console.text().contains("  /resolve ID           end an incident\n"));
+    assert!(alice.console.text().contains("  /escalate ID          page the next person now\n"));
     alice.types("/inc");
     alice.types("\t");
     assert_eq!(alice.types("\r"), ["incidents||details"]);
@@ -161,12 +161,12 @@ const ACKNOWLEDGED: [&str; 6] = [
 #[test]
 fn the_expiries_of_acknowledgements_are_looked_up_together() {
     let mut alice = TestUser::logged_in();
-    alice.types("/ack #ops\r");
+    alice.types("/ack 52\r");
     alice.is_answered(Done::Later("acknowledge|1"));
     alice.sees_event("#ops", "acknowledged|bob|53");
     alice.sees_event("#ops", "acknowledged|bob|54");
     for (request, shown) in [
-        ("incidents|#ops|details", "incident 52 stays acknowledged until Thu 2026-12-17 13:00\n"),
+        ("incidents|52|details", "incident 52 stays acknowledged until Thu 2026-12-17 13:00\n"),
         ("incidents||details", "incidents 53, 54 stay acknowledged until resolved\n"),
     ] {
         assert_eq!(alice.types(""), [request]);
