@@ -296,7 +296,8 @@ test('the notification of a page always rings, and has a tag that no chat has', 
   assert.deepEqual([note.renotify, note.requireInteraction, note.silent, note.actions[0].title], [true, true, false, 'Acknowledge']);
   assert.equal(Ring.addressOf(Ring.pageOf(note) ?? assert.fail()), '#gr%C3%B6%C3%9Fe/52');
   assert.equal(Ring.pageOf(Ring.noteOf({ ...page, chat: 'page' })), undefined);
-  const bundle = Ring.noteOfPage({ ...page, count: 7 });
+  assert.equal(Ring.noteOfPage({ ...page, count: 7 }).actions[0].title, 'Acknowledge 1');
+  const bundle = Ring.noteOfPage({ ...page, count: 7, ids: [52, 53, 54, 55, 56, 57, 58] });
   assert.deepEqual([bundle.tag, bundle.title, bundle.actions[0].title], [note.tag, '🚨 7 incidents in #größe', 'Acknowledge all']);
   assert.notEqual(Ring.noteOfPage({ ...page, id: 53 }).tag, note.tag);
 });

@@ -364,7 +364,7 @@ test('an on-call page rings until it is acknowledged, by a tap and a click or by
   await page.getByRole('log').getByText('Acknowledged by you').waitFor();
 
   await page.goto('about:blank');
-  const [second, third] = [await lee.trigger('two'), await lee.trigger('three'), await lee.trigger('four')];
+  const [second, third, fourth] = [await lee.trigger('two'), await lee.trigger('three'), await lee.trigger('four')];
   await lee.deliver(second);
   proxies.forEach((proxy) => proxy.cut());
   await lee.tap(`page #lees/${second.id}`, 'acknowledge');
@@ -377,10 +377,11 @@ test('an on-call page rings until it is acknowledged, by a tap and a click or by
   });
   assert.deepEqual(await lee.states(), ['acknowledged', 'acknowledged', 'triggered', 'triggered']);
   proxies[0].isCut = false;
-  await lee.deliver({ ...third, count: 2 });
+  await lee.deliver({ ...third, count: 2, ids: [third.id, fourth.id] });
+  await lee.trigger('arrives after the page');
   await lee.tap(`page #lees/${third.id}`, 'acknowledge');
   await lee.shows();
-  assert.deepEqual(await lee.states(), Array(4).fill('acknowledged'));
+  assert.deepEqual(await lee.states(), [...Array(4).fill('acknowledged'), 'triggered']);
 });
 
 test('without a subscription, a tab in the background shows an on-call page until somebody acknowledges it', async () => {

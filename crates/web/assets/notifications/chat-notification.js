@@ -6,10 +6,10 @@
 /**
  * What a push carries: the newest message that alerts in a chat, and their `count`. `badge` counts those of all `chats`.
  * `unsent` says that the message was taken back, and `test` that the person has asked for a test. An on-call `page` carries its
- * oldest incident, and the `count` of its incidents.
+ * oldest incident, and the `count` of its incidents. If there are several, `ids` names the oldest 100.
  * @typedef {{
  *   chat: string, id: number, from: string, text: string, count: number, badge?: number, chats?: string[], unsent?: boolean, test?: boolean,
- *   page?: boolean,
+ *   page?: boolean, ids?: number[],
  * }} News
  */
 /**
@@ -55,18 +55,24 @@ class Ring {
     return data?.chat ? data : undefined;
   }
 
+  /** The incidents that a page's button acknowledges. A bundle from release 0.5.0 names only its oldest. @param {Pick<News, 'id' | 'ids'>} page */
+  static incidentsOf({ id, ids = [id] }) {
+    return ids.slice(0, 100);
+  }
+
   /**
    * The notification for an on-call page. It always rings, and each incident has its own. `problem` says why it was not acknowledged. Pure.
    * @param {News} page
    */
-  static noteOfPage({ chat, id, from, text, count }, problem = '') {
+  static noteOfPage({ chat, id, from, text, count, ids }, problem = '') {
+    const named = Ring.incidentsOf({ id, ids }).length;
     const subject = count > 1 ? `${count} incidents in ${chat}` : `Incident in ${chat}`;
     return {
       title: problem ? `Not acknowledged: ${subject}` : `🚨 ${subject}${count > 1 || !from ? '' : ` from ${from}`}`,
       body: problem ? `${problem} Try again, or tap to open it.\n${text}` : text,
-      data: { chat, id, from, text, count },
+      data: { chat, id, from, text, count, ids },
       tag: `${Ring.PAGE_TAG}${chat}/${id}`,
-      actions: [{ action: Ring.ACKNOWLEDGE, title: count > 1 ? 'Acknowledge all' : 'Acknowledge' }],
+      actions: [{ action: Ring.ACKNOWLEDGE, title: count > 1 ? `Acknowledge ${named < count ? named : 'all'}` : 'Acknowledge' }],
       vibrate: [400, 150, 400, 150, 800],
       renotify: true,
       requireInteraction: true,

@@ -84,10 +84,10 @@ export class Notes {
     const { push } = this.talk;
     if (push.isSubscribed || document.hasFocus()) return;
     const [{ room, id, text }] = incidents;
-    const count = incidents.filter((incident) => incident.room === room).length;
+    const ids = incidents.filter((incident) => incident.room === room).map((incident) => incident.id);
     push.shareLogin();
     const worker = await findWorker();
-    if (worker) await this.ring.showPage(worker, { chat: room, id, from: '', text: summarise(text), count }).catch(() => {});
+    if (worker) await this.ring.showPage(worker, { chat: room, id, from: '', text: summarise(text), count: ids.length, ids }).catch(() => {});
   }
 
   /** Closes the on-call pages whose incidents are known to be acknowledged or resolved. */

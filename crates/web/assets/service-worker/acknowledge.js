@@ -1,7 +1,7 @@
 // @ts-check
 // The part of the worker that carries out the *Acknowledge* button of a page's notification.
 
-/* global readLogin, ring, sendRequest, worker */
+/* global Ring, readLogin, ring, sendRequest, worker */
 /* exported acknowledge */
 
 /** How long one replica may take to answer, and after how long no further one is tried. */
@@ -12,22 +12,31 @@ const ACKNOWLEDGE_ROUNDS = 3;
 const ACKNOWLEDGE_PAUSE = 1000;
 
 /**
- * Acknowledges the incident of a page. A bundled page does not name its incidents, so it acknowledges all that are triggered in its room.
+ * Acknowledges the incidents that a page names, and none that has arrived since.
  * The notification stays until that is done, and rings again if it has failed.
  * @param {News} page
  */
 async function acknowledge(page) {
-  const isBundle = page.count > 1;
-  const problem = await sendAcknowledgement(isBundle ? page.chat : page.id).catch(() => 'The browser could not send it.');
+  const ids = Ring.incidentsOf(page);
+  const problem = await sendAcknowledgement(ids).catch(() => 'The browser could not send it.');
   if (problem) return ring.showPage(worker.registration, page, problem);
-  return ring.closePages(worker.registration, ({ chat, id }) => chat === page.chat && (isBundle || id === page.id));
+  return ring.closePages(worker.registration, (other) => Ring.incidentsOf(other).every((id) => ids.includes(id)));
 }
 
-/** Returns why it has failed, or an empty text. @param {string | number} target a room or the id of an incident */
-async function sendAcknowledgement(target) {
+/** Before release 0.6.0, a request has only one id. @param {number[]} ids */
+async function sendOneByOne(ids) {
+  for (const id of ids) {
+    const problem = await sendAcknowledgement([id]);
+    if (problem) return problem;
+  }
+  return '';
+}
+
+/** Returns why it has failed, or an empty text. @param {number[]} ids @returns {Promise<string>} */
+async function sendAcknowledgement(ids) {
   const login = await readLogin();
   if (!login) return 'You are not signed in.';
-  const request = `@${crypto.randomUUID()}|acknowledge|${target}`;
+  const request = `@${crypto.randomUUID()}|acknowledge|${ids.join(',')}`;
   const deadline = Date.now() + ACKNOWLEDGE_DEADLINE;
   let problem = 'No server could be reached.';
   for (let round = 0; round < ACKNOWLEDGE_ROUNDS; round++) {
@@ -37,6 +46,7 @@ async function sendAcknowledgement(target) {
       const [word, code] = (await sendRequest(address, login, request, ACKNOWLEDGE_WAIT).catch(() => '')).split('|');
       // Removing an incident's message has resolved it.
       if (word === 'ok' || code === 'NO_SUCH_MESSAGE') return '';
+      if (ids.length > 1 && ['BAD_REQUEST', 'UPGRADING', 'TOO_LONG'].includes(code)) return sendOneByOne(ids);
       if (code === 'NOT_LOGGED_IN') return 'You are not signed in.';
       if (code === 'NOT_A_MEMBER') return 'You are not in this room.';
       if (word) problem = code === 'NO_QUORUM' ? 'Too many servers are down.' : 'The server did not accept it.';
