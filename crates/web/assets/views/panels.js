@@ -7,6 +7,7 @@ import { drawChatLabel } from './chat-label.js';
 import { setUpDefaultLevel } from './default-level.js';
 import { confirmLoss, isOutside, question } from './dialogs.js';
 import { $, around, button, counting, el, put, said, sync } from './dom.js';
+import { mayManageIntegrations, openIntegrations } from '../integrations/dialog.js';
 import { canNotify, needsInstalling } from '../notifications/browser-push.js';
 import { drawName } from '../people/person-name.js';
 import { describePause } from '../people/quiet-hours.js';
@@ -64,6 +65,7 @@ export function setUpPanels(talk, acts) {
     drawRoom();
   };
   $('bring').onclick = () => askForPeople(talk, acts);
+  $('openintegrations').onclick = () => openIntegrations(talk, talk.open);
   $('settopic').onclick = () => askForTopic(talk, acts);
   $('topicby').onclick = async () => fail(await talk.pins.setTopicShared(talk.open, !talk.pins.isTopicShared(talk.open)));
   $('access').onclick = async () => {
@@ -183,6 +185,7 @@ export function setUpPanels(talk, acts) {
     $('block').hidden = isRoom || !talk.canReact || name === talk.me;
     put($('block'), isBlocked ? 'Unblock' : 'Block');
     for (const id of ['access', 'end', 'default']) $(id).hidden = !isOwner;
+    $('integrationrow').hidden = !mayManageIntegrations(talk);
     $('settopic').hidden = !isOwner && !talk.pins.isTopicShared(name);
     $('topicby').hidden = !isOwner || !talk.profile.isSupported;
     $('topicby').ariaPressed = `${talk.pins.isTopicShared(name)}`;

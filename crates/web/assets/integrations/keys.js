@@ -1,0 +1,68 @@
+// @ts-check
+// Creates, lists and revokes the integration keys of a room.
+
+import { isPassword, sentence } from '../connection/wire.js';
+import { isTicket } from '../login/ending.js';
+import { NEEDS_UPGRADE, explain, submit } from '../people/requests.js';
+
+/** @typedef {'page' | 'post' | 'calendar'} Purpose */
+/** A listed key. `used` is 0 until its first request. @typedef {{ id: string, purpose: string, name: string, creator: string, created: number, used: number }} Integration */
+
+/** A key is requested at most this often while the outcome is unknown, or the cluster is enabling keys. */
+const ATTEMPTS_MAX = 3;
+const ATTEMPT_PAUSE = 1000;
+/** @type {Texts} */
+const REFUSALS = {
+  WRONG_PASSWORD: 'Your password is wrong.',
+  NAME_TAKEN: 'An account has this name, or it is reserved. Choose another one.',
+  FORBIDDEN: 'Only the owner of the room, or an admin in it, can manage its integrations.',
+  SLOW_DOWN: 'There were too many attempts. Wait a moment, and try again.',
+  UNKNOWN: 'The servers did not confirm it. Try again.',
+};
+
+/** Fetches the keys of a room, the oldest first. @param {Talk} talk @param {string} room @returns {Promise<{ keys: Integration[], problem: string }>} */
+export async function listKeys(talk, room) {
+  const { data, problem } = await submit(talk, ['integration', room], { ...REFUSALS, BAD_REQUEST: NEEDS_UPGRADE });
+  const lines = data.filter(([word]) => word === 'integration');
+  const keys = lines.map(([, id, purpose, name, creator, created, used]) => ({ id, purpose, name, creator, created: Date.parse(created), used: used === '-' ? 0 : Date.parse(used) }));
+  return { keys, problem };
+}
+
+/** Revokes a key, and resolves with the reason if that has failed. @param {Talk} talk @param {string} room @param {string} id */
+export async function revokeKey(talk, room, id) {
+  return (await submit(talk, ['integration', room, 'revoke', id], { ...REFUSALS, BAD_REQUEST: 'This key was already revoked.' })).problem;
+}
+
+/**
+ * Creates a key on a connection of its own, which logs in with the password. The result has the `key` if that has worked.
+ * @param {Talk} talk @param {string} password @param {string} room @param {Purpose} purpose @param {string} name is empty if what was typed is no name
+ * @returns {Promise<{ id?: string, key?: string, problem: string }>}
+ */
+export async function createKey(talk, password, room, purpose, name) {
+  if (!name) return { problem: sentence('BAD_NAME') };
+  if (!isPassword(password) || isTicket(password)) return { problem: REFUSALS.WRONG_PASSWORD };
+  if (!talk.isIn || !talk.hasQuorum) return { problem: 'Keys cannot be created while the servers are out of reach.' };
+  const { me } = talk;
+  const before = await listKeys(talk, room);
+  if (before.problem) return { problem: before.problem };
+  /** @type {Reply} */
+  let reply = { data: [] };
+  let mayHaveLostKey = false;
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    if (attempt) await new Promise((resolve) => setTimeout(resolve, ATTEMPT_PAUSE));
+    const [login, created] = await talk.shell.exchange([['login', me, password], ['integration', room, 'create', purpose, name]]);
+    reply = login.code ? login : created;
+    mayHaveLostKey ||= reply.code === 'UNKNOWN';
+    if (reply.code !== 'UNKNOWN' && reply.code !== 'UPGRADING') break;
+  }
+  const [, , id, key] = reply.fields ?? [];
+  if (mayHaveLostKey && talk.me === me) revokeLostKeys(talk, room, name, [id, ...before.keys.map((known) => known.id)]);
+  return { id, key, problem: explain(reply, REFUSALS) };
+}
+
+/** Revokes the keys that attempts without a reply have created. @param {Talk} talk @param {string} room @param {string} name @param {string[]} keptIds */
+async function revokeLostKeys(talk, room, name, keptIds) {
+  for (const key of (await listKeys(talk, room)).keys) {
+    if (key.creator === talk.me && key.name === name && !key.used && !keptIds.includes(key.id)) await revokeKey(talk, room, key.id);
+  }
+}
