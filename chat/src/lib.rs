@@ -34,7 +34,7 @@ pub mod limits;
 /// The traits that [`Storage`] combines. Import them to call storage methods on a concrete type.
 pub mod prelude {
     pub use crate::{
-        AccountStorage, ActivityStorage, ChoiceStorage, FactStorage, ImportStorage, InboxStorage,
+        AccountStorage, ActivityStorage, ChoiceStorage, ContactStorage, FactStorage, ImportStorage, InboxStorage,
         IncidentArchiveStorage, IntegrationStorage, KeyStorage, LinkStorage, MailboxStorage, MemberStorage,
         MessageStorage, PagingRecordStorage, PagingStorage, ProfileStorage, RetentionStorage, RoomStorage, StorageBase,
         SubscriptionStorage, TicketStorage,
@@ -57,6 +57,7 @@ pub use grammar::time::Millis;
 pub use reads::answer;
 pub use reads::answers::{Answer, LoggedIn, RenderedMessage};
 pub use reads::away::{RecentMessage, UnreadSummary};
+pub use reads::contacts::{ContactAnswer, ContactQuery, OwnContacts, RingingStatus};
 pub use reads::erasable::{ErasureCursor, ErasurePage, ErasureSearch, ErasureTarget};
 pub use reads::import_survey::{Fingerprint, HolderState, ImportSurvey, NameHolder, SurveyList, SurveyPage, SurveyRow};
 pub use reads::imports::{ImportInquiry, ImportStatus};
@@ -85,8 +86,10 @@ pub use requests::names::NameCollector;
 pub use requests::paging::actions::{
     Alert, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period, Until,
 };
+pub use requests::paging::contacts::{ContactAction, ContactChange, ContactRequest};
 pub use requests::paging::leader_entries::{LeaderEntry, LeaderRecord};
 pub use requests::paging::monitors::MonitorRequest;
+pub use requests::paging::phone_entries::PhoneEntry;
 pub use requests::paging::request::PagingRequest;
 pub use requests::paging::steps::PageReport;
 pub use requests::pins::PinRequest;
@@ -113,6 +116,7 @@ pub use storage::accounts::{Account, AccountStorage};
 pub use storage::activity::{ActivityRecord, ActivityStorage};
 pub use storage::base::StorageBase;
 pub use storage::choices::ChoiceStorage;
+pub use storage::contacts::ContactStorage;
 pub use storage::facts::FactStorage;
 pub use storage::imports::ImportStorage;
 pub use storage::inboxes::InboxStorage;
@@ -133,6 +137,7 @@ pub use storage::retention::{AgreedTime, Delivery, RetentionStorage};
 pub use storage::rooms::RoomStorage;
 pub use storage::subscriptions::{Subscribed, SubscriptionStorage};
 pub use storage::tickets::TicketStorage;
+pub use types::contact::{Contact, ContactMethod, ContactState, Contacts, PhoneKey, PhoneLedger, ServiceId};
 pub use types::fact::{Choice, Fact, Facts, Level, Reaction};
 pub use types::file::{File, FileHash, FileKind, FileName};
 pub use types::import::{
@@ -146,7 +151,7 @@ pub use types::link::{Link, LinkId, LinkKind, LinkPurpose, LinkState, LinkToken}
 pub use types::mention::Mentions;
 pub use types::message::{AccountId, IdRange, Message, MessageId, MessageIds};
 pub use types::name::{BadName, Name};
-pub use types::page_result::{PAGE_RESULTS_FORMAT, PageResult};
+pub use types::page_result::{PAGE_RESULTS_FORMAT, PageResult, ServiceFailure};
 pub use types::paging::{
     Incident, IncidentEvent, JobHeartbeat, Override, PAGING_FORMAT, RoomPaging, Shifts, Step, Timer, TriggerResult,
 };
@@ -154,6 +159,7 @@ pub use types::paging_fields::{Dedup, JobName, LocalStart, TimeSpan};
 pub use types::paging_records::{AlertId, Flapping, IncidentRecord, PagingCondition, PendingNotice, SeenNotifications};
 pub use types::password::{Password, PasswordFingerprint, PasswordHash, TicketText};
 pub use types::pattern::Pattern;
+pub use types::phone_page::{PhonePage, RingingPage};
 pub use types::profile::{DisplayName, PEOPLE_FORMAT, PasswordReset, Pause, Person, Profile, QuietHours, role_word};
 pub use types::push_hosts::PushHosts;
 pub use types::room::{

@@ -228,6 +228,21 @@ pub const RECENT_PAGES_MAX: usize = 1_024;
 /// The maximum number of steps in one log entry. Each sends an event to every member, and a connection's output buffer is limited.
 pub const STEPS_PER_ENTRY_MAX: usize = 100;
 
+/// How long a page can be acknowledged from a phone, and how long a test page counts against its account: one hour.
+pub const PHONE_PAGE_MILLIS: u64 = 60 * 60 * 1_000;
+
+/// The maximum number of test pages for one account within [`PHONE_PAGE_MILLIS`].
+pub const ACCOUNT_TEST_PAGES_MAX: usize = 6;
+
+/// The maximum number of test pages in a day to the phones of members of `oncall.rooms`.
+pub const MEMBER_TEST_PAGES_MAX: u64 = 60;
+
+/// The maximum number of test pages in a day to the phones of all other accounts.
+pub const OTHER_TEST_PAGES_MAX: u64 = 20;
+
+/// The maximum number of Pushover pages that are followed. A further one replaces the oldest.
+pub const RINGING_PAGES_MAX: usize = 256;
+
 /// The number of resolved incidents whose records a room keeps.
 pub const RESOLVED_RECORDS_MAX: usize = 1_000;
 

@@ -255,6 +255,7 @@ fn execute<S: Storage>(storage: &mut S, command: &Command, entry: &mut ApplyCont
         Command::Import(record) => import::apply(storage, record, entry)?,
         Command::Pushed(pushed) => pushed.apply(storage, entry)?,
         Command::Paging(record) => record.apply(storage, entry)?,
+        Command::Phone(record) => record.apply(storage, entry)?,
         Command::Expire(now) => retention::expire(storage, now.clamped_to(newest_before(index)), entry)?,
     })
 }

@@ -7,6 +7,7 @@ pub(super) mod accounts;
 pub(super) mod activity;
 pub(super) mod base;
 pub(super) mod choices;
+pub(super) mod contacts;
 pub(super) mod facts;
 pub(super) mod imports;
 pub(super) mod inboxes;
@@ -31,6 +32,7 @@ pub(super) mod tickets;
 use accounts::AccountStorage;
 use activity::ActivityStorage;
 use choices::ChoiceStorage;
+use contacts::ContactStorage;
 use facts::FactStorage;
 use imports::ImportStorage;
 use inboxes::InboxStorage;
@@ -61,6 +63,7 @@ pub trait Storage:
     AccountStorage
     + ActivityStorage
     + ChoiceStorage
+    + ContactStorage
     + FactStorage
     + ImportStorage
     + InboxStorage

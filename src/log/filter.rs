@@ -154,6 +154,7 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             Command::Change { change: Change::Paging(_) | Change::Monitor(_), .. } | Command::Paging(_) => {
                 EntryKind::Oncall
             }
+            Command::Change { change: Change::Contact(_), .. } | Command::Phone(_) => EntryKind::Oncall,
             Command::Mark { .. } => EntryKind::Mark,
             Command::ActivityRecord { .. } => EntryKind::Notice,
             Command::Expire(_) => EntryKind::Expire,
@@ -184,6 +185,7 @@ fn concerns(command: &Command, account: &Name) -> bool {
         | Command::Forget
         | Command::RevokeLinks
         | Command::Paging(_)
+        | Command::Phone(_)
         | Command::Expire(_) => false,
     }
 }

@@ -3,7 +3,9 @@
 
 use std::borrow::Cow;
 
-use chat::{AccountChange, Change, Command, ImportStep, IntegrationAction, PushChange, TicketHash};
+use chat::{
+    AccountChange, Change, Command, ContactAction, ImportStep, IntegrationAction, PhoneEntry, PushChange, TicketHash,
+};
 use plainsong_consensus::Body;
 use plainsong_replica::machine::body;
 
@@ -16,7 +18,7 @@ const HIDDEN: &[u8] = b"(hidden)";
 pub fn line(of: &Body) -> Cow<'_, [u8]> {
     let stored = body::line(of);
     match (of, command(of)) {
-        (Body::Command(_), Some(command)) if ends_with_hash(&command) => {
+        (Body::Command(_), Some(command)) if ends_with_secret(&command) => {
             let hash = stored.iter().rposition(|byte| *byte == b'|').map_or(0, |at| at + 1);
             Cow::Owned([&stored[..hash], HIDDEN].concat())
         }
@@ -33,8 +35,8 @@ pub fn line(of: &Body) -> Cow<'_, [u8]> {
     }
 }
 
-/// Whether the last field is a hash. A hash contains no `|`.
-fn ends_with_hash(command: &Command) -> bool {
+/// Whether the last field is a hash, the address of a phone or a receipt. None of them contains a `|`.
+fn ends_with_secret(command: &Command) -> bool {
     match command {
         Command::Create { password, .. } => password.is_some(),
         Command::Operator { change, .. } => match change {
@@ -54,6 +56,8 @@ fn ends_with_hash(command: &Command) -> bool {
         Command::Change { change: Change::Integration(change), .. } => {
             matches!(change.action, IntegrationAction::Create(_))
         }
+        Command::Change { change: Change::Contact(change), .. } => matches!(change.action, ContactAction::Add(..)),
+        Command::Phone(entry) => !matches!(**entry, PhoneEntry::Acknowledged(_)),
         Command::Import(record) => matches!(record.step, ImportStep::Account { .. }),
         Command::Delete { .. }
         | Command::Send { .. }
@@ -104,6 +108,9 @@ mod tests {
             format!("bob#12|22|end|{ticket}"),
             format!("ann#2|48|invite|7d|5|#ops|0000000000000001|{ticket}"),
             format!("ann#2|48|reset|bob|0000000000000001|{ticket}"),
+            format!("bob#12|54|add|ntfy|0000000000000001|{:032}:topic", 7),
+            "|phone|ringing|12.pushover.20.7.52.1000.52|1|receipt".to_owned(),
+            "|phone|silenced|12.pushover.20.7.52.1000.52|1|receipt".to_owned(),
             format!("|50|90|zoe|{phc}"),
         ] {
             let (before, _) = command.rsplit_once('|').expect("fields");

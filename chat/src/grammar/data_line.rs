@@ -47,6 +47,12 @@ pub enum DataLine<'a> {
     },
     /// For a timeline: an event. `page` is empty unless it is a page with a result.
     IncidentEvent { time: Millis, what: &'a str, account: &'a str, page: PageFields<'a> },
+    /// For `contact`: a service that the operator has set up. Only ntfy has a `url`.
+    Service { method: &'a str, url: &'a str },
+    /// For `contact`: one of the account's contacts. `address` is empty after a login by ticket.
+    Contact { method: &'a str, state: &'a str, tested: Option<Millis>, address: &'a str },
+    /// For `contact` with a room: the methods by which that room can page a person, and those that are tested.
+    Reach { name: &'a str, methods: Vec<&'a str>, tested: Vec<&'a str> },
     /// For `heartbeat`: a watched job.
     Heartbeat { job: &'a str, timeout: &'a str, reported: Millis, is_up: bool },
     /// For `profile`: the display name, which may be empty.
@@ -89,6 +95,9 @@ lines! { extensible DataLine {
         id, room, severity, rank, triggered, acknowledged: OrEmpty, acknowledged_by, resolved: OrEmpty, resolved_by, alert, text: Rest
     },
     "incident_event" IncidentEvent { time, what, account, page },
+    "service" Service { method, url },
+    "contact" Contact { method, state, tested: OrEmpty, address },
+    "reach" Reach { name, methods: Commas, tested: Commas },
     "heartbeat" Heartbeat { job, timeout, reported, is_up: Up },
     "profile|name" ProfileName { display_name: Rest },
     "profile|role" ProfileRole { is_admin: Admin },

@@ -150,6 +150,8 @@ words! {
     Acknowledged: "acknowledged", "triggered" else Some(false);
     /// Encodes whether a timeline accounts for all events.
     Complete: "complete", "partial" else Some(false);
+    /// Encodes whether a room is in `oncall.rooms`.
+    Listed: "listed", "unlisted" else None;
     /// Encodes whether a job has reported in time.
     Up: "up", "down" else Some(false);
     /// Encodes whether an unmatched mention names an account.

@@ -10,7 +10,7 @@ use bytes::BytesMut;
 use super::field::lines;
 use crate::{
     Code, Done, File, IntegrationId, IntegrationKey, Key, Level, LinkId, LinkKind, LinkState, LinkToken, MessageId,
-    Millis, Reply, TriggerResult,
+    Millis, PageFields, Reply, TriggerResult,
 };
 
 /// The content of an `ok` line. `Display` prints the text after `ok|`.
@@ -80,6 +80,22 @@ pub enum OkLine<'a> {
     Timeline { count: u64, omitted: u64, is_complete: bool },
     /// The room watches this many jobs.
     Heartbeat { room: &'a str, jobs: u64 },
+    /// Ends the account's contacts.
+    Contacts { count: u64 },
+    /// The account has this new topic.
+    ContactNtfy { topic: &'a str },
+    /// The Pushover key is stored.
+    ContactPushover,
+    /// The account has no such contact any more.
+    ContactRemove { method: &'a str },
+    /// The phone can acknowledge.
+    ContactConfirm { method: &'a str },
+    /// A test page has ended.
+    ContactTest { method: &'a str, page: PageFields<'a> },
+    /// The test page that came by Web Push is acknowledged.
+    ContactTested,
+    /// Ends the methods of a room's people. `services` serve the rooms in `oncall.rooms`.
+    Reach { room: &'a str, is_listed: bool, services: Vec<&'a str> },
     /// Ends a page of people. Unless it is the last, the next one begins after the name.
     People { count: u64, next_after: Option<&'a str> },
     /// Ends the accounts that `whois` found.
@@ -155,6 +171,14 @@ lines! { extensible OkLine {
     "incidents|timeline" Timeline { count, omitted, is_complete: Complete },
     "incidents" Incidents { count },
     "heartbeat" Heartbeat { room, jobs },
+    "contact" Contacts { count },
+    "contact|ntfy" ContactNtfy { topic },
+    "contact|pushover" ContactPushover {},
+    "contact|remove" ContactRemove { method },
+    "contact|confirm" ContactConfirm { method },
+    "contact|test" ContactTest { method, page },
+    "contact|tested" ContactTested {},
+    "contact" Reach { room, is_listed: Listed, services: Commas },
     "people" People { count, next_after },
     "whois" Whois { count },
     "profile" Profile { count },

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 
 use super::away::{RecentMessage, UnreadSummary};
+use super::contacts::ContactAnswer;
 use super::erasable::ErasurePage;
 use super::import_survey::SurveyPage;
 use super::imports::ImportStatus;
@@ -78,6 +79,8 @@ pub enum Answer {
     ReplyCounts { counts: Vec<(MessageId, u64)>, rest: Vec<MessageId> },
     /// The answer to a [`Query::Paging`].
     Paging(PagingAnswer),
+    /// The answer to a [`Query::Contacts`].
+    Contacts(ContactAnswer),
     /// The answer to a [`Query::People`].
     People(PeopleAnswer),
     /// The integration keys that were found, the oldest first.

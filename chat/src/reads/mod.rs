@@ -12,6 +12,7 @@ mod batch;
 mod by_time;
 mod chats;
 mod choices;
+pub(super) mod contacts;
 pub(super) mod erasable;
 mod history;
 pub(super) mod import_survey;
@@ -104,6 +105,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
         Query::RoomLevels(account, room) => choices::room_levels(storage, *account, room)?,
         Query::Paging(query) => Answer::Paging(paging::answer(storage, query)?),
         Query::Integrations(query) => Answer::Integrations(integrations::answer(storage, query)?),
+        Query::Contacts(query) => Answer::Contacts(contacts::answer(storage, query)?),
         Query::People(query) => Answer::People(people::answer(storage, query)?),
         Query::Blocked(account) => Answer::Blocked(choices::blocked(storage, *account)?),
         Query::Rooms { account, after, limit } => {

@@ -11,8 +11,8 @@ use crate::requests::paging::notices::is_program;
 use crate::requests::paging::records::records_results;
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, Incident, IncidentScope, JobHeartbeat, JobName, KeyPurpose, LookBack, MessageId, Millis, Name, PushKey,
-    RoomPaging, Step, Storage, Subscribed, Subscription, Timer,
+    AccountId, Contact, Incident, IncidentScope, JobHeartbeat, JobName, KeyPurpose, LookBack, MessageId, Millis, Name,
+    PhoneKey, PushKey, RoomPaging, Step, Storage, Subscribed, Subscription, Timer,
 };
 
 /// A query about on-call paging. `account` is the account that asks.
@@ -130,6 +130,12 @@ pub struct ConfirmedPage {
     pub subscriptions: Vec<Subscription>,
     /// The cluster's key for Web Push, if it has one.
     pub key: Option<PushKey>,
+    /// The steps that are still to be taken.
+    pub steps: Vec<Step>,
+    /// The account's phones that ring.
+    pub phones: Vec<Contact>,
+    /// The cluster's key for phones, which it has if there are any.
+    pub phone_key: Option<PhoneKey>,
 }
 
 pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<PagingAnswer, S> {
@@ -171,7 +177,7 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
     })
 }
 
-fn schedule<S: Storage>(storage: &S, room: AccountId) -> Result<Schedule, S::Error> {
+pub(super) fn schedule<S: Storage>(storage: &S, room: AccountId) -> Result<Schedule, S::Error> {
     let paging = storage.room_paging(room)?.unwrap_or_default();
     let accounts: BTreeSet<AccountId> =
         paging.rotation.iter().copied().chain(paging.overrides.iter().map(|one| one.account)).collect();
@@ -274,11 +280,11 @@ fn confirm_page<S: Storage>(
     let mut open = Vec::new();
     for step in steps {
         if storage.incident(step.incident)?.is_some_and(|incident| incident.step() == *step) {
-            open.push(step.incident);
+            open.push(*step);
         }
     }
-    open.sort_unstable();
-    let Some(&oldest) = open.first() else { return Ok(None) };
+    open.sort_unstable_by_key(|step| step.incident);
+    let Some(oldest) = open.first().map(|step| step.incident) else { return Ok(None) };
     let Some(mut message) = storage.message_in_mailbox(room, oldest)? else { return Ok(None) };
     // The overflow incident pages for its newest alert.
     if storage.paging_condition(room)?.overflow == Some(oldest)
@@ -297,8 +303,11 @@ fn confirm_page<S: Storage>(
         text: beginning(&message.text).to_owned(),
         from: message.from,
         count: open.len(),
-        incidents: open.iter().copied().take(INCIDENT_IDS_MAX).collect(),
+        incidents: open.iter().map(|step| step.incident).take(INCIDENT_IDS_MAX).collect(),
         subscriptions: storage.subscriptions(Subscribed::Account(account))?,
         key: storage.push_key()?,
+        steps: open,
+        phones: storage.contacts(account)?.phones().cloned().collect(),
+        phone_key: storage.phone_ledger()?.map(|ledger| ledger.key),
     }))
 }

@@ -2,6 +2,7 @@
 
 use regex_lite::Regex;
 
+use super::contacts::ContactQuery;
 use super::erasable::ErasureSearch;
 use super::import_survey::ImportSurvey;
 use super::imports::ImportInquiry;
@@ -124,6 +125,8 @@ pub enum Query {
     Blocked(AccountId),
     /// A query about on-call schedules, incidents or job heartbeats.
     Paging(PagingQuery),
+    /// A query about the ways in which people are paged.
+    Contacts(ContactQuery),
     /// A query about profiles, pins, unmatched mentions or links.
     People(PeopleQuery),
     /// A query about integration keys.
@@ -170,6 +173,7 @@ impl Query {
             Query::Blocked(_) => "block",
             Query::Paging(query) => query.name(),
             Query::Integrations(_) => "integration",
+            Query::Contacts(_) => "contact",
             Query::People(query) => query.name(),
             Query::Read { .. } => "read",
             Query::AckStep { .. } => "ack",

@@ -2,12 +2,13 @@
 
 use super::arguments::{BadArguments, no_args};
 use super::{Op, OpKind, Request};
+use crate::requests::paging::contacts::change_phones;
 use crate::requests::paging::notices::Loss;
 use crate::requests::rooms::room;
 use crate::rules::{ApplyContext, OrRefused, ROOM_ORIGINS_FORMAT, Refused};
 use crate::{
-    Account, AccountChange, AccountId, ActivityRecord, Effect, ErrCode, MessageId, Name, OPERATOR, Outcome, Password,
-    PasswordHash, Principal, Quota, SAFEGUARDS_FORMAT, Storage, split_field,
+    Account, AccountChange, AccountId, ActivityRecord, ContactState, Effect, ErrCode, MessageId, Name, OPERATOR,
+    Outcome, Password, PasswordHash, Principal, Quota, SAFEGUARDS_FORMAT, Storage, split_field,
 };
 
 pub(super) const CREATE: Op = Op {
@@ -125,6 +126,7 @@ pub(crate) fn set_password<S: Storage>(
 ) -> Result<Outcome, S::Error> {
     storage.set_password(account, Some(password))?;
     storage.remove_tickets(account, None)?;
+    change_phones(storage, account, |phone| phone.state = ContactState::Unconfirmed)?;
     entry.report_loss(storage, account, Loss::Password)?;
     super::tickets::push::remove_orphaned_subscriptions(storage, entry, account)?;
     Ok(Outcome::PasswordSet)
@@ -141,6 +143,8 @@ pub(super) fn set_suspended<S: Storage>(
         return Ok(());
     }
     if !suspends {
+        // A tap that was made during the suspension must not count when it is read again.
+        change_phones(storage, account, |phone| phone.version = entry.index)?;
         return storage.set_password(account, password.and_then(|marked| marked.without_suspension()).as_ref());
     }
     storage.set_password(account, Some(&PasswordHash::suspended(password.as_ref())))?;
@@ -181,6 +185,7 @@ pub(crate) fn apply_operator_change<S: Storage>(
             let marked = storage.is_suspended(account)?.then(|| PasswordHash::suspended(Some(password)));
             entry.effects.push(Effect::Gone { at, account });
             entry.revoke_links_of(storage, account)?;
+            entry.disable_phones(storage, account)?;
             entry.record_reset(storage, account, OPERATOR)?;
             Ok(set_password(storage, entry, account, marked.as_ref().unwrap_or(password))?)
         }

@@ -8,6 +8,7 @@ use super::admin::links::NewLink;
 use super::choices::ChoiceRequest;
 use super::integrations::changes::IntegrationChange;
 use super::message_changes::MessageRequest;
+use super::paging::contacts::ContactChange;
 use super::paging::monitors::MonitorRequest;
 use super::paging::request::PagingRequest;
 use super::pins::PinRequest;
@@ -124,6 +125,8 @@ changes! {
     Admin(AdminAction),
     /// An admin's creation of an invitation or a reset link.
     NewLink(Box<NewLink>),
+    /// A change to a way in which the account is paged.
+    Contact(ContactChange),
 }
 
 impl Change {

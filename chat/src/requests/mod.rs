@@ -27,6 +27,7 @@ use admin::links::LinkRequest;
 use arguments::BadArguments;
 use change::Change;
 use find::SearchQuery;
+use paging::contacts::{self, ContactRequest};
 use tickets::push::{self, PushRequest};
 
 pub(crate) mod accounts;
@@ -194,6 +195,8 @@ pub enum Request {
     Integrations(Name),
     /// `integration|#room|create` (op 53), which becomes [`Change::Integration`] once a key has been drawn.
     CreateIntegration { room: Name, purpose: KeyPurpose, name: Name },
+    /// `contact` (op 54): lists, changes or tests the ways in which the account is paged.
+    Contact(ContactRequest),
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
     /// `quit`, which closes the connection after the replies to earlier requests.
@@ -320,6 +323,7 @@ ops! {
     "51" THREAD: threads,
     "52" THREADS: threads,
     "53" INTEGRATION: integrations,
+    "54" CONTACT: contacts,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

@@ -41,8 +41,8 @@ use crate::rules::notices::ActivityKind;
 use crate::types::import::IMPORT;
 use crate::{
     AccountChange, AccountId, AgreedTime, Change, Erasure, File, IdRange, ImportRecord, Key, LeaderEntry, Mentions,
-    MessageExtras, MessageId, MessageIds, Millis, Name, PasswordFingerprint, PasswordHash, Pushed, ReadMark,
-    Redemption, SubscriptionId, Text, TicketHash, split_field,
+    MessageExtras, MessageId, MessageIds, Millis, Name, PasswordFingerprint, PasswordHash, PhoneEntry, Pushed,
+    ReadMark, Redemption, SubscriptionId, Text, TicketHash, split_field,
 };
 
 /// Replaces the principal in an operator's command. No principal equals it, because it has no `#`.
@@ -114,6 +114,8 @@ pub enum Command {
     Pushed(Pushed),
     /// Records what the leader's pager has done, such as paging an account.
     Paging(LeaderEntry),
+    /// Records what has become of a page to a phone.
+    Phone(Box<PhoneEntry>),
     /// Tells every replica to rewrite its files without the content that was removed before this entry.
     Forget,
     /// Revokes all invitations and reset links. `plainsong recover` writes it, because their uses and revocations may have been lost.
@@ -158,6 +160,7 @@ impl fmt::Display for Command {
             | Command::Forget
             | Command::RevokeLinks
             | Command::Paging(_)
+            | Command::Phone(_)
             | Command::Expire(_) => {
                 f.write_char('|')?;
             }
@@ -259,6 +262,7 @@ impl Command {
             "expire" => {
                 Command::Expire(AgreedTime { time: Millis(number::parse(first)?), upto: number::parse(second?)? })
             }
+            PhoneEntry::OP => Command::Phone(Box::new(PhoneEntry::read(args)?)),
             "pushed" => Command::Pushed(Pushed(parse_pairs(args, SubscriptionId, MessageId)?)),
             _ => match ActivityKind::from_token(op) {
                 Some(activity_kind) => {
@@ -292,6 +296,7 @@ impl Command {
             | Command::RevokeLinks
             | Command::Import(_)
             | Command::Paging(_)
+            | Command::Phone(_)
             | Command::Expire(_) => None,
         }
     }
@@ -327,6 +332,7 @@ impl Command {
             | Command::RevokeLinks
             | Command::Import(_)
             | Command::Paging(_)
+            | Command::Phone(_)
             | Command::Expire(_) => None,
         }
     }
@@ -432,6 +438,7 @@ impl Command {
             }
             Command::Pushed(pushed) => write_pairs(out, "pushed", &pushed.0, |(id, message)| (id.0, message.0)),
             Command::Paging(record) => record.write(out),
+            Command::Phone(record) => record.write(out),
             Command::Forget => out.write_str(FORGET),
             Command::RevokeLinks => out.write_str(REVOKE_LINKS),
             Command::Import(record) => write!(out, "{IMPORT}|{record}"),

@@ -5,6 +5,7 @@
 mod accounts;
 mod activity;
 mod choices;
+mod contacts;
 mod facts;
 mod imports;
 mod inboxes;
@@ -53,6 +54,7 @@ pub struct MapStorage {
     members: members::Members,
     operator_keys: keys::Keys,
     paging: paging::Paging,
+    phones: contacts::Phones,
     profiles: BTreeMap<AccountId, Profile>,
     integrations: BTreeMap<IntegrationId, Integration>,
     links: BTreeMap<LinkId, Link>,

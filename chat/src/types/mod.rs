@@ -1,5 +1,6 @@
 //! The validated values that lines contain, such as names, texts, keys and passwords. Each is checked where it enters the program.
 
+pub(super) mod contact;
 pub(super) mod fact;
 pub(super) mod file;
 pub(super) mod import;
@@ -17,6 +18,7 @@ pub(super) mod paging_fields;
 pub(super) mod paging_records;
 pub(super) mod password;
 pub(super) mod pattern;
+pub(super) mod phone_page;
 pub(super) mod profile;
 pub(super) mod push_hosts;
 pub(super) mod room;

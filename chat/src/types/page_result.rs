@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::ContactMethod;
+use crate::grammar::code::tokens;
 use crate::grammar::number;
 
 /// The first log format that records the results of pages, and tells a room when its paging breaks.
@@ -37,6 +39,53 @@ pub enum PageResult {
     NoDevice,
     /// The room has no member that can be paged.
     Nobody,
+    /// The person has no phone at any of the services that are set up.
+    NoPhone,
+    /// ntfy or Pushover did not accept the page.
+    Service(ContactMethod, ServiceFailure),
+}
+
+tokens! {
+    /// Why a request to ntfy or Pushover has failed.
+    ServiceFailure {
+        /// There was no connection, or no answer in time.
+        NoAnswer = "no-answer",
+        /// The answer was a server error, or could not be understood.
+        Broken = "broken",
+        /// The replica has no settings for the service, or cannot read its token.
+        NotSetUp = "not-set-up",
+        /// Too many requests were made in a short time.
+        RateLimit = "rate-limit",
+        /// The messages for this day or month are used up.
+        Quota = "quota",
+        /// The service does not know the person's key, or the person has no device.
+        InvalidKey = "invalid-key",
+        /// The service does not accept the operator's token.
+        InvalidToken = "invalid-token",
+        /// The service has refused the request for another reason.
+        Refused = "refused",
+    }
+}
+
+impl ServiceFailure {
+    /// Returns whether the service has answered with a status from 400 to 499.
+    pub fn is_refusal(self) -> bool {
+        !matches!(self, Self::NoAnswer | Self::Broken | Self::NotSetUp)
+    }
+
+    fn reason(self, method: ContactMethod) -> String {
+        let service = method.title();
+        match self {
+            Self::NoAnswer => format!("{service} did not answer"),
+            Self::Broken => format!("{service} answered with an error"),
+            Self::NotSetUp => format!("oncall.{method} is not set, or its token cannot be read"),
+            Self::RateLimit => format!("the {service} rate limit is reached"),
+            Self::Quota => format!("the {service} message quota is exhausted"),
+            Self::InvalidKey => format!("the {service} user key is invalid, or has no device"),
+            Self::InvalidToken => format!("the operator's {service} token is missing or invalid"),
+            Self::Refused => format!("{service} refused the request"),
+        }
+    }
 }
 
 impl PageResult {
@@ -47,7 +96,7 @@ impl PageResult {
 
     /// Returns whether nothing is broken, but no way to reach a person has been set up.
     pub fn is_unreachable(self) -> bool {
-        matches!(self, Self::NoContact | Self::NoDevice | Self::Nobody)
+        matches!(self, Self::NoContact | Self::NoDevice | Self::NoPhone | Self::Nobody)
     }
 
     /// Explains the result to people. It is empty if there is nothing to explain.
@@ -63,12 +112,14 @@ impl PageResult {
             Self::PushFailed => "no push service accepted the page".to_owned(),
             Self::NoContact => "the command has no contact for this person".to_owned(),
             Self::NoDevice => "no device has notifications turned on".to_owned(),
+            Self::NoPhone => "no phone is set up for this person".to_owned(),
+            Self::Service(method, failure) => failure.reason(method),
             Self::Nobody => "the room has nobody to page".to_owned(),
         }
     }
 
     /// Returns the word with which the protocol shows the result.
-    pub(crate) fn outcome(self) -> &'static str {
+    pub fn outcome(self) -> &'static str {
         match self {
             _ if self.is_accepted() => "accepted",
             _ if self.is_unreachable() => "unreachable",
@@ -91,6 +142,10 @@ impl PageResult {
             ["no-contact"] => Self::NoContact,
             ["no-device"] => Self::NoDevice,
             ["nobody"] => Self::Nobody,
+            ["no-phone"] => Self::NoPhone,
+            [method, failure] => {
+                Self::Service(ContactMethod::from_token(method)?, ServiceFailure::from_token(failure)?)
+            }
             _ => return None,
         })
     }
@@ -111,6 +166,8 @@ impl fmt::Display for PageResult {
             Self::NoContact => "no-contact",
             Self::NoDevice => "no-device",
             Self::Nobody => "nobody",
+            Self::NoPhone => "no-phone",
+            Self::Service(method, failure) => return write!(f, "{method}:{failure}"),
         })
     }
 }
@@ -122,8 +179,9 @@ mod tests {
     #[test]
     fn each_result_is_read_back_and_has_its_word_in_the_protocol() {
         let accepted = [Accepted, Partly { reached: 1, of: 100 }];
-        let failed = [Exited(255), Killed, TimedOut, NotStarted, NoCommand, PushFailed];
-        let unreachable = [NoContact, NoDevice, Nobody];
+        let quota = Service(crate::ContactMethod::Pushover, super::ServiceFailure::Quota);
+        let failed = [quota, Exited(255), Killed, TimedOut, NotStarted, NoCommand, PushFailed];
+        let unreachable = [NoContact, NoDevice, NoPhone, Nobody];
         for (word, results) in [("accepted", &accepted[..]), ("failed", &failed), ("unreachable", &unreachable)] {
             for result in results {
                 assert_eq!(PageResult::parse(&result.to_string()), Some(*result));

@@ -69,6 +69,7 @@ impl Redemption {
             }
             LinkPurpose::Reset(account) => {
                 entry.effects.push(Effect::Gone { at: MessageId(entry.index), account });
+                entry.disable_phones(storage, account)?;
                 entry.record_reset(storage, account, link.creator)?;
                 Ok(set_password(storage, entry, account, &self.password)?)
             }

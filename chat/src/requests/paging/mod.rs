@@ -14,12 +14,14 @@
 
 pub(crate) mod actions;
 mod archives;
+pub(crate) mod contacts;
 pub(crate) mod events;
 pub(crate) mod incidents;
 mod job_heartbeats;
 pub(crate) mod leader_entries;
 pub(crate) mod monitors;
 pub(crate) mod notices;
+pub(crate) mod phone_entries;
 pub(crate) mod records;
 pub(crate) mod request;
 mod schedules;

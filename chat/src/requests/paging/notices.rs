@@ -22,6 +22,10 @@ pub(crate) enum Loss {
     Access,
     /// Its last Web Push subscription.
     Device,
+    /// Its last phone, which it has removed.
+    Phone,
+    /// All its phones, by a reset of its password.
+    PhonesByReset,
     /// Its old password, and with it all tickets.
     Password,
     /// Its last ticket, or one that it did not revoke itself.
@@ -37,6 +41,10 @@ impl Loss {
             Self::Device => Some(
                 "is in the on-call order, but has no device with notifications any more, so Web Push cannot page them",
             ),
+            Self::Phone => Some("is in the on-call order, but has removed their last phone"),
+            Self::PhonesByReset => {
+                Some("had their password reset, so their phones are disabled until they add them again")
+            }
             Self::Password | Self::Ticket => None,
         }
     }
@@ -50,16 +58,17 @@ impl Loss {
                 Some("has a new password, so alerts with its old password or tickets are refused and page nobody")
             }
             Self::Ticket => Some("has lost a ticket, so alerts with that ticket are refused and page nobody"),
-            Self::Device => None,
+            Self::Device | Self::Phone | Self::PhonesByReset => None,
         }
     }
 }
 
 /// Returns whether a member is taken for a program. `account create` makes a program decline to inherit its rooms. A person can do that
-/// too, but a program has no Web Push subscription.
+/// too, but a program has no phone and no Web Push subscription.
 pub(crate) fn is_program<S: Storage>(storage: &S, room: AccountId, account: AccountId) -> Result<bool, S::Error> {
     Ok(records_results(storage)
         && storage.member_record(room, account)?.declines
+        && !storage.contacts(account)?.has_phone()
         && storage.subscriptions(Subscribed::Account(account))?.is_empty())
 }
 
@@ -141,7 +150,9 @@ impl ApplyContext<'_> {
         let account = member.account;
         let is_scheduled = paging.rotation.contains(&account)
             || paging.overrides.iter().any(|one| one.account == account && one.until > self.time);
-        let mut consequences = Vec::from_iter(loss.for_person().filter(|_| is_scheduled));
+        // Without a rotation, every member is paged.
+        let is_paged = is_scheduled || loss == Loss::PhonesByReset && paging.rotation.is_empty();
+        let mut consequences = Vec::from_iter(loss.for_person().filter(|_| is_paged));
         if let Some(consequence) = loss.for_monitor() {
             if !is_scheduled && is_program(storage, room, account)? {
                 register_monitor(storage, room, account)?;

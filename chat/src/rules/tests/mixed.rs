@@ -163,6 +163,7 @@ impl Run {
             | Request::Members { .. }
             | Request::Revoke { .. }
             | Request::Push(_)
+            | Request::Contact(_)
             | Request::OnCall { .. }
             | Request::JobHeartbeats(_)
             | Request::People { .. }

@@ -70,6 +70,7 @@ impl AccountStorage for MapStorage {
         self.read_marks.retain(|(reader, _), _| *reader != account.id);
         self.choices.forget_account(account.id);
         self.activity.forget(account.id);
+        self.phones.contacts.remove(&account.id);
         self.profiles.remove(&account.id);
         self.subscriptions.forget(account.id);
         Ok(())

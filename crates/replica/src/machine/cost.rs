@@ -38,6 +38,7 @@ pub fn affected_messages_max<S: MachineStorage>(storage: &S, entry: &Entry) -> R
         Some(Command::Ack { principal, ranges, .. }) => marked(storage.chat(), principal.id, &ranges)?,
         Some(Command::ActivityRecord { accounts, .. }) => accounts.len() as u64,
         Some(Command::Paging(entry)) => entry.rows() as u64,
+        Some(Command::Phone(entry)) => entry.rows() as u64,
         Some(Command::Pushed(pushed)) => pushed.0.len() as u64,
         Some(Command::Mark { marks, reads }) => {
             let mut sum = reads.len() as u64;

@@ -33,7 +33,7 @@
 //! | 13 | the `forget` entry |
 //! | 14 | the records of an import |
 //! | 15 | profiles, admins, links and pins; members set a topic; `@here` passes over an account of that name outside the room |
-//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links; traces of imports; integration keys; archives and severities of incidents, and requests for several |
+//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links; traces of imports; contacts; integration keys; archives and severities of incidents, and requests for several |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of it. A released
 //! format never changes either.
@@ -195,6 +195,12 @@ const STEPS: [&str; 16] = [
         CREATE INDEX room_integrations ON integrations (room);
         CREATE INDEX program_integrations ON integrations (program);
         CREATE INDEX integration_hashes ON integrations (hash);
+        CREATE TABLE contacts (account INTEGER PRIMARY KEY, list TEXT NOT NULL, tests TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE TABLE phone_ledger (
+            n INTEGER PRIMARY KEY, day INTEGER NOT NULL, member_tests INTEGER NOT NULL, other_tests INTEGER NOT NULL, key TEXT NOT NULL,
+            crc INTEGER NOT NULL) STRICT;
+        CREATE TABLE ringing_pages (
+            id INTEGER PRIMARY KEY, sender INTEGER NOT NULL, page TEXT NOT NULL, receipt TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
         CREATE TABLE import_traces (
             import INTEGER NOT NULL, entry INTEGER NOT NULL, kind INTEGER NOT NULL, subject INTEGER NOT NULL, object INTEGER NOT NULL,
             value INTEGER NOT NULL, crc INTEGER NOT NULL, PRIMARY KEY (import, entry)) STRICT, WITHOUT ROWID;
@@ -215,6 +221,7 @@ fn needs(command: &Command) -> Format {
         Command::Import(_) => IMPORT,
         Command::Paging(entry) if entry.needs_page_results() => PAGE_RESULTS,
         Command::Paging(_) => PAGING,
+        Command::Phone(_) => PAGE_RESULTS,
         Command::Operator { change: AccountChange::CloseById(_) | AccountChange::Owner(_), .. }
         | Command::OperatorErase(_) => MODERATION,
         Command::Operator { change: AccountChange::EndRoom, .. } => Format(1),
@@ -246,6 +253,7 @@ fn change_needs(change: &Change) -> Format {
         Change::Paging(request) if request.several_ids().is_some() => PAGE_RESULTS,
         Change::Paging(_) => PAGING,
         Change::Monitor(_) => PAGE_RESULTS,
+        Change::Contact(_) => PAGE_RESULTS,
         Change::Profile(_) | Change::Pin(_) | Change::Admin(_) | Change::NewLink(_) => PEOPLE,
     }
 }

@@ -7,7 +7,7 @@ use super::barrier::{Deliver, Step};
 use super::core::SessionCore;
 use super::handlers::tickets::hash;
 use super::handlers::{
-    accept_key, blocked, calendar, chats, create, create_integration, create_link, describe_link, file, find,
+    accept_key, blocked, calendar, chats, contact, create, create_integration, create_link, describe_link, file, find,
     handle_change, history, incidents, job_heartbeats, levels, list, list_integrations, list_links, login, logout,
     look_back, members, mentions, oncall, passwd, people, pins, profile, push, read, redeem, reply, revoke,
     room_levels, rooms, status, thread, threads, ticket, who, whois,
@@ -47,6 +47,11 @@ impl SessionCore {
             (Request::Push(request), Some(principal)) => {
                 let ticket = self.ticket.as_ref().map(|ticket| hash(&ticket.text));
                 self.start_handler(|ctx| push(ctx, principal, ticket, request));
+            }
+            (Request::Contact(request), Some(principal)) => {
+                let password = self.password_fingerprint;
+                let ticket = self.ticket.as_ref().map(|ticket| hash(&ticket.text));
+                self.start_handler(|ctx| contact(ctx, principal, password, ticket, request));
             }
             (Request::Change(change), Some(principal)) => {
                 self.start_handler(|ctx| handle_change(ctx, principal, key, change));
@@ -168,7 +173,7 @@ impl SessionCore {
     }
 
     pub(super) fn barrier_answered(&mut self, result: Result<SessionResponse, RetryLater>) {
-        if let Ok(SessionResponse::Kept | SessionResponse::PushTested(_)) = result {
+        if let Ok(SessionResponse::Kept | SessionResponse::PushTested(_) | SessionResponse::PhoneTested(_)) = result {
             // These steps have their own time limits, so the timeout of the request starts again.
             self.barrier().arrived = self.now;
         }

@@ -7,8 +7,9 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use chat::{
-    AccountId, Answer, ByeCode, Command, Credential, ErrCode, File, FileHash, IdRange, Key, MessageId, Name, NoteCode,
-    Outcome, PushKey, Query, ReadMark, Reply, RetryCode, Subscription, Text, split_field,
+    AccountId, Answer, ByeCode, Command, Contact, ContactMethod, Credential, ErrCode, File, FileHash, IdRange, Key,
+    MessageId, Name, NoteCode, Outcome, PageResult, PhoneKey, PhonePage, PushKey, Query, ReadMark, Reply, RetryCode,
+    Subscription, Text, split_field,
 };
 
 use crate::session::delivery::backlog::Missed;
@@ -62,6 +63,10 @@ pub enum SessionOp {
     KeepFile(FileHash, u64, FileDurability),
     /// Send a test notification, and wait for the answer of the push service.
     TestPush(Box<PushTest>),
+    /// Sends a test page, and waits for the answer of ntfy or Pushover.
+    TestPhone(Box<PhoneTest>),
+    /// Asks what the operator has set up for paging. It is answered at once.
+    PagingServices,
     /// Requests the time with which messages are stamped now. It is answered at once.
     Time,
     /// Requests the cluster's status. It is answered at once.
@@ -82,6 +87,26 @@ pub struct PushTest {
     pub key: PushKey,
     /// The name of the subscription's account.
     pub name: Name,
+    /// Whether it is shown as a page, with a button that acknowledges it.
+    pub is_page: bool,
+}
+
+/// A test page that the rules have allowed.
+#[derive(Debug)]
+pub struct PhoneTest {
+    pub page: PhonePage,
+    pub contact: Contact,
+    pub key: PhoneKey,
+}
+
+/// What the operator has set up for paging.
+#[derive(Clone, Debug, Default)]
+pub struct PagingServices {
+    /// The rooms in `oncall.rooms`.
+    pub rooms: Vec<Name>,
+    pub has_command: bool,
+    pub methods: Vec<ContactMethod>,
+    pub ntfy_url: String,
 }
 
 /// What the push service did with a test notification.
@@ -116,6 +141,10 @@ pub enum SessionResponse {
     Kept,
     /// The result of a [`SessionOp::TestPush`].
     PushTested(PushTestResult),
+    /// The result of a [`SessionOp::TestPhone`].
+    PhoneTested(PageResult),
+    /// The answer to [`SessionOp::PagingServices`].
+    PagingServices(Box<PagingServices>),
     /// Confirms the logout that [`SessionOp::Leave`] requested.
     Left,
     /// The time that [`SessionOp::Time`] requested.

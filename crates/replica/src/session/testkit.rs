@@ -101,6 +101,8 @@ impl Replica {
             SessionOp::KeepFile(..) => SessionResponse::Kept,
             SessionOp::TestPush(_) => SessionResponse::PushTested(crate::session::messages::PushTestResult::Accepted),
             SessionOp::Who { after, limit } => SessionResponse::Who(self.online(after.as_ref(), limit)),
+            SessionOp::TestPhone(_) => SessionResponse::PhoneTested(chat::PageResult::Accepted),
+            SessionOp::PagingServices => SessionResponse::PagingServices(Box::default()),
             SessionOp::Time => SessionResponse::Time(chat::Millis(0)),
             SessionOp::Status => SessionResponse::Status(Arc::new(ClusterStatus {
                 replicas: vec![ReplicaStatus {
@@ -231,6 +233,7 @@ pub fn word(what: &SessionOp) -> &'static str {
             | Command::Redeem(_)
             | Command::Import(_)
             | Command::Paging(_)
+            | Command::Phone(_)
             | Command::Expire(_),
         ) => "mark?",
         SessionOp::Read(Query::Feed { .. }) => "sync",
@@ -244,6 +247,8 @@ pub fn word(what: &SessionOp) -> &'static str {
         SessionOp::TestPush(_) => "test push",
         SessionOp::Leave => "leave",
         SessionOp::Mark { .. } | SessionOp::MarkRead(_) => "mark",
+        SessionOp::TestPhone(_) => "test phone",
+        SessionOp::PagingServices => "paging services",
         SessionOp::Time => "time",
         SessionOp::Status => "status",
         SessionOp::Who { .. } => "who",

@@ -16,10 +16,11 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::tables::pages;
 use super::tables::rows::{
-    self, ACCOUNTS, ARCHIVED_EVENTS, BACKDATED, CHOICES, DATES, DELIVERIES, DEPARTURES, FALLS, FROM_RECIPIENT,
-    FROM_SENDER, IMPORT_TRACES, IMPORTED_IDS, IMPORTS, INCIDENT_ARCHIVES, INCIDENT_RECORDS, INCIDENTS, INTEGRATIONS,
-    JOB_HEARTBEATS, KEYS, LINKS, MEMBER_RECORDS, MEMBERS, MESSAGE, MessageRow, NOTES, NOTICES, PAGING_CONDITIONS,
-    PAGING_ROOMS, PROFILES, PROTECTED_RANGES, PUSH_KEY, QUIET_RANGES, READS, ROOMS, SUBSCRIPTIONS, TICKETS, Table,
+    self, ACCOUNTS, ARCHIVED_EVENTS, BACKDATED, CHOICES, CONTACTS, DATES, DELIVERIES, DEPARTURES, FALLS,
+    FROM_RECIPIENT, FROM_SENDER, IMPORT_TRACES, IMPORTED_IDS, IMPORTS, INCIDENT_ARCHIVES, INCIDENT_RECORDS, INCIDENTS,
+    INTEGRATIONS, JOB_HEARTBEATS, KEYS, LINKS, MEMBER_RECORDS, MEMBERS, MESSAGE, MessageRow, NOTES, NOTICES,
+    PAGING_CONDITIONS, PAGING_ROOMS, PHONE_LEDGER, PROFILES, PROTECTED_RANGES, PUSH_KEY, QUIET_RANGES, READS,
+    RINGING_PAGES, ROOMS, SUBSCRIPTIONS, TICKETS, Table,
 };
 use super::{StateProgress, StateStore};
 use crate::error::StorageError;
@@ -161,6 +162,11 @@ impl<'a> ComparedState<'a> {
         if format >= chat::PAGE_RESULTS_FORMAT {
             all.push(self.table(&INTEGRATIONS, Some)?);
             all.push(self.table(&IMPORT_TRACES, Some)?);
+            all.extend([
+                self.table(&CONTACTS, Some)?,
+                self.table(&PHONE_LEDGER, Some)?,
+                self.table(&RINGING_PAGES, Some)?,
+            ]);
             all.push(self.table(&INCIDENT_ARCHIVES, |row| self.has_message(MessageId(row[0])).then_some(row))?);
             all.push(self.table(&ARCHIVED_EVENTS, |row| self.has_message(MessageId(row[0])).then_some(row))?);
             let sql = "SELECT room, time, message FROM resolved_incidents ORDER BY 1, 2, 3";

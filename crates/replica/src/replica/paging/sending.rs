@@ -16,7 +16,7 @@ impl Pager {
     /// Starts the command and the pushes of a page that a majority has confirmed.
     pub(super) fn send_page(&mut self, cx: &mut Cx<'_>, id: PageId, confirmed: ConfirmedPage) {
         let Some(open) = self.dispatcher.page(id) else { return };
-        let ConfirmedPage { account, incident, from, text, count, incidents, subscriptions, key } = confirmed;
+        let ConfirmedPage { account, incident, from, text, count, incidents, subscriptions, key, .. } = confirmed;
         open.report.is_online = cx.is_online(&account);
         let room = open.request.room_name.clone();
         let page =

@@ -8,6 +8,7 @@
 //! `delete`, and an `ack` of many messages.
 
 mod changes;
+mod contacts;
 pub(super) mod context;
 mod create;
 pub(super) mod driver;
@@ -29,6 +30,7 @@ mod threads;
 pub(super) mod tickets;
 
 pub(super) use changes::{blocked, handle_change, levels, reply, room_levels};
+pub(super) use contacts::contact;
 pub(super) use create::{create, passwd};
 pub(super) use files::file;
 pub(super) use history::{find, history, pins};

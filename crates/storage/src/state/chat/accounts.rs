@@ -56,6 +56,7 @@ impl AccountStorage for StateStore {
         self.mark_deleted(account)?;
         self.forget_choices(account.id, false)?;
         self.forget_activity(account.id)?;
+        self.forget_contacts(account.id)?;
         self.forget_profile(account.id)?;
         self.forget_subscriptions(account.id)?;
         self.names.push(account.name.clone(), false);

@@ -14,6 +14,7 @@
 mod accounts;
 mod activity;
 mod choices;
+mod contacts;
 mod facts;
 mod imports;
 mod inboxes;

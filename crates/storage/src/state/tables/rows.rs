@@ -105,6 +105,10 @@ pub(crate) const INCIDENT_ARCHIVES: Table<6, 1> = Table {
     columns: "message, from_start, events, omitted, acknowledged_by, acknowledged, severity",
 };
 pub(crate) const ARCHIVED_EVENTS: Table<4, 1> = Table { name: "archived_events", columns: NOTES.columns };
+pub(crate) const CONTACTS: Table<1, 2> = Table { name: "contacts", columns: "account, list, tests" };
+pub(crate) const PHONE_LEDGER: Table<4, 1> =
+    Table { name: "phone_ledger", columns: "n, day, member_tests, other_tests, key" };
+pub(crate) const RINGING_PAGES: Table<2, 2> = Table { name: "ringing_pages", columns: "id, sender, page, receipt" };
 /// The table of the progress of each import. Requires log format 14, like the other import tables.
 pub(crate) const IMPORTS: Table<7, 0> =
     Table { name: "imports", columns: "id, applied, records, oldest, text_bytes, file_bytes, last_message" };

@@ -26,7 +26,10 @@ pub async fn push(
     let wanted = match (request, ticket) {
         (PushRequest::Key, _) => None,
         (_, None) => return Err(Refusal::no_ticket().into()),
-        (PushRequest::Test, Some(ticket)) => return send_test(ctx, principal, ticket).await,
+        (PushRequest::Test, _) => {
+            let is_accepted = send_test(&ctx, prepare_test(&ctx, &principal, ticket).await?).await?;
+            return Ok(ctx.done(if is_accepted { OkLine::PushAccepted } else { OkLine::PushRefused }));
+        }
         (PushRequest::End, Some(ticket)) => Some((ticket, None)),
         (PushRequest::Subscribe(device), Some(ticket)) => {
             ctx.config.push_hosts.allow(&device.endpoint())?;
@@ -49,20 +52,28 @@ pub async fn push(
     Ok(ctx.done(OkLine::Push { key: key.as_ref().map(PushKey::public) }))
 }
 
-/// Sends a test notification to the subscription of this login, and says whether the push service accepted it.
-async fn send_test(ctx: HandlerContext, principal: Principal, ticket: TicketHash) -> HandlerResult {
-    let (Some(key), Some(subscription)) = read(&ctx, &principal, Some(ticket)).await? else {
+/// Addresses a test notification to the subscription of this login.
+pub async fn prepare_test(
+    ctx: &HandlerContext,
+    principal: &Principal,
+    ticket: Option<TicketHash>,
+) -> Result<Box<PushTest>, Reply<'static>> {
+    let (Some(key), Some(subscription)) = read(ctx, principal, ticket).await? else {
         return Err(Refusal::new(ErrCode::Forbidden, "this login has no subscription; subscribe it first").into());
     };
     ctx.config.push_hosts.allow(&subscription.device.endpoint())?;
-    let id = subscription.id;
-    let test = Box::new(PushTest { subscription: *subscription, key, name: principal.name });
+    Ok(Box::new(PushTest { subscription: *subscription, key, name: principal.name.clone(), is_page: false }))
+}
+
+/// Sends a test notification, and returns whether the push service accepted it.
+pub async fn send_test(ctx: &HandlerContext, test: Box<PushTest>) -> Result<bool, Reply<'static>> {
+    let id = test.subscription.id;
     let SessionResponse::PushTested(result) = ctx.ask(SessionOp::TestPush(test)).await? else { return Err(unknown()) };
     if result == PushTestResult::Gone {
         // The answer is true even if this write fails. The next push then ends the subscription.
         let _ = ctx.write(Command::Pushed(Pushed(vec![(id, Pushed::GONE)]))).await;
     }
-    Ok(ctx.done(if result == PushTestResult::Accepted { OkLine::PushAccepted } else { OkLine::PushRefused }))
+    Ok(result == PushTestResult::Accepted)
 }
 
 /// Reads the cluster's key, and the subscription of the login with this ticket.

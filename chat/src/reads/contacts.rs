@@ -1,0 +1,117 @@
+//! The queries about contacts, for the `contact` request and for the pager.
+
+use std::collections::BTreeMap;
+
+use crate::requests::paging::phone_entries::{awaits_test, recipient, waiting_incidents};
+use crate::requests::rooms::room_and_membership;
+use crate::rules::OrRefused;
+use crate::{
+    AccountId, Contact, ContactMethod, ContactState, Name, PhoneKey, RingingPage, ServiceId, Storage, Subscribed,
+};
+
+/// A query about contacts.
+#[derive(Clone, Debug)]
+pub enum ContactQuery {
+    /// Reads an account's contacts, and checks whether it is in any of these rooms.
+    Own(AccountId, Vec<Name>),
+    /// For a member: reads the contacts of the people in a room's schedule.
+    Reach(AccountId, Name),
+    /// Reads the cluster's key and the ringing pages.
+    Ringing,
+}
+
+/// The answer to the [`ContactQuery`] of the same name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ContactAnswer {
+    /// An account's contacts.
+    Own(OwnContacts),
+    /// Each scheduled account that can be paged, with its contacts.
+    Reach(Vec<(Name, Vec<Contact>)>),
+    /// The key, and the ringing pages.
+    Ringing(Option<PhoneKey>, Vec<RingingStatus>),
+}
+
+/// What is needed to list or to use an account's contacts.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct OwnContacts {
+    /// The contacts. A suspended account has none.
+    pub contacts: Vec<Contact>,
+    /// Whether the account is in one of the rooms of the query.
+    pub is_member: bool,
+    /// The cluster's key.
+    pub key: Option<PhoneKey>,
+}
+
+/// A ringing page, and whether it should ring.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RingingStatus {
+    /// The index of the entry that recorded it.
+    pub id: u64,
+    /// The page.
+    pub ringing: RingingPage,
+    /// The user key whose acknowledgement is awaited, or `None` if the ringing should stop.
+    pub awaited: Option<ServiceId>,
+}
+
+pub(super) fn answer<S: Storage>(storage: &S, query: &ContactQuery) -> OrRefused<ContactAnswer, S> {
+    let key = storage.phone_ledger()?.map(|ledger| ledger.key);
+    Ok(match query {
+        ContactQuery::Own(account, rooms) => {
+            let mut own = OwnContacts { contacts: current(storage, *account)?, is_member: false, key };
+            for name in rooms {
+                if let Some(room) = storage.account_id(name)? {
+                    own.is_member |= storage.member(room, *account)?.is_some();
+                }
+            }
+            ContactAnswer::Own(own)
+        }
+        ContactQuery::Reach(account, room) => {
+            let schedule = super::paging::schedule(storage, room_and_membership(storage, *account, room)?.0.id)?;
+            let mut people = Vec::new();
+            for (account, name) in schedule.names.into_iter().filter(|(id, _)| schedule.available.contains(id)) {
+                people.push((name, current(storage, account)?));
+            }
+            ContactAnswer::Reach(people)
+        }
+        ContactQuery::Ringing => ContactAnswer::Ringing(key, ringing(storage)?),
+    })
+}
+
+/// Returns an account's contacts. They include Web Push while it has a subscription, as tested if the tested one still exists.
+pub(super) fn current<S: Storage>(storage: &S, account: AccountId) -> Result<Vec<Contact>, S::Error> {
+    if storage.is_suspended(account)? {
+        return Ok(Vec::new());
+    }
+    let method = ContactMethod::Push;
+    let subscriptions = storage.subscriptions(Subscribed::Account(account))?;
+    let mut contacts = storage.contacts(account)?;
+    contacts
+        .list
+        .retain(|contact| contact.method != method || subscriptions.iter().any(|one| one.id.0 == contact.version));
+    if let (None, Some(first)) = (contacts.get(method), subscriptions.first()) {
+        contacts.set(Contact {
+            method,
+            version: first.id.0,
+            state: ContactState::Active,
+            tested: None,
+            address: ServiceId::default(),
+        });
+    }
+    Ok(contacts.list)
+}
+
+fn ringing<S: Storage>(storage: &S) -> Result<Vec<RingingStatus>, S::Error> {
+    let mut rooms = BTreeMap::new();
+    let mut pages = Vec::new();
+    for (id, ringing) in storage.ringing_pages()? {
+        let page = &ringing.page;
+        let mut awaited = None;
+        if let Some(contact) = recipient(storage, page)?
+            && (awaits_test(&contact, page) || !waiting_incidents(storage, page, &mut rooms, 1)?.is_empty())
+        {
+            awaited = Some(contact.address);
+        }
+        pages.push(RingingStatus { id, ringing, awaited });
+    }
+    Ok(pages)
+}

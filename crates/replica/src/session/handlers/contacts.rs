@@ -1,0 +1,161 @@
+//! The handler for `contact`.
+
+use bytes::BytesMut;
+use chat::{
+    Answer, Change, Contact, ContactAction, ContactAnswer, ContactChange, ContactMethod, ContactQuery, ContactRequest,
+    ContactState, DataLine, ErrCode, Name, OkLine, Outcome, OwnContacts, PageFields, PageResult, PasswordFingerprint,
+    PhoneKey, PhonePage, Principal, Query, Refusal, Reply, ServiceId, TicketHash,
+};
+
+use super::changes::attempt;
+use super::context::{HandlerContext, HandlerResult};
+use super::operations::{refused, unexpected_answer};
+use super::tickets::push;
+use crate::session::messages::{PagingServices, PhoneTest, SessionOp, SessionResponse, unknown};
+
+/// Handles `contact`. `password` is `None` after a login by ticket, and `ticket` is the hash of the connection's ticket.
+pub async fn contact(
+    ctx: HandlerContext,
+    me: Principal,
+    password: Option<PasswordFingerprint>,
+    ticket: Option<TicketHash>,
+    request: ContactRequest,
+) -> HandlerResult {
+    let SessionResponse::PagingServices(services) = ctx.ask(SessionOp::PagingServices).await? else {
+        return Err(unknown());
+    };
+    let by_password = || password.ok_or(Refusal::by_ticket());
+    let (method, action) = match request {
+        ContactRequest::List => return list(ctx, &me, &services, password.is_some()).await,
+        ContactRequest::Reach(room) => return reach(ctx, &me, &services, room).await,
+        ContactRequest::Test(method) => {
+            let result = match method {
+                ContactMethod::Push => test_push(&ctx, &me, ticket).await?,
+                _ => test_phone(&ctx, &me, &services, method).await?,
+            };
+            let page = PageFields { outcome: result.outcome(), reason: &result.reason() };
+            return Ok(ctx.done(OkLine::ContactTest { method: method.as_str(), page }));
+        }
+        ContactRequest::AddNtfy => {
+            let topic = ServiceId::from_bits(ctx.random_bits().await?);
+            (ContactMethod::Ntfy, ContactAction::Add(by_password()?, new_key(&ctx).await?, topic))
+        }
+        ContactRequest::AddPushover(user) => {
+            (ContactMethod::Pushover, ContactAction::Add(by_password()?, new_key(&ctx).await?, user))
+        }
+        ContactRequest::Remove(method) => (method, ContactAction::Remove(by_password()?)),
+        ContactRequest::Confirm(method) => (method, ContactAction::Confirm(by_password()?)),
+        ContactRequest::Tested => {
+            (ContactMethod::Push, ContactAction::Tested(push::prepare_test(&ctx, &me, ticket).await?.subscription.id))
+        }
+    };
+    if let ContactAction::Add(..) = action {
+        require_service(&services, method)?;
+    }
+    let change = Change::Contact(ContactChange { method, action });
+    let outcome = apply(&ctx, &me, &change).await?;
+    Ok(ctx.done(change.answer(&outcome).ok_or_else(|| unexpected_answer(&outcome))?))
+}
+
+async fn new_key(ctx: &HandlerContext) -> Result<PhoneKey, Reply<'static>> {
+    Ok(PhoneKey(ctx.random_bits().await?.to_be_bytes()))
+}
+
+fn require_service(services: &PagingServices, method: ContactMethod) -> Result<(), Refusal> {
+    if services.methods.contains(&method) {
+        return Ok(());
+    }
+    Err(Refusal::new(
+        ErrCode::Forbidden,
+        format!("{} is not set up; ask the operator to set oncall.{method}", method.title()),
+    ))
+}
+
+async fn apply(ctx: &HandlerContext, me: &Principal, change: &Change) -> Result<Outcome, Reply<'static>> {
+    match attempt(ctx, me, None, change).await? {
+        Outcome::Refused(refusal) => Err(change.refusal(refusal.code).into()),
+        outcome => Ok(outcome),
+    }
+}
+
+async fn read_own(ctx: &HandlerContext, me: &Principal, rooms: &[Name]) -> Result<OwnContacts, Reply<'static>> {
+    match ctx.read(Query::Contacts(ContactQuery::Own(me.id, rooms.to_vec()))).await? {
+        Answer::Contacts(ContactAnswer::Own(own)) => Ok(own),
+        other => Err(refused(&other)),
+    }
+}
+
+/// A topic gives access to pages and their buttons after the ticket has been revoked, so only a login by password sees addresses.
+async fn list(ctx: HandlerContext, me: &Principal, services: &PagingServices, shows_addresses: bool) -> HandlerResult {
+    ctx.needs_login();
+    ctx.room().await?;
+    let contacts = read_own(&ctx, me, &[]).await?.contacts;
+    let mut lines = BytesMut::new();
+    for method in &services.methods {
+        let url = if *method == ContactMethod::Ntfy { &services.ntfy_url } else { "" };
+        DataLine::Service { method: method.as_str(), url }.write(&mut lines);
+    }
+    for Contact { method, state, tested, address, .. } in &contacts {
+        let address = if shows_addresses { address.as_str() } else { "" };
+        let tested = tested.map(|(_, time)| time);
+        DataLine::Contact { method: method.as_str(), state: state.as_str(), tested, address }.write(&mut lines);
+    }
+    ctx.print_lines(&lines);
+    Ok(ctx.done(OkLine::Contacts { count: contacts.len() as u64 }))
+}
+
+async fn reach(ctx: HandlerContext, me: &Principal, services: &PagingServices, room: Name) -> HandlerResult {
+    ctx.needs_login();
+    ctx.room().await?;
+    let people = match ctx.read(Query::Contacts(ContactQuery::Reach(me.id, room.clone()))).await? {
+        Answer::Contacts(ContactAnswer::Reach(people)) => people,
+        other => return Err(refused(&other)),
+    };
+    let is_listed = services.rooms.contains(&room);
+    let mut lines = BytesMut::new();
+    for (name, mut contacts) in people {
+        contacts.retain(|one| {
+            one.method == ContactMethod::Push || is_listed && one.rings() && services.methods.contains(&one.method)
+        });
+        let methods = contacts.iter().map(|one| one.method.as_str()).collect();
+        contacts.retain(|one| one.tested.is_some() && one.state == ContactState::Active);
+        let tested = contacts.iter().map(|one| one.method.as_str()).collect();
+        DataLine::Reach { name: name.as_str(), methods, tested }.write(&mut lines);
+    }
+    ctx.print_in_pieces(lines.into()).await?;
+    let command = services.has_command.then_some("command");
+    let services = command.into_iter().chain(services.methods.iter().map(|method| method.as_str())).collect();
+    Ok(ctx.done(OkLine::Reach { room: room.as_str(), is_listed, services }))
+}
+
+async fn test_phone(
+    ctx: &HandlerContext,
+    me: &Principal,
+    services: &PagingServices,
+    method: ContactMethod,
+) -> Result<PageResult, Reply<'static>> {
+    require_service(services, method)?;
+    let OwnContacts { contacts, is_member, key } = read_own(ctx, me, &services.rooms).await?;
+    let change = Change::Contact(ContactChange { method, action: ContactAction::Test { is_member } });
+    let (Some(contact), Some(key)) = (contacts.into_iter().find(|contact| contact.method == method), key) else {
+        return Err(change.refusal(ErrCode::Forbidden).into());
+    };
+    let Outcome::Counted(index) = apply(ctx, me, &change).await? else { return Err(unknown()) };
+    let page = PhonePage::test(me.id, &contact, index, ctx.now().await?);
+    match ctx.ask(SessionOp::TestPhone(Box::new(PhoneTest { page, contact, key }))).await? {
+        SessionResponse::PhoneTested(result) => Ok(result),
+        other => Err(unexpected_answer(&other)),
+    }
+}
+
+async fn test_push(
+    ctx: &HandlerContext,
+    me: &Principal,
+    ticket: Option<TicketHash>,
+) -> Result<PageResult, Reply<'static>> {
+    let mut test = push::prepare_test(ctx, me, ticket).await?;
+    test.is_page = true;
+    let action = ContactAction::Test { is_member: false };
+    apply(ctx, me, &Change::Contact(ContactChange { method: ContactMethod::Push, action })).await?;
+    Ok(if push::send_test(ctx, test).await? { PageResult::Accepted } else { PageResult::PushFailed })
+}
