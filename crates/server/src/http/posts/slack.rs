@@ -26,11 +26,6 @@ const PARTS: [&str; 11] = [
 /// The fields that hold the URL of a block or a button.
 const LINKS: [&str; 4] = ["url", "title_url", "video_url", "image_url"];
 
-/// Converts the body of a Slack webhook request to the text of a message.
-pub fn text(body: &[u8]) -> Result<String, Refusal> {
-    read(body).map(|(text, _)| text)
-}
-
 /// Returns the text of a Slack webhook request, and the highest severity in its attachments' fields of that name.
 pub fn read(body: &[u8]) -> Result<(String, Option<Severity>), Refusal> {
     // A link in JSON can contain `&payload=`.
@@ -223,6 +218,10 @@ fn plain(value: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn text(body: &[u8]) -> Result<String, Refusal> {
+        read(body).map(|(text, _)| text)
+    }
 
     #[test]
     fn text_is_extracted_from_all_parts_of_a_payload() {
