@@ -21,6 +21,7 @@ mod http;
 mod import;
 mod irc;
 mod load;
+mod look_back;
 mod oncall;
 mod page_delay;
 mod proc;
@@ -72,6 +73,8 @@ enum What {
     Import(import::Args),
     /// The IRC port, compared with the plain one: deliveries in a large room, and the memory of clients; fails when that is too much.
     Irc(irc::Args),
+    /// The look back at one week among 10,000 and 100,000 resolved incidents; fails when it slows down, or others wait too long.
+    LookBack(look_back::Args),
     /// What 1,000 open incidents and 10,000 job heartbeats cost an idle leader and a message; fails when the leader needs over 2 % of a core.
     Oncall(oncall::Args),
     /// The time from an alert's POST to the start of its page: healthy, with the leader killed, and with a leader that cannot send.
@@ -105,6 +108,7 @@ fn main() -> anyhow::Result<()> {
         What::History(args) => history::run(&args),
         What::Import(args) => import::run(&args),
         What::Irc(args) => irc::run(&args),
+        What::LookBack(args) => look_back::run(&args),
         What::Oncall(args) => oncall::run(&args),
         What::PageDelay(args) => page_delay::run(&args),
         What::Rooms(args) => stores::rooms(&args),

@@ -8,7 +8,7 @@ mod leader_sample;
 mod paging_probe;
 mod probes;
 mod swarm;
-mod verdict;
+pub(super) mod verdict;
 
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
