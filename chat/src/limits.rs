@@ -276,7 +276,13 @@ pub const PINS_MAX: usize = 50;
 /// The maximum number of invitations and reset links that are valid at the same time.
 pub const VALID_LINKS_MAX: usize = 100;
 
-/// The maximum number of stored links. Beyond it, the oldest one that is no longer valid is removed.
+/// The maximum number of welcome links that are valid at the same time, in addition to the others.
+pub const WELCOME_LINKS_MAX: usize = 500;
+
+/// The lifetime of a welcome link: 14 days.
+pub const WELCOME_LINK_MILLIS: u64 = 14 * RESET_LINK_MILLIS;
+
+/// The number of stored links from which a new one replaces the oldest that is no longer valid.
 pub const STORED_LINKS_MAX: usize = 300;
 
 /// The maximum number of people who can use one invitation.

@@ -147,9 +147,8 @@ fn kind(body: &Body, command: Option<&Command>) -> EntryKind {
             Command::Change { change: Change::Choice(_) | Change::PruneBlocks(_) | Change::Profile(_), .. } => {
                 EntryKind::Choice
             }
-            Command::Change { change: Change::Admin(_) | Change::NewLink(_), .. } | Command::Redeem(_) => {
-                EntryKind::Admin
-            }
+            Command::Change { change: Change::Admin(_) | Change::NewLink(_) | Change::Acceptance(_), .. }
+            | Command::Redeem(_) => EntryKind::Admin,
             Command::Change { change: Change::Push(_), .. } | Command::Pushed(_) => EntryKind::Push,
             Command::Change { change: Change::Paging(_) | Change::Monitor(_), .. } | Command::Paging(_) => {
                 EntryKind::Oncall

@@ -67,6 +67,10 @@ pub enum DataLine<'a> {
     PasswordReset { by: &'a str, time: Millis },
     /// For `threads`: the first message of a thread, and the number of its replies.
     Thread { root: MessageId, replies: u64 },
+    /// For `groups`: a group chat, with the first of its other members.
+    Group { room: &'a str, members: u64, others: Vec<&'a str> },
+    /// For `traits`: what is special about an account.
+    Traits { name: &'a str, words: Vec<&'a str> },
     /// For `mentions`: a name that has alerted no one.
     Unmatched { name: &'a str, has_account: bool },
     /// For `integration`: a key, which posts as `name`.
@@ -105,6 +109,8 @@ lines! { extensible DataLine {
     "profile|quiet" ProfileQuiet { hours: Rest },
     "reset" PasswordReset { by, time },
     "thread" Thread { root, replies },
+    "group" Group { room, members, others: Spaces },
+    "traits" Traits { name, words: Spaces },
     "unmatched" Unmatched { name, has_account: Outside },
     "integration" Integration { id, purpose, name, creator, created, used: OrDash },
     "link" Link { id, kind, creator, expires, uses_left, targets: Spaces },
@@ -227,6 +233,8 @@ mod tests {
             ("profile|quiet|22:00-07:00[UTC]", DataLine::ProfileQuiet { hours: "22:00-07:00[UTC]" }),
             ("reset|@operator|TIME", DataLine::PasswordReset { by: "@operator", time }),
             ("thread|7|2", DataLine::Thread { root: id, replies: 2 }),
+            ("group|#a-b-c|3|b c", DataLine::Group { room: "#a-b-c", members: 3, others: vec!["b", "c"] }),
+            ("traits|jira|bot", DataLine::Traits { name: "jira", words: vec!["bot"] }),
             ("unmatched|bob|outside", DataLine::Unmatched { name: "bob", has_account: true }),
             ("unmatched|bob|unknown", DataLine::Unmatched { name: "bob", has_account: false }),
             (

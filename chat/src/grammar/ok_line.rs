@@ -104,6 +104,14 @@ pub enum OkLine<'a> {
     Profile { count: u64 },
     /// A setting of the account was changed.
     ProfileSet { setting: &'a str },
+    /// Ends the list of group chats.
+    Groups { count: u64 },
+    /// Ends the accounts that have traits.
+    Traits { count: u64 },
+    /// Ends a page of the people who have never logged in.
+    AdminNewcomers { count: u64, next_after: Option<&'a str> },
+    /// The account has entered this many rooms by an invitation.
+    LinkAccepted { entered: u64 },
     /// Ends the list of valid links.
     AdminLinks { count: u64 },
     /// A link was created.
@@ -183,6 +191,10 @@ lines! { extensible OkLine {
     "whois" Whois { count },
     "profile" Profile { count },
     "profile" ProfileSet { setting },
+    "groups" Groups { count },
+    "traits" Traits { count },
+    "admin|newcomers" AdminNewcomers { count, next_after },
+    "link|accept" LinkAccepted { entered },
     "admin|links" AdminLinks { count },
     "admin" LinkCreated { kind, id, token },
     "admin|revoke" AdminRevoke { id },
@@ -287,6 +299,10 @@ mod tests {
             ("heartbeat|#ops|2", OkLine::Heartbeat { room: "#ops", jobs: 2 }),
             ("people|2|bob", OkLine::People { count: 2, next_after: Some("bob") }),
             ("people|2|", OkLine::People { count: 2, next_after: None }),
+            ("groups|2", OkLine::Groups { count: 2 }),
+            ("traits|2", OkLine::Traits { count: 2 }),
+            ("admin|newcomers|2|bob", OkLine::AdminNewcomers { count: 2, next_after: Some("bob") }),
+            ("link|accept|2", OkLine::LinkAccepted { entered: 2 }),
             ("whois|2", OkLine::Whois { count: 2 }),
             ("profile|4", OkLine::Profile { count: 4 }),
             ("profile|pause", OkLine::ProfileSet { setting: "pause" }),

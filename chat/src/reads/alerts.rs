@@ -7,6 +7,7 @@ use super::choices::{MENTIONS_OF_ROOMS_MAX, mentioned_in, own_mentions};
 use super::imports::QuietMessages;
 use crate::limits::{CHATS_PEOPLE_MAX, UNREAD_MAX};
 use crate::requests::choices::level_in;
+use crate::requests::rooms::groups::is_group;
 use crate::{AccountId, Choice, Level, MailboxItem, MessageId, Name, Storage};
 
 /// The budget of mailbox entries that one query reads across all chats. Once it is spent, only a few are read from each further chat.
@@ -24,7 +25,7 @@ pub(super) struct Alerts {
     pub read: MessageId,
     /// The ids of the messages, in ascending order and never empty. If there are very many, only the newest are listed.
     pub ids: Vec<MessageId>,
-    /// The messages in `ids` that are addressed to this account: direct messages and mentions.
+    /// The messages in `ids` that are addressed to this account: direct messages, those in group chats, and mentions.
     pub personal: Vec<MessageId>,
     /// The messages in `ids` that mention this account, in a room or in a direct chat.
     pub mentions: Vec<MessageId>,
@@ -69,8 +70,8 @@ pub(super) fn alerts<S: Storage>(
         if level == Level::Nothing {
             continue;
         }
-        let personal = mentioned_in(storage, account, &own, chat, &member, after, &mut mentions_left)?;
-        let mut ids = personal.clone();
+        let mentions = mentioned_in(storage, account, &own, chat, &member, after, &mut mentions_left)?;
+        let mut ids = mentions.clone();
         if level == Level::All {
             let others = newest(storage, (chat, None), unread_after, &mut left)?;
             let others = others.iter().filter(|entry| Some(entry.other) != mine).map(|entry| entry.id);
@@ -80,7 +81,7 @@ pub(super) fn alerts<S: Storage>(
             ids.sort_unstable();
             ids.dedup();
         }
-        let mentions = personal.clone();
+        let personal = if ids != mentions && is_group(storage, &room.name, chat)? { &ids } else { &mentions }.clone();
         found.push(Alerts { chat, name: room.name, mailbox: chat, read: member.read, ids, personal, mentions });
     }
     found.retain(|alerts| !alerts.ids.is_empty());

@@ -1,12 +1,14 @@
-//! Finds what is waiting for an account that is away: unread direct messages, and mentions in rooms. The server can run an external program
-//! to notify such an account.
+//! Finds what is waiting for an account that is away: unread messages in direct and group chats, and mentions in rooms. The server can run
+//! an external program to notify such an account.
 //!
 //! A message counts only once: it is left out after the program has been run for it. Some people only read what `nc` shows them, and never
 //! send `read`, so writing in the same chat also counts as reading.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::alerts::{Alerts, alerts, name_of_active, newest};
+use super::groups;
 use crate::{AccountId, ActivityRecord, Fact, MailboxItem, Message, MessageId, Millis, Name, Pause, Storage};
 
 /// A summary of the unread direct messages and mentions of an account that is away.
@@ -35,7 +37,7 @@ pub struct RecentMessage {
     pub id: MessageId,
     /// The account that sent the message.
     pub from: AccountId,
-    /// The recipient of a direct message, or the accounts that a room message mentions.
+    /// The recipient of a direct message, the members of a group chat, or the accounts that a room message mentions.
     pub to: Vec<AccountId>,
     /// When the message was sent.
     pub time: Millis,
@@ -85,6 +87,7 @@ pub(super) fn summarize_unread<S: Storage>(storage: &S, account: AccountId) -> R
 pub(super) fn recent<S: Storage>(storage: &S, ids: &[MessageId]) -> Result<Vec<RecentMessage>, S::Error> {
     let mut found = Vec::new();
     let mut members = BTreeMap::<_, Vec<AccountId>>::new();
+    let mut group_members = BTreeMap::new();
     for id in ids.iter().copied() {
         let Some((from, to)) = storage.sender_and_recipient(id)? else { continue };
         let is_room = storage.name_of(to)?.is_some_and(|name| name.is_room());
@@ -92,10 +95,14 @@ pub(super) fn recent<S: Storage>(storage: &S, ids: &[MessageId]) -> Result<Vec<R
         if !is_room {
             mentioned.push(to);
         } else {
+            if let Entry::Vacant(vacant) = group_members.entry(to) {
+                vacant.insert(groups::members(storage, to)?);
+            }
+            mentioned.extend(&group_members[&to]);
             for fact in storage.facts(id)?.non_reactions() {
                 match *fact {
                     Fact::Mentioned(all) if all == to => {
-                        if let std::collections::btree_map::Entry::Vacant(vacant) = members.entry(to) {
+                        if let Entry::Vacant(vacant) = members.entry(to) {
                             let all = storage.members(to, None, usize::MAX)?;
                             vacant.insert(all.iter().map(|member| member.account).collect());
                         }

@@ -14,6 +14,7 @@ mod chats;
 mod choices;
 pub(super) mod contacts;
 pub(super) mod erasable;
+pub(super) mod groups;
 mod history;
 pub(super) mod import_survey;
 pub(super) mod imports;
@@ -127,6 +128,7 @@ fn answer_or_refuse<S: Storage>(storage: &S, query: &Query) -> OrRefused<Answer,
         Query::ImportSurvey(survey) => Answer::ImportSurvey(survey.answer(storage)?),
         Query::ImportStatus(inquiry) => Answer::ImportStatus(inquiry.answer(storage)?),
         Query::UnreadSummary(account) => Answer::UnreadSummary(away::summarize_unread(storage, *account)?),
+        Query::GroupMembers(room) => Answer::Listeners(groups::members(storage, *room)?),
         Query::Recent(ids) => Answer::Recent(away::recent(storage, ids)?),
         Query::AccountActivity(what) => Answer::AccountActivity(storage.accounts_with_activity(*what)?),
         Query::Subscription(of) => login::subscription(storage, *of)?,

@@ -2,18 +2,17 @@
 //!
 //! The state has no clock. So these answers carry the stored times, and the caller decides what is paused or expired now.
 
-use unicode_normalization::UnicodeNormalization as _;
-use unicode_normalization::char::is_combining_mark;
-
-use crate::requests::admin::{can_see, require_admin};
+use super::groups::{self, GroupSummary};
+use crate::requests::admin::{can_see, is_newcomer, require_admin};
 use crate::requests::rooms::{members_set_topic, room_and_membership};
 use crate::requests::visible::{VisibleMessage, visible_message};
 use crate::rules::OrRefused;
 use crate::rules::message_extras::resolve_mention;
 use crate::types::name::ALL;
+use crate::types::searchable::searchable;
 use crate::{
-    AccountId, Link, LinkId, LinkPurpose, LinkState, Mentions, MessageId, Millis, Name, OPERATOR, PasswordHash,
-    Profile, Storage, TicketHash,
+    Account, AccountId, ActivityRecord, Link, LinkId, LinkPurpose, LinkState, Mentions, MessageId, Millis, Name,
+    OPERATOR, PasswordHash, Profile, Storage, TicketHash,
 };
 
 /// The maximum number of accounts that one search query examines.
@@ -29,6 +28,12 @@ pub enum PeopleQuery {
     Search { after: Option<Name>, text: String, limit: usize },
     /// Looks up the accounts with these names.
     Named(Vec<Name>),
+    /// Like `Search`, but finds for an `admin` the people who have never logged in.
+    Newcomers { admin: AccountId, after: Option<Name>, limit: usize },
+    /// Reads the traits that `account` may know of the accounts with these `names`.
+    Traits { account: AccountId, names: Vec<Name> },
+    /// Lists a page of the group chats of `account` whose ids follow `after`.
+    Groups { account: AccountId, after: AccountId },
     /// Reads the profile of the account that asks.
     OwnProfile(AccountId),
     /// Lists the pinned messages of a room of which `account` is a member.
@@ -50,7 +55,9 @@ impl PeopleQuery {
             Self::OwnProfile(_) => "profile",
             Self::Pins { .. } => "pins",
             Self::Unmatched { .. } => "mentions",
-            Self::Links { .. } => "admin",
+            Self::Traits { .. } => "traits",
+            Self::Groups { .. } => "groups",
+            Self::Links { .. } | Self::Newcomers { .. } => "admin",
             Self::Link(_) => "link",
         }
     }
@@ -62,6 +69,10 @@ impl PeopleQuery {
 pub enum PeopleAnswer {
     /// The accounts that were `found`. For a search, `next` is the name after which to continue, unless all were examined.
     People { found: Vec<AccountProfile>, next: Option<Name> },
+    /// The accounts that have traits, with the words for them.
+    Traits(Vec<(Name, Vec<&'static str>)>),
+    /// The group chats that were `found`. `next` is the id after which to continue, unless all rooms were examined.
+    Groups { found: Vec<GroupSummary>, next: Option<AccountId> },
     /// The account's own `profile`, and for each of its password `resets` the name of who made it, and the time.
     OwnProfile { profile: Box<Profile>, resets: Vec<(Name, Millis)> },
     /// The `ids` of the pinned messages of the `room`, and whether its `members_set_topic`.
@@ -105,7 +116,30 @@ pub struct NamedLink {
 
 pub(super) fn answer<S: Storage>(storage: &S, query: &PeopleQuery) -> OrRefused<PeopleAnswer, S> {
     Ok(match query {
-        PeopleQuery::Search { after, text, limit } => search(storage, after.as_ref(), text, *limit)?,
+        PeopleQuery::Search { after, text, limit } => {
+            let wanted = searchable(text.trim().trim_start_matches('@'));
+            search(storage, after.as_ref(), *limit, |AccountProfile { name, profile, .. }| {
+                let display_name = profile.display_name.as_ref().map_or("", |name| name.as_str());
+                Ok([name.as_str(), display_name].iter().any(|name| searchable(name).contains(&wanted)))
+            })?
+        }
+        PeopleQuery::Newcomers { admin, after, limit } => {
+            require_admin(storage, *admin)?;
+            search(storage, after.as_ref(), *limit, |account| {
+                storage.account_id(&account.name)?.map_or(Ok(false), |id| is_newcomer(storage, id))
+            })?
+        }
+        PeopleQuery::Traits { account, names } => {
+            let is_admin = storage.profile(*account)?.is_admin;
+            let mut found = Vec::new();
+            for name in names {
+                let Some(named) = storage.account(name)? else { continue };
+                found.push((name.clone(), traits_of(storage, &named, is_admin)?));
+            }
+            found.retain(|(_, words)| !words.is_empty());
+            PeopleAnswer::Traits(found)
+        }
+        PeopleQuery::Groups { account, after } => groups::list(storage, *account, *after)?,
         PeopleQuery::Named(names) => {
             let mut found = Vec::new();
             for name in names {
@@ -139,13 +173,17 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PeopleQuery) -> OrRefused<
     })
 }
 
-fn search<S: Storage>(storage: &S, after: Option<&Name>, text: &str, limit: usize) -> Result<PeopleAnswer, S::Error> {
+fn search<S: Storage>(
+    storage: &S,
+    after: Option<&Name>,
+    limit: usize,
+    is_wanted: impl Fn(&AccountProfile) -> Result<bool, S::Error>,
+) -> Result<PeopleAnswer, S::Error> {
     let mut names = Vec::new();
     storage.names(after, &mut |name| {
         names.push(name.clone());
         names.len() <= EXAMINED_MAX
     })?;
-    let wanted = searchable(text.trim().trim_start_matches('@'));
     let mut found = Vec::new();
     for (examined, name) in names.iter().enumerate() {
         if examined == EXAMINED_MAX || examined > 0 && found.len() >= limit {
@@ -154,21 +192,24 @@ fn search<S: Storage>(storage: &S, after: Option<&Name>, text: &str, limit: usiz
         if storage.account(name)?.is_some_and(|account| account.is_program()) {
             continue;
         }
-        found.extend(account_profile(storage, name)?.filter(|AccountProfile { profile, .. }| {
-            let display_name = profile.display_name.as_ref().map_or("", |name| name.as_str());
-            [name.as_str(), display_name].iter().any(|name| searchable(name).contains(&wanted))
-        }));
+        if let Some(account) = account_profile(storage, name)?
+            && is_wanted(&account)?
+        {
+            found.push(account);
+        }
     }
     Ok(PeopleAnswer::People { found, next: None })
 }
 
-/// Returns a name as searches compare it: in lower case, without accents, and with straight apostrophes.
-fn searchable(name: &str) -> String {
-    if name.is_ascii() {
-        return name.to_ascii_lowercase();
-    }
-    let letters = name.nfkd().filter(|char| !is_combining_mark(*char)).flat_map(char::to_lowercase);
-    letters.map(|char| if char == '’' { '\'' } else { char }).collect()
+/// Returns the protocol's words for what is special about an account. Only an admin is told who has never logged in.
+fn traits_of<S: Storage>(storage: &S, account: &Account, is_for_admin: bool) -> Result<Vec<&'static str>, S::Error> {
+    let traits = [
+        ("bot", storage.activity_record(account.id, ActivityRecord::Bot)?.is_some()),
+        ("program", account.is_program()),
+        ("alias", storage.activity_record(account.id, ActivityRecord::NewerThanAlias)?.is_some()),
+        ("newcomer", is_for_admin && !account.is_program() && is_newcomer(storage, account.id)?),
+    ];
+    Ok(traits.into_iter().filter(|(_, applies)| *applies).map(|(word, _)| word).collect())
 }
 
 fn account_profile<S: Storage>(storage: &S, name: &Name) -> Result<Option<AccountProfile>, S::Error> {
@@ -188,7 +229,7 @@ fn name_of_actor<S: Storage>(storage: &S, actor: AccountId) -> Result<Name, S::E
 fn named_link<S: Storage>(storage: &S, viewer: AccountId, link: Link) -> Result<NamedLink, S::Error> {
     let mut targets = Vec::new();
     match &link.purpose {
-        LinkPurpose::Reset(account) => targets.extend(storage.name_of(*account)?),
+        LinkPurpose::Reset(account) | LinkPurpose::Welcome(account) => targets.extend(storage.name_of(*account)?),
         LinkPurpose::Invitation(rooms) => {
             for id in rooms {
                 if let Some(room) = storage.room(*id)?

@@ -87,6 +87,8 @@ pub enum Query {
     UnreadSummary(AccountId),
     /// Looks up the messages with these ids, with the accounts that may need to be notified of each.
     Recent(Vec<MessageId>),
+    /// Lists the members of this room if it is a group chat.
+    GroupMembers(AccountId),
     /// Lists the accounts that have an activity record of this kind.
     AccountActivity(ActivityRecord),
     /// For `push`: reads the cluster's Web Push key, and the subscription of the login with this ticket.
@@ -158,7 +160,7 @@ impl Query {
             Query::AllAccounts { .. } | Query::Admins { .. } | Query::Count { .. } => "accounts",
             Query::Erasable(_) | Query::PagingImpact(_) => "erase",
             Query::ImportStatus(_) | Query::ImportSurvey(_) => "import",
-            Query::UnreadSummary(_) | Query::Recent(_) | Query::AccountActivity(_) => "away",
+            Query::UnreadSummary(_) | Query::Recent(_) | Query::GroupMembers(_) | Query::AccountActivity(_) => "away",
             Query::Subscription(_) | Query::Subscriptions { .. } | Query::Listeners { .. } | Query::Unpushed(..) => {
                 "push"
             }

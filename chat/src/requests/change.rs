@@ -3,6 +3,7 @@
 
 use std::fmt::{self, Write};
 
+use super::admin::acceptance::Acceptance;
 use super::admin::actions::AdminAction;
 use super::admin::links::NewLink;
 use super::choices::ChoiceRequest;
@@ -123,8 +124,10 @@ changes! {
     Integration(Box<IntegrationChange>),
     /// An action that only an admin may take.
     Admin(AdminAction),
-    /// An admin's creation of an invitation or a reset link.
+    /// An admin's creation of a link.
     NewLink(Box<NewLink>),
+    /// The use of an invitation by an existing account.
+    Acceptance(Acceptance),
     /// A change to a way in which the account is paged.
     Contact(ContactChange),
 }

@@ -5,13 +5,14 @@ use std::fmt::{self, Write};
 use super::arguments::{BadArguments, given, required};
 use super::change::{Change, Rule};
 use super::numbers::{BLOCK as BLOCKS, NOTIFY as NOTIFIES, UNBLOCK as UNBLOCKS};
+use super::rooms::groups::is_group;
 use super::rooms::room_and_membership;
 use super::{Op, OpKind, Request};
 use crate::limits::CHOICES_MAX;
 use crate::rules::{ApplyContext, MESSAGE_FACTS_FORMAT, OrRefused, Refused};
 use crate::{
-    AccountId, Choice, DataLine, Effect, ErrCode, EventKind, Level, MessageId, Name, OkLine, Outcome, Principal, Quota,
-    Refusal, Room, Storage, split_field,
+    AccountId, Choice, DataLine, Effect, ErrCode, EventKind, Level, MessageId, Name, OkLine, Outcome,
+    PAGE_RESULTS_FORMAT, Principal, Quota, Refusal, Room, Storage, split_field,
 };
 
 pub(super) const NOTIFY: Op = Op {
@@ -95,6 +96,18 @@ pub(crate) fn level_in<S: Storage>(
 pub(crate) fn default_of<S: Storage>(storage: &S, chat: &Name, id: AccountId) -> Result<Level, S::Error> {
     if !chat.is_room() {
         return Ok(Level::All);
+    }
+    Ok(match level(&storage.choices_about(id, id)?) {
+        Some(level) => level,
+        None if is_group(storage, chat, id)? => Level::All,
+        None => Level::Mentioned,
+    })
+}
+
+/// Returns the default level with which an entry is applied. Before log format 16, the rules knew no group chats.
+fn default_for_entry<S: Storage>(storage: &S, chat: &Name, id: AccountId) -> Result<Level, S::Error> {
+    if !chat.is_room() || storage.format_version() >= PAGE_RESULTS_FORMAT {
+        return default_of(storage, chat, id);
     }
     Ok(level(&storage.choices_about(id, id)?).unwrap_or(Level::Mentioned))
 }
@@ -180,7 +193,7 @@ impl Rule for ChoiceRequest {
             }
             ChoiceAction::Level(wanted) => {
                 let before = level(&present);
-                let default = default_of(storage, &self.about, about)?;
+                let default = default_for_entry(storage, &self.about, about)?;
                 if before != wanted {
                     let choice = Choice::Level(wanted.or(before).unwrap_or(default));
                     storage.set_choice(me.id, about, choice, wanted.is_some())?;
@@ -251,7 +264,7 @@ pub(crate) fn set_default<S: Storage>(
     room: &Room,
     wanted: Level,
 ) -> Result<(), S::Error> {
-    if default_of(storage, &room.name, room.id)? == wanted {
+    if default_for_entry(storage, &room.name, room.id)? == wanted {
         return Ok(());
     }
     storage.set_choice(room.id, room.id, Choice::Level(wanted), true)?;

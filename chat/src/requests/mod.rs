@@ -179,12 +179,16 @@ pub enum Request {
     Pins(Name),
     /// `mentions` (op 47): lists the `@` names in a message that match no one. It becomes [`crate::PeopleQuery::Unmatched`].
     Mentions(MessageId),
-    /// `admin|invite` or `admin|reset` (op 48), which becomes [`Change::NewLink`] once a token has been drawn.
+    /// `admin|invite`, `admin|reset` or `admin|welcome` (op 48), which becomes [`Change::NewLink`] once a token has been drawn.
     CreateLink(LinkRequest),
     /// `admin|links` (op 48): lists the valid links. It becomes [`crate::PeopleQuery::Links`].
     Links,
     /// `link` (op 49): describes the link with this token. It becomes [`crate::PeopleQuery::Link`].
     Link(LinkToken),
+    /// `link|token|accept` (op 49), which needs a login. It becomes [`Change::Acceptance`] once the token has been checked.
+    Accept(LinkToken),
+    /// `admin|newcomers` (op 48): lists the people who have never logged in. It becomes [`crate::PeopleQuery::Newcomers`].
+    Newcomers { after: Option<Name> },
     /// `redeem` (op 50): uses a link, and logs in. It becomes [`crate::Command::Redeem`].
     Redeem { token: LinkToken, name: Name, password: Password },
     /// `thread` (op 51): prints a page of the thread that contains the message `id`. It becomes [`crate::Query::Thread`].
@@ -197,6 +201,10 @@ pub enum Request {
     CreateIntegration { room: Name, purpose: KeyPurpose, name: Name },
     /// `contact` (op 54): lists, changes or tests the ways in which the account is paged.
     Contact(ContactRequest),
+    /// `groups` (op 55): lists the account's group chats. It becomes [`crate::PeopleQuery::Groups`].
+    Groups,
+    /// `traits` (op 56): says what is special about these accounts. It becomes [`crate::PeopleQuery::Traits`].
+    Traits(Vec<Name>),
     /// `help`, which is answered with one line for each op: [`help_lines`].
     Help,
     /// `quit`, which closes the connection after the replies to earlier requests.
@@ -235,7 +243,7 @@ impl Request {
 struct Op {
     /// The op's name, in lower case.
     name: &'static str,
-    /// Whether the connection must be logged in. `ack|0` and `ticket|end|name|sha256` are exceptions.
+    /// Whether the connection must be logged in. `ack|0`, `ticket|end|name|sha256` and `link|token|accept` are exceptions.
     needs_login: bool,
     /// Classifies a request by its arguments. It does not validate them, because a later release may accept more.
     kind: fn(&str) -> OpKind,
@@ -324,6 +332,8 @@ ops! {
     "52" THREADS: threads,
     "53" INTEGRATION: integrations,
     "54" CONTACT: contacts,
+    "55" GROUPS: rooms,
+    "56" TRAITS: profiles,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }
@@ -405,6 +415,7 @@ fn parse_request(word: &str, op: Option<&Op>, args: &str, is_logged_in: bool) ->
     match request {
         Err(refusal) if refusal.code == ErrCode::BadRequest => Err(refusal),
         Ok(request @ (Request::Manual | Request::Revoke { .. })) => Ok(request),
+        Ok(Request::Accept(_)) if !is_logged_in => Err(Refusal::of(ErrCode::NotLoggedIn)),
         _ if op.needs_login && !is_logged_in => Err(Refusal::of(ErrCode::NotLoggedIn)),
         request => request,
     }

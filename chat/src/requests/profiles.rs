@@ -33,17 +33,27 @@ pub(super) const WHOIS: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Read,
     help: "whois|name or whois|name|name…: the role, the pause and the display name of up to 100 accounts",
-    read: |args| {
-        let names: Vec<&str> = args.split('|').filter(|name| !name.is_empty()).take(PEOPLE_MAX + 1).collect();
-        if names.is_empty() {
-            return Err(BadArguments::Missing("name"));
-        }
-        if names.len() > PEOPLE_MAX {
-            return Err(BadArguments::Malformed(format!("more than {PEOPLE_MAX} names")));
-        }
-        Ok(Request::Whois(names.into_iter().map(Name::fold).collect::<Result<_, _>>()?))
-    },
+    read: |args| account_names(args).map(Request::Whois),
 };
+
+pub(super) const TRAITS: Op = Op {
+    name: "traits",
+    needs_login: true,
+    kind: |_| OpKind::Read,
+    help: "traits|name or traits|name|name…: what is special about up to 100 accounts, such as being an imported bot",
+    read: |args| account_names(args).map(Request::Traits),
+};
+
+fn account_names(args: &str) -> Result<Vec<Name>, BadArguments> {
+    let names: Vec<&str> = args.split('|').filter(|name| !name.is_empty()).take(PEOPLE_MAX + 1).collect();
+    if names.is_empty() {
+        return Err(BadArguments::Missing("name"));
+    }
+    if names.len() > PEOPLE_MAX {
+        return Err(BadArguments::Malformed(format!("more than {PEOPLE_MAX} names")));
+    }
+    Ok(names.into_iter().map(Name::fold).collect::<Result<_, _>>()?)
+}
 
 pub(super) const PROFILE: Op = Op {
     name: "profile",

@@ -13,9 +13,9 @@ use crate::limits::{IMPORT_CLEAN_IDS_MAX, QUIET_RANGES_MAX, UNREAD_MAX};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::types::room::access_word;
 use crate::{
-    Account, AccountId, Departure, Effect, ErrCode, EventKind, Fact, HistoryPage, IdRange, ImportId, ImportRecord,
-    ImportStep, ImportTrace, ImportedMessage, MessageId, Millis, Name, Outcome, PAGE_RESULTS_FORMAT, PasswordHash,
-    Principal, Profile, Room, Storage,
+    Account, AccountId, ActivityRecord, Departure, Effect, ErrCode, EventKind, Fact, HistoryPage, IdRange, ImportId,
+    ImportRecord, ImportStep, ImportTrace, ImportedMessage, MessageId, Millis, Name, Outcome, PAGE_RESULTS_FORMAT,
+    PasswordHash, Principal, Profile, Room, Storage,
 };
 
 /// The key under which an import that leaves traces remembers the index of its first entry. No name contains a `>`.
@@ -42,12 +42,18 @@ pub(crate) fn apply<S: Storage>(
                 storage.insert_import_trace(import, MessageId(entry.index), ImportTrace::Begun)?;
             }
         }
-        ImportStep::Identify { name, origin, earlier } => {
+        ImportStep::Identify { name, origin, earlier, is_bot } => {
             if let Some(earlier) = earlier {
                 storage.set_imported_id(import, name.as_str(), earlier.0)?;
             }
             if let Some(id) = storage.imported_id(import, name.as_str())?.map(AccountId) {
                 leave_trace(storage, import, entry, ImportTrace::Identity { origin: *origin, id })?;
+            }
+            if *is_bot
+                && !name.is_room()
+                && let Some(id) = resolve(storage, import, name)?
+            {
+                storage.set_activity_record(id, ActivityRecord::Bot, Some(1))?;
             }
         }
         ImportStep::Thread { thread, to, message } => {

@@ -2,7 +2,7 @@
 
 use crate::grammar::code::tokens;
 use crate::rules::{ApplyContext, Effect};
-use crate::{AccountId, ActivityRecord, MessageId, Storage};
+use crate::{AccountId, ActivityRecord, LinkPurpose, MessageId, Storage};
 
 tokens! {
     /// A kind of account activity that a replica records. The log entry holds the kind, and a number for each account.
@@ -24,6 +24,7 @@ impl ActivityKind {
         accounts: &[(AccountId, u64)],
         entry: &mut ApplyContext<'_>,
     ) -> Result<(), S::Error> {
+        let mut first_logins = Vec::new();
         for &(account, value) in accounts {
             let Some(name) = storage.name_of(account)? else { continue };
             if name.is_room() || storage.account_id(&name)? != Some(account) {
@@ -32,6 +33,9 @@ impl ActivityKind {
             match self {
                 Self::Login => {
                     let known = storage.activity_record(account, ActivityRecord::Login)?.unwrap_or_default();
+                    if known == 0 {
+                        first_logins.push(LinkPurpose::Welcome(account));
+                    }
                     storage.set_activity_record(account, ActivityRecord::Login, Some(value.max(known)))?;
                 }
                 Self::Called => {
@@ -40,6 +44,9 @@ impl ActivityKind {
                 }
                 Self::Back => storage.set_activity_record(account, ActivityRecord::Away, None)?,
             }
+        }
+        if !first_logins.is_empty() {
+            entry.revoke_links(storage, |link| first_logins.contains(&link.purpose))?;
         }
         if self != Self::Login {
             let at = MessageId(entry.index);

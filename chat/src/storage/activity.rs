@@ -19,6 +19,8 @@ pub enum ActivityRecord {
     ForgetTime,
     /// Present if the account was created with a name, such as `here`, that already meant `@all`. Requires log format 16.
     NewerThanAlias,
+    /// Present if an import has identified the account as a bot. Requires log format 16.
+    Bot,
     /// The number of program accounts that the account has created. Requires log format 16.
     CreatedPrograms,
 }

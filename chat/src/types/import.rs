@@ -16,7 +16,7 @@
 //!
 //! ```text
 //! begin-traced|5234|0|8192|10485760
-//! identify|bob|<origin>|<id, if an earlier import created it>
+//! identify|bob|<origin>|<id, if an earlier import created it>      followed by `|bot` for a bot
 //! thread|<thread>|#ops|<id of its first message>
 //! ```
 
@@ -91,8 +91,8 @@ pub enum ImportStep {
     Begin { records: u64, settings: ImportSettings },
     /// Like `Begin`, for an import whose records each leave an [`ImportTrace`](crate::ImportTrace).
     BeginTraced { records: u64, settings: ImportSettings },
-    /// Records the `origin` of an account or a room. With `earlier`, the name stands for that existing one from now on.
-    Identify { name: Name, origin: ImportOrigin, earlier: Option<AccountId> },
+    /// Records the `origin` of an account or a room, and whether it `is_bot`. With `earlier`, the name stands for that existing one.
+    Identify { name: Name, origin: ImportOrigin, earlier: Option<AccountId>, is_bot: bool },
     /// Lets the number `thread` stand for a `message` of an earlier import, if the account or room `to` still has it.
     Thread { thread: u64, to: Name, message: MessageId },
     /// Creates an account. If the name is taken, `may_merge` says whether to use the existing account, unchanged, or to refuse.
@@ -184,8 +184,10 @@ impl ImportStep {
                 }
             }
             "identify" => {
-                let [name, origin, earlier] = fields(args)?;
+                let of_bot = args.strip_suffix("|bot");
+                let [name, origin, earlier] = fields(of_bot.unwrap_or(args))?;
                 Self::Identify {
+                    is_bot: of_bot.is_some(),
                     name: Name::either_from_log(name).ok()?,
                     origin: ImportOrigin(number::parse(origin)?),
                     earlier: optional(earlier, number::parse)?.map(AccountId),
@@ -274,8 +276,9 @@ impl fmt::Display for ImportStep {
                 let kind = if self.needs_traces() { "begin-traced" } else { "begin" };
                 write!(f, "{kind}|{records}|{}|{text_bytes}|{file_bytes}", oldest.0)
             }
-            Self::Identify { name, origin, earlier } => {
-                write!(f, "identify|{name}|{}|{}", origin.0, OrEmpty(&earlier.map(|id| id.0)))
+            Self::Identify { name, origin, earlier, is_bot } => {
+                let mark = if *is_bot { "|bot" } else { "" };
+                write!(f, "identify|{name}|{}|{}{mark}", origin.0, OrEmpty(&earlier.map(|id| id.0)))
             }
             Self::Thread { thread, to, message } => write!(f, "thread|{thread}|{to}|{}", message.0),
             Self::Account { name, is_suspended, may_merge, display_name, password } => {

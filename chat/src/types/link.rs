@@ -1,4 +1,4 @@
-//! The links that admins create: invitations, and links that reset a password.
+//! The links that admins create: invitations, and links that set a password.
 //!
 //! A link's token has 128 random bits, so it cannot be guessed, and the state stores only its SHA-256.
 
@@ -84,6 +84,18 @@ pub enum LinkPurpose {
     Invitation(Vec<AccountId>),
     /// Sets the password of this account.
     Reset(AccountId),
+    /// Sets the password of this account, unless it logs in first. Requires log format 16.
+    Welcome(AccountId),
+}
+
+impl LinkPurpose {
+    /// Returns the account whose password the link sets.
+    pub fn account(&self) -> Option<AccountId> {
+        match self {
+            Self::Invitation(_) => None,
+            Self::Reset(account) | Self::Welcome(account) => Some(*account),
+        }
+    }
 }
 
 tokens! {
@@ -93,6 +105,8 @@ tokens! {
         Invite = "invite",
         /// A reset link.
         Reset = "reset",
+        /// A welcome link.
+        Welcome = "welcome",
     }
 }
 
@@ -129,6 +143,7 @@ impl Link {
         match self.purpose {
             LinkPurpose::Invitation(_) => LinkKind::Invite,
             LinkPurpose::Reset(_) => LinkKind::Reset,
+            LinkPurpose::Welcome(_) => LinkKind::Welcome,
         }
     }
 }

@@ -3,15 +3,18 @@
 //! ```text
 //! ann#2|48|invite|7d|5|#ops #general|<password fingerprint>|<SHA-256 of the token>
 //! ann#2|48|reset|bob|<password fingerprint>|<SHA-256 of the token>
+//! ann#2|48|welcome|bob|<password fingerprint>|<SHA-256 of the token>
 //! ```
 //!
 //! A link is revoked as soon as it could no longer be created. So its use needs no check of the admin's present role.
 
 use std::fmt::{self, Write};
 
-use super::{ONLY_ADMINS, managed_account, require_admin, visible_room};
+use super::{ONLY_ADMINS, is_newcomer, managed_account, require_admin, visible_room};
 use crate::grammar::number;
-use crate::limits::{LINK_ROOMS_MAX, RESET_LINK_MILLIS, STORED_LINKS_MAX, VALID_LINKS_MAX};
+use crate::limits::{
+    LINK_ROOMS_MAX, RESET_LINK_MILLIS, STORED_LINKS_MAX, VALID_LINKS_MAX, WELCOME_LINK_MILLIS, WELCOME_LINKS_MAX,
+};
 use crate::requests::change::Rule;
 use crate::requests::integrations::access::refuse_program;
 use crate::requests::numbers::ADMIN;
@@ -35,6 +38,8 @@ pub enum LinkRequest {
     },
     /// `admin|reset`: a link that sets the password of this account once.
     Reset(Name),
+    /// `admin|welcome`: a link with which a person who has never logged in chooses a password.
+    Welcome(Name),
 }
 
 impl LinkRequest {
@@ -44,6 +49,7 @@ impl LinkRequest {
             Self::Invitation { lifetime, uses, rooms } => {
                 format!("an invitation (uses: {uses}, lifetime: {lifetime}, rooms: [{}])", joined(rooms))
             }
+            Self::Welcome(name) => format!("a welcome for {name}"),
             Self::Reset(name) => format!("a reset of the password of {name}"),
         }
     }
@@ -85,6 +91,14 @@ impl NewLink {
                 }
                 Ok(LinkPurpose::Reset(account))
             }
+            LinkRequest::Welcome(name) => {
+                let account = managed_account(storage, name)?.id;
+                refuse_program(storage, name)?;
+                if !is_newcomer(storage, account)? {
+                    return Err(Refused(ErrCode::Forbidden));
+                }
+                Ok(LinkPurpose::Welcome(account))
+            }
         }
     }
 }
@@ -110,6 +124,9 @@ impl Rule for Box<NewLink> {
             ("reset", [name, password_fingerprint, hash]) => {
                 (LinkRequest::Reset(Name::from_log(name).ok()?), password_fingerprint, hash)
             }
+            ("welcome", [name, password_fingerprint, hash]) => {
+                (LinkRequest::Welcome(Name::from_log(name).ok()?), password_fingerprint, hash)
+            }
             _ => return None,
         };
         let password_fingerprint = PasswordFingerprint::parse(password_fingerprint)?;
@@ -122,6 +139,7 @@ impl Rule for Box<NewLink> {
                 write!(out, "{ADMIN}|invite|{lifetime}|{uses}|{}", joined(rooms))?
             }
             LinkRequest::Reset(name) => write!(out, "{ADMIN}|reset|{name}")?,
+            LinkRequest::Welcome(name) => write!(out, "{ADMIN}|welcome|{name}")?,
         }
         write!(out, "|{}|{}", self.password_fingerprint, self.hash)
     }
@@ -140,8 +158,11 @@ impl Rule for Box<NewLink> {
         let stored = storage.links()?;
         let (valid, ended): (Vec<_>, Vec<_>) =
             stored.iter().partition(|link| link.state(entry.time) == LinkState::Valid);
-        let is_replaced = |link: &Link| matches!(purpose, LinkPurpose::Reset(_)) && link.purpose == purpose;
-        if valid.iter().filter(|link| !is_replaced(link)).count() >= VALID_LINKS_MAX {
+        let is_replaced = |link: &Link| purpose.account().is_some() && link.purpose.account() == purpose.account();
+        let is_welcome = |purpose: &LinkPurpose| matches!(purpose, LinkPurpose::Welcome(_));
+        let limit = if is_welcome(&purpose) { WELCOME_LINKS_MAX } else { VALID_LINKS_MAX };
+        let counted = valid.iter().filter(|link| is_welcome(&link.purpose) == is_welcome(&purpose));
+        if counted.filter(|link| !is_replaced(link)).count() >= limit {
             return Err(Refused(ErrCode::TooMany));
         }
         entry.revoke_links(storage, is_replaced)?;
@@ -151,6 +172,7 @@ impl Rule for Box<NewLink> {
         let (lifetime, uses_left) = match &self.request {
             LinkRequest::Invitation { lifetime, uses, .. } => (lifetime.millis(), u64::from(*uses)),
             LinkRequest::Reset(_) => (RESET_LINK_MILLIS, 1),
+            LinkRequest::Welcome(_) => (WELCOME_LINK_MILLIS, 1),
         };
         let id = LinkId(entry.index);
         let expires = Millis(entry.time.0.saturating_add(lifetime));
@@ -174,6 +196,12 @@ impl Rule for Box<NewLink> {
                     "{ONLY_ADMINS}; only the operator can reset an admin, and a suspended account must be resumed first"
                 )
             }
+            (ErrCode::Forbidden, LinkRequest::Welcome(_)) => {
+                format!("{ONLY_ADMINS}, and only for an active person who is no admin and has never logged in")
+            }
+            (ErrCode::TooMany, LinkRequest::Welcome(_)) => {
+                format!("{WELCOME_LINKS_MAX} welcome links are valid already; wait until some are used, or revoke one")
+            }
             (ErrCode::NoSuchRoom, _) => "one of these rooms does not exist, or is closed to you".to_owned(),
             (ErrCode::TooMany, _) => format!("{VALID_LINKS_MAX} links are valid already; revoke one first"),
             _ => return Refusal::of(code),
@@ -190,12 +218,12 @@ impl Rule for Box<NewLink> {
     fn concerns(&self, name: &Name) -> bool {
         match &self.request {
             LinkRequest::Invitation { rooms, .. } => rooms.contains(name),
-            LinkRequest::Reset(account) => account == name,
+            LinkRequest::Reset(account) | LinkRequest::Welcome(account) => account == name,
         }
     }
 
     fn rows(&self) -> u32 {
-        2 * STORED_LINKS_MAX as u32
+        2 * STORED_LINKS_MAX.max(VALID_LINKS_MAX + WELCOME_LINKS_MAX) as u32
     }
 }
 
@@ -221,11 +249,11 @@ impl ApplyContext<'_> {
 
     /// Revokes the links that would reset the account's password.
     pub(crate) fn revoke_resets_of<S: Storage>(&self, storage: &mut S, account: AccountId) -> Result<(), S::Error> {
-        self.revoke_links(storage, |link| link.purpose == LinkPurpose::Reset(account))
+        self.revoke_links(storage, |link| link.purpose.account() == Some(account))
     }
 
     /// Revokes the links that the account has created, and those that would reset its password.
     pub(crate) fn revoke_links_of<S: Storage>(&self, storage: &mut S, account: AccountId) -> Result<(), S::Error> {
-        self.revoke_links(storage, |link| link.creator == account || link.purpose == LinkPurpose::Reset(account))
+        self.revoke_links(storage, |link| link.creator == account || link.purpose.account() == Some(account))
     }
 }

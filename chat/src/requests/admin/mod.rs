@@ -3,6 +3,7 @@
 //! The role gives no view of direct messages or of other people's private rooms. To an admin, those look as if they did not exist. An admin
 //! has no power over another admin, so that one stolen password cannot take over the others.
 
+pub(crate) mod acceptance;
 pub(crate) mod actions;
 pub(crate) mod links;
 pub(crate) mod redemption;
@@ -10,28 +11,28 @@ pub(crate) mod redemption;
 use actions::AdminAction;
 use links::LinkRequest;
 
-use super::arguments::{BadArguments, count, id, no_args, pair, required};
+use super::arguments::{BadArguments, count, given, id, no_args, pair, required};
 use super::change::Change;
 use super::rooms::room;
 use super::{Op, OpKind, Request};
 use crate::limits::{INVITATION_MILLIS_MAX, LINK_ROOMS_MAX, LINK_USES_MAX};
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    Account, AccountId, ErrCode, LinkId, LinkToken, Name, Outcome, Password, Principal, Refusal, Room, Storage,
-    TimeSpan, split_field,
+    Account, AccountId, ActivityRecord, ErrCode, LinkId, LinkToken, Name, Outcome, Password, Principal, Refusal, Room,
+    Storage, TimeSpan, split_field,
 };
 
 pub(super) const ADMIN: Op = Op {
     name: "admin",
     needs_login: true,
     kind: |args| match split_field(args).map_or(args, |(action, _)| action).to_ascii_lowercase().as_str() {
-        "links" => OpKind::Read,
+        "links" | "newcomers" => OpKind::Read,
         // A repeat has another token, so it cannot get the first answer. A second link is harmless, because nobody knows its token.
-        "invite" | "reset" => OpKind::Unkeyed,
+        "invite" | "reset" | "welcome" => OpKind::Unkeyed,
         _ => OpKind::Keyed,
     },
     help: "admin|invite|7d|uses|#room… or admin|reset|name or admin|links or admin|revoke|link or admin|suspend|name or \
-           admin|resume|name or admin|erase|id or admin|owner|#room|name: only for admins",
+           admin|resume|name or admin|erase|id or admin|owner|#room|name or admin|newcomers or admin|welcome|name: only for admins",
     read: |args| {
         let (action, args) = split_field(args).unwrap_or((args, ""));
         let name = |typed| Ok::<_, BadArguments>(Name::fold(required(typed, "name")?)?);
@@ -39,6 +40,12 @@ pub(super) const ADMIN: Op = Op {
             "links" => return no_args(args, Request::Links),
             "invite" => return invitation(args).map(Request::CreateLink),
             "reset" => return Ok(Request::CreateLink(LinkRequest::Reset(name(args)?))),
+            "welcome" => return Ok(Request::CreateLink(LinkRequest::Welcome(name(args)?))),
+            "newcomers" => {
+                let wrong = || BadArguments::invalid(args, "a '>' followed by a name");
+                let after = given(args).map(|after| after.strip_prefix('>').ok_or_else(wrong)).transpose()?;
+                return Ok(Request::Newcomers { after: after.map(name).transpose()? });
+            }
             "revoke" => AdminAction::Revoke(LinkId(id(args)?.0)),
             "suspend" => AdminAction::Suspend(name(args)?),
             "resume" => AdminAction::Resume(name(args)?),
@@ -48,7 +55,18 @@ pub(super) const ADMIN: Op = Op {
                 AdminAction::HandOver { owner: name(owner)?, room: Name::fold_room(room)? }
             }
             _ => {
-                let actions = ["invite", "reset", "links", "revoke", "suspend", "resume", "erase", "owner"];
+                let actions = [
+                    "invite",
+                    "reset",
+                    "links",
+                    "revoke",
+                    "suspend",
+                    "resume",
+                    "erase",
+                    "owner",
+                    "newcomers",
+                    "welcome",
+                ];
                 return Err(BadArguments::unknown("action", action, actions));
             }
         };
@@ -59,9 +77,12 @@ pub(super) const ADMIN: Op = Op {
 pub(super) const LINK: Op = Op {
     name: "link",
     needs_login: false,
-    kind: |_| OpKind::Read,
-    help: "link|token: describes the invitation or the reset link with this token",
-    read: |args| Ok(Request::Link(LinkToken::new(required(args, "token")?)?)),
+    kind: |args| if args.contains('|') { OpKind::Unkeyed } else { OpKind::Read },
+    help: "link|token: describes the link with this token; link|token|accept: joins the rooms of an invitation with your account",
+    read: |args| match split_field(args) {
+        Some((token, action)) if action.eq_ignore_ascii_case("accept") => Ok(Request::Accept(LinkToken::new(token)?)),
+        _ => Ok(Request::Link(LinkToken::new(required(args, "token")?)?)),
+    },
 };
 
 pub(super) const REDEEM: Op = Op {
@@ -107,6 +128,15 @@ pub const ONLY_ADMINS: &str = "only an admin may do that";
 /// Refuses an account that is not an admin.
 pub(crate) fn require_admin<S: Storage>(storage: &S, account: AccountId) -> OrRefused<(), S> {
     if storage.profile(account)?.is_admin { Ok(()) } else { Err(Refused(ErrCode::Forbidden)) }
+}
+
+/// Returns whether the account is a *newcomer*: a person who is not suspended, and has never logged in.
+pub(crate) fn is_newcomer<S: Storage>(storage: &S, account: AccountId) -> Result<bool, S::Error> {
+    // A login is recorded a moment later, and early releases recorded none. A ticket proves one too.
+    Ok(storage.activity_record(account, ActivityRecord::Login)?.is_none()
+        && storage.activity_record(account, ActivityRecord::Bot)?.is_none()
+        && !storage.is_suspended(account)?
+        && storage.tickets(account)?.is_empty())
 }
 
 /// Returns whether an admin can see the room: it is open, or the admin is a member.

@@ -45,8 +45,9 @@ impl Redemption {
             LinkPurpose::Invitation(_) => {
                 check_new_account(storage, &self.name, quota.accounts.filter(|max| *max > 0))?
             }
-            LinkPurpose::Reset(account) if storage.account_id(&self.name)? == Some(account) => {}
-            LinkPurpose::Reset(_) => return Err(Refused(ErrCode::NoSuchUser)),
+            LinkPurpose::Reset(account) | LinkPurpose::Welcome(account)
+                if storage.account_id(&self.name)? == Some(account) => {}
+            LinkPurpose::Reset(_) | LinkPurpose::Welcome(_) => return Err(Refused(ErrCode::NoSuchUser)),
         }
         Ok(link)
     }
@@ -67,7 +68,7 @@ impl Redemption {
                 enter_rooms(storage, entry, link.creator, &Principal { name: self.name.clone(), id }, &rooms)?;
                 Ok(outcome)
             }
-            LinkPurpose::Reset(account) => {
+            LinkPurpose::Reset(account) | LinkPurpose::Welcome(account) => {
                 entry.effects.push(Effect::Gone { at: MessageId(entry.index), account });
                 entry.disable_phones(storage, account)?;
                 entry.record_reset(storage, account, link.creator)?;

@@ -31,7 +31,7 @@ pub struct RoomRequest {
 }
 
 /// The estimate of the most rows that a room request reads. A `join` reads all other memberships of the account.
-const ROWS_MAX: u32 = 1_000;
+pub(crate) const ROWS_MAX: u32 = 1_000;
 
 /// Stands in place of an owner's name to offer the room to its next member; see [`RoomChange::Offer`].
 pub(super) const NEXT_MEMBER: &str = "*";

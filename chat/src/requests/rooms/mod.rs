@@ -2,7 +2,7 @@
 
 use changes::RoomRequest;
 
-use super::arguments::{BadArguments, given, page, required};
+use super::arguments::{BadArguments, given, no_args, page, required};
 use super::change::Change;
 use super::{Op, OpKind, Request};
 use crate::limits::TOPIC_BYTES_MAX;
@@ -15,6 +15,7 @@ use crate::{
 
 pub(crate) mod abandoned;
 pub(crate) mod changes;
+pub(crate) mod groups;
 pub(crate) mod messages;
 pub(crate) mod ownership;
 pub(super) mod plan;
@@ -58,6 +59,14 @@ pub(super) const MEMBERS: Op = Op {
         }
         Ok(Request::Members { room: Name::fold_room(room)?, after: after.map(Name::fold).transpose()? })
     },
+};
+
+pub(super) const GROUPS: Op = Op {
+    name: "groups",
+    needs_login: true,
+    kind: |_| OpKind::Read,
+    help: "groups: your group chats, which are private rooms that are named after their people",
+    read: |args| no_args(args, Request::Groups),
 };
 
 pub(super) const END: Op = Op {

@@ -138,10 +138,21 @@ fn enter<S: Storage>(
     who: Principal,
     by: Option<AccountId>,
 ) -> OrRefused<Plan, S> {
+    check_limits(storage, quota, &room, who.id, by).map(|()| Plan::Enter(room, who))
+}
+
+/// Checks that the room may have one more member, and the account one more room.
+pub(crate) fn check_limits<S: Storage>(
+    storage: &S,
+    quota: &Quota,
+    room: &Room,
+    account: AccountId,
+    added_by: Option<AccountId>,
+) -> OrRefused<(), S> {
     if quota.room_members.is_some_and(|max| room.members >= max) {
         return Err(Refused(ErrCode::TooMany));
     }
-    check_room_limit(storage, quota, who.id, by).map(|()| Plan::Enter(room, who))
+    check_room_limit(storage, quota, account, added_by)
 }
 
 /// Checks that the account may be in one more room. `added_by` is the member that adds it, or `None` if it joins by itself.

@@ -66,6 +66,7 @@ fn records_round_trip() {
         "begin-traced|9|5|8192|0",
         "identify|ann|18446744073709551615|",
         "identify|#ops|0|7",
+        "identify|jira|5||bot",
         "thread|1|#ops|9",
     ] {
         let line = format!("operator|import|{IMPORT}|7|{step}");

@@ -128,6 +128,11 @@ impl Run {
                 };
                 Command::Mark { marks: Vec::new(), reads: vec![ReadMark { up_to, ..current_mark }] }
             }
+            Request::Accept(_) => {
+                let Ok(links) = self.world.state.links();
+                let Some(link) = self.rng.choice(links) else { return };
+                Command::Change { principal, key, change: Change::Acceptance(crate::Acceptance(link.id)) }
+            }
             Request::Deliver { .. } | Request::Login { .. } => return self.read_missed(me),
             Request::History { with, page, .. } => {
                 return self.read_all(me, Query::History { account, with, page, limit: LIMIT, bytes_max: BYTES });
@@ -172,6 +177,9 @@ impl Run {
             | Request::Mentions(_)
             | Request::Threads(_)
             | Request::Integrations(_)
+            | Request::Groups
+            | Request::Traits(_)
+            | Request::Newcomers { .. }
             | Request::Links
             | Request::Link(_)
             | Request::Help

@@ -4,7 +4,7 @@ use super::*;
 use crate::limits::{PASSWORD_RESETS_MAX, PINS_MAX, STORED_LINKS_MAX, VALID_LINKS_MAX};
 use crate::{AccountChange, Fact, LinkId, LinkState, PEOPLE_FORMAT, PasswordFingerprint};
 
-const OPS: AccountId = AccountId(4);
+pub(super) const OPS: AccountId = AccountId(4);
 
 /// Returns a state with the accounts ann#1, bob#2 and here#3, and the room #ops of ann and bob.
 fn world(format: u64) -> World {
@@ -14,38 +14,38 @@ fn world(format: u64) -> World {
     world
 }
 
-fn world_with_admin() -> World {
+pub(super) fn world_with_admin() -> World {
     let mut world = world(PEOPLE_FORMAT);
     operate(&mut world, "ann", AccountChange::Admin(true));
     world
 }
 
 #[track_caller]
-fn play(world: &mut World, lines: &[&str]) {
+pub(super) fn play(world: &mut World, lines: &[&str]) {
     for line in lines {
         let outcome = world.say(line);
         assert!(outcome.starts_with("ok|"), "{line}: {outcome}");
     }
 }
 
-fn operate(world: &mut World, name: &str, change: AccountChange) -> String {
+pub(super) fn operate(world: &mut World, name: &str, change: AccountChange) -> String {
     let key = Key::new(&format!("k{}", world.index)).expect("a key");
     world.apply(true, &Command::Operator { key, name: Name::from_stored(name), change }).to_string()
 }
 
 /// Lets ann ask for a link, and returns the outcome.
-fn ask_for_link(world: &mut World, request: &str) -> String {
+pub(super) fn ask_for_link(world: &mut World, request: &str) -> String {
     let fingerprint = PasswordFingerprint::of(Some(&PasswordHash::from_stored("$ann")));
     world.say(&format!("ann#1|48|{request}|{fingerprint}|{:064}", world.index))
 }
 
 #[track_caller]
-fn create_link(world: &mut World, request: &str) -> u64 {
+pub(super) fn create_link(world: &mut World, request: &str) -> u64 {
     assert_eq!(ask_for_link(world, request), format!("ok|link|{}", world.index));
     world.index
 }
 
-fn state_of(world: &World, id: u64) -> LinkState {
+pub(super) fn state_of(world: &World, id: u64) -> LinkState {
     let Ok(link) = world.state.link(LinkId(id));
     link.expect("the link is stored").state(time_of(world.index))
 }

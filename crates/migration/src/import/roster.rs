@@ -188,7 +188,8 @@ impl<'a> RosterBuilder<'a> {
             report.renamed.push((original.clone(), name.to_string()));
         }
         let earlier = self.known.holders.get(&party).map(|holder| holder.id);
-        ImportStep::Identify { name: name.clone(), origin: self.team.origin(party), earlier }
+        let is_bot = matches!(party, Party::Person(id) if self.team.people[id].is_bot);
+        ImportStep::Identify { name: name.clone(), origin: self.team.origin(party), earlier, is_bot }
     }
 }
 

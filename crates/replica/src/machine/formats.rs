@@ -33,14 +33,17 @@
 //! | 13 | the `forget` entry |
 //! | 14 | the records of an import |
 //! | 15 | profiles, admins, links and pins; members set a topic; `@here` passes over an account of that name outside the room |
-//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links; traces of imports; contacts; integration keys; archives and severities of incidents, and requests for several |
+//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links; traces of imports; imported bots, welcome links, accepted invitations, the default level of group chats; contacts; integration keys; archives and severities of incidents, and requests for several |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of it. A released
 //! format never changes either.
 
 use std::sync::OnceLock;
 
-use chat::{AccountChange, Change, Command, ImportStep, MessageChange, MessageExtras, RoomChange, RoomRequest};
+use chat::{
+    AccountChange, Change, ChoiceRequest, Command, ImportStep, LinkRequest, MessageChange, MessageExtras, RoomChange,
+    RoomRequest, may_be_group,
+};
 use plainsong_consensus::Format;
 
 /// The log formats that a build knows beyond version 0.2.0, and which commands depend on them.
@@ -254,6 +257,8 @@ fn change_needs(change: &Change) -> Format {
         Change::Paging(_) => PAGING,
         Change::Monitor(_) => PAGE_RESULTS,
         Change::Contact(_) => PAGE_RESULTS,
+        Change::NewLink(link) if matches!(link.request, LinkRequest::Welcome(_)) => PAGE_RESULTS,
+        Change::Acceptance(_) => PAGE_RESULTS,
         Change::Profile(_) | Change::Pin(_) | Change::Admin(_) | Change::NewLink(_) => PEOPLE,
     }
 }
@@ -262,7 +267,11 @@ fn change_needs(change: &Change) -> Format {
 /// again only until a new format is allowed.
 fn wants(command: &Command) -> Format {
     match command {
-        Command::Change { change: Change::Room(RoomRequest { change, .. }), .. } => match change {
+        Command::Change { change: Change::Choice(ChoiceRequest { about, .. }), .. } if may_be_group(about) => {
+            PAGE_RESULTS
+        }
+        Command::Change { change: Change::Room(RoomRequest { room, change }), .. } => match change {
+            RoomChange::Notify(_) if may_be_group(room) => PAGE_RESULTS,
             RoomChange::Join(Some(_)) | RoomChange::Leave(_) => Format(1),
             RoomChange::Offer => Format(chat::MEMBER_RECORDS_FORMAT),
             _ => Format(0),

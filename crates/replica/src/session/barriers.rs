@@ -7,10 +7,10 @@ use super::barrier::{Deliver, Step};
 use super::core::SessionCore;
 use super::handlers::tickets::hash;
 use super::handlers::{
-    accept_key, blocked, calendar, chats, contact, create, create_integration, create_link, describe_link, file, find,
-    handle_change, history, incidents, job_heartbeats, levels, list, list_integrations, list_links, login, logout,
-    look_back, members, mentions, oncall, passwd, people, pins, profile, push, read, redeem, reply, revoke,
-    room_levels, rooms, status, thread, threads, ticket, who, whois,
+    accept, accept_key, blocked, calendar, chats, contact, create, create_integration, create_link, describe_link,
+    file, find, groups, handle_change, history, incidents, job_heartbeats, levels, list, list_integrations, list_links,
+    login, logout, look_back, members, mentions, newcomers, oncall, passwd, people, pins, profile, push, read, redeem,
+    reply, revoke, room_levels, rooms, status, thread, threads, ticket, traits, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -106,6 +106,12 @@ impl SessionCore {
             (Request::Mentions(message), Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| mentions(ctx, id, message))
             }
+            (Request::Groups, Some(Principal { id, .. })) => self.start_handler(|ctx| groups(ctx, id)),
+            (Request::Traits(names), Some(Principal { id, .. })) => self.start_handler(|ctx| traits(ctx, id, names)),
+            (Request::Newcomers { after }, Some(Principal { id, .. })) => {
+                self.start_handler(|ctx| newcomers(ctx, id, after))
+            }
+            (Request::Accept(token), Some(principal)) => self.start_handler(|ctx| accept(ctx, principal, token)),
             (Request::Links, Some(Principal { id, .. })) => self.start_handler(|ctx| list_links(ctx, id)),
             (Request::CreateLink(request), Some(principal)) => {
                 let password_fingerprint = self.password_fingerprint;
@@ -253,6 +259,9 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::Profile
             | Request::Mentions(_)
             | Request::Integrations(_)
+            | Request::Groups
+            | Request::Traits(_)
+            | Request::Newcomers { .. }
             | Request::Links
             | Request::Link(_)
     )

@@ -16,7 +16,7 @@ const OTHER_REQUESTS: &str = "list login|NAME logout delete deliver history eras
     escalate|ID resolve|ID incidents incidents|ROOM heartbeat|ROOM|job|1h heartbeat|ROOM|job|fail people whois|NAME profile|name|x \
     resolve|IDS acknowledge|IDS incidents|ID|timeline incidents|ROOM|resolved|1970-01-01|2100-01-01 \
     pin|ID unpin|ID pins|ROOM mentions|ID admin|reset|NAME admin|revoke|ID admin|suspend|NAME admin|resume|NAME admin|erase|ID \
-    admin|owner|ROOM|NAME link|TOKEN \
+    admin|owner|ROOM|NAME link|TOKEN link|TOKEN|accept admin|welcome|NAME groups traits|NAME \
     integration|ROOM integration|ROOM|create|page|NAME integration|ROOM|revoke|ID thread|ID threads|ID help quit";
 
 const OPERATOR_ENTRIES: &str = "operator|KEY|1|NAME|$hash operator|KEY|13|NAME|$hash operator|KEY|4|NAME operator|KEY|4|ACCOUNT \

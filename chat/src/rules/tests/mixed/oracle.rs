@@ -149,19 +149,24 @@ impl Oracle {
                         .insert(LinkId(index), (principal.id, rooms.iter().map(|room| self.ids[room]).collect()));
                 }
             }
-            Command::Redeem(redemption) => {
-                let (admin, rooms) = self.invitations.get(&redemption.link).cloned().unwrap_or_default();
-                for room in rooms {
-                    if self.can_see(room, admin) {
-                        self.given.insert((room, AccountId(index)));
-                    }
-                }
+            Command::Redeem(redemption) => self.record_invitation(redemption.link, AccountId(index)),
+            Command::Change { principal, change: Change::Acceptance(acceptance), .. } => {
+                self.record_invitation(acceptance.0, principal.id);
             }
             Command::Operator { name, change: AccountChange::Owner(owner), .. } => {
                 self.given.insert((self.ids[name], self.ids[owner]));
             }
             Command::Import(record) => self.record_import(index, record.import, &record.step),
             _ => {}
+        }
+    }
+
+    fn record_invitation(&mut self, link: LinkId, invited: AccountId) {
+        let (admin, rooms) = self.invitations.get(&link).cloned().unwrap_or_default();
+        for room in rooms {
+            if self.can_see(room, admin) {
+                self.given.insert((room, invited));
+            }
         }
     }
 

@@ -104,6 +104,11 @@ impl AwayOutput {
         schedule.add(Check::Unread(account), at + self.after);
     }
 
+    /// Like [`Self::alert_account`], for the members of a room that may be a group chat. A busy room costs one query in each `after`.
+    pub fn alert_group(&self, schedule: &mut Schedule, room: AccountId, at: Instant) {
+        schedule.add(Check::Group(room), at + self.after);
+    }
+
     /// Records which accounts an applied entry shows to be active, to have been notified, or to have returned after a notification.
     pub fn on_applied(&mut self, schedule: &mut Schedule, effect: &Effect, now: Instant) {
         if let Some(record) = actor(effect).and_then(|account| self.notified.get_mut(&account)) {
@@ -159,8 +164,7 @@ impl AwayOutput {
             return None;
         }
         if schedule.lane(Lane::AwayLookups).is_empty() {
-            let account = self.next_account(schedule, activity, now)?;
-            return Some((Check::Unread(account), Query::UnreadSummary(account)));
+            return self.next_due(schedule, activity, now);
         }
         let check = schedule.lane(Lane::AwayLookups).take(now, |_| true)?;
         let query = match check {
@@ -174,12 +178,17 @@ impl AwayOutput {
         Some((check, query))
     }
 
-    /// Takes the next account that is due and inactive, if another command may run. On the way, it postpones the active ones.
-    fn next_account(&self, schedule: &mut Schedule, activity: &Activity, now: Instant) -> Option<AccountId> {
+    /// Takes the next due check of a group or an inactive account, if another command may run. On the way, it postpones active accounts.
+    fn next_due(&self, schedule: &mut Schedule, activity: &Activity, now: Instant) -> Option<(Check, Query)> {
         if self.running.len() >= RUNNING_COMMANDS_MAX {
             return None;
         }
-        while let Some(Check::Unread(account)) = schedule.lane(Lane::AwayCommands).take(now, |_| true) {
+        while let Some(check) = schedule.lane(Lane::AwayCommands).take(now, |_| true) {
+            let account = match check {
+                Check::Group(room) => return Some((check, Query::GroupMembers(room))),
+                Check::Unread(account) => account,
+                _ => unreachable!("{check:?} belongs to another lane"),
+            };
             let retry_at = match self.notified.get(&account) {
                 // Its `back` entry will be applied soon. Until then, the state counts it as away.
                 Some(NotifiedAccount { has_acted: true, .. }) => Some(now + BACK_WITHIN),
@@ -188,7 +197,7 @@ impl AwayOutput {
                 None => activity.last(account).map(|at| at + self.after),
             };
             match retry_at.filter(|until| *until > now) {
-                None => return Some(account),
+                None => return Some((check, Query::UnreadSummary(account))),
                 Some(later) => schedule.add(Check::Unread(account), later),
             }
         }
@@ -223,6 +232,11 @@ impl AwayOutput {
                 }
             }
             (Check::Mentioned(_), Answer::Recent(messages)) => self.alert_recipients(schedule, activity, messages, at),
+            (Check::Group(_), Answer::Listeners(members)) => {
+                for member in members {
+                    schedule.add(Check::Unread(member), at.now);
+                }
+            }
             (Check::Unread(_), Answer::UnreadSummary(unread)) => return self.begin_command(schedule, unread?, at),
             (check, _) => unreachable!("the answer to {check:?} has another type"),
         }

@@ -25,6 +25,8 @@ pub enum Check {
     PastMessages { before: Index, step: u32 },
     /// Who should be notified of this message, which mentions a whole room?
     Mentioned(MessageId),
+    /// Is this room, which has had a message, a group chat, and who is in it?
+    Group(AccountId),
     /// Which unread messages should this account be notified of?
     Unread(AccountId),
     /// Which Web Push subscriptions come after this one in the list of all subscriptions?
@@ -41,7 +43,7 @@ pub enum Check {
 pub enum Lane {
     /// Queries that find the accounts for which the away command may have to run.
     AwayLookups,
-    /// Queries for one account's unread messages, after which the away command may run.
+    /// Queries that are due when a message is old enough, and after which the away command may run.
     AwayCommands,
     /// All queries for Web Push notifications.
     Pushes,
@@ -51,7 +53,7 @@ impl Check {
     pub fn lane(self) -> Lane {
         match self {
             Self::NotifiedAccounts | Self::PastMessages { .. } | Self::Mentioned(_) => Lane::AwayLookups,
-            Self::Unread(_) => Lane::AwayCommands,
+            Self::Group(_) | Self::Unread(_) => Lane::AwayCommands,
             Self::Subscriptions(_) | Self::Listeners(..) | Self::Unpushed(_) => Lane::Pushes,
         }
     }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use chat::{AccountId, Answer, Command, Effect, EventKind, Fact, MessageId, Query, UnreadSummary};
+use chat::{AccountId, Answer, Command, Effect, EventKind, Fact, MessageId, Query, UnreadSummary, may_be_group};
 use plainsong_consensus::Index;
 
 use super::activity::Activity;
@@ -69,6 +69,9 @@ impl Scheduler {
             }
             Effect::MessagePosted { room, message, facts, .. } => {
                 self.alert_room(*room, message.id, facts.contains(&Fact::Mentioned(*room)), now);
+                if let Some(away) = self.away.as_ref().filter(|_| may_be_group(&message.to)) {
+                    away.alert_group(&mut self.schedule, *room, now);
+                }
                 for fact in facts {
                     if let Fact::Mentioned(account) = fact
                         && account != room

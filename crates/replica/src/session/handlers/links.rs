@@ -1,16 +1,16 @@
-//! Handlers for invitations and reset links: `admin|invite`, `admin|reset` and `admin|links`, and `link` and `redeem`, which need no login.
+//! Handlers for the requests with which admins create and list links, and for `link` and `redeem`, with which others use them.
 //!
 //! A token exists only in the connection that creates or uses it. The log and the state get its SHA-256, and the diagnostic log its id.
 
-use chat::limits::VALID_LINKS_MAX;
+use chat::limits::{VALID_LINKS_MAX, WELCOME_LINKS_MAX};
 use chat::{
-    AccountId, Change, Command, DataLine, ErrCode, LinkId, LinkKind, LinkPurpose, LinkRequest, LinkState, LinkToken,
-    Name, NamedLink, NewLink, ONLY_ADMINS, OkLine, Outcome, Password, PasswordFingerprint, PasswordHash, PeopleAnswer,
+    Acceptance, AccountId, Change, Command, DataLine, ErrCode, LinkId, LinkKind, LinkPurpose, LinkRequest, LinkState,
+    LinkToken, Name, NamedLink, NewLink, OkLine, Outcome, Password, PasswordFingerprint, PasswordHash, PeopleAnswer,
     PeopleQuery, Principal, Redemption, Refusal, Reply, RetryCode, TicketHash,
 };
 use sha2::{Digest, Sha256};
 
-use super::changes::attempt;
+use super::changes::{attempt, handle_change};
 use super::context::{HandlerContext, HandlerResult, LoginMethod};
 use super::login::enter;
 use super::operations::unexpected_answer;
@@ -20,7 +20,7 @@ fn hash(token: &LinkToken) -> TicketHash {
     TicketHash(Sha256::digest(token.as_str()).into())
 }
 
-/// Handles `admin|invite` and `admin|reset`. `password_fingerprint` identifies the password with which the connection logged in, and is
+/// Handles the requests that create a link. `password_fingerprint` identifies the password with which the connection logged in, and is
 /// `None` if it used a ticket.
 pub async fn create_link(
     ctx: HandlerContext,
@@ -34,6 +34,7 @@ pub async fn create_link(
     let kind = match request {
         LinkRequest::Invitation { .. } => LinkKind::Invite,
         LinkRequest::Reset(_) => LinkKind::Reset,
+        LinkRequest::Welcome(_) => LinkKind::Welcome,
     };
     let change = Change::NewLink(Box::new(NewLink { request, password_fingerprint, hash: hash(&token) }));
     let outcome = attempt(&ctx, &admin, None, &change).await?;
@@ -53,14 +54,10 @@ pub async fn list_links(ctx: HandlerContext, admin: AccountId) -> HandlerResult 
     let now = ctx.now().await?;
     let mut after = LinkId(0);
     let mut count = 0;
-    while count < VALID_LINKS_MAX {
-        let page = match ask(&ctx, PeopleQuery::Links { admin, after, now }, count == 0).await {
-            Ok(PeopleAnswer::Links(page)) => page,
-            Ok(other) => return Err(unexpected_answer(&other)),
-            Err(reply) if reply == Reply::err(ErrCode::Forbidden) => {
-                return Err(Refusal::new(ErrCode::Forbidden, ONLY_ADMINS).into());
-            }
-            Err(reply) => return Err(reply),
+    while count < VALID_LINKS_MAX + WELCOME_LINKS_MAX {
+        let page = match ask(&ctx, PeopleQuery::Links { admin, after, now }, count == 0).await? {
+            PeopleAnswer::Links(page) => page,
+            other => return Err(unexpected_answer(&other)),
         };
         let Some(last) = page.last() else { break };
         after = last.link.id;
@@ -100,6 +97,17 @@ pub async fn describe_link(ctx: HandlerContext, token: LinkToken) -> HandlerResu
     Ok(ctx.done(OkLine::Link { kind: link.kind(), state, creator: creator.as_str(), expires: link.expires, targets }))
 }
 
+/// Handles `link|token|accept`: adds the account to the rooms of an invitation.
+pub async fn accept(ctx: HandlerContext, principal: Principal, token: LinkToken) -> HandlerResult {
+    let (NamedLink { link, .. }, state) = look_up(&ctx, &token).await?;
+    // An earlier attempt of this account may have taken the last use.
+    if state != LinkState::Used {
+        state.check()?;
+    }
+    // Boxed, so that this handler is no larger than the one that it calls.
+    Box::pin(handle_change(ctx, principal, None, Change::Acceptance(Acceptance(link.id)))).await
+}
+
 /// Handles `redeem`: creates the account by an invitation, or sets its password by a reset link, and logs in to it.
 pub async fn redeem(ctx: HandlerContext, token: LinkToken, name: Name, password: Password) -> HandlerResult {
     let (link, creator, reset_account) = check_link(&ctx, &token, &name).await?;
@@ -136,8 +144,10 @@ async fn check_link(
             name.check_new_name().map_err(Refusal::from)?;
             Ok((link.id, creator, None))
         }
-        LinkPurpose::Reset(account) if targets.contains(name) => Ok((link.id, creator, Some(account))),
-        LinkPurpose::Reset(_) => {
+        LinkPurpose::Reset(account) | LinkPurpose::Welcome(account) if targets.contains(name) => {
+            Ok((link.id, creator, Some(account)))
+        }
+        LinkPurpose::Reset(_) | LinkPurpose::Welcome(_) => {
             Err(Refusal::new(ErrCode::Forbidden, format!("this link sets the password of {}", joined(&targets))).into())
         }
     }
@@ -147,6 +157,10 @@ async fn check_link(
 /// used it a moment earlier.
 async fn explain_refusal(ctx: &HandlerContext, token: &LinkToken, outcome: Outcome) -> Reply<'static> {
     let Outcome::Refused(refusal) = outcome else { return unexpected_answer(&outcome) };
+    if refusal.code == ErrCode::NameTaken {
+        let text = "this name is taken; if the account is yours, log in, or ask an admin for a welcome link";
+        return Refusal::new(refusal.code, text).into();
+    }
     if refusal.code != ErrCode::Forbidden {
         return refusal.into();
     }

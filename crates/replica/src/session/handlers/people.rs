@@ -1,12 +1,12 @@
-//! Handlers for `people`, `whois`, `profile` without arguments, and `mentions`.
+//! Handlers for `people`, `whois`, `traits`, `groups`, `admin|newcomers`, `profile` without arguments, and `mentions`.
 //!
 //! A list of people is read and printed in pages, so that a connection never holds all of it. Only the first read is confirmed by a
 //! majority; the later ones see a state that is at least as new.
 
 use chat::limits::PEOPLE_MAX;
 use chat::{
-    AccountId, AccountProfile, Answer, DataLine, DisplayName, MessageId, Millis, Name, OkLine, PeopleAnswer,
-    PeopleQuery, Person, Profile, Query, Reply,
+    AccountId, AccountProfile, Answer, DataLine, DisplayName, ErrCode, GroupSummary, MessageId, Millis, Name,
+    ONLY_ADMINS, OkLine, PeopleAnswer, PeopleQuery, Person, Profile, Query, Refusal, Reply,
 };
 
 use super::context::{HandlerContext, HandlerResult};
@@ -18,6 +18,8 @@ use crate::session::messages::SessionOp;
 const PAGE_PEOPLE: usize = 25;
 /// The maximum number of queries for one `people` request. The client continues from where they have stopped.
 const SEARCH_QUERIES_MAX: usize = 20;
+/// The maximum number of queries for one `groups` request. They cover 3,000 group chats.
+const GROUP_QUERIES_MAX: usize = 250;
 
 /// Runs a query about people. The first query of a request is linearizable. A later one waits for room in the output.
 pub(super) async fn ask(
@@ -28,28 +30,49 @@ pub(super) async fn ask(
     if !is_first {
         ctx.room().await?;
     }
+    let is_for_admin = matches!(query, PeopleQuery::Links { .. } | PeopleQuery::Newcomers { .. });
     let query = Query::People(query);
     match ctx.answer(if is_first { SessionOp::Read(query) } else { SessionOp::ReadLocal(query) }).await? {
         Answer::People(answer) => Ok(answer),
+        Answer::Refused(ErrCode::Forbidden) if is_for_admin => {
+            Err(Refusal::new(ErrCode::Forbidden, ONLY_ADMINS).into())
+        }
         other => Err(refused(&other)),
     }
 }
 
 /// Handles `people`: lists the accounts after the name `after` whose name or display name contains `text`.
-pub async fn people(ctx: HandlerContext, mut after: Option<Name>, text: String) -> HandlerResult {
+pub async fn people(ctx: HandlerContext, after: Option<Name>, text: String) -> HandlerResult {
+    let (count, next) =
+        search(&ctx, after, |after, limit| PeopleQuery::Search { after, text: text.clone(), limit }).await?;
+    Ok(ctx.done(OkLine::People { count, next_after: next.as_ref().map(Name::as_str) }))
+}
+
+/// Handles `admin|newcomers`: lists the people after the name `after` who have never logged in.
+pub async fn newcomers(ctx: HandlerContext, admin: AccountId, after: Option<Name>) -> HandlerResult {
+    let (count, next) = search(&ctx, after, |after, limit| PeopleQuery::Newcomers { admin, after, limit }).await?;
+    Ok(ctx.done(OkLine::AdminNewcomers { count, next_after: next.as_ref().map(Name::as_str) }))
+}
+
+/// Prints the people that successive queries find. Returns their number, and the name after which the client can continue.
+async fn search(
+    ctx: &HandlerContext,
+    mut after: Option<Name>,
+    query_for: impl Fn(Option<Name>, usize) -> PeopleQuery,
+) -> Result<(u64, Option<Name>), Reply<'static>> {
     ctx.needs_login();
     let now = ctx.now().await?;
     let mut count = 0;
     for number in 0..SEARCH_QUERIES_MAX {
-        let query = PeopleQuery::Search { after, text: text.clone(), limit: PAGE_PEOPLE.min(PEOPLE_MAX - count) };
-        let (printed, next) = print_people(&ctx, ask(&ctx, query, number == 0).await?, now)?;
+        let query = query_for(after, PAGE_PEOPLE.min(PEOPLE_MAX - count));
+        let (printed, next) = print_people(ctx, ask(ctx, query, number == 0).await?, now)?;
         count += printed;
         after = next;
         if after.is_none() || count == PEOPLE_MAX {
             break;
         }
     }
-    Ok(ctx.done(OkLine::People { count: count as u64, next_after: after.as_ref().map(Name::as_str) }))
+    Ok((count as u64, after))
 }
 
 /// Handles `whois`: prints those of the `names` that have an account.
@@ -62,6 +85,41 @@ pub async fn whois(ctx: HandlerContext, names: Vec<Name>) -> HandlerResult {
         count += print_people(&ctx, ask(&ctx, PeopleQuery::Named(page.to_vec()), number == 0).await?, now)?.0;
     }
     Ok(ctx.done(OkLine::Whois { count: count as u64 }))
+}
+
+/// Handles `traits`: prints those of the `names` whose accounts have any.
+pub async fn traits(ctx: HandlerContext, account: AccountId, names: Vec<Name>) -> HandlerResult {
+    ctx.needs_login();
+    ctx.holds(size_of_val(&*names));
+    let mut count = 0;
+    for (number, page) in names.chunks(PAGE_PEOPLE).enumerate() {
+        let answer = ask(&ctx, PeopleQuery::Traits { account, names: page.to_vec() }, number == 0).await?;
+        let PeopleAnswer::Traits(found) = answer else { return Err(unexpected_answer(&answer)) };
+        for (name, words) in found {
+            ctx.print_data(&DataLine::Traits { name: name.as_str(), words });
+            count += 1;
+        }
+    }
+    Ok(ctx.done(OkLine::Traits { count }))
+}
+
+/// Handles `groups`: prints the account's group chats, the oldest first.
+pub async fn groups(ctx: HandlerContext, account: AccountId) -> HandlerResult {
+    ctx.needs_login();
+    let mut count = 0;
+    let mut after = AccountId(0);
+    for number in 0..GROUP_QUERIES_MAX {
+        let answer = ask(&ctx, PeopleQuery::Groups { account, after }, number == 0).await?;
+        let PeopleAnswer::Groups { found, next } = answer else { return Err(unexpected_answer(&answer)) };
+        for GroupSummary { room, members, others } in found {
+            let others = others.iter().map(Name::as_str).collect();
+            ctx.print_data(&DataLine::Group { room: room.as_str(), members, others });
+            count += 1;
+        }
+        let Some(next) = next else { break };
+        after = next;
+    }
+    Ok(ctx.done(OkLine::Groups { count }))
 }
 
 /// Prints the `person` lines of an answer. Returns their number, and the name after which a search continues.

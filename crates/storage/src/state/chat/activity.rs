@@ -21,6 +21,7 @@ fn kind(what: ActivityRecord) -> u64 {
         ActivityRecord::ForgetTime => 5,
         ActivityRecord::NewerThanAlias => 6,
         ActivityRecord::CreatedPrograms => 7,
+        ActivityRecord::Bot => 8,
     }
 }
 

@@ -9,12 +9,17 @@ use crate::number::Num;
 use crate::state::StateStore;
 use crate::state::tables::rows::{LINKS, damaged};
 
+/// The `rooms` of a welcome link, which tell it from a reset link.
+const WELCOME: &str = "welcome";
+
 /// Converts a row into a link. An invitation has 0 as its `reset_account`, and spaces separate the ids of its `rooms`.
 fn link([id, creator, expires, uses_left, revoked, reset_account]: [u64; 6], [hash, rooms]: [&str; 2]) -> Option<Link> {
     let purpose = if reset_account == 0 {
         LinkPurpose::Invitation(
             rooms.split_whitespace().map(|id| id.parse().ok().map(AccountId)).collect::<Option<_>>()?,
         )
+    } else if rooms == WELCOME {
+        LinkPurpose::Welcome(AccountId(reset_account))
     } else {
         LinkPurpose::Reset(AccountId(reset_account))
     };
@@ -52,6 +57,7 @@ impl LinkStorage for StateStore {
         let (reset_account, rooms) = match &link.purpose {
             LinkPurpose::Invitation(rooms) => (0, rooms.iter().map(AccountId::to_string).collect()),
             LinkPurpose::Reset(account) => (account.0, Vec::new()),
+            LinkPurpose::Welcome(account) => (account.0, vec![WELCOME.to_owned()]),
         };
         let numbers =
             [link.id.0, link.creator.0, link.expires.0, link.uses_left, link.is_revoked.into(), reset_account];

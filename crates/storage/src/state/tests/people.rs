@@ -27,7 +27,8 @@ fn random_request(rng: &mut Rng, model: &MapMachine) -> String {
         12 => format!("profile|pause|{}", ["", "1h"][rng.usize(..2)]),
         13 => format!("profile|quiet|{}", ["", "22:00-07:00[UTC]"][rng.usize(..2)]),
         14..17 => format!("admin|invite|{}|2|{room}", ["5s", "1d"][rng.usize(..2)]),
-        17..20 => format!("admin|reset|{account}"),
+        17..19 => format!("admin|reset|{account}"),
+        19 => format!("admin|welcome|{account}"),
         20 => format!("admin|revoke|{id}"),
         21 => format!("admin|suspend|{account}"),
         22..25 => format!("admin|resume|{account}"),
@@ -56,6 +57,10 @@ fn random_command(rng: &mut Rng, model: &MapMachine) -> Command {
         1 => Command::Delete { principal, password_fingerprint: None },
         2 => Command::Operator { key, name: who, change: AccountChange::Password(password) },
         3..6 => Command::Operator { key, name: who, change: AccountChange::Admin(rng.u8(..3) > 0) },
+        6 if !links.is_empty() => {
+            let change = Change::Acceptance(chat::Acceptance(links[links.len() - 1].id));
+            Command::Change { principal, key: None, change }
+        }
         6..20 => {
             let text = Text::new("a step").expect("a text");
             let to = name(ROOMS[rng.usize(..2)]);
@@ -91,6 +96,8 @@ fn compare_people(model: &MapMachine, state: &StateStore) {
     }
     for typed in NAMES {
         let Ok(Some(account)) = model.chat().account_id(&name(typed)) else { continue };
+        same(Query::People(PeopleQuery::Newcomers { admin: account, after: None, limit: 9 }));
+        same(Query::People(PeopleQuery::Traits { account, names: NAMES.map(name).into() }));
         same(Query::People(PeopleQuery::OwnProfile(account)));
         same(Query::People(PeopleQuery::Links { admin: account, after: LinkId(0), now: now(model) }));
         for room in &ROOMS[..2] {

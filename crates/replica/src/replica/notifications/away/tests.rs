@@ -299,3 +299,19 @@ fn a_follower_keeps_only_the_messages_of_the_last_minutes() {
     assert_eq!(are_empty_after(19 * MINUTE), [false, false]);
     assert_eq!(are_empty_after(21 * MINUTE), [true, true]);
 }
+
+#[test]
+fn many_messages_in_a_group_chat_cause_one_check_of_its_members() {
+    let start = Instant::now();
+    let mut leader = Leader::new(start);
+    for id in 5..9 {
+        let message = chat::Message { to: Name::from_stored("#ann-bob-cy"), ..message(id) };
+        leader.0.on_applied(&Effect::MessagePosted { room: OPS, from: ANN, message, facts: Vec::new() }, start);
+    }
+    assert_eq!(leader.next(start + 9 * MINUTE), None);
+    let now = start + 10 * MINUTE;
+    assert_eq!(leader.next(now), Some(Check::Group(OPS)));
+    leader.answer(Check::Group(OPS), Answer::Listeners(vec![BOB]), now);
+    assert_eq!(leader.next_account(now), Some(BOB));
+    assert_eq!(leader.next(now + 60 * MINUTE), None);
+}
