@@ -68,6 +68,14 @@ pub fn with_common_url(mut response: Response<Bytes>, url: Option<&str>) -> Resp
     response
 }
 
+/// Adds the header that tells the web client whether to offer *Sign up*.
+pub fn with_signup(mut response: Response<Bytes>, is_open: bool) -> Response<Bytes> {
+    response
+        .headers_mut()
+        .insert("plainsong-signup", HeaderValue::from_static(if is_open { "open" } else { "closed" }));
+    response
+}
+
 impl Asset {
     /// Answers an HTTP request for this asset that has the given query and headers. The answer is compressed if the
     /// client accepts that, and is `304 Not Modified` if the client's copy is current. `urls` (the replicas' `web_url`

@@ -46,6 +46,7 @@ pub(super) fn web_settings(config: &Config, me: ReplicaId) -> WebSettings {
         ports: config.replicas.iter().filter_map(|replica| replica.web_port).collect(),
         origins: config.web.origins.clone(),
         common_url: config.common_web_url(),
+        is_signup_open: config.accounts.signup == Signup::Open,
         proxies: config.web.networks(),
         readers: config.web.readers(),
         file_bytes: config.limits.file_bytes,

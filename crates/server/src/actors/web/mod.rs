@@ -99,6 +99,8 @@ pub struct WebSettings {
     pub origins: Vec<String>,
     /// The URL that leads to all hosts, if the config has one.
     pub common_url: Option<String>,
+    /// Whether people can create accounts by themselves, from `accounts.signup`.
+    pub is_signup_open: bool,
     /// The trusted proxies, from `web.proxies`.
     pub proxies: Vec<Network>,
     /// Who may read `/metrics`, from `web.metrics`.
@@ -417,6 +419,7 @@ impl HttpConnection {
         }
         let settings = &self.listener.settings;
         let response = file.respond(query, headers, self.listener.directory.borrow().web_urls(), &settings.origins);
+        let response = plainsong_web::with_signup(response, settings.is_signup_open);
         plainsong_web::with_common_url(response, settings.common_url.as_deref())
     }
 }
