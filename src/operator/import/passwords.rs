@@ -99,6 +99,7 @@ impl<'a> Passwords<'a> {
                 file.display()
             ),
             None => "the import is complete; to let a new account log in: plainsong account password NAME\n\
+                or let an admin hand out welcome links in the web client, under Admin, Newcomers\n\
                 `plainsong account list` shows the suspended ones, which also need `plainsong account resume NAME`"
                 .to_owned(),
         }

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use chat::{
-    AccountId, Choice, Envelope, Fact, FileHash, FileName, Level, Message, MessageId, Millis, Profile, Room, Storage,
+    AccountId, ActivityRecord, Choice, Envelope, Fact, FileHash, FileName, Level, Message, MessageId, Millis, Profile,
+    Room, Storage,
 };
 use plainsong_server::text::{LINE_SEPARATOR, one_line};
 use serde_json::{Map, Value, json};
@@ -132,7 +133,8 @@ where
             }
             let exact = profile.display_name.as_ref().and_then(|name| add_full_name(&mut user, name.as_str()));
             let name = exported.original.as_ref().map(|name| name.as_str());
-            add_own(&mut user, [("name", name.into()), ("display_name", exact.into())]);
+            let bot = state.activity_record(*id, ActivityRecord::Bot)?.map(|_| true);
+            add_own(&mut user, [("name", name.into()), ("display_name", exact.into()), ("bot", bot.into())]);
             self.write_line("user", &user)?;
         }
         Ok(())

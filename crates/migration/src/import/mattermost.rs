@@ -57,6 +57,7 @@ struct Own {
     text: Scalar,
     replies_to: Scalar,
     reaction: Scalar,
+    bot: Scalar,
 }
 
 /// A team, or a user's membership in a team or a channel.
@@ -259,6 +260,8 @@ impl LineReader<'_> {
         let was_removed = !self.teams.is_empty() && user.teams.iter().next().is_none();
         person.is_active =
             !person.is_bot && !was_removed && !user.delete_at.is_set() && !has_role(&user.roles, "system_guest");
+        // Plainsong's own export says by itself whether a bot is suspended.
+        person.is_bot |= user.plainsong.bot.is_set();
         let id = self.team.person(key);
         for team in user.teams.iter() {
             for membership in team.channels.iter() {

@@ -102,7 +102,11 @@ impl Names {
             let mut members: Vec<&str> = members.map(|member| member.name.as_str()).collect();
             members.sort_unstable();
             members.dedup();
-            let name = used.assign("#", &format!("group-{}", members.join("-"))).name;
+            // The server recognizes a group chat by its people's names, and those in Cyrillic or Greek cannot follow a Latin word.
+            let list = members.join("-");
+            let prefixed = format!("group-{list}");
+            let drops_prefix = loses_characters("#", &prefixed) && !loses_characters("#", &list);
+            let name = used.assign("#", if drops_prefix { &list } else { &prefixed }).name;
             chats[id] = Some(Assigned { original: name.to_string(), by_slug: None, derived: name.clone(), name });
         }
         rename(&mut chats, renames.iter().filter(|rename| rename.new.is_room()))?;
