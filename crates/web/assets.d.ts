@@ -50,14 +50,27 @@ type Incident = {
   result?: PageResult;
   /** When the acknowledgement expires, which may be `Infinity`. It is missing until it is asked for, and then 0 until it is known. */
   expiresAt?: number;
+  /** The sender's own word. A higher rank is more severe. */
+  severity?: { word: string; rank: number };
+  /** Whether this page has shown it, so that a command without ids may act on it. */
+  isSeen?: boolean;
 };
+/** A request about incidents that has no reply yet. `time` is when the person asked for it. */
+type WaitingAction = { fields: Fields; key: string; time?: number };
 /** A period in which an account is on call. `until` is `Infinity` if it has no end. */
 type Shift = { name: string; from: number; until: number };
 /** A room's on-call settings as they were set, and the order and shifts that follow from them. */
 type RoomSchedule = {
   names: string[]; shift: string; start: string; escalate: string; ackTimeout: string;
   order: { name: string; hasPush: boolean }[]; overrides: Shift[]; shifts: Shift[]; nextChange: number;
+  maintenance?: { by: string; until: number }; hours: string; hold?: { reason: string; until: number };
+  heartbeats: JobHeartbeat[]; fetchedAt: number;
 };
+type PagingHours = QuietHours & { days: string[] };
+/** What a command asks a tab of the on-call view to show. */
+type OnCallOptions = { room?: string; order?: string };
+/** A tab of the on-call view. `open` is called each time it comes into view. */
+type OnCallTab = { element: HTMLElement; open?(options: OnCallOptions): void; draw(): void };
 type JobHeartbeat = { name: string; timeout: string; reportedAt: number; isDown: boolean };
 
 /** An account as `people` and `whois` describe it. `pausedUntil` is 0 unless its notifications are paused. */
@@ -104,7 +117,8 @@ type Pusher = { isWanted(): boolean; subscribe(key: string): Promise<string[]>; 
 /** What the parts of the page ask of the whole. `fail` tells a problem, `sent` shows the newest line. */
 type Acts = {
   changed(): void; fail(problem: string): void; go(name: string, id?: number): void; sent(): void; signOut(): void;
-  showOnCall(): void; showIncidents(): void; showThread(chat: string, id: number): void;
+  showOnCall(room: string, names?: string[]): unknown; showOnCallView(tab: string, options?: OnCallOptions): void;
+  showThread(chat: string, id: number): void;
 };
 /** A slash command, which gets the text after its name. It resolves with the reason if it has failed. */
 type Command = (talk: Talk, acts: Acts, typed: string) => Promise<string>;

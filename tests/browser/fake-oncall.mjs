@@ -175,7 +175,7 @@ export class FakeOnCall {
   /** @param {'acknowledge' | 'escalate' | 'resolve'} op @param {Parameters<Act>} all */
   act(op, ...[connection, [target], { name }]) {
     const isRoom = target.startsWith('#');
-    if (isRoom && op !== 'acknowledge') return 'err|BAD_REQUEST|an id is needed';
+    if ((isRoom && op !== 'acknowledge') || target.includes(',')) return 'err|BAD_REQUEST|an id is needed';
     const found = this.stored.filter(({ id, room, state }) => (isRoom ? room === target && state === 'triggered' : id === Number(target)));
     if (!isRoom && !found.length) return 'err|NO_SUCH_MESSAGE|not an incident';
     const matched = found.filter(({ state }) => state !== 'resolved');

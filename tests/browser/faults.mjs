@@ -10,7 +10,7 @@ export async function faults(page) {
   return page.evaluate(async () => {
     const { violations } = await /** @type {typeof window & { axe: typeof axe }} */ (window).axe.run({ preload: false, resultTypes: ['violations'] });
     const found = violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html.slice(0, 120)}`));
-    const boxes = [document.documentElement, ...document.querySelectorAll('dialog[open], #log, #lists, #hitlist, #incidentframe')];
+    const boxes = [document.documentElement, ...document.querySelectorAll('dialog[open], #log, #lists, #hitlist, #incidentframe, #oncallpane, .scroller')];
     return [...found, ...boxes.filter((one) => one.scrollWidth > one.clientWidth).map((one) => `too wide: ${one.id || one.tagName}`)];
   });
 }

@@ -72,19 +72,21 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([[new Hand(false)
     await card(page, id).getByText('paged dave').waitFor();
     await look(page, 'acknowledged');
 
-    await hand.press(page.getByRole('button', { name: '2 incidents' }));
+    await hand.press(button(page, 'Hide this incident'));
     await card(page, id).waitFor({ state: 'detached' });
     assert.equal(await page.evaluate('window.sounds'), undefined);
     pageAccount(other, '@all');
     await until('it sounds', () => page.evaluate('window.sounds'));
-    await hand.press(button(card(page, other), 'Resolve'));
-    await card(page, other).waitFor({ state: 'detached' });
-    await hand.list(page);
-    await hand.press(button(page, 'Escalate'));
-    await card(page, id).getByText('anna escalated').waitFor();
-    await look(page, 'escalated');
-    await hand.press(button(page, 'Resolve'));
+    await hand.press(card(page, other).getByRole('button', { name: 'Resolve', disabled: false }));
     await page.locator('#incidents').waitFor({ state: 'hidden' });
+    await hand.press(button(page, '1 incident'));
+    const row = page.locator('.incident-row');
+    await hand.press(row.getByRole('button', { name: ALERT }));
+    await hand.press(button(row, 'Escalate'));
+    await row.getByText('anna escalated').waitFor();
+    await look(page, 'escalated');
+    await hand.press(button(row, 'Resolve'));
+    await page.getByText('There are no unresolved incidents.').waitFor();
   });
 
   test(`${where}, the owner sets up a rotation, an override and a test page`, async () => {
@@ -149,7 +151,7 @@ test('the commands are completed, do their work, and say why they cannot', async
   await page.keyboard.press('Tab');
   await page.keyboard.type('@Anna the site | is down');
   await page.keyboard.press('Enter');
-  await page.locator('.incident').getByText('the site | is down').waitFor();
+  await page.getByRole('log').getByText('the site | is down').waitFor();
   const [id] = fake.oncall.incidents.keys();
   await run('/ack', 'You acknowledged 1 incident.');
   await run(`/escalate ${id}`, `You escalated incident ${id}.`);
@@ -178,15 +180,19 @@ test('of 1,000 incidents few are drawn, the one that pages comes first, and all 
   alerts('join|#ops');
   const ids = Array.from({ length: 1000 }, (_, count) => trigger(alerts, `host ${count} is down`));
   const page = await enter(new Hand(true), 'anna', '');
-  await button(page, '1000 incidents').waitFor();
-  assert.equal(await page.locator('.incident').count(), 10);
+  await button(page, 'On call 1000').waitFor();
+  assert.equal(await page.locator('.incident').count(), 0);
   pageAccount(ids[700], 'anna');
   await seen(card(page, ids[700]).getByText('host 700 is down'));
   await until('it sounds', () => page.evaluate('window.sounds'));
   await look(page, 'storm');
-  await button(page, 'Ack all').tap();
-  await card(page, ids[700]).getByText('Acknowledged by you').waitFor();
+  await button(page, 'View all').tap();
+  const rows = page.locator('.incident-row');
+  await seen(rows.first().getByText('host 700 is down'));
+  assert.equal(await rows.count(), 100);
+  await page.getByText('Show more incidents').tap();
+  await page.getByText('Select all 1000').tap();
+  await page.locator('.list-controls [name=acknowledge]').tap();
+  await rows.last().getByText('Acknowledged by you').waitFor();
   assert.ok(fake.oncall.stored.every(({ state }) => state === 'acknowledged'));
-  await button(page, 'Show more incidents').tap();
-  await page.locator('.incident').nth(59).waitFor();
 });

@@ -28,8 +28,8 @@ function team() {
 }
 
 /** Lets a page read its replies, and the promises that wait for them run. @param {Page} page */
-async function settle(page) {
-  for (let round = 0; round < 2; round++) {
+async function settle(page, rounds = 2) {
+  for (let round = 0; round < rounds; round++) {
     page.settle();
     await promisesRun();
   }
@@ -227,7 +227,7 @@ test('the list agrees with the server after any mix of requests, late replies, m
         () => ids.push(trigger(`alert ${turn}`)),
         () => by(`${op}|${id}`),
         () => ann.talk.incidents.act(op, id, 1),
-        () => ann.talk.incidents.act('acknowledge', '#ops', 1),
+        () => ann.talk.incidents.act('acknowledge', ids, 1),
         () => state === 'triggered' && oncall.page(id, pick(2) ? 'ann' : 'bob'),
         () => state === 'acknowledged' && oncall.expire(id),
         () => pick(4) || by(`erase|${id}`),
@@ -239,7 +239,7 @@ test('the list agrees with the server after any mix of requests, late replies, m
       moves[pick(moves.length)]();
       for (let lines = pick(12); lines > 0 && ann.hear(); lines--) await promisesRun();
     }
-    await settle(ann);
+    await settle(ann, 3);
     const describe = (/** @type {number} */ id, /** @type {string} */ state, /** @type {string} */ name) => `${id} ${state} ${state === 'triggered' ? '' : name}`;
     const wanted = oncall.stored.filter(({ state }) => state !== 'resolved').map(({ id, state, acknowledger }) => describe(id, state, acknowledger));
     assert.deepEqual(ann.talk.incidents.open.map(({ id, state, name }) => describe(id, state, name)).sort(), wanted.sort(), `seed ${seed}`);
@@ -272,7 +272,7 @@ test('the line says when another person takes over, and follows handoffs and ove
   const line = async () => {
     await settle(ann);
     ann.talk.schedule.update(now);
-    await settle(ann);
+    await settle(ann, 10);
     return describeOnCall(ann.talk.schedule.current, now);
   };
   assert.equal(await line(), '');
@@ -282,9 +282,9 @@ test('the line says when another person takes over, and follows handoffs and ove
   assert.equal(await line(), 'On call: ann, until Tue 01:00');
   now = Date.parse('2027-01-12T00:00Z');
   assert.equal(await line(), 'On call: bob, until Mon 09:00');
-  ann.talk.schedule.showPanel(true);
+  ann.talk.schedule.showPanel('#ops');
   await line();
-  assert.deepEqual(ann.talk.schedule.current?.shifts.map(({ name }) => name), ['bob', 'ann', 'bob', 'ann', 'bob', 'ann']);
+  assert.deepEqual(ann.talk.schedule.current?.shifts.map(({ name }) => name), ['bob', 'ann', 'bob', 'ann', 'bob', 'ann', 'bob', 'ann']);
   by('leave|#ops');
   assert.equal(await line(), 'On call: ann');
   assert.equal(formatTime(Date.parse('2027-03-29T07:00Z'), now), 'Mon 29 Mar 09:00');

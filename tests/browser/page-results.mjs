@@ -24,9 +24,9 @@ async function send(name, ...requests) {
   assert.deepEqual(answers.filter((answer) => /^(@\d+\|)?err\|/.test(answer)), []);
 }
 
-/** Waits until both the incident list and the room's history show a text. @param {Page} page @param {string | RegExp} text */
+/** Waits until both the incident's card and the room's history show a text. @param {Page} page @param {string | RegExp} text */
 async function expectInBoth(page, text, selector = '*') {
-  for (const place of ['#incidentlist', '#log']) await page.locator(`${place} ${selector}`).filter({ hasText: text }).first().waitFor();
+  for (const place of ['#incidentframe', '#log']) await page.locator(`${place} ${selector}`).filter({ hasText: text }).first().waitFor();
 }
 
 /** Checks that the present state is accessible and fits its screen. @param {Page} page @param {string} state */
@@ -55,6 +55,9 @@ for (const [device, options] of Object.entries(DEVICES)) {
     }
 
     await send(carol, `trigger|${room}|||disk 3 is full`);
+    // The incident ends up paging somebody else, so only a link to it shows its card.
+    const label = await page.locator('#log .incident-state').textContent();
+    await page.evaluate((hash) => (location.hash = hash), `${room}/${label?.match(/\d+/)}`);
     await checkAcrossReload(async () => {
       await expectInBoth(page, new RegExp(`page to ${anna} failed: .*status 1`), '.failure');
       await expectInBoth(page, `no way to reach ${bob}: `, '.failure');

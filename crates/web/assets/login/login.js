@@ -2,6 +2,7 @@
 // The login of a conversation: with a password or a ticket, as the same account at each next replica, until a person signs out.
 
 import { addEndings, clear, ended, endings, isTicket } from './ending.js';
+import { SAVED_ON_CALL } from '../oncall/saved-copy.js';
 import { clearPins } from '../pins/saved-pins.js';
 import { saved } from '../store/recent-messages.js';
 import { take } from '../store/left.js';
@@ -37,7 +38,7 @@ export class Login {
     const isOther = (/** @type {Keep} */ storage, /** @type {string} */ key) => this.account?.isNew || storage.get(key) !== name;
     if (isOther(talk.tab, 'of')) talk.tab.clear();
     if (isOther(talk.keep, 'name')) {
-      ['ticket', 'muted', 'marked', 'last', 'people', 'seenReset'].forEach((key) => talk.keep.set(key));
+      ['ticket', 'muted', 'marked', 'last', 'people', 'seenReset', SAVED_ON_CALL].forEach((key) => talk.keep.set(key));
       clearPins(talk.keep);
     }
     talk.tab.set('of', name);
@@ -48,6 +49,7 @@ export class Login {
     talk.requests.resumeActs();
     talk.people.restore();
     talk.pins.restore();
+    talk.savedOnCall.restore();
     talk.alerts.levels = new Map(talk.keep.get('muted', []).map((/** @type {string} */ other) => [other, 'nothing']));
   }
 
@@ -60,6 +62,7 @@ export class Login {
     this.speakFor(login.name);
     Object.keys(saved(talk.keep)).forEach((name) => talk.chats.meet(name));
     for (const [room, { lines }] of talk.pins.rooms) if (lines.length) talk.chats.meet(room);
+    for (const room of [...talk.schedule.rooms.keys(), ...talk.incidents.open.map((incident) => incident.room)]) talk.chats.meet(room);
   }
 
   enter() {

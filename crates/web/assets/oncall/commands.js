@@ -1,16 +1,20 @@
 // @ts-check
 // The slash commands for on-call. Each resolves with the reason if it has failed, and otherwise with an empty text.
+// tests/browser/slash-commands.txt has the arguments on which this client and the terminal client agree.
 
 import { asName, asText, inside } from '../connection/wire.js';
 import { foldName } from '../text/mentions.js';
 import { UNSUPPORTED } from './requests.js';
-import { formatDuration } from './wording.js';
+import { coverRequest, fetchShifts } from './shifts.js';
+import { parseDuration, parseTime, printHours, splitHours } from './typed.js';
+import { describeHours, formatDuration, formatTime } from './wording.js';
 
-const WAITING = 'There is no connection. This will be sent as soon as it is back, if you leave this tab open.';
+const WAITING = 'There is no connection. This will be sent as soon as it is back';
+const ID = /^#?\d{1,15}$/;
 
-/** Says so if a command has to wait for the connection. @param {Talk} talk @param {Acts} acts */
-function warnIfOffline(talk, acts) {
-  if (!talk.isIn || !talk.hasQuorum) acts.fail(WAITING);
+/** Says so if a command has to wait for the connection. Only those about incidents outlast a reload. @param {Talk} talk @param {Acts} acts */
+function warnIfOffline(talk, acts, isStored = true) {
+  if (!talk.isIn || !talk.hasQuorum) acts.fail(`${WAITING}${isStored ? '' : ', if you leave this tab open'}.`);
 }
 
 /** @param {string} typed */
@@ -28,59 +32,139 @@ export async function page(talk, acts, typed) {
   return (await talk.incidents.trigger(talk.open, name, text)).problem;
 }
 
-/** @param {Talk} talk @param {Acts} acts @param {string} op @param {string} command @param {string} typed */
-async function actOnIncident(talk, acts, op, command, typed) {
-  const id = Number(typed.match(/^#?(\d{1,15})$/)?.[1]);
-  if (!id) return `Type the id of an incident after ${command}, such as ${command} 52.`;
+/** @param {string} typed */
+const splitWords = (typed) => typed.split(/[\s,]+/).filter(Boolean);
+/** @param {number} count */
+const countIncidents = (count) => `${count} incident${count === 1 ? '' : 's'}`;
+
+/** @param {Talk} talk @param {Acts} acts @param {string} op @param {string[]} words @param {string} [duration] */
+async function actOnIds(talk, acts, op, words, duration) {
+  const command = op === 'acknowledge' ? '/ack' : `/${op}`;
+  const isValid = words.length > 0 && words.every((word) => ID.test(word)) && (op !== 'escalate' || words.length === 1);
+  if (!isValid) return `Type the id of an incident after ${command}, such as ${command} 52.`;
+  const ids = words.map((word) => Number(word.replace('#', '')));
   warnIfOffline(talk, acts);
-  const { problem, count } = await talk.incidents.act(op, id, Date.now());
-  if (!problem) acts.fail(count ? `You ${op}d incident ${id}.` : `Incident ${id} is already resolved.`);
-  return problem;
-}
-
-/** `/ack id` acknowledges one incident, and `/ack` all triggered ones of the open room. @type {Command} */
-export async function acknowledge(talk, acts, typed) {
-  const room = talk.open;
-  if (typed || !room.startsWith('#')) return actOnIncident(talk, acts, 'acknowledge', '/ack', typed);
-  warnIfOffline(talk, acts);
-  const { problem, count } = await talk.incidents.act('acknowledge', room, Date.now());
-  if (!problem) acts.fail(count ? `You acknowledged ${count} incident${count === 1 ? '' : 's'}.` : `No incident in ${inside(room)} is triggered.`);
-  return problem;
-}
-
-/** @type {Command} */
-export const escalate = (talk, acts, typed) => actOnIncident(talk, acts, 'escalate', '/escalate', typed);
-
-/** @type {Command} */
-export const resolve = (talk, acts, typed) => actOnIncident(talk, acts, 'resolve', '/resolve', typed);
-
-/** @type {Command} */
-export async function showOnCall(talk, acts) {
-  if (!talk.open.startsWith('#')) return '/oncall works only in a room.';
-  if (!talk.incidents.isSupported) return UNSUPPORTED;
-  acts.showOnCall();
+  const { problem, count } = await talk.incidents.act(op, ids, Date.now(), duration);
+  if (problem) return problem;
+  if (ids.length > 1) acts.fail(`You ${op}d ${count} of ${countIncidents(ids.length)}.`);
+  else acts.fail(count ? `You ${op}d incident ${ids[0]}.` : `Incident ${ids[0]} is already resolved.`);
   return '';
 }
 
+/** Acts on those incidents of the open room that the person has seen. @param {Talk} talk @param {Acts} acts @param {string} op @param {string} [duration] */
+async function actOnSeen(talk, acts, op, duration) {
+  const room = talk.open;
+  if (!room.startsWith('#')) return actOnIds(talk, acts, op, []);
+  const matching = talk.incidents.open.filter((incident) => incident.room === room && (op === 'resolve' || incident.state === 'triggered'));
+  const ids = matching.filter(({ isSeen }) => isSeen).map(({ id }) => id);
+  if (ids.length) warnIfOffline(talk, acts);
+  const { problem, count } = await talk.incidents.act(op, ids, Date.now(), duration);
+  const rest = matching.length > ids.length ? ` That leaves ${matching.length - ids.length} that you had not seen: type /incidents.` : '';
+  if (!problem) acts.fail(matching.length ? `You ${op}d ${countIncidents(count)}.${rest}` : `No incident in ${inside(room)} is ${op === 'resolve' ? 'unresolved' : 'triggered'}.`);
+  return problem;
+}
+
+/** `/ack [id… | all] [duration]` @type {Command} */
+export function acknowledge(talk, acts, typed) {
+  const words = splitWords(typed);
+  const duration = parseDuration(words.at(-1) ?? '');
+  if (duration) words.pop();
+  return /^(all)?$/i.test(words.join()) ? actOnSeen(talk, acts, 'acknowledge', duration) : actOnIds(talk, acts, 'acknowledge', words, duration);
+}
+
 /** @type {Command} */
-export async function showIncidents(talk, acts) {
+export const escalate = (talk, acts, typed) => actOnIds(talk, acts, 'escalate', splitWords(typed));
+
+/** `/resolve id…` or `/resolve all` @type {Command} */
+export const resolve = (talk, acts, typed) => (/^all$/i.test(typed) ? actOnSeen(talk, acts, 'resolve') : actOnIds(talk, acts, 'resolve', splitWords(typed)));
+
+/** Splits off the room with which the arguments may begin. @param {Talk} talk @param {string} typed */
+function splitRoom(talk, typed) {
+  const [, named = '', rest] = /** @type {string[]} */ (typed.match(/^(#\S*)?\s*(.*)$/s));
+  const room = asName(foldName(named));
+  const refusal = named && !talk.chats.get(room) ? `You are not in ${inside(named)}.` : '';
+  return { room, rest, problem: talk.incidents.isSupported ? refusal : UNSUPPORTED };
+}
+
+/** Makes a command for the room that it names, or else the open one. @param {(talk: Talk, acts: Acts, room: string, typed: string) => Promise<string>} run @returns {Command} */
+const inRoom = (run) => async (talk, acts, typed) => {
+  const { room, rest, problem } = splitRoom(talk, typed);
+  if (!problem && !room && !talk.open.startsWith('#')) return 'Type this in a room, or name one after the command, such as #ops.';
+  return problem || run(talk, acts, room || talk.open, rest);
+};
+
+/** @param {Talk} talk @param {Acts} acts @param {Fields} request @param {string} confirmation @param {string} [account] */
+async function changeSchedule(talk, acts, request, confirmation, account) {
+  warnIfOffline(talk, acts, false);
+  const problem = await talk.schedule.change(request, account);
+  if (!problem) acts.fail(confirmation);
+  return problem;
+}
+
+/** `/oncall [#room]` and `/shifts [#room]` @type {Command} */
+export async function showOnCall(talk, acts, typed) {
+  const { room, rest, problem } = splitRoom(talk, typed);
+  if (problem || rest) return problem || 'Only a room can follow this command, such as #ops.';
+  if (room || talk.open.startsWith('#')) acts.showOnCall(room || talk.open);
+  else acts.showOnCallView('Schedule');
+  return '';
+}
+
+/** `/incidents [#room] [severity]` @type {Command} */
+export async function showIncidents(talk, acts, typed) {
   const { incidents } = talk;
-  if (!incidents.isSupported) return UNSUPPORTED;
-  incidents.list();
-  if (incidents.open.length) acts.showIncidents();
+  const { room, rest, problem } = splitRoom(talk, typed);
+  if (problem || !/^(severity)?$/i.test(rest)) return problem || 'Type /incidents, /incidents #ops or /incidents severity.';
+  incidents.list(room);
+  if (incidents.open.length) acts.showOnCallView('Incidents', { room, order: rest.toLowerCase() || undefined });
   else if (talk.isIn && talk.hasQuorum) acts.fail('There are no unresolved incidents.');
   else return 'The incidents cannot be listed without a connection.';
   return '';
 }
 
-/** `/override name 8h` @type {Command} */
-export async function override(talk, acts, typed) {
-  if (!talk.open.startsWith('#')) return '/override works only in a room.';
-  const [, who = '', duration] = typed.match(/^(\S+)\s+(\d+[smhdw])$/) ?? [];
-  const name = asAccount(who);
-  if (!name) return 'Type a name and a duration, such as /override bob 8h.';
-  warnIfOffline(talk, acts);
-  const problem = await talk.schedule.change(['override', talk.open, name, '', duration], name);
-  if (!problem) acts.fail(`${inside(name)} is on call for ${formatDuration(duration)}.`);
-  return problem;
+/** @param {Talk} talk @param {Acts} acts @param {string} room @param {string} name */
+async function coverCurrentShift(talk, acts, room, name) {
+  const { problem, shifts: [shift] } = await fetchShifts(talk, room, 1);
+  if (problem || shift.until === Infinity) return problem || 'The current shift has no end, so type a duration.';
+  return changeSchedule(talk, acts, coverRequest(room, name, shift, Infinity), `${inside(name)} is on call until ${formatTime(shift.until, Date.now())}.`, name);
 }
+
+/** `/override [#room] name off | shift | [from] until` */
+export const override = inRoom(async (talk, acts, room, typed) => {
+  const [who = '', ...times] = splitWords(typed);
+  const name = asAccount(who);
+  if (name && /^off$/i.test(times.join())) return changeSchedule(talk, acts, ['override', room, name], `The overrides of ${inside(name)} are removed.`, name);
+  if (name && /^shift$/i.test(times.join())) return coverCurrentShift(talk, acts, room, name);
+  const end = times.pop() ?? '';
+  const [from, duration, until] = [parseTime(times.join()), parseDuration(end), parseTime(end)];
+  if (!name || !(duration || until) || (times.length && !from)) return 'Type a name and a duration, such as /override bob 8h, /override bob shift or /override bob 2027-01-12T22:00 8h.';
+  const confirmation = `${inside(name)} is on call ${from && `from ${from} `}${duration ? `for ${formatDuration(duration)}` : `until ${until}`}.`;
+  return changeSchedule(talk, acts, ['override', room, name, from, duration || until], confirmation, name);
+});
+
+/** `/rotation [#room] name… [now]` opens the form, whose preview takes the place of the terminal's `now`. */
+export const rotation = inRoom(async (talk, acts, room, typed) => {
+  const names = splitWords(typed.replace(/\s+now$/i, '')).map(asAccount);
+  if (names.includes('')) return 'Type the names in today’s order, such as /rotation anna bob carol.';
+  acts.showOnCall(room, names);
+  return '';
+});
+
+/** `/maintenance [#room] duration | off` */
+export const maintenance = inRoom(async (talk, acts, room, typed) => {
+  if (!typed) return showOnCall(talk, acts, room);
+  if (/^(off|0)$/i.test(typed)) return changeSchedule(talk, acts, ['maintenance', room, 0], `Maintenance in ${inside(room)} has ended.`);
+  const duration = parseDuration(typed);
+  if (!duration) return 'Type a duration, such as /maintenance 2h, or /maintenance off.';
+  return changeSchedule(talk, acts, ['maintenance', room, duration], `Pages in ${inside(room)} are held for ${formatDuration(duration)}.`);
+});
+
+/** `/hours [#room] [days] 9-17 [zone] | off` */
+export const hours = inRoom(async (talk, acts, room, typed) => {
+  if (!typed) return showOnCall(talk, acts, room);
+  if (/^off$/i.test(typed)) return changeSchedule(talk, acts, ['set', room, 'hours', ''], `${inside(room)} pages around the clock.`);
+  const parsed = splitHours(typed);
+  if (!parsed) return 'Type days and hours, such as /hours mon-fri 9-17, or /hours off.';
+  const setting = printHours(parsed);
+  return changeSchedule(talk, acts, ['set', room, 'hours', setting], `${inside(room)} pages only ${describeHours(setting)}.`);
+});

@@ -5,17 +5,19 @@
 // which cause no event here. When their order is in doubt, the incidents are listed again.
 
 import { asText, message, pieces, sentence } from '../connection/wire.js';
-import { change } from './requests.js';
+import { change, changeIncidents, sumUp } from './requests.js';
 
 const EVENTS = ['triggered', 'paged', 'page_result', 'acknowledged', 'escalated', 'resolved', 'expired'];
 /** The replies to these requests contain past events, in the same form as live ones. */
-const REPLAYING = ['history', 'find'];
+const REPLAYING = ['history', 'find', 'thread'];
 /** The reply to `incidents` has at most this many, and the overflow incidents of full rooms. */
 const LISTED_MAX = 1000;
 /** The client keeps the first step of an incident and this many of its newest. A page and its result are two. */
 const STEPS_MAX = 40;
 /** This many resolved incidents are remembered, so that their messages can show it. */
 const RESOLVED_MAX = 2000;
+/** One request names at most this many incidents. */
+const IDS_MAX = 100;
 /** Stands for all rooms where a room's name is expected. */
 const ALL_ROOMS = '';
 /** The step that each request adds. @type {Texts} */
@@ -31,6 +33,10 @@ export class Incidents {
   /** Whether the replica knows `incidents` with `details`, which release 0.5.0 refuses. It is assumed for each new connection. */
   hasDetails = true;
   isListed = false;
+  /** Whether this connection has listed the incidents. */
+  isFresh = false;
+  /** The person's requests that have no reply yet. They are stored, and outlast a reload. @type {WaitingAction[]} */
+  waiting = [];
   /** Grows with every change, so that views can skip their work. */
   version = 0;
   /** The rooms to list again. @type {Set<string>} */
@@ -40,6 +46,7 @@ export class Incidents {
   /** Events that came while a reply with past events was due. @type {string[][]} */
   held = [];
   isFetchingSteps = false;
+  isFetchingExpiries = false;
   /** The incidents that have paged this account, for the view to take. @type {Set<number>} */
   pages = new Set();
 
@@ -53,6 +60,19 @@ export class Incidents {
   /** The unresolved incidents whose message is known. */
   get open() {
     return [...this.unresolved.values()].filter(({ text }) => text);
+  }
+
+  /** Whether the incidents are known to be those of the cluster. */
+  get isCurrent() {
+    return this.isFresh && this.talk.isIn && this.talk.hasQuorum;
+  }
+
+  /** These messages were shown to the person. @param {number[]} ids */
+  markSeen(ids) {
+    for (const id of ids) {
+      const incident = this.unresolved.get(id);
+      if (incident) incident.isSeen = true;
+    }
   }
 
   /** Whether the last page of a triggered incident went to this account. @param {Incident} [incident] */
@@ -93,7 +113,7 @@ export class Incidents {
 
   /** The connection is gone, and no reply will come. */
   down() {
-    Object.assign(this, { overtaken: null, held: [], isFetchingSteps: false, hasDetails: true });
+    Object.assign(this, { overtaken: null, held: [], isFetchingSteps: false, isFetchingExpiries: false, hasDetails: true, isFresh: false });
   }
 
   /** @param {string} scope @param {string[][]} data @param {Set<number>} overtaken */
@@ -116,9 +136,17 @@ export class Incidents {
       const { result, expiresAt } = details.get(incident.id) ?? {};
       Object.assign(incident, { result, expiresAt });
     }
+    for (const [word, ...fields] of data) if (word === 'incident_severity') this.setSeverity(fields);
     // The list was cut off, so rooms with newer messages may have more incidents.
     for (const { name, newest } of this.talk.chats.all.values()) if (name.startsWith('#') && newest > last) this.stale.add(name);
-    this.isListed = true;
+    this.isListed = this.isFresh = true;
+    this.version++;
+  }
+
+  /** @param {string[]} fields */
+  setSeverity([id, word, rank]) {
+    const incident = this.get(Number(id));
+    if (incident) incident.severity = word ? { word, rank: Number(rank) } : undefined;
     this.version++;
   }
 
@@ -147,6 +175,10 @@ export class Incidents {
 
   /** Takes an event if it is about an incident, and returns whether it was. @param {string[]} event */
   onEvent(event) {
+    if (event[3] === 'severity') {
+      this.setSeverity(event[5].split('|'));
+      return true;
+    }
     if (!EVENTS.includes(event[3])) return false;
     if (REPLAYING.includes(`${this.talk.requests.flights[0]?.fields[0]}`)) this.held.push(event);
     else this.takeLiveEvent(event);
@@ -236,17 +268,21 @@ export class Incidents {
     });
   }
 
-  /** Asks when the acknowledgements of these incidents expire, which no event tells. @param {Incident[]} shown */
-  fetchExpiries(shown) {
+  /** Asks when the acknowledgements expire, which no event tells. */
+  fetchExpiries() {
     if (!this.talk.isIn || !this.hasDetails || this.overtaken) return;
-    for (const incident of shown.filter(({ state, expiresAt }) => state === 'acknowledged' && expiresAt === undefined)) {
-      incident.expiresAt = 0;
-      this.talk.ask(['incidents', incident.id, 'details'], ({ data }) => {
-        // After a newer acknowledgement, it has to be asked for again.
-        if (incident.expiresAt !== undefined) incident.expiresAt = readDetails(data).get(incident.id)?.expiresAt ?? 0;
-        this.version++;
-      });
-    }
+    const unknown = this.open.filter(({ state, expiresAt }) => state === 'acknowledged' && expiresAt === undefined);
+    if (this.isFetchingExpiries || !unknown.length) return;
+    const asked = unknown.filter(({ room }) => room === unknown[0].room);
+    for (const incident of asked) incident.expiresAt = 0;
+    this.isFetchingExpiries = true;
+    this.talk.ask(['incidents', asked.length > 1 ? asked[0].room : asked[0].id, 'details'], ({ data }) => {
+      const details = readDetails(data);
+      // After a newer acknowledgement, it has to be asked for again.
+      for (const incident of asked) if (incident.expiresAt !== undefined) incident.expiresAt = details.get(incident.id)?.expiresAt ?? 0;
+      this.isFetchingExpiries = false;
+      this.version++;
+    });
   }
 
   /** These messages have a new text, or were removed, which resolves their incidents. @param {number[]} ids @param {string} [text] */
@@ -275,48 +311,87 @@ export class Incidents {
 
   /** Opens an incident that pages the account `name`, or else the on-call order. @param {string} room @param {string} name @param {string} typed */
   async trigger(room, name, typed) {
-    const { talk } = this;
     const text = asText(typed);
     if (pieces(text).length > 1) return { problem: sentence('TOO_LONG'), id: 0 };
-    const { problem, fields } = await change(talk, ['trigger', room, name, '', text], name);
+    return this.sendTrigger({ fields: ['trigger', room, name, '', text], key: this.talk.shell.key() });
+  }
+
+  /** @param {WaitingAction} action */
+  async sendTrigger(action) {
+    const { talk } = this;
+    const [, room, name, , text] = action.fields.map(String);
+    const { problem, fields } = await this.keepUntil(action, change(talk, action.fields, name, action.key));
     if (problem) return { problem, id: 0 };
     const line = { id: Number(fields[2]), from: talk.me, to: room, time: Date.parse(fields[4]), text };
     talk.logs.add(room, line);
     talk.chats.count(line);
     const incident = this.meet(line.id, room);
-    incident.text = text;
+    Object.assign(incident, { text, isSeen: true });
     this.overtaken?.add(line.id);
     this.addSteps(incident, [{ time: line.time, what: 'triggered', name: talk.me }]);
     talk.shell.changed();
     return { problem, id: line.id };
   }
 
+  /** Stores an action until it has its reply. @template T @param {WaitingAction} action @param {Promise<T>} reply */
+  async keepUntil(action, reply) {
+    const store = (/** @type {WaitingAction[]} */ waiting) => {
+      this.waiting = waiting;
+      this.talk.tab.set('incidentActions', waiting.length ? waiting : undefined);
+      this.talk.shell.changed();
+    };
+    store([...this.waiting, action]);
+    const result = await reply;
+    store(this.waiting.filter((other) => other !== action));
+    return result;
+  }
+
+  /** Sends the actions that were waiting when the page ended, under the keys that they had. */
+  resume() {
+    this.talk.tab.get('incidentActions', []).forEach(async (/** @type {WaitingAction} */ action) => {
+      const isPage = action.fields[0] === 'trigger';
+      const { problem } = await (isPage ? this.sendTrigger(action) : this.sendAction(action));
+      if (problem) this.talk.fail(`Your ${isPage ? 'page' : `request to ${action.fields[0]}`} has failed. ${problem}`);
+      // The reply may be that of an attempt long ago.
+      this.refresh();
+    });
+  }
+
   /**
-   * Acknowledges, escalates or resolves an incident. With a room in place of the id, acknowledges all its triggered incidents.
-   * @param {string} op @param {number | string} target @param {number} now the wall clock, which the new step shows
+   * Acknowledges, escalates or resolves incidents. An acknowledgement may have a `duration`.
+   * @param {string} op @param {number | number[]} target @param {number} now the wall clock, which the new step shows @param {string} [duration]
    */
-  async act(op, target, now) {
+  async act(op, target, now, duration) {
+    const ids = [...new Set([target].flat())];
+    const results = [];
+    while (ids.length) {
+      const fields = [op, ids.splice(0, IDS_MAX).join(), ...(duration ? [duration] : [])];
+      results.push(this.sendAction({ fields, key: this.talk.shell.key(), time: now }));
+    }
+    return sumUp(await Promise.all(results));
+  }
+
+  /** @param {WaitingAction} action */
+  async sendAction(action) {
     const { talk } = this;
-    const isRoom = typeof target === 'string';
-    const matched = [...this.unresolved.values()].filter(({ id, room, state }) => (isRoom ? room === target && state === 'triggered' : id === target));
+    const [op, ids] = action.fields.map(String);
+    const matched = ids.split(',').flatMap((id) => this.unresolved.get(Number(id)) ?? []);
     const describe = () => matched.map(({ state, name, steps }) => `${state} ${name} ${steps.at(-1)?.time}`).join();
     const before = describe();
     for (const incident of matched) incident.pending = op;
     this.version++;
-    talk.shell.changed();
 
-    const { problem, code, fields } = await change(talk, [op, target]);
-    const count = problem ? 0 : Number(fields[2]);
+    const { problem, count } = await this.keepUntil(action, changeIncidents(talk, action));
     // Somebody else has acted meanwhile, and it is not known who was first.
-    const isInDoubt = describe() !== before || (!problem && count !== matched.length);
+    const isInDoubt = describe() !== before || count !== matched.length || Boolean(problem);
     for (const incident of matched) {
       incident.pending = '';
-      if (!count || !this.get(incident.id)) continue;
+      if (problem || !count || !this.get(incident.id)) continue;
       this.overtaken?.add(incident.id);
-      this.addSteps(incident, [{ time: incident.steps.at(-1)?.time ?? 0, doneAt: now, what: STEP_OF[op], name: talk.me }]);
+      this.addSteps(incident, [{ time: incident.steps.at(-1)?.time ?? 0, doneAt: action.time, what: STEP_OF[op], name: talk.me }]);
       if (isInDoubt) incident.hasAllSteps = false;
     }
-    if (isInDoubt || code === 'NO_SUCH_MESSAGE' || code === 'NOT_A_MEMBER') this.list();
+    if (isInDoubt) this.list();
     this.version++;
     talk.shell.changed();
     return { problem, count };

@@ -1,78 +1,53 @@
 // @ts-check
-// The line that says who is on call in the open room, and the panel that it opens.
+// The panel with one room's shifts, holds, settings and heartbeats.
 
 import { inside } from '../connection/wire.js';
-import { avatar } from '../views/avatar.js';
 import { confirmLoss, showDialog } from '../views/dialogs.js';
-import { $, button, el, incidentState, put, said, sync } from '../views/dom.js';
-import { addOverride, editRotation } from './forms.js';
-import { UNSUPPORTED } from './requests.js';
-import { describeOnCall, describePeriod, formatDuration, formatShortTime, splitStart } from './wording.js';
+import { button, el } from '../views/dom.js';
+import { editHours, editMaintenance } from './hold-forms.js';
+import { addOverride, coverShift } from './override-forms.js';
+import { NO_CONNECTION, UNSUPPORTED, fetchMembers } from './requests.js';
+import { editRotation } from './rotation-form.js';
+import { buttonRow, drawParts, heartbeatList, hint, part, person, removeButton, row, rowList, section } from './sections.js';
+import { hasShifts, remainingShifts } from './shifts.js';
+import { describeAge, describeHold, describeHours, describePeriod, formatDuration, formatShortTime, named, splitStart } from './wording.js';
 
-/** @param {...(string | Node)} content */
-const hint = (...content) => el('p', { className: 'hint' }, ...content);
+/** The panel shows this many shifts, until all are asked for. */
+const SHIFTS_SHOWN = 5;
+
 /** @param {string} text */
 const address = (text) => el('code', { className: 'address' }, text);
-/** @param {string} name */
-const person = (name) => el('span', { className: 'label' }, ...(name ? [avatar(name), said('span', 'name', name)] : ['Nobody']));
-/** @param {Node[]} rows */
-const rowList = (rows) => el('ul', { className: 'rows' }, ...rows);
-/** @param {Node} subject @param {string} detail @param {(Node | string)[]} more */
-const row = (subject, detail, ...more) => el('li', {}, el('div', {}, subject, el('small', {}, detail)), ...more);
+/** @param {(Node | string)[]} buttons */
+const group = (...buttons) => el('div', { className: 'buttons' }, ...buttons);
 
-/** @param {string} title @param {Node | string} action @param {(Node | string)[]} content */
-const section = (title, action, ...content) => el('section', {}, el('div', { className: 'setting' }, el('h3', {}, title), action), ...content);
-
-/** @param {Talk} talk @param {Acts} acts */
-export function setUpOnCall(talk, { changed, fail, go }) {
-  /** @type {{ dialog: HTMLDialogElement, body: HTMLElement, room: string } | undefined} */
-  let panel;
-
-  /** Opens the panel of the open room. */
-  function show() {
-    const body = el('div');
-    const dialog = showDialog('oncall', `On call in ${talk.open}`, body);
-    panel = { dialog, body, room: talk.open };
-    talk.schedule.showPanel(true);
-    talk.presence.look();
-    changed();
-  }
+/** @param {Talk} talk @param {Acts} acts @param {string} room */
+function openPanel(talk, acts, room) {
+  const body = el('div');
+  const dialog = showDialog('oncall', `On call in ${room}`, body);
+  let owner = '';
+  let isOwnerAsked = false;
+  let shiftLimit = SHIFTS_SHOWN;
 
   /** @param {Fields} request */
-  async function change(request) {
-    const problem = await talk.schedule.change(request);
-    if (problem) fail(problem);
+  const change = async (request) => acts.fail(await talk.schedule.change(request));
+
+  async function fetchOwner() {
+    isOwnerAsked = true;
+    ({ owner } = await fetchMembers(talk, room));
+    acts.changed();
   }
 
   async function sendTestPage() {
-    const room = talk.open;
-    panel?.dialog.close();
+    const { open } = talk;
+    dialog.close();
     const { problem, id } = await talk.incidents.trigger(room, talk.me, `Test page for ${talk.me}. No action is needed.`);
-    if (problem) fail(problem);
-    else if (room === talk.open) go(room, id);
+    if (problem) acts.fail(problem);
+    else if (open === talk.open) acts.go(room, id);
   }
 
-  /** The server removes all overrides of an account at once. @param {string} name */
-  async function removeOverrides(name) {
-    const { open, schedule } = talk;
-    const count = schedule.current?.overrides.filter((override) => override.name === name).length ?? 0;
-    const isSure = count < 2 || (await confirmLoss(`Remove all ${count} overrides of ${name}?`, 'Remove', 'The overrides of a person can only be removed together.'));
-    if (isSure) change(['override', open, name]);
-  }
-
-  /** @param {string} name */
-  async function removeHeartbeat(name) {
-    const room = talk.open;
-    const note = 'Nobody will be paged if this job stops. Its next report creates the heartbeat again.';
-    if (await confirmLoss(`Remove the heartbeat ${name}?`, 'Remove', note)) change(['heartbeat', room, name, 0]);
-  }
-
-  /** @param {string} label @param {() => void} onclick */
-  const removeButton = (label, onclick) => button('Remove', { className: 'bad quiet', ariaLabel: label, onclick });
-
-  /** @param {RoomSchedule['order']} order */
-  function makeOrder(order) {
-    const rows = order.map(({ name, hasPush }) => row(person(name), '', hasPush ? '' : el('small', { className: 'warning' }, 'No push notifications')));
+  /** @param {RoomSchedule} schedule */
+  function makeOrder({ order }) {
+    const rows = order.map(({ name, hasPush }) => row(person(talk, name), '', hasPush ? '' : el('small', { className: 'warning' }, 'No push notifications')));
     const without = order.filter(({ hasPush }) => !hasPush).map(({ name }) => name);
     const advice = without.includes(talk.me) ? 'To turn them on, click your name below the list of chats, on each of your devices.' : 'They can turn them on in their account menu.';
     return section('Paging order', button('Test page', { onclick: sendTestPage }),
@@ -80,97 +55,130 @@ export function setUpOnCall(talk, { changed, fail, go }) {
       without.length ? hint(`Without push notifications, a page does not reach a person whose browser is closed. ${advice}`) : '');
   }
 
-  /** @param {Omit<RoomSchedule, 'order' | 'overrides' | 'shifts' | 'nextChange'>} settings @param {string} owner */
-  function makeSettings({ names, shift, start, escalate, ackTimeout }, owner) {
-    const edit = () => talk.schedule.current && editRotation(talk, talk.schedule.current);
-    const action = button(names.length ? 'Edit rotation' : 'Set up a rotation', { className: names.length ? '' : 'main', onclick: edit });
+  /** @param {RoomSchedule} schedule */
+  function makeSettings({ names, shift, start, escalate, ackTimeout }) {
+    const action = button(names.length ? 'Edit rotation' : 'Set up a rotation', { className: names.length ? '' : 'main', onclick: () => editRotation(talk, acts, room) });
     const { local, zone } = splitStart(start);
     const facts = [
-      ['Rotation', names.map(inside).join(', ') || 'None'],
+      // The stored order is not today's, and would mislead.
+      ['People', names.toSorted().map(inside).join(', ') || 'None'],
       ...(shift ? [['Shift length', formatDuration(shift)], ['First shift', `${local.replace('T', ' ')}, ${zone}`]] : []),
       ['Next page after', formatDuration(escalate)],
       ['Acknowledgement lasts', ackTimeout === '0' ? 'until resolved' : formatDuration(ackTimeout)],
     ];
-    return section('Settings', owner === talk.me ? action : '',
+    return section('Rotation', owner === talk.me ? action : '',
       el('dl', {}, ...facts.flatMap(([term, value]) => [el('dt', {}, term), el('dd', {}, value)])),
-      owner === talk.me ? '' : hint(`Only the owner of the room${owner && `, ${inside(owner)},`} can change these.`));
+      owner && owner !== talk.me ? hint(`Only the owner of the room, ${inside(owner)}, can change these and the paging hours.`) : '');
   }
 
-  /** @param {{ name: string, period: string }[]} shifts */
+  /** @param {Shift[]} shifts */
   function makeShifts(shifts) {
-    const feed = `${location.origin}/rooms/${encodeURIComponent(talk.open.slice(1))}/oncall.ics`;
-    return section('Shifts', '', rowList(shifts.map(({ name, period }) => row(person(name), period))),
-      hint('To see them in your calendar, subscribe to this address with your name and password:'), address(feed));
+    const rows = shifts.slice(0, shiftLimit).map((shift) => buttonRow(person(talk, shift.name), describePeriod(shift, Date.now()), () => coverShift(talk, acts, room, shift)));
+    const showAll = () => {
+      shiftLimit = Infinity;
+      acts.changed();
+    };
+    return section('Shifts', shifts.length > shiftLimit ? button('Show more', { onclick: showAll }) : '', hint('Choose a shift to cover or swap it.'), rowList(rows));
   }
 
-  /** @param {{ name: string, period: string }[]} overrides */
-  function makeOverrides(overrides) {
-    const rows = overrides.map(({ name, period }) => row(person(name), period, removeButton(`Remove the override of ${name}`, () => removeOverrides(name))));
-    return section('Overrides', button('Add override', { onclick: () => addOverride(talk) }),
+  /** @param {RoomSchedule} schedule */
+  function makeOverrides({ overrides }) {
+    /** The server removes all overrides of an account at once. @param {string} name */
+    async function remove(name) {
+      const count = overrides.filter((override) => override.name === name).length;
+      const isSure = count < 2 || (await confirmLoss(`Remove all ${count} overrides of ${name}?`, 'Remove', 'The overrides of a person can only be removed together.'));
+      if (isSure) change(['override', room, name]);
+    }
+    const rows = overrides.map((one) => row(person(talk, one.name), describePeriod(one, Date.now()), removeButton(`Remove the override of ${one.name}`, () => remove(one.name))));
+    return section('Overrides', button('Add override', { onclick: () => addOverride(talk, acts, room) }),
       rows.length ? rowList(rows) : hint('An override puts somebody on call for a while, for example to cover a night.'));
   }
 
-  /** @param {JobHeartbeat[]} heartbeats */
-  function makeHeartbeats(heartbeats) {
-    const rows = heartbeats.map(({ name, timeout, reportedAt, isDown }) => {
-      const state = incidentState(isDown ? { state: 'triggered', label: 'down' } : { state: 'resolved', label: 'up' });
-      const report = reportedAt ? `last report ${formatShortTime(reportedAt, Date.now())}` : 'no report yet';
-      const subject = el('span', { className: 'label' }, state, said('span', 'name', name));
-      return row(subject, `${report}, timeout ${formatDuration(timeout)}`, removeButton(`Remove the heartbeat ${name}`, () => removeHeartbeat(name)));
-    });
-    return section('Heartbeats', '', rows.length ? rowList(rows) : '',
-      hint('A heartbeat opens an incident when a scheduled job stops reporting. To create one, let the job request this address after each run:'),
-      address(`${location.origin}/ping/${encodeURIComponent(talk.open.slice(1))}:ACCOUNT:TICKET/JOB?timeout=25h`),
-      hint('JOB is a name of your choice, and ', el('code', {}, 'JOB/fail'), ' reports a failure. The operator of this server creates the account and its ticket with ',
-        el('code', {}, `plainsong account create ACCOUNT --ticket --join '${talk.open.replaceAll("'", "'\\''")}'`), '.'));
+  /** @param {RoomSchedule} schedule */
+  function makeMaintenance({ maintenance }) {
+    const onclick = () => editMaintenance(talk, room, Boolean(maintenance));
+    if (!maintenance) return section('Maintenance', button('Start', { ariaLabel: 'Start maintenance', onclick }), hint('Holds pages back during planned work.'));
+    const end = button('End', { ariaLabel: 'End maintenance', onclick: () => change(['maintenance', room, 0]) });
+    return section('Maintenance', group(button('Change', { ariaLabel: 'Change maintenance', onclick }), end),
+      hint(`Set by ${named(maintenance.by)}, until ${formatShortTime(maintenance.until, Date.now())}.`));
   }
 
-  /** Describes a section that is built again only if its data has changed. @template T @param {string} name @param {T} data @param {(data: T) => HTMLElement} make */
-  const part = (name, data, make) => ({ key: `${name} ${JSON.stringify(data)}`, make: () => make(data) });
+  /** @param {RoomSchedule} schedule */
+  function makeHours({ hours }) {
+    const edit = button(hours ? 'Edit' : 'Set', { ariaLabel: `${hours ? 'Edit' : 'Set'} paging hours`, onclick: () => editHours(talk, room, hours) });
+    const remove = hours && button('Remove', { ariaLabel: 'Remove paging hours', onclick: () => change(['set', room, 'hours', '']) });
+    return section('Paging hours', owner === talk.me ? group(edit, remove) : '', hint(hours ? describeHours(hours) : 'Incidents page around the clock.'));
+  }
+
+  /** @param {RoomSchedule} schedule */
+  function makeHeartbeats({ heartbeats }) {
+    return section('Heartbeats', '', heartbeatList(talk, acts, room, heartbeats),
+      hint('A heartbeat opens an incident when a scheduled job stops reporting. To create one, let the job request this address after each run:'),
+      address(`${location.origin}/ping/${encodeURIComponent(room.slice(1))}:ACCOUNT:TICKET/JOB?timeout=25h`));
+  }
+
+  function makeCalendar() {
+    const feed = `${location.origin}/rooms/${encodeURIComponent(room.slice(1))}/oncall.ics`;
+    return section('Calendar', '', hint('To see the shifts in your calendar, subscribe to this address with your name and password:'), address(feed));
+  }
 
   /** @param {number} now */
-  function listSections(now) {
-    const { current, heartbeats } = talk.schedule;
-    if (!talk.incidents.isSupported || !current) return [part('notice', talk.incidents.isSupported ? 'Loading…' : UNSUPPORTED, hint)];
-    const { order, overrides, shifts, names, shift, start, escalate, ackTimeout } = current;
-    const owner = talk.presence.here?.people.find(({ isOwner }) => isOwner)?.name ?? '';
-    const withPeriod = (/** @type {Shift} */ one) => ({ name: one.name, period: describePeriod(one, now) });
-    const settings = part('settings', { names, shift, start, escalate, ackTimeout, owner }, (data) => makeSettings(data, owner));
-    const [first, last] = names.length ? [[], [settings]] : [[settings], []];
+  function listParts(now) {
+    const schedule = talk.schedule.rooms.get(room);
+    const { isSupported, isCurrent } = talk.incidents;
+    if (!isSupported || !schedule) {
+      const text = !isSupported ? UNSUPPORTED : talk.isIn && talk.hasQuorum ? 'Loading…' : NO_CONNECTION;
+      return [part('notice', text, () => hint(text))];
+    }
+    const { order, overrides, names, shift, start, escalate, ackTimeout } = schedule;
+    const shifts = remainingShifts(schedule, now);
+    const displayNames = [...order, ...overrides].map(({ name }) => talk.people.get(name).displayName);
+    const periods = (/** @type {Shift[]} */ list) => list.map((one) => [one.name, one.until, describePeriod(one, now)]);
+    const cautions = [isCurrent ? '' : `This is the schedule as of ${describeAge(talk.savedOnCall.currentAt, now)}.`, describeHold(schedule, now)];
+    const settings = part('settings', [names, shift, start, escalate, ackTimeout, owner], () => makeSettings(schedule));
     return [
-      ...first,
-      part('order', order, makeOrder),
-      ...(names.length || overrides.length ? [part('shifts', shifts.map(withPeriod), makeShifts)] : []),
-      part('overrides', overrides.map(withPeriod), makeOverrides),
-      ...last,
-      part('heartbeats', heartbeats ?? [], makeHeartbeats),
+      ...cautions.filter(Boolean).map((text) => part('caution', text, () => el('p', { className: 'caution' }, text))),
+      ...(names.length ? [] : [settings]),
+      ...(hasShifts(schedule) ? [part('shifts', [periods(shifts), displayNames, shiftLimit], () => makeShifts(shifts))] : []),
+      part('order', [order, displayNames], () => makeOrder(schedule)),
+      part('overrides', [periods(overrides), displayNames], () => makeOverrides(schedule)),
+      part('maintenance', schedule.maintenance, () => makeMaintenance(schedule)),
+      part('hours', [schedule.hours, owner], () => makeHours(schedule)),
+      ...(names.length ? [settings] : []),
+      part('heartbeats', schedule.heartbeats, () => makeHeartbeats(schedule)),
+      ...(hasShifts(schedule) ? [part('calendar', '', makeCalendar)] : []),
     ];
   }
 
   function draw() {
-    const { schedule } = talk;
-    const now = Date.now();
-    if (panel && (!panel.dialog.open || panel.room !== talk.open)) {
-      panel.dialog.close();
-      panel = undefined;
-      schedule.showPanel(false);
-    }
-    schedule.update(now);
-    const line = describeOnCall(schedule.current, now);
-    $('oncall').hidden = !line;
-    put($('oncall').lastChild, line);
-    $('oncallrow').hidden = !talk.open.startsWith('#') || !talk.incidents.isSupported;
-    put($('openoncall'), line ? 'Show schedule' : 'Set up on-call');
-    if (!panel) return;
-    const hadFocus = panel.body.contains(document.activeElement);
-    sync(panel.body, listSections(now), ({ make }) => make());
-    if (hadFocus && !panel.body.contains(document.activeElement)) panel.dialog.querySelector('button')?.focus({ preventScroll: true });
+    if (!talk.isIn || !talk.hasQuorum) isOwnerAsked = false;
+    else if (!isOwnerAsked) fetchOwner();
+    drawParts(body, listParts(Date.now()));
+  }
+  return { dialog, room, draw, openedIn: talk.open };
+}
+
+/** @param {Talk} talk @param {Acts} acts */
+export function setUpPanel(talk, acts) {
+  /** @type {ReturnType<typeof openPanel> | undefined} */
+  let panel;
+
+  /** With `names`, it opens the rotation's form with that order instead. @type {Acts['showOnCall']} */
+  function show(room, names) {
+    if (names) return editRotation(talk, acts, room, names);
+    panel?.dialog.close();
+    panel = openPanel(talk, acts, room);
+    talk.schedule.showPanel(room);
+    acts.changed();
   }
 
-  $('oncall').onclick = show;
-  $('openoncall').onclick = () => {
-    $('room').close();
-    show();
-  };
+  function draw() {
+    if (!panel) return;
+    const hasLeft = talk.chats.isListed && !talk.chats.get(panel.room);
+    if (panel.dialog.open && panel.openedIn === talk.open && !hasLeft) return panel.draw();
+    panel.dialog.close();
+    panel = undefined;
+    talk.schedule.showPanel('');
+  }
   return { draw, show };
 }

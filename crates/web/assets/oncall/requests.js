@@ -1,21 +1,59 @@
 // @ts-check
-// Sends the on-call requests that change something, and explains their refusals. Pure.
+// Sends the on-call requests, and explains their refusals. Pure.
 
+import { listMembers } from '../admin/moderation.js';
 import { inside, sentence } from '../connection/wire.js';
 
 export const UNSUPPORTED = 'This server has no on-call paging until it is upgraded.';
-const UPGRADING = 'On-call paging is not available until all servers are upgraded.';
+export const NO_CONNECTION = 'This is not available until the servers answer.';
+const UPGRADING = 'This is not available until all servers are upgraded.';
 
 /**
  * Sends a change under an idempotency key. It outlasts a lost connection, but does not wait for an upgrade, which can take days.
  * The result has a `problem` if the change was refused. `account` is the one that the request names, if any.
  * @param {Talk} talk @param {Fields} request @returns {Promise<{ problem: string, code?: string, fields: string[] }>}
  */
-export function change(talk, request, account = '') {
+export function change(talk, request, account = '', key = talk.shell.key()) {
   return new Promise((resolve) => {
     const done = (/** @type {Reply} */ { code, reason, fields = [] }) => resolve({ problem: code ? explain(talk, code, reason, account) : '', code, fields });
-    talk.act(request, done, { failsDuringUpgrade: true });
+    talk.act(request, done, { key, failsDuringUpgrade: true });
   });
+}
+
+/**
+ * Sends a request whose second field lists incidents. A cluster that knows no lists gets one request for each incident.
+ * @param {Talk} talk @param {WaitingAction} action
+ */
+export async function changeIncidents(talk, { fields, key }) {
+  const [op, list, ...rest] = fields;
+  const ids = `${list}`.split(',');
+  let replies = [await change(talk, fields, '', key)];
+  if (ids.length > 1 && ['BAD_REQUEST', 'UPGRADING', 'TOO_LONG'].includes(`${replies[0].code}`)) {
+    replies = await Promise.all(ids.map((id) => change(talk, [op, id, ...rest], '', `${key}-${id}`)));
+    // A list would skip an incident that has been erased.
+    replies = replies.filter(({ code }) => code !== 'NO_SUCH_MESSAGE');
+  }
+  return sumUp(replies.map(({ problem, fields }) => ({ problem, count: Number(fields[2] ?? 0) })));
+}
+
+/** @param {{ problem: string, count: number }[]} results */
+export const sumUp = (results) => ({ problem: results.find(({ problem }) => problem)?.problem ?? '', count: results.reduce((sum, { count }) => sum + count, 0) });
+
+/** Sends a read, which fails if the connection is lost. @param {Talk} talk @param {Fields} request @returns {Promise<Reply & { problem: string }>} */
+export function query(talk, request) {
+  return new Promise((resolve) => {
+    const lost = () => resolve({ code: 'UNREACHABLE', problem: NO_CONNECTION, data: [] });
+    const done = (/** @type {Reply} */ reply) => resolve({ ...reply, problem: reply.code ? explain(talk, reply.code, reply.reason, '') : '' });
+    if (talk.isIn) talk.ask(request, done, { lost, failsDuringUpgrade: true });
+    else lost();
+  });
+}
+
+/** Fails during an outage, so that no form opens long after its button was pressed. @param {Talk} talk @param {string} room */
+export async function fetchMembers(talk, room) {
+  if (!talk.isIn || !talk.hasQuorum) return { owner: '', members: [], problem: NO_CONNECTION };
+  const { owner, others, problem } = await listMembers(talk, room);
+  return { owner, members: [owner, ...others].filter(Boolean).sort(), problem };
 }
 
 /** @param {Talk} talk @param {string} code @param {string | undefined} reason @param {string} account */
@@ -26,6 +64,7 @@ function explain(talk, code, reason, account) {
     UPGRADING,
     BAD_REQUEST: talk.incidents.isSupported ? refused : UNSUPPORTED,
     TOO_MANY: refused,
+    FORBIDDEN: refused,
     NO_SUCH_MESSAGE: 'No incident has this id.',
     NO_SUCH_USER: unknown,
     BAD_NAME: unknown,

@@ -1,53 +1,69 @@
 // @ts-check
-// Who is on call in the open room, now and in the coming shifts, and the room's job heartbeats. Pure.
-//
-// Only the server computes handoffs. The client follows them by asking for the order at the time of each next change.
+// The schedules and job heartbeats of the account's rooms, and when each is fetched. Pure.
 
+import { PAGER } from '../connection/wire.js';
 import { change } from './requests.js';
+import { fetchHeartbeats, fetchSchedule, hasShifts, isInUse } from './shifts.js';
 
-/** The panel shows this many shifts. */
-const SHIFTS_SHOWN = 6;
-/** Changes that leave the same account on call take a request each. At most this many are followed. */
-const SILENT_CHANGES_MAX = 8;
 /** If this device's clock is ahead, the next change is asked for again, less often the longer it seems overdue. */
 const ASK_AGAIN_MIN = 2000;
 const ASK_AGAIN_MAX = 60_000;
-/** No event tells of a report or a new push subscription, so an open panel is renewed at this interval. */
-const PANEL_FRESH = 10_000;
+/** No event tells of a report or a new push subscription, so what is shown is renewed at this interval. */
+const SHOWN_FRESH = 10_000;
+/** The pause before a fetch for which nobody waits. */
+const BACKGROUND_PAUSE = 2000;
 /** These events can change the on-call order. */
-const EVENTS = ['oncall', 'joined', 'left', 'removed'];
+const MEMBER_EVENTS = ['joined', 'left', 'removed'];
 
 export class Schedule {
-  /** What is known about the open room. @type {RoomSchedule | null} */
-  current = null;
-  /** Known only while the panel is open. @type {JobHeartbeat[] | null} */
-  heartbeats = null;
-  isPanelOpen = false;
-  isStale = true;
+  /** @type {Map<string, RoomSchedule>} */
+  rooms = new Map();
+  /** When each room was asked for, by the wall clock. A room that may have changed since is missing. @type {Map<string, number>} */
+  checked = new Map();
+  /** The room whose panel is open. */
+  panelRoom = '';
+  /** Whether all rooms are shown. */
+  isViewOpen = false;
   isFetching = false;
-  /** When the last fetch began, by the wall clock. */
+  /** When the last fetch began. */
   fetchedAt = 0;
+  /** Grows with every change. */
+  version = 0;
 
   /** @param {Talk} talk */
   constructor(talk) {
     this.talk = talk;
   }
 
-  /** Another chat was opened. */
-  reset() {
-    Object.assign(this, { current: null, heartbeats: null, isStale: true });
+  /** What is known about the open room. */
+  get current() {
+    return this.rooms.get(this.talk.open);
   }
 
-  /** The connection is gone, and no reply will come. */
-  down() {
-    Object.assign(this, { isFetching: false, isStale: true });
+  /** The rooms that use on-call, by name. */
+  get inUse() {
+    return [...this.rooms].filter(([, schedule]) => isInUse(schedule)).sort(([a], [b]) => a.localeCompare(b));
+  }
+
+  /** All rooms of the account. */
+  get joined() {
+    return [...this.talk.chats.listed].filter((name) => name.startsWith('#'));
+  }
+
+  /** Events may have been missed, so all rooms are fetched again. */
+  refresh() {
+    this.checked.clear();
   }
 
   /** @param {string[]} event */
   onEvent([, room, , what]) {
-    if (room !== this.talk.open) return;
     // Members of a room without a rotation do not all ask whenever somebody joins.
-    if (what === 'oncall' || (EVENTS.includes(what) && (this.current?.names.length || this.current?.overrides.length))) this.isStale = true;
+    if (what === 'oncall' || (MEMBER_EVENTS.includes(what) && hasShifts(this.rooms.get(room)))) this.checked.delete(room);
+  }
+
+  /** Only a notice tells of some changes, such as the suspension of the person on call. @param {Line} line */
+  onMessage({ from, to }) {
+    if (from === PAGER) this.checked.delete(to);
   }
 
   /** Whether an account is in the open room's rotation, or has an override there. @param {string} name */
@@ -55,74 +71,70 @@ export class Schedule {
     return Boolean(this.current?.names.includes(name) || this.current?.overrides.some((override) => override.name === name));
   }
 
+  /** @param {string} room is empty when the panel closes */
+  showPanel(room) {
+    this.panelRoom = room;
+    this.checked.delete(room);
+  }
+
   /** @param {boolean} isOpen */
-  showPanel(isOpen) {
-    this.isPanelOpen = isOpen;
-    this.isStale ||= isOpen;
+  showView(isOpen) {
+    if (isOpen && !this.isViewOpen) this.refresh();
+    this.isViewOpen = isOpen;
   }
 
-  /** Fetches the schedule if it may have changed. @param {number} now the wall clock */
+  /** Drops the rooms that the account has left, and fetches the next one that may have changed. @param {number} now the wall clock */
   update(now) {
-    const { isIn, open, incidents } = this.talk;
-    if (!isIn || !open.startsWith('#') || !incidents.isSupported || this.isFetching) return;
-    const age = Math.abs(now - this.fetchedAt);
-    const overdue = now - (this.current?.nextChange ?? Infinity);
-    const pause = Math.min(Math.max(overdue / 2, ASK_AGAIN_MIN), ASK_AGAIN_MAX);
-    const isDue = (overdue >= 0 && age >= pause) || (this.isPanelOpen && age >= PANEL_FRESH);
-    if (!this.isStale && !isDue) return;
-    Object.assign(this, { isStale: false, isFetching: true, fetchedAt: now });
-    this.talk.ask(['oncall', open], ({ code, data, fields = [] }) => {
-      if (code) this.isFetching = false;
-      else this.followShifts(open, readSchedule(data, fields), SILENT_CHANGES_MAX);
-    });
-    if (!this.isPanelOpen) return;
-    this.talk.ask(['heartbeat', open], ({ code, data }) => {
-      if (code || open !== this.talk.open) return;
-      this.heartbeats = data.map(([, name, timeout, time, state]) => ({ name, timeout, reportedAt: Date.parse(time), isDown: state === 'down' }));
-    });
+    const { isIn, incidents, chats } = this.talk;
+    if (!isIn || !chats.isListed || !incidents.isSupported || this.isFetching) return;
+    for (const room of this.rooms.keys()) {
+      if (chats.get(room)) continue;
+      this.rooms.delete(room);
+      this.checked.delete(room);
+      this.version++;
+    }
+    this.fetchedAt ||= now;
+    const room = this.chooseRoom(now);
+    if (room) this.fetch(room, now);
   }
 
-  /** Asks who follows the last known shift, until enough shifts are known. @param {string} room @param {RoomSchedule} schedule @param {number} silentLeft */
-  followShifts(room, schedule, silentLeft) {
+  /** @param {number} now */
+  chooseRoom(now) {
+    const { talk, panelRoom, isViewOpen } = this;
+    const ageOf = (/** @type {string} */ room) => Math.abs(now - (this.checked.get(room) ?? Infinity));
+    const isDue = (/** @type {string} */ room) => {
+      const overdue = now - (this.rooms.get(room)?.nextChange ?? Infinity);
+      return !this.checked.has(room) || (overdue >= 0 && ageOf(room) >= Math.min(Math.max(overdue / 2, ASK_AGAIN_MIN), ASK_AGAIN_MAX));
+    };
+    const inUse = this.inUse.map(([room]) => room);
+    const isRested = Math.abs(now - this.fetchedAt) >= BACKGROUND_PAUSE;
+    const wanted = [panelRoom, talk.open, ...inUse, ...(isViewOpen || isRested ? this.joined : [])];
+    const due = wanted.find((room) => room.startsWith('#') && talk.chats.get(room) && isDue(room));
+    if (due || !isRested) return due;
+    const shown = panelRoom ? [panelRoom] : isViewOpen ? inUse : [];
+    return shown.sort((a, b) => ageOf(b) - ageOf(a)).find((room) => ageOf(room) >= SHOWN_FRESH);
+  }
+
+  /** @param {string} room @param {number} now */
+  async fetch(room, now) {
     const { talk } = this;
-    const { shifts, order, overrides } = schedule;
-    const last = shifts[shifts.length - 1];
-    if (order.length < 2 && !overrides.length) last.until = Infinity;
-    const wanted = this.isPanelOpen ? SHIFTS_SHOWN : 1;
-    if (shifts.length > wanted || last.until === Infinity || !silentLeft || room !== talk.open) {
-      this.isFetching = false;
-      // Only the shift after it shows that a shift really ends.
-      if (room === talk.open) this.current = { ...schedule, shifts: shifts.slice(0, wanted) };
-      return;
-    }
-    talk.ask(['oncall', room, new Date(last.until).toISOString()], ({ code, data, fields = [] }) => {
-      if (code) return this.followShifts(room, schedule, 0);
-      const [next] = readSchedule(data, fields).shifts;
-      const isSilent = next.name === last.name;
-      if (isSilent) last.until = next.until;
-      else shifts.push({ ...next, from: last.until });
-      this.followShifts(room, schedule, silentLeft - Number(isSilent));
-    });
+    Object.assign(this, { isFetching: true, fetchedAt: now });
+    this.checked.set(room, now);
+    const isShown = this.isViewOpen || room === this.panelRoom;
+    const [schedule, heartbeats] = await Promise.all([fetchSchedule(talk, room, now), isShown ? fetchHeartbeats(talk, room) : undefined]);
+    this.isFetching = false;
+    if (schedule) this.rooms.set(room, { ...schedule, heartbeats: heartbeats ?? this.rooms.get(room)?.heartbeats ?? [] });
+    this.version++;
+    talk.shell.changed();
   }
 
   /** Sends a change of the schedule or of a heartbeat. Returns why it was refused, if it was. @param {Fields} request @param {string} [account] */
   async change(request, account) {
     const { problem } = await change(this.talk, request, account);
-    this.isStale = true;
+    this.checked.delete(`${request[1]}`);
     // Removing a heartbeat resolves its incident, and this connection gets no event for that.
     if (request[0] === 'heartbeat') this.talk.incidents.list(`${request[1]}`);
     this.talk.shell.changed();
     return problem;
   }
-}
-
-/** Parses the reply to `oncall`. @param {string[][]} data @param {string[]} final @returns {RoomSchedule} */
-function readSchedule(data, final) {
-  const linesOf = (/** @type {string} */ kind) => data.filter(([word]) => word === kind);
-  const [[, names, shift, start, escalate, ackTimeout]] = linesOf('rotation');
-  const order = linesOf('oncall').map(([, name, subscriptions]) => ({ name, hasPush: subscriptions !== '0' }));
-  const overrides = linesOf('override').map(([, name, from, until]) => ({ name, from: Date.parse(from), until: Date.parse(until) }));
-  const nextChange = final[3] === '-' ? Infinity : Date.parse(final[3]);
-  const shifts = [{ name: order[0]?.name ?? '', from: 0, until: nextChange }];
-  return { names: names ? names.split(',') : [], shift, start, escalate, ackTimeout, order, overrides, nextChange, shifts };
 }

@@ -5,15 +5,19 @@ import { inside } from '../connection/wire.js';
 import { clock } from '../store/log.js';
 import { toPlainText } from '../text/text.js';
 import { groupResults, isFailure, isPagingFailed } from './page-results.js';
+import { currentDuty, currentHold } from './shifts.js';
+import { printDays, splitHours } from './typed.js';
 
 /** Lists and pages show this many characters of an incident's text. */
 const LETTERS_MAX = 300;
 const DAY = 86_400_000;
 /** @type {Texts} */
 const UNITS = { s: 'second', m: 'minute', h: 'hour', d: 'day', w: 'week' };
+/** @type {Texts} */
+const ACTION_NOUNS = { acknowledge: 'Acknowledgement', escalate: 'Escalation', resolve: 'Resolution' };
 
 /** Only a name beyond ASCII can turn its neighbours around. @param {string} name */
-const named = (name) => (name === '@all' ? 'everyone' : /[^ -~]/.test(name) ? inside(name) : name);
+export const named = (name) => (name === '@all' ? 'everyone' : /[^ -~]/.test(name) ? inside(name) : name);
 
 /** Formats a local time as `Mon 09:00` within the coming week, and otherwise as `Mon 11 Jan 09:00`. @param {number} time @param {number} now */
 export function formatTime(time, now) {
@@ -44,9 +48,9 @@ export function splitStart(start) {
   return { local, zone };
 }
 
-/** The line above a room's messages. It is empty if nobody is on call. @param {RoomSchedule | null} schedule @param {number} now */
+/** The line above a room's messages. It is empty if nobody is on call. @param {RoomSchedule | undefined} schedule @param {number} now */
 export function describeOnCall(schedule, now) {
-  const { name = '', until = Infinity } = schedule?.shifts[0] ?? {};
+  const { name = '', until = Infinity } = schedule ? currentDuty(schedule, now) : {};
   return name && `On call: ${named(name)}${until === Infinity ? '' : `, until ${formatTime(until, now)}`}`;
 }
 
@@ -68,6 +72,56 @@ export function describeState(incident, me, now) {
   if (state === 'resolved') return { state, label: `Resolved${by}` };
   if (!expiresAt) return { state, label: `Acknowledged${by}` };
   return { state, label: `Acknowledged${by} until ${expiresAt === Infinity ? 'resolved' : formatShortTime(expiresAt, now)}` };
+}
+
+/** Like `describeState`, but claims that somebody is being paged only if that is known. @param {Talk} talk @param {Incident} incident @param {number} now */
+export function describeIncident(talk, incident, now) {
+  const { state, name, room, pending } = incident;
+  const { isCurrent } = talk.incidents;
+  if (pending) return { state: 'held', label: isCurrent ? 'Sending…' : `${ACTION_NOUNS[pending]} not sent yet` };
+  if (state === 'triggered' && !talk.hasQuorum) return { state: 'failed', label: 'Triggered, paging has stopped' };
+  if (state === 'triggered' && !isPagingFailed(incident)) {
+    const hold = currentHold(talk.schedule.rooms.get(room), now);
+    // An incident for a named person pages during a hold, and no reply tells it from one that had paged before the hold.
+    if (name && (hold || !isCurrent)) return { state, label: `Triggered, last paged ${name === talk.me ? 'you' : named(name)}` };
+    if (hold) return { state: 'held', label: 'Triggered, pages held' };
+  }
+  return describeState(incident, talk.me, now);
+}
+
+/** Says why a room's pages are held, or returns an empty text. @param {RoomSchedule} schedule @param {number} now */
+export function describeHold(schedule, now) {
+  const hold = currentHold(schedule, now);
+  if (!hold) return '';
+  const end = hold.until === Infinity ? '' : ` until ${formatShortTime(hold.until, now)}`;
+  return `${hold.reason === 'hours' ? 'Outside paging hours' : 'Maintenance'}: pages are held${end}.`;
+}
+
+/** @param {string} text */
+export const capitalise = (text) => text.replace(/\b[a-z]/g, (letter) => letter.toUpperCase());
+
+/** @param {string} setting a room's paging hours, as the protocol has them */
+export function describeHours(setting) {
+  const hours = splitHours(setting);
+  if (!hours) return setting;
+  return `${capitalise(printDays(hours.days)).replaceAll('-', '–').replaceAll(',', ', ')} from ${hours.from} to ${hours.until} (${hours.zone})`;
+}
+
+/** Says what a new rotation does to the shift in progress. @param {Shift} before @param {Shift} after @param {number} now */
+export function describeHandover(before, after, now) {
+  const who = after.name ? named(after.name) : 'Nobody';
+  if (before.name && before.name !== after.name) return { isHandover: true, verdict: `${who} takes over from ${named(before.name)} as soon as you save.` };
+  const end = after.until === Infinity ? '' : ` until ${formatTime(after.until, now)}`;
+  const moved = before.name && before.until !== after.until && before.until < Infinity ? `, instead of until ${formatTime(before.until, now)}` : '';
+  return { isHandover: false, verdict: `${who} ${before.name ? 'stays' : 'will be'} on call${end}${moved}.` };
+}
+
+/** Formats a past time as `14:02 (5 minutes ago)`. @param {number} time @param {number} now */
+export function describeAge(time, now) {
+  const minutes = Math.floor((now - time) / 60_000);
+  const hours = Math.floor(minutes / 60);
+  const age = hours >= 48 ? `${Math.floor(hours / 24)}d` : hours >= 2 ? `${hours}h` : `${minutes}m`;
+  return `${formatShortTime(time, now)} (${minutes < 1 ? 'just now' : `${formatDuration(age)} ago`})`;
 }
 
 /** The start of an incident's text, without markup. @param {string} text */

@@ -5,6 +5,8 @@ import { clock } from '../store/log.js';
 
 /** A pause until tomorrow ends at this hour. */
 const MORNING = 9;
+/** Before this hour, "tomorrow" means the coming morning. */
+const NIGHT_ENDS = 5;
 const WEEK = 7 * 86_400_000;
 
 /** Parses `22:00-07:00[Europe/Berlin]`. Returns `null` for any other text. @param {string} text @returns {QuietHours | null} */
@@ -41,7 +43,7 @@ export function isQuiet({ from, until, zone }, time) {
 /** Returns the end of a pause until tomorrow, in this device's time zone. @param {number} now */
 export function tomorrowMorning(now) {
   const today = new Date(now);
-  return new Date(today.getFullYear(), today.getMonth(), today.getDate() + 1, MORNING).getTime();
+  return new Date(today.getFullYear(), today.getMonth(), today.getDate() + (today.getHours() < NIGHT_ENDS ? 0 : 1), MORNING).getTime();
 }
 
 /** Words the end of a pause: `15:30`, `Tuesday 09:00`, or a date. @param {number} until @param {number} now */

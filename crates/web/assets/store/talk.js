@@ -19,6 +19,7 @@ import { Presence } from './presence.js';
 import { Profile } from '../people/profile.js';
 import { Push } from '../notifications/push-subscription.js';
 import { CUT_OFF, Requests } from '../connection/requests.js';
+import { SavedOnCall } from '../oncall/saved-copy.js';
 import { Schedule } from '../oncall/schedule.js';
 import { Search } from './search.js';
 import { Threads } from '../threads/threads.js';
@@ -47,6 +48,7 @@ export class Talk {
   directory = new Directory(this);
   incidents = new Incidents(this);
   schedule = new Schedule(this);
+  savedOnCall = new SavedOnCall(this);
   people = new People(this);
   profile = new Profile(this);
   pins = new Pins(this);
@@ -112,7 +114,7 @@ export class Talk {
     this.requests.down();
     this.logs.down();
     this.incidents.down();
-    this.schedule.down();
+    this.schedule.refresh();
     this.outbox.sending = null;
     for (const upload of this.uploads) upload.isInterrupted = upload.isSent;
     this.chats.isListing = this.chats.isStale = false;
@@ -158,7 +160,7 @@ export class Talk {
     if (code === 'EVENTS_MISSED') {
       this.chats.list();
       this.incidents.refresh();
-      this.schedule.isStale = true;
+      this.schedule.refresh();
       this.alerts.fetchLevels();
       this.logs.check();
       this.profile.fetch();
@@ -211,6 +213,7 @@ export class Talk {
     this.logs.add(chatOf(line, this.me), line);
     this.chats.count(line);
     this.incidents.onMessage(line);
+    this.schedule.onMessage(line);
     if (line.to === this.me) this.toAck = Math.max(this.toAck, line.id);
     this.alerts.call(line);
   }
@@ -272,7 +275,6 @@ export class Talk {
     this.logs.close();
     this.open = name;
     this.presence.here = null;
-    this.schedule.reset();
     this.marks.open();
     if (name) {
       if (!name.startsWith('#')) this.chats.meet(name);

@@ -3,14 +3,14 @@
 
 import { eraseAsAdmin } from '../admin/moderation.js';
 import { setUpAdmin } from '../admin/panel.js';
+import { setUpReplicaHealth } from '../admin/replica-health.js';
 import { setUpFiles } from '../attachments/files.js';
 import { addressOf, asName, chatOf, messageIn, nameIn } from '../connection/wire.js';
 import { setUpLinkPage } from '../login/link-page.js';
 import { setUpAway } from '../login/sign-out-elsewhere.js';
 import { canNotify } from '../notifications/browser-push.js';
 import { Notes } from '../notifications/notes.js';
-import { setUpIncidents } from '../oncall/incident-list.js';
-import { setUpOnCall } from '../oncall/panel.js';
+import { setUpOnCall } from '../oncall/interface.js';
 import { setUpPins } from '../pins/panel.js';
 import { setUpThreadPanel } from '../threads/panel.js';
 import { drawChatHeader } from './chat-header.js';
@@ -42,7 +42,7 @@ export function setUpApp(talk, connection, changed) {
   const router = setUpRouter(talk, {
     seek(id) {
       rows.seek(id);
-      incidents.seek(id);
+      onCall.card.seek(id);
     },
     seekInThread: (id) => threadRows.seek(id),
     opened: (name) => (wantsFocus = Boolean(name) && !isTouch()),
@@ -50,9 +50,9 @@ export function setUpApp(talk, connection, changed) {
   const { go } = router;
   const notes = new Notes(talk, router.follow);
   /** @type {Acts} */
-  const acts = { changed, fail, go, sent, signOut, showThread, showOnCall: () => onCall.show(), showIncidents: () => incidents.show() };
-  const incidents = setUpIncidents(talk, acts, (pages) => canNotify(keep) && notes.showPage(pages));
-  const onCall = setUpOnCall(talk, acts);
+  const acts = { changed, fail, go, sent, signOut, showThread, showOnCall: (...all) => onCall.panel.show(...all), showOnCallView: (...all) => onCall.view.show(...all) };
+  const onCall = setUpOnCall(talk, connection, acts, (pages) => canNotify(keep) && notes.showPage(pages));
+  const drawReplicaHealth = setUpReplicaHealth(talk);
   const search = setUpSearch(talk, acts);
   const { draw: drawSide, find, forget } = setUpSide(talk, acts, search.start);
   const drawPanels = setUpPanels(talk, acts);
@@ -82,12 +82,12 @@ export function setUpApp(talk, connection, changed) {
     if (isApp) drawApp();
     else if (isGate) drawGate();
     // An on-call page also rings while a link covers the chats.
-    else if (talk.me) incidents.draw();
+    else if (talk.me) onCall.card.draw(false);
     files.draw();
     away.draw();
     notes.tidy();
     const unread = isApp ? talk.chats.unread() : 0;
-    document.title = `${incidents.isPagingMe() ? '🚨 ' : ''}${unread ? `(${unread}) ` : ''}${isApp && talk.open ? `${talk.open} · ` : ''}Plainsong`;
+    document.title = `${onCall.card.isPagingMe() ? '🚨 ' : ''}${unread ? `(${unread}) ` : ''}${isApp && talk.open ? `${talk.open} · ` : ''}Plainsong`;
   }
 
   /** The login was accepted. */
@@ -109,7 +109,7 @@ export function setUpApp(talk, connection, changed) {
     threadMessage.draw();
     forget();
     search.forget();
-    incidents.forget();
+    onCall.forget();
     restore();
     $('why').textContent = why;
     $('name').value = why && (typed || keep.get('name', ''));
@@ -122,13 +122,13 @@ export function setUpApp(talk, connection, changed) {
     document.body.classList.toggle('talking', Boolean(open));
     document.body.classList.toggle('searching', search.isShown());
     $('talk').hidden = !open;
-    $('nothing').hidden = Boolean(open) || search.isShown();
+    $('nothing').hidden = Boolean(open || onCall.view.shownTab()) || search.isShown();
     const id = messageIn(location.hash);
     router.updateAddress();
     if (talk.problem) fail(talk.problem);
     if (talk.outside) offer(talk.outside, id);
     talk.problem = talk.outside = '';
-    incidents.draw();
+    drawReplicaHealth();
     onCall.draw();
     drawSide();
     search.draw();

@@ -2,7 +2,8 @@
 // The slash commands of the message field.
 
 import { inside } from '../connection/wire.js';
-import { acknowledge, escalate, override, page, resolve, showIncidents, showOnCall } from '../oncall/commands.js';
+import { acknowledge, escalate, hours, maintenance, override, page, resolve, rotation, showIncidents, showOnCall } from '../oncall/commands.js';
+import { pause, quiet, resume } from '../people/commands.js';
 import { addPeople, setTopic } from '../store/rooms.js';
 import { help } from './dialogs.js';
 import { splitNames } from './people-picker.js';
@@ -48,6 +49,13 @@ const COMMANDS = new Map([
   ['/oncall', { run: showOnCall, hint: 'Show or set up on-call' }],
   ['/incidents', { run: showIncidents, hint: 'Show unresolved incidents' }],
   ['/override', { run: override, hint: 'Put somebody on call' }],
+  ['/shifts', { run: showOnCall, hint: 'Show the next shifts' }],
+  ['/rotation', { run: rotation, hint: 'Change the rotation' }],
+  ['/maintenance', { run: maintenance, hint: 'Hold pages for a while' }],
+  ['/hours', { run: hours, hint: 'Set the paging hours' }],
+  ['/pause', { run: pause, hint: 'Pause your notifications' }],
+  ['/resume', { run: resume, hint: 'End the pause' }],
+  ['/quiet', { run: quiet, hint: 'Set your quiet hours' }],
 ]);
 
 /** Returns the commands that begin with what is typed. @param {string} begun @returns {Choice[]} */

@@ -5,7 +5,7 @@ import { describeAccess, makeChatIntro } from './chat-header.js';
 import { around, makeItem, sync, updateItem } from './dom.js';
 import { sentence } from '../connection/wire.js';
 import { Log, view } from '../store/log.js';
-import { describePages, describeState } from '../oncall/wording.js';
+import { describeIncident, describePages } from '../oncall/wording.js';
 import { findMentions, mayMention } from '../text/mentions.js';
 
 /** Nearer than this to its end, a log shows its newest line. */
@@ -76,7 +76,7 @@ export function setUpRows(talk, pane, changed, showFile) {
       const incident = talk.incidents.get(item.id);
       if (!incident) continue;
       if (!pane.isThread) item.replies ??= 0;
-      const { state, label } = describeState(incident, me, Date.now());
+      const { state, label } = describeIncident(talk, incident, Date.now());
       item.incident = { state, label: `Incident ${item.id} · ${label}`, pages: describePages(incident, Date.now()) };
     }
     sync(box, shown, (item) => (item.key === intro ? makeChatIntro(talk) : makeItem(item, open)), (node, item) => updateItem(node, item, me, showFile));

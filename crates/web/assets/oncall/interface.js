@@ -1,0 +1,47 @@
+// @ts-check
+// Joins everything that on-call draws: the card of a page, the summary, the view, and a room's panel.
+
+import { $, all } from '../views/dom.js';
+import { setUpPageCard } from './page-card.js';
+import { setUpPanel } from './panel.js';
+import { drawSummary } from './summary.js';
+import { setUpOnCallView } from './view.js';
+
+/** `notify` shows a system notification for a page. @param {Talk} talk @param {Connection} connection @param {Acts} acts @param {(pages: Incident[]) => void} notify */
+export function setUpOnCall(talk, connection, acts, notify) {
+  const card = setUpPageCard(talk, acts, notify);
+  const panel = setUpPanel(talk, acts);
+  const view = setUpOnCallView(talk, acts, ({ room, id }) => {
+    acts.showThread(room, id);
+    // On a phone, the card would leave little room for the discussion.
+    card.seek();
+  });
+
+  function draw() {
+    card.draw(view.shownTab() === 'Incidents');
+    view.draw();
+    panel.draw();
+    talk.schedule.update(Date.now());
+    talk.incidents.fetchExpiries();
+    talk.savedOnCall.update(Date.now());
+    drawSummary(talk, connection.isOffline);
+  }
+
+  function forget() {
+    card.forget();
+    view.forget();
+  }
+
+  $('oncall').onclick = () => panel.show(talk.open);
+  $('openincidents').onclick = () => view.show('Incidents');
+  $('openoncall').onclick = () => {
+    $('room').close();
+    panel.show(talk.open);
+  };
+  // A command without ids applies to what was shown when the person began to type it.
+  $('message').addEventListener('beforeinput', () => {
+    if (!$('message').selectionStart) talk.incidents.markSeen([card.shownId(), ...all('#log .line').map(({ item }) => item?.id)]);
+  });
+  addEventListener('pagehide', () => talk.savedOnCall.save(Date.now()));
+  return { draw, forget, card, panel, view };
+}

@@ -1,0 +1,77 @@
+// @ts-check
+// The dialogs that add overrides: for one shift, for a swap of two, or for any period.
+
+import { el, put } from '../views/dom.js';
+import { labelControl } from '../views/forms.js';
+import { choice, pair, showSavingForm, zoneChoice } from './fields.js';
+import { fetchMembers } from './requests.js';
+import { hint } from './sections.js';
+import { coverRequest, remainingShifts } from './shifts.js';
+import { deviceZone } from './typed.js';
+import { describePeriod, named, toLocalInput } from './wording.js';
+
+const HOUR = 3_600_000;
+
+/** @param {Talk} talk @param {Acts} acts @param {string} room */
+export async function addOverride(talk, acts, room) {
+  const { members, problem } = await fetchMembers(talk, room);
+  if (problem) return acts.fail(problem);
+  const who = choice(members, talk.me);
+  const from = el('input', { type: 'datetime-local', required: true, value: toLocalInput(Date.now()) });
+  const until = el('input', { type: 'datetime-local', required: true, value: toLocalInput(Date.now() + 8 * HOUR) });
+  const zone = zoneChoice();
+  const now = from.value;
+  const parts = [labelControl('Who is on call', who), pair(labelControl('From', from), labelControl('Until', until)), labelControl('Time zone', zone)];
+  showSavingForm('Add an override', 'Add', [hint('This person is paged first during this period.'), ...parts], async () => {
+    if (until.value <= from.value) return 'The override must end after it starts.';
+    const isLocal = zone.value === deviceZone();
+    const [start, end] = [from, until].map(({ value }) => (isLocal ? new Date(value).toISOString() : `${value}[${zone.value}]`));
+    return talk.schedule.change(['override', room, who.value, isLocal && from.value === now ? '' : start, end], who.value);
+  });
+}
+
+/** Gives a shift to another person, and perhaps takes one of theirs in return. @param {Talk} talk @param {Acts} acts @param {string} room @param {Shift} shift */
+export async function coverShift(talk, acts, room, shift) {
+  const schedule = talk.schedule.rooms.get(room);
+  if (!schedule || shift.until === Infinity) return addOverride(talk, acts, room);
+  const { members, problem } = await fetchMembers(talk, room);
+  const others = [talk.me, ...schedule.names, ...members].filter((name) => name !== shift.name && members.includes(name));
+  if (!others.length) return acts.fail(problem || 'Nobody else is in this room.');
+  const shifts = remainingShifts(schedule, Date.now());
+  const who = choice(others, others[0]);
+  const swap = el('select');
+  const swapField = labelControl(`In return, ${named(shift.name)} takes`, swap);
+  const warning = el('p', { className: 'caution', role: 'status' });
+  const returned = () => (swap.value ? shifts[Number(swap.value)] : undefined);
+  /** @param {string} name @param {Shift} taken */
+  const give = (name, taken) => talk.schedule.change(coverRequest(room, name, taken, Date.now()), name);
+  /** Who has got the shift in an attempt whose second half was refused. */
+  let coveredBy = '';
+
+  const about = hint(`${shift.name ? named(shift.name) : 'Nobody'} in ${named(room)}: ${describePeriod(shift, Date.now())}`);
+  const { submit } = showSavingForm('Cover or swap a shift', 'Cover shift', [about, labelControl('Covered by', who), swapField, warning], async () => {
+    const [name, other] = [who.value, returned()];
+    const refusal = coveredBy === name ? '' : await give(name, shift);
+    if (refusal || !other) return refusal;
+    coveredBy = name;
+    const second = await give(shift.name, other);
+    return second && `${named(name)} now covers this shift, but also keeps their own. ${second}`;
+  });
+
+  function drawOutcome() {
+    const isNow = (/** @type {Shift | undefined} */ one) => one && one.from <= Date.now();
+    const successor = isNow(shift) ? who.value : isNow(returned()) ? shift.name : '';
+    put(warning, successor && `${named(successor)} goes on call at once.`);
+    put(submit, returned() ? 'Swap shifts' : 'Cover shift');
+  }
+
+  function drawSwaps() {
+    const options = shifts.flatMap((one, at) => (one.name === who.value && one.until < Infinity ? el('option', { value: `${at}` }, describePeriod(one, Date.now())) : []));
+    swap.replaceChildren(el('option', { value: '' }, 'No shift'), ...options);
+    swapField.hidden = !options.length || !shift.name;
+    drawOutcome();
+  }
+  who.onchange = drawSwaps;
+  swap.onchange = drawOutcome;
+  drawSwaps();
+}

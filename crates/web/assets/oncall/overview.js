@@ -1,0 +1,82 @@
+// @ts-check
+// The tabs that show the schedules and the job heartbeats of all rooms.
+
+import { showForm } from '../views/dialogs.js';
+import { button, el, said } from '../views/dom.js';
+import { labelControl } from '../views/forms.js';
+import { choice } from './fields.js';
+import { coverShift } from './override-forms.js';
+import { buttonRow, drawParts, heartbeatList, hint, part, person, rowList, section } from './sections.js';
+import { currentDuty, remainingShifts } from './shifts.js';
+import { describeHold, describePeriod, formatTime, named } from './wording.js';
+
+/** *My shifts* has this many of each room. */
+const OWN_SHIFTS_SHOWN = 3;
+
+/** @param {() => ReturnType<typeof part>[]} listParts @returns {OnCallTab} */
+function makeTab(listParts) {
+  const element = el('div', { className: 'scroller cards' });
+  return { element, draw: () => drawParts(element, listParts()) };
+}
+
+/** Says that there is nothing only once every room has been asked. @param {Talk} talk @param {string} text */
+function describeNone({ schedule, chats, hasQuorum }, text) {
+  if (chats.isListed && schedule.joined.every((room) => schedule.rooms.has(room))) return text;
+  return hasQuorum ? 'Loading…' : 'This is not known until the servers answer.';
+}
+
+/** Opens the panel of a room that the person chooses. @param {Talk} talk @param {Acts} acts */
+function chooseRoom(talk, acts) {
+  const rooms = talk.schedule.joined.sort();
+  if (!rooms.length) return acts.fail('Each schedule belongs to a room, so create or join one first.');
+  const room = choice(rooms, rooms[0]);
+  const { dialog, form } = showForm('Set up a room', 'Continue', [hint('Each room has its own rotation, monitors and heartbeats.'), labelControl('Room', room)]);
+  form.onsubmit = (event) => {
+    event.preventDefault();
+    dialog.close();
+    acts.showOnCall(room.value);
+  };
+}
+
+/** @param {Talk} talk @param {Acts} acts @param {number} now */
+function ownShiftsPart(talk, acts, now) {
+  const own = talk.schedule.inUse.flatMap(([room, schedule]) => {
+    const shifts = remainingShifts(schedule, now).filter(({ name }) => name === talk.me);
+    return shifts.slice(0, OWN_SHIFTS_SHOWN).map((shift) => ({ room, shift, period: describePeriod(shift, now) }));
+  }).sort((a, b) => a.shift.from - b.shift.from);
+  const note = own.length ? 'Choose a shift to hand it over or to swap it.' : describeNone(talk, 'You have no shifts coming up.');
+  return part('own', [own, note], () => {
+    const rows = own.map(({ room, shift, period }) => buttonRow(said('b', 'name', room), period, () => coverShift(talk, acts, room, shift)));
+    return section('My shifts', '', hint(note), rowList(rows));
+  });
+}
+
+/** @param {Talk} talk @param {Acts} acts @param {number} now */
+function roomsPart(talk, acts, now) {
+  const rooms = talk.schedule.inUse.map(([room, schedule]) => {
+    const { name, until, next } = currentDuty(schedule, now);
+    const detail = until === Infinity ? '' : `until ${formatTime(until, now)}${next && `, then ${named(next)}`}`;
+    return { room, name, displayName: name && talk.people.get(name).displayName, detail, hold: describeHold(schedule, now) };
+  });
+  const note = rooms.length ? '' : describeNone(talk, 'None of your rooms has a rotation yet.');
+  return part('rooms', [rooms, note], () => {
+    const rows = rooms.map(({ room, name, detail, hold }) => {
+      const subject = el('span', { className: 'label' }, said('b', 'name', room), ' ', person(talk, name));
+      return buttonRow(subject, detail, () => acts.showOnCall(room), hold && el('span', { className: 'caution' }, hold));
+    });
+    return section('On call now', button('Set up a room', { onclick: () => chooseRoom(talk, acts) }), note ? hint(note) : rowList(rows));
+  });
+}
+
+/** @param {Talk} talk @param {Acts} acts */
+export const makeScheduleTab = (talk, acts) => makeTab(() => [roomsPart(talk, acts, Date.now()), ownShiftsPart(talk, acts, Date.now())]);
+
+/** @param {Talk} talk @param {Acts} acts */
+export const makeHeartbeatTab = (talk, acts) => makeTab(() => {
+  const rooms = talk.schedule.inUse.filter(([, { heartbeats }]) => heartbeats.length);
+  const note = `A heartbeat opens an incident when a scheduled job stops reporting. ${rooms.length ? '' : describeNone(talk, 'Your rooms have none yet.')}`;
+  return [
+    ...rooms.map(([room, { heartbeats }]) => part(room, [heartbeats, new Date().getDate()], () => section(room, '', heartbeatList(talk, acts, room, heartbeats)))),
+    part('about', note, () => section('Watch a job', button('Set up a room', { onclick: () => chooseRoom(talk, acts) }), hint(note))),
+  ];
+});

@@ -1,0 +1,61 @@
+// @ts-check
+// The copy of the unresolved incidents and the schedules in the browser's storage, which is shown until a replica answers. Pure.
+
+export const SAVED_ON_CALL = 'oncall';
+/** A change is saved after this time at the latest. Without a change, the copy's time is renewed at the longer interval. */
+const SAVE_EVERY = 1000;
+const STAMP_EVERY = 60_000;
+/** These limits leave room in the storage for the login and unsent messages. */
+const INCIDENTS_MAX = 1100;
+const LETTERS_MAX = 300;
+const ROOMS_MAX = 50;
+
+/** JSON has `null` in place of `Infinity`, and the copy has no other `null`. @param {string} _ @param {unknown} value */
+const reviveInfinity = (_, value) => value ?? Infinity;
+
+export class SavedOnCall {
+  /** The last time at which the incidents were known to be those of the cluster, or 0. */
+  currentAt = 0;
+  savedAt = 0;
+  savedVersion = 0;
+
+  /** @param {Talk} talk */
+  constructor(talk) {
+    this.talk = talk;
+  }
+
+  /** Loads the copy, and sends the actions that were waiting when the page ended. */
+  restore() {
+    const { keep, incidents, schedule } = this.talk;
+    const copy = JSON.parse(JSON.stringify(keep.get(SAVED_ON_CALL, {})), reviveInfinity);
+    this.currentAt = this.savedAt = copy.currentAt ?? 0;
+    for (const saved of copy.incidents ?? []) Object.assign(incidents.meet(saved.id, saved.room), saved);
+    schedule.rooms = new Map(copy.rooms);
+    incidents.resume();
+  }
+
+  /** Saves the copy if that is due. @param {number} now the wall clock */
+  update(now) {
+    const { incidents, schedule } = this.talk;
+    if (incidents.isCurrent) this.currentAt = now;
+    const isChanged = this.savedVersion !== incidents.version + schedule.version;
+    if (Math.abs(now - this.savedAt) >= (isChanged ? SAVE_EVERY : STAMP_EVERY)) this.save(now);
+  }
+
+  /** @param {number} now */
+  save(now) {
+    const { keep, me, incidents, schedule } = this.talk;
+    if (!incidents.isListed || keep.get('name') !== me) return;
+    this.savedAt = now;
+    this.savedVersion = incidents.version + schedule.version;
+    // Another tab may still have a connection.
+    if (!incidents.isCurrent && keep.get(SAVED_ON_CALL)?.currentAt > this.currentAt) return;
+    const open = incidents.open.slice(-INCIDENTS_MAX).map(({ id, room, state, name, text, severity, result, expiresAt }) => (
+      { id, room, state, name, text: text.slice(0, LETTERS_MAX), severity, result, expiresAt }
+    ));
+    const rooms = schedule.inUse.slice(0, ROOMS_MAX);
+    // If the new copy does not fit, the old one must not stay: it may have an erased text.
+    keep.set(SAVED_ON_CALL);
+    if (open.length || rooms.length) keep.set(SAVED_ON_CALL, { currentAt: this.currentAt, incidents: open, rooms });
+  }
+}

@@ -1,0 +1,89 @@
+// @ts-check
+// The rows of the incident list, and which of them are selected. Pure.
+//
+// Rows move only when the person asks for it. An incident that arrives is added at the end as *new*, and *Select all* leaves it out
+// until the list is refreshed. One that somebody else resolves keeps its row.
+
+/** At first this many rows are drawn, and each *Show more* adds that many. */
+const SHOWN_FIRST = 100;
+const SHOWN_MORE = 1000;
+/** A list that is left open drops its resolved rows when it has more than this many. */
+const RESOLVED_MAX = 100;
+
+/** @param {Incident} incident */
+const isOpen = ({ state }) => state !== 'resolved';
+
+export class IncidentSelection {
+  /** In the order of the rows. @type {Set<number>} */
+  listed = new Set();
+  /** @type {Set<number>} */
+  arrived = new Set();
+  /** @type {Set<number>} */
+  selected = new Set();
+  /** `state`, `severity`, `newest` or `oldest`. */
+  order = 'state';
+  filter = '';
+  limit = SHOWN_FIRST;
+
+  /** @param {Talk['incidents']} incidents */
+  constructor(incidents) {
+    this.incidents = incidents;
+  }
+
+  get matching() {
+    const words = this.filter.toLowerCase().split(/\s+/).filter(Boolean);
+    return this.incidents.open.filter(({ id, room, state, severity, text }) => (
+      words.every((word) => `${id} ${room} ${state} ${severity?.word ?? ''} ${text}`.toLowerCase().includes(word))
+    ));
+  }
+
+  /** The incidents that are drawn. */
+  get rows() {
+    return [...this.listed].slice(0, this.limit).flatMap((id) => this.incidents.get(id) ?? []);
+  }
+
+  /** The ids that *Select all* takes. */
+  get selectable() {
+    return this.rows.filter(isOpen).map(({ id }) => id).filter((id) => !this.arrived.has(id));
+  }
+
+  /** Lower ranks come first. @param {Incident} incident */
+  rank(incident) {
+    if (this.order === 'severity') return -(incident.severity?.rank ?? 0);
+    if (this.order === 'state') return this.incidents.isPagingMe(incident) ? 0 : incident.state === 'triggered' ? 1 : 2;
+    return this.order === 'oldest' ? incident.id : 0;
+  }
+
+  /** Sorts all matching incidents into the list. Whatever is no longer drawn is no longer selected. */
+  refresh() {
+    this.listed = new Set(this.matching.sort((a, b) => this.rank(a) - this.rank(b) || b.id - a.id).map(({ id }) => id));
+    this.arrived.clear();
+    this.selected = new Set(this.selectable.filter((id) => this.selected.has(id)));
+  }
+
+  /** Follows the incidents without moving a row. */
+  update() {
+    for (const { id } of this.matching) {
+      if (!this.listed.has(id)) this.arrived.add(id);
+      this.listed.add(id);
+    }
+    const resolved = this.listResolved();
+    for (const id of resolved) {
+      this.selected.delete(id);
+      this.arrived.delete(id);
+    }
+    if (resolved.length > RESOLVED_MAX || resolved.length === this.listed.size) this.dropResolved();
+  }
+
+  listResolved() {
+    return [...this.listed].filter((id) => !this.incidents.unresolved.has(id));
+  }
+
+  dropResolved() {
+    for (const id of this.listResolved()) [this.listed, this.selected, this.arrived].forEach((ids) => ids.delete(id));
+  }
+
+  showMore() {
+    this.limit += SHOWN_MORE;
+  }
+}

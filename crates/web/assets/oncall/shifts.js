@@ -1,0 +1,111 @@
+// @ts-check
+// Reads a room's schedule from the server, which alone computes handoffs, and answers questions about it. Pure.
+
+import { query } from './requests.js';
+
+const SHIFTS_MIN = 12;
+const SHIFTS_MAX = 200;
+/** A replica without the request `shifts` needs one request for each shift, so it is asked for only this many. */
+const FOLLOWED_MAX = 8;
+
+/** @param {string[][]} data @param {string} kind */
+const linesOf = (data, kind) => data.filter(([word]) => word === kind);
+/** @param {string} [field] */
+const splitNames = (field) => (field ? field.split(',') : []);
+/** @param {string} [field] */
+const parseEnd = (field = '-') => (field === '-' ? Infinity : Date.parse(field));
+/** @param {string[]} line @returns {Shift} */
+const parseShift = ([, name, from, until]) => ({ name, from: Date.parse(from) || 0, until: parseEnd(until) });
+
+/** Parses the reply to `oncall`, which tells only the shift in progress. @param {Reply} reply @param {number} now @returns {RoomSchedule} */
+function parseSchedule({ data, fields = [] }, now) {
+  const [[, names, shift, start, escalate, ackTimeout]] = linesOf(data, 'rotation');
+  const [[maintenance], [hours], [hold]] = ['maintenance', 'hours', 'hold'].map((kind) => linesOf(data, kind));
+  const order = linesOf(data, 'oncall').map(([, name, subscriptions]) => ({ name, hasPush: subscriptions !== '0' }));
+  return {
+    names: splitNames(names), shift, start, escalate, ackTimeout, order,
+    overrides: linesOf(data, 'override').map(parseShift),
+    shifts: [{ name: order[0]?.name ?? '', from: 0, until: parseEnd(fields[3]) }],
+    maintenance: maintenance && { by: maintenance[1], until: parseEnd(maintenance[2]) },
+    hours: hours?.[1] ?? '',
+    hold: hold && { reason: hold[1], until: parseEnd(hold[2]) },
+    nextChange: Math.min(...[fields[3], maintenance?.[2], hours?.[2], hold?.[2]].map((field) => parseEnd(field))),
+    heartbeats: [],
+    fetchedAt: now,
+  };
+}
+
+/**
+ * Fetches a room's shifts, or previews those of an `unsaved` rotation, whose names are in today's order. In the result, `turns` is
+ * today's order, and `rotation` has the fields with which `set` gives these shifts.
+ * @param {Talk} talk @param {string} room @param {number} count @param {string[]} unsaved
+ */
+export async function fetchShifts(talk, room, count, unsaved = []) {
+  const { code, problem, data } = await query(talk, ['shifts', room, count, ...unsaved]);
+  const [, names = '', shift, start] = linesOf(data, 'rotation')[0] ?? [];
+  const turns = splitNames(linesOf(data, 'turns')[0]?.[1]);
+  return { code, problem, turns, rotation: shift ? [names, shift, start] : [names], shifts: linesOf(data, 'shift').map(parseShift) };
+}
+
+/** Asks who is on call at the end of each shift. @param {Talk} talk @param {string} room @param {Shift} first */
+async function followShifts(talk, room, first) {
+  const shifts = [first];
+  for (let last = first; last.until < Infinity && shifts.length < FOLLOWED_MAX; ) {
+    const reply = await query(talk, ['oncall', room, new Date(last.until).toISOString()]);
+    if (reply.code) break;
+    last = { ...parseSchedule(reply, 0).shifts[0], from: last.until };
+    shifts.push(last);
+  }
+  return shifts;
+}
+
+/** Fetches a schedule with two shifts of everybody. Resolves with nothing if that fails. @param {Talk} talk @param {string} room @param {number} now */
+export async function fetchSchedule(talk, room, now) {
+  const reply = await query(talk, ['oncall', room]);
+  if (reply.code) return undefined;
+  const schedule = parseSchedule(reply, now);
+  if (!hasShifts(schedule)) return schedule;
+  const count = Math.min(SHIFTS_MIN + 2 * (schedule.names.length + schedule.overrides.length), SHIFTS_MAX);
+  const { code, shifts } = await fetchShifts(talk, room, count);
+  schedule.shifts = code ? await followShifts(talk, room, schedule.shifts[0]) : shifts;
+  return talk.isIn ? schedule : undefined;
+}
+
+/** @param {Talk} talk @param {string} room @returns {Promise<JobHeartbeat[] | undefined>} */
+export async function fetchHeartbeats(talk, room) {
+  const { code, data } = await query(talk, ['heartbeat', room]);
+  return code ? undefined : data.map(([, name, timeout, time, state]) => ({ name, timeout, reportedAt: Date.parse(time) || 0, isDown: state === 'down' }));
+}
+
+/** @param {RoomSchedule} [schedule] */
+export const hasShifts = (schedule) => Boolean(schedule?.names.length || schedule?.overrides.length);
+
+/** Whether anything about on-call is set up in a room. @param {RoomSchedule} [schedule] */
+export const isInUse = (schedule) => hasShifts(schedule) || Boolean(schedule?.heartbeats.length || schedule?.hours || schedule?.maintenance);
+
+/**
+ * Whether a period has ended since the schedule was fetched. If it seemed over even then, the clock of this device is ahead.
+ * @param {RoomSchedule} schedule @param {{ until: number }} period @param {number} now
+ */
+const hasEnded = ({ fetchedAt }, { until }, now) => fetchedAt < until && until <= now;
+
+/** The shift in progress and those after it, also in a saved copy. @param {RoomSchedule} schedule @param {number} now */
+export const remainingShifts = (schedule, now) => schedule.shifts.filter((shift) => !hasEnded(schedule, shift, now));
+
+/** @param {RoomSchedule | undefined} schedule @param {number} now */
+export const currentHold = (schedule, now) => (schedule?.hold && !hasEnded(schedule, schedule.hold, now) ? schedule.hold : undefined);
+
+/** Returns who is on call, when another person takes over, and who that is. @param {RoomSchedule} schedule @param {number} now */
+export function currentDuty(schedule, now) {
+  const shifts = remainingShifts(schedule, now);
+  const name = shifts[0]?.name ?? '';
+  const next = shifts.find((shift) => shift.name !== name);
+  const isAlone = schedule.order.length < 2 && !schedule.overrides.length;
+  return { name, until: next?.from ?? (isAlone ? Infinity : shifts.at(-1)?.until ?? Infinity), next: next?.name ?? '' };
+}
+
+/**
+ * The request that gives a shift to an account. It names the end, because a shift across a change of the clock has another length.
+ * @param {string} room @param {string} name @param {Shift} shift @param {number} now
+ */
+export const coverRequest = (room, name, { from, until }, now) => ['override', room, name, from > now ? new Date(from).toISOString() : '', new Date(until).toISOString()];

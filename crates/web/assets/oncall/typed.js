@@ -1,0 +1,54 @@
+// @ts-check
+// Turns durations, times and hours as people type them into those of the protocol. Invalid input gives an empty result. Pure, except
+// that it reads the time zone of the device.
+
+/** The seconds of each unit, the largest first. */
+const UNITS = Object.entries({ w: 604_800, d: 86_400, h: 3600, m: 60, s: 1 });
+const DURATION = new RegExp(`^${UNITS.map(([unit]) => `(?:(\\d{1,9})${unit})?`).join('')}$`, 'i');
+const TIME = /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d(?::\d\d(?:\.\d+)?)?)?(Z|[+-]\d\d:\d\d|\[[\w/+-]+\])?$/i;
+const HOURS = /^(?:([a-z,-]+)\s+)?(\d\d?)(?::([0-5]\d))?-(\d\d?)(?::([0-5]\d))?(?:\s*\[([\w/+-]+)\]|\s+([\w/+-]+))?$/i;
+export const WEEKDAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'];
+
+export const deviceZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/** Converts a duration to its smallest unit: `1h30m` is `90m`. @param {string} typed */
+export function parseDuration(typed) {
+  const counts = typed.replace(/(?<=[a-z])\s+/gi, '').trim().match(DURATION)?.slice(1) ?? [];
+  const smallest = UNITS[counts.findLastIndex(Boolean)];
+  if (!smallest) return '';
+  const seconds = counts.reduce((sum, count, at) => sum + Number(count ?? 0) * UNITS[at][1], 0);
+  return seconds ? `${seconds / smallest[1]}${smallest[0]}` : '';
+}
+
+/** A date means its midnight, and a time without a zone is in that of the device. @param {string} typed */
+export function parseTime(typed) {
+  const [, date, time = 'T00:00', zone = `[${deviceZone()}]`] = typed.match(TIME) ?? [];
+  return date ? `${date}${time.toUpperCase()}${zone}` : '';
+}
+
+/** Lists the days of `mon,wed,fri-sun`, or none if one is unknown. @param {string} typed */
+function listDays(typed) {
+  const ranges = typed.toLowerCase().split(',').map((range) => range.split('-').map((day) => WEEKDAYS.indexOf(day)));
+  if (ranges.some((range) => range.length > 2 || range.includes(-1))) return [];
+  return WEEKDAYS.filter((_, day) => ranges.some(([first, last = first]) => (day - first + 7) % 7 <= (last - first + 7) % 7));
+}
+
+/** Splits `[days] 9-17 [zone]`, and also the protocol's form of it. @param {string} typed @returns {PagingHours | undefined} */
+export function splitHours(typed) {
+  const match = typed.trim().match(HOURS);
+  if (!match) return undefined;
+  const [, named = 'mon-sun', fromHour, fromMinute = '00', untilHour, untilMinute = '00', bracketed, zone = bracketed ?? deviceZone()] = match;
+  const from = `${fromHour.padStart(2, '0')}:${fromMinute}`;
+  const until = `${untilHour.padStart(2, '0')}:${untilMinute}`;
+  const days = listDays(named);
+  return days.length && from < '24:00' && until <= '24:00' && from !== until ? { days, from, until, zone } : undefined;
+}
+
+/** Prints days with a range for each run of them. @param {string[]} days */
+export function printDays(days) {
+  const runs = WEEKDAYS.map((day) => (days.includes(day) ? day : ' ')).join('').split(' ').filter(Boolean);
+  return runs.map((run) => (run.length > 3 ? `${run.slice(0, 3)}-${run.slice(-3)}` : run)).join();
+}
+
+/** @param {PagingHours} hours */
+export const printHours = ({ days, from, until, zone }) => `${printDays(days)} ${from}-${until}[${zone}]`;

@@ -1,0 +1,95 @@
+// @ts-check
+// The on-call view in the main pane, with its tabs. It has an entry in the browser's history, so *Back* and a reload return to it.
+
+import { addressOf } from '../connection/wire.js';
+import { setUpLookBack } from '../look-back/view.js';
+import { $, all, button, el } from '../views/dom.js';
+import { makeIncidentList } from './incident-list.js';
+import { makeHeartbeatTab, makeScheduleTab } from './overview.js';
+
+/** A room can have had incidents without any schedule, so it covers all rooms. @param {Talk} talk @param {ReturnType<typeof setUpLookBack>} lookBack @returns {OnCallTab} */
+function makeLookBackTab(talk, lookBack) {
+  let isListed = false;
+  function open() {
+    isListed = talk.chats.isListed;
+    lookBack.show([...new Set([...talk.chats.all.keys(), ...talk.schedule.rooms.keys()])].filter((name) => name.startsWith('#')).sort());
+  }
+  return { element: el('div', { className: 'scroller padded' }, lookBack.element), open, draw: () => isListed === talk.chats.isListed || open() };
+}
+
+/** `discuss` opens the thread of an incident. @param {Talk} talk @param {Acts} acts @param {(incident: Incident) => void} discuss */
+export function setUpOnCallView(talk, acts, discuss) {
+  const lookBack = setUpLookBack(talk, acts);
+  /** They are made for each account, when it first opens the view. @type {Record<string, OnCallTab> | undefined} */
+  let tabs;
+  /** @type {OnCallTab | undefined} */
+  let drawn;
+  let wantsFocus = false;
+
+  /** The name of the tab that is shown, or an empty text. @returns {string} */
+  const shownTab = () => (!talk.open && history.state?.onCall?.tab) || '';
+
+  /** @type {Acts['showOnCallView']} */
+  function show(tab, options = {}) {
+    history[shownTab() ? 'replaceState' : 'pushState']({ of: talk.me, onCall: { tab, ...options } }, '', addressOf(''));
+    [drawn, wantsFocus] = [undefined, true];
+    // With the chat already closed, the router keeps this entry of the history.
+    talk.show('');
+    acts.go('');
+  }
+
+  /** @returns {Record<string, OnCallTab>} */
+  function makeTabs() {
+    const made = {
+      Incidents: makeIncidentList(talk, acts, { Discuss: discuss, Timeline: ({ id }) => lookBack.openTimeline(id) }),
+      Schedule: makeScheduleTab(talk, acts),
+      Heartbeats: makeHeartbeatTab(talk, acts),
+      'Look back': makeLookBackTab(talk, lookBack),
+    };
+    $('oncalltabs').replaceChildren(...Object.keys(made).map((name) => button(name, { role: 'tab', value: name, onclick: () => show(name) })));
+    return made;
+  }
+
+  function draw() {
+    const name = shownTab();
+    $('oncallview').hidden = !name;
+    $('oncallentry').ariaCurrent = name ? 'true' : null;
+    document.body.classList.toggle('on-call', Boolean(name));
+    talk.schedule.showView(Boolean(name));
+    if (!name) {
+      drawn = undefined;
+      $('oncallpane').replaceChildren();
+      return;
+    }
+    tabs ??= makeTabs();
+    if (!tabs[name]) return show('Incidents');
+    if (drawn !== tabs[name]) {
+      drawn = tabs[name];
+      $('oncallpane').ariaLabel = name;
+      $('oncallpane').replaceChildren(el('h2', { className: 'unseen' }, name), drawn.element);
+      for (const tab of all('#oncalltabs button')) Object.assign(tab, { ariaSelected: `${tab.value === name}`, tabIndex: tab.value === name ? 0 : -1 });
+      if (wantsFocus) all('#oncalltabs [aria-selected=true]')[0].focus();
+      wantsFocus = false;
+      drawn.open?.(history.state.onCall);
+    }
+    drawn.draw();
+  }
+
+  $('oncallentry').onclick = () => show(talk.incidents.open.length ? 'Incidents' : 'Schedule');
+  $('leaveoncall').onclick = () => {
+    history.pushState({ of: talk.me }, '', addressOf(''));
+    acts.changed();
+  };
+  $('oncalltabs').onkeydown = ({ key }) => {
+    const step = { ArrowLeft: -1, ArrowRight: 1 }[key];
+    const names = Object.keys(tabs ?? {});
+    if (step) show(names[(names.indexOf(shownTab()) + step + names.length) % names.length]);
+  };
+
+  /** Nothing of it is for the next account. */
+  function forget() {
+    tabs = drawn = undefined;
+    lookBack.clear();
+  }
+  return { draw, show, shownTab, forget };
+}

@@ -1,0 +1,31 @@
+// @ts-check
+// The slash commands that pause notifications.
+
+import { parseDuration, parseTime, splitHours } from '../oncall/typed.js';
+import { describePause, tomorrowMorning } from './quiet-hours.js';
+
+/** @type {Command} */
+export async function resume(talk, acts) {
+  const problem = await talk.profile.pause('');
+  if (!problem) acts.fail('The pause has ended.');
+  return problem;
+}
+
+/** `/pause 2h`, `/pause tomorrow` or `/pause off` @type {Command} */
+export async function pause(talk, acts, typed) {
+  if (/^off$/i.test(typed)) return resume(talk, acts, '');
+  const until = /^tomorrow$/i.test(typed) ? new Date(tomorrowMorning(Date.now())).toISOString() : parseDuration(typed) || parseTime(typed);
+  if (!until) return 'Type /pause 1h30m, /pause tomorrow or /pause off.';
+  const problem = await talk.profile.pause(until);
+  if (!problem) acts.fail(`${describePause(talk.profile, Date.now()) || 'Notifications paused'}. On-call pages still get through.`);
+  return problem;
+}
+
+/** `/quiet 22-7 [zone]` or `/quiet off` @type {Command} */
+export async function quiet(talk, acts, typed) {
+  const hours = /^\d/.test(typed) ? splitHours(typed) : undefined;
+  if (!hours && !/^off$/i.test(typed)) return 'Type /quiet 22-7, /quiet 22:30-7 Europe/Berlin or /quiet off.';
+  const problem = await talk.profile.setQuietHours(hours ? { ...hours, until: hours.until.replace('24:', '00:') } : null);
+  if (!problem) acts.fail(hours ? `Your quiet hours are from ${hours.from} to ${hours.until} (${hours.zone}).` : 'Your quiet hours are off.');
+  return problem;
+}
