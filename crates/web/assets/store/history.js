@@ -286,7 +286,8 @@ export class Logs {
       } else {
         done(lines, lines.length < count ? 0 : lines[`${position}`.startsWith('>') ? count - 1 : 0].id);
       }
-      for (const line of log.overtaking) if (line.id > log.newest || (log.root && log.covers(line.id) && !log.find(line.id))) log.offer(line);
+      const newest = lines.at(-1)?.id ?? 0;
+      for (const line of log.overtaking) if (line.id > newest && !log.find(line.id)) log.offer(line);
       log.amend(this.erased);
       talk.chats.newest = Math.max(talk.chats.newest, log.newest);
       if (log.asked) return;

@@ -78,7 +78,7 @@ export class Log {
   offer(line) {
     const original = Number(this.about.get(line.id)?.original);
     const belongs = !this.root || line.id === this.root || original === this.root || this.find(original);
-    if (belongs && line.id <= this.to) this.add(line);
+    if (belongs && (!this.from || this.covers(line.id))) this.add(line);
   }
 
   get newest() {
