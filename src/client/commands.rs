@@ -61,6 +61,7 @@ pub(super) const SLASH_COMMANDS: &[(&str, &str, &str)] = &[
     ("/review", "[#ROOM] [7d]", "look back at resolved incidents, with figures"),
     ("/timeline", "ID", "show the pages, answers and replies of an incident"),
     ("/override", "NAME 8h|off", "put someone on call for a while, or undo that"),
+    ("/integration", "", "list, create or revoke the keys of programs"),
 ];
 
 /// The keys that `/help keys` lists, in the same form as [`SLASH_COMMANDS`].
@@ -118,6 +119,7 @@ const ALIASES: &[(&str, &str)] = &[
     ("/names", "/members"),
     ("/search", "/find"),
     ("/acknowledge", "/ack"),
+    ("/integrations", "/integration"),
     ("/whois", "/people"),
     ("/nick", "/name"),
     ("/dnd", "/pause"),

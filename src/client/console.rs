@@ -9,6 +9,7 @@
 
 mod acknowledgements;
 mod files;
+mod integrations;
 mod look_back;
 mod message_actions;
 mod oncall;
@@ -105,6 +106,8 @@ enum PendingRequest {
     Expiries(WantedExpiries),
     /// A request about other accounts.
     People(PeopleRequest),
+    /// A form of `/integration`.
+    Integration,
     /// A request that reads or changes the account's own settings.
     Profile(ProfileRequest),
     /// A request that lists or changes pins.

@@ -40,6 +40,8 @@ pub(crate) enum RequestKind {
     },
     /// `admin|invite` or `admin|reset`. Each attempt that takes effect creates another link.
     CreateLink,
+    /// `integration|#room|create`.
+    CreateIntegration,
     /// A change that needs no special handling.
     Change,
     Ping,
@@ -118,6 +120,7 @@ impl RequestKind {
                 RequestKind::Trigger { room: Name::fold_room(args.split('|').next().unwrap_or(args)).ok() }
             }
             numbers::ADMIN if kind == OpKind::Unkeyed => RequestKind::CreateLink,
+            numbers::INTEGRATION if args.split('|').nth(1) == Some("create") => RequestKind::CreateIntegration,
             numbers::QUIT => RequestKind::Quit,
             _ => match kind {
                 OpKind::Read => RequestKind::Other,
@@ -143,6 +146,7 @@ impl RequestKind {
             | RequestKind::MessageChange
             | RequestKind::Trigger { .. }
             | RequestKind::CreateLink
+            | RequestKind::CreateIntegration
             | RequestKind::Change
             | RequestKind::Quit => Class::Alone,
         }
@@ -158,7 +162,10 @@ impl RequestKind {
 
     /// Returns whether the request is refused after a login with a ticket.
     pub(crate) fn needs_password(&self) -> bool {
-        matches!(self, RequestKind::Passwd(_) | RequestKind::Delete | RequestKind::CreateLink)
+        matches!(
+            self,
+            RequestKind::Passwd(_) | RequestKind::Delete | RequestKind::CreateIntegration | RequestKind::CreateLink
+        )
     }
 }
 
@@ -272,5 +279,14 @@ mod tests {
             let shown = format!("{:?}", read(line).kind);
             assert!(shown.contains("bob") && !shown.contains("geheim"), "{shown}");
         }
+    }
+
+    #[test]
+    fn only_the_creation_of_an_integration_key_needs_the_password() {
+        let lines = ["integration|#ops|create|page|cron", "integration|#ops|revoke|7", "integration|#ops"];
+        assert_eq!(
+            lines.map(read).map(|line| (line.kind.needs_password(), line.takes_key)),
+            [(true, true), (false, true), (false, false)]
+        );
     }
 }

@@ -234,6 +234,7 @@ impl Console {
             (PendingRequest::OnCall(request), _) => self.on_oncall_reply(request, reply, now),
             (PendingRequest::LookBack(request), _) => self.on_look_back_reply(request, reply, now),
             (PendingRequest::Expiries(wanted), _) => self.print_expiries(&wanted, reply),
+            (PendingRequest::Integration, _) => self.on_integration_reply(reply),
             (PendingRequest::People(request), _) => self.on_people_reply(request, reply, now),
             (PendingRequest::Profile(request), _) => self.on_profile_reply(&request, reply, now),
             (PendingRequest::Pin(request), _) => self.on_pin_reply(&request, reply),

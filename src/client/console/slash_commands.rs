@@ -55,7 +55,7 @@ impl Console {
                 None => self.print_notice("open a chat first, with /to #ROOM or /to NAME"),
             },
             "/members" | "/add" | "/topic" | "/leave" | "/remove" | "/access" | "/private" | "/public" | "/owner"
-            | "/deleteroom" | "/pins" | "/topicby" => match split_room(word, rest, self.to.clone()) {
+            | "/deleteroom" | "/integration" | "/pins" | "/topicby" => match split_room(word, rest, self.to.clone()) {
                 Some((room, rest)) => match Name::fold_room(&room) {
                     Ok(room) => self.run_room_command(word, room.as_str(), rest.trim(), now),
                     Err(bad) => self.print_notice(&bad.to_string()),
@@ -127,6 +127,7 @@ impl Console {
 
     fn run_room_command(&mut self, word: &str, room: &str, rest: &str, now: Instant) {
         match (word, rest) {
+            ("/integration", _) => self.run_integration_command(room, rest, now),
             ("/members", _) => self.submit(format!("members|{room}"), now),
             ("/deleteroom", _) => self.run_protocol_line(&format!("end|{room}"), now),
             ("/topic", "") if self.chats.topic(room).is_some() => self.print_topic(room),

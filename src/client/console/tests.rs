@@ -1,6 +1,7 @@
 //! Tests of the console that need neither a terminal nor a replica.
 
 mod accounts;
+mod integrations;
 mod look_back;
 mod message_actions;
 mod oncall;
