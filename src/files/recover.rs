@@ -54,6 +54,9 @@ pub fn run(args: &RecoverArgs, config: &Path) -> Result<(), Failure> {
         output::print_stderr("All invitations and reset links will be revoked. Admins can create new ones.");
         links::append_revocation(&mut batch, &opened.recovered, ClusterId(random), now);
     }
+    output::print_stderr(
+        "Tickets and integration keys that were revoked in lost entries will work again. Revoke them once more.",
+    );
     confirm(&owner.cluster, args.yes)?;
     opened.log.write(&[batch])?;
     let me = opened.recovered.me.id;

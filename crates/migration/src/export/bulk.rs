@@ -128,7 +128,9 @@ where
                 "email": mail_address(&exported.name),
                 "teams": [{ "name": TEAM, "roles": roles, "channels": channels }],
             });
-            if !existing.contains(id) || state.is_suspended(*id)? {
+            let account = state.name_of(*id)?.map(|name| state.account(&name)).transpose()?.flatten();
+            if !existing.contains(id) || state.is_suspended(*id)? || account.is_some_and(|account| account.is_program())
+            {
                 user["delete_at"] = self.now.0.into();
             }
             let exact = profile.display_name.as_ref().and_then(|name| add_full_name(&mut user, name.as_str()));

@@ -155,6 +155,16 @@ proptest! {
 }
 
 #[test]
+fn an_integration_comes_back_suspended() {
+    let mut chat = Chat::new();
+    chat.by(0, "14|#alerts");
+    let (op, fingerprint) = (chat::requests::numbers::INTEGRATION, chat::PasswordFingerprint::of(None));
+    chat.by(0, &format!("{op}|#alerts|create|post|ci|{fingerprint}|{:064}", 0));
+    let accounts = chat.after_round_trip(&Selection::Everything).accounts;
+    assert!(accounts.contains(&"ci!".to_owned()), "{accounts:?}");
+}
+
+#[test]
 fn a_deleted_author_is_suspended_and_leaves_its_name_to_the_successor() {
     let mut chat = Chat::new();
     chat.by(0, "5|system|old");
