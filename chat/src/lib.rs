@@ -86,9 +86,12 @@ pub use requests::integrations::changes::{IntegrationAction, IntegrationChange, 
 pub use requests::message_changes::{MessageChange, MessageRequest};
 pub use requests::names::NameCollector;
 pub use requests::paging::actions::{
-    Alert, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period, Until,
+    Alert, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period, ShiftsRequest,
+    Until,
 };
 pub use requests::paging::contacts::{ContactAction, ContactChange, ContactRequest};
+pub use requests::paging::handoffs::{Handoff, PagingWay};
+pub use requests::paging::holds::{HoldChange, HoldRequest};
 pub use requests::paging::leader_entries::{LeaderEntry, LeaderRecord};
 pub use requests::paging::monitors::MonitorRequest;
 pub use requests::paging::phone_entries::PhoneEntry;
@@ -141,6 +144,7 @@ pub use storage::rooms::RoomStorage;
 pub use storage::subscriptions::{Subscribed, SubscriptionStorage};
 pub use storage::tickets::TicketStorage;
 pub use types::contact::{Contact, ContactMethod, ContactState, Contacts, PhoneKey, PhoneLedger, ServiceId};
+pub use types::duty::{Duty, Hold, HoldReason, Maintenance};
 pub use types::fact::{Choice, Fact, Facts, Level, Reaction};
 pub use types::file::{File, FileHash, FileKind, FileName};
 pub use types::import::{
@@ -159,6 +163,7 @@ pub use types::paging::{
     Incident, IncidentEvent, JobHeartbeat, Override, PAGING_FORMAT, RoomPaging, Shifts, Step, Timer, TriggerResult,
 };
 pub use types::paging_fields::{Dedup, JobName, LocalStart, TimeSpan};
+pub use types::paging_hours::PagingHours;
 pub use types::paging_records::{AlertId, Flapping, IncidentRecord, PagingCondition, PendingNotice, SeenNotifications};
 pub use types::password::{Password, PasswordFingerprint, PasswordHash, TicketText};
 pub use types::pattern::Pattern;

@@ -252,6 +252,15 @@ pub const SEEN_NOTIFICATIONS_MAX: usize = 8;
 /// The number of accounts that a room remembers as its monitors.
 pub const MONITORS_MAX: usize = 100;
 
+/// The hours of maintenance beyond which only the owner of a room may extend it.
+pub const MEMBER_MAINTENANCE_HOURS_MAX: u64 = 24;
+
+/// The number of periods that `shifts` lists by default.
+pub const SHIFTS_DEFAULT: usize = 10;
+
+/// The maximum number of periods that `shifts` and the calendar list.
+pub const SHIFTS_MAX: usize = 200;
+
 /// The maximum number of lines in a message from `@pager`. Further ones are only counted.
 pub const NOTICE_LINES_MAX: usize = 20;
 

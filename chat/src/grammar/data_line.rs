@@ -23,7 +23,15 @@ pub enum DataLine<'a> {
     Override { name: &'a str, from: Millis, until: Millis },
     /// For `oncall`: the next account in the order of paging, with its number of Web Push subscriptions.
     OnCall { name: &'a str, subscriptions: u64 },
-    /// For the web port's calendar: a period in which `name`, which may be empty, is paged first.
+    /// For `oncall`: the maintenance in progress, and the member that set its end.
+    Maintenance { by: &'a str, until: Millis },
+    /// For `oncall`: the paging hours, and when they next begin or end.
+    Hours { hours: &'a str, next_change: Option<Millis> },
+    /// For `oncall`: why pages are held, and when they resume.
+    Hold { reason: &'a str, until: Millis },
+    /// For `shifts`: the rotation in today's order, without overrides.
+    Turns { names: Vec<&'a str> },
+    /// For `shifts` and the web port's calendar: a period in which `name`, which may be empty, is paged first.
     Shift { name: &'a str, from: Millis, until: Option<Millis> },
     /// For `incidents`: `account` has acknowledged the incident, or else was paged last.
     Incident { id: MessageId, room: &'a str, is_acknowledged: bool, account: &'a str, text: &'a str },
@@ -91,6 +99,10 @@ lines! { extensible DataLine {
     "rotation" Rotation { names: Commas, shift, start, escalate, ack_timeout },
     "override" Override { name, from, until },
     "oncall" OnCall { name, subscriptions },
+    "maintenance" Maintenance { by, until },
+    "hours" Hours { hours, next_change: OrDash },
+    "hold" Hold { reason, until },
+    "turns" Turns { names: Commas },
     "shift" Shift { name, from, until: OrDash },
     "incident" Incident { id, room, is_acknowledged: Acknowledged, account, text: Rest },
     "incident_details" IncidentDetails { id, acknowledged, paged, page },
@@ -191,6 +203,10 @@ mod tests {
                 DataLine::Override { name: "bob", from: Millis(0), until: time },
             ),
             ("oncall|bob|2", DataLine::OnCall { name: "bob", subscriptions: 2 }),
+            ("maintenance|bob|TIME", DataLine::Maintenance { by: "bob", until: time }),
+            ("hours|mon 09:00-17:00[UTC]|-", DataLine::Hours { hours: "mon 09:00-17:00[UTC]", next_change: None }),
+            ("hold|hours|TIME", DataLine::Hold { reason: "hours", until: time }),
+            ("turns|bob,ann", DataLine::Turns { names: vec!["bob", "ann"] }),
             ("shift||TIME|-", DataLine::Shift { name: "", from: time, until: None }),
             (
                 "incident|7|#ops|acknowledged|bob|a|b",

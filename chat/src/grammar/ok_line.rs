@@ -64,6 +64,10 @@ pub enum OkLine<'a> {
     OnCall { room: &'a str, next_change: Option<Millis> },
     /// The room's overrides were changed.
     Override { room: &'a str },
+    /// Ends the list of a room's shifts.
+    Shifts { room: &'a str, count: u64 },
+    /// The room's maintenance was started, changed or ended.
+    Maintenance { room: &'a str },
     /// An incident was opened or repeated.
     Trigger { id: MessageId, result: Code<'a, TriggerResult>, time: Millis },
     /// This many incidents were acknowledged.
@@ -171,6 +175,8 @@ lines! { extensible OkLine {
     "push" Push { key },
     "oncall" OnCall { room, next_change: OrDash },
     "override" Override { room },
+    "shifts" Shifts { room, count },
+    "maintenance" Maintenance { room },
     "trigger" Trigger { id, result, time },
     "acknowledge" Acknowledge { matched },
     "escalate" Escalate { matched },
@@ -287,6 +293,8 @@ mod tests {
             ("push|", OkLine::Push { key: None }),
             ("oncall|#ops|TIME", OkLine::OnCall { room: "#ops", next_change: Some(time) }),
             ("oncall|#ops|-", OkLine::OnCall { room: "#ops", next_change: None }),
+            ("shifts|#ops|2", OkLine::Shifts { room: "#ops", count: 2 }),
+            ("maintenance|#ops", OkLine::Maintenance { room: "#ops" }),
             ("override|#ops", OkLine::Override { room: "#ops" }),
             ("trigger|7|new|TIME", OkLine::Trigger { id, result: TriggerResult::New.into(), time }),
             ("trigger|7|muted|TIME", OkLine::Trigger { id, result: Code::Later("muted"), time }),

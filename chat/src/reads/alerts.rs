@@ -67,10 +67,12 @@ pub(super) fn alerts<S: Storage>(
         let unread_after = after.max(member.read).max(MessageId(member.joined));
         let Some(room) = storage.room(chat)?.filter(|room| room.newest > unread_after) else { continue };
         let level = level_in(storage, account, &room.name, chat)?;
-        if level == Level::Nothing {
-            continue;
-        }
-        let mentions = mentioned_in(storage, account, &own, chat, &member, after, &mut mentions_left)?;
+        let mentions = if level == Level::Nothing {
+            let muted = own.get(&chat).map_or(&[][..], Vec::as_slice);
+            Vec::from_iter(notice_among(storage, account, chat, muted)?.filter(|id| *id > unread_after))
+        } else {
+            mentioned_in(storage, account, &own, chat, &member, after, &mut mentions_left)?
+        };
         let mut ids = mentions.clone();
         if level == Level::All {
             let others = newest(storage, (chat, None), unread_after, &mut left)?;
@@ -86,6 +88,20 @@ pub(super) fn alerts<S: Storage>(
     }
     found.retain(|alerts| !alerts.ids.is_empty());
     Ok(found)
+}
+
+/// Returns the mention that alerts an account even in a muted room: the newest notice for it as the person on call.
+fn notice_among<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    room: AccountId,
+    mentions: &[MessageId],
+) -> Result<Option<MessageId>, S::Error> {
+    if mentions.is_empty() {
+        return Ok(None);
+    }
+    let duty = storage.duty(room)?;
+    Ok((duty.on_call == Some(account) && mentions.contains(&duty.notice)).then_some(duty.notice))
 }
 
 /// Returns the accounts that `account` has blocked.

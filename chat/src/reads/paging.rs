@@ -7,12 +7,14 @@ use super::look_back::{self, LookBackAnswer};
 use super::paging_problems::{self, PagingProblem};
 use crate::limits::{INCIDENT_IDS_MAX, PAGED_ALL_MAX};
 use crate::requests::integrations::access::{PAGING, room_for};
+use crate::requests::paging::events::named_member;
 use crate::requests::paging::notices::is_program;
 use crate::requests::paging::records::records_results;
+use crate::requests::rooms::room_and_membership;
 use crate::rules::OrRefused;
 use crate::{
-    AccountId, Contact, Incident, IncidentScope, JobHeartbeat, JobName, KeyPurpose, LookBack, MessageId, Millis, Name,
-    PhoneKey, PushKey, RoomPaging, Step, Storage, Subscribed, Subscription, Timer,
+    AccountId, Contact, DraftRotation, Duty, Incident, IncidentScope, JobHeartbeat, JobName, KeyPurpose, LookBack,
+    MessageId, Millis, Name, PhoneKey, PushKey, RoomPaging, Step, Storage, Subscribed, Subscription, Text, Timer,
 };
 
 /// A query about on-call paging. `account` is the account that asks.
@@ -21,6 +23,8 @@ use crate::{
 pub enum PagingQuery {
     /// For the `oncall` request: reads a room's on-call settings, and the accounts that they name.
     Schedule { account: AccountId, room: Name },
+    /// For `shifts`: reads a room's schedule, with the `draft` in place of its rotation.
+    Shifts { account: AccountId, room: Name, draft: Option<Box<DraftRotation>> },
     /// The first step of `incidents`: lists the oldest unresolved incidents.
     IncidentIds { account: AccountId, scope: IncidentScope },
     /// For `incidents`: prints these incidents in order, until the lines reach `bytes_max`.
@@ -45,6 +49,7 @@ impl PagingQuery {
     pub(super) fn name(&self) -> &'static str {
         match self {
             Self::Schedule { .. } => "oncall",
+            Self::Shifts { .. } => "shifts",
             Self::IncidentIds { .. } | Self::IncidentLines { .. } | Self::LookBack { .. } => "incidents",
             Self::JobHeartbeats { .. } => "heartbeat",
             Self::Rooms { .. } | Self::DueWork { .. } | Self::ConfirmPage { .. } | Self::Problems { .. } => "paging",
@@ -57,6 +62,8 @@ impl PagingQuery {
 pub enum PagingAnswer {
     /// The room's on-call schedule, and the number of Web Push subscriptions of each account in it that can be paged.
     Schedule(Box<Schedule>, BTreeMap<AccountId, usize>),
+    /// The schedule, and the accounts of its rotation that are members of the room.
+    Shifts(Box<Schedule>, Vec<AccountId>),
     /// The ids of the incidents, oldest first.
     IncidentIds(Vec<MessageId>),
     /// The lines, the number of their incidents, and the ids that did not fit. An incident that was resolved meanwhile has no line.
@@ -71,8 +78,8 @@ pub enum PagingAnswer {
     DueWork(Option<Box<DueWork>>),
     /// The page to send, or `None` if none of its steps is left, or its account cannot be paged any more.
     ConfirmPage(Option<Box<ConfirmedPage>>),
-    /// The problems, in the order of the rooms.
-    Problems(Vec<PagingProblem>),
+    /// The problems and the descriptions of the holds, in the order of the rooms.
+    Problems(Vec<PagingProblem>, Vec<String>),
 }
 
 /// Everything from which a room's on-call order follows at any time.
@@ -80,7 +87,9 @@ pub enum PagingAnswer {
 pub struct Schedule {
     /// The room's settings.
     pub paging: RoomPaging,
-    /// The name of each account in the rotation and the overrides.
+    /// The room's holds, and who was last announced as being on call.
+    pub duty: Duty,
+    /// The name of each account in the rotation, the overrides and the maintenance.
     pub names: BTreeMap<AccountId, Name>,
     /// The scheduled accounts that can be paged, because they are members of the room and are not suspended.
     pub available: BTreeSet<AccountId>,
@@ -91,7 +100,7 @@ pub struct Schedule {
 pub struct DueWork {
     /// The name of the room.
     pub room: Name,
-    /// The room's schedule, which is read only if a step is due. Its available accounts include those that the incidents name.
+    /// The room's schedule. Its available accounts include those that the incidents name.
     pub schedule: Schedule,
     /// The members to page if nobody is on call (`@all`). They are read only if a step can need them.
     pub everyone: Vec<AccountId>,
@@ -101,6 +110,8 @@ pub struct DueWork {
     pub urgent: BTreeSet<MessageId>,
     /// Whether the room has a notice to be posted.
     pub has_notice: bool,
+    /// The text of [`Duty::notice`], if it has yet to be sent to the phone of the person on call.
+    pub unforwarded: Option<Text>,
     /// Whether the state has log format 16.
     pub records_results: bool,
     /// The name and the `JobHeartbeat::version` of each job heartbeat whose job has not reported in time.
@@ -151,6 +162,7 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
             }
             PagingAnswer::Schedule(Box::new(schedule), subscriptions)
         }
+        PagingQuery::Shifts { account, room, draft } => shifts(storage, *account, room, draft.as_deref())?,
         PagingQuery::IncidentIds { account, scope } => {
             PagingAnswer::IncidentIds(incidents::ids(storage, *account, scope)?)
         }
@@ -161,7 +173,10 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
         PagingQuery::LookBack { account, wanted, limit, bytes_max } => {
             PagingAnswer::LookBack(look_back::answer(storage, *account, wanted, *limit, *bytes_max)?)
         }
-        PagingQuery::Problems { rooms, now } => PagingAnswer::Problems(paging_problems::find(storage, rooms, *now)?),
+        PagingQuery::Problems { rooms, now } => PagingAnswer::Problems(
+            paging_problems::find(storage, rooms, *now)?,
+            paging_problems::describe_holds(storage, rooms)?,
+        ),
         PagingQuery::JobHeartbeats { account, room } => {
             PagingAnswer::JobHeartbeats(storage.job_heartbeats(room_id(account, room, PAGING)?)?)
         }
@@ -178,10 +193,35 @@ pub(super) fn answer<S: Storage>(storage: &S, query: &PagingQuery) -> OrRefused<
 }
 
 pub(super) fn schedule<S: Storage>(storage: &S, room: AccountId) -> Result<Schedule, S::Error> {
-    let paging = storage.room_paging(room)?.unwrap_or_default();
+    schedule_with(storage, room, storage.room_paging(room)?.unwrap_or_default())
+}
+
+fn shifts<S: Storage>(
+    storage: &S,
+    account: AccountId,
+    room: &Name,
+    draft: Option<&DraftRotation>,
+) -> OrRefused<PagingAnswer, S> {
+    let (room, _) = room_and_membership(storage, account, room)?;
+    let mut paging = storage.room_paging(room.id)?.unwrap_or_default();
+    if let Some(DraftRotation { names, shifts }) = draft {
+        paging.rotation = names.iter().map(|name| named_member(storage, &room, name)).collect::<Result<_, _>>()?;
+        paging.shifts.clone_from(shifts);
+    }
+    let mut members = Vec::new();
+    for account in &paging.rotation {
+        members.extend(storage.member(room.id, *account)?.map(|member| member.account));
+    }
+    Ok(PagingAnswer::Shifts(Box::new(schedule_with(storage, room.id, paging)?), members))
+}
+
+fn schedule_with<S: Storage>(storage: &S, room: AccountId, paging: RoomPaging) -> Result<Schedule, S::Error> {
     let accounts: BTreeSet<AccountId> =
         paging.rotation.iter().copied().chain(paging.overrides.iter().map(|one| one.account)).collect();
-    let mut schedule = Schedule { paging, ..Schedule::default() };
+    let mut schedule = Schedule { paging, duty: storage.duty(room)?, ..Schedule::default() };
+    if let Some(maintenance) = schedule.duty.maintenance {
+        schedule.names.extend(storage.name_of(maintenance.by)?.map(|name| (maintenance.by, name)));
+    }
     for account in accounts {
         if let Some(name) = storage.name_of(account)? {
             schedule.names.insert(account, name);
@@ -217,11 +257,13 @@ fn everyone<S: Storage>(storage: &S, room: AccountId) -> Result<Vec<AccountId>, 
 
 fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Option<DueWork>, S::Error> {
     let Some(room) = storage.room(room)? else { return Ok(None) };
-    let incidents = storage.due_incidents(room.id, now)?;
-    let mut schedule = Schedule::default();
+    let mut incidents = storage.due_incidents(room.id, now)?;
+    let mut schedule = schedule(storage, room.id)?;
+    if schedule.duty.hold.is_some() {
+        incidents.retain(|incident| !incident.can_be_held());
+    }
     let mut everyone = Vec::new();
     if incidents.iter().any(|incident| incident.acknowledged_by.is_none()) {
-        schedule = self::schedule(storage, room.id)?;
         for account in incidents.iter().filter_map(|incident| incident.only).collect::<BTreeSet<_>>() {
             if is_available(storage, room.id, account)? {
                 schedule.available.insert(account);
@@ -242,12 +284,15 @@ fn due_work<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<Opt
         }
     }
     let pending = storage.pending_incident_timers(room.id, now)?;
+    let Duty { notice, forwarded, .. } = schedule.duty;
+    let unforwarded = if notice > forwarded { storage.message_in_mailbox(room.id, notice)? } else { None };
     let mut work = DueWork {
         room: room.name,
         schedule,
         everyone,
         incidents,
         urgent,
+        unforwarded: unforwarded.map(|message| message.text),
         has_notice: !condition.notice.lines.is_empty(),
         records_results: records_results(storage),
         missed: Vec::new(),
@@ -277,9 +322,13 @@ fn confirm_page<S: Storage>(
     account: AccountId,
     steps: &[Step],
 ) -> Result<Option<ConfirmedPage>, S::Error> {
+    let is_held = storage.duty(room)?.hold.is_some();
     let mut open = Vec::new();
     for step in steps {
-        if storage.incident(step.incident)?.is_some_and(|incident| incident.step() == *step) {
+        if storage
+            .incident(step.incident)?
+            .is_some_and(|incident| incident.step() == *step && !(is_held && incident.can_be_held()))
+        {
             open.push(*step);
         }
     }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::{AccountId, MessageId, Millis, Name, PageResult, Storage, Timer};
+use crate::{AccountId, Hold, HoldReason, MessageId, Millis, Name, PageResult, Storage, Timer};
 
 /// A timer is overdue this long after its deadline and any pause for bundling. That allows for a command that hangs on one replica.
 const OVERDUE_MILLIS: u64 = 60_000;
@@ -48,13 +48,36 @@ pub(super) fn find<S: Storage>(storage: &S, rooms: &[Name], now: Millis) -> Resu
     Ok(problems)
 }
 
+/// Describes the holds and the paging hours of the rooms. They are intended, and so are no problems.
+pub(super) fn describe_holds<S: Storage>(storage: &S, rooms: &[Name]) -> Result<Vec<String>, S::Error> {
+    let mut holds = Vec::new();
+    for name in rooms {
+        let Some(room) = storage.account_id(name)? else { continue };
+        let duty = storage.duty(room)?;
+        if let Some(maintenance) = duty.maintenance {
+            holds.push(format!("{name} is in maintenance, so its pages are held until {}", maintenance.until));
+        }
+        holds.extend(duty.hours.map(|hours| match duty.hold {
+            Some(Hold { reason: HoldReason::Hours, until }) => {
+                format!("{name} is outside its paging hours, {hours}, so its pages are held until {until}")
+            }
+            _ => format!("{name} has the paging hours {hours}"),
+        }));
+    }
+    Ok(holds)
+}
+
 fn has_overdue_timer<S: Storage>(storage: &S, room: AccountId, now: Millis) -> Result<bool, S::Error> {
     let Some(paging) = storage.room_paging(room)? else { return Ok(false) };
     // A step for `@all` can wait for two pauses.
     let limit = now.0.saturating_sub(OVERDUE_MILLIS + 2 * paging.bundling_millis());
     let is_overdue =
         |timer: Option<Timer>| timer.is_some_and(|timer| timer.since.0.saturating_add(timer.millis) < limit);
-    let incidents = storage.due_incidents(room, Millis(limit))?;
+    let mut incidents = storage.due_incidents(room, Millis(limit))?;
+    // Held steps are due from the end of their hold. So a pager that fails to end a hold is noticed.
+    if storage.duty(room)?.hold.is_some_and(|hold| hold.until.0 >= limit) {
+        incidents.retain(|incident| !incident.can_be_held());
+    }
     Ok(incidents.iter().any(|incident| incident.only.is_none() && is_overdue(incident.timer))
         || storage.job_heartbeats(room)?.iter().any(|heartbeat| is_overdue(heartbeat.timer())))
 }

@@ -142,6 +142,9 @@ pub(super) fn set_suspended<S: Storage>(
     if storage.is_suspended(account)? == suspends {
         return Ok(());
     }
+    for (room, _) in storage.rooms_of(account, usize::MAX)? {
+        entry.review_duty_of(storage, room, account)?;
+    }
     if !suspends {
         // A tap that was made during the suspension must not count when it is read again.
         change_phones(storage, account, |phone| phone.version = entry.index)?;

@@ -10,6 +10,7 @@ use super::choices::ChoiceRequest;
 use super::integrations::changes::IntegrationChange;
 use super::message_changes::MessageRequest;
 use super::paging::contacts::ContactChange;
+use super::paging::holds::HoldRequest;
 use super::paging::monitors::MonitorRequest;
 use super::paging::request::PagingRequest;
 use super::pins::PinRequest;
@@ -114,6 +115,8 @@ changes! {
     Push(PushChange),
     /// A change to a room's on-call settings, incidents or job heartbeats.
     Paging(Box<PagingRequest>),
+    /// A change to a room's maintenance or paging hours.
+    Hold(Box<HoldRequest>),
     /// An alert, a resolve or a report that a monitor has sent to the web port.
     Monitor(Box<MonitorRequest>),
     /// A change to an account's display name, or to the times at which its notifications are paused.

@@ -21,7 +21,7 @@ use std::num::NonZeroU32;
 use crate::grammar::control::Quoted;
 use crate::{
     ErrCode, HistoryPage, HistoryPosition, IncidentScope, Key, KeyPurpose, LinkToken, LookBack, MessageId, MessageIds,
-    Millis, MonitorRequest, Name, Password, Pattern, Refusal, Text, TicketHash, split_field,
+    Millis, MonitorRequest, Name, Password, Pattern, Refusal, ShiftsRequest, Text, TicketHash, split_field,
 };
 use admin::links::LinkRequest;
 use arguments::BadArguments;
@@ -162,6 +162,8 @@ pub enum Request {
     /// `oncall` (op 33): asks who is on call in a room at the time `at`, or now if that is `None`. It becomes
     /// [`crate::PagingQuery::Schedule`].
     OnCall { room: Name, at: Option<Millis> },
+    /// `shifts` (op 58): lists the coming shifts of a room. It becomes [`crate::PagingQuery::Shifts`].
+    Shifts(Box<ShiftsRequest>),
     /// `incidents` (op 39): lists unresolved incidents. It becomes [`crate::PagingQuery::IncidentIds`].
     Incidents { scope: IncidentScope, with_details: bool },
     /// `incidents` (op 39) with `resolved` or `timeline`. It becomes [`crate::PagingQuery::LookBack`].
@@ -334,6 +336,8 @@ ops! {
     "54" CONTACT: contacts,
     "55" GROUPS: rooms,
     "56" TRAITS: profiles,
+    "57" MAINTENANCE: paging,
+    "58" SHIFTS: paging,
     "help" HELP: connection,
     "quit" QUIT: connection,
 }

@@ -80,7 +80,7 @@ pub(super) const PROFILE: Op = Op {
 };
 
 fn end_of_pause(typed: &str) -> Result<Until, Refusal> {
-    let until = TimeSpan::parse(typed).map(Until::After).or_else(|| Millis::parse_typed(typed).map(Until::Time));
+    let until = TimeSpan::parse_typed(typed).map(Until::After).or_else(|| Millis::parse_typed(typed).map(Until::Time));
     until.ok_or_else(|| {
         let forms = "write a duration such as 30m, 1h or 2d, or a time such as 2027-01-04T09:00:00Z";
         Refusal::bad_request(format!("{} is not the end of a pause; {forms}", Quoted(typed)))

@@ -9,7 +9,7 @@ pub(super) const SET: Op = Op {
     needs_login: true,
     kind: |_| OpKind::Keyed,
     help: "set|#room|topic|text or set|#room|access|open or set|#room|owner|name or set|#room|notify|all: only for its owner; access is \
-           open or closed, notify is all, mentioned or nothing; also topic_by (owner or members), rotation, escalate and \
+           open or closed, notify is all, mentioned or nothing; also topic_by (owner or members), rotation, hours, escalate and \
            ack_timeout. set|#room|inherit|no: you never inherit it",
     read: |args| {
         let (room, setting) = pair(args, "room", "setting")?;

@@ -13,7 +13,8 @@ use std::fmt::{self, Write as _};
 use super::command;
 use crate::grammar::number;
 use crate::requests::numbers::{
-    ACK, ACKNOWLEDGE, CREATE, EDIT, HEARTBEAT, INTEGRATION, JOIN, OVERRIDE, REDEEM, REPLY, SEND, SET, TRIGGER,
+    ACK, ACKNOWLEDGE, CREATE, EDIT, HEARTBEAT, INTEGRATION, JOIN, MAINTENANCE, OVERRIDE, REDEEM, REPLY, SEND, SET,
+    TRIGGER,
 };
 use crate::requests::paging::{self, leader_entries::LeaderEntry, monitors::MONITOR};
 use crate::types::import::IMPORT;
@@ -87,10 +88,10 @@ impl Quota {
                 Self { retention, ..Self::NONE }
             }
             Some((true, JOIN, _)) => Self { account_rooms, room_members, rooms, ..Self::NONE },
-            Some((true, TRIGGER, _) | (false, LeaderEntry::MISSED | LeaderEntry::NOTICE, _)) => {
+            Some((true, TRIGGER, _) | (false, LeaderEntry::MISSED | LeaderEntry::NOTICE | LeaderEntry::HANDOFF, _)) => {
                 Self { retention, ..Self::NONE }
             }
-            Some((true, OVERRIDE | ACKNOWLEDGE | HEARTBEAT | MONITOR, _)) => {
+            Some((true, OVERRIDE | MAINTENANCE | ACKNOWLEDGE | HEARTBEAT | MONITOR, _)) => {
                 Self { retention, paging_min_seconds, ..Self::NONE }
             }
             // Earlier releases cannot read this limit, so the settings that they know must not carry it.

@@ -1,6 +1,7 @@
 //! The validated values that lines contain, such as names, texts, keys and passwords. Each is checked where it enters the program.
 
 pub(super) mod contact;
+pub(super) mod duty;
 pub(super) mod fact;
 pub(super) mod file;
 pub(super) mod import;
@@ -15,6 +16,7 @@ pub(super) mod name;
 pub(super) mod page_result;
 pub(super) mod paging;
 pub(super) mod paging_fields;
+pub(super) mod paging_hours;
 pub(super) mod paging_records;
 pub(super) mod password;
 pub(super) mod pattern;

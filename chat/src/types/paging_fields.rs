@@ -25,22 +25,28 @@ impl TimeSpan {
     /// Parses a number with one of the units `s`, `m`, `h`, `d` and `w`.
     pub fn parse(text: &str) -> Option<Self> {
         let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
-        let unit_seconds = match unit {
-            "s" => 1,
-            "m" => 60,
-            "h" => 60 * 60,
-            "d" => 24 * 60 * 60,
-            "w" => 7 * 24 * 60 * 60,
-            _ => return None,
-        };
-        let millis = number::parse(digits)?.checked_mul(unit_seconds * 1_000)?;
+        let millis = number::parse(digits)?.checked_mul(unit_seconds(unit)? * 1_000)?;
         let is_valid = text.len() <= DURATION_BYTES_MAX && (1..=PAGING_DURATION_MILLIS_MAX).contains(&millis);
         is_valid.then(|| Self { text: text.into(), millis })
     }
 
+    /// Also accepts several units, the largest first. `1h30m` becomes `90m`, because earlier releases read only one unit.
+    pub fn parse_typed(typed: &str) -> Option<Self> {
+        Self::parse(typed).or_else(|| {
+            let mut seconds = 0_u64;
+            let mut smallest = ("", u64::MAX);
+            for part in typed.split_inclusive(|char: char| !char.is_ascii_digit()) {
+                let (digits, unit) = part.split_at_checked(part.len() - 1)?;
+                smallest = (unit, unit_seconds(unit).filter(|length| *length < smallest.1)?);
+                seconds = seconds.checked_add(number::parse(digits)?.checked_mul(smallest.1)?)?;
+            }
+            Self::parse(&format!("{}{}", seconds / smallest.1, smallest.0))
+        })
+    }
+
     /// Parses a duration that a user typed, or explains what is wrong with it.
     pub fn new(typed: &str) -> Result<Self, Refusal> {
-        Self::parse(typed).ok_or_else(|| {
+        Self::parse_typed(typed).ok_or_else(|| {
             Refusal::bad_request(format!(
                 "{} is not a duration; write a whole number with a unit, such as 90s, 5m, 8h, 1d or 2w, from 1s to 366d",
                 Quoted(typed)
@@ -56,6 +62,17 @@ impl TimeSpan {
     /// Returns the duration as it was typed.
     pub fn as_str(&self) -> &str {
         &self.text
+    }
+}
+
+fn unit_seconds(unit: &str) -> Option<u64> {
+    match unit {
+        "s" => Some(1),
+        "m" => Some(60),
+        "h" => Some(60 * 60),
+        "d" => Some(24 * 60 * 60),
+        "w" => Some(7 * 24 * 60 * 60),
+        _ => None,
     }
 }
 

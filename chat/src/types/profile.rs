@@ -5,6 +5,7 @@ use std::fmt;
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::paging_fields::is_zone_name;
+use super::paging_hours::{DAY_MINUTES, parse_daily_period};
 use crate::grammar::control::{Quoted, has_control};
 use crate::grammar::number;
 use crate::limits::DISPLAY_NAME_BYTES_MAX;
@@ -135,9 +136,11 @@ impl QuietHours {
         (from != until && is_zone_name(zone)).then(|| Self { from, until, zone: zone.into() })
     }
 
-    /// Parses quiet hours that a user typed, or explains what is wrong with them.
+    /// Parses quiet hours that a user typed, such as `22-24[UTC]`, or explains what is wrong with them.
     pub fn new(typed: &str) -> Result<Self, Refusal> {
-        Self::parse(typed).ok_or_else(|| {
+        let period = parse_daily_period(typed);
+        let hours = period.map(|(from, until, zone)| Self { from, until: until % DAY_MINUTES, zone: zone.into() });
+        hours.filter(|hours| hours.from != hours.until).ok_or_else(|| {
             let form = "write two different times and a time zone, such as 22:00-07:00[Europe/Berlin]";
             Refusal::bad_request(format!("{} are not quiet hours; {form}", Quoted(typed)))
         })

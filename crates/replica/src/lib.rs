@@ -6,9 +6,10 @@
 //! - [`session`] handles one client connection.
 //! - [`replica`] connects sessions, consensus and storage on one replica.
 //! - [`machine`] applies committed log entries to the chat's state.
-//! - [`rotation`] works out who is on call, and [`quiet_hours`] whose notifications are paused.
+//! - [`rotation`] works out who is on call, [`holds`] when pages are held, and [`quiet_hours`] whose notifications are paused.
 //! - [`wire`] encodes and decodes the messages between replicas.
 
+pub mod holds;
 pub mod machine;
 pub mod quiet_hours;
 pub mod replica;

@@ -12,6 +12,17 @@ const HOUR_MILLIS: i64 = 60 * 60 * 1_000;
 /// The most hours by which two offsets of a time zone can differ. It bounds the search for the current shift.
 const OFFSET_CHANGE_HOURS_MAX: usize = 52;
 
+/// The time from one handoff, or start or end of an override, to the next.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Period {
+    /// The account that is on call, if any.
+    pub account: Option<AccountId>,
+    /// The first instant of the period.
+    pub from: Millis,
+    /// The first instant after the period, if it ends.
+    pub until: Option<Millis>,
+}
+
 /// The on-call order of one room over time.
 #[derive(Debug)]
 pub struct Rotation<'a> {
@@ -25,14 +36,25 @@ impl<'a> Rotation<'a> {
         Self { schedule, handoffs: schedule.paging.shifts.as_ref().map(Handoffs::new) }
     }
 
+    /// Returns the position in the rotation of the account whose shift includes the time `at`.
+    pub fn turn(&self, at: Millis) -> usize {
+        let handoffs = self.handoffs.as_ref().map_or(0, |handoffs| handoffs.count_until(at));
+        handoffs.checked_rem(self.schedule.paging.rotation.len() as i64).unwrap_or(0) as usize
+    }
+
+    /// Returns the period that includes the time `at`, and those after it. With shifts, they never end.
+    pub fn periods(&self, at: Millis) -> impl Iterator<Item = Period> {
+        let period =
+            move |from, at| Period { account: self.order(at).first().copied(), from, until: self.next_change(at) };
+        let first = period(self.last_change(at).unwrap_or(at), at);
+        std::iter::successors(Some(first), move |last| last.until.map(|from| period(from, from)))
+    }
+
     /// Returns the accounts that an incident pages at the time `at`, first to last.
     pub fn order(&self, at: Millis) -> Vec<AccountId> {
         let Schedule { paging, available, .. } = self.schedule;
         let mut order = paging.rotation.clone();
-        let handoffs = self.handoffs.as_ref().map_or(0, |handoffs| handoffs.count_until(at));
-        if let Some(first) = handoffs.checked_rem(order.len() as i64) {
-            order.rotate_left(first as usize);
-        }
+        order.rotate_left(self.turn(at));
         order.retain(|account| available.contains(account));
         let in_force = paging
             .overrides
@@ -120,7 +142,6 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::time_zones::is_known_zone;
 
     fn time(typed: &str) -> Millis {
         Millis::parse_typed(typed).expect(typed)
@@ -197,7 +218,7 @@ mod tests {
     #[test]
     fn zones_are_looked_up_in_the_built_in_database() {
         assert_eq!(
-            ["UTC", "Asia/Kolkata", "Mars/Olympus", "Etc/Unknown"].map(is_known_zone),
+            ["UTC", "Asia/Kolkata", "Mars/Olympus", "Etc/Unknown"].map(|name| find_zone(name).is_some()),
             [true, true, false, false]
         );
     }

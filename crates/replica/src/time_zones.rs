@@ -6,11 +6,6 @@ use chat::Millis;
 use jiff::Timestamp;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 
-/// Returns whether the built-in database has a time zone with this name.
-pub fn is_known_zone(name: &str) -> bool {
-    find_zone(name).is_some()
-}
-
 /// Returns the time zone with this name, if the database has it.
 pub fn find_zone(name: &str) -> Option<TimeZone> {
     TimeZoneDatabase::bundled().get(name).ok().filter(|zone| !zone.is_unknown())

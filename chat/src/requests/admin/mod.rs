@@ -102,7 +102,8 @@ pub(super) const REDEEM: Op = Op {
 fn invitation(args: &str) -> Result<LinkRequest, BadArguments> {
     let (lifetime, args) = pair(args, "lifetime", "number of uses")?;
     let (uses, typed_rooms) = split_field(args).unwrap_or((args, ""));
-    let Some(lifetime) = TimeSpan::parse(lifetime).filter(|lifetime| lifetime.millis() <= INVITATION_MILLIS_MAX) else {
+    let Some(lifetime) = TimeSpan::parse_typed(lifetime).filter(|lifetime| lifetime.millis() <= INVITATION_MILLIS_MAX)
+    else {
         return Err(Refusal::bad_request("invalid lifetime; write one such as 12h or 7d, of at most 30d").into());
     };
     let Ok(Some(uses)) = count(uses, LINK_USES_MAX) else {

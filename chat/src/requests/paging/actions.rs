@@ -18,6 +18,26 @@ pub enum PagingSetting {
     AckTimeout(Option<TimeSpan>),
 }
 
+/// The arguments of `shifts`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShiftsRequest {
+    /// The room whose shifts are listed.
+    pub room: Name,
+    /// The number of periods to list.
+    pub count: usize,
+    /// The rotation to preview in place of the room's own.
+    pub draft: Option<DraftRotation>,
+}
+
+/// A rotation that is not saved.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DraftRotation {
+    /// The accounts that take turns.
+    pub names: Vec<Name>,
+    /// The shifts, or `None` for a fixed order.
+    pub shifts: Option<Shifts>,
+}
+
 /// The period of an override, as it was requested.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Period {

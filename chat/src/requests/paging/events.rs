@@ -101,7 +101,7 @@ impl ApplyContext<'_> {
 }
 
 /// Returns the id of the account with this name. Refuses if there is none, or if it is not a member of the room.
-pub(super) fn named_member<S: Storage>(storage: &S, room: &Room, name: &Name) -> OrRefused<AccountId, S> {
+pub(crate) fn named_member<S: Storage>(storage: &S, room: &Room, name: &Name) -> OrRefused<AccountId, S> {
     let account = storage.account_id(name)?.ok_or(Refused(ErrCode::NoSuchUser))?;
     storage.member(room.id, account)?.map(|_| account).ok_or(Refused(ErrCode::NotAMember))
 }

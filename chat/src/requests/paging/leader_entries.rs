@@ -14,6 +14,9 @@
 //! |page-result|7|12|exited:1|listed|online|12,14|52:52     the fields of a `PageReport`, and its steps
 //! |reroute|7|52:52             the person whom the incident names cannot be paged
 //! |notice|7                    posts what the room has yet to be told
+//! |handoff|7|90|12|push|       account 12 is on call; the fields of a `Handoff`
+//! |forwarded|7|91              notice 91 was sent to that person's phone
+//! |hold|7|80|hours|1799000     pages are held for this reason until this time; without those two, the hold has ended
 //! ```
 //!
 //! Each names the version of what it ends. So an entry has no effect if it is logged twice, by a leader that was replaced, or after a
@@ -21,14 +24,16 @@
 
 use std::fmt::{self, Write};
 
-use super::job_heartbeats;
+use super::handoffs::{self, Handoff};
 use super::records::records_results;
 use super::steps::{self, PageReport, incident_at};
+use super::{holds, job_heartbeats};
 use crate::grammar::number;
 use crate::limits::{INCIDENTS_MAX, MENTIONS_MAX, MESSAGE_ID_MAX, STEPS_PER_ENTRY_MAX};
 use crate::rules::{ApplyContext, OrRefused};
 use crate::{
-    AccountId, IncidentEvent, JobName, MessageId, Outcome, PageResult, Room, RoomPaging, Step, Storage, split_field,
+    AccountId, Hold, HoldReason, IncidentEvent, JobName, MessageId, Millis, Outcome, PageResult, Room, RoomPaging,
+    Step, Storage, split_field,
 };
 
 const LISTED: &str = "listed";
@@ -62,16 +67,31 @@ pub enum LeaderRecord {
     Reroute(Vec<Step>),
     /// The room's pending notice is posted.
     Notice,
+    /// Another account is on call.
+    Handoff(Handoff),
+    /// This notice was sent to the phone of the person on call.
+    Forwarded(MessageId),
+    /// The room has this hold now, or none. The number is the [`crate::Duty::hold_version`] that the leader has read.
+    Hold(u64, Option<Hold>),
 }
 
 impl LeaderEntry {
     /// The ops of the entries that store a message.
     pub(crate) const MISSED: &'static str = "missed";
     pub(crate) const NOTICE: &'static str = "notice";
+    pub(crate) const HANDOFF: &'static str = "handoff";
 
     /// Returns whether the entry needs log format 16.
     pub fn needs_page_results(&self) -> bool {
-        matches!(self.record, LeaderRecord::PageResult(..) | LeaderRecord::Reroute(_) | LeaderRecord::Notice)
+        matches!(
+            self.record,
+            LeaderRecord::PageResult(..)
+                | LeaderRecord::Reroute(_)
+                | LeaderRecord::Notice
+                | LeaderRecord::Handoff(_)
+                | LeaderRecord::Forwarded(_)
+                | LeaderRecord::Hold(..)
+        )
     }
 
     /// Parses exactly the form that [`LeaderEntry::write`] writes.
@@ -90,6 +110,9 @@ impl LeaderEntry {
             }
             "restart-timers" if room == args => LeaderRecord::RestartTimers,
             "page-result" => read_result(rest)?,
+            Self::HANDOFF => LeaderRecord::Handoff(Handoff::read(rest)?),
+            "forwarded" => LeaderRecord::Forwarded(MessageId(number::parse(rest)?)),
+            "hold" => read_hold(rest)?,
             "reroute" => LeaderRecord::Reroute(read_steps(rest)?),
             Self::NOTICE if room == args => LeaderRecord::Notice,
             _ => return None,
@@ -112,6 +135,12 @@ impl LeaderEntry {
                 (format!("page-result|{room}|{account}|{result}|{listed}|{online}|{}", order.join(",")), steps)
             }
             LeaderRecord::Reroute(steps) => (format!("reroute|{room}"), steps),
+            LeaderRecord::Handoff(handoff) => return write!(out, "{}|{room}|{handoff}", Self::HANDOFF),
+            LeaderRecord::Forwarded(notice) => return write!(out, "forwarded|{room}|{notice}"),
+            LeaderRecord::Hold(version, None) => return write!(out, "hold|{room}|{version}"),
+            LeaderRecord::Hold(version, Some(Hold { reason, until })) => {
+                return write!(out, "hold|{room}|{version}|{reason}|{}", until.0);
+            }
             LeaderRecord::Notice => return write!(out, "{}|{room}", Self::NOTICE),
         };
         let steps: Vec<String> = steps.iter().map(|step| format!("{}:{}", step.incident, step.version)).collect();
@@ -125,9 +154,9 @@ impl LeaderEntry {
                 steps.len()
             }
             LeaderRecord::PageResult(_, steps) | LeaderRecord::Reroute(steps) => 2 * steps.len(),
-            LeaderRecord::Notice => MENTIONS_MAX,
-            LeaderRecord::Missed(..) => 1,
-            LeaderRecord::RestartTimers => INCIDENTS_MAX,
+            LeaderRecord::Notice | LeaderRecord::Handoff(_) => MENTIONS_MAX,
+            LeaderRecord::Missed(..) | LeaderRecord::Forwarded(_) | LeaderRecord::Hold(_, Some(_)) => 1,
+            LeaderRecord::RestartTimers | LeaderRecord::Hold(_, None) => INCIDENTS_MAX,
         }
     }
 
@@ -138,7 +167,10 @@ impl LeaderEntry {
             _ if self.needs_page_results() && !records_results(storage) => {}
             LeaderRecord::PageResult(report, steps) => steps::end(storage, entry, &room, paging, report, steps)?,
             LeaderRecord::Reroute(steps) => steps::reroute(storage, entry, &room, steps)?,
-            LeaderRecord::Notice => entry.post_notice(storage, room)?,
+            LeaderRecord::Notice => entry.post_notice(storage, room, Vec::new(), None)?,
+            LeaderRecord::Handoff(handoff) => handoff.apply(storage, entry, room)?,
+            LeaderRecord::Forwarded(notice) => handoffs::record_forwarded(storage, room.id, *notice)?,
+            LeaderRecord::Hold(version, hold) => holds::change(storage, entry, room.id, *version, *hold)?,
             LeaderRecord::Paged(account, steps) => {
                 steps::end_without_result(storage, entry, &room, paging, Some(*account), steps)?
             }
@@ -175,7 +207,18 @@ fn read_result(fields: &str) -> Option<LeaderRecord> {
     Some(LeaderRecord::PageResult(report, read_steps(steps)?))
 }
 
-fn read_account(digits: &str) -> Option<AccountId> {
+/// Reads `version[|reason|until]`.
+fn read_hold(fields: &str) -> Option<LeaderRecord> {
+    let Some((version, hold)) = split_field(fields) else {
+        return Some(LeaderRecord::Hold(number::parse(fields)?, None));
+    };
+    let (reason, until) = split_field(hold)?;
+    let until = number::parse(until).filter(|until| i64::try_from(*until).is_ok())?;
+    let hold = Hold { reason: HoldReason::from_token(reason)?, until: Millis(until) };
+    Some(LeaderRecord::Hold(number::parse(version)?, Some(hold)))
+}
+
+pub(super) fn read_account(digits: &str) -> Option<AccountId> {
     number::parse(digits).filter(|id| (1..=MESSAGE_ID_MAX).contains(id)).map(AccountId)
 }
 

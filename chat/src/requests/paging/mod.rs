@@ -16,6 +16,8 @@ pub(crate) mod actions;
 mod archives;
 pub(crate) mod contacts;
 pub(crate) mod events;
+pub(crate) mod handoffs;
+pub(crate) mod holds;
 pub(crate) mod incidents;
 mod job_heartbeats;
 pub(crate) mod leader_entries;
@@ -27,21 +29,25 @@ pub(crate) mod request;
 mod schedules;
 pub(crate) mod steps;
 
-use actions::{Alert, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period, Until};
+use actions::{
+    Alert, DraftRotation, IncidentScope, IncidentSelector, JobAction, LookBack, PagingSetting, Period, ShiftsRequest,
+    Until,
+};
+use holds::{HoldChange, HoldRequest};
 use request::PagingRequest;
 
 use super::arguments::{BadArguments, given, id, required};
 use super::change::Change;
 use super::{Op, OpKind, Request};
 use crate::grammar::control::Quoted;
-use crate::limits::{INCIDENT_IDS_MAX, ROTATION_NAMES_MAX};
+use crate::limits::{INCIDENT_IDS_MAX, ROTATION_NAMES_MAX, SHIFTS_DEFAULT, SHIFTS_MAX};
 use crate::{
-    Dedup, ErrCode, IncidentPosition, JobName, LocalStart, MessageId, MessageIds, Millis, Name, Refusal, RoomPaging,
-    Shifts, Text, TimeSpan, split_field,
+    Dedup, ErrCode, IncidentPosition, JobName, LocalStart, MessageId, MessageIds, Millis, Name, PagingHours, Refusal,
+    RoomPaging, Shifts, Text, TimeSpan, split_field,
 };
 
 /// The settings of `set` that belong to paging.
-pub(crate) const SETTINGS: [&str; 3] = ["rotation", "escalate", "ack_timeout"];
+pub(crate) const SETTINGS: [&str; 4] = ["rotation", "escalate", "ack_timeout", "hours"];
 
 pub(super) const ONCALL: Op = Op {
     name: "oncall",
@@ -68,6 +74,40 @@ pub(super) const OVERRIDE: Op = Op {
         required(room, "room")?;
         let name = required(name, "name")?;
         Ok(change(PagingRequest::Override { room: parse_room(room)?, name: Name::fold(name)?, period }))
+    },
+};
+
+pub(super) const SHIFTS: Op = Op {
+    name: "shifts",
+    needs_login: true,
+    kind: |_| OpKind::Read,
+    help: "shifts|#room[|count]: the coming shifts; shifts|#room|count|names[|shift|start]: previews a rotation in today's order",
+    read: |args| {
+        let mut parts = args.splitn(3, '|');
+        let room = parts.next().unwrap_or_default();
+        let count = match parts.next().and_then(given) {
+            Some(typed) => (typed.parse().ok().filter(|count| (1..=SHIFTS_MAX).contains(count)))
+                .ok_or_else(|| BadArguments::invalid(typed, &format!("a count from 1 to {SHIFTS_MAX}")))?,
+            None => SHIFTS_DEFAULT,
+        };
+        let draft = parts.next().map(parse_rotation).transpose()?;
+        Ok(Request::Shifts(Box::new(ShiftsRequest { room: parse_room(room)?, count, draft })))
+    },
+};
+
+pub(super) const MAINTENANCE: Op = Op {
+    name: "maintenance",
+    needs_login: true,
+    kind: |_| OpKind::Keyed,
+    help: "maintenance|#room|duration: holds the room's pages back for that long, and 0 ends that",
+    read: |args| {
+        let [room, duration] = fields(args)?;
+        required(room, "room")?;
+        let duration = match required(duration, "duration")? {
+            "0" => None,
+            typed => Some(TimeSpan::new(typed)?),
+        };
+        hold(room, HoldChange::Maintenance(duration))
     },
 };
 
@@ -190,7 +230,11 @@ pub(super) const HEARTBEAT: Op = Op {
 /// Parses a `set` of one of [`SETTINGS`].
 pub(super) fn parse_setting(room: &str, what: &str, value: &str) -> Result<Request, BadArguments> {
     let setting = match what {
-        "rotation" => parse_rotation(value)?,
+        "rotation" => {
+            let DraftRotation { names, shifts } = parse_rotation(value)?;
+            PagingSetting::Rotation { names, shifts }
+        }
+        "hours" => return hold(room, HoldChange::Hours(given(value).map(PagingHours::new).transpose()?)),
         "escalate" => PagingSetting::Escalate(TimeSpan::new(value)?),
         _ if value == RoomPaging::NEVER => PagingSetting::AckTimeout(None),
         _ => PagingSetting::AckTimeout(Some(TimeSpan::new(value)?)),
@@ -226,11 +270,11 @@ fn parse_resolved(args: &str) -> Result<Request, BadArguments> {
 }
 
 /// Parses `names[|shift|start]`.
-fn parse_rotation(value: &str) -> Result<PagingSetting, Refusal> {
+fn parse_rotation(value: &str) -> Result<DraftRotation, Refusal> {
     let wrong_form =
         || Refusal::bad_request("malformed rotation; write anna,bob|1w|2027-01-04T09:00[Europe/Berlin] or anna,bob");
     let (typed_names, shifts) = match fields(value).map_err(|_| wrong_form())? {
-        ["", "", ""] => return Ok(PagingSetting::Rotation { names: Vec::new(), shifts: None }),
+        ["", "", ""] => return Ok(DraftRotation { names: Vec::new(), shifts: None }),
         [names, "", ""] => (names, None),
         parts if parts.contains(&"") => return Err(wrong_form()),
         [names, length, start] => (names, Some(Shifts { length: TimeSpan::new(length)?, start: parse_start(start)? })),
@@ -246,7 +290,7 @@ fn parse_rotation(value: &str) -> Result<PagingSetting, Refusal> {
         }
         names.push(name);
     }
-    Ok(PagingSetting::Rotation { names, shifts })
+    Ok(DraftRotation { names, shifts })
 }
 
 fn parse_start(typed: &str) -> Result<LocalStart, Refusal> {
@@ -258,7 +302,7 @@ fn parse_start(typed: &str) -> Result<LocalStart, Refusal> {
 
 fn parse_period(from: &str, until: &str) -> Result<Period, Refusal> {
     let from = given(from).map(parse_time).transpose()?;
-    let until = match (Millis::parse_typed(until), TimeSpan::parse(until)) {
+    let until = match (Millis::parse_typed(until), TimeSpan::parse_typed(until)) {
         (Some(time), _) if from.is_some_and(|from| time <= from) => {
             return Err(Refusal::bad_request("an override must end after it begins"));
         }
@@ -300,4 +344,8 @@ fn fields<const N: usize>(args: &str) -> Result<[&str; N], BadArguments> {
 
 fn change(request: PagingRequest) -> Request {
     Request::Change(Change::Paging(Box::new(request)))
+}
+
+fn hold(room: &str, change: HoldChange) -> Result<Request, BadArguments> {
+    Ok(Request::Change(Change::Hold(Box::new(HoldRequest { room: parse_room(room)?, change }))))
 }

@@ -1,4 +1,4 @@
-//! Tells a room when its paging breaks.
+//! Tells a room when its paging breaks or changes.
 //!
 //! One entry can concern many rooms, but stores at most one message. So a rule only queues a line in each room, and the leader then writes
 //! the entry that posts the room's lines as a message from `@pager`. Every client shows that, also to members who come back later.
@@ -7,7 +7,8 @@ use super::records::records_results;
 use crate::limits::{MENTIONS_MAX, MONITORS_MAX, NOTICE_LINES_MAX};
 use crate::rules::ApplyContext;
 use crate::{
-    Account, AccountId, Fact, Millis, Name, PendingNotice, Principal, Room, RoomMember, Storage, Subscribed, Text,
+    Account, AccountId, Duty, Fact, MessageId, Millis, Name, PendingNotice, Principal, Room, RoomMember, Storage,
+    Subscribed, Text,
 };
 
 /// A program that logs in by password may take a ticket and drop it on every run, so [`Loss::Ticket`] is reported only this often.
@@ -89,6 +90,15 @@ pub(super) fn register_monitor<S: Storage>(
     storage.set_paging_condition(room, &condition)
 }
 
+/// Prints a time for a notice. The rules know no other time zone.
+pub(super) fn utc(time: Millis) -> String {
+    format!("{} UTC", to_the_minute(time))
+}
+
+pub(super) fn to_the_minute(time: Millis) -> String {
+    time.to_string()[.."2027-01-04T09:00".len()].replace('T', " ")
+}
+
 impl ApplyContext<'_> {
     /// Queues a line for the room's next notice.
     pub(crate) fn tell_room<S: Storage>(
@@ -118,6 +128,22 @@ impl ApplyContext<'_> {
         }
         self.announce_timer(room, 0);
         storage.set_paging_condition(room, &condition)
+    }
+
+    /// Queues a line about a change. It replaces an equal line, because a change can be undone and repeated, and the last line must be true.
+    pub(super) fn tell_of_change<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        room: AccountId,
+        line: String,
+        mention: Option<AccountId>,
+    ) -> Result<(), S::Error> {
+        let mut condition = storage.paging_condition(room)?;
+        if let Some(position) = condition.notice.lines.iter().position(|queued| *queued == line) {
+            condition.notice.lines.remove(position);
+            storage.set_paging_condition(room, &condition)?;
+        }
+        self.tell_room(storage, room, line, mention)
     }
 
     /// Reports a loss in all rooms whose paging depends on the account.
@@ -195,16 +221,34 @@ impl ApplyContext<'_> {
         Ok(true)
     }
 
-    /// Posts the lines that are queued for a room, if there are any.
-    pub(super) fn post_notice<S: Storage>(&mut self, storage: &mut S, room: Room) -> Result<(), S::Error> {
+    /// Posts the lines that are queued for a room, followed by `last_lines`, if there are any.
+    pub(super) fn post_notice<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        room: Room,
+        last_lines: Vec<String>,
+        mention: Option<AccountId>,
+    ) -> Result<(), S::Error> {
         let mut condition = storage.paging_condition(room.id)?;
-        let PendingNotice { mut lines, omitted, mentions } = std::mem::take(&mut condition.notice);
-        if lines.is_empty() {
+        let PendingNotice { mut lines, omitted, mut mentions } = std::mem::take(&mut condition.notice);
+        if lines.is_empty() && last_lines.is_empty() {
             return Ok(());
         }
         storage.set_paging_condition(room.id, &condition)?;
         if omitted > 0 {
             lines.push(format!("And {omitted} more."));
+        }
+        lines.extend(last_lines);
+        if let Some(account) = mention.filter(|account| !mentions.contains(account)) {
+            mentions.truncate(MENTIONS_MAX - 1);
+            mentions.push(account);
+        }
+        let duty = storage.duty(room.id)?;
+        if let Some(account) = duty.on_call.filter(|account| mentions.contains(account)) {
+            let notice = MessageId(self.index);
+            let has_phone = storage.contacts(account)?.phones().next().is_some();
+            let forwarded = if has_phone { duty.forwarded } else { notice };
+            storage.set_duty(room.id, &Duty { notice, forwarded, ..duty })?;
         }
         let mut facts = Vec::new();
         for account in mentions {

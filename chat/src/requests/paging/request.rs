@@ -381,7 +381,7 @@ fn read_id(digits: &str) -> Option<MessageId> {
     number::parse(digits).filter(|id| *id <= MESSAGE_ID_MAX).map(MessageId)
 }
 
-fn read_room(word: &str) -> Option<Name> {
+pub(super) fn read_room(word: &str) -> Option<Name> {
     Name::either_from_log(word).ok().filter(Name::is_room)
 }
 

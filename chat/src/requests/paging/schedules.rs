@@ -2,13 +2,18 @@
 
 use super::actions::{PagingSetting, Period, Until};
 use super::events::named_member;
+use super::notices::utc;
 use super::records::records_results;
 use crate::limits::OVERRIDES_MAX;
 use crate::requests::rooms::room_and_membership;
 use crate::rules::{ApplyContext, OrRefused, Refused};
 use crate::{
-    AccountId, Effect, ErrCode, EventKind, Millis, Name, Outcome, Override, Principal, Room, RoomPaging, Storage,
+    AccountId, Effect, ErrCode, EventKind, Millis, Name, Outcome, Override, Principal, Room, RoomPaging, Shifts,
+    Storage, comma_separated,
 };
+
+/// A notice lists this many names of a rotation, and counts the others.
+const ANNOUNCED_NAMES_MAX: usize = 8;
 
 /// Returns the room whose settings `me` wants to change, and the ids of the members with these names.
 pub(super) fn check_set<S: Storage>(
@@ -38,6 +43,9 @@ pub(super) fn set<S: Storage>(
     let mut paging = storage.room_paging(room.id)?.unwrap_or_default();
     match setting {
         PagingSetting::Rotation { shifts, .. } => {
+            if paging.rotation != accounts || paging.shifts != *shifts {
+                announce(storage, entry, me, room.id, &describe_rotation(names, shifts.as_ref()))?;
+            }
             paging.rotation = accounts;
             paging.shifts.clone_from(shifts);
         }
@@ -48,6 +56,33 @@ pub(super) fn set<S: Storage>(
         PagingSetting::AckTimeout(duration) => paging.ack_timeout.clone_from(duration),
     }
     Ok(store(storage, entry, me, &room, &paging)?)
+}
+
+fn describe_rotation(names: &[Name], shifts: Option<&Shifts>) -> String {
+    let mut list = comma_separated(names.iter().take(ANNOUNCED_NAMES_MAX));
+    if names.len() > ANNOUNCED_NAMES_MAX {
+        list = format!("{list} and {} more", names.len() - ANNOUNCED_NAMES_MAX);
+    }
+    match shifts {
+        _ if names.is_empty() => "removed the rotation".to_owned(),
+        Some(Shifts { length, start }) => format!("set the rotation to {list}, in shifts of {length} from {start}"),
+        None => format!("set the rotation to {list}, in a fixed order"),
+    }
+}
+
+/// Tells the room who has changed its schedule, and how.
+fn announce<S: Storage>(
+    storage: &mut S,
+    entry: &mut ApplyContext<'_>,
+    me: &Principal,
+    room: AccountId,
+    deed: &str,
+) -> Result<(), S::Error> {
+    if !records_results(storage) {
+        return Ok(());
+    }
+    entry.tell_of_change(storage, room, format!("{} {deed}.", me.name), None)?;
+    entry.review_duty(storage, room)
 }
 
 /// Makes the next step of each triggered incident due `millis` after its previous one, unless it is due at once.
@@ -92,7 +127,12 @@ pub(super) fn change_overrides<S: Storage>(
     let (room, account) = check_override(storage, me, room, name, period)?;
     let mut paging = storage.room_paging(room.id)?.unwrap_or_default();
     match period {
-        None => paging.overrides.retain(|other| other.account != account),
+        None => {
+            if paging.overrides.iter().any(|one| one.account == account && one.until > entry.time) {
+                announce(storage, entry, me, room.id, &format!("removed the overrides of {name}"))?;
+            }
+            paging.overrides.retain(|other| other.account != account);
+        }
         Some(period) => {
             let from = period.from.unwrap_or(entry.time);
             let until = match &period.until {
@@ -104,6 +144,8 @@ pub(super) fn change_overrides<S: Storage>(
             }
             make_room_for_override(storage, room.id, &mut paging.overrides, entry.time)?;
             paging.overrides.push(Override { account, from, until });
+            let deed = format!("added an override for {name} from {} until {}", utc(from), utc(until));
+            announce(storage, entry, me, room.id, &deed)?;
         }
     }
     Ok(store(storage, entry, me, &room, &paging)?)

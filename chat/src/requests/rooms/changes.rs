@@ -269,6 +269,7 @@ impl ApplyContext<'_> {
             storage.set_departure(&Departure { room: room.id, account, added_by: None }, false)?;
         }
         storage.set_member(room.id, &RoomMember { account, name, joined: self.index, added_by, read })?;
+        self.review_duty_of(storage, room.id, account)?;
         room.members += 1;
         let giver = ownership::pass_to_newcomer(storage, &mut room, who.id)?;
         storage.set_room(&room)?;
@@ -301,6 +302,7 @@ impl ApplyContext<'_> {
         };
         self.effects.push(Effect::Left { account: member.account, event });
         self.report_loss_in(storage, room.id, member, Loss::Membership)?;
+        self.review_duty_of(storage, room.id, member.account)?;
         storage.remove_member(room.id, member)?;
         choices::forget_level(storage, member.account, room.id)?;
         ownership::set_declines(storage, room.id, member.account, false)?;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::{MapResult, MapStorage};
 use crate::{
-    AccountId, AlertId, Dedup, Incident, IncidentRecord, JobHeartbeat, JobName, MessageId, Millis, PagingCondition,
-    PagingRecordStorage, PagingStorage, RoomPaging, TimerSummary,
+    AccountId, AlertId, Dedup, Duty, Incident, IncidentRecord, JobHeartbeat, JobName, MessageId, Millis,
+    PagingCondition, PagingRecordStorage, PagingStorage, RoomPaging, TimerSummary,
 };
 
 /// Everything that all rooms store for paging.
@@ -15,12 +15,14 @@ pub(super) struct Paging {
     incidents: BTreeMap<MessageId, Incident>,
     heartbeats: BTreeMap<(AccountId, JobName), JobHeartbeat>,
     records: BTreeMap<MessageId, IncidentRecord>,
+    duties: BTreeMap<AccountId, Duty>,
     conditions: BTreeMap<AccountId, PagingCondition>,
 }
 
 impl Paging {
     pub(super) fn forget_room(&mut self, room: AccountId) {
         self.rooms.remove(&room);
+        self.duties.remove(&room);
         self.conditions.remove(&room);
         self.records.retain(|_, record| record.room != room);
         self.incidents.retain(|_, incident| incident.room != room);
@@ -151,6 +153,15 @@ impl PagingRecordStorage for MapStorage {
         for (_, id) in resolved.iter().rev().skip(keep) {
             self.paging.records.remove(id);
         }
+        Ok(())
+    }
+
+    fn duty(&self, room: AccountId) -> MapResult<Duty> {
+        Ok(self.paging.duties.get(&room).cloned().unwrap_or_default())
+    }
+
+    fn set_duty(&mut self, room: AccountId, duty: &Duty) -> MapResult<()> {
+        self.paging.duties.insert(room, duty.clone());
         Ok(())
     }
 

@@ -33,7 +33,7 @@
 //! | 13 | the `forget` entry |
 //! | 14 | the records of an import |
 //! | 15 | profiles, admins, links and pins; members set a topic; `@here` passes over an account of that name outside the room |
-//! | 16 | results of pages, notices, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links; traces of imports; imported bots, welcome links, accepted invitations, the default level of group chats; contacts; integration keys; archives and severities of incidents, and requests for several |
+//! | 16 | results of pages, notices, handoffs, holds, overflow incidents, flapping, copies of notifications; tickets with a subscription are evicted last; safeguards for abandoned rooms, heirs and links; traces of imports; imported bots, welcome links, accepted invitations, the default level of group chats; contacts; integration keys; archives and severities of incidents, and requests for several |
 //!
 //! The effect of an entry on the state, and the printed form of its outcome, never change: replicas compare digests of it. A released
 //! format never changes either.
@@ -204,6 +204,11 @@ const STEPS: [&str; 16] = [
             crc INTEGER NOT NULL) STRICT;
         CREATE TABLE ringing_pages (
             id INTEGER PRIMARY KEY, sender INTEGER NOT NULL, page TEXT NOT NULL, receipt TEXT NOT NULL, crc INTEGER NOT NULL) STRICT;
+        CREATE TABLE duties (
+            room INTEGER PRIMARY KEY, on_call INTEGER NOT NULL, handoff_version INTEGER NOT NULL, notice INTEGER NOT NULL,
+            forwarded INTEGER NOT NULL, held_until INTEGER NOT NULL, hold_version INTEGER NOT NULL, spent INTEGER NOT NULL,
+            spent_until INTEGER NOT NULL, changed INTEGER NOT NULL, hold TEXT NOT NULL, maintenance TEXT NOT NULL, hours TEXT NOT NULL,
+            crc INTEGER NOT NULL) STRICT;
         CREATE TABLE import_traces (
             import INTEGER NOT NULL, entry INTEGER NOT NULL, kind INTEGER NOT NULL, subject INTEGER NOT NULL, object INTEGER NOT NULL,
             value INTEGER NOT NULL, crc INTEGER NOT NULL, PRIMARY KEY (import, entry)) STRICT, WITHOUT ROWID;
@@ -255,7 +260,7 @@ fn change_needs(change: &Change) -> Format {
         Change::Push(_) => PUSHES,
         Change::Paging(request) if request.several_ids().is_some() => PAGE_RESULTS,
         Change::Paging(_) => PAGING,
-        Change::Monitor(_) => PAGE_RESULTS,
+        Change::Monitor(_) | Change::Hold(_) => PAGE_RESULTS,
         Change::Contact(_) => PAGE_RESULTS,
         Change::NewLink(link) if matches!(link.request, LinkRequest::Welcome(_)) => PAGE_RESULTS,
         Change::Acceptance(_) => PAGE_RESULTS,

@@ -156,6 +156,7 @@ impl Replica {
             forgetting: &self.forgetting,
             files: self.files.stats(),
             paging_problems: &self.tasks.paging_watch.task().problems,
+            paging_holds: &self.tasks.paging_watch.task().holds,
             now,
         }
     }

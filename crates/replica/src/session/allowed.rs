@@ -1,13 +1,14 @@
 //! Checks which requests a connection may send, depending on how it logged in.
 
 use chat::{
-    Change, ChoiceAction, ChoiceRequest, ErrCode, PagingRequest, PagingSetting, Password, ProfileChange, Refusal,
-    Request,
+    Change, ChoiceAction, ChoiceRequest, ErrCode, HoldChange, PagingRequest, PagingSetting, Password, ProfileChange,
+    Refusal, Request,
 };
+use jiff::tz::TimeZone;
 
 use super::core::{SessionCore, Ticket};
 use super::handlers::tickets::{TicketAction, hash};
-use crate::time_zones::is_known_zone;
+use crate::time_zones::find_zone;
 
 impl SessionCore {
     /// Refuses a request that this connection may not send.
@@ -32,6 +33,14 @@ impl SessionCore {
                     check_time_zone(shifts.start.zone())
                 }
                 _ => Ok(()),
+            },
+            Request::Change(Change::Hold(request)) => match &request.change {
+                HoldChange::Hours(Some(hours)) => check_time_zone(&hours.zone),
+                _ => Ok(()),
+            },
+            Request::Shifts(request) => match request.draft.as_ref().and_then(|draft| draft.shifts.as_ref()) {
+                Some(shifts) => check_time_zone(shifts.start.zone()),
+                None => Ok(()),
             },
             Request::Change(Change::Profile(ProfileChange::QuietHours(Some(hours)))) => check_time_zone(&hours.zone),
             _ => Ok(()),
@@ -60,8 +69,13 @@ impl SessionCore {
 
 /// Refuses an unknown time zone. The rules cannot check this, because replicas may know different zones.
 fn check_time_zone(zone: &str) -> Result<(), Refusal> {
-    if is_known_zone(zone) {
-        return Ok(());
+    time_zone(zone).map(drop)
+}
+
+/// Looks up a time zone that a user typed.
+pub(super) fn time_zone(zone: &str) -> Result<TimeZone, Refusal> {
+    if let Some(found) = find_zone(zone) {
+        return Ok(found);
     }
     Err(Refusal::new(
         ErrCode::BadRequest,

@@ -10,7 +10,7 @@ use super::handlers::{
     accept, accept_key, blocked, calendar, chats, contact, create, create_integration, create_link, describe_link,
     file, find, groups, handle_change, history, incidents, job_heartbeats, levels, list, list_integrations, list_links,
     login, logout, look_back, members, mentions, newcomers, oncall, passwd, people, pins, profile, push, read, redeem,
-    reply, revoke, room_levels, rooms, status, thread, threads, ticket, traits, who, whois,
+    reply, revoke, room_levels, rooms, shifts, status, thread, threads, ticket, traits, who, whois,
 };
 use super::jobs::JobResult;
 use super::messages::{FileRequest, RetryLater, SessionResponse, unknown};
@@ -95,6 +95,9 @@ impl SessionCore {
             }
             (Request::LookBack(wanted), Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| look_back(ctx, id, wanted))
+            }
+            (Request::Shifts(request), Some(Principal { id, .. })) => {
+                self.start_handler(|ctx| shifts(ctx, id, request))
             }
             (Request::JobHeartbeats(room), Some(Principal { id, .. })) => {
                 self.start_handler(|ctx| job_heartbeats(ctx, id, room))
@@ -251,6 +254,7 @@ pub(super) fn expects_page(request: &Request) -> bool {
             | Request::RoomLevels(_)
             | Request::Blocked
             | Request::OnCall { .. }
+            | Request::Shifts(_)
             | Request::Incidents { .. }
             | Request::LookBack(_)
             | Request::JobHeartbeats(_)

@@ -50,6 +50,7 @@ mod handlers;
 mod input;
 pub mod jobs;
 pub mod limits;
+mod local_times;
 pub mod messages;
 mod output;
 mod replies;

@@ -170,7 +170,7 @@ impl SessionCore {
         // No barrier is under way, so the login is that of all earlier requests.
         let is_logged_in = self.principal.is_some();
         let from_monitor = if self.config.send_only { requests::parse_from_monitor(line, is_logged_in) } else { None };
-        let Parsed { key, op, request } = from_monitor.unwrap_or_else(|| requests::parse(line, is_logged_in));
+        let Parsed { key, op, request } = from_monitor.unwrap_or_else(|| super::local_times::parse(line, is_logged_in));
         self.ops.add(op);
         match request.and_then(|request| self.allows(&request).map(|()| request)) {
             Err(refusal) => self.refuse(item, &refusal.into()),

@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::tables::pages;
 use super::tables::rows::{
-    self, ACCOUNTS, ARCHIVED_EVENTS, BACKDATED, CHOICES, CONTACTS, DATES, DELIVERIES, DEPARTURES, FALLS,
+    self, ACCOUNTS, ARCHIVED_EVENTS, BACKDATED, CHOICES, CONTACTS, DATES, DELIVERIES, DEPARTURES, DUTIES, FALLS,
     FROM_RECIPIENT, FROM_SENDER, IMPORT_TRACES, IMPORTED_IDS, IMPORTS, INCIDENT_ARCHIVES, INCIDENT_RECORDS, INCIDENTS,
     INTEGRATIONS, JOB_HEARTBEATS, KEYS, LINKS, MEMBER_RECORDS, MEMBERS, MESSAGE, MessageRow, NOTES, NOTICES,
     PAGING_CONDITIONS, PAGING_ROOMS, PHONE_LEDGER, PROFILES, PROTECTED_RANGES, PUSH_KEY, QUIET_RANGES, READS,
@@ -172,6 +172,7 @@ impl<'a> ComparedState<'a> {
             let sql = "SELECT room, time, message FROM resolved_incidents ORDER BY 1, 2, 3";
             all.push(self.merged::<3>("resolved_incidents", sql, Vec::new(), |row| Ok(vec![columns(row)?]))?);
             all.push(self.table(&INCIDENT_RECORDS, |row| self.account_exists(row[1]).then_some(row))?);
+            all.push(self.table(&DUTIES, |row| self.account_exists(row[0]).then_some(row))?);
             all.push(self.table(&PAGING_CONDITIONS, |row| self.account_exists(row[0]).then_some(row))?);
         }
         Ok(all)

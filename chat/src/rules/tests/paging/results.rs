@@ -10,7 +10,7 @@ impl World {
 
     fn problems(&self) -> Vec<PagingProblem> {
         let query = PagingQuery::Problems { rooms: vec![Name::from_stored("#ops")], now: time_of(self.index) };
-        let PagingAnswer::Problems(problems) = self.read_paging(query) else { panic!("another answer") };
+        let PagingAnswer::Problems(problems, _) = self.read_paging(query) else { panic!("another answer") };
         problems
     }
 

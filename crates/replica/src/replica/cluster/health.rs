@@ -26,6 +26,8 @@ const ELECTIONS_MAX: u32 = 10;
 pub const PAGING_DETAIL: &str = "paging";
 /// The name of the `detail` lines that say what is wrong with the replicas' `oncall` settings or their commands.
 pub const PAGING_SETUP_DETAIL: &str = "paging_setup";
+/// The name of the `detail` lines that describe the maintenance or the paging hours of a room.
+pub const HOLD_DETAIL: &str = "hold";
 
 /// The condition of this replica and of the cluster.
 #[derive(Clone, Debug)]
@@ -87,6 +89,7 @@ pub(crate) struct HealthCheck<'a> {
     pub forgetting: &'a Forgetting,
     pub files: FileStats,
     pub paging_problems: &'a [chat::PagingProblem],
+    pub paging_holds: &'a [String],
     pub now: Instant,
 }
 
@@ -173,7 +176,8 @@ impl HealthCheck<'_> {
         let detail = |what, text: String| DetailStatus { id: self.cx.id().0, what, value: text.into() };
         let of_setups = self.cx.paging_setups.problems(|id| self.cx.cluster.links.contains(id), self.now);
         let of_rooms = self.paging_problems.iter().map(move |problem| detail(PAGING_DETAIL, problem.to_string()));
-        of_rooms.chain(of_setups.into_iter().map(move |problem| detail(PAGING_SETUP_DETAIL, problem)))
+        let holds = self.paging_holds.iter().map(move |hold| detail(HOLD_DETAIL, hold.clone()));
+        of_rooms.chain(holds).chain(of_setups.into_iter().map(move |problem| detail(PAGING_SETUP_DETAIL, problem)))
     }
 
     /// Returns why clients should use another replica, or `None` if this one is healthy. An election does not count, because requests wait

@@ -3,7 +3,7 @@
 //! ```text
 //!  a room is due  ->  read its due timers  ->  plan  ->  a majority confirms  ->  command and pushes  ->  log the result
 //!  (wakeups)          (a local read)             |       (dispatcher)             (sending, retries)      (journal)
-//!                                                +-->  log an expired acknowledgement, a missed heartbeat or a notice
+//!                                                +-->  log an expired acknowledgement, a missed heartbeat, a notice, a handoff or a hold
 //! ```
 //!
 //! Every timer is in the replicated state, and stays due until an entry ends it. So whatever is lost here, by a crash or a change of leader,
@@ -11,6 +11,7 @@
 //! one of its timers is due.
 
 mod dispatcher;
+mod duty;
 mod journal;
 mod lane;
 pub(super) mod page;
@@ -85,6 +86,8 @@ struct Leading {
     last_tick: (Instant, Millis),
     /// Whether any room uses paging.
     has_rooms: bool,
+    /// Whether the rooms were searched with log format 16, from which a rotation alone makes a room due.
+    tracks_handoffs: bool,
 }
 
 impl Leading {
@@ -151,6 +154,7 @@ impl Pager {
             reading: BTreeMap::new(),
             last_tick: (cx.now.at, now(cx)),
             has_rooms: false,
+            tracks_handoffs: false,
         });
     }
 
@@ -228,7 +232,10 @@ impl Pager {
         match answer {
             // The answer does not show the room's newest entries. The room is read again when they are applied.
             Some(PagingAnswer::DueWork(Some(_))) if self.journal.is_writing(room) => {}
-            Some(PagingAnswer::DueWork(Some(work))) => self.act_on(cx, term, room, &work),
+            Some(PagingAnswer::DueWork(Some(mut work))) => {
+                self.review_duty(cx, room, &mut work);
+                self.act_on(cx, term, room, &work);
+            }
             Some(_) => self.dispatcher.abandon_broadcasts(Some(room)),
             None => self.retry_room(room),
         }
@@ -297,6 +304,10 @@ impl LeaderTask for Pager {
             let elapsed = u64::try_from(cx.now.at.duration_since(then_at).as_millis()).unwrap_or(u64::MAX);
             if then.0.saturating_add(elapsed) > now.0.saturating_add(CLOCK_TOLERANCE_MILLIS) {
                 // The clocks were set back, so any room can have timers that start in the future.
+                leading.scan_after = Some(AccountId(0));
+            }
+            if !leading.tracks_handoffs && cx.formats.allowed >= PAGE_RESULTS {
+                leading.tracks_handoffs = true;
                 leading.scan_after = Some(AccountId(0));
             }
             if let Some(after) = leading.scan_after.take() {

@@ -25,7 +25,7 @@ pub(super) struct Plan {
 impl Plan {
     /// Plans the work of a room, except for the steps in `begun`, whose pages are on their way.
     pub fn new(room: AccountId, work: &DueWork, begun: &BTreeSet<Step>, is_listed: bool, now: Millis) -> Self {
-        let order = Rotation::new(&work.schedule).order(now);
+        let order = Rotation::new(&work.schedule).order(work.schedule.duty.time_at(now));
         let mut plan = Self::default();
         let mut expired = Vec::new();
         let mut rerouted = Vec::new();

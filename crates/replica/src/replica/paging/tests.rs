@@ -49,6 +49,7 @@ fn work(members: u64, rotation: &[u64], incidents: Vec<Incident>) -> DueWork {
         incidents,
         urgent: BTreeSet::new(),
         has_notice: false,
+        unforwarded: None,
         records_results: false,
         missed: Vec::new(),
         next_due: None,

@@ -18,6 +18,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct PagingWatch {
     rooms: Vec<Name>,
     pub problems: Vec<PagingProblem>,
+    /// The descriptions of the rooms' holds and paging hours.
+    pub holds: Vec<String>,
     /// Whether one of the rooms has had an event since the last read began.
     has_news: bool,
     /// When the next read for `status` is due, or `None` while one is in flight.
@@ -39,6 +41,7 @@ impl PagingWatch {
         Self {
             rooms: Vec::new(),
             problems: Vec::new(),
+            holds: Vec::new(),
             has_news: false,
             status_due: Some(now),
             watchdog_due: Some(now),
@@ -91,6 +94,7 @@ impl LeaderTask for PagingWatch {
         self.rooms = cx.paging_setups.rooms();
         if self.rooms.is_empty() {
             self.problems.clear();
+            self.holds.clear();
         } else if self.status_due.take_if(|due| *due <= now).is_some() {
             self.read(cx, Purpose::Status, Consistency::Local);
         }
@@ -108,9 +112,9 @@ impl LeaderTask for PagingWatch {
             Purpose::Status => self.status_due = again,
             Purpose::Watchdog(_) => self.watchdog_due = again,
         }
-        let TaskReply::Answer(Answer::Paging(PagingAnswer::Problems(problems)), _) = reply else { return };
+        let TaskReply::Answer(Answer::Paging(PagingAnswer::Problems(problems, holds)), _) = reply else { return };
         match purpose {
-            Purpose::Status => self.problems = problems,
+            Purpose::Status => (self.problems, self.holds) = (problems, holds),
             Purpose::Watchdog(began) if cx.is_active_leader() => self.request_watchdog(cx, began, &problems),
             Purpose::Watchdog(_) => {}
         }

@@ -3,27 +3,29 @@
 use std::collections::BTreeMap;
 
 use bytes::BytesMut;
+use chat::limits::SHIFTS_MAX;
 use chat::{
     AccountId, Answer, DataLine, IncidentScope, Millis, Name, OkLine, PagingAnswer, PagingQuery, Query, Reply, Schedule,
 };
 
 use super::context::{HandlerContext, HandlerResult};
 use super::operations::refused;
-use crate::rotation::Rotation;
+use crate::holds;
+use crate::rotation::{Period, Rotation};
 use crate::session::messages::SessionOp;
 
 /// The calendar includes the periods that begin within this time: 90 days.
 const CALENDAR_MILLIS: u64 = 90 * 24 * 60 * 60 * 1_000;
-/// The maximum number of periods in the calendar.
-const CALENDAR_PERIODS_MAX: usize = 200;
 
 /// Handles `oncall`: prints a room's settings, and its on-call order at the time `at`, or now.
 pub async fn oncall(ctx: HandlerContext, account: AccountId, room: Name, at: Option<Millis>) -> HandlerResult {
+    let is_now = at.is_none();
     let at = match at {
         Some(at) => at,
         None => ctx.now().await?,
     };
     let (schedule, subscriptions) = read_schedule(&ctx, account, &room).await?;
+    let at = if is_now { schedule.duty.time_at(at) } else { at };
     let next = Rotation::new(&schedule).next_change(at);
     let lines = oncall_lines(&schedule, &subscriptions, at);
     drop((schedule, subscriptions));
@@ -33,13 +35,9 @@ pub async fn oncall(ctx: HandlerContext, account: AccountId, room: Name, at: Opt
 
 fn oncall_lines(schedule: &Schedule, subscriptions: &BTreeMap<AccountId, usize>, at: Millis) -> BytesMut {
     let paging = &schedule.paging;
-    let name = |account: &AccountId| schedule.names.get(account).map_or("", Name::as_str);
-    let names = paging.rotation.iter().map(name).collect();
-    let (shift, start) =
-        paging.shifts.as_ref().map_or(("", ""), |shifts| (shifts.length.as_str(), shifts.start.as_str()));
+    let name = |account: &AccountId| name_in(schedule, *account);
     let mut lines = BytesMut::new();
-    let escalate = paging.escalate.as_str();
-    DataLine::Rotation { names, shift, start, escalate, ack_timeout: paging.ack_timeout_text() }.write(&mut lines);
+    write_rotation(schedule, &mut lines);
     for one in paging.overrides.iter().filter(|one| one.until > at) {
         DataLine::Override { name: name(&one.account), from: one.from, until: one.until }.write(&mut lines);
     }
@@ -47,7 +45,34 @@ fn oncall_lines(schedule: &Schedule, subscriptions: &BTreeMap<AccountId, usize>,
         let subscriptions = subscriptions.get(&account).map_or(0, |count| *count as u64);
         DataLine::OnCall { name: name(&account), subscriptions }.write(&mut lines);
     }
+    write_holds(schedule, at, &mut lines);
     lines
+}
+
+pub(super) fn name_in(schedule: &Schedule, account: AccountId) -> &str {
+    schedule.names.get(&account).map_or("", Name::as_str)
+}
+
+pub(super) fn write_rotation(schedule: &Schedule, lines: &mut BytesMut) {
+    let paging = &schedule.paging;
+    let names = paging.rotation.iter().map(|account| name_in(schedule, *account)).collect();
+    let (shift, start) =
+        paging.shifts.as_ref().map_or(("", ""), |shifts| (shifts.length.as_str(), shifts.start.as_str()));
+    let escalate = paging.escalate.as_str();
+    DataLine::Rotation { names, shift, start, escalate, ack_timeout: paging.ack_timeout_text() }.write(lines);
+}
+
+fn write_holds(schedule: &Schedule, at: Millis, lines: &mut BytesMut) {
+    let duty = &schedule.duty;
+    if let Some(maintenance) = duty.maintenance_at(at) {
+        DataLine::Maintenance { by: name_in(schedule, maintenance.by), until: maintenance.until }.write(lines);
+    }
+    if let Some(hours) = &duty.hours {
+        DataLine::Hours { hours: &hours.to_string(), next_change: holds::next_change(hours, at) }.write(lines);
+    }
+    if let Some(hold) = holds::hold_at(duty, at) {
+        DataLine::Hold { reason: hold.reason.as_str(), until: holds::resumes_after(duty, hold) }.write(lines);
+    }
 }
 
 /// Handles `calendar|#room`, which only the HTTP listener sends: prints `shift|name|from|until` for the period in progress and the next
@@ -66,19 +91,16 @@ fn calendar_lines(schedule: &Schedule, now: Millis) -> (BytesMut, u64) {
     let rotation = Rotation::new(schedule);
     let mut lines = BytesMut::new();
     let mut count = 0;
-    let mut from = rotation.last_change(now).unwrap_or(now);
-    for _ in 0..CALENDAR_PERIODS_MAX {
-        let at = from.max(now);
-        let name = rotation.order(at).first().and_then(|account| schedule.names.get(account)).map_or("", Name::as_str);
-        let until = rotation.next_change(at);
-        DataLine::Shift { name, from, until }.write(&mut lines);
+    let begins_in_time = |period: &Period| period.from.0.saturating_sub(now.0) <= CALENDAR_MILLIS;
+    for period in rotation.periods(now).take(SHIFTS_MAX).take_while(begins_in_time) {
+        write_shift(schedule, period, &mut lines);
         count += 1;
-        match until {
-            Some(until) if until.0 - now.0 <= CALENDAR_MILLIS => from = until,
-            _ => break,
-        }
     }
     (lines, count)
+}
+
+pub(super) fn write_shift(schedule: &Schedule, Period { account, from, until }: Period, lines: &mut BytesMut) {
+    DataLine::Shift { name: account.map_or("", |account| name_in(schedule, account)), from, until }.write(lines);
 }
 
 /// Handles `incidents`. One linearizable read selects the incidents, and they are then printed as fast as the client takes them.

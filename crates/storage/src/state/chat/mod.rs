@@ -15,6 +15,7 @@ mod accounts;
 mod activity;
 mod choices;
 mod contacts;
+mod duties;
 mod facts;
 mod imports;
 mod inboxes;

@@ -1,17 +1,18 @@
 //! Stores in SQLite the records of incidents, and the condition of each room's paging.
 
 use chat::{
-    AccountId, AlertId, Flapping, IncidentRecord, MessageId, Millis, PAGE_RESULTS_FORMAT, PageResult, PagingCondition,
-    PagingRecordStorage, PendingNotice, SeenNotifications, StorageBase as _, TriggerResult,
+    AccountId, AlertId, Duty, Flapping, IncidentRecord, MessageId, Millis, PAGE_RESULTS_FORMAT, PageResult,
+    PagingCondition, PagingRecordStorage, PendingNotice, SeenNotifications, StorageBase as _, TriggerResult,
 };
 use rusqlite::Params;
 
+use super::duties;
 use super::paging::{ROOM_EXISTS, account, join, optional, split};
 use crate::db;
 use crate::error::StorageError;
 use crate::number::Num;
 use crate::state::StateStore;
-use crate::state::tables::rows::{INCIDENT_RECORDS, PAGING_CONDITIONS};
+use crate::state::tables::rows::{DUTIES, INCIDENT_RECORDS, PAGING_CONDITIONS};
 
 /// A result is stored as its position in this list.
 const TRIGGER_RESULTS: [TriggerResult; 3] = [TriggerResult::New, TriggerResult::Changed, TriggerResult::Same];
@@ -116,6 +117,21 @@ impl PagingRecordStorage for StateStore {
             "DELETE FROM incident_records WHERE id IN (SELECT id FROM incident_records INDEXED BY resolved_records
                    WHERE room = ?1 AND is_resolved = 1 ORDER BY resolved DESC, id DESC LIMIT -1 OFFSET ?2)";
         db::execute(self.writer(), sql, [room.0, keep as u64].map(Num::bound))
+    }
+
+    fn duty(&self, room: AccountId) -> Result<Duty, StorageError> {
+        if self.format_version() < PAGE_RESULTS_FORMAT {
+            return Ok(Duty::default());
+        }
+        Ok(self
+            .paging_rows(&DUTIES, "WHERE room = ?1", [Num::bound(room.0)], duties::decode)?
+            .pop()
+            .unwrap_or_default())
+    }
+
+    fn set_duty(&mut self, room: AccountId, duty: &Duty) -> Result<(), StorageError> {
+        let (numbers, texts) = duties::encode(room, duty);
+        DUTIES.put(self.writer(), numbers, texts.each_ref().map(String::as_str))
     }
 
     fn paging_condition(&self, room: AccountId) -> Result<PagingCondition, StorageError> {

@@ -43,6 +43,7 @@ impl StateStore {
             "DELETE FROM paging_rooms WHERE room IN (SELECT room FROM paging_rooms WHERE room = ?1 LIMIT ?2)";
         let incident_records =
             "DELETE FROM incident_records WHERE id IN (SELECT id FROM incident_records WHERE room = ?1 LIMIT ?2)";
+        let duties = "DELETE FROM duties WHERE room IN (SELECT room FROM duties WHERE room = ?1 LIMIT ?2)";
         let paging_conditions =
             "DELETE FROM paging_conditions WHERE room IN (SELECT room FROM paging_conditions WHERE room = ?1 LIMIT ?2)";
         let since_format = [
@@ -53,6 +54,7 @@ impl StateStore {
             (chat::PAGING_FORMAT, paging_rooms),
             (chat::PAGE_RESULTS_FORMAT, incident_records),
             (chat::PAGE_RESULTS_FORMAT, paging_conditions),
+            (chat::PAGE_RESULTS_FORMAT, duties),
         ];
         let newer_tables =
             since_format.into_iter().filter(|(format, _)| self.format_version() >= *format).map(|(_, sql)| sql);

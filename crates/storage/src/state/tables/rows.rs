@@ -109,6 +109,12 @@ pub(crate) const CONTACTS: Table<1, 2> = Table { name: "contacts", columns: "acc
 pub(crate) const PHONE_LEDGER: Table<4, 1> =
     Table { name: "phone_ledger", columns: "n, day, member_tests, other_tests, key" };
 pub(crate) const RINGING_PAGES: Table<2, 2> = Table { name: "ringing_pages", columns: "id, sender, page, receipt" };
+/// Requires log format 16.
+pub(crate) const DUTIES: Table<10, 3> = Table {
+    name: "duties",
+    columns: "room, on_call, handoff_version, notice, forwarded, held_until, hold_version, spent, spent_until, changed, hold, \
+              maintenance, hours",
+};
 /// The table of the progress of each import. Requires log format 14, like the other import tables.
 pub(crate) const IMPORTS: Table<7, 0> =
     Table { name: "imports", columns: "id, applied, records, oldest, text_bytes, file_bytes, last_message" };

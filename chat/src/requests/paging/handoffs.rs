@@ -1,0 +1,170 @@
+//! Tells a room who is on call, whenever that changes.
+//!
+//! Each entry that can change the person on call has the leader look at the room. The leader logs a [`Handoff`] if that person is not the
+//! one last announced. The same entry posts the message, so it is posted exactly once.
+
+use std::fmt;
+
+use super::notices::{to_the_minute, utc};
+use super::records::records_results;
+use super::request::{OrEmpty, optional};
+use crate::grammar::code::tokens;
+use crate::grammar::number;
+use crate::rules::ApplyContext;
+use crate::{AccountId, ContactMethod, Duty, LocalStart, MessageId, Room, Storage, Subscribed};
+
+/// A handoff names this many open incidents, and counts the others.
+const LISTED_INCIDENTS_MAX: usize = 20;
+
+/// The leader's finding that another account is on call.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Handoff {
+    /// The [`Duty::handoff_version`] that the leader has read.
+    pub version: u64,
+    /// The account that is on call now, if any.
+    pub account: Option<AccountId>,
+    /// The ways in which the cluster can page for this room.
+    pub ways: Vec<PagingWay>,
+    /// When the next person takes over, in the room's time zone.
+    pub until: Option<LocalStart>,
+}
+
+tokens! {
+    /// A way to page people that the operator has set up.
+    PagingWay {
+        /// `oncall.command`. Only the command knows whom it can reach.
+        Command = "command",
+        /// Web Push.
+        Push = "push",
+        /// `oncall.ntfy`.
+        Ntfy = "ntfy",
+        /// `oncall.pushover`.
+        Pushover = "pushover",
+    }
+}
+
+impl fmt::Display for Handoff {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let ways: Vec<&str> = self.ways.iter().map(|way| way.as_str()).collect();
+        write!(f, "{}|{}|{}|{}", self.version, OrEmpty(&self.account), ways.join(","), OrEmpty(&self.until))
+    }
+}
+
+impl Handoff {
+    /// Parses the form that `Display` prints.
+    pub(super) fn read(fields: &str) -> Option<Self> {
+        let [version, account, ways, until] = fields.split('|').collect::<Vec<_>>()[..] else { return None };
+        Some(Self {
+            version: number::parse(version)?,
+            account: optional(account, super::leader_entries::read_account)?,
+            ways: ways.split_terminator(',').map(PagingWay::from_token).collect::<Option<_>>()?,
+            until: optional(until, LocalStart::parse)?,
+        })
+    }
+
+    pub(super) fn apply<S: Storage>(
+        &self,
+        storage: &mut S,
+        entry: &mut ApplyContext<'_>,
+        room: Room,
+    ) -> Result<(), S::Error> {
+        let duty = storage.duty(room.id)?;
+        if duty.handoff_version != self.version || duty.on_call == self.account {
+            return Ok(());
+        }
+        let lines = self.describe(storage, room.id, &duty)?;
+        let changed = duty.time_at(entry.time);
+        let duty = Duty { on_call: self.account, handoff_version: entry.index, notice: MessageId(0), changed, ..duty };
+        storage.set_duty(room.id, &duty)?;
+        // The entry may come from a leader that was replaced.
+        entry.announce_timer(room.id, 0);
+        if self.version == 0 {
+            // The schedule is older than format 16, and an upgrade is no handoff.
+            return Ok(());
+        }
+        let mention = self.account.or(room.owner);
+        entry.post_notice(storage, room, lines, mention)
+    }
+
+    fn describe<S: Storage>(&self, storage: &S, room: AccountId, before: &Duty) -> Result<Vec<String>, S::Error> {
+        let name_of = |account: Option<AccountId>| account.map_or(Ok(None), |account| storage.name_of(account));
+        let incidents = describe_incidents(storage, room)?;
+        let Some((account, name)) = self.account.zip(name_of(self.account)?) else {
+            return Ok(vec!["Nobody is on call now, so incidents page all members.".to_owned(), incidents]);
+        };
+        let until =
+            self.until.as_ref().map(|until| format!(" until {} {}", to_the_minute(until.local()), until.zone()));
+        let previous = name_of(before.on_call)?.map(|previous| format!(", taking over from {previous}"));
+        let mut lines = vec![format!("{name} is now on call{}{}.", OrEmpty(&until), OrEmpty(&previous)), incidents];
+        if let Some(maintenance) = before.maintenance {
+            lines.push(format!("Maintenance holds pages until {}.", utc(maintenance.until)));
+        }
+        if !self.reaches(storage, account)? {
+            lines.push(format!(
+                "Warning: {name} cannot be reached, because no phone or device of theirs gets this room's pages."
+            ));
+        }
+        Ok(lines)
+    }
+
+    fn reaches<S: Storage>(&self, storage: &S, account: AccountId) -> Result<bool, S::Error> {
+        let has_device = !storage.subscriptions(Subscribed::Account(account))?.is_empty();
+        let contacts = storage.contacts(account)?;
+        let has_phone = |method| contacts.phones().any(|phone| phone.method == method);
+        Ok(self.ways.iter().any(|way| match way {
+            PagingWay::Command => true,
+            PagingWay::Push => has_device,
+            PagingWay::Ntfy => has_phone(ContactMethod::Ntfy),
+            PagingWay::Pushover => has_phone(ContactMethod::Pushover),
+        }))
+    }
+}
+
+/// Lists the unresolved incidents without their texts, of which no copy may outlive an erased incident.
+fn describe_incidents<S: Storage>(storage: &S, room: AccountId) -> Result<String, S::Error> {
+    let mut listed = Vec::new();
+    for id in storage.incident_ids(room, MessageId(0), LISTED_INCIDENTS_MAX)? {
+        let is_acknowledged = storage.incident(id)?.is_some_and(|incident| incident.acknowledged_by.is_some());
+        listed.push(format!("{id} ({})", if is_acknowledged { "acknowledged" } else { "triggered" }));
+    }
+    Ok(match storage.incidents_count(room)?.saturating_sub(listed.len() as u64) {
+        _ if listed.is_empty() => "No open incidents.".to_owned(),
+        0 => format!("Open incidents: {}.", listed.join(", ")),
+        more => format!("Open incidents: {}, and {more} more.", listed.join(", ")),
+    })
+}
+
+/// Records that a notice was sent to the phone of the person on call.
+pub(super) fn record_forwarded<S: Storage>(
+    storage: &mut S,
+    room: AccountId,
+    notice: MessageId,
+) -> Result<(), S::Error> {
+    let duty = storage.duty(room)?;
+    if duty.notice == notice { storage.set_duty(room, &Duty { forwarded: notice, ..duty }) } else { Ok(()) }
+}
+
+impl ApplyContext<'_> {
+    /// Has the leader work out again who is on call, and outdates a handoff that it has already decided on.
+    pub(super) fn review_duty<S: Storage>(&mut self, storage: &mut S, room: AccountId) -> Result<(), S::Error> {
+        let duty = storage.duty(room)?;
+        self.announce_timer(room, 0);
+        storage.set_duty(room, &Duty { handoff_version: self.index, changed: duty.time_at(self.time), ..duty })
+    }
+
+    /// Handles an account that joins or leaves the room, or is suspended or resumed.
+    pub(crate) fn review_duty_of<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        room: AccountId,
+        account: AccountId,
+    ) -> Result<(), S::Error> {
+        if records_results(storage)
+            && let Some(paging) = storage.room_paging(room)?
+            && (paging.rotation.contains(&account) || paging.overrides.iter().any(|one| one.account == account))
+        {
+            self.review_duty(storage, room)?;
+        }
+        Ok(())
+    }
+}

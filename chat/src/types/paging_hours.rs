@@ -1,0 +1,107 @@
+//! The weekly hours in which a room pages.
+
+use std::fmt;
+
+use super::paging_fields::is_zone_name;
+use crate::Refusal;
+use crate::grammar::control::Quoted;
+use crate::grammar::number;
+
+const DAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
+pub(super) const DAY_MINUTES: u16 = 24 * 60;
+
+/// A period on some days of the week, such as `mon-fri 09:00-17:00[Europe/Berlin]`. Only the form of the zone's name is checked here.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PagingHours {
+    /// Whether a period begins on each day, from Monday on.
+    pub days: [bool; 7],
+    /// The first minute of the period, counted from local midnight.
+    pub from: u16,
+    /// The first minute after the period. If it is less than `from`, the period ends on the next day.
+    pub until: u16,
+    /// The name of the time zone.
+    pub zone: Box<str>,
+}
+
+impl PagingHours {
+    /// Parses the form that `Display` prints. The days and the minutes are optional.
+    pub fn parse(text: &str) -> Option<Self> {
+        let (days, period) = text.split_once([' ', '|']).unwrap_or(("mon-sun", text));
+        let (from, until, zone) = parse_daily_period(period)?;
+        Some(Self { days: parse_days(&days.to_ascii_lowercase())?, from, until, zone: zone.into() })
+    }
+
+    /// Parses hours that a user typed, or explains what is wrong with them.
+    pub fn new(typed: &str) -> Result<Self, Refusal> {
+        Self::parse(typed).ok_or_else(|| {
+            let form = "write days, two different times and a time zone, such as mon-fri 09:00-17:00[Europe/Berlin]";
+            Refusal::bad_request(format!("{} are not paging hours; {form}", Quoted(typed)))
+        })
+    }
+}
+
+/// Parses a period such as `9-17:30[UTC]` into two different minutes of the day and a zone. Midnight is 0 at the start, and 1440 at the end.
+pub(super) fn parse_daily_period(text: &str) -> Option<(u16, u16, &str)> {
+    let (times, zone) = text.strip_suffix(']')?.split_once('[')?;
+    let (from, until) = times.split_once('-')?;
+    let (from, until) = (parse_clock(from)?, parse_clock(until)?);
+    let is_valid = from != until && is_zone_name(zone);
+    is_valid.then_some((from % DAY_MINUTES, if until == 0 { DAY_MINUTES } else { until }, zone))
+}
+
+fn parse_clock(clock: &str) -> Option<u16> {
+    let (hour, minute) = clock.split_once(':').unwrap_or((clock, "00"));
+    let hour = number::parse(hour).filter(|_| hour.len() <= 2)?;
+    let minute = number::parse(minute).filter(|number| minute.len() == 2 && *number < 60)?;
+    u16::try_from(60 * hour + minute).ok().filter(|minutes| *minutes <= DAY_MINUTES)
+}
+
+fn parse_days(list: &str) -> Option<[bool; 7]> {
+    let position = |typed: &str| DAYS.iter().position(|day| typed.len() >= 3 && day.starts_with(typed));
+    let mut days = [false; 7];
+    for range in list.split(',') {
+        let (first, last) = range.split_once('-').unwrap_or((range, range));
+        let (first, last) = (position(first)?, position(last)?);
+        for offset in 0..=(7 + last - first) % 7 {
+            days[(first + offset) % 7] = true;
+        }
+    }
+    Some(days)
+}
+
+impl fmt::Display for PagingHours {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { days, from, until, zone } = self;
+        let chosen: Vec<usize> = (0..7).filter(|day| days[*day]).collect();
+        for (number, run) in chosen.chunk_by(|one, next| one + 1 == *next).enumerate() {
+            write!(f, "{}{:.3}", if number == 0 { "" } else { "," }, DAYS[run[0]])?;
+            if let [_, .., last] = run {
+                write!(f, "-{:.3}", DAYS[*last])?;
+            }
+        }
+        write!(f, " {:02}:{:02}-{:02}:{:02}[{zone}]", from / 60, from % 60, until / 60, until % 60)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn typed_hours_are_printed_in_one_form_and_read_back() {
+        for (typed, printed) in [
+            ("Monday-Fri 9-17[Europe/Berlin]", "mon-fri 09:00-17:00[Europe/Berlin]"),
+            ("fri-mon,wed 22:30-6[UTC]", "mon,wed,fri-sun 22:30-06:00[UTC]"),
+            ("sat|0-24[UTC]", "sat 00:00-24:00[UTC]"),
+            ("7-0[UTC]", "mon-sun 07:00-24:00[UTC]"),
+        ] {
+            let hours = PagingHours::parse(typed).expect(typed);
+            assert_eq!(hours.to_string(), printed);
+            assert_eq!(PagingHours::parse(printed), Some(hours));
+        }
+        for wrong in ["", "mon 9-17", "mon 9-9[UTC]", "mon 9-24:01[UTC]", "t 9-17[UTC]", "mon, 9-17[UTC]", " 9-17[UTC]"]
+        {
+            assert_eq!(PagingHours::parse(wrong), None, "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! Compares what the log says about a room's hold and its person on call with the schedule and the clock.
+
+use chat::{AccountId, DueWork, Handoff, LeaderEntry, LeaderRecord, LocalStart, Millis, Name, PagingWay, Schedule};
+
+use super::{Cx, Pager, now};
+use crate::holds::{hold_at, next_change};
+use crate::machine::formats::PAGE_RESULTS;
+use crate::rotation::Rotation;
+use crate::time_zones::{find_zone, signed, to_local};
+
+/// The number of periods that are searched for the end of a person's time on call.
+const PERIODS_MAX: usize = 32;
+
+/// What the clock and the schedule call for in one room.
+#[derive(Debug, PartialEq, Eq)]
+struct Review {
+    records: Vec<LeaderRecord>,
+    is_held: bool,
+    next: Option<Millis>,
+}
+
+impl Pager {
+    /// Logs a handoff, or the start or end of a hold, and removes the held incidents from `work`.
+    pub(super) fn review_duty(&mut self, cx: &mut Cx<'_>, room: AccountId, work: &mut DueWork) {
+        if !work.records_results {
+            if cx.formats.allowed >= PAGE_RESULTS {
+                self.retry_room(room);
+            }
+            return;
+        }
+        let Review { records, is_held, next } = review(&work.schedule, || ways_to_page(cx, &work.room), now(cx));
+        if is_held {
+            work.incidents.retain(|incident| !incident.can_be_held());
+        }
+        for record in records {
+            // A handoff posts the pending notice with its own lines.
+            work.has_notice &= !matches!(record, LeaderRecord::Handoff(_));
+            self.journal.push(LeaderEntry { room, record }, cx.paging_setups.is_listed(&work.room));
+        }
+        if let Some(next) = next {
+            self.wake_room(room, next);
+        }
+    }
+}
+
+fn ways_to_page(cx: &Cx<'_>, room: &Name) -> Vec<PagingWay> {
+    let has_command = cx.cluster.addresses().keys().any(|id| cx.paging_setups.has_command_for(*id, room));
+    let ways = [(PagingWay::Command, has_command), (PagingWay::Push, cx.settings.push.is_some())];
+    ways.into_iter().filter_map(|(way, is_set_up)| is_set_up.then_some(way)).collect()
+}
+
+fn review(schedule: &Schedule, ways: impl FnOnce() -> Vec<PagingWay>, now: Millis) -> Review {
+    let duty = &schedule.duty;
+    let at = duty.time_at(now);
+    let rotation = Rotation::new(schedule);
+    let mut records = Vec::new();
+    let hold = hold_at(duty, at);
+    if hold != duty.hold {
+        records.push(LeaderRecord::Hold(duty.hold_version, hold));
+    }
+    let account = rotation.order(at).first().copied();
+    if account != duty.on_call {
+        let successor = rotation.periods(at).take(PERIODS_MAX).find(|period| period.account != account);
+        let until = successor.and_then(|period| local_time(schedule, period.from));
+        records.push(LeaderRecord::Handoff(Handoff { version: duty.handoff_version, account, ways: ways(), until }));
+    }
+    let hold_changes = hold.map(|hold| hold.until).or_else(|| next_change(duty.hours.as_ref()?, at));
+    let next = rotation.next_change(at).into_iter().chain(hold_changes).min();
+    // The entry that ends a hold restarts the held incidents, so they wait for it.
+    Review { records, is_held: hold.or(duty.hold).is_some(), next }
+}
+
+/// Converts a time to the zone of the rotation.
+fn local_time(schedule: &Schedule, time: Millis) -> Option<LocalStart> {
+    let zone = schedule.paging.shifts.as_ref().map_or("UTC", |shifts| shifts.start.zone());
+    let local = Millis(u64::try_from(to_local(&find_zone(zone)?, signed(time))).ok()?).to_string();
+    LocalStart::parse(&format!("{}[{zone}]", &local[.."2027-01-04T09:00".len()]))
+}
+
+#[cfg(test)]
+mod tests {
+    use chat::{Duty, Hold, HoldReason, PagingHours, RoomPaging, Shifts, TimeSpan};
+
+    use super::*;
+
+    fn time(typed: &str) -> Millis {
+        Millis::parse_typed(typed).expect(typed)
+    }
+
+    /// Returns a schedule in which account 2 takes over from account 1 on 2027-10-25, for a week in which the clocks change.
+    fn weekly(duty: Duty) -> Schedule {
+        let start = LocalStart::parse("2027-10-18T09:00[Europe/Berlin]").expect("a start");
+        let shifts = TimeSpan::parse("1w").map(|length| Shifts { length, start });
+        let accounts = [1, 2].map(AccountId);
+        let paging = RoomPaging { rotation: accounts.into(), shifts, ..RoomPaging::default() };
+        Schedule { paging, available: accounts.into(), duty, ..Schedule::default() }
+    }
+
+    #[test]
+    fn a_handoff_is_logged_at_its_time_with_the_local_end_of_the_shift() {
+        let schedule = weekly(Duty { on_call: Some(AccountId(1)), handoff_version: 7, ..Duty::default() });
+        let due = time("2027-10-25T07:00Z");
+        let early = review(&schedule, Vec::new, Millis(due.0 - 1));
+        assert_eq!(early, Review { records: Vec::new(), is_held: false, next: Some(due) });
+        let until = LocalStart::parse("2027-11-01T09:00[Europe/Berlin]");
+        let handoff = Handoff { version: 7, account: Some(AccountId(2)), ways: Vec::new(), until };
+        assert_eq!(review(&schedule, Vec::new, due).records, [LeaderRecord::Handoff(handoff)]);
+    }
+
+    #[test]
+    fn a_leader_with_a_slow_clock_undoes_neither_a_handoff_nor_the_end_of_a_hold() {
+        let hours = PagingHours::parse("9-17[Europe/Berlin]");
+        let schedule =
+            weekly(Duty { on_call: Some(AccountId(2)), hours, changed: time("2027-10-25T07:00Z"), ..Duty::default() });
+        assert_eq!(review(&schedule, Vec::new, time("2027-10-25T06:59:50Z")).records, []);
+    }
+
+    #[test]
+    fn a_leader_that_does_not_know_the_zone_ends_the_hold() {
+        let hold = Some(Hold { reason: HoldReason::Hours, until: time("2027-10-21") });
+        let hours = PagingHours::parse("9-17[Mars/Olympus]");
+        let schedule = weekly(Duty { on_call: Some(AccountId(1)), hours, hold, hold_version: 9, ..Duty::default() });
+        assert_eq!(review(&schedule, Vec::new, time("2027-10-20")).records, [LeaderRecord::Hold(9, None)]);
+    }
+}
