@@ -4,9 +4,10 @@
 // A search can consist of several series of `find` requests: one for each spelling of its emoji, or one for each chat if it has only
 // dates. Their results are merged, the newest first.
 
-import { message, sentence } from '../connection/wire.js';
+import { exactly, inside, message, sentence } from '../connection/wire.js';
 import { flat } from '../text/text.js';
 import { plain } from './log.js';
+import { request } from './rooms.js';
 import { translateQuery } from './search-query.js';
 
 /** One answer to `find` has at most this many messages. A page of results has as many. */
@@ -18,8 +19,6 @@ const REQUESTS_MAX = 30;
 const REFUSALS = {
   BAD_REQUEST: 'The server could not run this search. Try fewer or less common words.',
   BAD_NAME: 'The name after from: or in: is not valid.',
-  NOT_A_MEMBER: 'You are not in that room.',
-  NO_SUCH_ROOM: 'There is no room of that name.',
 };
 
 export class MessageSearch {
@@ -80,7 +79,7 @@ export class MessageSearch {
     this.talk.ask(['find', words], ({ code, data }) => {
       this.isAsking = false;
       this.requestsLeft--;
-      if (code) this.problem = sentence(code, REFUSALS);
+      if (code) this.problem = this.explain(code, words);
       const lines = data.map(message);
       for (const line of lines) {
         if (!series.hasNames || this.showsEmoji(line)) this.found.set(line.id, line);
@@ -88,8 +87,33 @@ export class MessageSearch {
       series.isBegun = true;
       if (lines.length < PAGE) this.series = this.series.filter((one) => one !== series);
       else series.before = lines[0].id;
+      if (!code && !this.series.length && !this.found.size) this.checkPeople();
       this.fetchNext();
     }, { lost: () => (this.isAsking = false) });
+  }
+
+  /** Explains why the server has refused these words. @param {string} code @param {string} words */
+  explain(code, words) {
+    const chat = inside(words.split(' ').findLast((word) => word.startsWith('in:'))?.slice(3) ?? '');
+    return sentence(code, {
+      ...REFUSALS,
+      NOT_A_MEMBER: `You are not in ${chat}. Join it to search it.`,
+      NO_SUCH_ROOM: `There is no room called ${chat}.`,
+      NO_SUCH_USER: `No account is called ${chat}.`,
+    });
+  }
+
+  /** Names a person in the filters who has no account. This follows the search, which also finds the messages of deleted accounts. */
+  async checkPeople() {
+    const { talk } = this;
+    for (const name of this.query.filters.flatMap((filter) => filter.match(/^(?:from|in):([^#@].*)/)?.[1] ?? [])) {
+      const { code, data } = await request(talk, ['list', exactly(name)]);
+      if (code || data.length) continue;
+      const unknown = `No account is called ${inside(name)}.`;
+      this.problem = unknown;
+      talk.people.search(name, ([similar]) => (this.problem = `${unknown} Did you mean ${talk.people.label(similar)}?`));
+      return;
+    }
   }
 
   /** Whether a message shows the emoji of the query. The server also finds the word *fire* for `:fire:`. @param {Line} line */

@@ -8,6 +8,8 @@ import { plain } from './log.js';
 
 /** A filter, a phrase in the quotation marks that the server knows, or a word. */
 const TOKEN = /(?<filter>from|in|with|after|since|before|on|during):\s*(?<value>\S*)|["“”„«»「」](?<phrase>[^"“”„«»「」]*)["“”„«»「」]?(?<star>\*?)|\S+/giu;
+/** A word that looks like a filter, such as `has:link`, and not like a URL or a path. */
+const FILTER_LIKE = /^\p{L}{2,}:(?=[^/\\:])/u;
 /** A word that may be the beginning of a longer one: *disk* also finds *disks*. */
 const PREFIX = /^[\p{L}\p{N}]{3,}$/u;
 const PICTOGRAPH = /\p{Extended_Pictographic}/gu;
@@ -19,8 +21,9 @@ const SPELLINGS_MAX = 9;
 
 /**
  * `filters` narrow every request. Each of the `spellings` of the words takes requests of its own. A hit shows all of the `emoji`, and
- * has the `words` marked. `isNarrow` is false if there are only dates, which the server does not accept.
- * @typedef {{ filters: string[], spellings: string[], emoji: string[], words: string[], isNarrow: boolean, problem: string }} Query
+ * has the `words` marked. `isNarrow` is false if there are only dates, which the server does not accept. `unknownFilters` are
+ * searched for as words, because messages contain such words too.
+ * @typedef {{ filters: string[], spellings: string[], emoji: string[], words: string[], isNarrow: boolean, unknownFilters: string[], problem: string }} Query
  */
 
 /** Returns the local midnight at which a named day begins. A weekday means the most recent one. @param {string} name @param {number} now */
@@ -92,5 +95,6 @@ export function translateQuery(talk, typed, now) {
   const words = [...(text.match(/[\p{L}\p{N}]+/gu) ?? []), ...emoji];
   if (!words.length && !filters.length && !/\p{Regional_Indicator}/u.test(text)) problem ||= 'Type a word to search for. Punctuation is ignored.';
   const isNarrow = Boolean(text) || filters.some((filter) => /^(from|in):/.test(filter));
-  return { filters, spellings: listSpellings(text), emoji, words, isNarrow, problem };
+  const unknownFilters = [...new Set(terms.flatMap((term) => withEmoji(term).match(FILTER_LIKE)?.[0] ?? []))];
+  return { filters, unknownFilters, spellings: listSpellings(text), emoji, words, isNarrow, problem };
 }
