@@ -35,7 +35,7 @@ type Known = { reactions: Reaction[]; file?: Attached; original?: number; isCall
 type Item = Line & Partial<Known> & {
   key?: string; note?: string; day?: string; isNew?: boolean; begun?: number; state?: string; error?: string; isNext?: boolean;
   isMine?: boolean; quoted?: Line | null; replies?: number; isRoot?: boolean; by?: string; names?: string[]; mentioned?: string[];
-  incident?: { state: string; label: string; pages: StepLabel[] }; displayName?: string; isPinned?: boolean; everyone?: string[];
+  incident?: { state: string; label: string; pages: StepLabel[] }; displayName?: string; isBot?: boolean; isPinned?: boolean; everyone?: string[];
 };
 
 /** An event of an incident. One's own has no time from the server: it has that of the step before it, and `doneAt` by this device's clock. */
@@ -110,6 +110,8 @@ type Shell = {
   moveOn(): boolean;
   /** Sends requests on a connection of their own, and resolves with a reply for each. */
   exchange(requests: Fields[]): Promise<Reply[]>;
+  /** Whether the server has said that people cannot create accounts by themselves. */
+  isSignUpClosed?: boolean;
 };
 /** The browser's part of Web Push. `subscribe` takes the key of the cluster, and gives the fields of the request `push`. */
 type Pusher = { isWanted(): boolean; subscribe(key: string): Promise<string[]>; unsubscribe(): unknown; storeLogin(login: WorkerLogin): void };

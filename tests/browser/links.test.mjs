@@ -68,10 +68,10 @@ test('an invitation names its admin and rooms, and a refusal does not use it up'
   const redemption = await open(`${tokenIn(`#link=${await invite()}`)}.`);
   assert.deepEqual(redemption.link, { kind: 'invite', by: 'ann', rooms: ['#ops'], name: '' });
   /** @type {[string, string, RegExp][]} */
-  const refused = [['bob', 'pw', /is taken/], ['', 'pw', /Choose an account name/], ['c d', 'pw', /not allowed/], ['c’d', 'pw', /curly/], ['cyd', ' ', /Choose a password/], ['cyd', 'ticket-1', /not allowed/]];
+  const refused = [['bob', 'password', /is taken/], ['', 'password', /Choose an account name/], ['c d', 'password', /not allowed/], ['c’d', 'password', /curly/], ['cyd', ' ', /Choose a password/], ['cyd', 'ticket-1', /not allowed/]];
   for (const [name, password, problem] of refused) assert.match((await redemption.redeem(name, password)).problem, problem);
-  assert.deepEqual(await redemption.redeem('@Cyd', 'a | b'), { name: 'cyd', problem: '' });
-  assert.deepEqual([fake.rooms.get('#ops')?.members, fake.accounts.get('cyd')?.password], [['ann', 'bob', 'cyd'], 'a | b']);
+  assert.deepEqual(await redemption.redeem('@Cyd', 'long | enough'), { name: 'cyd', problem: '' });
+  assert.deepEqual([fake.rooms.get('#ops')?.members, fake.accounts.get('cyd')?.password], [['ann', 'bob', 'cyd'], 'long | enough']);
   assert.equal(tokenIn('#link%3Droom'), undefined);
 });
 
@@ -79,8 +79,8 @@ test('used, expired, revoked and unknown links each say so', async () => {
   const { fake, ann, invite, open } = team();
   const [used, expired, revoked] = [await invite(), await invite(), await invite()];
   const [first, second] = [await open(used), await open(used)];
-  await first.redeem('cyd', 'pw');
-  assert.match((await second.redeem('dan', 'pw')).problem, /already been used/);
+  await first.redeem('cyd', 'password');
+  assert.match((await second.redeem('dan', 'password')).problem, /already been used/);
   Object.assign(fake.people.links.get(expired) ?? {}, { expires: Date.now() });
   const { links } = await ann.finish(listLinks(ann.talk));
   assert.deepEqual(links.map(({ kind, by, usesLeft, target }) => [kind, by, usesLeft, target]), [['invite', 'ann', 1, '#ops']]);
@@ -124,7 +124,7 @@ for (const outcome of ['done', 'not done', 'done late']) {
       if (outcome === 'done') await exchange(fake, requests);
       return [UNKNOWN];
     });
-    assert.deepEqual(await redemption.redeem('cyd', 'pw'), { name: 'cyd', problem: '' });
+    assert.deepEqual(await redemption.redeem('cyd', 'password'), { name: 'cyd', problem: '' });
     assert.equal(fake.people.served.filter((line) => line.startsWith('redeem|')).length, outcome === 'done late' ? 2 : 1);
   });
 }
@@ -134,10 +134,10 @@ test('a reset ends the logins of the account, whose owner is told once and can l
   const { token = '' } = await ann.finish(createLink(ann.talk, ADMIN_PASSWORD, 'reset', ['bob']));
   const redemption = await open(token);
   assert.equal(redemption.link?.name, 'bob');
-  await redemption.redeem('bob', 'fresh');
+  await redemption.redeem('bob', 'a fresh one');
   bob.settle();
   assert.match(`${bob.why}`, /signed out/);
-  bob.talk.login.sign('login', 'bob', 'fresh');
+  bob.talk.login.sign('login', 'bob', 'a fresh one');
   bob.settle();
   assert.deepEqual(bob.talk.profile.unseenResets().map(({ by }) => by), ['ann']);
   assert.deepEqual(bob.talk.profile.unseenResets(Date.now() + 31 * 86_400_000), []);

@@ -31,10 +31,10 @@ async function use(page, text, name) {
 }
 
 /** @param {Page} page @param {string} name @param {string} password */
-async function signIn(page, name, password, how = 'Sign in') {
+async function signIn(page, name, password) {
   await box(page, 'Name').fill(name);
   await box(page, 'Password').fill(password);
-  await button(page, how).click();
+  await button(page, 'Sign in').click();
 }
 
 /** Submits the open form for a link, and returns the link. @param {Page} page @param {string} password */
@@ -82,8 +82,8 @@ test('a team of six is set up with one shell command, and works in the browser',
   let invitation = '';
 
   await step('sign-up is closed, and the admin creates rooms and an invitation', async () => {
-    await signIn(ann, 'stranger', PASSWORD, 'Sign up');
-    await told(ann, 'Sign-up is closed here. Ask an admin for an invitation link');
+    await ann.getByText('New here? Ask an admin of your team for a link.').waitFor();
+    assert.equal(await button(ann, 'Sign up').count(), 0);
     await signIn(ann, 'ann', adminPassword);
     for (const room of ['#ops', '#general']) await open(ann, room);
     await button(ann, 'Admin').click();

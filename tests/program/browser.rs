@@ -118,6 +118,12 @@ fn a_team_of_six_is_set_up_with_one_shell_command_and_a_browser() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn an_imported_team_finds_its_accounts_and_group_chats() {
+    browse("imported-team.mjs");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_shows_the_result_of_each_page() {
     browse("page-results.mjs");
 }

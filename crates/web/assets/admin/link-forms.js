@@ -1,29 +1,33 @@
 // @ts-check
-// The dialogs that create an invitation or a reset link, and the one that shows the new link.
+// The dialogs that create links, and the one that shows them.
 
 import { fetchCommonAddress } from '../connection/addresses.js';
 import { inside } from '../connection/wire.js';
 import { addressOfLink } from '../login/redemption.js';
 import { drawChatLabel } from '../views/chat-label.js';
 import { showDialog } from '../views/dialogs.js';
-import { button, el, put } from '../views/dom.js';
+import { button, counting, el, put } from '../views/dom.js';
 import { labelControl, showRequestForm, textField } from '../views/forms.js';
-import { createLink } from './links.js';
+import { createLink, createWelcomeLinks } from './links.js';
 
 const LIFETIMES = [['1h', '1 hour'], ['1d', '1 day'], ['7d', '7 days'], ['30d', '30 days']];
 const USES_MAX = 1000;
 const ROOMS_MAX = 20;
 
-/** Shows a new link. Closing the dialog removes it from the page. @param {string} title @param {string} note @param {string} link */
+/** Shows a new link, or a list with one in each line. Closing the dialog removes it from the page. @param {string} title @param {string} note @param {string} link */
 function showLink(title, note, link) {
-  const { row, input } = textField('Link', { value: link, readOnly: true, onfocus: () => input.select() });
+  const isList = link.includes('\t');
+  const input = isList ? el('textarea', { className: 'welcome-links', rows: 8 }) : el('input', { autocomplete: 'off' });
+  Object.assign(input, { value: link, readOnly: true, onfocus: () => input.select() });
+  const label = isList ? 'List' : 'Link';
+  const row = labelControl(label, input);
   const status = el('p', { className: 'hint', role: 'status' });
-  const copy = button('Copy link', { className: 'main' });
+  const copy = button(`Copy ${label.toLowerCase()}`, { className: 'main' });
   copy.onclick = async () => {
     // Only pages with HTTPS may copy.
     const isCopied = await navigator.clipboard?.writeText(input.value).then(() => true, () => false);
     if (!isCopied) input.focus();
-    put(status, isCopied ? 'Link copied.' : 'Copy the selected link.');
+    put(status, isCopied ? `${label} copied.` : `Copy the selected ${label.toLowerCase()}.`);
   };
   const buttons = el('div', { className: 'buttons' }, button('Done', { onclick: () => dialog.close() }), copy);
   const form = el('form', { onsubmit: () => false }, el('p', { className: 'hint' }, `${note} It is shown only now, so copy it.`), row, status, buttons);
@@ -64,7 +68,7 @@ export function askForInvitation(talk, created) {
     created();
     if (!dialog.open) return '';
     dialog.close();
-    showLink('Invitation link', `Anyone who has this link can create an account, until ${count === 1 ? 'one person has' : `${count} people have`} done so.`, addressOfLink(address, token));
+    showLink('Invitation link', `Anyone who has this link can join, until ${count === 1 ? 'one person has' : `${count} people have`} done so.`, addressOfLink(address, token));
     return '';
   });
 }
@@ -83,6 +87,27 @@ export function askForReset(talk, name, created) {
     if (!dialog.open) return '';
     dialog.close();
     showLink(`Reset link for ${name}`, `This link works once, within a day, and gives the account ${who} to whoever opens it.`, addressOfLink(address, token));
+    return '';
+  });
+}
+
+/** @param {Talk} talk @param {string[]} names @param {() => void} done is called when links exist */
+export function askForWelcome(talk, names, done) {
+  const title = names.length > 1 ? 'Welcome links' : `Welcome link for ${names[0]}`;
+  const warning = el('p', { className: 'caution' }, 'Whoever opens a welcome link gets its account, with its direct messages and private rooms. Give it only to its owner.');
+  const note = el('p', { className: 'hint' }, 'A link works once, within 14 days, and replaces an earlier one for the same person.');
+  const password = passwordField();
+  showRequestForm(title, names.length > 1 ? 'Create links' : 'Create link', [warning, note, password.row], async (dialog) => {
+    const [{ created, problem }, address] = await Promise.all([createWelcomeLinks(talk, password.input.value, names), fetchCommonAddress()]);
+    password.input.value = '';
+    if (!created.length) return problem;
+    done();
+    // The links are shown even after *Cancel*, because the list counts them as handed out.
+    dialog.close();
+    if (!talk.profile.isAdmin) return '';
+    const lines = created.map(({ name, token }) => `${names.length > 1 ? `${name}\t` : ''}${addressOfLink(address, token)}`);
+    const failure = problem && `${counting(names.length - created.length, 'link is', 'links are')} missing. ${problem} `;
+    showLink(title, names.length > 1 ? `${failure}Send each person only their own line of this list.` : `Send this link to ${inside(names[0])}.`, lines.join('\n'));
     return '';
   });
 }

@@ -1,5 +1,5 @@
 // @ts-check
-// The admin panel's list of valid invitations and reset links.
+// The admin panel's list of valid links.
 
 import { inside } from '../connection/wire.js';
 import { confirmLoss } from '../views/dialogs.js';
@@ -11,7 +11,7 @@ function describe({ kind, by, expires, usesLeft, target }) {
   const rooms = target ? ` to ${target.split(' ').map(inside).join(', ')}` : '';
   const end = new Date(expires).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' });
   return {
-    title: kind === 'reset' ? `Reset link for ${inside(target)}` : `Invitation${rooms}`,
+    title: kind === 'invite' ? `Invitation${rooms}` : `${kind === 'welcome' ? 'Welcome' : 'Reset'} link for ${inside(target)}`,
     details: `By ${inside(by)} · ${counting(usesLeft, 'use')} left · expires ${end}`,
   };
 }

@@ -1,5 +1,5 @@
 // @ts-check
-// Creates, lists and revokes invitations and reset links. Pure.
+// Creates, lists and revokes invitations, welcome links and reset links. Pure.
 
 import { isPassword } from '../connection/wire.js';
 import { isTicket } from '../login/ending.js';
@@ -7,6 +7,8 @@ import { explain, submit } from '../people/requests.js';
 
 /** A link is requested at most this often while the outcome is unknown. */
 const ATTEMPTS_MAX = 3;
+/** One connection asks for this many welcome links, which even distant replicas answer in time. */
+const WELCOME_BATCH = 20;
 const WRONG_PASSWORD = 'Your password is wrong.';
 /** @type {Texts} */
 const REFUSALS = {
@@ -25,16 +27,46 @@ export async function listLinks(talk) {
 /** Revokes a link, and resolves with the reason if that has failed. @param {Talk} talk @param {string} id */
 export const revokeLink = async (talk, id) => (await submit(talk, ['admin', 'revoke', id])).problem;
 
+/** Checks that links can be asked for now, and fetches the existing ones. @param {Talk} talk @param {string} password @returns {ReturnType<typeof listLinks>} */
+async function prepare(talk, password) {
+  if (!password || !isPassword(password) || isTicket(password)) return { links: [], problem: password ? WRONG_PASSWORD : 'Type your password.' };
+  if (!talk.isIn || !talk.hasQuorum) return { links: [], problem: 'Links cannot be created while the servers are out of reach.' };
+  return listLinks(talk);
+}
+
+/**
+ * Creates a welcome link for each account. If it cannot create all, the result has a `problem` besides the links that exist.
+ * @param {Talk} talk @param {string} password @param {string[]} names
+ */
+export async function createWelcomeLinks(talk, password, names) {
+  const { me } = talk;
+  const before = await prepare(talk, password);
+  /** @type {{ name: string, id: string, token: string }[]} */
+  const created = [];
+  if (before.problem) return { created, problem: before.problem };
+  /** @type {Reply[]} */
+  const refusals = [];
+  // `FORBIDDEN` concerns one person, who may have signed in meanwhile.
+  for (let at = 0; at < names.length && refusals.every(({ code }) => code === 'FORBIDDEN'); at += WELCOME_BATCH) {
+    const batch = names.slice(at, at + WELCOME_BATCH);
+    const [login, ...replies] = await talk.shell.exchange([['login', me, password], ...batch.map((name) => ['admin', 'welcome', name])]);
+    for (const [index, reply] of replies.entries()) {
+      if (reply.fields) created.push({ name: batch[index], id: reply.fields[3], token: reply.fields[4] });
+      else refusals.push(login.code ? login : reply);
+    }
+  }
+  if (refusals.some(({ code }) => code === 'UNKNOWN') && talk.me === me) revokeLostLinks(talk, 'welcome', [...created, ...before.links].map(({ id }) => id));
+  return { created, problem: explain(refusals.at(-1) ?? { data: [] }, REFUSALS) };
+}
+
 /**
  * Creates a link on a connection of its own, which logs in with the password. The result has the `token` if that has worked.
  * @param {Talk} talk @param {string} password @param {'invite' | 'reset'} kind @param {Fields} args
  * @returns {Promise<{ token?: string, problem: string }>}
  */
 export async function createLink(talk, password, kind, args) {
-  if (!password || !isPassword(password) || isTicket(password)) return { problem: password ? WRONG_PASSWORD : 'Type your password.' };
-  if (!talk.isIn || !talk.hasQuorum) return { problem: 'Links cannot be created while the servers are out of reach.' };
   const { me } = talk;
-  const before = await listLinks(talk);
+  const before = await prepare(talk, password);
   if (before.problem) return { problem: before.problem };
   /** @type {Reply} */
   let reply = { code: 'UNKNOWN', data: [] };

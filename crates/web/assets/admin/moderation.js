@@ -2,7 +2,7 @@
 // What an admin does to accounts, messages and rooms. A function that changes something resolves with the reason if it has failed. Pure.
 
 import { asText, inside } from '../connection/wire.js';
-import { submit } from '../people/requests.js';
+import { NEEDS_UPGRADE, submit } from '../people/requests.js';
 
 /** One step of the list of people reads at most this many pages, because a page of a search can be empty. */
 const PEOPLE_PAGES_MAX = 10;
@@ -20,9 +20,24 @@ export async function listPeople(talk, typed, after = '') {
   return { people: [], next, problem: '' };
 }
 
+/** Fetches the first thousand people who have never signed in. @param {Talk} talk */
+export async function listNewcomers(talk) {
+  /** @type {Person[]} */
+  const people = [];
+  let next = '';
+  for (let page = 0; page < PEOPLE_PAGES_MAX; page++) {
+    const { data, fields, problem } = await submit(talk, ['admin', 'newcomers', next && `>${next}`], { BAD_REQUEST: NEEDS_UPGRADE });
+    people.push(...talk.people.learn(data));
+    next = fields?.[4] ?? '';
+    if (!next) return { people, hasMore: false, problem };
+  }
+  return { people, hasMore: true, problem: '' };
+}
+
 /** @param {Talk} talk @param {string} name @param {boolean} isSuspended */
 export async function setSuspended(talk, name, isSuspended) {
   const { problem } = await submit(talk, ['admin', isSuspended ? 'suspend' : 'resume', name]);
+  talk.traits.refresh([name]);
   await talk.people.lookUp([name]);
   return problem;
 }

@@ -1,10 +1,11 @@
 // @ts-check
-// The admin panel: a dialog with the button that invites people, and a tab each for people, links and rooms.
+// The admin panel: a dialog with the button that invites people, and a tab each for people, links, rooms and newcomers.
 
 import { showDialog } from '../views/dialogs.js';
 import { $, button, el } from '../views/dom.js';
 import { askForInvitation } from './link-forms.js';
 import { makeLinksTab } from './links-tab.js';
+import { makeNewcomersTab } from './newcomers-tab.js';
 import { makePeopleTab } from './people-tab.js';
 import { makeRoomsTab } from './rooms-tab.js';
 
@@ -14,7 +15,7 @@ export function setUpAdmin(talk, acts) {
   let shown;
 
   $('admin').onclick = () => {
-    const tabs = { People: makePeopleTab(talk, acts), Links: makeLinksTab(talk, acts), Rooms: makeRoomsTab(talk, acts) };
+    const tabs = { People: makePeopleTab(talk, acts), Links: makeLinksTab(talk, acts), Rooms: makeRoomsTab(talk, acts), Newcomers: makeNewcomersTab(talk, acts) };
     const pane = el('div', { role: 'tabpanel' });
     const buttons = Object.entries(tabs).map(([name, tab], at) => button(name, { role: 'tab', onclick: () => select(tab, buttons[at]) }));
     const tabList = el('div', { role: 'tablist', ariaLabel: 'Admin' }, ...buttons);

@@ -25,6 +25,7 @@ export function makePeopleTab(talk, { changed, fail }) {
     const page = await listPeople(talk, field.value, after);
     if (own !== loads) return;
     names = [...(after ? names : []), ...page.people.map(({ name }) => name)];
+    talk.traits.refresh(page.people.map(({ name }) => name));
     next = page.next;
     put(status, page.problem || (names.length || next ? '' : 'Nobody has this name.'));
     changed();
@@ -49,7 +50,8 @@ export function makePeopleTab(talk, { changed, fail }) {
     const person = talk.people.get(name);
     const [reset, suspend] = buttons.children;
     drawName(text.firstChild, person);
-    put(text.lastChild, [person.isAdmin && 'admin', person.isSuspended && 'suspended', person.pausedUntil > Date.now() && 'paused'].filter(Boolean).join(' · '));
+    const kind = talk.traits.isBot(name) ? 'bot' : talk.traits.has(name, 'newcomer') && 'never signed in';
+    put(text.lastChild, [person.isAdmin && 'admin', kind, person.isSuspended && 'suspended', person.pausedUntil > Date.now() && 'paused'].filter(Boolean).join(' · '));
     // Only the operator resets or suspends an admin.
     buttons.hidden = person.isAdmin;
     reset.hidden = person.isSuspended;

@@ -139,7 +139,7 @@ export const exactly = (...names) => `^(${names.map(quoted).join('|')})$`;
 const SENTENCES = {
   BAD_NAME: 'This name is not allowed. Use letters, digits, dots, hyphens and underscores, without spaces.',
   TOO_LONG: 'The message is too long.',
-  NAME_TAKEN: 'This name is taken. Choose another one, or sign in if it is yours.',
+  NAME_TAKEN: 'This name is taken. If it is yours, sign in. If your account was imported and has no password yet, ask an admin for a welcome link.',
   NO_SUCH_USER: 'No account has this name.',
   NO_SUCH_ROOM: 'This room does not exist any more.',
   NOT_A_MEMBER: 'You are not in this room.',

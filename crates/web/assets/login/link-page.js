@@ -1,18 +1,36 @@
 // @ts-check
-// The page of an invitation or a reset link. It takes the place of the sign-in form or the chats, until the link is used or left.
+// The page of a link from an admin. It takes the place of the sign-in form or the chats, until the link is used or left.
 
 import { isExposed } from '../connection/exposure.js';
 import { addressOf, inside } from '../connection/wire.js';
 import { asDisplayName, checkDisplayName } from '../people/names.js';
 import { $, button, el, isTouch, put } from '../views/dom.js';
 import { onSubmit, textField } from '../views/forms.js';
+import { PASSWORD_HINT } from './new-password.js';
+import { setUpNotificationOffer } from './notification-offer.js';
 import { Redemption, tokenIn } from './redemption.js';
 
 const ROOM_LIST = new Intl.ListFormat('en-GB');
+/** @type {Texts} */
+const TITLES = { invite: 'Join your team', reset: 'Set a new password', welcome: 'Welcome to your team' };
+/** The tab stores the token of the open link under this key, so that a reload finds it. Unlike other keys, it belongs to no account. */
+const STORED_TOKEN = 'plainsong-link';
+
+/** Uses the tab's storage, unless the browser forbids that. @template T @param {(storage: Storage) => T} use */
+function withStorage(use) {
+  try {
+    return use(sessionStorage);
+  } catch {
+    return undefined;
+  }
+}
+
+const forgetToken = () => withStorage((storage) => storage.removeItem(STORED_TOKEN));
 
 /** Says who has made a link, and what it does. @param {NonNullable<Redemption['link']>} link */
 function describeLink({ kind, by, rooms, name }) {
   if (kind === 'reset') return `The admin ${inside(by)} made this link for the account ${inside(name)}. A new password signs the account out on all devices.`;
+  if (kind === 'welcome') return `The admin ${inside(by)} made this link for your account ${inside(name)}. Choose a password, and you will find your rooms and messages.`;
   return `${inside(by)} invites you to ${rooms.length ? ROOM_LIST.format(rooms.map(inside)) : 'this team'}.`;
 }
 
@@ -23,12 +41,43 @@ function describeLink({ kind, by, rooms, name }) {
 export function setUpLinkPage(talk, connection, { changed, signOut }) {
   const content = el('div');
   const signedIn = el('p', { className: 'hint' });
-  const leave = button('', { onclick: close });
+  const leave = button('', { onclick: () => (hasRooms() && !talk.login.account ? acceptAfterLogin() : close()) });
+  const join = button('', { className: 'main', onclick: acceptAfterLogin });
+  const offer = setUpNotificationOffer(talk, changed);
   const page = el('main', { id: 'linkpage' }, el('div', { className: 'card' }, content, signedIn, leave));
   /** @type {Redemption | undefined} */
   let current;
+  /** The invitation that is accepted as soon as an account is signed in. @type {Redemption | undefined} */
+  let pending;
+  /** Whether a welcome link has just set the password. */
+  let isWelcomed = false;
+
+  const hasRooms = () => Boolean(current?.link?.rooms.length);
+
+  function acceptAfterLogin() {
+    pending = current;
+    hide();
+  }
+
+  /** Joins the rooms of an invitation, and opens the first. @param {Redemption} redemption */
+  async function accept(redemption) {
+    const rooms = redemption.link?.rooms ?? [];
+    const problem = await redemption.accept(talk);
+    if (!current) forgetToken();
+    if (problem) return talk.fail(problem);
+    const first = rooms.find((room) => talk.chats.get(room));
+    const missed = rooms.filter((room) => !talk.chats.get(room));
+    if (first) location.hash = addressOf(first);
+    if (missed.length) talk.fail(`You could not join ${ROOM_LIST.format(missed.map(inside))}. You were removed from there, or a limit has been reached.`);
+    offer.makeTo(talk.me);
+  }
 
   function close() {
+    forgetToken();
+    hide();
+  }
+
+  function hide() {
     current = undefined;
     content.replaceChildren();
     page.remove();
@@ -41,6 +90,13 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
     if (token === undefined) return;
     history.replaceState(null, '', talk.open ? addressOf(talk.open) : location.pathname);
     document.querySelectorAll('dialog').forEach((dialog) => dialog.close());
+    withStorage((storage) => storage.setItem(STORED_TOKEN, token));
+    open(token);
+  }
+
+  /** @param {string} token */
+  function open(token) {
+    pending = undefined;
     current = new Redemption(talk.shell.exchange, token);
     check(current);
   }
@@ -58,9 +114,10 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
     if (redemption !== current) return;
     const { link, problem, canRetry } = redemption;
     if (link) {
-      content.replaceChildren(el('h1', {}, link.kind === 'reset' ? 'Set a new password' : 'Join your team'), el('p', {}, describeLink(link)), makeForm(redemption, link));
+      content.replaceChildren(el('h1', {}, TITLES[link.kind]), el('p', {}, describeLink(link)), join, makeForm(redemption, link));
       if (!isTouch()) /** @type {HTMLElement | null} */ (content.querySelector('input:not([readonly])'))?.focus();
     } else {
+      if (!canRetry) forgetToken();
       const retry = canRetry ? button('Try again', { className: 'main', onclick: () => check(redemption) }) : '';
       content.replaceChildren(el('h1', {}, canRetry ? 'Please try again' : 'This link does not work'), el('p', { role: 'alert' }, problem), retry);
     }
@@ -69,15 +126,15 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
 
   /** @param {Redemption} redemption @param {NonNullable<Redemption['link']>} link */
   function makeForm(redemption, link) {
-    const isReset = link.kind === 'reset';
-    const nameHint = isReset ? '' : 'You sign in with it, and others mention you by it. It has no spaces, and cannot be changed.';
-    const name = textField('Account name', { value: link.name, readOnly: isReset, autocomplete: 'username', autocapitalize: 'none', spellcheck: false, maxLength: 64 }, nameHint);
+    const hasAccount = link.kind !== 'invite';
+    const nameHint = hasAccount ? '' : 'You sign in with it, and others mention you by it. It has no spaces, and cannot be changed.';
+    const name = textField('Account name', { value: link.name, readOnly: hasAccount, autocomplete: 'username', autocapitalize: 'none', spellcheck: false, maxLength: 64 }, nameHint);
     const display = textField('Display name (optional)', { autocomplete: 'name', dir: 'auto' }, 'Such as your full name. You can change it later.');
-    const password = textField(isReset ? 'New password' : 'Password', { type: 'password', autocomplete: 'new-password' });
+    const password = textField(hasAccount ? 'New password' : 'Password', { type: 'password', autocomplete: 'new-password' }, PASSWORD_HINT);
     const warning = isExposed(location) ? el('p', { className: 'error', role: 'alert' }, `${$('exposed').textContent}`) : '';
     const error = el('p', { className: 'error', role: 'alert' });
-    const submit = el('button', { className: 'main' }, isReset ? 'Set password' : 'Create account');
-    const form = el('form', {}, warning, name.row, isReset ? '' : display.row, password.row, error, submit);
+    const submit = el('button', { className: 'main' }, hasAccount ? 'Set password' : 'Create account');
+    const form = el('form', {}, warning, name.row, hasAccount ? '' : display.row, password.row, error, submit);
     onSubmit(form, submit, error, async () => {
       const displayName = asDisplayName(display.input.value);
       const secret = password.input.value;
@@ -100,21 +157,39 @@ export function setUpLinkPage(talk, connection, { changed, signOut }) {
     connection.signIn('login', name, password);
     // What the browser has stored under this name belongs to a deleted account.
     if (talk.login.account) talk.login.account.isNew = link.kind === 'invite';
+    isWelcomed = link.kind === 'welcome';
+    offer.makeTo(name);
     if (displayName) talk.fail(await talk.profile.setDisplayName(displayName));
   }
 
   addEventListener('popstate', takeLink);
   addEventListener('hashchange', takeLink);
   takeLink();
+  const stored = withStorage((storage) => storage.getItem(STORED_TOKEN));
+  if (stored && !current) open(stored);
 
   return function draw() {
+    offer.draw(Boolean(current));
+    if (pending && talk.isIn) {
+      accept(pending);
+      pending = undefined;
+    }
+    if (isWelcomed && talk.profile.resets.length) {
+      // The server records a first password like a reset. That is no news to the person who has just chosen it.
+      if (talk.profile.resets.length === 1) talk.profile.dismissResets();
+      isWelcomed = false;
+    }
     if (!current) return false;
     // The end of a login resets the document, which removes this page.
     if (!page.isConnected) document.body.append(page);
     const me = talk.login.account?.name;
     const losesLogin = me && current.link && current.link.name !== me;
-    put(signedIn, losesLogin ? `You are signed in as ${inside(me)}. Using this link signs that account out in this browser.` : '');
-    put(leave, me ? `Continue as ${me}` : 'Go to sign-in');
+    put(signedIn, losesLogin ? `You are signed in as ${inside(me)}. ${current.link?.kind === 'invite' ? 'Creating another account' : 'Using this link'} signs that account out in this browser.` : '');
+    join.hidden = !me || !hasRooms();
+    put(join, `Join as ${me}`);
+    content.querySelector('form button')?.classList.toggle('main', join.hidden);
+    if (hasRooms()) put(leave, me ? 'Not now' : 'Sign in with an existing account');
+    else put(leave, me ? `Continue as ${me}` : 'Go to sign-in');
     return true;
   };
 }

@@ -38,7 +38,7 @@ export class Login {
     const isOther = (/** @type {Keep} */ storage, /** @type {string} */ key) => this.account?.isNew || storage.get(key) !== name;
     if (isOther(talk.tab, 'of')) talk.tab.clear();
     if (isOther(talk.keep, 'name')) {
-      ['ticket', 'muted', 'marked', 'last', 'people', 'seenReset', SAVED_ON_CALL].forEach((key) => talk.keep.set(key));
+      ['ticket', 'muted', 'marked', 'last', 'people', 'groups', 'seenReset', SAVED_ON_CALL].forEach((key) => talk.keep.set(key));
       clearPins(talk.keep);
     }
     talk.tab.set('of', name);
@@ -48,6 +48,7 @@ export class Login {
     talk.outbox.lines = talk.tab.get('lines', []);
     talk.requests.resumeActs();
     talk.people.restore();
+    talk.groups.restore();
     talk.pins.restore();
     talk.savedOnCall.restore();
     talk.alerts.levels = new Map(talk.keep.get('muted', []).map((/** @type {string} */ other) => [other, 'nothing']));
@@ -90,7 +91,7 @@ export class Login {
       const closed = 'Sign-up is closed here. Ask an admin for an invitation link, or the operator of this server for an account.';
       /** @type {Texts} */
       const own = { FORBIDDEN: isNew ? closed : 'This account is suspended, or has no password. Ask an admin, or the operator of this server.' };
-      if (!isNew && !isTicket(login.secret)) own.NO_SUCH_USER = 'No account has this name. Sign up creates it.';
+      if (!isNew && !isTicket(login.secret) && !talk.shell.isSignUpClosed) own.NO_SUCH_USER = 'No account has this name. Sign up creates it.';
       if (isTicket(login.secret)) own.WRONG_PASSWORD = 'You were signed out. Sign in again.';
       own.BAD_NAME = explainRefusal(code, reason);
       return this.out(sentence(code, own));

@@ -1,10 +1,10 @@
 // @ts-check
-// The use of an invitation or a reset link. The token stays in memory, and goes nowhere but into these two requests. Pure.
+// The use of an invitation, a welcome link or a reset link. Pure.
 
-import { asName, inside, isPassword, sentence } from '../connection/wire.js';
-import { NEEDS_UPGRADE, explain } from '../people/requests.js';
+import { asName, inside, sentence } from '../connection/wire.js';
+import { NEEDS_UPGRADE, explain, submit } from '../people/requests.js';
 import { explainRefusal } from '../store/rooms.js';
-import { isTicket } from './ending.js';
+import { checkNewPassword } from './new-password.js';
 
 const PREFIX = '#link=';
 const TOKEN = /^link-[\da-f]{32}$/;
@@ -15,6 +15,8 @@ const UNKNOWN_LINK = 'This link is not valid. Check that you have copied all of 
 const UNSURE = 'The servers did not confirm it. Try again with the same name and password.';
 /** @type {Texts} */
 const STATES = { used: 'has already been used', expired: 'has expired', revoked: 'has been revoked' };
+/** @type {Texts} */
+const KINDS = { invite: 'invitation', reset: 'reset link', welcome: 'welcome link' };
 
 /** Returns the address at which a link is opened. @param {string} page @param {string} token */
 export const addressOfLink = (page, token) => `${page}${PREFIX}${token}`;
@@ -23,7 +25,7 @@ export const addressOfLink = (page, token) => `${page}${PREFIX}${token}`;
 export const tokenIn = (hash) => (hash.startsWith(PREFIX) ? hash.slice(PREFIX.length) : undefined);
 
 export class Redemption {
-  /** What the link is for, while it is valid. `name` is the account of a reset link. @type {{ kind: string, by: string, rooms: string[], name: string } | null} */
+  /** What the link is for, while it is valid. `name` is the account whose password it sets. @type {{ kind: string, by: string, rooms: string[], name: string } | null} */
   link = null;
   /** Why the link cannot be used. */
   problem = '';
@@ -43,11 +45,11 @@ export class Redemption {
   async describe() {
     const [reply] = TOKEN.test(this.token) ? await this.exchange([['link', this.token]]) : [{ code: 'FORBIDDEN', data: [] }];
     const [, , kind, state, by, , target = ''] = reply.fields ?? [];
-    const isReset = kind === 'reset';
-    this.link = state === 'valid' ? { kind, by, rooms: isReset ? [] : target.split(' ').filter(Boolean), name: isReset ? target : '' } : null;
+    const isInvitation = kind === 'invite';
+    this.link = state === 'valid' ? { kind, by, rooms: isInvitation ? target.split(' ').filter(Boolean) : [], name: isInvitation ? '' : target } : null;
     this.canRetry = Boolean(reply.isForNow) || reply.code === 'BAD_REQUEST';
     this.problem = explain(reply, { FORBIDDEN: UNKNOWN_LINK, BAD_REQUEST: NEEDS_UPGRADE });
-    if (!reply.code && !this.link) this.problem = `This ${isReset ? 'reset link' : 'invitation'} ${STATES[state] ?? 'is not valid'}. Ask ${inside(by)} for a new one.`;
+    if (!reply.code && !this.link) this.problem = `This ${KINDS[kind] ?? 'link'} ${STATES[state] ?? 'is not valid'}. Ask ${inside(by)} for a new one.`;
   }
 
   /** Uses the link. The result has the account's `name` if that has worked. @param {string} typedName @param {string} password @returns {Promise<{ name?: string, problem: string }>} */
@@ -55,7 +57,7 @@ export class Redemption {
     const name = asName(typedName.trim().replace(/^@/, ''));
     if (!name || name.startsWith('#')) return { problem: typedName.trim() ? sentence('BAD_NAME') : 'Choose an account name.' };
     if (!password.trim()) return { problem: 'Choose a password.' };
-    if (!isPassword(password) || isTicket(password)) return { problem: 'This password is not allowed.' };
+    if (checkNewPassword(password)) return { problem: checkNewPassword(password) };
 
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const [reply] = await this.exchange([['redeem', this.token, name, password]]);
@@ -72,9 +74,20 @@ export class Redemption {
     return { problem: UNSURE };
   }
 
+  /** Joins the rooms of an invitation with the account that is signed in. Resolves with the reason if that has failed. @param {Talk} talk */
+  async accept(talk) {
+    // A replica of an earlier release takes the last word for a part of the token.
+    const { code, problem } = await submit(talk, ['link', this.token, 'accept'], { FORBIDDEN: NEEDS_UPGRADE });
+    if (code === 'FORBIDDEN') await this.describe();
+    if (!code) await new Promise((resolve) => talk.chats.list(() => resolve('')));
+    return this.problem || problem;
+  }
+
   /** Explains a refused `redeem`. Someone else may have used the link since it was described. @param {Reply} reply */
   async explainFailure(reply) {
     if (reply.code === 'FORBIDDEN') await this.describe();
-    return this.problem || explain(reply, { BAD_NAME: explainRefusal('BAD_NAME', reply.reason), NAME_TAKEN: 'This account name is taken. Choose another one.' });
+    const NAME_TAKEN = 'This account name is taken. If it is yours, sign in below. If your history was imported and you have no password yet, '
+      + `ask ${inside(this.link?.by ?? 'an admin')} for a welcome link, because a new account would not have your messages.`;
+    return this.problem || explain(reply, { BAD_NAME: explainRefusal('BAD_NAME', reply.reason), NAME_TAKEN });
   }
 }

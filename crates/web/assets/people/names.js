@@ -6,7 +6,10 @@ import { BREAK, asText, quoted } from '../connection/wire.js';
 const DISPLAY_NAME_BYTES = 128;
 const DIRECTION_CONTROLS = /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 /** Characters that Unicode does not decompose, with what people type for them. @type {Texts} */
-const PLAIN_LETTERS = { ø: 'o', ł: 'l', đ: 'd', ð: 'd', ı: 'i', ß: 'ss', æ: 'ae', œ: 'oe', ς: 'σ', '’': "'" };
+const PLAIN_LETTERS = Object.fromEntries(Object.entries({
+  ae: 'æ', b: 'ɓƀ', d: 'đðɗɖ', e: 'əǝɛ', f: 'ƒ', g: 'ǥɣ', h: 'ħ', i: 'ıɨ', k: 'ƙĸ', l: 'łƚ', n: 'ŋɲ', o: 'øɔ', oe: 'œ', ss: 'ß', t: 'ŧ', th: 'þ',
+  u: 'ʉ', v: 'ʋ', y: 'ƴ', z: 'ƶʒ', σ: 'ς', "'": '’‘ʼʻ', '': '·\u200c\u200d',
+}).flatMap(([plain, letters]) => [...letters].map((letter) => [letter, plain])));
 
 /** Turns typed or pasted text into a display name: one line, with single spaces. @param {string} typed */
 export const asDisplayName = (typed) => asText(typed).replaceAll(BREAK, ' ').replace(DIRECTION_CONTROLS, '').replace(/\s+/g, ' ').trim();
@@ -17,8 +20,8 @@ export function checkDisplayName(displayName) {
   return new TextEncoder().encode(displayName).length > DISPLAY_NAME_BYTES ? 'This display name is too long.' : '';
 }
 
-/** Removes case and accents from a text. @param {string} text */
-const fold = (text) => text.normalize('NFKD').toLowerCase().replace(/\p{M}/gu, '').replace(/[^ -~]/g, (letter) => PLAIN_LETTERS[letter] ?? letter);
+/** Removes case and accents from a text, as the server does for `people`. @param {string} text */
+export const fold = (text) => text.normalize('NFKD').toLowerCase().replace(/\p{M}/gu, '').replace(/[^ -~]/g, (letter) => PLAIN_LETTERS[letter] ?? letter);
 
 /** Whether a word of the display name begins with the typed text, ignoring case and accents. @param {string} displayName @param {string} typed */
 export const matchesDisplayName = (displayName, typed) => Boolean(displayName) && new RegExp(`(?<![a-z\\d])${quoted(fold(typed))}`).test(fold(displayName));

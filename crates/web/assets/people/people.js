@@ -50,6 +50,11 @@ export class People {
     return entry?.person ?? unknownPerson(name);
   }
 
+  /** Whether an account has been looked up, or cannot be. @param {string} name */
+  isKnown(name) {
+    return !this.talk.profile.isSupported || Number.isFinite(this.cache.get(name)?.fetchedAt);
+  }
+
   /** Returns the cached display name of an account, without a lookup. @param {string} name */
   peek(name) {
     return this.cache.get(name)?.person.displayName ?? '';

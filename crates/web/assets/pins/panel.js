@@ -41,7 +41,7 @@ export function setUpPins(talk, { fail, go }) {
 
   /** @param {Row} row @param {Line} line */
   function updateRow({ firstChild: message, lastChild: buttons }, line) {
-    updateItem(message, { ...line, displayName: talk.people.get(line.from).displayName }, talk.me, () => el('span'));
+    updateItem(message, { ...line, displayName: talk.people.get(line.from).displayName, isBot: talk.traits.isBot(line.from) }, talk.me, () => el('span'));
     put(message.getElementsByTagName('time')[0], formatTime(line.time));
     buttons.lastChild.hidden = !talk.pins.isCurrent(line.to);
   }

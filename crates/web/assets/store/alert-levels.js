@@ -19,6 +19,10 @@ export class Alerts {
   since = new Map();
   /** The newest message of each chat whose notification is held back by a pause. @type {Map<string, Line>} */
   held = new Map();
+  /** The newest message of each room that came before the room's level was known. @type {Map<string, Line>} */
+  undecided = new Map();
+  /** The chats whose levels are known. @type {Set<string>} */
+  covered = new Set();
 
   /** @param {Talk} talk */
   constructor(talk) {
@@ -51,10 +55,17 @@ export class Alerts {
   /** Fetches the levels. The answer also shows whether the replica knows these requests. */
   fetchLevels() {
     const { talk } = this;
+    const { listed } = talk.chats;
+    // Whatever changes the default levels can also change the group chats.
+    talk.groups.isStale = true;
     this.count(({ data, code }) => {
       talk.canReact = !code;
       if (code) return;
       this.levels = new Map(data.map(([, name, level]) => [name, level]));
+      const waiting = [...this.undecided.values()];
+      this.undecided.clear();
+      this.covered = listed;
+      waiting.forEach((line) => this.call(line));
       talk.keep.get('muted', []).forEach((/** @type {string} */ name) => this.setLevel(name, 'nothing'));
       for (const [, name, , , id] of data.filter((line) => Number(line[3]))) {
         // It may have come while no page was connected.
@@ -108,7 +119,10 @@ export class Alerts {
     if (line.from === talk.me || talk.chats.isRead(line)) return;
     // Only the server knows which names have accounts, but replicas of earlier releases do not say whom a message mentions.
     const isCall = this.mentions.has(line.id) || (!talk.canReact && mayMention(line.text, talk.me));
-    if (!isCall && this.level(name) !== 'all') return;
+    if (!isCall && this.level(name) !== 'all') {
+      if (name.startsWith('#') && !this.covered.has(name)) this.undecided.set(name, line);
+      return;
+    }
     talk.blocks.unlessBlocked(line, isCall, () => this.alert(line, isCall));
   }
 

@@ -128,13 +128,13 @@ export class Chats {
       this.all.forEach((chat) => (this.newest = Math.max(this.newest, chat.newest)));
       const hasNewRoom = data.some(([, name]) => name.startsWith('#') && !this.listed.has(name));
       if (this.isListed && hasNewRoom) talk.incidents.list();
-      if (!this.isListed) talk.alerts.floor = this.newest;
+      this.listed = new Set(fresh.keys());
+      if (!this.isListed) Object.assign(talk.alerts, { floor: this.newest, covered: this.listed });
       // A room that was joined may have a default of its own.
       else if (hasNewRoom) talk.alerts.fetchLevels();
       // Some of the mentions that were counted may be read or erased.
       else if (talk.alerts.isMentioned) talk.alerts.count();
       this.isListed = true;
-      this.listed = new Set(fresh.keys());
       if (isAll) talk.pins.onListed();
       if (talk.open && !this.all.has(talk.open)) {
         if (isAll && talk.open.startsWith('#')) this.stayOutside(talk.open);

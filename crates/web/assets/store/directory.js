@@ -2,6 +2,7 @@
 // The rooms and accounts of the server that this account can see. No event announces a new one, so they are fetched from time to time. Pure.
 
 import { EVERYONE } from '../text/mentions.js';
+import { mayBeGroup } from './groups.js';
 
 /** The sidebar lists this many people with whom there is no chat yet. The others are found by typing a name. */
 const PEOPLE_SHOWN = 30;
@@ -37,7 +38,17 @@ export class Directory {
 
   /** The first of the other accounts with which there is no direct chat. */
   get withoutChat() {
-    return [...this.people].filter((name) => name !== this.talk.me && !this.talk.chats.get(name)).slice(0, PEOPLE_SHOWN);
+    const shown = [];
+    for (const name of this.people) {
+      if (shown.length === PEOPLE_SHOWN) break;
+      if (name !== this.talk.me && !this.talk.chats.get(name) && this.isReachable(name)) shown.push(name);
+    }
+    return shown;
+  }
+
+  /** Whether an account can read what is written to it, as far as that is known. Lists offer no others. @param {string} name */
+  isReachable(name) {
+    return !this.talk.people.get(name).isSuspended && !this.talk.traits.has(name, 'program');
   }
 
   /** Whether an account of this name is known to exist. @param {string} name */
@@ -48,9 +59,11 @@ export class Directory {
 
   /** The names that mention all members of the open chat. Replicas of earlier releases know only `all`. */
   get everyone() {
-    const { open, presence, profile } = this.talk;
+    const { open, presence, profile, traits } = this.talk;
     if (!open.startsWith('#')) return [];
-    return EVERYONE.filter((name) => name === 'all' || (profile.isSupported && !presence.here?.people.some((member) => member.name === name)));
+    // A member with such a name keeps its mentions only if the account is older than the alias.
+    const isTaken = (/** @type {string} */ name) => presence.here?.people.some((member) => member.name === name) && !traits.has(name, 'alias');
+    return EVERYONE.filter((name) => name === 'all' || (profile.isSupported && !isTaken(name)));
   }
 
   /** Adds accounts that the members of a room have shown to exist. @param {string[]} names */
@@ -61,6 +74,7 @@ export class Directory {
   /** Records that a room is `open` or `closed`. @param {string} name @param {string} access */
   setAccess(name, access) {
     this.rooms.set(name, { name, members: 0, topic: '', ...this.rooms.get(name), isPrivate: access === 'closed' });
+    if (mayBeGroup(name) && this.talk.isIn) this.talk.alerts.fetchLevels();
   }
 
   /** Fetches all rooms, page by page. @param {() => void} done @param {string[][]} before the lines of the earlier pages */

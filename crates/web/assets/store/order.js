@@ -4,17 +4,17 @@
 /** The server counts no more unread lines of a chat. */
 const COUNTED_MAX = 999;
 
-/** @param {Counted} chat */
-const isRoom = ({ name }) => name.startsWith('#');
-
 const ALPHABET = new Intl.Collator('en', { numeric: true });
 
 /**
- * Rooms and people are each sorted by name, whatever is unread, because a list that moves is hard to hit.
- * @template {Counted} T @param {T[]} chats
+ * Rooms and people are each sorted by name, whatever is unread, because a list that moves is hard to hit. Group chats are among
+ * the people.
+ * @template {Counted} T @param {T[]} chats @param {Talk['groups']} [groups]
  */
-export function arrange(chats) {
-  const sorted = chats.toSorted((a, b) => ALPHABET.compare(a.name, b.name));
+export function arrange(chats, groups) {
+  const titleOf = (/** @type {T} */ { name }) => groups?.title(name) ?? name;
+  const isRoom = (/** @type {T} */ { name }) => name.startsWith('#') && !groups?.has(name);
+  const sorted = chats.toSorted((a, b) => ALPHABET.compare(titleOf(a), titleOf(b)));
   return { rooms: sorted.filter(isRoom), people: sorted.filter((chat) => !isRoom(chat)) };
 }
 

@@ -58,6 +58,7 @@ export class Presence {
       if (code || name !== talk.open) return;
       const members = data.map(([, person, rank, state]) => ({ name: person, isOwner: rank === 'owner', isHere: state === 'online' }));
       this.here = { people: members, all: Number(fields?.[4]) };
+      talk.groups.onMembers(name, this.here.all);
       talk.directory.addPeople(members.map((member) => member.name));
       for (const member of members) this.online[member.isHere ? 'add' : 'delete'](member.name);
     });

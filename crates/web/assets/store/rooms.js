@@ -36,6 +36,7 @@ export async function addPeople(talk, room, names) {
     const FORBIDDEN = `${inside(name)} has left this room, or has blocked you. Another member can add them.`;
     return code ? sentence(code, { FORBIDDEN, NO_SUCH_USER: unknown, BAD_NAME: unknown }) : '';
   }));
+  talk.groups.onMembers(room);
   talk.presence.look();
   return problems.filter(Boolean).join(' ');
 }
@@ -91,6 +92,8 @@ export async function createRoom(talk, wanted, isPrivate, people) {
  * @param {Talk} talk @param {string[]} people @returns {ReturnType<typeof createRoom>}
  */
 export async function openGroup(talk, people) {
+  const existing = talk.groups.find(people);
+  if (existing) return { name: existing, problem: '' };
   const members = [talk.me, ...people];
   for (let number = 1; number <= GROUP_NAMES_MAX; number++) {
     const name = nameGroup(members) + (number > 1 ? `-${number}` : '');

@@ -65,7 +65,7 @@ export class Search {
     const found = new Set(near);
     const tell = (/** @type {string[]} */ names) => {
       names.forEach((name) => found.add(name));
-      const matching = [...found].filter((name) => (name !== talk.me || name === small) && talk.people.matches(name, small));
+      const matching = [...found].filter((name) => (name !== talk.me || name === small) && talk.people.matches(name, small) && talk.directory.isReachable(name));
       // Anyone can choose any display name, so those who have the typed account name come first.
       done(matching.sort((a, b) => Number(b.startsWith(small)) - Number(a.startsWith(small))));
     };

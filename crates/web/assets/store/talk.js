@@ -8,6 +8,7 @@ import { Blocks } from './blocked-accounts.js';
 import { Chats } from './chats.js';
 import { Directory } from './directory.js';
 import { endings } from '../login/ending.js';
+import { Groups } from './groups.js';
 import { Incidents } from '../oncall/incidents.js';
 import { Login } from '../login/login.js';
 import { Logs } from './history.js';
@@ -23,6 +24,7 @@ import { SavedOnCall } from '../oncall/saved-copy.js';
 import { Schedule } from '../oncall/schedule.js';
 import { Search } from './search.js';
 import { Threads } from '../threads/threads.js';
+import { Traits } from '../people/traits.js';
 import { chatOf, inside, message, read } from '../connection/wire.js';
 
 /** After all addresses were tried in vain, the page stays this long with each. Behind a proxy, one address leads to other replicas. */
@@ -50,6 +52,8 @@ export class Talk {
   schedule = new Schedule(this);
   savedOnCall = new SavedOnCall(this);
   people = new People(this);
+  traits = new Traits(this);
+  groups = new Groups(this);
   profile = new Profile(this);
   pins = new Pins(this);
   /** @type {Upload[]} */
@@ -135,6 +139,7 @@ export class Talk {
     this.logs.check();
     this.profile.fetch();
     this.pins.check();
+    this.traits.isSupported = true;
     this.search.askForPeople?.();
     this.deliver();
   }
@@ -191,6 +196,8 @@ export class Talk {
     this.logs.tick();
     this.incidents.tick();
     this.alerts.tick();
+    this.groups.tick();
+    this.traits.tick();
     this.people.tick();
     this.pins.tick();
   }
@@ -235,6 +242,7 @@ export class Talk {
     }
     if (what === 'read') return chat && this.chats.wasRead(chat, Number(value));
     if (what === 'created') return logs.forEach((log) => log.begin(Number(value)));
+    if (['joined', 'left', 'removed', 'ended'].includes(what)) this.groups.onMembers(name);
     const isMe = (value || by) === this.me;
     if (what === 'joined' && isMe) return this.chats.list();
     if (what === 'ended' || (isMe && (what === 'left' || what === 'removed'))) {

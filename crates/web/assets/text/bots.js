@@ -1,5 +1,5 @@
 // @ts-check
-// Guesses whether a message comes from a program. The server does not tell programs from people, so this goes by convention. Pure.
+// Guesses whether a message comes from a program. This goes by convention, for programs that use an ordinary account. Pure.
 
 import { isNotice } from './text.js';
 

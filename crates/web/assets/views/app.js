@@ -13,6 +13,7 @@ import { Notes } from '../notifications/notes.js';
 import { setUpOnCall } from '../oncall/interface.js';
 import { setUpPins } from '../pins/panel.js';
 import { setUpThreadPanel } from '../threads/panel.js';
+import { drawAvatars } from './avatar.js';
 import { drawChatHeader } from './chat-header.js';
 import { setUpMessage } from './composer.js';
 import { confirmLoss, help, pickEmoji, question } from './dialogs.js';
@@ -87,7 +88,7 @@ export function setUpApp(talk, connection, changed) {
     away.draw();
     notes.tidy();
     const unread = isApp ? talk.chats.unread() : 0;
-    document.title = `${onCall.card.isPagingMe() ? '🚨 ' : ''}${unread ? `(${unread}) ` : ''}${isApp && talk.open ? `${talk.open} · ` : ''}Plainsong`;
+    document.title = `${onCall.card.isPagingMe() ? '🚨 ' : ''}${unread ? `(${unread}) ` : ''}${isApp && talk.open ? `${talk.groups.title(talk.open)} · ` : ''}Plainsong`;
   }
 
   /** The login was accepted. */
@@ -119,6 +120,7 @@ export function setUpApp(talk, connection, changed) {
   function drawApp() {
     const { open } = talk;
     drawStatus(talk, connection, changed);
+    drawAvatars(talk);
     document.body.classList.toggle('talking', Boolean(open));
     document.body.classList.toggle('searching', search.isShown());
     $('talk').hidden = !open;

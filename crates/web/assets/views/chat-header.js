@@ -30,11 +30,12 @@ export function drawChatHeader(talk) {
   // Without a connection, nothing is known about the others.
   $('here').hidden = !talk.isIn || (isRoom && !here);
   $('here').classList.toggle('online', isRoom ? Boolean(count) : online.has(open));
-  $('message').placeholder = `Message ${open}`;
+  $('message').placeholder = `Message ${talk.groups.title(open)}`;
 }
 
 /** Says who can read a room. Empty until that is known. @param {Talk} talk @param {string} room */
 export function describeAccess(talk, room) {
+  if (talk.groups.has(room)) return `Only its members can read this group chat. Other clients show it as the room ${inside(room)}.`;
   if (!talk.directory.rooms.has(room)) return '';
   return talk.directory.isPrivate(room) ? 'This room is private: only its members can find and read it.' : 'This room is public: anyone on this server can join and read it.';
 }
@@ -42,7 +43,8 @@ export function describeAccess(talk, room) {
 /** Creates the row before the first message of the open chat. @param {Talk} talk */
 export function makeChatIntro(talk) {
   const { open } = talk;
-  const subject = open.startsWith('#') ? inside(open) : `your chat with ${inside(open)}`;
+  const title = talk.groups.title(open);
+  const subject = title.startsWith('#') ? inside(title) : `your chat with ${inside(title)}`;
   const text = el('div', {}, el('p', { className: 'lead' }, `This is the beginning of ${subject}.`), el('p', {}, describeAccess(talk, open)));
   return el('div', { className: 'top' }, el('span', { className: 'emblem', ariaHidden: 'true' }, chatIcon(talk, open)), text);
 }

@@ -146,9 +146,7 @@ export function makeItem(item, chat) {
     return el('div', { className: 'line note' }, text, el('time', {}, clock(item.time)));
   }
   // Not *you* for one's own: an account can have that name.
-  const kind = item.from === PAGER ? 'SYSTEM' : isFromBot(item) && 'BOT';
-  const badge = kind ? [el('span', { className: 'badge' }, kind), ' '] : [];
-  const head = el('div', { className: 'head' }, said('b', 'who', item.from), ' ', ...badge, el('time'));
+  const head = el('div', { className: 'head' }, said('b', 'who', item.from), ' ', el('time'));
   const content = el('div', { className: 'body' });
   return el('div', {}, avatar(item.from), head, ' ', content, ' ', el('span', { className: 'tail' }));
 }
@@ -198,7 +196,7 @@ export const stepRow = ({ label, isFailure }) => (isFailure ? el('li', { classNa
 export function updateItem(node, item, me, showFile) {
   if (!item.text) return;
   const { id, state, isNext, isMine, isCall, text, time, error, isEdited, original, quoted, file, reactions = [], replies, incident } = item;
-  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.isRoot, item.mentioned, incident, item.everyone, item.displayName, item.isPinned]);
+  const sign = JSON.stringify([id, state, isNext, isCall, time, error, text, isEdited, quoted, file, reactions, replies, item.isRoot, item.mentioned, incident, item.everyone, item.displayName, item.isBot, item.isPinned]);
   if (node.sign === sign) return;
   const look = ['line', state, isNext && 'next', isMine && 'mine', isCall && 'call', isAction(text) && 'action', isNotice(text) && 'notice', isEdited && 'edited'];
   if (item.isRoot) look.push('root');
@@ -222,7 +220,9 @@ export function updateItem(node, item, me, showFile) {
   const isTwin = (/** @type {HTMLButtonElement} */ { name, value }) => name === focused.name && value === focused.value;
   if (focused) [...content.querySelectorAll('button')].find(isTwin)?.focus({ preventScroll: true });
   Object.assign(node, { sign, className: look.filter(Boolean).join(' '), item });
-  drawName(node.getElementsByClassName('who')[0], { name: item.from, displayName: item.displayName });
+  const who = drawName(node.getElementsByClassName('who')[0], { name: item.from, displayName: item.displayName });
+  const kind = item.from === PAGER ? 'SYSTEM' : (item.isBot || isFromBot(item)) && 'BOT';
+  if (kind && !node.querySelector('.head > .badge')) who.after(' ', el('span', { className: 'badge' }, kind));
   const [stamp] = node.getElementsByTagName('time');
   stamp.textContent = clock(time);
   stamp.title = new Date(time).toLocaleString('en-GB');

@@ -49,7 +49,7 @@ export function setUpRows(talk, pane, changed, showFile) {
     const { log = new Log() } = pane;
     box.ariaBusy = String(log.asked > 0 || log.from === undefined || wanted !== goal);
     const items = view(log, pane.unsent, me, pane.isThread ? undefined : talk.marks.mark, Date.now());
-    const intro = `top ${describeAccess(talk, open)}`;
+    const intro = `top ${talk.groups.title(open)} ${describeAccess(talk, open)}`;
     if (log.isWhole && !pane.isThread) items.unshift(/** @type {Item} */ ({ key: intro }));
     hasNew = items.some(({ isNew }) => isNew) || !talk.logs.isReached(log);
     const foundAt = goal ? items.findIndex(({ id, text, isNew }) => (goal === 'new' ? isNew : id === goal && text)) : -1;
@@ -70,7 +70,7 @@ export function setUpRows(talk, pane, changed, showFile) {
     const isKnown = (/** @type {string} */ name) => everyone.includes(name) || (name !== 'all' && talk.directory.hasAccount(name));
     for (const item of shown) item.mentioned = findMentions(item.text ?? '').flatMap((names) => names.find(isKnown) ?? []);
     for (const item of shown) {
-      if (item.from) item.displayName = talk.people.get(item.from).displayName;
+      if (item.from) Object.assign(item, { displayName: talk.people.get(item.from).displayName, isBot: talk.traits.isBot(item.from) });
       item.everyone = item.mentioned?.filter((name) => everyone.includes(name));
       item.isPinned = talk.pins.has(open, item.id);
       const incident = talk.incidents.get(item.id);

@@ -14,6 +14,8 @@ import { describePause } from '../people/quiet-hours.js';
 import { setUpProfileSettings } from '../people/settings.js';
 import { askForPeople, askForTopic } from './room-questions.js';
 import { addressOf, exactly, isPassword, sentence } from '../connection/wire.js';
+import { PASSWORD_HINT, checkNewPassword } from '../login/new-password.js';
+import { showRequestForm, textField } from './forms.js';
 
 /** @param {Talk} talk @param {Acts} acts */
 export function setUpPanels(talk, acts) {
@@ -110,16 +112,17 @@ export function setUpPanels(talk, acts) {
     drawAccount();
     drawProfile();
   };
-  $('newpassword').onclick = async () => {
+  $('newpassword').onclick = () => {
     account.close();
-    const passwords = [
-      { label: 'Old password', type: 'password', autocomplete: 'current-password' },
-      { label: 'New password', type: 'password', autocomplete: 'new-password' },
-    ];
+    const old = textField('Old password', { type: 'password', autocomplete: 'current-password' });
+    const fresh = textField('New password', { type: 'password', autocomplete: 'new-password' }, PASSWORD_HINT);
     const note = 'This signs out your other devices. They get no notifications, not even on-call pages, until you sign in on them again.';
-    const [old, fresh] = (await question('Change password', 'Change', passwords, note)) ?? [];
-    if (!fresh || !isPassword(old + fresh)) return;
-    talk.login.setPassword(old, fresh, (problem) => fail(problem || 'Your password was changed. Other devices have to sign in again.'));
+    const done = (/** @type {string} */ problem) => fail(problem || 'Your password was changed. Other devices have to sign in again.');
+    showRequestForm('Change password', 'Change', [el('p', { className: 'hint' }, note), old.row, fresh.row], async () => {
+      const problem = isPassword(old.input.value) ? checkNewPassword(fresh.input.value) : 'The old password is wrong.';
+      if (!problem) talk.login.setPassword(old.input.value, fresh.input.value, done);
+      return problem;
+    });
   };
   /** The button outside the dialog was clicked, so a failure is told outside, too. */
   let isAwaited = false;
@@ -196,7 +199,7 @@ export function setUpPanels(talk, acts) {
       const details = talk.people.get(person.name);
       const pause = describePause(details, Date.now());
       drawName(node.firstChild.lastChild, details);
-      put(node.children[1], [person.isOwner && 'owner', person.isHere ? 'online' : 'offline', pause && 'paused'].filter(Boolean).join(' · '));
+      put(node.children[1], [person.isOwner && 'owner', talk.traits.isBot(person.name) && 'bot', details.isSuspended ? 'suspended' : person.isHere ? 'online' : 'offline', pause && 'paused'].filter(Boolean).join(' · '));
       node.children[1].title = pause;
       const canRemove = isOwner && !person.isOwner;
       if (canRemove && !node.children[2]) node.append(button('Remove', { className: 'bad quiet', value: person.name, ariaLabel: `Remove ${person.name}` }));

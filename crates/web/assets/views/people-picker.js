@@ -2,7 +2,7 @@
 // A field for choosing several people. The chosen ones stand in it as chips, and the list below it offers the others.
 
 import { asText } from '../connection/wire.js';
-import { matchesDisplayName } from '../people/names.js';
+import { fold, matchesDisplayName } from '../people/names.js';
 import { drawName } from '../people/person-name.js';
 import { foldName } from '../text/mentions.js';
 import { avatar } from './avatar.js';
@@ -64,8 +64,8 @@ export function makePeoplePicker(talk, excluded, changed) {
 
   function draw() {
     const word = typed();
-    const isMatch = (/** @type {string} */ name) => name.includes(word) || talk.people.matches(name, word);
-    const isOffered = (/** @type {string} */ name) => isMatch(name) && name !== talk.me && !chosen.has(name) && !excluded.includes(name);
+    const isMatch = (/** @type {string} */ name) => fold(name).includes(fold(word)) || talk.people.matches(name, word);
+    const isOffered = (/** @type {string} */ name) => isMatch(name) && name !== talk.me && !chosen.has(name) && !excluded.includes(name) && talk.directory.isReachable(name);
     const rank = (/** @type {string} */ name) => (name === word ? 0 : name.startsWith(word) ? 1 : 2);
     const offered = known().filter(isOffered).sort((a, b) => rank(a) - rank(b)).slice(0, OFFERED_MAX);
     sync(chips, [...chosen].map((key) => ({ key })), makeChip, updateName);

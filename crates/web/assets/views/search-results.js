@@ -11,6 +11,7 @@ import { $, all, around, counting, el, isTouch, put, said, sync, visible } from 
 
 /** An excerpt begins this many characters before the first word that was found. */
 const BEFORE = 60;
+const SCOPE = 'Search covers your direct messages, and only the rooms that you have joined.';
 
 /** Shows the part of a text that has the first of the words, with all of them marked. @param {string} text @param {string[]} words */
 function excerpt(text, words) {
@@ -28,8 +29,10 @@ function shortDay(time) {
 }
 
 /** @param {MessageSearch} search */
-function summarize({ typed, hits, problem, isLoading, hasMore }) {
+function summarize({ talk, typed, hits, problem, isLoading, hasMore }) {
   if (problem) return problem;
+  if (isLoading && !talk.hasQuorum) return 'Search is unavailable, because too many servers are down. It continues when they are back.';
+  if (isLoading && !talk.isIn) return 'Search is unavailable without a connection. It continues when a server answers.';
   if (isLoading && !hits.length) return 'Searching…';
   const words = `“${inside(typed)}”`;
   if (!hits.length) return hasMore ? `No recent results for ${words}` : `No results for ${words}`;
@@ -71,7 +74,8 @@ export function setUpSearch(talk, { changed, go }) {
   /** @param {Line} line */
   function makeHit(line) {
     const chat = chatOf(line, talk.me);
-    const place = chat.startsWith('#') ? `in ${inside(chat)}` : `to ${inside(line.to)}`;
+    const title = talk.groups.title(chat);
+    const place = title.startsWith('#') ? `in ${inside(chat)}` : `${title === chat ? 'to' : 'with'} ${inside(talk.groups.title(line.to))}`;
     const head = el('span', { className: 'head' }, said('b', 'who', line.from), ' ', el('small', {}, `${place} · ${shortDay(line.time)}, ${clock(line.time)}`));
     return el('li', {}, el('button', { onclick: () => go(chat, line.id) }, avatar(line.from), head, ' ', excerpt(line.text, search?.query.words ?? [])));
   }
@@ -85,6 +89,8 @@ export function setUpSearch(talk, { changed, go }) {
     if (!isShown()) return;
     search.fetchNext();
     put($('found'), summarize(search));
+    const notes = search.query.unknownFilters.map((filter) => `“${inside(filter)}” is not a filter, so it counts as a word.`);
+    put($('scope'), [...notes, SCOPE].join(' '));
     $('older').hidden = !hasMore || (isLoading && !hits.length);
     $('tips').hidden = hits.length > 0 || isLoading;
     if (wasHidden) $('hitlist').scrollTop = scrolled;

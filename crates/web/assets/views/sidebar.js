@@ -2,6 +2,7 @@
 // The sidebar: rooms, direct messages and people, and the field above them, which finds any of these by name.
 
 import { asName } from '../connection/wire.js';
+import { fold } from '../people/names.js';
 import { arrange, counted } from '../store/order.js';
 import { drawChatLabel } from './chat-label.js';
 import { $, around, el, put, sync, visible } from './dom.js';
@@ -158,7 +159,7 @@ export function setUpSide(talk, acts, search) {
     const { name } = chat;
     const unread = counted(chat) || (marked[name] ? '•' : '');
     const isMuted = talk.alerts.level(name) === 'nothing';
-    const isUrgent = chat.unread && (chat.calls || (!isMuted && !name.startsWith('#')));
+    const isUrgent = chat.unread && (chat.calls || (!isMuted && !name.startsWith('#')) || (talk.groups.has(name) && talk.alerts.level(name) === 'all'));
     const isOnline = talk.presence.online.has(name);
     for (const [look, isOn] of Object.entries({ unread, urgent: isUrgent, online: isOnline, muted: isMuted })) button.classList.toggle(look, Boolean(isOn));
     button.title = isOnline ? 'online' : talk.directory.rooms.get(name)?.topic ?? '';
@@ -176,12 +177,12 @@ export function setUpSide(talk, acts, search) {
   /** Lists what matches the text in the field, the best match first. @param {string} typed */
   function listMatches(typed) {
     const small = typed.toLowerCase();
-    const isLike = (/** @type {Named} */ { name }) => name.includes(small) || talk.people.matches(name, small);
+    const isLike = (/** @type {Named} */ { name }) => fold(name).includes(fold(small)) || [name, ...talk.groups.others(name)].some((one) => talk.people.matches(one, small));
     const rank = (/** @type {Named} */ { name }) => name.length + (name.replace('#', '').startsWith(small.replace('#', '')) ? 0 : 100);
     const best = (/** @type {Named[]} */ all) => all.filter(isLike).sort((a, b) => rank(a) - rank(b));
     const chats = [...talk.chats.all.values()];
     const like = best(chats);
-    const accounts = [...new Set([...people, ...talk.directory.withoutChat])].filter((name) => !talk.chats.get(name));
+    const accounts = [...new Set([...people, ...talk.directory.withoutChat])].filter((name) => !talk.chats.get(name) && talk.directory.isReachable(name));
     return {
       rooms: like.slice(0, BEST),
       others: best([...accounts.map((name) => ({ name })), ...talk.directory.joinable]),
@@ -193,8 +194,9 @@ export function setUpSide(talk, acts, search) {
   }
 
   function listAll() {
-    const everyone = talk.directory.withoutChat.map((name) => ({ name }));
-    return { ...arrange([...talk.chats.all.values()]), others: talk.directory.joinable, everyone, rest: [] };
+    // A suspended account must not show up until its state has arrived.
+    const everyone = talk.directory.withoutChat.filter((name) => talk.people.isKnown(name)).map((name) => ({ name }));
+    return { ...arrange([...talk.chats.all.values()], talk.groups), others: talk.directory.joinable, everyone, rest: [] };
   }
 
   function draw() {
