@@ -68,7 +68,7 @@ type RoomSchedule = {
 };
 type PagingHours = QuietHours & { days: string[] };
 /** What a command asks a tab of the on-call view to show. */
-type OnCallOptions = { room?: string; order?: string };
+type OnCallOptions = { room?: string; order?: string; days?: number; lastDay?: number };
 /** A tab of the on-call view. `open` is called each time it comes into view. */
 type OnCallTab = { element: HTMLElement; open?(options: OnCallOptions): void; draw(): void };
 type JobHeartbeat = { name: string; timeout: string; reportedAt: number; isDown: boolean };

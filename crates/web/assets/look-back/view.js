@@ -3,7 +3,7 @@
 
 import { summarise } from '../oncall/wording.js';
 import { clock } from '../store/log.js';
-import { button, el, said } from '../views/dom.js';
+import { button, counting, el, said } from '../views/dom.js';
 import { countPerDay, frequentAlerts, medianTimeUntil, periodOf } from './figures.js';
 import { readFailure, severityLabel } from './parts.js';
 import { plot } from './plot.js';
@@ -76,6 +76,8 @@ export function setUpLookBack(talk, acts) {
   let rooms = [];
   /** How many periods ago the shown one is. */
   let back = 0;
+  /** A time on the last day of the newest period, if that is not today. @type {number | undefined} */
+  let lastDay;
   /** Counts the loads. Only the last one is shown. */
   let loads = 0;
   /** @type {HTMLDialogElement | undefined} */
@@ -103,7 +105,7 @@ export function setUpLookBack(talk, acts) {
     back = periodsBack;
     const thisLoad = ++loads;
     const isWanted = () => thisLoad === loads;
-    const period = periodOf(Date.now(), Number(length.value), back);
+    const period = periodOf(lastDay ?? Date.now(), Number(length.value), back);
     dates.textContent = `${formatDay(period.from)} – ${formatDay(period.until - 1, { year: 'numeric' })}`;
     later.ariaDisabled = `${back === 0}`;
     content.replaceChildren(el('p', { className: 'hint' }, 'Loading…'));
@@ -118,10 +120,16 @@ export function setUpLookBack(talk, acts) {
     }
   }
 
-  /** @param {string[]} onCallRooms */
-  function show(onCallRooms) {
+  /** @param {string[]} onCallRooms @param {OnCallOptions} wanted */
+  function show(onCallRooms, wanted = {}) {
     rooms = onCallRooms;
-    const chosen = rooms.includes(room.value) ? room.value : '';
+    lastDay = wanted.lastDay;
+    if (wanted.days) {
+      length.replaceChildren(...[...new Set([...PERIOD_DAYS, wanted.days])].map((days) => option(counting(days, 'day'), `${days}`)));
+      length.value = `${wanted.days}`;
+      back = 0;
+    }
+    const chosen = rooms.find((name) => name === (wanted.room ?? room.value)) ?? '';
     room.replaceChildren(option('All rooms', ''), ...rooms.map((name) => option(name, name)));
     room.value = chosen;
     room.hidden = rooms.length < 2;

@@ -79,7 +79,7 @@ export const escalate = (talk, acts, typed) => actOnIds(talk, acts, 'escalate', 
 export const resolve = (talk, acts, typed) => (/^all$/i.test(typed) ? actOnSeen(talk, acts, 'resolve') : actOnIds(talk, acts, 'resolve', splitWords(typed)));
 
 /** Splits off the room with which the arguments may begin. @param {Talk} talk @param {string} typed */
-function splitRoom(talk, typed) {
+export function splitRoom(talk, typed) {
   const [, named = '', rest] = /** @type {string[]} */ (typed.match(/^(#\S*)?\s*(.*)$/s));
   const room = asName(foldName(named));
   const refusal = named && !talk.chats.get(room) ? `You are not in ${inside(named)}.` : '';

@@ -11,13 +11,17 @@ export const WEEKDAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'];
 
 export const deviceZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
+/** @param {string} typed a duration */
+export function secondsIn(typed) {
+  const counts = typed.replace(/(?<=[a-z])\s+/gi, '').trim().match(DURATION)?.slice(1) ?? [];
+  return counts.reduce((sum, count, at) => sum + Number(count ?? 0) * UNITS[at][1], 0);
+}
+
 /** Converts a duration to its smallest unit: `1h30m` is `90m`. @param {string} typed */
 export function parseDuration(typed) {
-  const counts = typed.replace(/(?<=[a-z])\s+/gi, '').trim().match(DURATION)?.slice(1) ?? [];
-  const smallest = UNITS[counts.findLastIndex(Boolean)];
-  if (!smallest) return '';
-  const seconds = counts.reduce((sum, count, at) => sum + Number(count ?? 0) * UNITS[at][1], 0);
-  return seconds ? `${seconds / smallest[1]}${smallest[0]}` : '';
+  const seconds = secondsIn(typed);
+  const smallest = UNITS.find(([unit]) => typed.trim().toLowerCase().endsWith(unit));
+  return seconds && smallest ? `${seconds / smallest[1]}${smallest[0]}` : '';
 }
 
 /** A date means its midnight, and a time without a zone is in that of the device. @param {string} typed */

@@ -10,11 +10,12 @@ import { makeHeartbeatTab, makeScheduleTab } from './overview.js';
 /** A room can have had incidents without any schedule, so it covers all rooms. @param {Talk} talk @param {ReturnType<typeof setUpLookBack>} lookBack @returns {OnCallTab} */
 function makeLookBackTab(talk, lookBack) {
   let isListed = false;
-  function open() {
+  /** @param {OnCallOptions} options */
+  function open(options) {
     isListed = talk.chats.isListed;
-    lookBack.show([...new Set([...talk.chats.all.keys(), ...talk.schedule.rooms.keys()])].filter((name) => name.startsWith('#')).sort());
+    lookBack.show([...new Set([...talk.chats.all.keys(), ...talk.schedule.rooms.keys()])].filter((name) => name.startsWith('#')).sort(), options);
   }
-  return { element: el('div', { className: 'scroller padded' }, lookBack.element), open, draw: () => isListed === talk.chats.isListed || open() };
+  return { element: el('div', { className: 'scroller padded' }, lookBack.element), open, draw: () => isListed === talk.chats.isListed || open(history.state.onCall) };
 }
 
 /** `discuss` opens the thread of an incident. @param {Talk} talk @param {Acts} acts @param {(incident: Incident) => void} discuss */

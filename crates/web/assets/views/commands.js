@@ -2,6 +2,7 @@
 // The slash commands of the message field.
 
 import { inside } from '../connection/wire.js';
+import { review, timeline } from '../look-back/commands.js';
 import { acknowledge, escalate, hours, maintenance, override, page, resolve, rotation, showIncidents, showOnCall } from '../oncall/commands.js';
 import { pause, quiet, resume } from '../people/commands.js';
 import { addPeople, setTopic } from '../store/rooms.js';
@@ -53,6 +54,8 @@ const COMMANDS = new Map([
   ['/rotation', { run: rotation, hint: 'Change the rotation' }],
   ['/maintenance', { run: maintenance, hint: 'Hold pages for a while' }],
   ['/hours', { run: hours, hint: 'Set the paging hours' }],
+  ['/review', { run: review, hint: 'Look back at resolved incidents' }],
+  ['/timeline', { run: timeline, hint: 'Show the steps of an incident' }],
   ['/pause', { run: pause, hint: 'Pause your notifications' }],
   ['/resume', { run: resume, hint: 'End the pause' }],
   ['/quiet', { run: quiet, hint: 'Set your quiet hours' }],

@@ -1,0 +1,52 @@
+// @ts-check
+// The web client reads the commands of slash-commands.txt as the terminal client does.
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+
+import { editRotation } from '../../crates/web/assets/oncall/rotation-form.js';
+import { runCommand } from '../../crates/web/assets/views/commands.js';
+import { Fake } from './fake.mjs';
+import { joined } from './pages.mjs';
+
+process.env.TZ = 'Europe/Berlin';
+
+const rows = readFileSync(new URL('slash-commands.txt', import.meta.url), 'utf8').split('\n').filter((row) => row.startsWith('/'));
+assert.ok(rows.length > 0);
+
+for (const row of rows) {
+  test(row, async (context) => {
+    context.mock.method(Date, 'now', () => Date.parse('2027-01-12T02:37+01:00'));
+    const [command, wanted] = row.split(' => ');
+    const page = joined(new Fake(), 'ann', '#db');
+    const { talk } = page;
+    talk.search.find('#ops', (found) => talk.show(found));
+    page.settle();
+    /** @type {string[]} */
+    const sent = [];
+    talk.shell.write = (line) => sent.push(line.replace(/^@[^|]*\|/, ''));
+    const acts = /** @type {Acts} */ ({
+      sent() {},
+      showOnCall(room, names) {
+        if (names) return editRotation(talk, acts, room, names);
+        talk.schedule.showPanel(room);
+        return talk.schedule.update(Date.now());
+      },
+    });
+
+    const result = runCommand(talk, acts, command) ?? assert.fail('an unknown command');
+    if (wanted === 'refused') {
+      assert.deepEqual(sent, []);
+      assert.ok(await result);
+      return;
+    }
+    if (command.startsWith('/shifts')) {
+      // The panel first asks whether the room has a rotation.
+      sent.length = 0;
+      for (const line of ['rotation|ann|||5m|1h', `ok|oncall|${talk.schedule.panelRoom}|-`]) talk.heard(line, page.now);
+      await new Promise(setImmediate);
+    }
+    assert.equal(wanted.endsWith('…') ? `${sent[0]?.slice(0, wanted.length - 1)}…` : sent[0], wanted);
+  });
+}
