@@ -123,7 +123,7 @@ for (const [hand, colorScheme, where] of /** @type {const} */ ([[new Hand(false)
     await look(page, 'panel');
     await hand.press(button(page, 'Remove the override of carol'));
     await page.getByText('On call: anna, until').waitFor();
-    await page.getByText('/ping/ops:').scrollIntoViewIfNeeded();
+    await button(page, 'Watch a job').scrollIntoViewIfNeeded();
     await look(page, 'heartbeats');
     await hand.press(button(page, 'Remove the heartbeat backup'));
     await hand.press(button(dialog(page), 'Remove'));

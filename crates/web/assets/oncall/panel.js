@@ -2,6 +2,7 @@
 // The panel with one room's shifts, holds, settings and heartbeats.
 
 import { inside } from '../connection/wire.js';
+import { openAddIntegration, openIntegrations } from '../integrations/dialog.js';
 import { confirmLoss, showDialog } from '../views/dialogs.js';
 import { button, el } from '../views/dom.js';
 import { editHours, editMaintenance } from './hold-forms.js';
@@ -30,6 +31,7 @@ function openPanel(talk, acts, room) {
 
   /** @param {Fields} request */
   const change = async (request) => acts.fail(await talk.schedule.change(request));
+  const mayAddKeys = () => owner === talk.me || talk.profile.isAdmin;
 
   async function fetchOwner() {
     isOwnerAsked = true;
@@ -110,16 +112,25 @@ function openPanel(talk, acts, room) {
     return section('Paging hours', owner === talk.me ? group(edit, remove) : '', hint(hours ? describeHours(hours) : 'Incidents page around the clock.'));
   }
 
+  /** @param {string} label @param {string} [kind] */
+  const integrationButton = (label, kind) => (mayAddKeys() ? button(label, { onclick: () => openAddIntegration(talk, room, kind) }) : '');
+
+  function makeMonitors() {
+    const about = 'Alertmanager, Grafana, Uptime Kuma or a script can page this room.';
+    if (!mayAddKeys()) return section('Monitors', '', hint(`${about} Its owner or an admin connects them.`));
+    return section('Monitors', '', hint(about), group(integrationButton('Add an integration'), button('Show keys', { onclick: () => openIntegrations(talk, room) })));
+  }
+
   /** @param {RoomSchedule} schedule */
   function makeHeartbeats({ heartbeats }) {
-    return section('Heartbeats', '', heartbeatList(talk, acts, room, heartbeats),
-      hint('A heartbeat opens an incident when a scheduled job stops reporting. To create one, let the job request this address after each run:'),
-      address(`${location.origin}/ping/${encodeURIComponent(room.slice(1))}:ACCOUNT:TICKET/JOB?timeout=25h`));
+    return section('Heartbeats', integrationButton('Watch a job', 'cron'),
+      hint('A heartbeat opens an incident when a scheduled job stops reporting.'), heartbeatList(talk, acts, room, heartbeats));
   }
 
   function makeCalendar() {
     const feed = `${location.origin}/rooms/${encodeURIComponent(room.slice(1))}/oncall.ics`;
-    return section('Calendar', '', hint('To see the shifts in your calendar, subscribe to this address with your name and password:'), address(feed));
+    return section('Calendar', integrationButton('Create a link', 'calendar'),
+      hint('Subscribe to this address with your name and password. A calendar that cannot log in needs a link from the room’s owner.'), address(feed));
   }
 
   /** @param {number} now */
@@ -145,8 +156,9 @@ function openPanel(talk, acts, room) {
       part('maintenance', schedule.maintenance, () => makeMaintenance(schedule)),
       part('hours', [schedule.hours, owner], () => makeHours(schedule)),
       ...(names.length ? [settings] : []),
-      part('heartbeats', schedule.heartbeats, () => makeHeartbeats(schedule)),
-      ...(hasShifts(schedule) ? [part('calendar', '', makeCalendar)] : []),
+      part('monitors', mayAddKeys(), makeMonitors),
+      part('heartbeats', [schedule.heartbeats, mayAddKeys()], () => makeHeartbeats(schedule)),
+      ...(hasShifts(schedule) ? [part('calendar', mayAddKeys(), makeCalendar)] : []),
     ];
   }
 
