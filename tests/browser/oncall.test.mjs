@@ -7,7 +7,9 @@ import { test } from 'node:test';
 import { setImmediate as promisesRun } from 'node:timers/promises';
 
 import '../../crates/web/assets/notifications/chat-notification.js';
-import { describeOnCall, describePages, describeState, formatTime } from '../../crates/web/assets/oncall/wording.js';
+import { IncidentSelection } from '../../crates/web/assets/oncall/selection.js';
+import { describeAge, describeIncident, describeOnCall, describePages, describeState, formatTime } from '../../crates/web/assets/oncall/wording.js';
+import { leave } from '../../crates/web/assets/store/left.js';
 import { Fake } from './fake.mjs';
 import { joined, numbers } from './pages.mjs';
 
@@ -200,6 +202,69 @@ test('a request whose reply was lost is done once, and does not hide what happen
   await finish(ann, Promise.all([acknowledging, triggering]));
   assert.deepEqual(shown(ann), ['disk full: triggered bob', 'help: triggered']);
   assert.equal(oncall.eventsOf(id).length, 4);
+});
+
+for (const ending of ['a reload', 'a closed tab']) {
+  test(`actions outlast ${ending}, and are done once even if only their replies were lost`, async () => {
+    const { oncall, ann, by, trigger } = team();
+    const [first, second] = [trigger('one'), trigger('two')];
+    ann.settle();
+    ann.talk.incidents.act('acknowledge', first, 1);
+    ann.talk.incidents.trigger('#ops', '', 'arrived');
+    ann.cut();
+    ann.talk.incidents.act('acknowledge', second, 1);
+    ann.talk.incidents.trigger('#ops', '', 'waited');
+    by(`escalate|${first}`);
+    leave(ann.keep, ann.tab, 'ann');
+    if (ending === 'a closed tab') ann.tab.clear();
+    ann.reload();
+    await settle(ann);
+    assert.deepEqual(shown(ann), ['one: triggered', 'two: acknowledged ann', 'arrived: triggered', 'waited: triggered']);
+    assert.deepEqual([oncall.eventsOf(first).length, ann.tab.get('incidentActions')], [3, undefined]);
+  });
+}
+
+test('the saved copy has its age, claims no paging, yields to the cluster, and is not for the next account', async () => {
+  const { oncall, ann, by, trigger } = team();
+  const now = Date.parse('2027-01-05T12:00Z');
+  const id = trigger();
+  oncall.page(id, 'bob');
+  await finish(ann, ann.talk.schedule.change(['set', '#ops', 'rotation', 'bob,ann']));
+  ann.talk.schedule.update(now);
+  await settle(ann);
+  ann.talk.savedOnCall.update(now);
+  ann.reload().login.readStored();
+  const label = () => describeIncident(ann.talk, ann.talk.incidents.open[0], now).label;
+  assert.equal(label(), 'Triggered, last paged bob');
+  ann.talk.cutOff('NO_QUORUM');
+  assert.equal(label(), 'Triggered, paging has stopped');
+  ann.talk.savedOnCall.update(now + 300_000);
+  assert.equal(describeAge(ann.talk.savedOnCall.currentAt, now + 300_000), '13:00 (5 minutes ago)');
+  assert.equal(describeOnCall(ann.talk.schedule.rooms.get('#ops'), now), 'On call: bob');
+
+  by(`resolve|${id}`);
+  await settle(ann);
+  assert.deepEqual(shown(ann), []);
+  ann.reload().login.sign('login', 'bob', 'secret');
+  await settle(ann);
+  assert.deepEqual([ann.keep.get('oncall'), ann.talk.schedule.rooms.size], [undefined, 0]);
+});
+
+test('rows keep their places, and only what was shown can stay selected', () => {
+  const { ann, by, trigger } = team();
+  const [disk, pod, cache] = ['disk', 'pod', 'cache'].map((text) => trigger(text));
+  ann.settle();
+  const selection = new IncidentSelection(ann.talk.incidents);
+  selection.refresh();
+  selection.selected = new Set(selection.selectable);
+  const late = trigger('another pod');
+  by(`resolve|${cache}`, `acknowledge|${pod}`);
+  ann.settle();
+  selection.update();
+  assert.deepEqual([selection.rows.map(({ id }) => id), selection.selectable, [...selection.selected]], [[cache, pod, disk, late], [pod, disk], [pod, disk]]);
+  selection.filter = 'POD #ops';
+  selection.refresh();
+  assert.deepEqual([selection.selectable, [...selection.selected]], [[late, pod], [pod]]);
 });
 
 test('incidents beyond the first 1,000 of all rooms are listed too', () => {
