@@ -175,7 +175,7 @@ impl SessionCore {
     pub(super) fn begin_key_login(&mut self, login: KeyLogin) -> bool {
         self.next_line_is_blocked = !self.replies.is_empty();
         if !self.next_line_is_blocked {
-            self.open_barrier(None, 0, true);
+            self.open_barrier(None, 0, false);
             self.start_handler(|ctx| accept_key(ctx, login));
         }
         !self.next_line_is_blocked

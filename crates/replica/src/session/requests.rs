@@ -163,6 +163,7 @@ impl SessionCore {
             return self.begin_calendar(item, room);
         }
         if self.config.send_only
+            && self.principal.is_none()
             && let Some(login) = KeyLogin::parse(line)
         {
             return self.begin_key_login(login);
