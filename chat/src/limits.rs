@@ -309,8 +309,8 @@ pub const RESET_LINK_MILLIS: u64 = 24 * 60 * 60 * 1_000;
 /// The maximum number of integration keys of one room.
 pub const ROOM_KEYS_MAX: usize = 50;
 
-/// The maximum number of integration keys with one name, in all rooms together.
-pub const PROGRAM_KEYS_MAX: usize = 1_000;
+/// The number of a program's keys that one entry handles. Their total has no limit, or one room could use it up for the others.
+pub const PROGRAM_KEYS_BATCH: usize = 1_000;
 
 /// The number of program accounts that someone who is not an admin can create, so that nobody can use up the cluster's accounts.
 pub const CREATED_PROGRAMS_MAX: u64 = 100;

@@ -19,7 +19,7 @@
 
 use crate::limits::{KEYS_PER_ACCOUNT_MAX, OPERATOR_KEYS_MAX};
 use crate::requests::change::Change;
-use crate::requests::integrations::access::{POSTING, room_for};
+use crate::requests::integrations::access::{POSTING, room_for, room_of_program};
 use crate::requests::{accounts, message_changes, messages, tickets};
 use crate::{
     Account, AccountId, Command, ConversationEvent, ErrCode, EventKind, Fact, FileHash, IdempotencyRecord, Message,
@@ -192,7 +192,7 @@ pub fn apply<S: Storage>(
         && !matches!(outcome, Outcome::Refused(_) | Outcome::DeletionPending)
     {
         let record = IdempotencyRecord { request: command.request_digest(), outcome: outcome.to_string(), time };
-        let (account, keep) = key_owner(command);
+        let (account, keep) = key_owner(storage, command)?;
         storage.insert_key(account, key, index, &record, keep)?;
     }
     Ok(outcome)
@@ -277,7 +277,7 @@ fn early_outcome<S: Storage>(storage: &S, command: &Command) -> Result<Option<Ou
         return Ok(Some(Outcome::refused(ErrCode::NotLoggedIn)));
     }
     let Some(key) = command.key() else { return Ok(None) };
-    let Some(record) = storage.key(key_owner(command).0, key)? else { return Ok(None) };
+    let Some(record) = storage.key(key_owner(storage, command)?.0, key)? else { return Ok(None) };
     // A key's record that cannot be read counts as that of another request: a refusal is safe, a second run is not.
     Ok(Some(match Outcome::parse(&record.outcome, record.time) {
         Some(outcome) if record.request == command.request_digest() => outcome,
@@ -285,10 +285,12 @@ fn early_outcome<S: Storage>(storage: &S, command: &Command) -> Result<Option<Ou
     }))
 }
 
-/// Returns the account under which a command's idempotency key is stored, and how many keys that account keeps.
+/// Returns the account under which a command's idempotency key is stored, and how many keys that account keeps. A program's keys are
+/// stored under the room, because other rooms can use the same program account.
 #[inline]
-fn key_owner(command: &Command) -> (AccountId, usize) {
-    command.principal().map_or((OPERATOR, OPERATOR_KEYS_MAX), |principal| (principal.id, KEYS_PER_ACCOUNT_MAX))
+fn key_owner<S: Storage>(storage: &S, command: &Command) -> Result<(AccountId, usize), S::Error> {
+    let Some(principal) = command.principal() else { return Ok((OPERATOR, OPERATOR_KEYS_MAX)) };
+    Ok((room_of_program(storage, command)?.unwrap_or(principal.id), KEYS_PER_ACCOUNT_MAX))
 }
 
 /// Predicts the outcome of a command that would change nothing if it were applied now: a refusal, or the stored outcome of its idempotency

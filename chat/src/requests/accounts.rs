@@ -109,8 +109,8 @@ pub(crate) fn delete<S: Storage>(
     if entry.leave_some_rooms(storage, account.id)? || entry.release_abandoned_rooms(storage, me)? {
         return Ok(Outcome::DeletionPending);
     }
-    for key in entry.tell_rooms_of_keys(storage, account.id, "was deleted, so its keys are revoked")? {
-        storage.remove_integration(key.id)?;
+    if entry.revoke_some_keys(storage, account.id)? {
+        return Ok(Outcome::DeletionPending);
     }
     storage.remove_account(&account)?;
     entry.effects.push(Effect::Gone { at: MessageId(entry.index), account: account.id });

@@ -27,7 +27,7 @@ impl IntegrationFilter {
 
 /// Stores integration keys, which are removed with their room. Before log format 16 there are none, and none can be stored.
 pub trait IntegrationStorage: StorageBase {
-    /// Returns the selected keys, the oldest first.
+    /// Returns up to [`PROGRAM_KEYS_BATCH`](crate::limits::PROGRAM_KEYS_BATCH) of the selected keys, the oldest first.
     fn integrations(&self, filter: IntegrationFilter) -> Result<Vec<Integration>, Self::Error>;
 
     /// Stores a new key, or the changes of one.

@@ -3,7 +3,7 @@
 use crate::requests::admin::require_admin;
 use crate::requests::rooms::{room, room_and_membership};
 use crate::rules::{OrRefused, Refused};
-use crate::{AccountId, ErrCode, IntegrationFilter, KeyPurpose, Name, Room, Storage};
+use crate::{AccountId, Change, Command, ErrCode, IntegrationFilter, KeyPurpose, Name, Room, Storage};
 
 /// The keys that can trigger incidents and report heartbeats.
 pub(crate) const PAGING: &[KeyPurpose] = &[KeyPurpose::Page];
@@ -51,5 +51,21 @@ pub(crate) fn refuse_program<S: Storage>(storage: &S, name: &Name) -> OrRefused<
     match storage.account(name)? {
         Some(account) if account.is_program() => Err(Refused(ErrCode::Forbidden)),
         _ => Ok(()),
+    }
+}
+
+/// Returns the room of a command, if a program account has sent it.
+pub(crate) fn room_of_program<S: Storage>(storage: &S, command: &Command) -> Result<Option<AccountId>, S::Error> {
+    let (principal, room) = match command {
+        Command::Send { principal, to, .. } => (principal, to.is_room().then_some(to)),
+        Command::Change { principal, change: Change::Paging(request), .. } => (principal, request.room()),
+        Command::Change { principal, change: Change::Monitor(monitor), .. } => (principal, monitor.request.room()),
+        _ => return Ok(None),
+    };
+    match room {
+        Some(room) if storage.account(&principal.name)?.is_some_and(|account| account.is_program()) => {
+            storage.account_id(room)
+        }
+        _ => Ok(None),
     }
 }

@@ -10,7 +10,7 @@ use std::fmt::{self, Write};
 
 use super::access::managed_room;
 use crate::grammar::number;
-use crate::limits::{CREATED_PROGRAMS_MAX, PROGRAM_KEYS_MAX, ROOM_KEYS_MAX};
+use crate::limits::{CREATED_PROGRAMS_MAX, PROGRAM_KEYS_BATCH, ROOM_KEYS_MAX};
 use crate::requests::accounts::check_new_account;
 use crate::requests::change::Rule;
 use crate::requests::numbers::INTEGRATION;
@@ -78,8 +78,7 @@ impl NewIntegration {
         if let Some(program) = storage.account(&self.name)?.filter(Account::is_program)
             && !storage.is_suspended(program.id)?
         {
-            let is_full = storage.integrations(IntegrationFilter::Program(program.id))?.len() >= PROGRAM_KEYS_MAX;
-            return if is_full { Err(Refused(ErrCode::TooMany)) } else { Ok((room, Some(program.id))) };
+            return Ok((room, Some(program.id)));
         }
         check_new_account(storage, &self.name, None)?;
         // A limit of zero stands for `signup: closed`, which keeps out only people.
@@ -208,8 +207,7 @@ impl Rule for Box<IntegrationChange> {
             (ErrCode::BadRequest, _) => format!("the room has no key with this id; 'integration|{room}' lists its keys"),
             (ErrCode::NameTaken, _) => "this name belongs to another account, or is suspended or reserved; choose another".to_owned(),
             (ErrCode::TooMany, _) => format!(
-                "too many keys ({ROOM_KEYS_MAX} for a room, {PROGRAM_KEYS_MAX} for a name) or accounts; revoke a key, or reuse the name \
-                 of an earlier one"
+                "too many keys ({ROOM_KEYS_MAX} for a room) or accounts; revoke a key, or reuse the name of an earlier one"
             ),
             (ErrCode::KeyReused, IntegrationAction::Create(_)) => {
                 "this idempotency key was used before, and a key is shown only once; if you missed it, revoke it and create another".to_owned()
@@ -232,15 +230,12 @@ impl Rule for Box<IntegrationChange> {
     }
 
     fn rows(&self) -> u32 {
-        match self.action {
-            IntegrationAction::Create(_) => (ROOM_KEYS_MAX + PROGRAM_KEYS_MAX) as u32,
-            IntegrationAction::Revoke(_) | IntegrationAction::RecordUse(_) => ROOM_KEYS_MAX as u32,
-        }
+        ROOM_KEYS_MAX as u32
     }
 }
 
 impl ApplyContext<'_> {
-    /// Tells the rooms in which `account` has keys, and mentions their owners. `what` follows the account's name. Returns the keys.
+    /// Tells the rooms of one batch of the account's keys, and mentions their owners. `what` follows the account's name. Returns the keys.
     pub(crate) fn tell_rooms_of_keys<S: Storage>(
         &mut self,
         storage: &mut S,
@@ -254,5 +249,18 @@ impl ApplyContext<'_> {
             }
         }
         Ok(keys)
+    }
+
+    /// Revokes one batch of the keys of an account that is being deleted. Returns whether there may be more.
+    pub(crate) fn revoke_some_keys<S: Storage>(
+        &mut self,
+        storage: &mut S,
+        account: AccountId,
+    ) -> Result<bool, S::Error> {
+        let keys = self.tell_rooms_of_keys(storage, account, "was deleted, so its keys are revoked")?;
+        for key in &keys {
+            storage.remove_integration(key.id)?;
+        }
+        Ok(keys.len() == PROGRAM_KEYS_BATCH)
     }
 }

@@ -3,8 +3,8 @@
 //! A key acts as a *program account*: an account that no password matches, and that is never a member of a room. So it cannot read, own a
 //! room or be paged, and no rule for members needs an exception for it. The few requests that it may make ask [`access::room_for`].
 //!
-//! The account is created with the first key of its name, and outlasts its keys. Incidents and idempotency keys belong to the account, so a
-//! new key of the same name continues where a revoked one stopped.
+//! The account is created with the first key of its name, and outlasts its keys. Incidents belong to the account, so a new key of the
+//! same name continues where a revoked one stopped. Any room can use the name, so nothing that can be used up is counted for the account.
 
 pub(crate) mod access;
 pub(crate) mod changes;

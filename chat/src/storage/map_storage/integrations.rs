@@ -1,11 +1,18 @@
 //! Keeps integration keys in memory.
 
 use super::{MapResult, MapStorage};
+use crate::limits::PROGRAM_KEYS_BATCH;
 use crate::{Integration, IntegrationFilter, IntegrationId, IntegrationStorage};
 
 impl IntegrationStorage for MapStorage {
     fn integrations(&self, filter: IntegrationFilter) -> MapResult<Vec<Integration>> {
-        Ok(self.integrations.values().filter(|integration| filter.matches(integration)).cloned().collect())
+        Ok(self
+            .integrations
+            .values()
+            .filter(|integration| filter.matches(integration))
+            .take(PROGRAM_KEYS_BATCH)
+            .cloned()
+            .collect())
     }
 
     fn set_integration(&mut self, integration: &Integration) -> MapResult<()> {

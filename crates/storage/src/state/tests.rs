@@ -17,6 +17,7 @@ use rusqlite::StatementStatus;
 use tempfile::TempDir;
 
 mod growth;
+mod integrations;
 mod paging;
 mod people;
 mod script;

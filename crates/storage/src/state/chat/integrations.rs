@@ -1,5 +1,6 @@
 //! Stores integration keys in SQLite.
 
+use chat::limits::PROGRAM_KEYS_BATCH;
 use chat::{
     AccountId, INTEGRATIONS_FORMAT, Integration, IntegrationFilter, IntegrationId, IntegrationStorage, KeyPurpose,
     Millis, StorageBase as _, TicketHash,
@@ -34,7 +35,12 @@ impl IntegrationStorage for StateStore {
             return Ok(Vec::new());
         }
         let select = |column: &str, value: &dyn ToSql| {
-            INTEGRATIONS.all(&self.conn, &format!("WHERE {column} = ?1 ORDER BY id"), [value], from_row)
+            INTEGRATIONS.all(
+                &self.conn,
+                &format!("WHERE {column} = ?1 ORDER BY id LIMIT {PROGRAM_KEYS_BATCH}"),
+                [value],
+                from_row,
+            )
         };
         let rows = match filter {
             IntegrationFilter::Room(room) => select("room", &Num::bound(room.0))?,
